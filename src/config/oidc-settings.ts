@@ -22,7 +22,10 @@ export function readOidc(auth: Settings['auth'], faults: string[]): OidcSettings
   if (issuer === '') {
     const given = (['oidc_audience', 'oidc_client_id'] as const).filter((name) => auth[name] !== '');
     if (given.length > 0) faults.push(`auth.oidc_issuer: required with auth.${given.join(', auth.')}`);
-    if (auth.groups.size > 0) faults.push('auth.oidc_issuer: required with auth.groups, which is only for its tokens');
+    for (const name of ['groups', 'clients'] as const) {
+      if (auth[name].size > 0)
+        faults.push(`auth.oidc_issuer: required with auth.${name}, which is only for its tokens`);
+    }
     return undefined;
   }
   // An empty table is valid. Otherwise a reload that removes the last group would fail, and leave it its rights.

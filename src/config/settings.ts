@@ -246,11 +246,17 @@ export const SETTINGS = {
     oidc_groups_claim: text('groups', { doc: "The claim that lists a caller's groups." }),
     groups: {
       fallback: '',
-      read: readGroupGrants,
+      read: (given: unknown) => readGroupGrants(given, 'group'),
       range: `at most ${GROUPS_MAX}`,
       doc:
         "A table that gives [roles](operating/access-control.md#roles-for-groups) to the groups in a provider's " +
         'token. A variable gives it as JSON.',
+    },
+    clients: {
+      fallback: '',
+      read: (given: unknown) => readGroupGrants(given, 'client'),
+      range: `at most ${GROUPS_MAX}`,
+      doc: 'A table like `auth.groups` that gives roles to [programs](operating/single-sign-on.md#programs-and-ci), by client id.',
     },
     allow_anonymous: flag(false, { doc: 'Allows listening beyond loopback without keys or tokens.' }),
   },

@@ -4,5 +4,6 @@
 import './parts/base.css';
 import { render } from 'preact';
 import { App } from './shell/app.js';
+import { isSignOnWindow, SignOnWindow } from './shell/sign-on-window.js';
 
-render(<App />, document.body);
+render(isSignOnWindow() ? <SignOnWindow /> : <App />, document.body);

@@ -51,6 +51,8 @@ export class RequestTrace implements RequestAtWork {
   callerId: string | undefined;
   /** `ok`, or the code of the problem in the reply. */
   outcome = 'ok';
+  /** Why the credentials were refused, for the log. It repeats no part of them. */
+  reason: string | undefined;
   /**
    * The slot of a scan, a search or an upload. It is released when the reply closes, unless the handler has taken it
    * over.
@@ -112,7 +114,8 @@ export class RequestTrace implements RequestAtWork {
       metrics.recordRequest(route, outcome, ms);
       const level = outcome === 'backend' ? 'error' : isPolled ? 'debug' : 'info';
       const caller = this.caller === undefined ? {} : { caller: this.caller.name };
-      log[level]({ request_id: this.requestId, route, status, outcome, ms, ...caller }, 'request');
+      const reason = this.reason === undefined ? {} : { reason: this.reason };
+      log[level]({ request_id: this.requestId, route, status, outcome, ms, ...caller, ...reason }, 'request');
     });
   }
 

@@ -2,7 +2,7 @@
  * Talks to an OpenID Connect provider as a public client, for the console and for `winnow login`. `oauth4webapi` makes
  * the secrets and checks each reply. The service checks the signature of the token that it gets.
  *
- * Invariants: no token is ever part of a URL, and no redirect is followed.
+ * Invariants: no token that the service accepts is ever part of a URL, and no redirect is followed.
  */
 import * as oauth from 'oauth4webapi';
 
@@ -27,13 +27,15 @@ export interface Tokens {
   /** The one for the service. Undefined if that is the ID token, and a renewal has brought none. */
   readonly bearer: string | undefined;
   /** How long `bearer` lasts from now. It is no time of day, because this computer's clock may be wrong. */
-  readonly lifeMs: number | undefined;
+  readonly lifeMs: number;
   readonly access: string;
   readonly refresh: string | undefined;
   readonly claims: oauth.IDToken | undefined;
+  /** The ID token, for the URL that signs out. Absent if the service would accept it. */
+  readonly hint?: string;
 }
 
-type Query = Readonly<Record<string, string>>;
+export type Query = Readonly<Record<string, string>>;
 
 /** A provider answers within a second, and requests to the service wait meanwhile. */
 export const ANSWER_MS_MAX = 10_000;
@@ -48,6 +50,20 @@ export function renewalAgeMs(lifeMs: number): number {
   return lifeMs - Math.min(RENEW_AHEAD_MS, lifeMs / 2);
 }
 
+/**
+ * How long a JWT that has just arrived lasts, or 0 if it doesn't say. The shorter of two answers counts, because Entra ID
+ * dates `iat` five minutes back, and this computer's clock may be slow. A clock that is already past `exp` is ignored.
+ */
+function claimedLifeMs(jwt: string): number {
+  try {
+    const nowS = Date.now() / 1000;
+    const { exp = 0, iat = nowS } = JSON.parse(atob(jwt.split('.')[1]!.replaceAll('-', '+').replaceAll('_', '/')));
+    return Math.max(0, exp - (nowS < exp ? Math.max(iat, nowS) : iat)) * 1000;
+  } catch {
+    return 0;
+  }
+}
+
 /** Some providers give a JWT only for a named resource. Entra ID refuses that parameter, so it isn't sent at first. */
 export function mayNameResource({ namesResource, audience }: Setup): boolean {
   return !namesResource && URL.canParse(audience);
@@ -59,13 +75,18 @@ export async function fetchMetadata(issuer: string): Promise<Setup['metadata']> 
 }
 
 /** Begins the code flow with PKCE. Returns the provider's page for signing in, and the secrets that its reply must fit. */
-export async function requestCode(setup: Setup, redirectUri: string): Promise<{ url: string; secrets: Secrets }> {
+export async function requestCode(
+  setup: Setup,
+  redirectUri: string,
+  more: Query = {},
+): Promise<{ url: string; secrets: Secrets }> {
   const secrets = {
-    state: oauth.generateRandomState(),
+    state: more['state'] ?? oauth.generateRandomState(),
     nonce: oauth.generateRandomNonce(),
     verifier: oauth.generateRandomCodeVerifier(),
   };
   const url = withQuery(setup.metadata.authorization_endpoint!, {
+    ...more,
     response_type: 'code',
     redirect_uri: redirectUri,
     state: secrets.state,
@@ -169,9 +190,10 @@ function httpOptions(issuer: string): { signal: AbortSignal; [oauth.allowInsecur
 
 function tokensOf({ audience, client_id }: Setup, reply: oauth.TokenEndpointResponse): Tokens {
   const claims = oauth.getValidatedIdTokenClaims(reply);
-  const [bearer, lifeS] =
-    audience === client_id
-      ? [reply.id_token, claims && claims.exp - claims.iat]
-      : [reply.access_token, reply.expires_in];
-  return { bearer, lifeMs: lifeS && lifeS * 1000, access: reply.access_token, refresh: reply.refresh_token, claims };
+  const { id_token, access_token: access, refresh_token: refresh, expires_in } = reply;
+  // `expires_in` is optional, and is only about the access token.
+  const [bearer, lifeS] = audience === client_id ? [id_token] : [access, expires_in];
+  const lifeMs = lifeS ? lifeS * 1000 : claimedLifeMs(bearer ?? '');
+  const isForService = [claims?.aud].flat().includes(audience);
+  return { bearer, lifeMs, access, refresh, claims, ...(id_token && !isForService && { hint: id_token }) };
 }

@@ -35,22 +35,7 @@ async function renew(file: LoginFile): Promise<string> {
 }
 
 /** For tokens that have just arrived. */
-export function timesOf({
-  bearer = '',
-  lifeMs = claimedLifeMs(bearer),
-}: Tokens): Pick<Login, 'renewAtMs' | 'endsAtMs'> {
+export function timesOf({ lifeMs }: Tokens): Pick<Login, 'renewAtMs' | 'endsAtMs'> {
   const nowMs = WALL_CLOCK.unixMs();
   return { renewAtMs: nowMs + renewalAgeMs(lifeMs), endsAtMs: nowMs + lifeMs };
-}
-
-/** A provider may leave out `expires_in`, but the service takes only a JWT with `exp`. */
-function claimedLifeMs(jwt: string): number {
-  try {
-    const { exp = 0, iat = WALL_CLOCK.unixMs() / 1000 } = JSON.parse(
-      Buffer.from(jwt.split('.')[1]!, 'base64url').toString(),
-    );
-    return (exp - iat) * 1000;
-  } catch {
-    return 0;
-  }
 }

@@ -1,7 +1,7 @@
 /** The console's side of the code flow. The provider learns only the console's own address, never a link. */
 import type { Winnow } from '../../client/client.js';
 import { ANSWER_MS_MAX, redeemCode, refreshTokens, requestCode, revokeToken } from '../../oidc/public-client.js';
-import { type Secrets, type Setup, type Tokens, withQuery } from '../../oidc/public-client.js';
+import { type Query, type Secrets, type Setup, type Tokens, withQuery } from '../../oidc/public-client.js';
 import { faultOf, SignOnFault } from './provider-faults.js';
 
 /** What the service says about its provider. */
@@ -20,9 +20,9 @@ export class Provider {
   }
 
   /** Returns the address of the provider's page for signing in, and the secrets that its reply must fit. */
-  async request(): Promise<{ url: string; secrets: Secrets }> {
+  async request(more: Query): Promise<{ url: string; secrets: Secrets }> {
     await this.#reach();
-    return requestCode(this.#setup, consoleUrl());
+    return requestCode(this.#setup, consoleUrl(), more);
   }
 
   redeem(reply: URLSearchParams, secrets: Secrets): Promise<Tokens> {
@@ -39,12 +39,18 @@ export class Provider {
   }
 
   /** Returns the address of the provider's page for signing out, if it has one. Throws if the provider is down. */
-  async signOutUrl(): Promise<string | undefined> {
+  async signOutUrl(hint: string | undefined): Promise<string | undefined> {
     const endpoint = this.#setup.metadata.end_session_endpoint;
     await this.#reach();
-    return (
-      endpoint && withQuery(endpoint, { client_id: this.#setup.client_id, post_logout_redirect_uri: consoleUrl() })
-    );
+    if (endpoint === undefined) return undefined;
+    // A form would keep the hint out of the URL, but Cognito and `oidc-provider` take no POST here.
+    return withQuery(endpoint, {
+      client_id: this.#setup.client_id,
+      post_logout_redirect_uri: consoleUrl(),
+      // Cognito needs the first, and Okta the second.
+      logout_uri: consoleUrl(),
+      ...(hint && { id_token_hint: hint }),
+    });
   }
 
   #explained(tokens: Promise<Tokens>): Promise<Tokens> {

@@ -7,7 +7,8 @@
  *   out of the console.
  * - A request's secrets fit one reply, and tokens go back only to the provider that gave them.
  * - A failure ends in a message. The page leaves by itself only to replace a token that is not new, or once to name
- *   the resource.
+ *   the resource. It never leaves an open dialog unasked.
+ * - A request that waits for a token never gets another person's.
  */
 import { opaqueTokenText } from '../../oidc/failure.js';
 import { JWT_PATTERN, mayNameResource, renewalAgeMs } from '../../oidc/public-client.js';
@@ -16,11 +17,15 @@ import { withStorage } from '../parts/storage.js';
 import { errorOf } from '../parts/use-load.js';
 import { FOREIGN_REPLY, NO_STORAGE, SignOnFault } from './provider-faults.js';
 import { consoleUrl, Provider } from './provider.js';
+import { signOnInWindow } from './sign-on-window.js';
 import { keepKey } from './stored-key.js';
 
 /** Services below different paths of one host don't share a sign-in. */
 const TRIP = `winnow-sign-in:${location.pathname}`;
 const HELD = `winnow-tokens:${location.pathname}`;
+
+/** In `localStorage` from a sign-out to the next sign-in, because the provider's own session may have survived. */
+const SIGNED_OUT = `winnow-signed-out:${location.pathname}`;
 
 /** The least time between two renewals, so that a failing one doesn't delay each request. */
 const REST_MS = 5000;
@@ -37,14 +42,13 @@ interface Trip {
   readonly subject: string | undefined;
 }
 
-interface Held extends Pick<Tokens, 'access' | 'refresh'> {
+interface Held extends Pick<Tokens, 'access' | 'refresh' | 'hint'> {
   readonly setup: Setup;
   readonly subject: string;
   readonly name: string;
   readonly bearer: string;
   readonly gotAtMs: number;
-  /** Undefined if the provider doesn't say how long the token lasts. */
-  readonly renewAtMs: number | undefined;
+  readonly renewAtMs: number;
 }
 
 /** Goes to the provider's page. Back leads from there to the console. Throws a {@link SignOnFault}. */
@@ -53,15 +57,16 @@ export async function beginSignOn(setup: Setup): Promise<void> {
 }
 
 /** Goes there in place of this page, and so never resolves. */
-async function signOnAgain(setup: Setup, subject: string | undefined, isWanted = () => true): Promise<never> {
+async function signOnAgain(setup: Setup, subject: string | undefined, over?: AbortSignal): Promise<never> {
   const url = await prepareTrip(setup, subject);
-  if (!isWanted()) throw new SignOnFault('You have signed out.');
+  if (over?.aborted) throw new SignOnFault('You have signed out.');
   location.replace(url);
   return new Promise(() => undefined);
 }
 
 async function prepareTrip(setup: Setup, subject?: string): Promise<string> {
-  const { url, secrets } = await new Provider(setup).request();
+  const hasSignedOut = withStorage(() => localStorage.getItem(SIGNED_OUT)) !== undefined;
+  const { url, secrets } = await new Provider(setup).request(hasSignedOut ? { prompt: 'login' } : {});
   if (!store(TRIP, { setup, secrets, fragment: location.hash, subject })) throw new SignOnFault(NO_STORAGE);
   return url;
 }
@@ -87,6 +92,7 @@ export function takeSignOn(): SignOn | Promise<SignOn> | undefined {
 async function finish({ setup, secrets, subject }: Trip, reply: URLSearchParams): Promise<SignOn> {
   forget(HELD);
   const tokens = await new Provider(setup).redeem(reply, secrets);
+  withStorage(() => localStorage.removeItem(SIGNED_OUT));
   const { bearer = '', claims } = tokens;
   if (!JWT_PATTERN.test(bearer)) {
     if (mayNameResource(setup)) return signOnAgain({ ...setup, namesResource: true }, subject);
@@ -105,7 +111,7 @@ export class SignOn {
   /** Why the last renewal failed. */
   trouble: string | undefined;
   #held: Held;
-  #isOver = false;
+  readonly #over = new AbortController();
   #renewal: Promise<void> | undefined;
   #restsUntilMs = 0;
   readonly #provider: Provider;
@@ -122,16 +128,16 @@ export class SignOn {
 
   /** Returns the token for a request. It renews one that ends soon or was `refused`, and returns the old if that fails. */
   async bearer(refused?: string): Promise<string> {
-    const { bearer, renewAtMs = Infinity } = this.#held;
+    const { bearer, renewAtMs } = this.#held;
     const isDue = bearer === refused || Date.now() >= renewAtMs;
-    if (isDue && !this.#isOver && Date.now() >= this.#restsUntilMs) this.#renewal ??= this.#renew();
+    if (isDue && !this.#over.signal.aborted && Date.now() >= this.#restsUntilMs) this.#renewal ??= this.#renew();
     await this.#renewal;
     return this.#held.bearer;
   }
 
   /** Forgets the tokens at once, and then has the provider revoke them. */
   async drop(): Promise<void> {
-    this.#isOver = true;
+    this.#over.abort();
     forget(HELD);
     // A renewal that is under way brings newer tokens.
     await this.#renewal;
@@ -141,18 +147,18 @@ export class SignOn {
 
   /** Also leaves for the provider's page that ends its session, if it has one. Throws if the provider is down. */
   async end(): Promise<void> {
+    withStorage(() => localStorage.setItem(SIGNED_OUT, ''));
     await this.drop();
-    const url = await this.#provider.signOutUrl();
+    const url = await this.#provider.signOutUrl(this.#held.hint);
     if (url !== undefined) location.assign(url);
   }
 
   /** Only one runs at a time, because a provider may take the second use of a refresh token for theft. */
   async #renew(): Promise<void> {
-    const { setup, subject, gotAtMs } = this.#held;
     this.trouble = undefined;
     try {
       const isRefreshed = await this.#refresh();
-      if (!isRefreshed && Date.now() - gotAtMs >= NEW_MS) await signOnAgain(setup, subject, () => !this.#isOver);
+      if (!isRefreshed && Date.now() - this.#held.gotAtMs >= NEW_MS) await this.#signOnAgain();
     } catch (thrown) {
       this.trouble = errorOf(thrown).message;
     }
@@ -162,22 +168,37 @@ export class SignOn {
 
   /** Returns false if only a new sign-in can help. Throws in an outage. */
   async #refresh(): Promise<boolean> {
-    const { refresh, subject } = this.#held;
+    const { refresh } = this.#held;
     if (refresh === undefined) return false;
     const tokens = await this.#provider.refresh(refresh).catch((fault: SignOnFault) => {
       if (fault.isOutage) throw fault;
     });
-    if (tokens?.bearer === undefined || (tokens.claims?.sub ?? subject) !== subject) return false;
-    this.#held = { ...this.#held, ...heldOf(tokens.bearer, tokens), refresh: tokens.refresh ?? refresh };
-    if (!this.#isOver) store(HELD, this.#held);
+    return tokens !== undefined && this.#keep({ ...tokens, refresh: tokens.refresh ?? refresh });
+  }
+
+  /** The link survives a trip to the provider, but a dialog doesn't. Another person starts with a new page. */
+  async #signOnAgain(): Promise<void> {
+    const { signal } = this.#over;
+    if (document.querySelector('dialog[open]') !== null) {
+      const tokens = await signOnInWindow(this.#provider, signal);
+      if (tokens === undefined || this.#keep(tokens)) return;
+    }
+    await signOnAgain(this.#held.setup, this.#held.subject, signal);
+  }
+
+  /** Returns false if the tokens are another person's, or none is for the service. */
+  #keep(tokens: Tokens): boolean {
+    const { subject } = this.#held;
+    if (tokens.bearer === undefined || (tokens.claims?.sub ?? subject) !== subject) return false;
+    this.#held = { ...this.#held, ...heldOf(tokens.bearer, tokens) };
+    if (!this.#over.signal.aborted) store(HELD, this.#held);
     return true;
   }
 }
 
-function heldOf(bearer: string, { access, refresh, lifeMs }: Tokens): Omit<Held, 'setup' | 'subject' | 'name'> {
+function heldOf(bearer: string, { access, refresh, hint, lifeMs }: Tokens): Omit<Held, 'setup' | 'subject' | 'name'> {
   const gotAtMs = Date.now();
-  const renewAtMs = lifeMs && gotAtMs + renewalAgeMs(lifeMs);
-  return { bearer, access, refresh, gotAtMs, renewAtMs };
+  return { bearer, access, refresh, ...(hint && { hint }), gotAtMs, renewAtMs: gotAtMs + renewalAgeMs(lifeMs) };
 }
 
 function stored<T extends Trip | Held>(name: string): T | undefined {

@@ -64,6 +64,7 @@ export class Guard {
   static async open(auth: Config['auth'], provider: IdentityProvider | undefined, deps: GuardDeps): Promise<Guard> {
     deps.keys.tokens = auth.jwt && (await TokenReader.open(auth.jwt, deps.wallClock));
     deps.keys.replaceGroups(auth.groups);
+    deps.keys.replaceClients(auth.clients);
     return new Guard(isGuarded(auth), deps, provider);
   }
 
@@ -80,8 +81,11 @@ export class Guard {
       );
     }
     const caller = await this.callerOf(BEARER_PATTERN.exec(shown)?.[1] ?? '').catch((thrown: unknown) => {
-      if (problemOf(thrown).code === 'unauthenticated')
+      const { code, detail } = problemOf(thrown);
+      if (code === 'unauthenticated') {
         reply.header('www-authenticate', `${REALM}, error="invalid_token"`);
+        request.trace.reason = detail;
+      }
       throw thrown;
     });
     request.trace.isCalledBy(caller, () => this.keys.current(caller));
@@ -101,7 +105,7 @@ export class Guard {
     const { provider } = this;
     const { tokens } = this.keys;
     if (provider !== undefined && namesIssuer(shown, provider.settings.issuer)) {
-      return this.keys.withRights(await memberOf(shown, provider, this.clock));
+      return this.keys.withRights(await memberOf(shown, provider, this.clock, this.keys.clients));
     }
     if (tokens !== undefined && TOKEN_PATTERN.test(shown)) return tokens.callerOf(shown);
     const hint =

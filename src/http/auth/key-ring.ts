@@ -1,6 +1,6 @@
 /**
- * The current API keys and rights of groups (docs/contract/catalog.md §5). Both can be replaced while the service runs.
- * What is removed stops working at once, even for requests in progress.
+ * The current API keys and rights of groups and clients (docs/contract/catalog.md §5). All can be replaced while the
+ * service runs. What is removed stops working at once, even for requests in progress.
  *
  * Invariants:
  * - Keys are compared as hashes, in constant time.
@@ -17,9 +17,10 @@ import type { TokenReader } from './tokens.js';
 export class KeyRing {
   /** Verifies tokens with the current `auth.jwt_key`. */
   tokens: TokenReader | undefined;
+  clients: GroupGrants = new Map();
   private keys: readonly ApiKey[];
   private groups: GroupGrants = new Map();
-  /** By a request's caller, the same caller under the current table. A search asks before every slice. */
+  /** By a request's caller, the same caller under the current tables. A search asks before every slice. */
   private members = new WeakMap<Member, Member>();
 
   constructor(keys: readonly ApiKey[]) {
@@ -36,9 +37,15 @@ export class KeyRing {
     this.members = new WeakMap();
   }
 
-  /** Gives the sender of a provider's token the rights of its groups. */
+  replaceClients(clients: GroupGrants): void {
+    this.clients = clients;
+    this.members = new WeakMap();
+  }
+
+  /** Gives the sender of a provider's token the rights of its groups, and a program also those of its client. */
   withRights(member: Omit<Member, 'grant'>): Member {
-    return { ...member, grant: grantOfGroups(this.groups, member.groups) };
+    const own = member.client === undefined ? undefined : this.clients.get(member.client);
+    return { ...member, grant: grantOfGroups(this.groups, member.groups, own) };
   }
 
   /** Returns the entry for a key, or `undefined` if the key is unknown. */

@@ -3,11 +3,11 @@
  *
  * Invariants:
  * - Only signatures with a public key that the provider publishes count. Keys and key URLs inside a token are ignored.
- * - Of the claims, only the groups lead to rights, and only through `auth.groups`.
+ * - Of the claims, only the groups and a program's client id lead to rights, through `auth.groups` and `auth.clients`.
  */
 import { createHash } from 'node:crypto';
 import { decodeJwt, errors, type JWTPayload, jwtVerify, type JWTVerifyOptions } from 'jose';
-import type { OidcSettings } from '../../config/oidc-settings.js';
+import type { GroupGrants } from '../../config/group-grants.js';
 import type { Caller } from '../../core/access/caller.js';
 import { boundedName } from '../../core/bounded-name.js';
 import type { WallClock } from '../../core/clock.js';
@@ -36,7 +36,10 @@ const GROUPS_NAMED_MAX = 20;
 
 /** Somebody whom the provider vouches for. */
 export interface Member extends Caller {
+  /** The client id, if the token is a program's own. */
+  readonly client: string | undefined;
   readonly groups: readonly string[];
+  readonly groupsClaim: string;
   /** Why the token lists no groups, if it lacks the claim. */
   readonly whyNoGroups: string | undefined;
 }
@@ -59,21 +62,21 @@ export async function memberOf(
   token: string,
   provider: IdentityProvider,
   clock: WallClock,
+  clients: GroupGrants,
 ): Promise<Omit<Member, 'grant'>> {
   const { settings } = provider;
   const { issuer, audience, clockToleranceMs } = settings;
   const claims = await verified(token, provider, {
     algorithms: ALGORITHMS,
     issuer,
-    audience,
     clockTolerance: clockToleranceMs / 1000,
     requiredClaims: ['exp'],
     currentDate: new Date(clock.unixMs()),
   }).catch((thrown: unknown) => {
-    throw thrown instanceof Refusal
-      ? thrown
-      : new Refusal({ code: 'unauthenticated', detail: whyInvalid(thrown, settings) });
+    throw thrown instanceof Refusal ? thrown : new Refusal({ code: 'unauthenticated', detail: whyInvalid(thrown) });
   });
+  const client = clientOf(claims);
+  checkAudience(claims, audience, client !== undefined && clients.has(client));
   const { sub, exp } = claims;
   if (typeof sub !== 'string' || sub === '')
     refuse('unauthenticated', 'The token names nobody: it needs the claim sub.');
@@ -83,22 +86,47 @@ export async function memberOf(
     // Hashed, because a subject may be of any length. An issuer has no space.
     identity: `oidc:${createHash('sha256').update(`${issuer} ${sub}`).digest('hex')}`,
     endsAtMs: exp! * 1000 + clockToleranceMs,
+    client,
+    groupsClaim: settings.groupsClaim,
     ...groupsIn(claims, settings.groupsClaim),
   };
+}
+
+/**
+ * A token for client credentials has its client as the subject (RFC 9068 §2.2), which Okta calls `cid`. A person's login
+ * could look like a client id, but then Okta adds `uid`, and Cognito `username`.
+ */
+function clientOf({ sub, cid, client_id = cid, uid, username }: JWTPayload): string | undefined {
+  return sub === client_id && uid === undefined && username === undefined ? sub : undefined;
+}
+
+/** Cognito, which marks its tokens with `token_use`, gives a program no `aud`. An entry in `auth.clients` stands in. */
+function checkAudience({ aud, token_use }: JWTPayload, audience: string, isListedProgram: boolean): void {
+  const isCognitos = aud === undefined && token_use === 'access';
+  if (isCognitos ? isListedProgram : [aud].flat().includes(audience)) return;
+  const advice = isCognitos ? " For a program's token from Cognito, add its client id to auth.clients." : '';
+  refuse(
+    'unauthenticated',
+    `The token is meant for another service. Get one whose claim aud has "${audience}".${advice}`,
+  );
 }
 
 /** Tells a member whose groups give nothing what to do. Returns undefined for every other caller. */
 export function whyNoRights(caller: Caller): string | undefined {
   if (!isMember(caller)) return undefined;
-  const { grant, groups, whyNoGroups } = caller;
+  const { grant, client, groups, groupsClaim, whyNoGroups } = caller;
   if (grant.scopes.length > 0 || grant.permissions.some(({ isDenied }) => !isDenied)) return undefined;
   const named = groups.slice(0, GROUPS_NAMED_MAX).map((group) => JSON.stringify(group));
   const more = groups.length > named.length ? ` and ${groups.length - named.length} more` : '';
   const has =
     groups.length === 0
       ? 'You are in no group. Ask to join one that has a role in auth.groups.'
-      : `Your groups are ${named.join(', ')}${more}. One of them needs a role in auth.groups, such as searcher:STREAM/TOPIC.`;
-  const why = whyNoGroups ?? has;
+      : `Your groups are ${named.join(', ')}${more}. They come from the token's claim ${groupsClaim}. ` +
+        'One of them needs a role in auth.groups, such as searcher:STREAM/TOPIC.';
+  const why =
+    client !== undefined && groups.length === 0
+      ? `The client ${JSON.stringify(client)} needs a role in auth.clients, such as searcher:STREAM/TOPIC.`
+      : (whyNoGroups ?? has);
   return `You are signed in, but have no rights here. ${why}`;
 }
 
@@ -120,12 +148,10 @@ async function verified(token: string, provider: IdentityProvider, options: JWTV
 }
 
 /** jose looks at the claims only if the signature is valid. For a broken or short key, it throws no error of its own. */
-function whyInvalid(thrown: unknown, { audience }: OidcSettings): string {
+function whyInvalid(thrown: unknown): string {
   if (thrown instanceof errors.JWTExpired) return 'The token has expired. Get a new one.';
   if (thrown instanceof errors.JWTClaimValidationFailed) {
-    return thrown.claim === 'aud'
-      ? `The token is meant for another service. Get one whose claim aud has "${audience}".`
-      : `The claim ${thrown.claim} of the token is missing or has a value that this service does not accept.`;
+    return `The claim ${thrown.claim} of the token is missing or has a value that this service does not accept.`;
   }
   if (thrown instanceof errors.JOSEAlgNotAllowed) {
     return `The token's algorithm isn't accepted. Have the provider sign with one of ${ALGORITHMS.join(', ')}.`;

@@ -39,7 +39,7 @@ function follower(settings: Record<string, string> = {}) {
     log: { info: () => undefined, warn: (_fields: object, message: string) => void warnings.push(message) },
     wait: async (ms) => void (time.ms += ms),
   });
-  const read = (token: string) => memberOf(token, provider, WALL_CLOCK);
+  const read = (token: string) => memberOf(token, provider, WALL_CLOCK, new Map());
   const outcome = (token: string) =>
     read(token).then(
       () => 'ok',

@@ -2,6 +2,7 @@
 import { createHash, createPublicKey, generateKeyPairSync, type JsonWebKey } from 'node:crypto';
 import { decodeJwt, decodeProtectedHeader, SignJWT, UnsecuredJWT } from 'jose';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { givenIn } from '../../../src/config/load.js';
 import { ask, scanBody, serviceWith, stopServices, type TestService } from '../../support/http-service.js';
 import {
   AUDIENCE,
@@ -16,6 +17,7 @@ const OWN_SECRET = 'a secret of thirty-two bytes, or more';
 const OWN_ISSUER = 'https://own.example';
 const SETTINGS = {
   WINNOW_AUTH_GROUPS: JSON.stringify(GROUPS),
+  WINNOW_AUTH_CLIENTS: JSON.stringify({ job: 'operator:*/*' }),
   WINNOW_AUTH_OIDC_NAME_CLAIM: 'email',
   WINNOW_AUTH_KEYS: `key sha256:${createHash('sha256').update('key').digest('hex')} admin`,
 };
@@ -104,7 +106,7 @@ describe('rights', () => {
     for (const token of [issued, await provider.sign({ groups: ['guests'], ...OWN_RIGHTS })]) {
       const { body } = await get('/v1/me', token);
       expect(body.grants).toMatchObject({ scopes: [], streams: [], stores: [], brokers: [], permissions: [] });
-      expect(body.notice).toContain('Your groups are "guests".');
+      expect(body.notice).toContain(`Your groups are "guests". They come from the token's claim groups.`);
       expect((await scan(token)).status).toBe(403);
       for (const path of ['/stats', '/v1/capabilities', '/v1/schemas'])
         expect(await get(path, token)).toMatchObject({
@@ -118,6 +120,36 @@ describe('rights', () => {
     expect((await get('/stats', await withSecret({ iss: OWN_ISSUER, ...OWN_RIGHTS }, OWN_SECRET))).status).toBe(200);
     const ofGroup = await withSecret({ iss: OWN_ISSUER, groups: ['operators'] }, OWN_SECRET);
     expect((await get('/stats', ofGroup)).status).toBe(403);
+  });
+});
+
+describe('auth.clients', () => {
+  const okta = { sub: 'job', cid: 'job' };
+  const cognito = { sub: 'job', client_id: 'job', token_use: 'access', aud: undefined };
+
+  it.each([
+    ["Okta's program", 200, okta],
+    ["Cognito's program", 200, cognito],
+    ['a person of that client', 403, { ...okta, sub: 'analyst' }],
+    ['a person at Okta whose login is the client id', 403, { ...okta, uid: '00u1' }],
+    ['that subject from another client', 403, { ...okta, cid: 'other' }],
+    ['that subject without a client', 403, { sub: 'job' }],
+    ['a group with the name of the client', 403, { groups: ['job'] }],
+    ['a client with the name of a group', 403, { sub: 'operators', cid: 'operators' }],
+    ['a person at Cognito', 401, { ...cognito, username: 'job', groups: ['operators'] }],
+    ['another program at Cognito', 401, { ...cognito, sub: 'other', client_id: 'other', groups: ['operators'] }],
+    ['the program with another audience', 401, { ...cognito, aud: ['api://default'] }],
+    ["Okta's program without an audience", 401, { ...okta, aud: undefined }],
+  ])('%s gets %i', async (_name, status, claims) => {
+    expect((await get('/stats', await provider.sign(claims))).status).toBe(status);
+  });
+
+  it('is reloaded, and a program that it lacks is told so', async () => {
+    const own = await serviceWith({ ...provider.settings, ...SETTINGS });
+    await own.renewAccess(async () => givenIn('auth.clients.ci = "operator:*/*"', provider.settings));
+    expect((await get('/stats', await provider.ciToken(), own)).status).toBe(200);
+    for (const claims of [okta, cognito])
+      expect((await get('/stats', await provider.sign(claims), own)).body.detail).toContain('auth.clients');
   });
 });
 
@@ -178,6 +210,7 @@ describe('a token is refused', () => {
     expect(status).toBe(401);
     expect(headers['www-authenticate']).toContain('invalid_token');
     expect(body.detail).toContain(detail);
+    await expect.poll(() => service.lines.at(-1)).toMatchObject({ outcome: 'unauthenticated', reason: body.detail });
     expect(text + JSON.stringify(service.lines)).not.toContain(token);
   });
 

@@ -82,9 +82,18 @@ export class SignOnStage {
     return visit;
   }
 
-  /** Fails if a token of the visit was in a URL, or is in the service's log, `localStorage` or a cookie. */
+  /**
+   * Fails if a token of the visit was in a URL, or is in the service's log, `localStorage` or a cookie. The URL for signing
+   * out may have one that the service refuses.
+   */
   async expectNoLeak({ page, urls, tokens }: Visit): Promise<void> {
-    const places = JSON.stringify([urls, this.stage.log, await page.context().storageState()]);
+    const shown = urls.map((url) => new URL(url));
+    for (const { searchParams } of shown.filter(({ pathname }) => pathname === '/session/end')) {
+      const headers = { authorization: `Bearer ${searchParams.get('id_token_hint')}` };
+      expect((await fetch(`${this.stage.address}/v1/me`, { headers })).status).toBe(401);
+      searchParams.delete('id_token_hint');
+    }
+    const places = JSON.stringify([shown, this.stage.log, await page.context().storageState()]);
     const secrets = tokens.flatMap((one) => [one.access_token, one.id_token, one.refresh_token]);
     expect(secrets).not.toEqual([]);
     expect(this.stage.log).toContain('"caller"');

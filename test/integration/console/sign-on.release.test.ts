@@ -6,7 +6,7 @@ import type { Page } from 'playwright-core';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { AUDIENCE, CONSOLE_CLIENT } from '../../support/identity-provider.js';
 import { expectLinkShown, KEY, leave, LINK, signIn, SignOnStage, type Visit } from './sign-on-stage.js';
-import { expectAccessible, expectSoon, expectTidy } from './stage.js';
+import { expectAccessible, expectSoon, expectTidy, pressAdvanced } from './stage.js';
 
 const trips = ({ urls }: Visit): URL[] => urls.filter(({ pathname }) => pathname === '/auth');
 const grantTypes = ({ grants }: Visit): unknown[] => grants.map((form) => form.get('grant_type'));
@@ -206,6 +206,73 @@ describe('with access tokens', () => {
     });
   });
 
+  it("after a sign-out that leaves the provider's session, the next sign-in asks who it is, and later ones don't", async () => {
+    const { page } = await scene.signedIn('searcher');
+    await page.getByRole('button', { name: 'Sign out' }).click();
+    await page.waitForURL(/session\/end/);
+    for (const enter of [(tab: Page) => signIn(tab, 'searcher'), leave]) {
+      const tab = await page.context().newPage();
+      await tab.goto(scene.console + LINK);
+      await enter(tab);
+      await expectLinkShown(tab);
+    }
+  });
+
+  describe('a sign-in that ends while a dialog is open', () => {
+    const question = (page: Page) => page.getByRole('dialog', { name: 'Sign in again' });
+
+    /** Submits a dialog after the provider has forgotten the owner. `changes` are the requests that it causes. */
+    async function submitted(group: string): Promise<{ page: Page; changes: string[] }> {
+      const { page } = await scene.visit();
+      await changeTokens(page, () => ({ refresh_token: 'withdrawn' }));
+      await signIn(page, 'owner');
+      await pressAdvanced(page, 'Give to a group');
+      await page.getByRole('dialog').locator('input').first().fill(group);
+      const button = page.getByRole('button', { name: 'Give the filter' });
+      await button.click({ trial: true });
+      const changes: string[] = [];
+      page.on('request', (sent) => void (sent.method() === 'PUT' && changes.push(sent.url())));
+      await page.context().clearCookies();
+      await nearEnd(page);
+      await button.dispatchEvent('click');
+      await question(page).waitFor();
+      return { page, changes };
+    }
+
+    async function answer(page: Page, account: string, button = 'Sign in'): Promise<void> {
+      const opened = page.context().waitForEvent('page');
+      await question(page).getByRole('button', { name: 'Sign in' }).click();
+      const tab = await opened;
+      await tab.getByLabel('Account').fill(account);
+      await Promise.all([tab.waitForEvent('close'), tab.getByRole('button', { name: button }).dispatchEvent('click')]);
+    }
+
+    it('goes on after a sign-in in another tab, also at the second try', async () => {
+      const { page, changes } = await submitted('typed-before');
+      await expectAccessible(page);
+      await page.clock.setSystemTime(Date.now());
+      await answer(page, '', 'Cancel');
+      await question(page).getByText('access_denied').waitFor();
+      await answer(page, 'owner');
+      await page.getByRole('dialog').getByText('token: process.env.WINNOW_TOKEN').waitFor();
+      expect(changes.join()).toContain('typed-before');
+    });
+
+    it("sends nothing in another person's name", async () => {
+      const { page, changes } = await submitted('never-made');
+      await page.clock.setSystemTime(Date.now());
+      await answer(page, 'searcher');
+      await page.getByRole('button', { name: 'Sign out searcher' }).waitFor();
+      expect(changes).toEqual([]);
+    });
+
+    it('uses the old token to its end if the person cancels', async () => {
+      const { page } = await submitted('made-anyway');
+      await question(page).getByRole('button', { name: 'Cancel' }).click();
+      await page.getByRole('dialog').getByText('token: process.env.WINNOW_TOKEN').waitFor();
+    });
+  });
+
   describe('a message names the cause', () => {
     it('of a token that stays opaque', async () => {
       const visit = await scene.visit();
@@ -308,6 +375,8 @@ describe('with ID tokens that last seconds', () => {
     scene.stage.write('orders', [{ value: '{"customer":"c-4711"}' }]);
     await page.getByText('Live: 1 new match').waitFor();
     expect(trips(visit).map(({ searchParams }) => searchParams.has('audience'))).toEqual([false]);
+    await page.getByRole('button', { name: 'Sign out' }).click();
+    await page.waitForURL(/session\/end/);
     await scene.expectNoLeak(visit);
   });
 });

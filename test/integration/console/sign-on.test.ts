@@ -50,6 +50,10 @@ it('brings a searcher to a shared link that the provider never sees, offers no c
   await page.getByLabel('API key or token').waitFor();
   expect(await page.evaluate('sessionStorage.length')).toBe(0);
   expect(urls.filter(({ pathname }) => pathname === '/token/revocation')).toHaveLength(2);
+  expect(Object.fromEntries(urls.find(({ pathname }) => pathname === '/session/end')!.searchParams)).toMatchObject({
+    id_token_hint: tokens[0]!.id_token,
+    logout_uri: scene.console,
+  });
   await scene.expectNoLeak(visit);
   await leave(page);
   await page.getByLabel('Account').waitFor();
