@@ -67,6 +67,7 @@ const AGAINST_LOSS = [
 /** Nobody gets a record or a field that their ACLs or their view keep from them. */
 const AGAINST_LEAKS = [
   // Who may read
+  'http/auth/single-sign-on.long',
   'integration/private-views/logins.long',
   'integration/private-views/requests.long',
   'integration/private-views/rights.long',

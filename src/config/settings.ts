@@ -228,7 +228,7 @@ export const SETTINGS = {
     }),
     jwt_key: text('', {
       isSecret: true,
-      doc: 'A secret of at least 32 bytes (HS256), a PEM public key (RS256, ES256), or a JWK set of up to 16 keys.',
+      doc: 'A secret of at least 32 bytes (HS256), or up to 16 keys as a JWK set or as PEM public keys (RS256, ES256).',
     }),
     jwt_issuer: text('', { doc: 'The expected `iss` claim. Required with tokens.' }),
     jwt_audience: text('', { doc: 'The expected `aud` claim. Required with tokens.' }),

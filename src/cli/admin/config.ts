@@ -70,7 +70,7 @@ async function checkFiles(config: Config): Promise<void> {
     const { fault } = await (await import('../../http/auth/tokens.js')).TokenReader.open(auth.jwt, WALL_CLOCK);
     if (fault !== undefined) STANDARD_OUTPUT.error(`warning: ${fault}`);
   }
-  if (auth.oidc !== undefined && auth.groups.size === 0)
+  if (auth.oidc !== undefined && auth.groups.size + auth.clients.size === 0)
     STANDARD_OUTPUT.error('warning: auth.groups is empty, so nobody who signs in at auth.oidc_issuer has any rights');
   if (kafka !== undefined) {
     (await import('../../listener/transport.js')).greeterOf(kafka, ignore, { renewals, onNames: ignore });

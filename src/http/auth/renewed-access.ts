@@ -1,11 +1,11 @@
 /**
- * Keeps `auth.keys`, `auth.groups` and `auth.jwt_key` current while the service runs
+ * Keeps `auth.keys`, `auth.groups`, `auth.clients` and `auth.jwt_key` current while the service runs
  * (docs/contract/logins.md).
  *
  * Invariants:
- * - A fault in one of the three doesn't hold back the others, and a faulty key doesn't keep a removed key alive.
+ * - A fault in one of them doesn't hold back the others, and a faulty key doesn't keep a removed key alive.
  * - A file that is still being written never widens rights.
- * - A table of groups is never used with another provider or claim than it was meant for.
+ * - A table of rights is never used with another provider or claim than it was meant for.
  * - A key is never used with another algorithm than it was meant for. As an HS256 secret, a public key would let
  *   anybody sign tokens.
  */
@@ -30,6 +30,7 @@ type Secret = 'keys' | 'jwt_key';
 const KEPT = {
   keys: 'the keys of callers stay as they were',
   groups: 'the rights of groups stay as they were',
+  clients: 'the rights of clients stay as they were',
   jwt_key: 'the keys of tokens stay as they were',
 } as const;
 
@@ -63,7 +64,7 @@ export class RenewedAccess {
     }
   }
 
-  /** Takes the three from the settings as they are now, and logs what came of it. Never rejects. */
+  /** Takes all four from the settings as they are now, and logs what came of it. Never rejects. */
   async reload(readGiven: () => Promise<GivenSettings>): Promise<void> {
     const { auth, renewals, log } = this.#deps;
     const reading = readGiven().then((given) => {
@@ -71,8 +72,8 @@ export class RenewedAccess {
       if (given.faults.length > 0) refuse('invalid_request', `configuration refused: ${given.faults.join('; ')}`);
       return given;
     });
-    for (const name of ['keys', 'groups', 'jwt_key'] as const) {
-      if ((name === 'groups' && !auth.oidc) || (name === 'jwt_key' && !auth.jwt)) continue;
+    for (const name of ['keys', 'groups', 'clients', 'jwt_key'] as const) {
+      if (name !== 'keys' && !(name === 'jwt_key' ? auth.jwt : auth.oidc)) continue;
       try {
         const fault = await this.#reloadOne(name, await reading);
         renewals.faults.set(`auth.${name}`, fault);
@@ -99,12 +100,13 @@ export class RenewedAccess {
       file === undefined
         ? (given.value('auth', name) ?? SETTINGS.auth[name].fallback)
         : accepted(name, readSecretFile(file));
-    if (name === 'groups') {
-      const groups = accepted(name, SETTINGS.auth.groups.read(written));
+    if (name === 'groups' || name === 'clients') {
+      const table = accepted(name, SETTINGS.auth[name].read(written));
       // An empty table gives nothing, so taking single sign-on out of the settings works at once.
-      if (groups.size > 0) this.#checkUnchanged(given, ['oidc_issuer', 'oidc_audience', 'oidc_groups_claim']);
-      keys.replaceGroups(groups);
-      return void log.info({ groups: groups.size }, 'rights of groups replaced');
+      if (table.size > 0) this.#checkUnchanged(given, ['oidc_issuer', 'oidc_audience', 'oidc_groups_claim']);
+      if (name === 'groups') keys.replaceGroups(table);
+      else keys.replaceClients(table);
+      return void log.info({ [name]: table.size }, `rights of ${name} replaced`);
     }
     if (name === 'jwt_key') this.#checkUnchanged(given, ['jwt_algorithm', 'jwt_issuer', 'jwt_audience']);
     let fault: string | undefined;

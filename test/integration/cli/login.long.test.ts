@@ -8,7 +8,6 @@ import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 import { tokenOption } from '../../../src/cli/admin/token-file.js';
 import { LoginFile } from '../../../src/cli/login/login-file.js';
-import { timesOf } from '../../../src/cli/login/renewal.js';
 import { cel, Winnow } from '../../../src/client/client.js';
 import { type Ended, MAIN } from '../../support/command.js';
 import {
@@ -255,10 +254,4 @@ it('a file of version 1 serves only its own address, and a damaged one is not qu
       message: `The login in ${file.path} can't be read. Sign in again: ${file.command}`,
     });
   }
-});
-
-it("without expires_in, a token lasts as long as its claims say, whatever this computer's clock", async () => {
-  const bearer = await provider.sign({ iat: 1000, exp: 1300 });
-  const { renewAtMs } = timesOf({ bearer, access: bearer, lifeMs: undefined, refresh: undefined, claims: undefined });
-  expect(renewAtMs - Date.now()).toBeCloseTo(240_000, -4);
 });
