@@ -87,7 +87,7 @@ export class KafkaListener {
       onNewBroker: (nodeId) => this.warnOfCertificate(this.certified?.brokerFault(nodeId)),
     });
     const watch = { renewals, onNames: (names: CertifiedNames) => this.useNames(names) };
-    this.greet = greeterOf(settings, (reason) => this.warn(CLOSED, reason), watch);
+    this.greet = greeterOf(settings, (reason, client) => this.warn(CLOSED, reason, client), watch);
     if (settings.logins_file !== '') followLoginsFile(settings, renewals, (table) => this.useLogins(table));
     this.context = {
       settings,

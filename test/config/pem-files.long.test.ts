@@ -1,5 +1,6 @@
 /** PEM files as people paste them, and certificates that are out of date. */
 import { execSync } from 'node:child_process';
+import { createPublicKey } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, afterEach, expect, it, vi } from 'vitest';
@@ -8,7 +9,8 @@ import { Renewals } from '../../src/config/renewals.js';
 import { readTlsFiles } from '../../src/config/tls-files.js';
 import { WALL_CLOCK } from '../../src/core/clock.js';
 import { makeIdentity } from '../support/certificates.js';
-import { newFolder, removeFolders } from '../support/scan/column-store.js';
+import { winnow } from '../support/command.js';
+import { newFolder, removeFolders, writeUnder } from '../support/scan/column-store.js';
 
 afterAll(removeFolders);
 afterEach(() => void vi.restoreAllMocks());
@@ -125,4 +127,34 @@ it('only warns of a pair that PostgreSQL may not need, and still renews its auth
   const { renew, warnings } = followed({ ca: A.cert, cert: A.cert }, followCatalog);
   expect(warnings).toEqual([expect.stringContaining('needs a key')]);
   expect(await renew({ ca: `  ${B.cert}` })).toEqual({ ca: B.cert, cert: A.cert });
+});
+
+it('config check names each file with a block that is left out, in every setting', async () => {
+  const [folder, paths] = [newFolder(), [] as string[]];
+  const file = (text = damaged(B.cert) + A.cert): string => {
+    paths.push(writeUnder(folder, `${paths.length}.pem`, text));
+    return paths.at(-1)!;
+  };
+  const client = `bootstrap.servers=127.0.0.1:1\nsecurity.protocol=SSL\nssl.truststore.location=${file()}`;
+  const logins = `["CN=a"]\ncert = "${file(A.cert + B.cert)}"\nkey = "${file(A.key + B.key)}"`;
+  const settings = `
+    catalog.url = "postgres://127.0.0.1:1/c?sslrootcert=${file()}"
+    brokers.iggy = "iggys://u:p@127.0.0.1:1?ca=${file()}"
+    brokers.client = "file:${writeUnder(folder, 'client.properties', client)}"
+    schemas.registry_url = "https://127.0.0.1:1?ca=${file()}"
+    [auth]
+    jwt_algorithm = "ES256"
+    jwt_issuer = "i"
+    jwt_audience = "a"
+    jwt_key_file = "${file(createPublicKey(A.key).export({ type: 'spki', format: 'pem' }) + B.cert)}"
+    [kafka]
+    listen = "127.0.0.1:0"
+    broker = "kafkas://127.0.0.1:1?ca=${file()}"
+    logins_file = "${writeUnder(folder, 'logins.toml', logins)}"
+    tls_ca = "${file()}"
+    tls_cert = "${file(ENDED.cert)}"
+    tls_key = "${file(ENDED.key + B.key)}"`;
+  const { code, error } = await winnow(['config', 'check', '--config', writeUnder(folder, 'w.toml', settings)]);
+  for (const path of paths) expect(error).toContain(path);
+  expect(code).toBe(0);
 });

@@ -54,7 +54,9 @@ async function run(
 ): Promise<void> {
   process.exitCode = await guarded(`catalog ${name}`, STANDARD_OUTPUT, async () => {
     const config = await readConfig(options);
-    return work({ ...config.catalog, warn: (message) => STANDARD_OUTPUT.error(`warning: ${message}`) }, config);
+    const { followCatalog } = await import('../../config/followed-tls.js');
+    const warn = (message: string): void => STANDARD_OUTPUT.error(`warning: ${message}`);
+    return work({ ...config.catalog, warn, followTls: followCatalog }, config);
   });
 }
 

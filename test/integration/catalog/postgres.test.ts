@@ -156,7 +156,7 @@ describe('sslmode', () => {
     ['ssl=true', 'allow', 'TLS to PostgreSQL failed'],
   ])('"%s" where the other end has "%s": %s', async (query, offered, expected) => {
     const url = `${urls[offered]}?${query.replace('cert=', `cert=${server.folder}/`)}`;
-    // A command leaves the files to the driver, and the service follows them.
+    // Followed files must give the same result as those that the driver reads.
     for (const follow of [undefined, (paths) => followCatalog(paths, new Renewals(SILENT))])
       expect(await connectOnce(poolOf(planPostgres(url, {}, follow)))).toContain(expected);
   });
