@@ -1,7 +1,8 @@
 /** The parts of `winnow grep` that need no process: paths, tables, counts, times and the line on a terminal. */
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { Columns, csvLine } from '../../src/cli/search/grep/columns.js';
-import { isQuick, questionOf, textOffer, timeAdvice } from '../../src/cli/search/grep/question.js';
+import { timeAdvice, timeUsAt } from '../../src/cli/search/grep/line-times.js';
+import { isQuick, questionOf, textOffer } from '../../src/cli/search/grep/question.js';
 import { GrepStatus } from '../../src/cli/search/grep/status.js';
 import { Tally } from '../../src/cli/search/grep/tally.js';
 import { microsOf, timeNotes } from '../../src/cli/search/time-options.js';
@@ -37,7 +38,7 @@ describe('paths', () => {
   it.each([
     ['request-id', 'write payload["request-id"].'],
     ['@timestamp', 'write payload["@timestamp"].'],
-    ['record.size', 'A record has record.key, '],
+    ['record.weight', 'A record has record.key, '],
     ['record.value', 'Did you mean payload?'],
     ['headers.x-b3.trace-id', 'Did you mean headers["x-b3.trace-id"]?'],
   ])('refuse %s with advice', (path, advice) => {
@@ -173,14 +174,30 @@ describe('times', () => {
   });
 
   it.each([
-    ['{"id":1769846400,"ts":1769846400000}', 'timestamp(ts, "ms")'],
-    ['{"msg":"a","@timestamp":"2026-01-31T08:00:00Z"}', 'timestamp(payload["@timestamp"])'],
-    [undefined, 'timestamp(FIELD)'],
-  ])('become a test of the field that %s has', (json, term) => {
-    expect(timeAdvice(asked('true', { since: '2026-01-01T00:00:00Z' }), json)).toContain(
-      `: ${term} >= timestamp("2026-01-01T00:00:00.000Z")`,
-    );
+    ['{"id":1769846400,"ts":1769846400000}', 'ts'],
+    ['{"msg":"a","@timestamp":"2026-01-31T08:00:00Z"}', `'payload["@timestamp"]'`],
+    [undefined, 'PATH'],
+  ])('come with an offer of the field that %s has', (json, field) => {
+    expect(timeAdvice(json)).toContain(`--time-field ${field}`);
   });
+
+  it.each([
+    '"2026-01-31T09:00:00.25+01:00"',
+    '"2026-01-31 08:00:00.250"',
+    '1769846400.25',
+    '1769846400250',
+    '"1769846400250000"',
+    '1769846400250000999',
+  ])('are read from a field with %s', (value) => {
+    expect(timeUsAt(`{"a":{"t":${value}}}`, ['a', 't'])).toBe(1769846400250000);
+  });
+
+  it.each(['12', '"5m"', '"14:30"', 'null', '[1769846400]', '"2026-02-30T00:00:00Z"'])(
+    'are not read from %s',
+    (value) => {
+      expect(timeUsAt(`{"t":${value}}`, ['t'])).toBeUndefined();
+    },
+  );
 });
 
 describe('text', () => {

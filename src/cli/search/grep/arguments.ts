@@ -8,6 +8,7 @@ export interface GrepArguments extends InputArguments, ClusterArguments, FilterA
   readonly fixedStrings?: boolean;
   readonly ignoreCase?: boolean;
   readonly since?: string;
+  readonly timeField?: string;
   readonly readToEnd?: boolean;
   readonly newest?: boolean;
   readonly select?: string;

@@ -90,11 +90,13 @@ export class Columns {
     return row;
   }
 
-  /** Returns the rows to count, or undefined if `payloadOf` does. */
-  async rowsOf(found: GrepMatch, payloads: Payloads, takesText: boolean): Promise<Row[] | undefined> {
+  /** Returns the rows to count, or undefined if `payloadOf` does. `timeUs` is for a line, which has no time of its own. */
+  async rowsOf(found: GrepMatch, payloads: Payloads, takesText: boolean, timeUs?: number): Promise<Row[] | undefined> {
     const { spec } = this;
     const record = await this.read(found, payloads, takesText);
-    const rows = record?.counted(spec.fields, this.misses).rows.map((row) => withInterval(spec, record.timeUs, row));
+    const rows = record
+      ?.counted(spec.fields, this.misses)
+      .rows.map((row) => withInterval(spec, timeUs ?? record.timeUs, row));
     rows?.forEach((row) => this.noteRow(row));
     return rows;
   }

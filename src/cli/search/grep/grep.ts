@@ -126,6 +126,10 @@ export function register(program: Command): void {
   ]);
   untilOption(command, 'only records before a time');
   addOptions(command, 'topics', [
+    new Option(
+      '--time-field <path>',
+      'for JSON lines: the field that --since, --until and --every read; default: time',
+    ),
     new Option('--read-to-end', 'with --until: look for older records up to the end, however late they were written'),
   ]);
   addOptions(command, 'faults', [

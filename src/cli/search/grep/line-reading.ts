@@ -16,7 +16,7 @@ import { otherTextKind } from '../../input/text-kind.js';
 import { troubleText } from '../../input/trouble.js';
 import { EncodingWatch } from './encoding.js';
 import type { InputReports } from './input-reports.js';
-import { timeAdvice } from './question.js';
+import { DEFAULT_TIME_FIELD, timeAdvice, timeUsAt } from './line-times.js';
 import { sampleLines } from './sampling.js';
 import type { Selection } from './selection.js';
 import type { GrepRun } from './shared.js';
@@ -27,8 +27,6 @@ const NO_WAY_BACK =
   'For its last matches, leave out --newest and -m, and add | tail -n 20.';
 
 const NO_KEYS = '--latest needs the keys of a Kafka log, and this input has none.';
-
-const NO_TIMES = '--every needs the times of a Kafka or Iggy log, and this input has none.';
 
 export class LineReading {
   private readonly run: GrepRun;
@@ -51,11 +49,10 @@ export class LineReading {
     const { options, question, columns, sample, workers, printer } = run;
     if (options.newest === true) refuse('invalid_request', NO_WAY_BACK);
     if (options.latest === true) refuse('invalid_request', NO_KEYS);
-    if (options.every !== undefined) refuse('invalid_request', NO_TIMES);
     if (reports.isOpen)
       await printer.message(`${reports.whole.origin.name}: the file was rotated; reading from its start`);
     reports.open();
-    const hasSpans = file !== undefined && mayReadSpans(question, columns?.names);
+    const hasSpans = file !== undefined && run.timePath === undefined && mayReadSpans(question, columns?.names);
     let isFirst = true;
     try {
       for await (const chunk of hasSpans ? this.withSpans(chunks, file) : chunks) {
@@ -124,20 +121,24 @@ export class LineReading {
     return schemas === undefined || rows.fields.every(({ root }) => root === 'payload') ? rows : undefined;
   }
 
-  /** The first chunk shows whether the text is of another kind, such as CSV, and which field could stand for a time. */
+  /** The first chunk shows whether the text is of another kind, such as CSV, and whether its records have times. */
   private async lookAtFirst(chunk: LineChunk): Promise<void> {
-    const { options, question, payloads, printer } = this.run;
+    const { options, question, payloads, printer, timePath } = this.run;
     const report = this.reports.whole;
     const isHiding = hidesFields(question.filter);
     if (chunk.next !== undefined && options.codec !== 'text')
       report.otherKind = otherTextKind(chunk.bytes, isHiding ? HIDING_CODECS : undefined);
-    if ((question.sinceUs ?? question.untilUs) === undefined) return;
-    const example = isHiding ? undefined : await payloads.readable(chunk.record(0));
-    const advice = timeAdvice(question, example?.json);
-    if (question.sinceUs !== undefined) {
-      this.reports.dropCount();
-      refuse('invalid_request', `--since needs the times of a Kafka or Iggy log, and this input has none. ${advice}`);
+    if (timePath === undefined || this.selection.timePath !== undefined) return;
+    const { json } = await payloads.readable(chunk.record(0));
+    if (options.timeField !== undefined || timeUsAt(json, timePath) !== undefined) {
+      this.selection.timePath = timePath;
+      return;
     }
-    await printer.message(`${report.origin.name}: --until has no effect, because this input has no times. ${advice}`);
+    const lack = `the first record has none in \`${DEFAULT_TIME_FIELD}\`. ${timeAdvice(isHiding ? undefined : json)}`;
+    if ((options.since ?? options.every) !== undefined) {
+      this.reports.dropCount();
+      refuse('invalid_request', `${options.since ? '--since' : '--every'} needs the times of the records, and ${lack}`);
+    }
+    await printer.message(`${report.origin.name}: --until has no effect without times, and ${lack}`);
   }
 }

@@ -4,7 +4,7 @@
  * For example, `records` go to the selection, `progress` to the status line, and the `problem` of a partition that
  * can't be read to the report of its topic.
  */
-import { Refusal } from '../../../core/error-codes.js';
+import { Refusal, refuse } from '../../../core/error-codes.js';
 import type { CountedRun } from '../../../scan/pages/plain-page.js';
 import type { SearchEnd, SearchEvent, SearchProblem, SearchQuery, SearchStatus } from '../../../search/query.js';
 import { tornText } from '../../faults.js';
@@ -20,6 +20,9 @@ import type { GrepRun } from './shared.js';
 type Shown = Record<'examined' | 'selected' | 'unvalidated', number>;
 
 const NOTHING_SHOWN: Shown = { examined: 0, selected: 0, unvalidated: 0 };
+
+const OWN_TIMES =
+  '--time-field is for lines, and a Kafka or Iggy log has its own times. Leave it out, or test timestamp(FIELD) in the expression.';
 
 export class LogReading {
   private readonly run: GrepRun;
@@ -70,6 +73,7 @@ export class LogReading {
     const { selection, reports } = this;
     const { search, remote, options } = this.run;
     if (options.skipPrefix === true) await reports.whole.say('--skip-prefix has no effect on a Kafka or Iggy log');
+    if (options.timeField !== undefined) refuse('invalid_request', OWN_TIMES);
     const rows = selection.countedRows;
     const countBy = rows && { rows, take: (run: CountedRun) => selection.takeRun(run) };
     const limit = selection.limit === Infinity ? undefined : selection.limit;

@@ -48,6 +48,8 @@ async function exactNotes(run: GrepRun): Promise<string[]> {
     return [`the searched range has no ${outcome.isHeldBack ? 'visible ' : ''}record with such a partition and offset`];
   if (status.examined === 0 && (question.sinceUs ?? question.untilUs) !== undefined)
     return [`that time range has no ${outcome.isHeldBack ? 'visible ' : ''}records`];
+  if (status.selected === 0 && outcome.hasMatchOutOfRange)
+    return ['there are matches, but none with a time in that range'];
   if (options.faults === true) {
     const hasChecked = status.selected > 0 || readsPayload(payloads.filter.root) || hidesFields(question.filter);
     return hasChecked ? notes : [...notes, NOTHING_READ];

@@ -5,7 +5,6 @@ import { CEL_MARK } from '../../../core/filter-mark.js';
 import { hidesFields } from '../../../core/options/filter-options.js';
 import { shellWord } from '../../../core/shell-word.js';
 import { EXPRESSIONS } from '../../../filter/dialect/dialects.js';
-import { parseTime } from '../../../filter/term-times.js';
 import { filterOf, type GivenFilter } from '../../filter-options.js';
 import type { GrepArguments } from './arguments.js';
 import { wordsBeyondAscii } from './encoding.js';
@@ -24,7 +23,7 @@ export interface GrepQuestion {
   readonly readsToEnd: boolean;
 }
 
-const { fieldText, literalText } = EXPRESSIONS.writing!;
+const { literalText } = EXPRESSIONS.writing!;
 
 /** A call of any function but these few, which cost little beside validation. */
 const COSTLY_CALL = /\b(?!(has|contains|startsWith|endsWith|size)\()\w+\(/;
@@ -116,21 +115,4 @@ function offerOf(text: string): string {
   if (masked(text) !== text) return 'To search for this as text, add -F.';
   const word = /^[\w@%+=:,./-]+$/.test(text) ? text : shellWord(text);
   return `To search for this as text, give -F ${text.startsWith('-') ? '-- ' : ''}${word}`;
-}
-
-/** Says what to write for lines in place of `--since` and `--until`. `json` is a record that may have a time. */
-export function timeAdvice({ sinceUs, untilUs }: GrepQuestion, json = 'null'): string {
-  const members = Object.entries(JSON.parse(json) ?? {});
-  const time = members.map(([name, value]) => timeTerm(name, value)).find(Boolean) ?? 'timestamp(FIELD)';
-  const test = (relation: string, us: number | undefined): string[] =>
-    us === undefined ? [] : [`${time} ${relation} timestamp("${new Date(us / 1000).toISOString()}")`];
-  return `Test a field in the expression instead: ${[...test('>=', sinceUs), ...test('<', untilUs)].join(' && ')}`;
-}
-
-function timeTerm(name: string, value: unknown): string | undefined {
-  if (typeof value === 'string') return parseTime(value) && `timestamp(${fieldText([name])})`;
-  if (typeof value !== 'number' || !/time|date|^ts?$|(_a|A)t$/.test(name)) return undefined;
-  // From 2001 to 2286, a count of seconds has 10 digits.
-  const unit = ['s', 'ms', 'us', 'ns'][(value.toFixed(0).length - 10) / 3];
-  return unit && `timestamp(${fieldText([name])}, "${unit}")`;
 }

@@ -18,6 +18,7 @@ import { withTopics } from './addresses.js';
 import type { GrepArguments } from './arguments.js';
 import { columnsOf } from './columns.js';
 import { InputGrep } from './input.js';
+import { timePathOf } from './line-times.js';
 import { notesOf } from './notes.js';
 import { GrepPrinter } from './print.js';
 import { isQuick, isRewritten, questionOf, refuseExpression } from './question.js';
@@ -47,6 +48,7 @@ export async function runGrep(
   const { filter } = question;
   for (const note of timeNotes(options)) WARNINGS_OUTPUT.error(note);
   const columns = columnsOf(options);
+  const timePath = timePathOf(options);
   const most = options.maxCount === undefined ? Infinity : countOf(options.maxCount, '--max-count');
   const remote = winnow && (await (await import('../../remote/grep.js')).remoteGrep(winnow, files, question));
   const list = new InputList(remote ? [] : files, options, { takesBrokers: true });
@@ -80,6 +82,7 @@ export async function runGrep(
       question,
       payloads,
       columns,
+      timePath,
       status,
       workers,
       remote,
@@ -96,6 +99,7 @@ export async function runGrep(
         isHeldBack: false,
         hasMetLimit: false,
         hasMismatch: false,
+        hasMatchOutOfRange: false,
         hasToldOfRegistry: false,
       },
       lastNotes: new Set(),

@@ -5,12 +5,14 @@
  * For example, with `-m 2` and the records match, bad, match, match, it prints the first, reports the second, prints
  * the third, and stops. The readers see that in `signal`.
  */
+import type { Path } from '../../../core/record/path.js';
 import type { CountedRun } from '../../../scan/pages/plain-page.js';
 import type { RowSpec } from '../../../scan/plan/spec.js';
 import { TOO_LARGE_DECODED } from '../../faults.js';
 import { troubleText } from '../../input/trouble.js';
 import { isTooLarge } from '../payloads.js';
 import type { InputReports } from './input-reports.js';
+import { DEFAULT_TIME_FIELD, timeUsAt } from './line-times.js';
 import { faultOf, noteMissingSchema } from './record-faults.js';
 import type { GrepMatch, GrepResult } from './search.js';
 import type { GrepRun } from './shared.js';
@@ -18,6 +20,8 @@ import type { GrepRun } from './shared.js';
 export class Selection {
   /** The matches after which the input ends, or Infinity. */
   readonly limit: number;
+  /** Set for lines whose times are read from a field. Workers know nothing of it, so they must not count. */
+  timePath: Path | undefined;
   private readonly run: GrepRun;
   private readonly reports: InputReports;
   private readonly stopping = new AbortController();
@@ -54,6 +58,7 @@ export class Selection {
   /** The rows by which workers count. `-m` and `--strict` end at a certain record, so they take each one in its turn. */
   get countedRows(): RowSpec | undefined {
     const { options, columns, tally, limit } = this.run;
+    if (this.timePath !== undefined) return undefined;
     return tally !== undefined && limit === Infinity && options.strict !== true ? columns!.spec : undefined;
   }
 
@@ -84,7 +89,9 @@ export class Selection {
         continue;
       }
       try {
-        const counted = tally && (await columns!.rowsOf(found, payloads, question.isText));
+        const timeUs = this.timePath && timeUsAt((await payloads.readable(found)).json, this.timePath);
+        if (this.timePath !== undefined && !(await this.isInRange(found, timeUs))) continue;
+        const counted = tally && (await columns!.rowsOf(found, payloads, question.isText, timeUs));
         const row = tally ? undefined : columns && (await columns.rowOf(found, payloads, question.isText));
         if (columns !== undefined && (counted ?? row) === undefined) {
           const fault = (await payloads.decodingFault(found))!;
@@ -144,6 +151,21 @@ export class Selection {
   takeCount(topic: string | undefined, matched: number): void {
     this.reports.of(topic).selected = matched;
     this.selected += matched;
+  }
+
+  /** A line without a time may belong to the range, so it is reported as a bad record. */
+  private async isInRange(found: GrepMatch, timeUs: number | undefined): Promise<boolean> {
+    const { options, question, outcome } = this.run;
+    const { sinceUs, untilUs } = question;
+    if ((sinceUs ?? untilUs) === undefined) return true;
+    if (timeUs === undefined) {
+      const fault = { reason: 'no_time', detail: `no time in \`${options.timeField ?? DEFAULT_TIME_FIELD}\`` };
+      await this.reports.whole.skip(found, fault.reason, async () => fault);
+    } else if (timeUs >= (sinceUs ?? -Infinity) && timeUs < (untilUs ?? Infinity)) {
+      return true;
+    }
+    outcome.hasMatchOutOfRange = true;
+    return false;
   }
 
   private meetLimit(): void {

@@ -1,4 +1,5 @@
 /** What the inputs of one run of `winnow grep` share. */
+import type { Path } from '../../../core/record/path.js';
 import type { SearchQuery } from '../../../search/query.js';
 import type { Adviser } from '../../faults.js';
 import type { CompilingEngine } from '../../local-engine.js';
@@ -24,6 +25,8 @@ export interface GrepRun extends SpanRun {
   readonly remote: RemoteGrep | undefined;
   readonly payloads: Payloads;
   readonly columns: Columns | undefined;
+  /** Where lines have their time, if an option asks for it. */
+  readonly timePath: Path | undefined;
   readonly tally: Tally | undefined;
   readonly printer: GrepPrinter;
   readonly status: GrepStatus;
@@ -32,7 +35,13 @@ export interface GrepRun extends SpanRun {
   readonly rewrittenSample: WhySample | undefined;
   readonly advise: Adviser;
   readonly outcome: Record<
-    'hasTrouble' | 'isCutShort' | 'isHeldBack' | 'hasMetLimit' | 'hasMismatch' | 'hasToldOfRegistry',
+    | 'hasTrouble'
+    | 'isCutShort'
+    | 'isHeldBack'
+    | 'hasMetLimit'
+    | 'hasMismatch'
+    | 'hasMatchOutOfRange'
+    | 'hasToldOfRegistry',
     boolean
   >;
   /** What to say once the result is printed. */

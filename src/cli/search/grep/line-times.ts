@@ -1,0 +1,54 @@
+/** Lines have no times of their own, so `--since`, `--until` and `--every` read them from a field. */
+import { refuse } from '../../../core/error-codes.js';
+import { stringOf, textAt } from '../../../core/json/text-at.js';
+import type { Path } from '../../../core/record/path.js';
+import { shellWord } from '../../../core/shell-word.js';
+import { EXPRESSIONS } from '../../../filter/dialect/dialects.js';
+import { type Nanos, parseTime, timeOfCount } from '../../../filter/term-times.js';
+import { rowFieldOf } from '../../../scan/count/fields.js';
+import type { GrepArguments } from './arguments.js';
+
+/** That of the audit and the service's log, and of pino and Go's slog. */
+export const DEFAULT_TIME_FIELD = 'time';
+
+/** By the digits that a count has from 2001 to 2286. */
+const UNITS: Readonly<Record<number, string>> = { 10: 's', 13: 'ms', 16: 'us', 19: 'ns' };
+
+/** Returns undefined if no option asks for times. */
+export function timePathOf({ since, until, every, timeField }: GrepArguments): Path | undefined {
+  if ((since ?? until ?? every) === undefined) {
+    if (timeField !== undefined) refuse('invalid_request', '--time-field needs --since, --until or --every.');
+    return undefined;
+  }
+  const { root, path, inner } = rowFieldOf(timeField ?? DEFAULT_TIME_FIELD, '--time-field');
+  if (root === 'payload' && inner === undefined) return path;
+  return refuse('invalid_request', `--time-field takes one field of the payload, such as meta.ts, not "${timeField}".`);
+}
+
+/** Returns microseconds since 1970, or undefined if the payload has no time there. */
+export function timeUsAt(json: string | undefined, path: Path): number | undefined {
+  const value = textAt(json, path) ?? '';
+  const time = timeOf(value.startsWith('"') ? stringOf(value) : value);
+  return time && Number(time.nanos / 1000n);
+}
+
+/** A time without a zone is in UTC, as in the options. */
+function timeOf(text: string): Nanos | undefined {
+  const [, whole = '', fraction] = /^(\d+)(\.\d+)?$/.exec(text) ?? [];
+  const unit = UNITS[whole.length];
+  if (unit === undefined) return parseTime(text) ?? parseTime(`${text}Z`);
+  return timeOfCount(fraction === undefined ? BigInt(whole) : Number(text), unit);
+}
+
+/** Offers a field of this payload for `--time-field`. A number may be an id, so its name must fit too. */
+export function timeAdvice(json = 'null'): string {
+  const [found] =
+    Object.entries(JSON.parse(json) ?? {}).find(
+      ([name, value]) =>
+        typeof value !== 'object' &&
+        (Number.isNaN(Number(value)) || /time|date|^ts?$|(_a|A)t$/i.test(name)) &&
+        timeOf(String(value)) !== undefined,
+    ) ?? [];
+  const field = found === undefined ? 'PATH' : shellWord(EXPRESSIONS.writing!.fieldText([found]));
+  return `Name the field that has the time: --time-field ${field}`;
+}
