@@ -81,6 +81,8 @@ export interface Revision extends Definition {
   readonly filter_id: number;
   readonly revision: number;
   readonly created_at_micros: number;
+  /** The `author` of the operation that saved it. A group's policy leaves it out. */
+  readonly created_by?: string;
   readonly enabled: boolean;
 }
 
@@ -192,6 +194,8 @@ export interface Operation {
   /** Non-zero, 128 bits, decimal text. A retry with the same id, caller and mutation returns the first outcome. */
   readonly operation_id: string;
   readonly caller: string;
+  /** The caller's name for people, if it has one. It isn't compared on a retry. */
+  readonly author?: string | undefined;
   readonly mutation: Mutation;
   /**
    * Rejects the mutation with `conflict` unless the `changed_at` of its filter or group is one of these. It isn't

@@ -35,13 +35,15 @@ export class Change {
   readonly nowMicros: number;
   /** Changed in place, and saved at the end. */
   readonly counters: Counters;
+  readonly author: string | undefined;
   #isMade = false;
 
-  constructor(sql: Sql, limits: CatalogLimits, nowMicros: number, counters: Counters) {
+  constructor(sql: Sql, limits: CatalogLimits, nowMicros: number, counters: Counters, author?: string) {
     this.sql = sql;
     this.limits = limits;
     this.nowMicros = nowMicros;
     this.counters = counters;
+    this.author = author;
   }
 
   /** True if anything was written. A change with nothing to do doesn't advance the position. */
@@ -101,8 +103,13 @@ export class Change {
 }
 
 /** Begins a change. The transaction is exclusive, so the counters can't change underneath it. */
-export async function beginChange(sql: Sql, limits: CatalogLimits, nowMicros: number): Promise<Change> {
-  return new Change(sql, limits, nowMicros, await readCounters(sql));
+export async function beginChange(
+  sql: Sql,
+  limits: CatalogLimits,
+  nowMicros: number,
+  author?: string,
+): Promise<Change> {
+  return new Change(sql, limits, nowMicros, await readCounters(sql), author);
 }
 
 /** How many numbers to skip. It is random, because two restores of one backup know nothing of each other. */

@@ -66,6 +66,11 @@ export function checkLogIdentity(identity: string): void {
     });
 }
 
+/** For text that the caller can't correct, such as the name in its token. */
+export function storableText(text: string): string {
+  return text.split(UNSTORABLE).join('\uFFFD');
+}
+
 /** Throws `invalid_request` for text that one of the databases couldn't store unchanged. */
 export function checkText(text: string, field: string): void {
   if (UNSTORABLE.test(text)) {

@@ -7,7 +7,7 @@ import type { Definition, Revision } from './catalog.js';
 import type { Change } from './change.js';
 import { REVISION_COLUMNS } from './db/columns.js';
 import type { Sql, SqlRow } from './db/database.js';
-import { checkText } from './naming.js';
+import { checkText, storableText } from './naming.js';
 import { revisionOf } from './rows.js';
 import { selectionOf } from './selection.js';
 
@@ -45,9 +45,10 @@ export async function insertRevision(
   { definition, beside, bytes, selection }: Encoded,
 ): Promise<Revision> {
   const { dialect, filter_text, digest, options } = definition;
+  const created_by = change.author && storableText(change.author);
   await change.sql.run(
     'INSERT INTO filter_revisions (filter_id, revision, dialect, filter_text, digest, options, beside, selection, ' +
-      'created_at_micros, enabled) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, 1)',
+      'created_at_micros, created_by, enabled) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, 1)',
     filterId,
     revision,
     dialect,
@@ -57,6 +58,7 @@ export async function insertRevision(
     beside,
     selection,
     change.nowMicros,
+    created_by ?? null,
   );
   change.counters.revision_bytes += bytes;
   return {
@@ -68,6 +70,7 @@ export async function insertRevision(
     options,
     beside: definition.beside,
     created_at_micros: change.nowMicros,
+    ...(created_by !== undefined && { created_by }),
     enabled: true,
   };
 }

@@ -36,6 +36,7 @@ export function revisionOf(row: SqlRow): Revision {
     revision: integerOf(row, 'revision'),
     ...definitionOfRow(row),
     created_at_micros: integerOf(row, 'created_at_micros'),
+    ...(typeof row['created_by'] === 'string' && { created_by: row['created_by'] }),
     enabled: integerOf(row, 'enabled') === 1,
   };
 }

@@ -248,7 +248,7 @@ class SqlCatalog implements Catalog {
     const { mutation, checked_against } = operation;
     if (mutation.kind === 'put_view' && checked_against !== undefined)
       await checkStillLast(sql, mutation, checked_against);
-    const change = await beginChange(sql, this.#settings.limits, this.#nowMicros());
+    const change = await beginChange(sql, this.#settings.limits, this.#nowMicros(), operation.author);
     const removed = await removedBy(sql, mutation);
     const outcome = await outcomeOf(change, operation);
     await change.save();

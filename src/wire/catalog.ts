@@ -148,6 +148,9 @@ export const RevisionSchema = Type.Object({
     description: 'The options that were sent next to the filter, such as `codec`.',
   }),
   created_at_micros: Uint53,
+  created_by: Type.Optional(
+    Type.String({ description: "Who saved it, if known: the key's name, or the token's user." }),
+  ),
   enabled: Type.Boolean(),
 });
 

@@ -7,7 +7,7 @@ export const FILTER_COLUMNS = `id, name, description, state, owner_stream, owner
   revision, revision_bytes, changed_at`;
 
 export const REVISION_COLUMNS = `filter_id, revision, dialect, filter_text, digest, options, beside, selection,
-  created_at_micros, enabled`;
+  created_at_micros, created_by, enabled`;
 
 /** Of "group_identities", which the query must call "g". */
 export const GROUP_COLUMNS = `g.identity, g.stream, g.topic, g.group_name, g.source_generation, g.group_id,

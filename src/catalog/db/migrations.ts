@@ -140,6 +140,9 @@ const VIEW_INDEXES: readonly string[] = [
   `CREATE INDEX fault_revisions ON filter_revisions (filter_id) WHERE beside LIKE '%"faults_of":%'`,
 ];
 
+/** It is NULL without authentication, and for what an earlier release saves. */
+const REVISION_AUTHORS: readonly string[] = ['ALTER TABLE filter_revisions ADD COLUMN created_by TEXT'];
+
 export interface Migration {
   /** They must work in both databases. */
   readonly statements: readonly string[];
@@ -159,6 +162,7 @@ export const MIGRATIONS: readonly Migration[] = [
   { statements: PAST_VIEWS, oldest: 5 },
   { statements: GROUP_STARTS, oldest: 5 },
   { statements: VIEW_INDEXES, oldest: 5 },
+  { statements: REVISION_AUTHORS, oldest: 5 },
 ];
 
 /** The first schema that has epochs. */

@@ -196,9 +196,13 @@ async function show(access: ServiceAccess, name: string, options: ShowArguments)
     stateOf(one),
     one.dialect,
     one.digest.slice(0, DIGEST_SHOWN),
+    shown(one.created_by ?? '-'),
   ]);
   output.out('');
-  for (const line of aligned([['revision', 'created', 'state', 'language', 'digest'], ...rows], [1, 2, 3, 4])) {
+  for (const line of aligned(
+    [['revision', 'created', 'state', 'language', 'digest', 'by'], ...rows],
+    [1, 2, 3, 4, 5],
+  )) {
     output.out(line);
   }
   return EXIT_DONE;
@@ -225,6 +229,7 @@ function printRevision({ output }: ServiceAccess, { json }: ServiceArguments, re
     ['revision', revision.revision],
     ['state', stateOf(revision)],
     ['created', timeText(revision.created_at_micros)],
+    ['by', revision.created_by],
     ['language', revision.dialect],
     ['digest', revision.digest],
     ['beside', JSON.stringify(revision.beside)],

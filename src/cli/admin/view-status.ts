@@ -16,7 +16,7 @@ import {
   statusMembers,
   type GroupOrView,
 } from './group-status.js';
-import { type PrintedMember, memberLines } from './service-command.js';
+import { type PrintedMember, memberLines, timeText } from './service-command.js';
 import { aclMembers, grantLines } from './view-access.js';
 
 export const VIEW_HEADINGS = ['view', 'topic', 'groups', 'highest lag', 'state', 'filter'];
@@ -104,6 +104,7 @@ export function viewLines(status: ViewStatus): string[] {
   ];
   const lines = definitionLines(status, [
     ...warnings.map((one): PrintedMember => [labelOf(one), `${one.reason}. ${one.hint}`]),
+    ['revision', revisionText(status)],
     ['address', status.address],
     ...faultMembers(status),
     ...fetchingMembers(status),
@@ -119,6 +120,13 @@ export function viewLines(status: ViewStatus): string[] {
     ],
   ]);
   return status.access === undefined ? lines : [...lines, '', ...grantLines(status.access)];
+}
+
+function revisionText({ revision }: ViewStatus): string | undefined {
+  if (revision === undefined) return undefined;
+  const { revision: number, created_at_micros, created_by, filter_id } = revision;
+  const made = `${number}, made ${timeText(created_at_micros)}${created_by ? ` by ${created_by}` : ''}`;
+  return number === 1 ? made : `${made}. For the others: winnow filter show ${filter_id}`;
 }
 
 /** The part of {@link viewLines} that tells why a group is behind. */

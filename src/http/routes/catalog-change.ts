@@ -82,6 +82,7 @@ export async function applyChange(
     const operation = {
       operation_id,
       caller: callerOf(call),
+      author: trace.caller?.name,
       mutation: wanted,
       ...(positions === undefined ? {} : { if_changed_at: positions }),
       ...(checkedAgainst === undefined ? {} : { checked_against: checkedAgainst }),
