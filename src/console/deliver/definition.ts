@@ -106,13 +106,3 @@ export function differingPart(text: string, other: string): [start: string, own:
 function wordsOf(text: string): string[] {
   return text.match(/"[^"]*"|[\p{L}\p{N}_]+|[=!<>&|]+|./gsu) ?? [];
 }
-
-/**
- * Returns a name that a view, a group and a saved filter can have, such as `eu-orders`. The topic comes last, because a
- * consumer of the pattern `orders.*` would otherwise read the view too. The second `choice` is `eu-2-orders`.
- */
-export function suggestedName(filter: FilterDefinition, topic: string, choice = 1): string {
-  const word =
-    filter.dialect === 'cel' ? /(?:==|in) *\[?["']([A-Za-z0-9][\w-]{0,29})/.exec(textOf(filter))?.[1] : undefined;
-  return `${word?.toLowerCase() ?? 'filtered'}${choice > 1 ? `-${choice}` : ''}-${topic.replace(/[^\w.-]+/g, '-').slice(0, 90)}`;
-}

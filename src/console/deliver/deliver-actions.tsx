@@ -2,6 +2,7 @@
 import type { VNode } from 'preact';
 import { useId, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
 import type { FilterDefinition, Warned } from '../../client/client.js';
+import { isGranted } from '../../core/access/grant-pattern.js';
 import { roleFor } from '../../core/access/role.js';
 import { currentAddress, hrefOf } from '../parts/address.js';
 import { Offers } from '../parts/controls.js';
@@ -16,11 +17,11 @@ import { findSaved, ReviseDialog } from '../saved/saved-filter.js';
 import { BeforeAndAfter } from './before-after.js';
 import { ChangeFilterDialog } from './change-filter.js';
 import { ConsumerLines } from './consumer-lines.js';
-import { EVERY_RECORD, suggestedName } from './definition.js';
+import { EVERY_RECORD } from './definition.js';
 import { type FieldChoice, listsOfChoice, NOTHING_TICKED } from './field-choice.js';
 import { FieldPicker } from './field-picker.js';
 import { afterChecks, ShownFindings, toldBy, useFindings, Warnings } from './findings.js';
-import { freeViewName } from './free-name.js';
+import { type DeliveryKind, freeViewName, mayUse, namingGrants, suggestedNames } from './names.js';
 import { MakeAgainDialog, PrivacyChoice, whyNotPrivate } from './privacy.js';
 import { TextChange } from './revisions.js';
 import { Outlook, readPreview } from './sample.js';
@@ -36,7 +37,6 @@ const KINDS = {
   group: { title: 'Give to a group', label: 'Give the filter', about: 'A new group, or one that reads this topic.' },
   saved: { title: 'Save filter', label: 'Save', about: 'Several groups and views can run a saved filter.' },
 } as const;
-export type DeliveryKind = keyof typeof KINDS;
 
 const ABOUT_KAFKA_GROUP =
   'For Kafka consumers, this is their group.id. Those that run get the filter from their position on. Readers without a group then wait on this topic.';
@@ -74,22 +74,28 @@ export function DeliverActions({ kinds, place, filter }: Props & { kinds: readon
   );
 }
 
-/**
- * A grant can be for one name, so this asks whether the caller may use any of the names in its grants, or a new one.
- */
+/** Whoever owns only the base is offered a view too, and then learns which role to ask for. */
 export function isOffered(session: Session, kind: DeliveryKind, place: ShownPlace): boolean {
-  const { grants } = session.me.info;
-  if (kind === 'view' && grants === undefined) return true;
-  const names = grants?.permissions.flatMap((text) => text.split('/').slice(1).map(decodeURIComponent)) ?? [];
-  return (
-    ['new', ...names].some((name) => mayUse(session, kind, place, name)) &&
-    !(kind === 'view' && whyNoView(session, place))
-  );
+  const { me } = session;
+  if (kind !== 'view') return suggestedNames(me, kind, place, EVERY_RECORD).length > 0;
+  return me.info.grants === undefined || (mayUse(me, kind, place, place.topic) && !whyNoView(session, place));
 }
 
-function mayUse({ me }: Session, kind: DeliveryKind, { stream, topic }: ShownPlace, name: string): boolean {
-  if (kind === 'saved') return me.may('filter:write');
-  return (kind === 'view' ? me.onView(name, topic) : me.onGroup({ stream, topic, group: name })).change;
+/** Says which names the caller's grants cover, and how to get another. */
+function grantsText({ me }: Session, kind: DeliveryKind, { stream, topic }: ShownPlace, name: string): string {
+  const grants = namingGrants(me, stream).filter(({ topics, group }) =>
+    kind === 'view' ? group === null : isGranted([topics], stream, topic),
+  );
+  const [allowed, denied] = [false, true].map((isDenied) => {
+    const names = grants
+      .filter((one) => one.isDenied === isDenied)
+      .map(({ topics, group }) => `\`${kind === 'view' ? topics.tail.join('*') : (group ?? '*')}\``);
+    return [...new Set(names)].join(', ');
+  });
+  // No role overrides a denial.
+  if (denied) return `Your grants cover ${allowed}, but not ${denied}.`;
+  const role = roleFor('owner', { stream, topic: kind === 'view' ? name || 'NAME' : topic });
+  return `Your grants cover ${allowed}. For another name, ask for the role \`${role}\`.`;
 }
 
 function whyNoView({ me }: Session, { kind, name }: ShownPlace): VNode | undefined {
@@ -128,8 +134,9 @@ function DeliverDialog({
   const { stream, topic } = place;
   const { title, label, about } = KINDS[kind];
   const obstacle = kind === 'view' ? whyNoView(session, place) : undefined;
-  const free = useLoad(async () => (kind === 'view' && !obstacle ? freeViewName(winnow, searched, topic) : ''), []);
-  const [typed, setName] = useState(kind === 'view' ? undefined : suggestedName(searched, topic));
+  const names = useMemo(() => suggestedNames(me, kind, place, searched), []);
+  const free = useLoad(async () => (kind === 'view' && !obstacle ? freeViewName(winnow, names, topic) : ''), []);
+  const [typed, setName] = useState(kind === 'view' ? undefined : names[0]);
   const name = typed ?? free.value ?? '';
   const nameField = useRef<HTMLInputElement>(null);
   // The suggestion may arrive just before the first key. It is selected, so that the key replaces it.
@@ -147,7 +154,7 @@ function DeliverDialog({
   const preview = useLoad(() => readPreview(session, place, judging), [judging]);
   const groups = useLoad(async () => (kind === 'group' ? listOf(winnow.groups({ stream, topic })) : []), []);
   const target: DeliveryTarget = kind === 'view' ? { kind, name } : { kind: 'group', stream, topic, group: name };
-  const isAllowed = mayUse(session, kind, place, name);
+  const isAllowed = mayUse(me, kind, place, name);
   const checked = kind === 'saved' ? { saved: name } : checkTargetOf(target, topic, isPrivate);
   const isLiving = async (): Promise<boolean> =>
     ((await readPresent(winnow, target))?.state ?? 'deleted') !== 'deleted';
@@ -217,7 +224,6 @@ function DeliverDialog({
     if (present.isPrivate !== isPrivate) throw new Error(otherPrivacyText(name, present.isPrivate));
     setNext(<ChangeFilterDialog {...{ target, place, isPrivate, onClose }} proposed={filter} onChanged={done} />);
   };
-  const role = roleFor('owner', kind === 'saved' ? {} : { stream, topic: kind === 'view' ? name : topic });
   const isKafka = kind === 'group' && !whyNoView(session, place);
   const action = {
     label: isPrivate ? 'Make the private view' : label,
@@ -245,9 +251,9 @@ function DeliverDialog({
       </div>
       <Notes
         texts={[
-          !isAllowed &&
-            name !== '' &&
-            `You may not give ${name} a filter. Choose a name that your grants cover, or ask for the role \`${role}\`.`,
+          !isAllowed && name !== '' && `You may not give ${name} a filter. ${grantsText(session, kind, place, name)}`,
+          !isAllowed && name === '' && free.value === '' && grantsText(session, kind, place, name),
+          name === free.value && name.startsWith(topic) && `Consumers of the pattern \`${topic}.*\` would read it too.`,
         ]}
       />
       {kind === 'view' && <PrivacyChoice place={place} isPrivate={isPrivate} onChoose={choosePrivacy} />}

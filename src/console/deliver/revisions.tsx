@@ -8,6 +8,7 @@ import { membersOf, type ShownPlace } from '../parts/place.js';
 import { useSession } from '../parts/session.js';
 import { Loaded } from '../parts/states.js';
 import { useLoad } from '../parts/use-load.js';
+import { Visible } from '../records/value-text.js';
 import { definitionOf, differingPart, optionsText, textOf } from './definition.js';
 import { FilterDiff } from './filter-diff.js';
 
@@ -37,8 +38,9 @@ export function Revisions({ filterId, running, place, actions }: RevisionsProps)
           <b>Revision {revision.revision}</b>
           {revision.revision === running && <span class="badge good">in use</span>}
           {!revision.enabled && <span class="badge warn">paused</span>}
-          <span class="muted grow" title={zonedTimeText(revision.created_at_micros)}>
+          <span class="muted made" title={zonedTimeText(revision.created_at_micros)}>
             {agoText(revision.created_at_micros)}
+            {revision.created_by && <Visible text={` by ${revision.created_by}`} />}
           </span>
           {place && before && me.maySearch(membersOf(place)) && (
             <button class="quiet" onClick={() => setCompared({ before, after })}>

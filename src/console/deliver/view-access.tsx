@@ -26,7 +26,7 @@ export function Access({ view, told = [], isNew = false }: AccessProps): VNode {
   const readRight = access?.policies === undefined ? 'Read' : 'kafka-cluster:ReadData';
   const about = `Consumers need ${readRight} on ${name}, and no right on ${topic}.`;
   if (view.problems.some(({ code }) => code === 'no_authorizer')) return <p>Every user, until the broker has ACLs.</p>;
-  if (access === undefined) return <p>{`${about} The ACLs are ${UNAVAILABLE}. Your key lacks filter:read.`}</p>;
+  if (access === undefined) return <p>{`${about} The ACLs are ${UNAVAILABLE}. You lack filter:read.`}</p>;
   const { acls = [], warnings, notes = [], commands, policies } = access;
   const grant = policies ? (
     <Policies {...policies} />
@@ -92,7 +92,7 @@ export function LoadedAccess({ name, told }: { name: string; told: readonly stri
 function Acls({ acls }: { acls: readonly ViewAcl[] }): VNode {
   return (
     <>
-      <table aria-label="ACLs">
+      <table class="cards" aria-label="ACLs">
         <thead>
           <tr>
             {['Principal', 'Permission', 'Operations', 'Topics', 'Host'].map((heading) => (
@@ -108,8 +108,10 @@ function Acls({ acls }: { acls: readonly ViewAcl[] }): VNode {
               </th>
               <td>{permission === 'deny' ? <b>deny</b> : permission}</td>
               <td>{operations.join(', ')}</td>
-              <td class="mono">{pattern}</td>
-              <td>{host === '*' ? 'any' : host}</td>
+              <td data-label="Topics">
+                <span class="mono">{pattern}</span>
+              </td>
+              <td data-label="Host">{host === '*' ? 'any' : host}</td>
             </tr>
           ))}
         </tbody>

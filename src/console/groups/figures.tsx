@@ -70,7 +70,7 @@ function AboutFigures({ status, isInKafka }: { status: GroupOrViewStatus; isInKa
       {fetching && fetching.mode !== 'off' && (
         <p>
           {fetching.bytes_fetched === undefined
-            ? `Your key may not see the bytes of ${status.topic}.`
+            ? `You may not see the bytes of ${status.topic}.`
             : `Winnow's login has fetched ${bytesText(fetching.bytes_fetched)} of ${status.topic}.`}
         </p>
       )}

@@ -78,6 +78,8 @@ function List({ screen, narrow }: { screen: 'views' | 'groups'; narrow: string }
   const groupsProblem = all.filter(isView).find((view) => view.groups_problem)?.groups_problem;
   // The order of a partial list must not be held once the worse rows have come.
   const isPartial = [views, groups].some((list) => isLoading(list) && list.rows.length > 0);
+  const mayMake =
+    me.mayBrowse() && (me.info.grants?.permissions.some((one) => one.startsWith('filter:admin:')) ?? true);
   const isComplete = views.value !== undefined && groups.value !== undefined;
   return (
     <div class="page stack">
@@ -117,8 +119,14 @@ function List({ screen, narrow }: { screen: 'views' | 'groups'; narrow: string }
         <Empty title={`No ${hasGroups ? 'groups or views' : 'views'} ${me.info.grants ? 'that you may see' : 'yet'}`}>
           <p>
             A {hasGroups ? 'group' : 'view'} gives consumers only the records that match a filter.{' '}
-            <a href={hrefOf('topics')}>Search a topic</a>, and then press{' '}
-            {hasGroups ? '"Advanced" and "Give to a group"' : '"Make a view"'}.
+            {mayMake ? (
+              <>
+                <a href={hrefOf('topics')}>Search a topic</a>, and then press{' '}
+                {hasGroups ? '"Advanced" and "Give to a group"' : '"Make a view"'}.
+              </>
+            ) : (
+              "A topic's owner can make one."
+            )}
           </p>
         </Empty>
       )}

@@ -60,7 +60,7 @@ function Stuck({ ask, fault, isFirst, ...asked }: Watched & { fault: GroupFault;
   const isRecord = !isDamage && reason !== 'stalled';
   const mayLook = isRecord && place !== undefined && me.maySearch(membersOf(place));
   const [offset, setOffset] = useState(isFirst ? fault.offset : undefined);
-  const whyHidden = place ? 'Your key may not search the topic.' : "Its broker or store isn't known.";
+  const whyHidden = place ? 'You may not search the topic.' : "Its broker or store isn't known.";
   const title = `Stuck at offset ${fault.offset} of partition ${partition}`;
   const search = (params: Params): void => go('search', { ...paramsOf(place!), ...params });
   return (

@@ -4,7 +4,7 @@ import { groupOf, type DeliveryTarget } from '../deliver/target.js';
 import { type ShownPlace, placeOf } from '../parts/place.js';
 import { isPrivateView, isView, type GroupOrViewStatus } from './standing.js';
 
-export const NO_FILTER_READ = 'Your key lacks filter:read.';
+export const NO_FILTER_READ = 'You lack filter:read.';
 
 export function targetOf(status: GroupOrViewStatus): DeliveryTarget {
   if (isView(status)) return { kind: 'view', name: status.name };
@@ -17,7 +17,7 @@ export async function statusOf(winnow: Winnow, target: DeliveryTarget): Promise<
   for await (const status of winnow.groups({ stream, topic, group })) return status;
   // The list doesn't say why it lacks a group. If there is no such group, this throws.
   await groupOf(winnow, target).info();
-  throw new Error('Your key lacks source:read on this group.');
+  throw new Error('You lack source:read on this group.');
 }
 
 /** Returns the group with its source and generation, which a skip and a reset need. */

@@ -1,7 +1,7 @@
 /** The shell of the console: it signs in to the service, and shows the screen that the URL names. */
 import './shell.css';
 import type { VNode } from 'preact';
-import { useEffect, useErrorBoundary } from 'preact/hooks';
+import { useEffect, useErrorBoundary, useLayoutEffect } from 'preact/hooks';
 import { WinnowError } from '../../client/client.js';
 import { GroupScreen, ViewScreen } from '../groups/detail-screens.js';
 import { GroupsScreen, ViewsScreen } from '../groups/groups-screen.js';
@@ -16,12 +16,13 @@ import { SearchScreen } from '../search/search-screen.js';
 import { TopicsScreen } from '../topics/topics-screen.js';
 import { ClusterSwitch, keyOf, useCluster } from './cluster-switch.js';
 import { connect, isUnauthenticated } from './connect.js';
+import { advancedScreen, land } from './landing.js';
 import { type Login, useLogin } from './login.js';
 import { NoRights } from './no-rights.js';
 import { SignIn } from './sign-in.js';
 import { takeKey } from './stored-key.js';
 
-/** Each is also the screen that its link opens. Most people need only the first two. */
+/** Most people need only the first two. */
 const SECTIONS = { topics: 'Search', views: 'Views', groups: 'Advanced' } as const;
 
 const SCREENS: Record<Screen, { section: keyof typeof SECTIONS; Shown: (props: { params: Params }) => VNode }> = {
@@ -52,7 +53,14 @@ export function App(): VNode {
   const maySignOut = isUnchecked || (!isRefused && caller !== undefined && caller !== UI_KEY_NAME);
   const hidesFilters = value?.me.info.has_catalog && !value.me.may('filter:read');
   const isConnected = value !== undefined && 'winnow' in value;
+  useLayoutEffect(() => void (isConnected && land(value)), [value]);
   const cluster = useCluster(address, isConnected ? value : undefined);
+  const advanced = isConnected ? advancedScreen(value.me) : undefined;
+  const hrefs: Params = {
+    topics: hrefOf('topics', screen === 'search' ? carriedToTopics(params) : {}),
+    views: hrefOf('views'),
+    groups: advanced && hrefOf(advanced),
+  };
   // The cluster comes first, because a narrow tab cuts the end off.
   const tabTitle = [cluster?.name, subject, 'Winnow'].filter(Boolean).join(' · ');
   useEffect(() => void (document.title = tabTitle), [tabTitle]);
@@ -64,24 +72,23 @@ export function App(): VNode {
         {isConnected && <ClusterSwitch shown={cluster} all={value.sources} />}
         <nav class="row grow" aria-label="Sections">
           {isConnected &&
-            Object.entries(SECTIONS).map(([name, title]) => (
-              <a
-                key={name}
-                href={hrefOf(name as Screen, name === 'topics' && screen === 'search' ? carriedToTopics(params) : {})}
-                aria-current={name === section ? 'page' : undefined}
-              >
-                {title}
-              </a>
-            ))}
+            Object.entries(SECTIONS).map(
+              ([name, title]) =>
+                hrefs[name] && (
+                  <a key={name} href={hrefs[name]} aria-current={name === section ? 'page' : undefined}>
+                    {title}
+                  </a>
+                ),
+            )}
         </nav>
         <a href="../docs">API</a>
         {maySignOut && (
           <button class="quiet cut" onClick={signOut}>
-            Sign out {caller}
+            Sign out <span class="caller">{caller}</span>
           </button>
         )}
       </header>
-      {isConnected && section === 'groups' && !hidesFilters && <AdvancedLinks screen={screen} />}
+      {advanced === 'groups' && section === 'groups' && !hidesFilters && <AdvancedLinks screen={screen} />}
       <main>
         {isRefused ? (
           <SignIn refusal={refusalOf(login!, error)} onKey={signIn} />

@@ -6,6 +6,7 @@ import { Select } from '../parts/controls.js';
 import { clusterOf, clusterParams, type ShownCluster } from '../parts/place.js';
 import type { Session } from '../parts/session.js';
 import { switchedSearch } from '../search/switched-search.js';
+import { firstSource } from './landing.js';
 
 /** Undefined on a screen that spans all clusters. The topics are those of the last cluster, unless the URL names one. */
 export function useCluster({ screen, params }: Address, session: Session | undefined): ShownCluster | undefined {
@@ -13,7 +14,7 @@ export function useCluster({ screen, params }: Address, session: Session | undef
   const sources = session?.sources ?? [];
   const named = clusterOf(params);
   if (screen === 'topics' || screen === 'search') last.current = named ?? last.current;
-  const usual = sources.find((one) => keyOf(one) === keyOf(last.current)) ?? sources[0];
+  const usual = sources.find((one) => keyOf(one) === keyOf(last.current)) ?? (session && firstSource(session));
   // A copied link and the Back button must lead to the same cluster.
   useLayoutEffect(() => {
     const now = currentAddress();

@@ -70,6 +70,11 @@ function NoSources(): VNode {
           </>
         )}
       </p>
+      {me.info.grants?.permissions.some((one) => one.startsWith('offset:store:')) && (
+        <p>
+          To see a group's filter or reset its offsets, use the command <code>winnow group</code>.
+        </p>
+      )}
       <Fold title="For whoever runs Winnow">
         <p>
           Without a role, a key needs the scope <code>scan</code>, a <code>stream:</code> grant, and a{' '}

@@ -17,7 +17,9 @@ it('lets the owner of one group give a filter only to that group', async () => {
   await pressAdvanced(page, 'Give to a group');
   expect(await page.getByRole('button', { name: /Make a view|Save filter|Saved filters/ }).count()).toBe(0);
   const dialog = page.getByRole('dialog');
-  await dialog.getByText('You may not give filtered-orders a filter.').waitFor();
+  expect(await dialog.getByLabel('Name').inputValue()).toBe('billing');
+  await dialog.getByLabel('Name').fill('other');
+  await dialog.getByText('You may not give other a filter. Your grants cover billing.').waitFor();
   await dialog.getByText('ask for the role owner:shop/orders.').waitFor();
   expect(await dialog.getByRole('button', { name: 'Give the filter' }).isDisabled()).toBe(true);
   await dialog.getByLabel('Name').fill('billing');

@@ -217,7 +217,7 @@ it('offers a key only what it may do, and calls the rest unavailable', async () 
   await made('secret', 'payroll', ['{}']);
   const actions = (page: Page): Promise<string[]> => page.locator('.actions button').allInnerTexts();
   const watched = await openGroup('secret', 'payroll', 'watcher');
-  await watched.getByText('The filter is unavailable. Your key lacks filter:read.').waitFor();
+  await watched.getByText('The filter is unavailable. You lack filter:read.').waitFor();
   expect(await actions(watched)).toEqual([]);
   await expectBrief(watched, 'group-few-grants');
   await watched.getByRole('main').getByRole('link', { name: 'Groups' }).click();

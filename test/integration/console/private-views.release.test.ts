@@ -282,5 +282,5 @@ it("offers the choice of a private view's filter only to a key that may search i
   };
   expect(await buttonsOf('owner', 'User:billing')).toEqual(['Change filter', 'Pause', 'Delete']);
   expect(await buttonsOf('manager', 'User:billing')).toEqual(['Pause', 'Delete']);
-  expect(await buttonsOf('watcher', 'Your key lacks filter:read.')).toEqual([]);
+  expect(await buttonsOf('watcher', 'You lack filter:read.')).toEqual([]);
 });

@@ -94,7 +94,7 @@ it('says how the base is fetched, what the broker was spared, and why a view has
   await expectAccessible(page);
   await expectBrief(page, 'view-fallback');
   await page.getByText('About these figures').click();
-  await page.getByText('Your key may not see the bytes of orders.').waitFor();
+  await page.getByText('You may not see the bytes of orders.').waitFor();
 });
 
 it("finds a view by the name of a consumer group, and says if it can't list the groups", async () => {
