@@ -5,6 +5,7 @@
  * Invariants: no token that the service accepts is ever part of a URL, and no redirect is followed.
  */
 import * as oauth from 'oauth4webapi';
+import { WALL_CLOCK } from '../core/clock.js';
 
 export interface Setup {
   readonly issuer: string;
@@ -56,7 +57,7 @@ export function renewalAgeMs(lifeMs: number): number {
  */
 function claimedLifeMs(jwt: string): number {
   try {
-    const nowS = Date.now() / 1000;
+    const nowS = WALL_CLOCK.unixMs() / 1000;
     const { exp = 0, iat = nowS } = JSON.parse(atob(jwt.split('.')[1]!.replaceAll('-', '+').replaceAll('_', '/')));
     return Math.max(0, exp - (nowS < exp ? Math.max(iat, nowS) : iat)) * 1000;
   } catch {
