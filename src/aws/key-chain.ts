@@ -8,6 +8,7 @@
 import type { Agent } from 'node:http';
 import type { DefaultProviderInit } from '@aws-sdk/credential-provider-node';
 import { isLoopback } from '../core/loopback.js';
+import { NO_TUNNEL } from '../core/tls/diagnosis.js';
 import { endingLatePrograms } from './late-programs.js';
 
 /** A lookup may take several requests, such as one to SSO and one to STS. Each usually takes less than a second. */
@@ -43,8 +44,9 @@ export async function lookUpKeys(region: string): Promise<AwsKeys> {
   process.env['AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED'] ??= 'true';
   process.env['AWS_ROLE_SESSION_NAME'] ||= SESSION_NAME;
   const { defaultProvider } = await import('@aws-sdk/credential-provider-node');
+  const { ProxyAgent } = await import('../config/proxy-agent.js');
   // A chain keeps keys without an expiry for good, so each lookup makes a new one.
-  const chain = defaultProvider(chainOptions(region));
+  const chain = defaultProvider(chainOptions(region, new ProxyAgent()));
   const over = new AbortController();
   const found = endingLatePrograms(over.signal, chain).catch((thrown: unknown) => {
     throw thrown instanceof AwsKeysFault ? thrown : faultOf(thrown);
@@ -59,8 +61,9 @@ export async function lookUpKeys(region: string): Promise<AwsKeys> {
   return Promise.race([found, late]).finally(() => clearTimeout(timer));
 }
 
-function chainOptions(region: string): DefaultProviderInit {
-  const requestHandler = { requestTimeout: LOOKUP_MS_MAX, throwOnRequestTimeout: true, httpAgent: loopbackAgent() };
+function chainOptions(region: string, httpsAgent: Agent): DefaultProviderInit {
+  const httpAgent = loopbackAgent();
+  const requestHandler = { requestTimeout: LOOKUP_MS_MAX, throwOnRequestTimeout: true, httpAgent, httpsAgent };
   return {
     ignoreCache: true,
     logger: SILENT,
@@ -97,6 +100,7 @@ function loopbackAgent(): Agent {
 
 function faultOf(thrown: unknown): AwsKeysFault {
   const { name, code, message, $fault } = thrown as NodeJS.ErrnoException & { $fault?: string };
+  if (code === NO_TUNNEL) return new AwsKeysFault(`AWS ${message}`, false);
   // The SDK says the same if the agent that serves a container's role is down for a moment.
   if (message === NO_KEYS) return new AwsKeysFault(`Winnow got none from ${places()}`, !isContainer());
   if (/\bSSO\b/i.test(message) && name.endsWith('ProviderError'))

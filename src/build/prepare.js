@@ -33,7 +33,8 @@ function prepare(hasBundler) {
     console.error(
       isGlobal
         ? 'winnow: npm does not install the build tools during a global install from git or from a folder. Make the ' +
-            'package with "npm pack GIT_URL" (in a checkout: "npm ci && npm pack"), then run "npm install -g ./winnow-*.tgz".'
+            'package with "npm pack --allow-git=all GIT_URL" (in a checkout: "npm ci && npm pack"), then run ' +
+            '"npm install -g ./winnow-*.tgz".'
         : 'winnow: the build tools are not installed. Run "npm ci" without --omit, then try again.',
     );
     process.exitCode = 1;

@@ -4,6 +4,7 @@
  * Only the command that is asked for is loaded. It loads its engine when it runs, so `--help` is fast too.
  */
 import { Command, CommanderError } from 'commander';
+import { givenProxy } from '../config/proxy-variables.js';
 import { VERSION } from '../core/version.js';
 import { EXIT_TROUBLE, STANDARD_OUTPUT } from './command-output.js';
 import { HELP_LAYOUT } from './help.js';
@@ -114,6 +115,7 @@ export async function runProgram(): Promise<void> {
     process.on('uncaughtExceptionMonitor', () => process.once('exit', () => (process.exitCode = EXIT_TROUBLE)));
 
   try {
+    if (givenProxy() !== undefined) globalThis.fetch = (await import('./proxied-fetch.js')).proxiedFetch(fetch);
     const program = await newProgram(process.argv[2]);
     await program.parseAsync();
   } catch (thrown) {

@@ -1,6 +1,7 @@
-/** Like `fetch`, but it can take a CA and a client certificate. It follows no redirect. */
+/** Like `fetch`, but it can take a CA and a client certificate, and knows `HTTPS_PROXY`. It follows no redirect. */
 import type { IncomingMessage } from 'node:http';
 import type { TlsOptions } from '../core/tls/options.js';
+import { givenProxy } from './proxy-variables.js';
 
 export interface HttpRequest {
   readonly method?: string;
@@ -19,15 +20,18 @@ export interface HttpReply {
 export async function fetchWithTls(
   url: string,
   { body, ...options }: HttpRequest & { readonly signal: AbortSignal },
-  tls: TlsOptions | undefined,
+  tls?: TlsOptions,
 ): Promise<HttpReply> {
-  if (tls === undefined || url.startsWith('http:'))
+  if ((tls === undefined && givenProxy() === undefined) || new URL(url).protocol === 'http:')
     return fetch(url, { ...options, body: body ?? null, redirect: 'manual' });
   const { request } = await import('node:https');
+  const { POOLED_AGENT, ProxyAgent } = await import('./proxy-agent.js');
   // The pool doesn't tell connections apart by this check, so one that skips it stays out.
-  const anyHost = tls.acceptsAnyHost && { checkServerIdentity: () => undefined, agent: false };
+  const anyHost = tls?.acceptsAnyHost && { checkServerIdentity: () => undefined, agent: new ProxyAgent() };
+  // `fetch` sends this too, and web firewalls refuse a request without one.
+  const sent = { ...options, headers: { 'user-agent': 'node', ...options.headers } };
   const reply = await new Promise<IncomingMessage>((resolve, reject) => {
-    request(url, { ...tls, ...anyHost, ...options }, resolve)
+    request(url, { agent: POOLED_AGENT, ...tls, ...anyHost, ...sent }, resolve)
       .on('error', reject)
       .end(body);
   });

@@ -48,3 +48,24 @@ it('npm, PyPI and crates.io would each refuse our package', () => {
   });
   expect(parseToml(read('src/rust/Cargo.toml'))).toMatchObject({ package: { publish: false } });
 });
+
+it('leaves an install no choice of version: each library is packed with Winnow, or pinned', () => {
+  const { packages } = JSON.parse(read('package-lock.json'));
+  const needsOf = (entry: any): object => ({
+    ...entry.dependencies,
+    ...entry.optionalDependencies,
+    ...entry.peerDependencies,
+  });
+  const open = Object.values<any>(packages)
+    .filter(({ dev, inBundle }) => !dev && !inBundle)
+    .flatMap((entry) => Object.entries(needsOf(entry)))
+    .filter(([name, range]) => !/^\d+\.\d+\.\d+$/.test(range) && !(name in needsOf(MANIFEST)));
+  expect(open).toEqual([]);
+});
+
+it('packs no library for one platform, and no overridden one, which npm 12 refuses', () => {
+  const { packages } = JSON.parse(read('package-lock.json'));
+  const packed = Object.keys(packages).filter((path) => packages[path].inBundle);
+  expect(packed).toContain('node_modules/@aws-sdk/core');
+  expect(packed.filter((path) => packages[path].os || path.split('node_modules/').at(-1)! in MANIFEST.overrides)).toEqual([]);
+});

@@ -1,5 +1,5 @@
 /** Explains why `fetch` failed. Node names the cause in a code, and a browser doesn't. */
-import { HTTPS_ADVICE, tlsTrouble } from '../../core/tls/diagnosis.js';
+import { HTTPS_ADVICE, NO_TUNNEL, tlsTrouble } from '../../core/tls/diagnosis.js';
 
 const ADVICE = 'Check the address and that the service is running.';
 
@@ -9,6 +9,7 @@ const NOT_CONNECTED = new Map([
   ['ENOTFOUND', 'its host name is unknown'],
   ['EAI_AGAIN', 'its host name could not be looked up'],
   ['UND_ERR_CONNECT_TIMEOUT', 'the connection or its TLS handshake timed out'],
+  [NO_TUNNEL, 'the proxy opened no tunnel'],
 ]);
 
 /** `request` is such as `GET /v1/views at http://127.0.0.1:7373`. */

@@ -26,6 +26,9 @@ export const HTTPS_ADVICE: TlsAdvice = {
   plain: 'write http:// instead of https://',
 };
 
+/** The code of an error for a tunnel that a proxy didn't open. Its message is a {@link TlsTrouble}'s text. */
+export const NO_TUNNEL = 'WINNOW_NO_TUNNEL';
+
 const UNTRUSTED = /^(UNABLE_TO_(GET_ISSUER|VERIFY)|(DEPTH_ZERO_)?SELF_SIGNED|CERT_(UNTRUSTED|SIGNATURE))/;
 
 /** Takes the error of a socket or of `fetch`. Returns undefined if TLS isn't the cause. */
@@ -33,6 +36,7 @@ export function tlsTrouble(thrown: unknown, advice: TlsAdvice): TlsTrouble | und
   const error = ((thrown as Error | undefined)?.cause ?? thrown) as Partial<Record<string, unknown>> | undefined;
   // The code of an aborted request is a number.
   const [code, message] = [error?.['code'], error?.['message']].map(String) as [string, string];
+  if (code === NO_TUNNEL) return { text: message, isFinal: false };
   // If a write meets the failure, the code is EPROTO and only the message has OpenSSL's reason.
   const reason = code === 'EPROTO' ? message.toUpperCase().replaceAll(' ', '_') : code;
   const final = (what: string, remedy: string): TlsTrouble => ({ text: `${what} (${code}). ${remedy}`, isFinal: true });

@@ -6,6 +6,7 @@
  * - Every request is bounded in time and size.
  */
 import { createLocalJWKSet, type JSONWebKeySet } from 'jose';
+import { fetchWithTls, type HttpReply } from '../../config/fetch-with-tls.js';
 import { DISCOVERY_PATH, isProtectedUrl } from '../../config/oidc-settings.js';
 import { HTTPS_ADVICE, tlsTrouble } from '../../core/tls/diagnosis.js';
 import type { ProviderMetadata } from '../../wire/sign-in.js';
@@ -86,16 +87,16 @@ async function getObject(url: string, closed: AbortSignal): Promise<Record<strin
   try {
     closed.throwIfAborted();
     const headers = { accept: 'application/json, application/jwk-set+json' };
-    const reply = await fetch(url, { headers, redirect: 'manual', signal: ended.signal });
+    const reply = await fetchWithTls(url, { headers, signal: ended.signal });
     if (reply.status !== 200) throw new ProviderFault(`answers ${url} with status ${reply.status}`);
-    const document: unknown = JSON.parse(await textOf(reply));
+    const document: unknown = JSON.parse(await textOf(reply, url));
     if (!isObject(document)) throw new SyntaxError();
     return document;
   } catch (thrown) {
     if (thrown instanceof ProviderFault) throw thrown;
     if (thrown instanceof SyntaxError) throw new ProviderFault(`answers ${url} with no JSON object`);
     if (ended.signal.aborted) throw new ProviderFault(`doesn't answer ${url} within ${ANSWER_MS_MAX} ms`);
-    const code = (thrown as { cause?: { code?: string } }).cause?.code ?? 'network error';
+    const { code = 'network error' } = ((thrown as Error).cause ?? thrown) as NodeJS.ErrnoException;
     throw new ProviderFault(tlsTrouble(thrown, HTTPS_ADVICE)?.text ?? `can't be reached at ${url} (${code})`);
   } finally {
     clearTimeout(timer);
@@ -105,7 +106,7 @@ async function getObject(url: string, closed: AbortSignal): Promise<Record<strin
   }
 }
 
-async function textOf({ body, url }: Response): Promise<string> {
+async function textOf({ body }: HttpReply, url: string): Promise<string> {
   const chunks: Uint8Array[] = [];
   let bytes = 0;
   for await (const chunk of body ?? []) {

@@ -2,7 +2,7 @@
  * The tarball's contents, and that they run. It needs no registry: the tarball is unpacked by hand, beside the required
  * dependencies from this checkout, as `--omit=optional` would install them. `install.release.test.ts` uses npm itself.
  */
-import { chmodSync, cpSync, existsSync, mkdirSync, readFileSync, symlinkSync } from 'node:fs';
+import { chmodSync, cpSync, existsSync, mkdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { beforeAll, expect, it } from 'vitest';
 import { itNamesMissingDriverIn, itWorksIn, MANIFEST, Project, ROOT, SCAN, succeeds } from './project.js';
@@ -25,9 +25,12 @@ beforeAll(async () => {
   packed = await project.pack();
   mkdirSync(installed('.'), { recursive: true });
   await succeeds(project.run('tar', ['-xzf', packed.tarball, '-C', installed('.'), '--strip-components=1']));
+  // Only a clone can lack the driver, but the message is the same.
+  rmSync(installed('node_modules/pg'), { recursive: true });
   chmodSync(installed(MANIFEST.bin.winnow), 0o755);
   link(installed(MANIFEST.bin.winnow), '.bin/winnow');
   for (const name of Object.keys(MANIFEST.dependencies)) {
+    if (MANIFEST.bundleDependencies.includes(name)) continue;
     const library = join(ROOT, 'node_modules', name);
     if (NATIVE.includes(name)) cpSync(library, project.path(`node_modules/${name}`), { recursive: true });
     else link(library, name);

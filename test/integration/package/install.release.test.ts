@@ -1,7 +1,9 @@
 /** Installs the package with npm, as a user does. These tests need a registry, and the one from git builds everything. */
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { beforeAll, describe, expect } from 'vitest';
-import { itHasTypesIn, itNamesMissingDriverIn, itWorksIn, Project, ROOT, succeeds } from './project.js';
+import { itHasTypesIn, itWorksIn, MANIFEST, Project, ROOT, succeeds } from './project.js';
 
 /** Long enough for a slow registry and a build. */
 const INSTALL_MS_MAX = 600_000;
@@ -9,8 +11,16 @@ const INSTALL_MS_MAX = 600_000;
 async function install(project: Project, parts: readonly string[], variables?: NodeJS.ProcessEnv): Promise<void> {
   const command = ['install', '--no-audit', '--no-fund', '--prefer-offline', ...parts];
   const { error } = await succeeds(project.run('npm', command, variables));
-  // The SQLite driver and two of Fastify's dependencies ask for Node 22, although they run on Node 20.
+  // The SQLite driver and one of Fastify's dependencies ask for Node 22, although they run on Node 20.
   if (parseInt(process.versions.node) >= 22) expect(error).not.toContain('EBADENGINE');
+  const tested = new Set(versionsIn(ROOT));
+  expect(versionsIn(project.folder).filter((one) => !tested.has(one))).toEqual([`winnow@${MANIFEST.version}`]);
+}
+
+function versionsIn(folder: string): string[] {
+  const { packages } = JSON.parse(readFileSync(join(folder, 'package-lock.json'), 'utf8'));
+  const paths = Object.keys(packages).filter((path) => path !== '');
+  return paths.map((path) => `${path.split('node_modules/').at(-1)}@${packages[path].version}`);
 }
 
 describe('installed from the tarball', () => {
@@ -24,7 +34,6 @@ describe('installed from the tarball with --omit=optional', () => {
   beforeAll(async () => install(project, ['--omit=optional', (await project.pack()).tarball]), INSTALL_MS_MAX);
   itWorksIn(project);
   itHasTypesIn(project);
-  itNamesMissingDriverIn(project);
 });
 
 describe('installed from a git URL on a machine without a compiler', () => {
@@ -37,7 +46,7 @@ describe('installed from a git URL on a machine without a compiler', () => {
     await succeeds(project.run('git', [...git, 'add', '--all']));
     await succeeds(project.run('git', [...git, 'commit', '--quiet', '--no-gpg-sign', '--message=Test']));
     const noCompiler = { CC: 'false', CXX: 'false' };
-    await install(project, [`git+${pathToFileURL(repository).href}`], noCompiler);
+    await install(project, ['--allow-git=root', `git+${pathToFileURL(repository).href}`], noCompiler);
   }, INSTALL_MS_MAX);
   itWorksIn(project);
   itHasTypesIn(project);

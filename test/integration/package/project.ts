@@ -32,6 +32,11 @@ const SHELL = Object.fromEntries(
   ),
 );
 
+interface PackedFile {
+  readonly path: string;
+  readonly size: number;
+}
+
 export class Project {
   folder = '';
 
@@ -57,7 +62,7 @@ export class Project {
   run(program: string, parts: readonly string[], variables: NodeJS.ProcessEnv = {}): Promise<Ended> {
     const env = { ...SHELL, XDG_CACHE_HOME: this.path('cache'), ...variables };
     return new Promise((resolve) => {
-      execFile(program, parts, { cwd: this.folder, env }, (fault, out, error) => {
+      execFile(program, parts, { cwd: this.folder, env, maxBuffer: Infinity }, (fault, out, error) => {
         resolve({ code: fault === null ? 0 : Number(fault.code ?? -1), out, error });
       });
     });
@@ -91,15 +96,16 @@ export class Project {
     }
   }
 
-  /** Packs the checkout as it is built now, and returns the tarball's path and npm's report. */
-  async pack(): Promise<{ tarball: string; files: { path: string; size: number }[] }> {
+  /** Packs the checkout as it is built now, and returns the tarball's path and Winnow's own files in it. */
+  async pack(): Promise<{ tarball: string; files: PackedFile[] }> {
     // npm 10 runs `prepare` despite --ignore-scripts. That would replace the bundle while other tests use it, so the
     // scripts also get a shell that does nothing.
     const { out } = await succeeds(
       this.run('npm', ['pack', ROOT, '--json', '--ignore-scripts', '--script-shell=true']),
     );
-    const [report] = JSON.parse(out);
-    return { ...report, tarball: this.path(report.filename) };
+    // npm 12 prints an object by names, and earlier versions an array.
+    const { filename, files } = Object.values<{ filename: string; files: PackedFile[] }>(JSON.parse(out))[0]!;
+    return { tarball: this.path(filename), files: files.filter(({ path }) => !path.startsWith('node_modules/')) };
   }
 }
 
