@@ -352,7 +352,9 @@ describe('the import table', () => {
     const installed = Object.keys({ ...manifest.dependencies, ...manifest.optionalDependencies });
     // The build copies libraries in `devDependencies` into the bundle.
     const notBundled = Object.keys(LIBRARY_HOME).filter((name) => !(name in manifest.devDependencies));
-    expect(notBundled.sort()).toEqual(installed.sort());
+    // Native libraries import these, and would take any later version.
+    const pinnedOnly = ['@napi-rs/nice', 'node-gyp-build'];
+    expect([...notBundled, ...pinnedOnly].sort()).toEqual(installed.sort());
   });
 
   it("lets the imports of the listener's fetch path run one way", () => {

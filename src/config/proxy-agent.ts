@@ -35,7 +35,7 @@ export class ProxyAgent extends Agent {
     const proxy = proxyFor(host, port);
     if (proxy === undefined) return super.createConnection(options);
     reach(host, port, proxy)
-      .then((socket) => super.createConnection({ ...options, socket: socket.setNoDelay() } as RequestOptions)!)
+      .then((socket) => super.createConnection({ ...options, socket: heldBack(socket) } as RequestOptions)!)
       .then(
         (secured) => done!(null, secured),
         (error: Error) => done!(error, undefined!),
@@ -45,6 +45,15 @@ export class ProxyAgent extends Agent {
 }
 
 export const POOLED_AGENT = new ProxyAgent({ keepAlive: true, timeout: IDLE_MS_MAX });
+
+/**
+ * Delays the TLS handshake until the request has its socket, as for any new connection. Node 26 drops a connected socket
+ * that has unread bytes at that moment, even if they are the server's greeting.
+ */
+function heldBack(socket: Socket): Socket {
+  setImmediate(() => Object.assign(socket, { connecting: false }).emit('connect'));
+  return Object.assign(socket.setNoDelay(), { connecting: true });
+}
 
 /** Returns the first connection that opens, and closes the other. */
 async function reach(host: string, port: number, proxy: string): Promise<Socket> {
@@ -84,7 +93,10 @@ function isProxyRequired(): boolean {
 /** The message of its error goes on from "the proxy". */
 async function openTunnel(path: string, proxy: string, signal: AbortSignal): Promise<Socket> {
   const { protocol, hostname, port, auth } = partsOf(proxy);
-  const headers = { host: path, ...(auth && { 'proxy-authorization': `Basic ${Buffer.from(auth).toString('base64')}` }) };
+  const headers = {
+    host: path,
+    ...(auth && { 'proxy-authorization': `Basic ${Buffer.from(auth).toString('base64')}` }),
+  };
   // Node would check the proxy's certificate against the Host header.
   const servername = isIP(hostname!) ? '' : hostname!;
   const send = protocol === 'https:' ? requestSecure : requestPlain;

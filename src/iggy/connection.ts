@@ -141,7 +141,7 @@ export class IggyConnection extends ReplySocket {
     this.#protocol = protocol;
     this.headerBytes = HEADER_BYTES[protocol];
     const release = (await this.#logIn(protocol, secrets)) || assumed;
-    // A later server has accepted the protocol's number, and so promises its layouts.
+    // A later server has accepted the protocol's number. Between stable releases, that promises its layouts.
     if (protocol === '0.8' && !release.startsWith('0.8.')) throw unread(`is Iggy ${release.slice(0, 32)}`);
     this.roster = await this.ask(ROSTER);
   }

@@ -21,7 +21,7 @@ import { encodeIggySegment } from '../../support/segment/iggy-frames.js';
 import { TEST_SETTINGS } from '../../support/test-settings.js';
 
 const HOST = 'outside.test';
-const NAMES = join(import.meta.dirname, '../../../dist/test/support/loopback-names.js');
+const NAMES = join(MAIN, '../../../test/support/loopback-names.js');
 const folder = mkdtempSync(join(tmpdir(), 'winnow-proxy-'));
 const trusted = makeIdentity(folder, 'trusted', 2, [HOST]);
 const own = makeIdentity(folder, 'own', 2, [HOST]);
@@ -50,7 +50,13 @@ async function outside(url: string, tls: TlsOptions = pemOf(trusted)): Promise<s
 }
 
 function start(parts: readonly string[], variables: NodeJS.ProcessEnv = {}) {
-  const env = { HOME: folder, TEST_HOSTS: '127.0.0.1', HTTPS_PROXY: proxyUrl, NODE_EXTRA_CA_CERTS: trusted.cert, ...variables };
+  const env = {
+    HOME: folder,
+    TEST_HOSTS: '127.0.0.1',
+    HTTPS_PROXY: proxyUrl,
+    NODE_EXTRA_CA_CERTS: trusted.cert,
+    ...variables,
+  };
   const child = spawn(process.execPath, ['--import', NAMES, MAIN, ...parts], { env, cwd: folder });
   onTestFinished(() => void child.kill());
   let [out, error] = ['', ''];
@@ -65,7 +71,7 @@ function start(parts: readonly string[], variables: NodeJS.ProcessEnv = {}) {
 function count(url: string, variables?: NodeJS.ProcessEnv, hex = '00000000630261'): Promise<Ended> {
   const file = join(folder, '00000000000000000000.log');
   writeFileSync(file, encodeIggySegment([{ offset: 0, payload: Buffer.from(hex, 'hex') }]));
-  return start(['grep', '--count', 'status != ""', file, '--schema-registry', url], variables).ended;
+  return start(['grep', '--count', 'has(status)', file, '--schema-registry', url], variables).ended;
 }
 
 /** Asks the registry from this process, in which no lookup of a name succeeds. */
@@ -87,7 +93,8 @@ async function ask(proxy: string, lookup: 'fails' | 'hangs', host = HOST): Promi
 beforeAll(async () => {
   const proxy = createServer().on('connect', ({ url, headers }, socket) => {
     tunnels.push(url!);
-    if (headers['proxy-authorization'] !== `Basic ${btoa('me:s@cret')}`) return void socket.end('HTTP/1.1 407 No\r\n\r\n');
+    if (headers['proxy-authorization'] !== `Basic ${btoa('me:s@cret')}`)
+      return void socket.end('HTTP/1.1 407 No\r\n\r\n');
     socket.write('HTTP/1.1 200 OK\r\n\r\n');
     relay(socket, `https://${url}`);
   });
@@ -129,15 +136,26 @@ it("checks the server's name in a tunnel, and opens none to a host in NO_PROXY",
 
 it("names the fault of each route, and never the proxy's password", async () => {
   const login = start(['login', `https://${HOST}`], { HTTPS_PROXY: proxyUrl.replace('me:', 'you:') });
-  expect(await login.ended).toMatchObject(failure('(ENOTFOUND), and the proxy in HTTPS_PROXY answered with status 407'));
+  expect(await login.ended).toMatchObject(
+    failure('(ENOTFOUND), and the proxy in HTTPS_PROXY answered with status 407'),
+  );
   expect((await login.ended).error).not.toContain('cret');
   await expect(ask(proxyUrl.replace('%40', '%'), 'fails')).rejects.toThrow('has no valid URL');
   const silent = await listen(createServer().on('connect', (_, socket) => socket.resume()));
   await expect(ask(`127.0.0.1:${silent}`, 'hangs')).rejects.toThrow('HTTPS_PROXY failed (ETIMEDOUT)');
 });
 
+it("gets a registry's token from a token endpoint", async () => {
+  const token = JSON.stringify({ access_token: 'made-up', token_type: 'Bearer', expires_in: 600 });
+  const port = await listen(createHttpsServer(pemOf(trusted), (_, reply) => reply.end(token)));
+  const url = `${registryUrl.replace('://', '://client:secret@')}&token_url=https://${HOST}:${port}/token`;
+  expect(await count(url)).toMatchObject({ code: 0, out: '1\n' });
+  expect(registry.lastHeaders.authorization).toBe('Bearer made-up');
+});
+
 it('reads Glue with keys from STS', async () => {
-  const keys = '<Credentials><AccessKeyId>ASSUMED</AccessKeyId><SecretAccessKey>made-up</SecretAccessKey></Credentials>';
+  const keys =
+    '<Credentials><AccessKeyId>ASSUMED</AccessKeyId><SecretAccessKey>made-up</SecretAccessKey></Credentials>';
   const result = `<Response><AssumeRoleWithWebIdentityResult>${keys}</AssumeRoleWithWebIdentityResult></Response>`;
   const sts = await listen(createHttpsServer(pemOf(trusted), (_, reply) => reply.end(result)));
   writeFileSync(join(folder, 'token'), 'made-up');
@@ -158,13 +176,16 @@ it('signs in and out, while the service gets discovery and keys', async () => {
   const plain = provider.issuer;
   const secured = createHttpsServer(pemOf(trusted), (request, reply) => provider['answer'](request, reply));
   vi.spyOn(provider, 'issuer', 'get').mockReturnValue(`https://${HOST}:${await listen(secured)}`);
-  writeFileSync(join(folder, 'winnow.toml'), 'http.port = 0\ncatalog.file = "catalog.db"\nauth.groups.support = "filter:read:*/*/*"');
+  writeFileSync(
+    join(folder, 'winnow.toml'),
+    'http.port = 0\ncatalog.file = "catalog.db"\nauth.groups.support = "filter:read:*/*/*"',
+  );
   const service = start(['serve', '--config', 'winnow.toml'], { ...TEST_SETTINGS, ...provider.settings });
   const address = await outside(await service.printed(/"address":"([^"]+)"/));
   const login = start(['login', address, '--port', '0'], { BROWSER: 'true' });
   provider.allowRedirect(await login.printed(/redirect to (\S+)\n/));
   await browse((await login.printed(/^ {2}(http\S+)\n/m)).replace(provider.issuer, plain), { account: 'analyst' });
-  expect(await login.ended).toMatchObject({ code: 0, out: `Signed in to ${address} as analyst.\n` });
+  expect(await login.ended, (await login.ended).error).toMatchObject({ code: 0, out: `Signed in to ${address} as analyst.\n` });
   expect(await start(['filter', 'list', '--address', address]).ended).toMatchObject({ code: 0 });
   expect(await start(['logout', address]).ended).toMatchObject({ code: 0, error: '' });
 });
