@@ -93,6 +93,8 @@ function isProxyRequired(): boolean {
 /** The message of its error goes on from "the proxy". */
 async function openTunnel(path: string, proxy: string, signal: AbortSignal): Promise<Socket> {
   const { protocol, hostname, port, auth } = partsOf(proxy);
+  if (protocol !== 'http:' && protocol !== 'https:')
+    throw new Error('has no valid URL. Write http://HOST:PORT, and percent-encode a user and password');
   const headers = {
     host: path,
     ...(auth && { 'proxy-authorization': `Basic ${Buffer.from(auth).toString('base64')}` }),
@@ -110,14 +112,13 @@ async function openTunnel(path: string, proxy: string, signal: AbortSignal): Pro
   throw new Error(`answered with status ${statusCode}. ${advice}`);
 }
 
+/** Returns no parts for an invalid URL, because the parser's error repeats the password. */
 function partsOf(proxy: string): RequestOptions {
   try {
-    const parts = urlToHttpOptions(new URL(proxy.includes('://') ? proxy : `http://${proxy}`));
-    if (parts.protocol === 'http:' || parts.protocol === 'https:') return parts;
+    return urlToHttpOptions(new URL(proxy.includes('://') ? proxy : `http://${proxy}`));
   } catch {
-    // The parser's error repeats the password.
+    return {};
   }
-  throw new Error('has no valid URL. Write http://HOST:PORT, and percent-encode a user and password');
 }
 
 function codeOf({ code = 'network error' }: NodeJS.ErrnoException): string {

@@ -67,7 +67,6 @@ it('packs no library for one platform, and no overridden one, which npm 12 refus
   const { packages } = JSON.parse(read('package-lock.json'));
   const packed = Object.keys(packages).filter((path) => packages[path].inBundle);
   expect(packed).toContain('node_modules/@aws-sdk/core');
-  expect(
-    packed.filter((path) => packages[path].os || path.split('node_modules/').at(-1)! in MANIFEST.overrides),
-  ).toEqual([]);
+  const isOverridden = (path: string): boolean => path.replace(/.*node_modules\//, '') in MANIFEST.overrides;
+  expect(packed.filter((path) => packages[path].os || isOverridden(path))).toEqual([]);
 });
