@@ -185,7 +185,10 @@ it('signs in and out, while the service gets discovery and keys', async () => {
   const login = start(['login', address, '--port', '0'], { BROWSER: 'true' });
   provider.allowRedirect(await login.printed(/redirect to (\S+)\n/));
   await browse((await login.printed(/^ {2}(http\S+)\n/m)).replace(provider.issuer, plain), { account: 'analyst' });
-  expect(await login.ended, (await login.ended).error).toMatchObject({ code: 0, out: `Signed in to ${address} as analyst.\n` });
+  expect(await login.ended, (await login.ended).error).toMatchObject({
+    code: 0,
+    out: `Signed in to ${address} as analyst.\n`,
+  });
   expect(await start(['filter', 'list', '--address', address]).ended).toMatchObject({ code: 0 });
   expect(await start(['logout', address]).ended).toMatchObject({ code: 0, error: '' });
 });

@@ -10,6 +10,9 @@ import { itNamesMissingDriverIn, itWorksIn, MANIFEST, Project, ROOT, SCAN, succe
 /** These are copied, not linked, so that they don't find their optional binaries in the checkout. */
 const NATIVE = ['@node-rs/crc32', '@node-rs/xxhash', 'lz4-napi', 'snappy'];
 
+/** npm reads thousands of the libraries' files, beside the rest of the release suite. */
+const PACK_MS_MAX = 600_000;
+
 const project = new Project();
 const installed = (path: string): string => project.path(join('node_modules/winnow', path));
 const read = (path: string): string => readFileSync(installed(path), 'utf8');
@@ -35,7 +38,7 @@ beforeAll(async () => {
     if (NATIVE.includes(name)) cpSync(library, project.path(`node_modules/${name}`), { recursive: true });
     else link(library, name);
   }
-});
+}, PACK_MS_MAX);
 
 itWorksIn(project);
 itNamesMissingDriverIn(project);
