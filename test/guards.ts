@@ -79,6 +79,11 @@ const AGAINST_LEAKS = [
   'listener/view-logs/private-views.long',
   'listener/view-logs/revocation.plain',
   'listener/view-logs/rights.long',
+  // Revoked keys, logins and authorities
+  'config/pem-files.long',
+  'http/auth/renewed-access.long',
+  'http/auth/tokens',
+  'listener/logins/logins',
   // Hidden fields, and changes that would show more
   'cli/check/passing-deletes.long',
   'integration/docs/commands.long',

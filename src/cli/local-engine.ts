@@ -110,6 +110,10 @@ export async function withLocalEngine<T>(deps: LocalDeps, use: (engine: Compilin
   const faults: string[] = [];
   const onRestart = (reason: string): void => void faults.push(`The worker thread was restarted (${reason}).`);
   const onFault = (fault: Error): void => void faults.push(fault.message);
+  if (registry !== undefined || Object.keys({ ...brokers, ...deps.registries }).length > 0) {
+    const { onTlsWarning } = await import('../config/followed-tls.js');
+    onTlsWarning((warning) => STANDARD_OUTPUT.error(`warning: ${warning}`));
+  }
   const socketThreads = Object.keys(brokers).length > 0 ? await socketThreadsFor(workers, faults) : undefined;
   try {
     const runtime = await startRuntime({

@@ -1,6 +1,8 @@
 /** The TLS files of a broker's or registry's URL. All its clients share them, so they agree on which pair is in use. */
+import { WALL_CLOCK } from '../core/clock.js';
 import type { TlsOptions } from '../core/tls/options.js';
 import type { TokenLogin } from './broker-url.js';
+import { warningsOf } from './certificates.js';
 import { FollowedFiles } from './followed-files.js';
 import type { Config } from './load.js';
 import type { Renewals } from './renewals.js';
@@ -11,10 +13,19 @@ export type FollowedTls = FollowedFiles<TlsOptions>;
 
 const FOLLOWED = new WeakMap<TlsSettings, FollowedTls>();
 
+let warn: ((warning: string) => void) | undefined;
+
+/** For a command, which has no {@link Renewals} and reads a server's files only once it needs them. */
+export function onTlsWarning(listener: typeof warn): void {
+  warn = listener;
+}
+
 /** The first call for `paths` reads the files, and refuses in the name of `owner` if one can't be used. */
 export function followedTls(owner: string, paths: TlsSettings): FollowedTls {
   let files = FOLLOWED.get(paths);
-  if (files === undefined) FOLLOWED.set(paths, (files = new FollowedFiles((read) => readTlsFiles(owner, paths, read))));
+  if (files !== undefined) return files;
+  FOLLOWED.set(paths, (files = new FollowedFiles((read) => readTlsFiles(owner, paths, read))));
+  for (const warning of files.pemFiles.flatMap((file) => warningsOf(file, WALL_CLOCK.unixMs()))) warn?.(warning);
   return files;
 }
 

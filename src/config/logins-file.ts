@@ -23,6 +23,7 @@ import type { BrokerSettings, PasswordLogin } from './broker-url.js';
 import { followedTls } from './followed-tls.js';
 import type { ListenerSettings } from './listener-settings.js';
 import type { Renewals } from './renewals.js';
+import { hasOnlyComments } from './secret-file.js';
 import { absolutePath } from './setting.js';
 import { respelled, subjectOf } from './subject.js';
 import { type ReadFile, readLoginFile, readTlsFiles } from './tls-files.js';
@@ -82,14 +83,15 @@ function readLogins(
   const parsed = parseFile(content);
   if (typeof parsed === 'string') {
     const fault = `the file ${logins_file} ${parsed}`;
-    const named = subjectsIn(content);
-    if (named.size === 0) fail(OWNER, fault);
+    const keys = keysIn(content);
+    if (!keys.some(isOfEntry) && !hasOnlyComments(content.toString())) fail(OWNER, fault);
+    const named = new Set(keys.map((key) => key.replace(/^User:/, '')));
     const table = new Map([...before].filter(([subject]) => named.has(subject)));
     return { table, faults: [`${OWNER}: ${fault}`], outcome: 'Only removals took effect.' };
   }
   const entries = Object.entries(parsed);
   // Some other TOML file in its place mustn't close every connection.
-  if (entries.length > 0 && !entries.some(([key]) => key.includes('='))) fail(OWNER, NO_SUBJECT);
+  if (entries.length > 0 && !entries.some(([key]) => isOfEntry(key))) fail(OWNER, NO_SUBJECT);
   const table = new Map<string, MappedLogin>();
   const listed = new Set<string>();
   const faults: string[] = [];
@@ -140,14 +142,18 @@ function parseFile(content: Buffer): Record<string, unknown> | string {
   }
 }
 
-/** Finds the subjects that a file still names although it is invalid, by parsing each line alone. */
-function subjectsIn(content: Buffer): Set<string> {
+/** Finds the keys that a file still has although it is invalid, by parsing each line alone. */
+function keysIn(content: Buffer): string[] {
   const lines = content
     .toString()
     .split(/\r?\n/)
     .map((line) => parseFile(Buffer.from(line)));
-  const keys = lines.flatMap((line) => (typeof line === 'string' ? [] : Object.keys(line)));
-  return new Set(keys.filter((key) => key.includes('=')).map((key) => key.replace(/^User:/, '')));
+  return lines.flatMap((line) => (typeof line === 'string' ? [] : Object.keys(line)));
+}
+
+/** True for a subject, and for a member, which is left over when only the subject's line is commented out. */
+function isOfEntry(key: string): boolean {
+  return key.includes('=') || MEMBERS.some((member) => member === key);
 }
 
 function readSubject(key: string): string {

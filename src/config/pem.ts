@@ -20,10 +20,16 @@ const BEGIN = /(?=-----)(?<=(?:^|-----)[\s"']*)-----BEGIN ([\w ]+)-----/;
 /** The headers of a key that is encrypted in OpenSSL's traditional way. */
 const CIPHER = /(?:\s*Proc-Type: 4,ENCRYPTED\s+(DEK-Info: \S+))?/;
 const END = /-----END [\w ]+-{0,5}/;
-const BLOCK = new RegExp(`${BEGIN.source}${CIPHER.source}([^-]*)(?:${END.source})?|${END.source}`, 'gm');
+/** A word processor or a web page has replaced the hyphens, or some are lost. */
+const MANGLED_END = /\p{Pd} ?END [\w ]{0,20}(?:CERTIFICATE|KEY) ?\p{Pd}/u;
+const BLOCK = new RegExp(
+  `${BEGIN.source}${CIPHER.source}([^-]*)(?:${END.source})?|${END.source}|${MANGLED_END.source}`,
+  'gmu',
+);
 
 export function pemBlocks(content: string): PemBlock[] {
-  const plain = content.replaceAll(/^[ \t]*#.*|\\[rn]/gm, ' ');
+  // PowerShell's `>>` appends UTF-16 to any file, so every other byte of such a block is zero.
+  const plain = content.replaceAll('\0', '').replaceAll(/^[ \t]*#.*|\\[rn]/gm, ' ');
   let [line, countedTo] = [1, 0];
   return Array.from(plain.matchAll(BLOCK), ({ 1: label, 2: cipher, 3: body = '', index }) => {
     line += plain.slice(countedTo, index).split('\n').length - 1;

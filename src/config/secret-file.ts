@@ -32,3 +32,8 @@ export function secretIn(content: Buffer, path: string): string | SettingFault {
   if (typeof text !== 'string') return { fault: `the file ${path} ${text.fault}` };
   return text.trim() === '' ? { fault: `the file ${path} is empty` } : text.replace(/(?<![\r\n])[\r\n]+$/, '');
 }
+
+/** That is how a file says "nobody". An empty one may only be half written. */
+export function hasOnlyComments(text: string): boolean {
+  return text.includes('#') && text.replaceAll(/#.*/g, '').trim() === '';
+}

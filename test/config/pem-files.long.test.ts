@@ -1,9 +1,11 @@
 /** PEM files as people paste them, and certificates that are out of date. */
 import { execSync } from 'node:child_process';
 import { createPublicKey } from 'node:crypto';
+import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
+import { type AddressInfo, createServer } from 'node:net';
 import { join } from 'node:path';
-import { afterAll, afterEach, expect, it, vi } from 'vitest';
+import { afterAll, afterEach, expect, it, onTestFinished, vi } from 'vitest';
 import { followCatalog } from '../../src/config/followed-tls.js';
 import { Renewals } from '../../src/config/renewals.js';
 import { readTlsFiles } from '../../src/config/tls-files.js';
@@ -49,6 +51,7 @@ it.each<[string, (pem: string) => string]>([
   ['blank lines', (pem) => pem.replaceAll('\n', '\r\n\r\n')],
   ['no END line', (pem) => pem.replace(/-----END.*/, '')],
   ['a byte order mark', (pem) => `\uFEFF${pem}`],
+  ['been appended as UTF-16', (pem) => `# ours\n${Buffer.from(pem, 'utf16le')}`],
   ['remarks', (pem) => `Bag Attributes\n# a well-known one\n${pem}`],
 ])('uses every block that has %s', (_, slip) => {
   const { inUse, warnings } = followed({ ca: slip(A.cert) + slip(B.cert), cert: slip(A.cert), key: slip(A.key) });
@@ -63,6 +66,7 @@ it.each(['#', '  # ', '// ', '; '])('trusts no authority behind "%s"', (mark) =>
 it.each<[RegExp, Texts]>([
   [/ca has the CERTIFICATE at line 2 cut off/, { ca: `\n${damaged(B.cert)}${A.cert}` }],
   [/ca has the block without a valid BEGIN/, { ca: B.cert.slice(1) + A.cert }],
+  [/ca has the block without a valid BEGIN line/, { ca: A.cert + B.cert.replaceAll('-----', '\u2014\u2013') }],
   [/ca has the X509 CRL .* ignored/, { ca: A.cert + B.cert.replaceAll('CERTIFICATE', 'X509 CRL') }],
   [/key has the PRIVATE KEY at line 6, which is ignored/, { ...A, key: A.key + B.key }],
   [/cert has a further certificate, for CN=b/, { ...A, cert: A.cert + B.cert }],
@@ -158,3 +162,25 @@ it('config check names each file with a block that is left out, in every setting
   for (const path of paths) expect(error).toContain(path);
   expect(code).toBe(0);
 });
+
+it.each([['topics'], ['grep', 'a == 1']])(
+  '%s warns once of a damaged authority beside a good one',
+  async (...words) => {
+    const server = createServer((socket) =>
+      socket
+        .on('error', () => {})
+        .resume()
+        .end('not TLS'),
+    );
+    onTestFinished(() => void server.close());
+    await once(server.listen(0, '127.0.0.1'), 'listening');
+    const ca = writeUnder(newFolder(), 'ca.pem', damaged(B.cert) + A.cert);
+    const { error } = await winnow([
+      ...words,
+      `kafkas://127.0.0.1:${(server.address() as AddressInfo).port}/t?ca=${ca}`,
+    ]);
+    expect(error.match(/^warning: .*/gm)).toEqual([
+      expect.stringContaining(`${ca} has the CERTIFICATE at line 1 cut off`),
+    ]);
+  },
+);

@@ -15,7 +15,7 @@ import type { GivenSettings } from '../../config/given.js';
 import { type ApiKey, keyLines, usableApiKeys } from '../../config/grant.js';
 import { type Config, HS256_BYTES_MIN } from '../../config/load.js';
 import type { Renewals } from '../../config/renewals.js';
-import { readSecretFile, secretIn } from '../../config/secret-file.js';
+import { hasOnlyComments, readSecretFile, secretIn } from '../../config/secret-file.js';
 import { isFault, itemsOf, type SettingFault } from '../../config/setting.js';
 import { SETTINGS } from '../../config/settings.js';
 import type { WallClock } from '../../core/clock.js';
@@ -170,7 +170,8 @@ export class RenewedAccess {
 
   #useKeys(keys: readonly ApiKey[], faults: readonly string[] = [], text = ''): string | undefined {
     // Some other text in their place mustn't lock everybody out.
-    if (faults.length > 0 && !text.includes('sha256:')) refuse('invalid_request', `auth.keys: ${faults[0]}`);
+    if (faults.length > 0 && !text.includes('sha256:') && !hasOnlyComments(text))
+      refuse('invalid_request', `auth.keys: ${faults[0]}`);
     // A service without keys gets the signal too, for its certificates.
     if (keys.length > 0 && !isGuarded(this.#deps.auth)) refuse('invalid_request', NOT_GUARDED);
     this.#deps.keys.replace((this.#apiKeys = keys));

@@ -23,6 +23,7 @@ import {
 import type { Config } from '../../config/load.js';
 import { HS256_BYTES_MIN } from '../../config/load.js';
 import { blockName, pemBlocks } from '../../config/pem.js';
+import { hasOnlyComments } from '../../config/secret-file.js';
 import { readPattern, type GrantPattern } from '../../core/access/grant-pattern.js';
 import { SCOPES, type Caller } from '../../core/access/caller.js';
 import { ACTIONS, type Permission, permissionOn } from '../../core/access/permission.js';
@@ -73,6 +74,8 @@ export class TokenReader {
     const { keys, faults } = await readKeys(config);
     const owner = config.keyFile === undefined ? 'auth.jwt_key' : `auth.jwt_key: the file ${config.keyFile}`;
     const fault = faults.length === 0 ? undefined : `${owner}: ${faults.slice(0, KEYS_MAX).join('; ')}`;
+    if (keys.length === 0 && isRenewal && revokesAll(config))
+      return new TokenReader(config, keys, clock, `${owner}: every key is removed. Add one before the next start.`);
     if (keys.length === 0 || (fault !== undefined && !isRenewal && isJwkSet(config.key)))
       refuse('invalid_request', `configuration refused: ${fault}`);
     return new TokenReader(config, keys, clock, fault && `${fault}. Only the other keys work.`);
@@ -217,6 +220,11 @@ async function readKeys({ algorithm, key: text }: JwtSettings): Promise<{ keys: 
     if (keys.length + faults.length === 0) faults.push(expected);
   }
   return { keys, faults };
+}
+
+/** Tells a text whose last key was removed on purpose from one that is half written, or of another format. */
+function revokesAll({ key: text }: JwtSettings): boolean {
+  return isJwkSet(text) ? jwksIn(text).length === 0 : hasOnlyComments(text) || /^[ \t]*#[# \t]*-----BEGIN/m.test(text);
 }
 
 function isJwkSet(text: string): boolean {

@@ -1,5 +1,5 @@
 /** A running service whose keys, groups, token key and certificates change. */
-import { createHash, X509Certificate } from 'node:crypto';
+import { createHash, generateKeyPairSync, X509Certificate } from 'node:crypto';
 import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { SignJWT } from 'jose';
@@ -96,6 +96,37 @@ it('revokes a key whatever else is wrong with its file, by itself and at the sig
   await service.renewFiles();
   expect(await admits('a', '')).toEqual([false, false]);
   expect(() => loadConfig('', env)).toThrow('would turn authentication off');
+});
+
+it.each(['utf8', 'latin1', 'utf16le'] as const)('revokes the last key for a comment in %s', async (encoding) => {
+  const file = join(newFolder(), 'keys');
+  writeFileSync(file, entry('a'));
+  const { service, admits } = await started({ WINNOW_AUTH_KEYS_FILE: file });
+  writeFileSync(file, `${encoding === 'latin1' ? '' : '\uFEFF'}# révoqué\r\n`, encoding);
+  await service.renewFiles();
+  expect(await admits('a', '')).toEqual([false, false]);
+});
+
+it('revokes the last token key, but not for a file that is half written', async () => {
+  const { publicKey, privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
+  const [file, pem] = [join(newFolder(), 'jwt'), String(publicKey.export({ type: 'spki', format: 'pem' }))];
+  const token = await new SignJWT({ scope: 'admin', iss: 'i', aud: 'a' })
+    .setProtectedHeader({ alg: 'ES256' })
+    .setExpirationTime('1h')
+    .sign(privateKey);
+  writeFileSync(file, pem);
+  const { service, admits } = await started({
+    ...JWT,
+    WINNOW_AUTH_JWT_ALGORITHM: 'ES256',
+    WINNOW_AUTH_JWT_KEY_FILE: file,
+  });
+  for (const revoking of ['# nobody', `# ${pem}`, pem.replaceAll(/^/gm, '#'), '{"keys": []}']) {
+    for (const text of [pem, pem.slice(0, 60), '{"keys": [', revoking]) {
+      writeFileSync(file, text);
+      await service.renewFiles();
+      expect(await admits(token, '')).toEqual([text !== revoking, false]);
+    }
+  }
 });
 
 it('revokes a key of a list or a JWK set beside a faulty one', async () => {

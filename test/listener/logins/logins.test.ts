@@ -299,6 +299,15 @@ describe('a changed file', () => {
     expect(warnings).toContainEqual(expect.stringContaining('Only removals took effect'));
   });
 
+  test.each([
+    ['its first line', plain('billing')],
+    ['the first line of each', plain('billing') + plain('shop')],
+  ])('removes the last subject if %s is commented out', async (_, content) => {
+    const { clientOf, change } = await listen(await startBroker(), content);
+    await change(content.replaceAll('[', '# ['));
+    expect(await whoIs(clientOf(billing))).toBeUndefined();
+  });
+
   test("isn't held back by Winnow's own pair, whose certificate it doesn't report", async () => {
     const [broker, own] = [await startBroker(), issued('mine')];
     const url = `kafkas://${HOST}:${broker.port}?ca=${issuer.cert}&cert=${own.cert}&key=${own.key}`;
