@@ -28,8 +28,10 @@ export async function fetchWithTls(
   const { POOLED_AGENT, ProxyAgent } = await import('./proxy-agent.js');
   // The pool doesn't tell connections apart by this check, so one that skips it stays out.
   const anyHost = tls?.acceptsAnyHost && { checkServerIdentity: () => undefined, agent: new ProxyAgent() };
+  // Node would send the body of a DELETE without its length, so the server would take it for the next request.
+  const length = body && { 'content-length': Buffer.byteLength(body) };
   // `fetch` sends this too, and web firewalls refuse a request without one.
-  const sent = { ...options, headers: { 'user-agent': 'node', ...options.headers } };
+  const sent = { ...options, headers: { 'user-agent': 'node', ...length, ...options.headers } };
   const reply = await new Promise<IncomingMessage>((resolve, reject) => {
     request(url, { agent: POOLED_AGENT, ...tls, ...anyHost, ...sent }, resolve)
       .on('error', reject)

@@ -33,14 +33,22 @@ export class ProxyAgent extends Agent {
   ): Duplex | null | undefined {
     const [host, port] = [options.host!, Number(options.port)];
     const proxy = proxyFor(host, port);
-    if (proxy === undefined) return super.createConnection(options);
+    if (proxy === undefined) return this.secure(options);
     reach(host, port, proxy)
-      .then((socket) => super.createConnection({ ...options, socket: heldBack(socket) } as RequestOptions)!)
+      .then((socket) => this.secure({ ...options, socket: heldBack(socket) } as RequestOptions))
       .then(
         (secured) => done!(null, secured),
         (error: Error) => done!(error, undefined!),
       );
     return undefined;
+  }
+
+  /**
+   * If a request is aborted just as its reply ends, Node takes its listener off the socket before the abort's error
+   * is emitted there, which would end the process. A request that still runs gets its errors as usual.
+   */
+  private secure(options: RequestOptions): Duplex {
+    return super.createConnection(options)!.on('error', () => {});
   }
 }
 

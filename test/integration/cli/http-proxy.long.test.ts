@@ -171,6 +171,38 @@ it('reads Glue with keys from STS', async () => {
   expect(glue.lastHeaders.authorization).toContain('Credential=ASSUMED/');
 });
 
+it('leaves no error unhandled if a request is aborted just as its reply ends', async () => {
+  const server = createHttpsServer(pemOf(own), (_, reply) => reply.writeHead(404).end('none'));
+  const closed = once(server, 'secureConnection').then(([socket]) => once(socket, 'close'));
+  const url = `https://${HOST}:${await listen(server)}`;
+  vi.stubEnv('https_proxy', proxyUrl).stubEnv('no_proxy', 'inside.test').stubEnv('NODE_USE_ENV_PROXY', '1');
+  const uncaught = vi.fn();
+  process.on('uncaughtExceptionMonitor', uncaught);
+  onTestFinished(() => {
+    process.off('uncaughtExceptionMonitor', uncaught);
+    vi.unstubAllEnvs();
+  });
+  const ended = new AbortController();
+  const { body } = await fetchWithTls(url, { headers: {}, signal: ended.signal }, { ca: pemOf(own).cert });
+  await body![Symbol.asyncIterator]().next();
+  ended.abort();
+  await closed;
+  expect(uncaught).not.toHaveBeenCalled();
+});
+
+it('creates and deletes in the catalog of a service', async () => {
+  const service = start(['serve'], {
+    ...TEST_SETTINGS,
+    WINNOW_HTTP_PORT: '0',
+    WINNOW_CATALOG_FILE: join(folder, 'changed.db'),
+    WINNOW_HTTP_ALLOWED_HOSTS: HOST,
+  });
+  const address = await outside(await service.printed(/"address":"([^"]+)"/));
+  const filter = (...parts: string[]): Promise<Ended> => start(['filter', ...parts, '--address', address]).ended;
+  expect(await filter('register', 'swiss', '--where', 'city == "Zürich"')).toMatchObject({ code: 0, error: '' });
+  expect(await filter('drop', 'swiss')).toMatchObject({ code: 0, error: '' });
+});
+
 it('signs in and out, while the service gets discovery and keys', async () => {
   const provider = await startProvider({ accounts: { analyst: { groups: ['support'] } }, hasRefreshTokens: true });
   const plain = provider.issuer;
