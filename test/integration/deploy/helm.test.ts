@@ -279,6 +279,15 @@ it("doesn't override pool.workers, and takes the user's volumes and annotations"
   ]);
 });
 
+it('takes a `settings` key with nothing under it', async () => {
+  const objects = await render({
+    settings: null,
+    listener: { brokerPorts: null },
+    secrets: { existingKeys: ['auth_keys', 'continuation_keys'] },
+  });
+  expect(find(objects, 'ConfigMap').data['winnow.toml']).toContain('[http]');
+});
+
 it('gives the replicas an account, labels and variables, and HAProxy none of them', async () => {
   const extraEnvFrom = [{ secretRef: { name: 'proxy' } }];
   const podLabels = { 'azure.workload.identity/use': 'true' };
@@ -409,6 +418,7 @@ it.each<[string, object]>([
   ["can't share a SQLite file", { settings: { catalog: { file: '/var/lib/winnow/catalog.db' } } }],
   ["can't share a SQLite file", { ...SQLITE_VALUES, replicas: 2 }],
   ['mount a persistent volume', { ...SQLITE_VALUES, extraVolumeMounts: [] }],
+  ['Rename data in extraVolumes', { extraVolumes: [{ name: 'data', emptyDir: {} }] }],
   ['Set serviceAccount.create', { serviceAccount: { annotations: { role: 'reader' } } }],
   ['from podLabels', { podLabels: { 'app.kubernetes.io/name': 'other' } }],
   ['podLabels.use must be text', { podLabels: { use: true } }],

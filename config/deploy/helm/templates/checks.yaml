@@ -47,6 +47,16 @@
   {{- end }}
 {{- end }}
 
+{{- $ownVolumes := list "settings" "secrets" "data" }}
+{{- range .Values.extraVolumeMounts }}
+  {{- if eq (clean .mountPath) "/var/lib/winnow" }}{{ $ownVolumes = without $ownVolumes "data" }}{{ end }}
+{{- end }}
+{{- range .Values.extraVolumes }}
+  {{- if has .name $ownVolumes }}
+    {{- fail (printf "Rename %s in extraVolumes and extraVolumeMounts. The chart has a volume of that name." .name) }}
+  {{- end }}
+{{- end }}
+
 {{- if ne (empty .Values.secrets.existing) (empty .Values.secrets.existingKeys) }}
   {{- fail "Set secrets.existing and secrets.existingKeys together: the Secret's name, and the keys to take from it." }}
 {{- end }}

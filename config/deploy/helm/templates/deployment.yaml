@@ -74,7 +74,7 @@ spec:
             - { name: WINNOW_{{ upper . }}_FILE, value: /etc/winnow/secrets/{{ . }} }
             {{- end }}
             {{- end }}
-            {{- if not (or (hasKey (.Values.settings.pool | default dict) "workers") (has "pool_workers" $given)) }}
+            {{- if not (or (hasKey ((.Values.settings).pool | default dict) "workers") (has "pool_workers" $given)) }}
             # Without a CPU limit, the default would be a worker for each core of the node.
             - name: WINNOW_POOL_WORKERS
               valueFrom:
