@@ -74,7 +74,8 @@ it('opens no registry that the caller may not use', async () => {
 it('is the last member of the hashed text, and absent if it is null', async () => {
   const first = JSON.stringify({ schema_stream: 'dev', ...JSON.parse(textOf()) });
   expect(await client().filters.validate({ filter: first })).toMatchObject({
-    digest: digestOf(textOf('dev')),
+    // From `ConsumerFilter.digest` of LaserData's Python package, laser-sdk 0.8.2.
+    digest: '107afb825528fd5b3028f8eb3194f86263e982edb69a5c455bc519723ee01162',
     warnings: [{ reason: 'stricter_rules' }],
   });
   expect((await client().filters.validate({ filter: textOf(null), registry: 'dev' })).digest).toBe(digestOf(textOf()));
