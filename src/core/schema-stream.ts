@@ -3,7 +3,8 @@
  * must find it unchanged, with the digest that it was saved with.
  */
 
-const WITH_STREAM = /^(\{"v":1,"evaluator_version":1,.*,"schema_refs":\[[\d,]+\]),"schema_stream":"(?:[^"\\]|\\.)*"\}$/s;
+const WITH_STREAM =
+  /^(\{"v":1,"evaluator_version":1,.*,"schema_refs":\[[\d,]+\]),"schema_stream":"(?:[^"\\]|\\.)*"\}$/s;
 
 /** Returns a filter's canonical text as it would have been saved then. */
 export function withoutSchemaStream(canonical: string): string {

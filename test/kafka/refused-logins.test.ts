@@ -66,7 +66,7 @@ it.each([AUTHENTICATION_FAILED, ILLEGAL_SASL_STATE])('repeats no short token wit
 
 it('can leave the reason out for an assistant', async () => {
   const { message } = await faultOf(PLAIN, () => refusal('No user "ann" here'));
-  expect(withoutReason(`${message}.`)).toMatch(/in the broker's URL\.$/);
+  expect(withoutReason(`${message}.`)).toMatch(/in the broker's URL or client file\.$/);
 });
 
 it('cuts a long reason, and escapes its controls', async () => {
