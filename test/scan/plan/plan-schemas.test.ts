@@ -4,10 +4,10 @@ import type { Problem } from '../../../src/core/error-codes.js';
 import { SCHEMA_BYTES_MAX, SCHEMAS_BYTES_MAX } from '../../../src/core/limits/limits.js';
 import { planSchemas } from '../../../src/scan/plan/plan-schemas.js';
 import { checked } from '../../../src/wire/check.js';
-import { SchemasSchema } from '../../../src/wire/scan-request.js';
+import { SCHEMA_MEMBERS } from '../../../src/wire/scan-request.js';
 
 function plan(schemas: unknown) {
-  return planSchemas(checked(SchemasSchema, schemas));
+  return planSchemas(checked(SCHEMA_MEMBERS.schemas, schemas));
 }
 
 function refused(schemas: unknown): Problem {
