@@ -155,6 +155,7 @@ const SHARED = {
 };
 const SCAN: Makers<ScanRequest> = {
   ...SHARED,
+  registry: oneOf('shop', 'other'),
   partition_id: oneOf(0, 1),
   segments,
   filters,
@@ -202,6 +203,8 @@ const ALL_GROUPS: typeof GROUPS = { ...GROUPS, passes: PASSES };
 
 const root = mkdtempSync(join(tmpdir(), 'winnow-restricted-'));
 const registry = new MockRegistry();
+/** That of another store, which the reader may use too. Its ids collide. */
+const otherRegistry = new MockRegistry();
 const services = {} as Record<'registry' | 'no registry', TestService>;
 let env: Record<string, string>;
 let made: Awaited<ReturnType<typeof newCatalog>>;
@@ -231,18 +234,25 @@ beforeAll(async () => {
   }
   await registry.start();
   for (const id of [1, 2]) registry.add(id, PAYMENT);
+  await otherRegistry.start();
+  for (const id of [1, 2]) otherRegistry.add(id, FORGED);
   made = await newCatalog();
   const reads = Object.entries(ALL_GROUPS).map(([group, [topic]]) => `source:read:shop/${topic}/${group}`);
   const keys = Object.entries({
     operator: 'scan stream:*/* store:*/* filter:admin:*/*/*',
-    reader: `${reads.join(' ')} store:shop/*`,
+    reader: `${reads.join(' ')} store:shop/* store:other/*`,
     // It may send filters, but not to the store.
     scanner: `${reads.join(' ')} scan stream:shop/*`,
   }).map(([name, grants]) => `${name} sha256:${createHash('sha256').update(name).digest('hex')} ${grants}`);
   env = { WINNOW_STORES_SHOP: `kafka ${root}`, WINNOW_AUTH_KEYS: keys.join(',') };
   services['no registry'] = await serviceWith(env, { catalog: made.catalog });
   services.registry = await serviceWith(
-    { ...env, WINNOW_SCHEMAS_REGISTRY_URL: registry.url },
+    {
+      ...env,
+      WINNOW_SCHEMAS_REGISTRY_URL: registry.url,
+      WINNOW_STORES_OTHER: `kafka ${root}`,
+      WINNOW_REGISTRIES_OTHER: otherRegistry.url,
+    },
     { catalog: made.catalog },
   );
   for (const [group, [topic, filter]] of Object.entries(ALL_GROUPS)) {
@@ -254,6 +264,7 @@ beforeAll(async () => {
 afterAll(async () => {
   await stopServices();
   await registry.stop();
+  await otherRegistry.stop();
   await made.remove();
   rmSync(root, { recursive: true });
 });
