@@ -47,16 +47,6 @@
   {{- end }}
 {{- end }}
 
-{{- $ownVolumes := list "settings" "secrets" "data" }}
-{{- range .Values.extraVolumeMounts }}
-  {{- if eq (clean .mountPath) "/var/lib/winnow" }}{{ $ownVolumes = without $ownVolumes "data" }}{{ end }}
-{{- end }}
-{{- range .Values.extraVolumes }}
-  {{- if has .name $ownVolumes }}
-    {{- fail (printf "Rename %s in extraVolumes and extraVolumeMounts. The chart has a volume of that name." .name) }}
-  {{- end }}
-{{- end }}
-
 {{- if ne (empty .Values.secrets.existing) (empty .Values.secrets.existingKeys) }}
   {{- fail "Set secrets.existing and secrets.existingKeys together: the Secret's name, and the keys to take from it." }}
 {{- end }}
@@ -166,5 +156,15 @@
   {{- /* Kubernetes labels a StatefulSet's pods with its name and 11 more characters, and a label has at most 63. */}}
   {{- if gt (len (include "winnow.name" .)) 52 }}
     {{- fail (printf "With haproxy.enabled, the name %s may have at most 52 characters. Use a shorter name for the release." (include "winnow.name" .)) }}
+  {{- end }}
+{{- end }}
+
+{{- $ownVolumes := list "settings" "secrets" "data" }}
+{{- range .Values.extraVolumeMounts }}
+  {{- if eq (clean .mountPath) "/var/lib/winnow" }}{{ $ownVolumes = without $ownVolumes "data" }}{{ end }}
+{{- end }}
+{{- range .Values.extraVolumes }}
+  {{- if has .name $ownVolumes }}
+    {{- fail (printf "Rename %s in extraVolumes and extraVolumeMounts. The chart has a volume of that name." .name) }}
   {{- end }}
 {{- end }}
