@@ -118,10 +118,12 @@ it('finishes when standard error is closed', async () => {
   expect([code, out]).toEqual([2, '{"a":1}\n'.repeat(2000)]);
 });
 
-it('refuses --since and --newest for lines, with advice that works', async () => {
-  const { code, out, error } = await grep('true', 'app', '--since', '2026-02-01T00:00:00Z');
+it('refuses --since and --newest for lines without times, with advice that works', async () => {
+  const words = ['true', 'app', '--since', '2026-02-01T00:00:00Z'];
+  const { code, out, error } = await grep(...words);
   expect([code, out]).toEqual([2, '']);
-  expect((await grep(error.split('instead: ')[1]!, 'app')).out).toBe(`${LATE}\n`);
+  const advised = error.split('has the time: ')[1]!.trim().split(' ');
+  expect((await grep(...words, ...advised)).out).toBe(`${LATE}\n`);
   expect(await grep('true', 'app', '--newest')).toEqual({ code: 2, out: '', error: expect.stringContaining('tail') });
 });
 
