@@ -137,7 +137,7 @@ async function aloneStatusOf(group: string): Promise<GroupStatus> {
 
 /** Returns a function that counts the requests of one kind that were sent since, and have `text` in them. */
 function countRequests(text = ''): (name: ApiName) => number {
-  const { calls } = vi.spyOn(Cluster.prototype, 'ask').mock;
+  const { calls } = vi.spyOn(Cluster.prototype, 'ask').mockClear().mock;
   return (name) =>
     calls.filter(([, { api, write }]) => api.name === name && Buffer.from(write(api.newest)).includes(text)).length;
 }
@@ -239,7 +239,6 @@ it('views list the groups that have commits on them, with the same requests for 
     await commit('first', 'orders', [1, 1]);
     expect((await winnow.view('c').status()).groups).toHaveLength(1);
   });
-  const count = countRequests();
   const { views } = JSON.parse((await ask(service, { method: 'GET', path: '/v1/views' })).text);
   const all = { group: 'all', lag: 1, partitions: [{ stored_offset: 9, end_offset: 10 }, { lag: 1 }, { lag: 0 }] };
   expect(views).toMatchObject([
@@ -247,7 +246,12 @@ it('views list the groups that have commits on them, with the same requests for 
     { groups: [all] },
     { groups: [all] },
   ]);
-  expect([count('ListGroups'), count('OffsetFetch'), count('DescribeGroups')]).toEqual([1, 1, 1]);
+  // The reconciler of views also lists the groups and their commits, at times of its own.
+  await eventually(async () => {
+    const count = countRequests();
+    await ask(service, { method: 'GET', path: '/v1/views' });
+    expect([count('ListGroups'), count('OffsetFetch'), count('DescribeGroups')]).toEqual([1, 1, 1]);
+  });
 });
 
 it('a scrape has the lag of groups and views, and counts a missing commit as no failure', async () => {
