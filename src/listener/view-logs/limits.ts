@@ -43,10 +43,12 @@ export const GAP_MARGIN = 2;
 export const PIECES_AHEAD = 2;
 
 /**
- * Readers of a backlog wait for those that are up to so many fetches behind them, because apart each gets half the speed.
- * Consumers that start within a second or two are that near. The wait for one fetch is at most the clients' default wait.
+ * Readers of a backlog wait for a reader that is at most this many fetches behind them. Once they meet, they share each
+ * fetch, while apart they get every second one.
  */
 export const CATCH_UP_FETCHES = 32;
+
+/** The readers that wait get the next fetch after this time. It is the clients' default `fetch.max.wait.ms`. */
 export const CATCH_UP_TURN_MS = 500;
 
 /** A large answer with several readers is filtered by several workers at once. Each gets at least this, about a slice. */
