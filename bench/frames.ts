@@ -10,11 +10,11 @@ import { bringerOf, type Stretches, stretchesOf } from './stretches.js';
 import { READ_BUFFER_BYTES } from '../src/core/limits/limits.js';
 import { SELECTED, verdictOf } from '../src/core/record/verdict.js';
 import { createReader } from '../src/segment/formats.js';
-import { NO_HEAD } from '../src/segment/head.js';
 import { startMark, WHOLE_SEGMENT } from '../src/source/cursor-place.js';
 import { FrameCursor } from '../src/source/frame-cursor.js';
 import { inlineSource } from '../src/source/inline.js';
 import { ReadBuffer } from '../src/source/read-buffer.js';
+import { NO_HEAD } from '../test/support/segment/no-head.js';
 
 const READER = { verifyChecksums: false, partitionId: 0, baseOffset: 0, sealed: true };
 

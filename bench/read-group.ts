@@ -3,7 +3,7 @@
  *
  * It checks that every stream has an `end` frame, that every page's counts add up, and that offsets keep rising.
  */
-import { decodeMsgpackFrames } from '../src/wire/msgpack.js';
+import { decodeMsgpackFrames } from '../test/support/msgpack-frames.js';
 
 export interface GroupJob {
   readonly name: string;

@@ -10,10 +10,11 @@ import { SliceRunner } from '../src/scan/slice.js';
 import { CONTROL_CELLS, type ScanState, type SliceReply } from '../src/scan/task.js';
 import { inlineSource } from '../src/source/inline.js';
 import { openFile } from '../src/source/files/stored-file.js';
-import { decodeMsgpackFrames, packedForThread } from '../src/wire/msgpack.js';
+import { packedForThread } from '../src/wire/msgpack.js';
 import type { AnyFilter } from './datasets/other-languages.js';
 import { Checksum, type Engine, type Side } from './harness.js';
 import { kernelOf, regex } from './programs.js';
+import { decodeMsgpackFrames } from '../test/support/msgpack-frames.js';
 
 /** The bounds that the service has by default. */
 const BOUNDS = { recordsMax: 4096, bytesMax: 1 << 20, timeMaxMs: 10 };

@@ -57,11 +57,11 @@ import { engineOf, loadModules } from './pool/modules.js';
 import { usableCores, usableProcessors } from './pool/processors.js';
 import { ScanPool } from './pool/scan-pool.js';
 import { CatalogGrace } from './run/groups/catalog-grace.js';
-import { STATUS_SHARD } from './run/groups/group-lag.js';
-import { FaultLog } from './run/groups/fault-log.js';
-import { GroupMonitor } from './run/groups/group-monitor.js';
-import { JointPasses } from './run/groups/joint-passes.js';
-import { MatchLag } from './run/groups/match-lag.js';
+import { STATUS_SHARD } from './status/group-lag.js';
+import { FaultLog } from './status/fault-log.js';
+import { GroupMonitor } from './status/group-monitor.js';
+import { JointPasses } from './status/joint-passes.js';
+import { MatchLag } from './status/match-lag.js';
 import { Policies } from './run/groups/policies.js';
 import { type Runtime, type RuntimeOptions, startRuntime } from './runtime.js';
 import { optionMembers } from './scan/plan/plan-options.js';
@@ -460,10 +460,10 @@ async function openView(
   view: StoredView,
   { shard, mayReadBase }: ViewReader,
 ): ReturnType<KafkaSide['openView']> {
-  const { ViewLog } = await import('./listener/by-name/view-log.js');
+  const { ViewSource } = await import('./listener/by-name/view-source.js');
   const broker = runner.logs.broker(view.stream).remote;
   const runPass = runner.runPass.bind(runner, shard);
-  return ViewLog.of(view, { clock: PROCESS_CLOCK, fetched, costly, policies, broker, mayReadBase, runPass });
+  return ViewSource.of(view, { clock: PROCESS_CLOCK, fetched, costly, policies, broker, mayReadBase, runPass });
 }
 
 function liveFiguresOf(

@@ -86,14 +86,16 @@ const MAY_IMPORT: Record<string, readonly string[]> = {
   scan: ['wire', 'segment', 'codec', 'filter', 'rewrite', 'source'],
   catalog: ['wire', 'segment', 'codec', 'filter', 'admission', 'source'],
   pool: ['wire', 'segment', 'codec', 'filter', 'scan'],
-  run: ['wire', 'source', 'kafka', 'registry', 'admission', 'pool', 'metrics', 'catalog', 'scan'],
-  search: ['wire', 'source', 'filter', 'scan', 'run'],
+  run: ['wire', 'source', 'registry', 'admission', 'pool', 'metrics', 'catalog', 'scan'],
+  status: ['wire', 'source', 'kafka', 'metrics', 'catalog', 'scan', 'run'],
+  search: ['wire', 'source', 'filter', 'scan', 'run', 'status'],
   'column-cache': ['wire', 'config', 'metrics', 'source', 'scan', 'run'],
-  listener: ['wire', 'admission', 'config', 'source', 'kafka', 'metrics', 'audit', 'scan', 'catalog', 'run'],
+  listener: ['wire', 'admission', 'config', 'source', 'kafka', 'metrics', 'audit', 'scan', 'catalog', 'run', 'status'],
   views: ['wire', 'config', 'source', 'kafka', 'catalog'],
   http: [
     'wire',
     'run',
+    'status',
     'search',
     'column-cache',
     'catalog',
@@ -181,7 +183,7 @@ const NARROWED: readonly { from: string; to: string; files: RegExp; why: string 
   { from: 'pool', to: 'scan', files: /\/(fetch-|view-)?task\.ts$/, why: 'the pool carries tasks, it does not scan' },
   { from: 'listener', to: 'source', files: /\/remote\/[a-z-]+\.ts$/, why: 'it talks to brokers, and reads no records' },
   { from: 'search', to: 'filter', files: /\/nearest-word\.ts$/, why: 'filters are compiled in workers' },
-  ...['run', 'search', 'listener'].map((from) => ({
+  ...['run', 'status', 'search', 'listener'].map((from) => ({
     from,
     to: 'scan',
     files:
@@ -456,12 +458,9 @@ describe('the files', () => {
     );
     // These measure the groups of the Kafka listener, whose offsets are in Kafka.
     const users = source.filter(
-      ({ path, text }) => /^src\/(run|search)\//.test(path) && /from '(\.\.\/)+(kafka|iggy)\//.test(text),
+      ({ path, text }) => /^src\/(run|status|search)\//.test(path) && /from '(\.\.\/)+(kafka|iggy)\//.test(text),
     );
-    expect(users.map(({ path }) => path).toSorted()).toEqual([
-      'src/run/groups/group-lag.ts',
-      'src/run/groups/kafka-lag.ts',
-    ]);
+    expect(users.map(({ path }) => path).toSorted()).toEqual(['src/status/group-lag.ts', 'src/status/kafka-lag.ts']);
   });
 
   it('hold nothing that generates code, skips a test or postpones work', () => {
@@ -483,7 +482,7 @@ describe('the files', () => {
       {
         pattern: /\b(Math\.(max|min)\([^()]*|(push|unshift)\(\s*)(?<!\[)\.\.\./,
         where: source.filter(({ path }) =>
-          /^src\/(cli\/(admin|apply|browse|terminal)|client|console|http|kafka|metrics|run|views)/.test(path),
+          /^src\/(cli\/(admin|apply|browse|terminal)|client|console|http|kafka|metrics|run|status|views)/.test(path),
         ),
         why: 'lists here grow with an installation, and a call with 125,000 arguments overflows the stack',
       },

@@ -2,8 +2,9 @@
  * A bare client for timing: MessagePack bodies over one kept connection, the reply handed over as it came.
  */
 import { Agent, request } from 'node:http';
-import { decodeMsgpackFrames, encodeMsgpack } from '../../src/wire/msgpack.js';
+import { encodeMsgpack } from '../../src/wire/msgpack.js';
 import { Checksum } from '../harness.js';
+import { decodeMsgpackFrames } from '../../test/support/msgpack-frames.js';
 
 /** What the measurements look at in a frame of a reply. */
 export interface ReplyFrame {

@@ -18,11 +18,11 @@ import type { FrameTable, Kernel } from '../../src/core/kernel.js';
 import { SELECTED, verdictOf } from '../../src/core/record/verdict.js';
 import type { Program } from '../../src/filter/engine/program.js';
 import { createReader } from '../../src/segment/formats.js';
-import { NO_HEAD } from '../../src/segment/head.js';
 import { startMark, WHOLE_SEGMENT } from '../../src/source/cursor-place.js';
 import { FrameCursor } from '../../src/source/frame-cursor.js';
 import { inlineSource } from '../../src/source/inline.js';
 import { ReadBuffer } from '../../src/source/read-buffer.js';
+import { NO_HEAD } from '../../test/support/segment/no-head.js';
 
 /** Least ρ, over at least forty filters. */
 const COST_RANK_BAR = 0.8;

@@ -22,8 +22,8 @@ import {
 } from '../core/limits/status-limits.js';
 import { viewKey } from '../core/view-key.js';
 import { type GaugeSeries, GroupFigures } from '../metrics/group-figures.js';
-import type { FilteredTopic } from '../run/groups/match-lag.js';
-import { STOPPED } from '../run/groups/reader-waits.js';
+import type { FilteredTopic } from '../status/match-lag.js';
+import { STOPPED } from '../status/reader-waits.js';
 import type { AppOptions } from './app-options.js';
 import { faultPlace } from './log.js';
 import { lagMeasurementOf } from './routes/group-log.js';

@@ -3,7 +3,7 @@ import type { ListenerSettings } from '../config/listener-settings.js';
 import type { Clock } from '../core/clock.js';
 import type { Metrics } from '../metrics/metrics.js';
 import type { CatalogGrace } from '../run/groups/catalog-grace.js';
-import type { GroupMonitor } from '../run/groups/group-monitor.js';
+import type { GroupMonitor } from '../status/group-monitor.js';
 import type { Policies } from '../run/groups/policies.js';
 import type { OffsetLookup } from '../source/remote/remote-log.js';
 import type { FiltersFetches } from './passes/filter-request.js';

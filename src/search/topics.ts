@@ -5,7 +5,7 @@
  */
 import { setMaxListeners } from 'node:events';
 import { asRefusal, Refusal } from '../core/error-codes.js';
-import { problemFor } from '../run/groups/kafka-lag.js';
+import { problemFor } from '../status/kafka-lag.js';
 import { OtherViewTopic } from '../run/logs/empty-topics.js';
 import type { Log, MeasuredTopic } from '../run/logs/log.js';
 import type { Asker } from '../run/run-request.js';

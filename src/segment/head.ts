@@ -11,6 +11,3 @@ export interface SegmentHead {
   /** Bytes of the whole segment. */
   readonly length: number;
 }
-
-/** An empty head. With it, a reader assumes its format's most common layout. */
-export const NO_HEAD = (): SegmentHead => ({ bytes: new Uint8Array(0), length: 0 });

@@ -28,12 +28,6 @@ export function writeU32(bytes: Uint8Array, at: number, value: number): void {
   bytes[at + 3] = value >>> 24;
 }
 
-/** Writes the low 64 bits of `value` at `at`. */
-export function writeU64(bytes: Uint8Array, at: number, value: bigint): void {
-  writeU32(bytes, at, Number(value & 0xffff_ffffn));
-  writeU32(bytes, at + 4, Number((value >> 32n) & 0xffff_ffffn));
-}
-
 const NO_BYTES = new Uint8Array(0);
 const NO_VIEW = new DataView(NO_BYTES.buffer);
 

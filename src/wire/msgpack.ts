@@ -42,11 +42,6 @@ export function decodeFromThread(bytes: Uint8Array): unknown {
   return unpackr.unpack(bytes);
 }
 
-/** Decodes a sequence of values (`application/vnd.winnow.frames+msgpack`). */
-export function decodeMsgpackFrames(bytes: Uint8Array): unknown[] {
-  return (unpackr.unpackMultiple(bytes) ?? []).map(withNumbers);
-}
-
 function withShortIntegers(value: unknown): unknown {
   if (typeof value === 'number') return isWide(value) ? BigInt(value) : value;
   return rebuilt(value, withShortIntegers);

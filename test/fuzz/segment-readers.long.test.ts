@@ -8,7 +8,6 @@
 import { describe, expect, it } from 'vitest';
 import { READ_BUFFER_BYTES } from '../../src/core/limits/limits.js';
 import { createReader } from '../../src/segment/formats.js';
-import { NO_HEAD } from '../../src/segment/head.js';
 import { Frame, type FrameReader, FRAME_NEEDS_BYTES, FRAME_OK, FRAME_SKIPPED } from '../../src/segment/frame.js';
 import { encodeHeaders } from '../../src/segment/header-encode.js';
 import { encodeIggySegment, encodePolledBody, type IggyRecord } from '../support/segment/iggy-frames.js';
@@ -24,6 +23,7 @@ import {
   type ReferenceOptions,
   type ReferenceResult,
 } from '../support/segment/segment-reference.js';
+import { NO_HEAD } from '../support/segment/no-head.js';
 
 const BASE: ReferenceOptions = { sealed: true, verifyChecksums: false, partitionId: 3, baseOffset: 50 };
 const kernel = newKernel();

@@ -7,7 +7,7 @@ import { Agent, request as httpRequest, type IncomingMessage } from 'node:http';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { ERROR_CATALOGUE } from '../../src/core/error-codes.js';
 import { DIALECTS } from '../../src/filter/dialect/dialects.js';
-import { decodeMsgpack, decodeMsgpackFrames } from '../../src/wire/msgpack.js';
+import { decodeMsgpack } from '../../src/wire/msgpack.js';
 import { newCatalog } from '../support/catalog/catalog.js';
 import { saveWhatExamplesSpeakOf } from '../support/catalog/catalog-examples.js';
 import { FUZZ_SUITE, fuzzScale, fuzzSeed } from '../support/fuzz-mode.js';
@@ -22,6 +22,7 @@ import {
 } from '../support/http-service.js';
 import { RequestSource, type OpenApiDocument, type Shot, type ShotKind } from '../support/openapi-requests.js';
 import { Seeded } from '../support/random/seeded.js';
+import { decodeMsgpackFrames } from '../support/msgpack-frames.js';
 
 const SEED = fuzzSeed(20_261_130);
 const REQUESTS = fuzzScale(20_000);

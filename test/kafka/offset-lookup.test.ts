@@ -14,7 +14,7 @@ import {
   LIST_GROUPS,
 } from '../../src/kafka/protocol/group-messages.js';
 import { LIST_OFFSETS, METADATA } from '../../src/kafka/protocol/messages.js';
-import { knownRanges } from '../../src/run/groups/known-ranges.js';
+import { knownRanges } from '../../src/status/known-ranges.js';
 import { BrokerFault } from '../../src/source/remote/retries.js';
 
 const { signal } = new AbortController();

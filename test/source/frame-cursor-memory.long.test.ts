@@ -6,7 +6,6 @@
 import { expect, it } from 'vitest';
 import { READ_BUFFER_BYTES } from '../../src/core/limits/limits.js';
 import { createReader } from '../../src/segment/formats.js';
-import { NO_HEAD } from '../../src/segment/head.js';
 import { encodeIggySegment } from '../support/segment/iggy-frames.js';
 import { encodeNdjson } from '../support/segment/ndjson-lines.js';
 import { startMark, WHOLE_SEGMENT } from '../../src/source/cursor-place.js';
@@ -17,6 +16,7 @@ import type { SegmentSource } from '../../src/source/segment-source.js';
 import { ReadBuffer } from '../../src/source/read-buffer.js';
 import { newKernel } from '../support/kernel.js';
 import { piecewiseSource } from '../support/segment/segment-drain.js';
+import { NO_HEAD } from '../support/segment/no-head.js';
 
 const FRAMES = 60_000;
 const PASSES = 4;

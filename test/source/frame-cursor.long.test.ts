@@ -6,7 +6,6 @@ import { describe, expect, it } from 'vitest';
 import { OFFSET_MAX, READ_BUFFER_BYTES } from '../../src/core/limits/limits.js';
 import { MARK_NULL_PAYLOAD } from '../../src/core/record/record-marks.js';
 import { createReader } from '../../src/segment/formats.js';
-import { NO_HEAD } from '../../src/segment/head.js';
 import { fuzzScale } from '../support/fuzz-mode.js';
 import { encodeIggySegment, encodePolledBody } from '../support/segment/iggy-frames.js';
 import { encodeNdjson } from '../support/segment/ndjson-lines.js';
@@ -18,6 +17,7 @@ import { ReadBuffer } from '../../src/source/read-buffer.js';
 import { kafkaBatch } from '../support/kafka/kafka-writer.js';
 import { newKernel } from '../support/kernel.js';
 import { drain, piecewiseSource } from '../support/segment/segment-drain.js';
+import { NO_HEAD } from '../support/segment/no-head.js';
 
 const READER_OPTIONS = { partitionId: 0, baseOffset: 0, sealed: true, verifyChecksums: false };
 

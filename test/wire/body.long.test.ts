@@ -4,7 +4,8 @@ import type { Problem } from '../../src/core/error-codes.js';
 import { readJsonBody } from '../../src/wire/body.js';
 import { readMsgpackBody } from '../../src/wire/msgpack-body.js';
 import { Seeded } from '../support/random/seeded.js';
-import { decodeMsgpack, decodeMsgpackFrames, encodeMsgpack } from '../../src/wire/msgpack.js';
+import { decodeMsgpack, encodeMsgpack } from '../../src/wire/msgpack.js';
+import { decodeMsgpackFrames } from '../support/msgpack-frames.js';
 
 function json(text: string): unknown {
   return readJsonBody(Buffer.from(text));

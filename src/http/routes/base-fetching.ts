@@ -6,7 +6,7 @@
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { Refusal } from '../../core/error-codes.js';
-import type { BaseRead } from '../../run/groups/base-reads.js';
+import type { BaseRead } from '../../status/base-reads.js';
 import type { TopicAdmin } from '../../views/topic-admin.js';
 import type { ViewFetching } from '../../wire/views.js';
 

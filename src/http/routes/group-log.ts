@@ -3,7 +3,7 @@ import type { Catalog, GroupKey, LogPlace, Progress } from '../../catalog/catalo
 import type { Config } from '../../config/load.js';
 import { hasStreams } from '../../config/remote-url.js';
 import { refuse } from '../../core/error-codes.js';
-import { LagMeasurement, type LagOptions } from '../../run/groups/group-lag.js';
+import { LagMeasurement, type LagOptions } from '../../status/group-lag.js';
 import type { WantedPlace } from '../../run/groups/locate-offset.js';
 import type { ResetOffsetRequest } from '../../wire/groups.js';
 import type { AppOptions } from '../app-options.js';

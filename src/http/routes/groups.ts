@@ -23,7 +23,7 @@ import { ID_GAP_MIN } from '../../core/limits/catalog-limits.js';
 import { OFFSET_MAX } from '../../core/limits/limits.js';
 import { STATUS_LIST_MS } from '../../core/limits/status-limits.js';
 import { type DefineRequest, entryOf, runnableEntryOf } from '../../run/definition.js';
-import { inOrder } from '../../run/groups/kafka-lag.js';
+import { inOrder } from '../../status/kafka-lag.js';
 import type { RegistryChoice } from '../../run/registries.js';
 import { GroupObjectSchema, LIST_QUERY } from '../../wire/catalog.js';
 import { GroupListSchema, type GroupList, type GroupStatus, type Membership } from '../../wire/group-status.js';

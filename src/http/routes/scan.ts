@@ -8,7 +8,7 @@
  */
 import { Refusal, refuse } from '../../core/error-codes.js';
 import { PAGES_DEFAULT } from '../../core/limits/limits.js';
-import type { RefusalListener } from '../../run/groups/group-monitor.js';
+import type { RefusalListener } from '../../status/group-monitor.js';
 import type { PreparedScan, RunRequest, ScanQuery, ScanSlot } from '../../run/run-request.js';
 import { BeginFrameSchema, EndFrameSchema, ErrorFrameSchema, ProgressFrameSchema } from '../../wire/reply-frames.js';
 import { PageFrameSchema, PageSchema } from '../../wire/page.js';

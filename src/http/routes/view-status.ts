@@ -8,7 +8,7 @@ import type { Action } from '../../core/access/permission.js';
 import { STATUS_LIST_MS } from '../../core/limits/status-limits.js';
 import { hidesFields } from '../../core/options/filter-options.js';
 import { viewKey } from '../../core/view-key.js';
-import type { LagOptions } from '../../run/groups/group-lag.js';
+import type { LagOptions } from '../../status/group-lag.js';
 import type { AskedBases } from '../../views/acls.js';
 import { fallOf } from '../../views/offset-watch.js';
 import { deletionWarning } from '../../views/other-winnow.js';

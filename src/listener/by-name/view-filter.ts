@@ -15,7 +15,7 @@ import { type LeaderTerms, STEP_CELLS, STEP_LAST_KEPT } from '../../scan/fetch/f
 import type { ResolvedEntry } from '../../scan/plan/plan-resolved.js';
 import type { LogChunk, RecordFault } from '../../source/remote/log-chunk.js';
 import type { FetchedSchemas, MetSchemas } from '../../run/fetched-schemas.js';
-import type { FirstMatch, MatchFinder } from '../../run/groups/match-cursor.js';
+import type { FirstMatch, MatchFinder } from '../../status/match-cursor.js';
 import { sharedCopyOf } from '../../run/slice-driver.js';
 import type { CostlyRecords } from '../passes/costly-records.js';
 import { type PlannedFilter, PlannedFilters } from '../passes/planned-filters.js';

@@ -18,7 +18,7 @@ import { SOURCE_NAME_BYTES_MAX } from '../../core/limits/limits.js';
 import { isViewKey, viewKey } from '../../core/view-key.js';
 import { isBlank, readableEnd } from '../../kafka/client/fetch-ends.js';
 import { KAFKA_ERRORS } from '../../kafka/protocol/error-codes.js';
-import { isStuck, type SeenWait, STALLED, STOPPED } from '../../run/groups/reader-waits.js';
+import { isStuck, type SeenWait, STALLED, STOPPED } from '../../status/reader-waits.js';
 import type { PartitionWait } from '../../wire/group-status.js';
 import type { FetchCall } from '../exchange.js';
 import type { FilteringOptions } from '../fetch-options.js';

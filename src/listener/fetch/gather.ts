@@ -12,7 +12,7 @@ import { KAFKA_ERRORS } from '../../kafka/protocol/error-codes.js';
 import { BrokenMessage } from '../../kafka/protocol/message-reader.js';
 import type { Metrics } from '../../metrics/metrics.js';
 import { MIXED_WAIT_MS } from '../view-logs/limits.js';
-import type { FetchReply } from '../view-logs/login.js';
+import type { FetchReply } from '../view-logs/broker-client.js';
 import type { ViewRead } from '../view-logs/view-read.js';
 import { type FetchedPartition, type FetchRequest, keyOf, type PartitionToServe } from '../fetch-messages.js';
 import { readFetchReply, writeFetchRequest } from '../fetch-messages.js';

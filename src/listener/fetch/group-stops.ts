@@ -7,7 +7,7 @@ import type { Problem } from '../../core/error-codes.js';
 import { PAUSE_MS, STOPS_AGE_MS_MAX, VIEW_STOP_HELD_MS } from '../../core/limits/fetch-limits.js';
 import { faultText, type NamedFault, schemaMembers } from '../../core/record/fault-advice.js';
 import { isViewKey } from '../../core/view-key.js';
-import { STOPPED } from '../../run/groups/reader-waits.js';
+import { STOPPED } from '../../status/reader-waits.js';
 import type { PartitionWait } from '../../wire/group-status.js';
 import type { FilteredRecords } from '../passes/filter-request.js';
 import type { FilteringOptions } from '../fetch-options.js';

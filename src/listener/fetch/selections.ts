@@ -11,7 +11,7 @@ import { LISTENER_GROUPS_KEPT } from '../../core/limits/fetch-limits.js';
 import { RecentlyUsed } from '../../core/recently-used.js';
 import { isViewKey } from '../../core/view-key.js';
 import { CATALOG_AWAY, type GraceViews } from '../../run/groups/catalog-grace.js';
-import { keyOfReader } from '../../run/groups/group-monitor.js';
+import { keyOfReader } from '../../status/group-monitor.js';
 import type { Confirmation, KafkaGroup } from '../../run/groups/policies.js';
 import type { FetchFilterRequest } from '../passes/filter-request.js';
 import type { Reader } from '../exchange.js';

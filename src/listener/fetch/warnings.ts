@@ -4,7 +4,7 @@ import { PAUSE_NAME_CHARS_KEPT, PAUSES_KEPT, WARNING_REPEAT_MS } from '../../cor
 import { RecentlyUsed } from '../../core/recently-used.js';
 import type { WithheldReason } from '../../metrics/table.js';
 import { faultAdvice, leftOutText } from '../../core/record/fault-advice.js';
-import { STALLED } from '../../run/groups/reader-waits.js';
+import { STALLED } from '../../status/reader-waits.js';
 import type { PartitionWait } from '../../wire/group-status.js';
 import type { LeftOut } from '../../wire/page.js';
 import type { FetchCall } from '../exchange.js';

@@ -57,11 +57,11 @@ export class Backlog {
   }
 
   async #loop(): Promise<void> {
-    const { login, bytesMax } = this.#fetcher;
+    const { brokerClient, bytesMax } = this.#fetcher;
     let filtered: Promise<void> | undefined;
     this.#isRunning = true;
     while (this.#behind.size > 0) {
-      await login.ready().catch(() => undefined);
+      await brokerClient.ready().catch(() => undefined);
       await this.#memory.reserve(bytesMax);
       const wanted = this.#takeMissing();
       const landed = wanted.length === 0 ? undefined : await this.#fetcher.fetch(wanted, this.#kind, false);

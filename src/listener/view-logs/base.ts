@@ -15,7 +15,7 @@ import type { Base as BaseName } from '../exchange.js';
 import type { FetchedPartition } from '../fetch-messages.js';
 import { type Isolation, KeptLog } from './kept-log.js';
 import { BASE_KEPT_MS, FALLBACK_MS_MAX, FALLBACK_MS_MIN, LOG_KEPT_MS, RETRY_MS_MAX, UNCLAIMED_MS } from './limits.js';
-import type { Login } from './login.js';
+import type { BrokerClient } from './broker-client.js';
 
 export interface BaseOptions {
   readonly clock: Clock;
@@ -35,7 +35,7 @@ const GONE_ERRORS: readonly number[] = [KAFKA_ERRORS.none, KAFKA_ERRORS.unknownT
 export class Base {
   readonly topic: string;
   readonly id: string;
-  readonly login: Login;
+  readonly brokerClient: BrokerClient;
   /** By partition and isolation. */
   readonly logs = new Map<string, KeptLog>();
   /** True if the last failure was that the broker lacks a topic with this id. */
@@ -48,10 +48,10 @@ export class Base {
   #fallbackUntilMs = -Infinity;
   #retryAtMs = -Infinity;
 
-  constructor({ topic, base_id }: BaseName, login: Login, options: BaseOptions) {
+  constructor({ topic, base_id }: BaseName, brokerClient: BrokerClient, options: BaseOptions) {
     this.topic = topic;
     this.id = base_id;
-    this.login = login;
+    this.brokerClient = brokerClient;
     this.#options = options;
     this.#usedAtMs = options.clock.nowMs();
   }
@@ -65,7 +65,7 @@ export class Base {
   /** Asks whether the base's name still has its id. If not, or if the login fails, it falls back and returns undefined. */
   async confirm(): Promise<TopicOutline | undefined> {
     try {
-      const outline = await this.login.topic(this.topic);
+      const outline = await this.brokerClient.topic(this.topic);
       if (outline.error === KAFKA_ERRORS.none && outline.id === this.id) return outline;
       this.failWith(outline.error);
     } catch (thrown) {

@@ -6,7 +6,7 @@ import type { BatchMemory } from './batch-memory.js';
 import type { Filling } from './filling.js';
 import type { KeptLog } from './kept-log.js';
 import { LogFetcher } from './log-fetch.js';
-import type { Login } from './login.js';
+import type { BrokerClient } from './broker-client.js';
 import { Rounds } from './rounds.js';
 
 export class BrokerLogs {
@@ -15,8 +15,14 @@ export class BrokerLogs {
   readonly #remote: Backlog;
   readonly #filling: Filling;
 
-  constructor(login: Login, isCommitted: boolean, filling: Filling, memory: BatchMemory, options: FilteringOptions) {
-    const fetcher = new LogFetcher(login, isCommitted, memory, options.clock);
+  constructor(
+    brokerClient: BrokerClient,
+    isCommitted: boolean,
+    filling: Filling,
+    memory: BatchMemory,
+    options: FilteringOptions,
+  ) {
+    const fetcher = new LogFetcher(brokerClient, isCommitted, memory, options.clock);
     this.rounds = new Rounds(fetcher, filling, memory, options);
     this.#local = new Backlog(fetcher, 'local', filling, memory, options.clock);
     this.#remote = new Backlog(fetcher, 'remote', filling, memory, options.clock);

@@ -18,7 +18,7 @@ import type { Base } from './base.js';
 import type { BrokerLogs } from './broker-logs.js';
 import type { KeptLog, LogReader, Sleeper } from './kept-log.js';
 import { FIRST_WINDOW_BYTES, LOG_TRUSTED_MS, LOGIN_FETCH_BYTES, READER_ACTIVE_MS, WINDOW_GROWTH } from './limits.js';
-import type { FetchReply } from './login.js';
+import type { FetchReply } from './broker-client.js';
 import type { ViewLog, ViewLogReader } from './view-log.js';
 
 export type PositionState =
@@ -174,7 +174,8 @@ export class FetchPosition implements LogReader, ViewLogReader {
       return asked.offset === this.#asked.offset && asked.leaderEpoch === this.#asked.leaderEpoch;
     const { log } = state;
     if (asked.leaderEpoch >= 0 && asked.leaderEpoch !== log.leaderEpoch) return false;
-    const isRecent = log.tail !== undefined || nowMs - log.answeredAtMs < LOG_TRUSTED_MS || base.login.isThrottled;
+    const isRecent =
+      log.tail !== undefined || nowMs - log.answeredAtMs < LOG_TRUSTED_MS || base.brokerClient.isThrottled;
     // PERF: most partitions haven't moved, and to compare bigints by size takes longer than all else here.
     if (asked.offset === this.#asked.offset) return isRecent && this.#offset >= Math.max(log.start, this.#lastKept + 1);
     const { logStart, highWatermark } = log.offsets;

@@ -12,7 +12,7 @@ import type { Base } from './base.js';
 import type { BatchMemory, Block } from './batch-memory.js';
 import { type KeptLog, NONE_ABORTED, type Piece } from './kept-log.js';
 import { GAP_MARGIN, LOGIN_FETCH_BYTES, LOGIN_FETCH_SHARE, LOGIN_PARTITION_BYTES, ROUND_WAIT } from './limits.js';
-import type { Login } from './login.js';
+import type { BrokerClient } from './broker-client.js';
 
 export interface WantedLog {
   readonly base: Base;
@@ -39,15 +39,15 @@ const READERS_ERRORS: readonly number[] = [
 ];
 
 export class LogFetcher {
-  readonly login: Login;
+  readonly brokerClient: BrokerClient;
   /** The most that one fetch asks for. */
   readonly bytesMax: number;
   readonly #isCommitted: boolean;
   readonly #memory: BatchMemory;
   readonly #clock: Clock;
 
-  constructor(login: Login, isCommitted: boolean, memory: BatchMemory, clock: Clock) {
-    this.login = login;
+  constructor(brokerClient: BrokerClient, isCommitted: boolean, memory: BatchMemory, clock: Clock) {
+    this.brokerClient = brokerClient;
     this.bytesMax = Math.floor(Math.min(LOGIN_FETCH_BYTES, memory.bytesMax * LOGIN_FETCH_SHARE));
     this.#isCommitted = isCommitted;
     this.#memory = memory;
@@ -62,7 +62,7 @@ export class LogFetcher {
     const [bytesMax, isCommitted] = [this.bytesMax, this.#isCommitted];
     const share = Math.min(Math.max(Math.floor(bytesMax / wanted.length), LOGIN_PARTITION_BYTES), bytesMax);
     // A log is its leader's. The versions in which that can't name another replica have no topic ids.
-    const isByName = this.login.namesReplicas;
+    const isByName = this.brokerClient.namesReplicas;
     const partitions = wanted.map(({ base, log, from, windowBytes = Infinity }) => {
       const { index, leaderEpoch } = log;
       // What reaches into the next piece is thrown away.
@@ -77,7 +77,7 @@ export class LogFetcher {
       const request = { waitMs: wait.waitMs, bytesMin: wait.bytesMin, bytesMax, isCommitted, partitions };
       const memory = (length: number) => (block = this.#memory.allocate(length, this.#clock.nowMs())).bytes;
       const version = isByName ? FETCH_FROM_LEADER.api.newest : FETCH_TOPIC_IDS_FROM;
-      const reply = await this.login.fetch(request, version, `${isCommitted} ${connection}`, memory);
+      const reply = await this.brokerClient.fetch(request, version, `${isCommitted} ${connection}`, memory);
       // This ends the logs of a base whose name is now another topic's.
       if (isByName) await Promise.all(basesOf(wanted).map((base) => base.confirm()));
       const nowMs = this.#clock.nowMs();

@@ -21,7 +21,7 @@ import { type AskedPartition, type FetchedPartition, keyOf } from '../fetch-mess
 import type { Base } from './base.js';
 import type { FetchPosition } from './fetch-position.js';
 import { CHECK_FETCHES_MAX, CHECK_PARTITIONS_MAX } from './limits.js';
-import type { Login } from './login.js';
+import type { BrokerClient } from './broker-client.js';
 
 /** The tagged field with which a broker says that the reader has records that its log has lost. */
 const DIVERGING_EPOCH_TAG = 0;
@@ -49,39 +49,39 @@ interface JointCheck {
 type Outlines = ReadonlyMap<Base, TopicOutline>;
 
 /** For each login that has a step under way: its open checks, oldest first. */
-const OPEN_CHECKS = new WeakMap<Login, Set<Check>>();
+const OPEN_CHECKS = new WeakMap<BrokerClient, Set<Check>>();
 
 /** The positions have one base. Resolves when their checks have ended, and never rejects. */
 export async function checkPositions(
-  { login }: Base,
+  { brokerClient }: Base,
   positions: readonly FetchPosition[],
   version: number,
   clock: Clock,
 ): Promise<void> {
-  const open = OPEN_CHECKS.get(login) ?? new Set();
+  const open = OPEN_CHECKS.get(brokerClient) ?? new Set();
   const ends = positions.map(
     (position) =>
       new Promise<void>((onEnd) => open.add({ position, version, needsOwnOffset: false, wasBlank: false, onEnd })),
   );
-  if (!OPEN_CHECKS.has(login)) void runSteps(login, open, clock);
+  if (!OPEN_CHECKS.has(brokerClient)) void runSteps(brokerClient, open, clock);
   await Promise.all(ends);
 }
 
-async function runSteps(login: Login, open: Set<Check>, clock: Clock): Promise<void> {
-  OPEN_CHECKS.set(login, open);
+async function runSteps(brokerClient: BrokerClient, open: Set<Check>, clock: Clock): Promise<void> {
+  OPEN_CHECKS.set(brokerClient, open);
   // The other bases of the same Fetch come first.
   await undefined;
   while (open.size > 0) {
     const checks = [...open];
     const before = await outlinesFor(checks.filter(isOpen), clock);
-    await Promise.all(joined(checks.filter(isOpen)).map((joint) => ask(login, joint, before, clock)));
+    await Promise.all(joined(checks.filter(isOpen)).map((joint) => ask(brokerClient, joint, before, clock)));
     for (const check of checks) {
       if (isOpen(check)) continue;
       open.delete(check);
       check.onEnd();
     }
   }
-  OPEN_CHECKS.delete(login);
+  OPEN_CHECKS.delete(brokerClient);
 }
 
 /** A reader that has left ends its check too. */
@@ -136,14 +136,14 @@ function questionOf({ position: { base, asked }, version, needsOwnOffset }: Chec
 }
 
 /** Ends the checks that the broker's answer decides. */
-async function ask(login: Login, joint: JointCheck, before: Outlines, clock: Clock): Promise<void> {
+async function ask(brokerClient: BrokerClient, joint: JointCheck, before: Outlines, clock: Clock): Promise<void> {
   const entries = [...joint.questions.values()];
   const all = entries.flatMap(({ checks }) => checks);
   try {
     const partitions = entries.map(({ question }) => question);
     const wait = all.some(({ wasBlank }) => wasBlank) ? REMOTE_WAIT : STORAGE_WAIT;
     const request = { ...wait, bytesMax: 1, isCommitted: joint.isCommitted, partitions };
-    const reply = await login.fetch(request, joint.version);
+    const reply = await brokerClient.fetch(request, joint.version);
     const answers = new Map(reply.partitions.map((answer) => [keyOf(answer), answer]));
     const withoutEpoch = all.filter(({ position }) => position.asked.leaderEpoch < 0);
     const after = await outlinesFor(withoutEpoch, clock);

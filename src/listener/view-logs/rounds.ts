@@ -67,12 +67,12 @@ export class Rounds {
 
   async #loop(connection: number): Promise<void> {
     const { clock } = this.#options;
-    const { login } = this.#fetcher;
+    const { brokerClient } = this.#fetcher;
     for (;;) {
       this.#resting += 1;
       const restMs = this.#dueAtMs - clock.nowMs();
       if (restMs > 0) await pause(restMs);
-      if (login.isThrottled) await login.ready().catch(() => undefined);
+      if (brokerClient.isThrottled) await brokerClient.ready().catch(() => undefined);
       await this.#memory.reserve(0);
       this.#resting -= 1;
       const wanted = this.#takeTails();

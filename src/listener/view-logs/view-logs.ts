@@ -19,14 +19,14 @@ import { BrokerLogs } from './broker-logs.js';
 import { FetchPosition } from './fetch-position.js';
 import { Filling } from './filling.js';
 import { BATCHES_KEPT_MS, SWEEP_MS } from './limits.js';
-import { Login } from './login.js';
+import { BrokerClient } from './broker-client.js';
 import { checkPositions } from './position-checks.js';
 import { ReplyQueue } from './reply-queue.js';
 import { type ViewPartition, ViewRead } from './view-read.js';
 import { ViewReader } from './view-reader.js';
 
 interface Broker {
-  readonly login: Login;
+  readonly brokerClient: BrokerClient;
   /** By their ids. */
   readonly bases: Map<string, Base>;
   /** For uncommitted and for committed records. */
@@ -179,8 +179,8 @@ export class ViewLogs {
   #baseOf(call: FetchCall, view: StoredView): Base {
     const known = this.#knownBase(call, view);
     if (known !== undefined) return known;
-    const { login, bases } = this.#brokerOf(call);
-    const base = new Base(view, login, this.#baseOptions);
+    const { brokerClient, bases } = this.#brokerOf(call);
+    const base = new Base(view, brokerClient, this.#baseOptions);
     bases.set(view.base_id, base);
     return base;
   }
@@ -189,10 +189,10 @@ export class ViewLogs {
     const address = call.broker()!;
     const known = this.#brokers.get(keyOfAddress(address));
     if (known !== undefined) return known;
-    const login = new Login(this.#cluster, address, this.#options.clock, this.#stopped.signal);
+    const brokerClient = new BrokerClient(this.#cluster, address, this.#options.clock, this.#stopped.signal);
     const sourceOf = (isCommitted: boolean): BrokerLogs =>
-      new BrokerLogs(login, isCommitted, this.#filling, this.#memory, this.#options);
-    const broker: Broker = { login, bases: new Map(), sources: [sourceOf(false), sourceOf(true)] };
+      new BrokerLogs(brokerClient, isCommitted, this.#filling, this.#memory, this.#options);
+    const broker: Broker = { brokerClient, bases: new Map(), sources: [sourceOf(false), sourceOf(true)] };
     this.#brokers.set(keyOfAddress(address), broker);
     return broker;
   }

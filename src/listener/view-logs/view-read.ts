@@ -51,7 +51,7 @@ import {
   ROUND_MS_PER_REPLY,
   ROUND_WAIT,
 } from './limits.js';
-import type { FetchReply } from './login.js';
+import type { FetchReply } from './broker-client.js';
 import type { ReplyQueue } from './reply-queue.js';
 import type { Rounds } from './rounds.js';
 import type { ViewReader } from './view-reader.js';
@@ -221,7 +221,7 @@ export class ViewRead implements PositionFetch {
         bytes += position.matchBytes;
         hasMoved ||= reach > offset;
         isFiltering ||= reach < log.end && position.isInFirstPiece;
-        isBehind ||= reach < log.end && !position.base.login.isThrottled;
+        isBehind ||= reach < log.end && !position.base.brokerClient.isThrottled;
         if (!position.isLive) {
           hasProgress ||= reach > offset && this.#bytesMin <= 1;
           if (reach < log.end) readers = Math.max(readers, log.readers.size);
@@ -248,7 +248,7 @@ export class ViewRead implements PositionFetch {
     const log = state.is === 'reading' ? state.log : undefined;
     if (log?.pieceAt(reach) !== undefined)
       return this.#options.fetchFilter.memory.needsRest ? 'result memory' : 'filtering';
-    if (base.login.isThrottled) return 'login throttled';
+    if (base.brokerClient.isThrottled) return 'login throttled';
     if (log === undefined) return state.is === 'checking' ? 'checking offset' : 'login failed';
     if (this.#memory.isFull) return 'batch memory';
     return log.pace.isSlowed ? 'storage' : 'fetching';

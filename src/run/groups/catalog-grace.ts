@@ -17,7 +17,6 @@ import { WARNING_REPEAT_MS } from '../../core/limits/fetch-limits.js';
 import { CATALOG_ANSWER_MS_MAX, GRACE_CONFIRM_MS, GRACE_LOOK_MS } from '../../core/limits/read-limits.js';
 import { LoopShare } from '../../core/loop-share.js';
 import { hidesFields } from '../../core/options/filter-options.js';
-import type { Warn } from './group-tallies.js';
 import type { Confirmation, KafkaGroup, Policies } from './policies.js';
 
 /** Why all other readers wait meanwhile. */
@@ -32,7 +31,7 @@ export interface GraceOptions {
   readonly catalog: Pick<Catalog, 'seenPosition'>;
   readonly policies: Policies;
   readonly clock: Clock;
-  readonly log: Record<'info' | 'warn', Warn>;
+  readonly log: Record<'info' | 'warn', (fields: object, message: string) => void>;
   /** Gets what only a mistake in Winnow can throw. */
   onFault(fault: unknown): void;
 }

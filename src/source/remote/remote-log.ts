@@ -50,7 +50,7 @@ export interface RemoteLog {
   close(): Promise<void>;
 }
 
-/** A log whose only topic is one view, as its consumers get it (`listener/by-name/view-log.ts`). */
+/** A log whose only topic is one view, as its consumers get it (`listener/by-name/view-source.ts`). */
 export interface RemoteView extends RemoteLog {
   /** Changes with the view, and tells nothing about it. */
   readonly version: string;

@@ -6,7 +6,7 @@ import { decodeCbor } from '../../../src/codec/cbor/decode.js';
 import type { Value } from '../../../src/codec/value.js';
 import { VERSION } from '../../../src/core/version.js';
 import { PAST_VIEW, VIEW } from '../../../src/http/routes/catalog-examples.js';
-import { decodeMsgpack, decodeMsgpackFrames, encodeMsgpack } from '../../../src/wire/msgpack.js';
+import { decodeMsgpack, encodeMsgpack } from '../../../src/wire/msgpack.js';
 import { newCatalog } from '../../support/catalog/catalog.js';
 import { saveWhatExamplesSpeakOf } from '../../support/catalog/example-catalog.js';
 import { AdminBroker } from '../../support/kafka/admin-broker.js';
@@ -15,6 +15,7 @@ import { newFolder, removeFolders, writeUnder } from '../../support/scan/column-
 import { ask, serviceWith, stat, stopServices, type Reply, type TestService } from '../../support/http-service.js';
 import { examplePath } from '../../support/openapi-requests.js';
 import { encodeIggySegment } from '../../support/segment/iggy-frames.js';
+import { decodeMsgpackFrames } from '../../support/msgpack-frames.js';
 
 interface Media {
   readonly schema: { readonly $ref?: string };

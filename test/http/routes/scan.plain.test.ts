@@ -9,7 +9,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { encodeIggySegment } from '../../support/segment/iggy-frames.js';
-import { decodeMsgpack, decodeMsgpackFrames, encodeMsgpack } from '../../../src/wire/msgpack.js';
+import { decodeMsgpack, encodeMsgpack } from '../../../src/wire/msgpack.js';
 import {
   ask,
   eventually,
@@ -21,6 +21,7 @@ import {
   type Reply,
   type TestService,
 } from '../../support/http-service.js';
+import { decodeMsgpackFrames } from '../../support/msgpack-frames.js';
 
 const FILTER = { v: 1, evaluator_version: 1, expr: { present: 'a' }, codec: 'json' };
 const NDJSON = 'application/x-ndjson';

@@ -5,7 +5,7 @@ import { connect } from 'node:net';
 import { buffer } from 'node:stream/consumers';
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
 import { PageMemory } from '../../../src/core/page-memory.js';
-import { decodeMsgpackFrames, encodeMsgpack } from '../../../src/wire/msgpack.js';
+import { encodeMsgpack } from '../../../src/wire/msgpack.js';
 import {
   ask,
   eventually,
@@ -18,6 +18,7 @@ import {
   stopServices,
   type TestService,
 } from '../../support/http-service.js';
+import { decodeMsgpackFrames } from '../../support/msgpack-frames.js';
 
 const SINGLE = 'application/msgpack';
 const FRAMES = 'application/vnd.winnow.frames+msgpack';

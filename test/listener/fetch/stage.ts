@@ -10,7 +10,7 @@ import type { FetchCall, FetchHandler, Reader } from '../../../src/listener/exch
 import { createFetchHandler } from '../../../src/listener/fetch/handler.js';
 import { Metrics } from '../../../src/metrics/metrics.js';
 import { CatalogGrace } from '../../../src/run/groups/catalog-grace.js';
-import { GroupMonitor } from '../../../src/run/groups/group-monitor.js';
+import { GroupMonitor } from '../../../src/status/group-monitor.js';
 import { Policies } from '../../../src/run/groups/policies.js';
 import type { OffsetLookup } from '../../../src/source/remote/remote-log.js';
 import type { GroupStatus } from '../../../src/wire/group-status.js';

@@ -1,7 +1,7 @@
 /** Under which leader epoch a reader joins a kept log. */
 import { expect, test } from 'vitest';
 import { Base } from '../../../src/listener/view-logs/base.js';
-import type { Login } from '../../../src/listener/view-logs/login.js';
+import type { BrokerClient } from '../../../src/listener/view-logs/broker-client.js';
 import { checkPositions } from '../../../src/listener/view-logs/position-checks.js';
 import { FetchPosition, type PositionOwner } from '../../../src/listener/view-logs/fetch-position.js';
 
@@ -10,7 +10,7 @@ test.each(['before', 'after'])(
   async (when) => {
     const ends = [75n, 40n];
     let epoch = 0;
-    const login = {
+    const brokerClient = {
       topic: async () => ({ error: 0, id: 'id', leaderEpochs: [epoch] }),
       async fetch() {
         if (when === 'before') epoch = 1;
@@ -21,10 +21,10 @@ test.each(['before', 'after'])(
           partitions: [{ topic: 't', index: 0, error: 0, records: new Uint8Array(0), ...offsets }],
         };
       },
-    } as unknown as Login;
+    } as unknown as BrokerClient;
     const clock = { nowMs: () => 0 };
     const quiet = { onFallback() {}, onFetched() {}, onFault() {} };
-    const base = new Base({ topic: 't', base_id: 'id' }, login, { clock, ...quiet });
+    const base = new Base({ topic: 't', base_id: 'id' }, brokerClient, { clock, ...quiet });
     const asked = {
       topic: 't',
       index: 0,

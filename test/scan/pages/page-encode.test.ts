@@ -2,9 +2,10 @@
 import { describe, expect, test } from 'vitest';
 import { encodeHeaders } from '../../../src/segment/header-encode.js';
 import { encodeIggySegment } from '../../support/segment/iggy-frames.js';
-import { decodeMsgpack, decodeMsgpackFrames } from '../../../src/wire/msgpack.js';
+import { decodeMsgpack } from '../../../src/wire/msgpack.js';
 import { newRunner, scanned } from '../../support/scan/scan-harness.js';
 import { requestOf } from '../../support/scan/scan-requests.js';
+import { decodeMsgpackFrames } from '../../support/msgpack-frames.js';
 
 const runner = newRunner();
 const PAYLOAD = '{"n":1}';

@@ -3,14 +3,14 @@
  */
 import { describe, expect, it } from 'vitest';
 import { createReader } from '../../../src/segment/formats.js';
-import { NO_HEAD } from '../../../src/segment/head.js';
 import { encodeIggySegment, encodePolledBody } from '../../support/segment/iggy-frames.js';
-import { writeU64 } from '../../../src/segment/little-endian.js';
 import { startMark, WHOLE_SEGMENT } from '../../../src/source/cursor-place.js';
 import { FrameCursor } from '../../../src/source/frame-cursor.js';
 import { inlineSource } from '../../../src/source/inline.js';
 import { ReadBuffer } from '../../../src/source/read-buffer.js';
 import { drain, piecewiseSource } from '../../support/segment/segment-drain.js';
+import { NO_HEAD } from '../../support/segment/no-head.js';
+import { writeU64 } from '../../support/segment/write-u64.js';
 
 const RECORDS = [3, 4, 8].map((offset) => ({ offset, payload: new Uint8Array(offset) }));
 const FRAMES_BYTES = 3 * 64 + 15;

@@ -6,8 +6,9 @@ import { FRAME_BYTES_MAX, OFFSET_MAX } from '../../../src/core/limits/limits.js'
 import { Frame, FRAME_NEEDS_BYTES, FRAME_OK } from '../../../src/segment/frame.js';
 import { encodeIggySegment, type IggyRecord } from '../../support/segment/iggy-frames.js';
 import { iggyReader, readIggyIdentity } from '../../../src/segment/iggy/frames.js';
-import { writeU32, writeU64 } from '../../../src/segment/little-endian.js';
+import { writeU32 } from '../../../src/segment/little-endian.js';
 import { drain } from '../../support/segment/segment-drain.js';
+import { writeU64 } from '../../support/segment/write-u64.js';
 
 const utf8 = new TextEncoder();
 

@@ -21,12 +21,13 @@ import {
 import type { Problem } from '../../../src/core/error-codes.js';
 import { inlineSource } from '../../../src/source/inline.js';
 import { checked } from '../../../src/wire/check.js';
-import { decodeMsgpack, decodeMsgpackFrames, packedForThread } from '../../../src/wire/msgpack.js';
+import { decodeMsgpack, packedForThread } from '../../../src/wire/msgpack.js';
 import { type Page, PageFrameSchema, PageSchema } from '../../../src/wire/page.js';
 import { type ScanRequest, ScanRequestSchema } from '../../../src/wire/scan-request.js';
 import { loadRegexModule } from '../../../workers/regex-module.js';
 import { engineKernel } from '../kernel.js';
 import { planRequest } from './plan-request.js';
+import { decodeMsgpackFrames } from '../msgpack-frames.js';
 
 export const CAPS: Budgets = {
   count: 1000,

@@ -7,7 +7,8 @@
 import { xxh3Of } from '../../../src/segment/checksum.js';
 import { IGGY_HEADER_BYTES } from '../../../src/segment/iggy/frames.js';
 import { POLLED_PREFIX_BYTES } from '../../../src/segment/iggy/polled.js';
-import { writeU32, writeU64 } from '../../../src/segment/little-endian.js';
+import { writeU32 } from '../../../src/segment/little-endian.js';
+import { writeU64 } from './write-u64.js';
 
 /** One record to be written. */
 export interface IggyRecord {

@@ -6,8 +6,9 @@
  * byte.
  */
 import { xxh3Of } from '../../../src/segment/checksum.js';
-import { writeU32, writeU64 } from '../../../src/segment/little-endian.js';
+import { writeU32 } from '../../../src/segment/little-endian.js';
 import type { IggyRecord } from './iggy-frames.js';
+import { writeU64 } from './write-u64.js';
 
 const NO_BYTES = new Uint8Array(0);
 

@@ -4,13 +4,13 @@
 import type { Kernel } from '../../../src/core/kernel.js';
 import { createReader, type SegmentFormatName } from '../../../src/segment/formats.js';
 import type { ReaderOptions } from '../../../src/segment/frame.js';
-import { NO_HEAD } from '../../../src/segment/head.js';
 import { startMark, type CursorMark } from '../../../src/source/cursor-place.js';
 import { CURSOR_DAMAGED, CURSOR_FRAME, CURSOR_SKIPPED, CURSOR_TORN } from '../../../src/source/cursor-status.js';
 import { FrameCursor } from '../../../src/source/frame-cursor.js';
 import { inlineSource } from '../../../src/source/inline.js';
 import type { SegmentSource } from '../../../src/source/segment-source.js';
 import { ReadBuffer } from '../../../src/source/read-buffer.js';
+import { NO_HEAD } from './no-head.js';
 
 /** Bytes as a source that is read in pieces, like a file; `available` below the length plays a file that shrank. */
 export function piecewiseSource(bytes: Uint8Array, available = bytes.length): SegmentSource & { reads: number[] } {

@@ -4,8 +4,8 @@
  *
  * Invariant: a note costs a lookup or two, because every fetch leaves one.
  */
-import type { Clock } from '../../core/clock.js';
-import { RecentlyUsed } from '../../core/recently-used.js';
+import type { Clock } from '../core/clock.js';
+import { RecentlyUsed } from '../core/recently-used.js';
 
 /** Far more topics than one replica filters. The one that is forgotten counts from 0 again. */
 const TOPICS_MAX = 4096;

@@ -6,12 +6,12 @@
  *
  * Invariant: `lag` is 0 only if every offset from the commit to the end was judged, in the log as it is now.
  */
-import type { Refusal } from '../../core/error-codes.js';
-import { MATCH_RECHECK_MS } from '../../core/limits/status-limits.js';
-import { identityOfTopic } from '../../core/log-identity.js';
-import { changeOf, kafkaIdentityAt, type LogState } from '../../core/same-log.js';
-import type { LogChunk } from '../../source/remote/log-chunk.js';
-import type { Range } from '../../source/remote/remote-log.js';
+import type { Refusal } from '../core/error-codes.js';
+import { MATCH_RECHECK_MS } from '../core/limits/status-limits.js';
+import { identityOfTopic } from '../core/log-identity.js';
+import { changeOf, kafkaIdentityAt, type LogState } from '../core/same-log.js';
+import type { LogChunk } from '../source/remote/log-chunk.js';
+import type { Range } from '../source/remote/remote-log.js';
 import type { RejectedRun } from './rejected-runs.js';
 
 /** Nothing before `next` is delivered. With `isWaiting` the record there is, or stops its reader. */

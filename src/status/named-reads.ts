@@ -2,7 +2,7 @@
  * Remembers which topics the clients in `kafka.clients` have read through this replica, by their saved filter. A new
  * revision reaches those clients at once, and nothing else says on which records to try it first.
  */
-import { RecentlyUsed } from '../../core/recently-used.js';
+import { RecentlyUsed } from '../core/recently-used.js';
 
 /** The names come from the configuration, which has far fewer. */
 const FILTERS_MAX = 1024;

@@ -19,7 +19,7 @@ export type FetchReply = ReturnType<typeof readFetchReply>;
 /** By the newest version that may be used. */
 const FETCH_APIS: (typeof FETCH.api)[] = [];
 
-export class Login {
+export class BrokerClient {
   readonly #cluster: Cluster;
   readonly #broker: BrokerAddress;
   readonly #clock: Clock;

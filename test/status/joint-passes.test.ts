@@ -1,6 +1,6 @@
 /** Passes that share turns on a worker. */
 import { expect, it } from 'vitest';
-import { JointPasses } from '../../src/run/groups/joint-passes.js';
+import { JointPasses } from '../../src/status/joint-passes.js';
 import type { FetchJob, FetchPassReply } from '../../src/scan/fetch/fetch-task.js';
 
 /** Asks for a pass for each letter. A turn gets to three of them, and `x` loses its worker. */

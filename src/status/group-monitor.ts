@@ -6,16 +6,16 @@
  * - No page waits for this, and no scan fails by it. A page without news costs one lookup in a map.
  * - Over HTTP, only the reads of callers who may store the group's offsets count.
  */
-import type { FaultEvent, GroupKey, GroupProgress, LogPlace, NotedReader, ReadNote } from '../../catalog/catalog.js';
-import type { Clock } from '../../core/clock.js';
-import { problemOf, Refusal, type Problem } from '../../core/error-codes.js';
-import { onceForEach } from '../../core/once-for-each.js';
-import { RecentlyUsed } from '../../core/recently-used.js';
-import { FAULT_CHECK_MS, NOTES_KEPT, NOTES_PER_WRITE, PLACE_REPEAT_MS } from '../../core/limits/status-limits.js';
-import { isViewKey } from '../../core/view-key.js';
-import type { PageOut } from '../../scan/task.js';
-import type { ScanQuery, TopicPlace } from '../../scan/plan/query.js';
-import type { PreparedScan, Rights } from '../run-request.js';
+import type { FaultEvent, GroupKey, GroupProgress, LogPlace, NotedReader, ReadNote } from '../catalog/catalog.js';
+import type { Clock } from '../core/clock.js';
+import { problemOf, Refusal, type Problem } from '../core/error-codes.js';
+import { onceForEach } from '../core/once-for-each.js';
+import { RecentlyUsed } from '../core/recently-used.js';
+import { FAULT_CHECK_MS, NOTES_KEPT, NOTES_PER_WRITE, PLACE_REPEAT_MS } from '../core/limits/status-limits.js';
+import { isViewKey } from '../core/view-key.js';
+import type { PageOut } from '../scan/task.js';
+import type { ScanQuery, TopicPlace } from '../scan/plan/query.js';
+import type { PreparedScan, Rights } from '../run/run-request.js';
 import { BaseReads } from './base-reads.js';
 import { GroupTallies, type Warn } from './group-tallies.js';
 import { NamedReads } from './named-reads.js';

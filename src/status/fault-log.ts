@@ -4,13 +4,13 @@
  * One record can stop a thousand views. Only the first, second, tenth, hundredth and thousandth get a line then, and
  * `views` tells how many there are so far.
  */
-import type { FaultEvent, GroupKey } from '../../catalog/catalog.js';
-import type { Clock } from '../../core/clock.js';
-import { WARNING_REPEAT_MS } from '../../core/limits/fetch-limits.js';
-import { NOTES_KEPT } from '../../core/limits/status-limits.js';
-import { RecentlyUsed } from '../../core/recently-used.js';
-import { groupAdvice } from '../../core/record/fault-advice.js';
-import { isViewKey, kindOf, namesOf } from '../../core/view-key.js';
+import type { FaultEvent, GroupKey } from '../catalog/catalog.js';
+import type { Clock } from '../core/clock.js';
+import { WARNING_REPEAT_MS } from '../core/limits/fetch-limits.js';
+import { NOTES_KEPT } from '../core/limits/status-limits.js';
+import { RecentlyUsed } from '../core/recently-used.js';
+import { groupAdvice } from '../core/record/fault-advice.js';
+import { isViewKey, kindOf, namesOf } from '../core/view-key.js';
 import type { Warn } from './group-tallies.js';
 
 export interface FaultLogOptions {

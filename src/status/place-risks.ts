@@ -2,8 +2,8 @@
  * Says where a Kafka group that reads through a filter could miss matches at its next start or rebalance
  * (docs/contract/lag.md). Kafka doesn't know a group's `auto.offset.reset`, so each warning says whom it concerns.
  */
-import { listedPartitions } from '../../core/partition-list.js';
-import type { PlaceRisk, PlaceRisks } from '../../wire/group-status.js';
+import { listedPartitions } from '../core/partition-list.js';
+import type { PlaceRisk, PlaceRisks } from '../wire/group-status.js';
 
 export interface PlaceFacts {
   readonly id: number;

@@ -1,6 +1,6 @@
 /** Remembers the ranges of a broker's topics for one list or scrape, because many groups read the same topic. */
-import type { Refusal } from '../../core/error-codes.js';
-import type { OffsetLookup, Range, RemoteTopic, TopicRanges } from '../../source/remote/remote-log.js';
+import type { Refusal } from '../core/error-codes.js';
+import type { OffsetLookup, Range, RemoteTopic, TopicRanges } from '../source/remote/remote-log.js';
 
 /** `reached` has the offsets at which a reader goes on. If one is beyond a remembered end, the log is measured again. */
 export type KnownRanges = (topic: RemoteTopic, reached: ReadonlyMap<number, number>) => Promise<TopicRanges>;

@@ -1,8 +1,8 @@
 /** Where a Kafka group could miss matches, and what its floors mean for its lag (docs/contract/lag.md). */
 import { describe, expect, it } from 'vitest';
 import { Refusal } from '../../src/core/error-codes.js';
-import { committedFigures, placeFactsOf, unreadRange } from '../../src/run/groups/kafka-lag.js';
-import { risksOf } from '../../src/run/groups/place-risks.js';
+import { committedFigures, placeFactsOf, unreadRange } from '../../src/status/kafka-lag.js';
+import { risksOf } from '../../src/status/place-risks.js';
 
 const LOG = { start: 5, end: 20 };
 const RANGES = [LOG, LOG, { start: 0, end: 0 }];

@@ -1,6 +1,6 @@
 /** Remembers which clients of this replica's Kafka listener wait for which topics, all for the same reason. */
-import type { Clock } from '../../core/clock.js';
-import { RecentlyUsed } from '../../core/recently-used.js';
+import type { Clock } from '../core/clock.js';
+import { RecentlyUsed } from '../core/recently-used.js';
 
 /** Enough to name the programs that wait. The log has all of them. */
 const READERS_MAX = 64;

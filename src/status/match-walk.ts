@@ -6,12 +6,12 @@
  * go on in a second walk, which reads uncommitted ones. Otherwise a busy transactional topic would never be read to its
  * end.
  */
-import type { Clock } from '../../core/clock.js';
-import { Refusal } from '../../core/error-codes.js';
-import { BROKER_CHUNK_GROWTH, VIEW_FETCH_BYTES } from '../../core/limits/broker-limits.js';
-import { MATCH_FIRST_FETCH_BYTES, MATCH_PASSES_PER_TURN } from '../../core/limits/status-limits.js';
-import type { RemotePartition } from '../../source/remote/remote-log.js';
-import { reuseReplyMemory } from '../../source/remote/reply-memory.js';
+import type { Clock } from '../core/clock.js';
+import { Refusal } from '../core/error-codes.js';
+import { BROKER_CHUNK_GROWTH, VIEW_FETCH_BYTES } from '../core/limits/broker-limits.js';
+import { MATCH_FIRST_FETCH_BYTES, MATCH_PASSES_PER_TURN } from '../core/limits/status-limits.js';
+import type { RemotePartition } from '../source/remote/remote-log.js';
+import { reuseReplyMemory } from '../source/remote/reply-memory.js';
 import type { MatchCursor } from './match-cursor.js';
 
 const TOO_LATE = new Refusal({ code: 'unavailable', detail: "The broker or the workers didn't answer in time." });

@@ -4,22 +4,22 @@
  *
  * Invariant: a tally belongs to one policy of a group, so a filter that was mended starts without the old one's counts.
  */
-import type { GroupKey, GroupObject, MetFault, NotedReader } from '../../catalog/catalog.js';
-import type { Clock } from '../../core/clock.js';
-import { LISTENER_GROUPS_KEPT } from '../../core/limits/fetch-limits.js';
+import type { GroupKey, GroupObject, MetFault, NotedReader } from '../catalog/catalog.js';
+import type { Clock } from '../core/clock.js';
+import { LISTENER_GROUPS_KEPT } from '../core/limits/fetch-limits.js';
 import {
   FAULT_FACTS_KEPT,
   LEFT_OUT_RECENT_RECORDS,
   LEFT_OUT_REPEAT_MS,
   LEFT_OUT_SHARE_HIGH,
   LEFT_OUT_SHARE_LOW,
-} from '../../core/limits/status-limits.js';
-import { onceForEach } from '../../core/once-for-each.js';
-import { RecentlyUsed } from '../../core/recently-used.js';
-import { brokenOf, groupAdvice, leftOutText, type NamedFault } from '../../core/record/fault-advice.js';
-import { kindOf, namesOf } from '../../core/view-key.js';
-import type { GroupFault, GroupStatus, ViewFigures } from '../../wire/group-status.js';
-import type { LeftOut } from '../../wire/page.js';
+} from '../core/limits/status-limits.js';
+import { onceForEach } from '../core/once-for-each.js';
+import { RecentlyUsed } from '../core/recently-used.js';
+import { brokenOf, groupAdvice, leftOutText, type NamedFault } from '../core/record/fault-advice.js';
+import { kindOf, namesOf } from '../core/view-key.js';
+import type { GroupFault, GroupStatus, ViewFigures } from '../wire/group-status.js';
+import type { LeftOut } from '../wire/page.js';
 import { ReaderWaits, type ShownWait, STOPPED } from './reader-waits.js';
 
 export type Warn = (fields: object, message: string) => void;

@@ -9,9 +9,9 @@
  * - A group has one figure for all its partitions, or none. A sum over some of them could be 0 while a match waits.
  * - In the long run it fetches at most `bytesPerSecond`, whatever the number of groups and scrapes.
  */
-import type { Catalog, GroupKey } from '../../catalog/catalog.js';
-import type { StoredView } from '../../catalog/views/view.js';
-import { asRefusal, Refusal } from '../../core/error-codes.js';
+import type { Catalog, GroupKey } from '../catalog/catalog.js';
+import type { StoredView } from '../catalog/views/view.js';
+import { asRefusal, Refusal } from '../core/error-codes.js';
 import {
   LOOKUP_ANSWER_MS_MAX,
   MATCH_FETCHES_AT_ONCE,
@@ -21,16 +21,16 @@ import {
   MATCH_SEARCH_MS_MIN,
   MATCH_WARNING_REPEAT_MS,
   SCRAPE_REST_FACTOR,
-} from '../../core/limits/status-limits.js';
-import { LoopShare } from '../../core/loop-share.js';
-import { RecentlyUsed } from '../../core/recently-used.js';
-import { namesOf } from '../../core/view-key.js';
-import type { ResolvedEntry } from '../../scan/plan/plan-resolved.js';
-import type { Range } from '../../source/remote/remote-log.js';
-import { abortedBy } from '../abort.js';
+} from '../core/limits/status-limits.js';
+import { LoopShare } from '../core/loop-share.js';
+import { RecentlyUsed } from '../core/recently-used.js';
+import { namesOf } from '../core/view-key.js';
+import type { ResolvedEntry } from '../scan/plan/plan-resolved.js';
+import type { Range } from '../source/remote/remote-log.js';
+import { abortedBy } from '../run/abort.js';
 import { MatchCursor, type MatchFinder } from './match-cursor.js';
 import { MatchWalk, type WalkDeps } from './match-walk.js';
-import { entryOfPolicy } from './policies.js';
+import { entryOfPolicy } from '../run/groups/policies.js';
 import { type RejectedRuns, versionOf } from './rejected-runs.js';
 
 const TOO_MANY = `Only ${MATCH_GROUPS_MAX} groups with ${MATCH_PARTITIONS_MAX} partitions in all are measured.`;

@@ -1,9 +1,9 @@
 /** Turns a Kafka group's commits and members, and the ranges of its topic, into its status (docs/contract/catalog.md §8). */
-import { Refusal } from '../../core/error-codes.js';
-import type { KafkaGroup } from '../../kafka/client/group-members.js';
-import type { GroupPlaces } from '../../kafka/client/offset-lookup.js';
-import type { Range } from '../../source/remote/remote-log.js';
-import type { GroupMember, LagProblem, Membership, PartitionStatus } from '../../wire/group-status.js';
+import { Refusal } from '../core/error-codes.js';
+import type { KafkaGroup } from '../kafka/client/group-members.js';
+import type { GroupPlaces } from '../kafka/client/offset-lookup.js';
+import type { Range } from '../source/remote/remote-log.js';
+import type { GroupMember, LagProblem, Membership, PartitionStatus } from '../wire/group-status.js';
 import type { PlaceFacts } from './place-risks.js';
 
 export type Figures = Omit<PartitionStatus, 'partition_id' | 'stuck' | 'last_fault'>;

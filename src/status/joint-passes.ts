@@ -4,9 +4,9 @@
  *
  * Invariant: a pass fails only by its own fault. If a shared turn loses its worker, each of its passes runs alone.
  */
-import { Refusal } from '../../core/error-codes.js';
-import { MATCH_PASSES_PER_TURN } from '../../core/limits/status-limits.js';
-import type { FetchJob, FetchPassReply, FetchTaskReply } from '../../scan/fetch/fetch-task.js';
+import { Refusal } from '../core/error-codes.js';
+import { MATCH_PASSES_PER_TURN } from '../core/limits/status-limits.js';
+import type { FetchJob, FetchPassReply, FetchTaskReply } from '../scan/fetch/fetch-task.js';
 
 type RunPasses = (jobs: readonly FetchJob[], compileMs: number, signal: AbortSignal) => Promise<FetchTaskReply>;
 

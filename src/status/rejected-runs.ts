@@ -5,11 +5,11 @@
  * Invariant: a run lies in one history of its partition. Two replies join only if their last batches have the same
  * leader epoch, because the records up to such a batch are the same in every log that has it.
  */
-import { domainDigest } from '../../core/digest.js';
-import { MATCH_PARTITIONS_MAX } from '../../core/limits/status-limits.js';
-import { onceForEach } from '../../core/once-for-each.js';
-import { RecentlyUsed } from '../../core/recently-used.js';
-import type { ResolvedEntry } from '../../scan/plan/plan-resolved.js';
+import { domainDigest } from '../core/digest.js';
+import { MATCH_PARTITIONS_MAX } from '../core/limits/status-limits.js';
+import { onceForEach } from '../core/once-for-each.js';
+import { RecentlyUsed } from '../core/recently-used.js';
+import type { ResolvedEntry } from '../scan/plan/plan-resolved.js';
 
 /** Nothing is delivered from `from` up to `next`. The batch before `next` was written in `epoch`. */
 export interface RejectedRun {

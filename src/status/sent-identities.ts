@@ -5,11 +5,11 @@
  * notice a purge too. After a restart or on another replica the identity isn't known; the offset then gets it at the
  * group's next read. Likewise it adds the leader epoch for clients that don't know `log_mark`.
  */
-import type { Acknowledgment } from '../../catalog/catalog.js';
-import { SENT_PAGES_KEPT, SENT_PARTITIONS_KEPT } from '../../core/limits/read-limits.js';
-import { RecentlyUsed } from '../../core/recently-used.js';
-import type { ScanSpec } from '../../scan/plan/spec.js';
-import type { PageOut } from '../../scan/task.js';
+import type { Acknowledgment } from '../catalog/catalog.js';
+import { SENT_PAGES_KEPT, SENT_PARTITIONS_KEPT } from '../core/limits/read-limits.js';
+import { RecentlyUsed } from '../core/recently-used.js';
+import type { ScanSpec } from '../scan/plan/spec.js';
+import type { PageOut } from '../scan/task.js';
 
 type Reader = Pick<Acknowledgment, 'generation' | 'group_id' | 'policy_generation' | 'partition_id'>;
 

@@ -23,7 +23,7 @@ import { ViewFilter, type ViewFilterDeps } from './view-filter.js';
 
 type TopicName = Pick<RemoteTopic, 'stream' | 'topic'>;
 
-export interface ViewLogDeps extends ViewFilterDeps {
+export interface ViewSourceDeps extends ViewFilterDeps {
   readonly broker: RemoteLog;
   readonly policies: Policies;
   readonly mayReadBase: boolean;
@@ -37,7 +37,7 @@ const CAUSES: Partial<Record<ErrorCode, string>> = {
   conflict: "Its filter can't run as it was saved.",
 };
 
-export class ViewLog implements RemoteView {
+export class ViewSource implements RemoteView {
   readonly format = 'kafka';
   readonly hasStreams = false;
   readonly hasTransactions = true;
@@ -45,13 +45,13 @@ export class ViewLog implements RemoteView {
   readonly hidesFields: boolean;
   readonly origin: RemoteView['origin'];
   readonly #definition: ViewDefinition;
-  readonly #deps: ViewLogDeps;
+  readonly #deps: ViewSourceDeps;
   readonly #filter: ViewFilter;
   /** As Kafka prints them. */
   readonly #ownId: string;
   readonly #baseId: string;
 
-  private constructor(definition: ViewDefinition, deps: ViewLogDeps) {
+  private constructor(definition: ViewDefinition, deps: ViewSourceDeps) {
     const { view, entry, version } = definition;
     this.version = version;
     this.hidesFields = entry.view !== 'faults' && hidesFields(entry.definition!.beside);
@@ -64,8 +64,8 @@ export class ViewLog implements RemoteView {
   }
 
   /** Throws `conflict` if the view is paused or deleted. */
-  static async of(view: StoredView, deps: ViewLogDeps): Promise<ViewLog> {
-    return new ViewLog(await definitionOfView(deps.policies, view), deps);
+  static async of(view: StoredView, deps: ViewSourceDeps): Promise<ViewSource> {
+    return new ViewSource(await definitionOfView(deps.policies, view), deps);
   }
 
   get throttledUntilMs(): number {

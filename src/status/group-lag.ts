@@ -5,29 +5,23 @@
  * One measurement serves one list or scrape. It runs one small scan at a time, and finds each partition's range only
  * once.
  */
-import type { FaultState, LogPlace, Progress, StoredOffset, ViewProgress } from '../../catalog/catalog.js';
-import type { StoredView } from '../../catalog/views/view.js';
-import type { Clock } from '../../core/clock.js';
-import { asRefusal, Refusal, refuse } from '../../core/error-codes.js';
-import { SAMPLE_BYTES, SAMPLE_RECORDS, SAMPLE_SCANS_MAX } from '../../core/limits/status-limits.js';
-import { LoopShare } from '../../core/loop-share.js';
-import { checkStoredOffset } from '../../core/same-log.js';
-import type { Cluster } from '../../kafka/client/cluster.js';
-import { type GroupPlaces, KafkaOffsetLookup, type TopicReaders } from '../../kafka/client/offset-lookup.js';
-import type { FetchMetrics } from '../../metrics/fetch-metrics.js';
-import type { ResolvedEntry } from '../../scan/plan/plan-resolved.js';
-import {
-  EVERY_RECORD,
-  NO_GROUP,
-  type PartitionPlace,
-  type QueryFilter,
-  type ScanQuery,
-} from '../../scan/plan/query.js';
-import type { Range, TopicRanges } from '../../source/remote/remote-log.js';
-import type { GroupStatus, Membership, PlaceRisks, ViewFigures, ViewReader } from '../../wire/group-status.js';
-import type { PlainPage } from '../../scan/pages/plain-page.js';
-import type { Asker, Rights } from '../run-request.js';
-import type { Runner } from '../runner.js';
+import type { FaultState, LogPlace, Progress, StoredOffset, ViewProgress } from '../catalog/catalog.js';
+import type { StoredView } from '../catalog/views/view.js';
+import type { Clock } from '../core/clock.js';
+import { asRefusal, Refusal, refuse } from '../core/error-codes.js';
+import { SAMPLE_BYTES, SAMPLE_RECORDS, SAMPLE_SCANS_MAX } from '../core/limits/status-limits.js';
+import { LoopShare } from '../core/loop-share.js';
+import { checkStoredOffset } from '../core/same-log.js';
+import type { Cluster } from '../kafka/client/cluster.js';
+import { type GroupPlaces, KafkaOffsetLookup, type TopicReaders } from '../kafka/client/offset-lookup.js';
+import type { FetchMetrics } from '../metrics/fetch-metrics.js';
+import type { ResolvedEntry } from '../scan/plan/plan-resolved.js';
+import { EVERY_RECORD, NO_GROUP, type PartitionPlace, type QueryFilter, type ScanQuery } from '../scan/plan/query.js';
+import type { Range, TopicRanges } from '../source/remote/remote-log.js';
+import type { GroupStatus, Membership, PlaceRisks, ViewFigures, ViewReader } from '../wire/group-status.js';
+import type { PlainPage } from '../scan/pages/plain-page.js';
+import type { Asker, Rights } from '../run/run-request.js';
+import type { Runner } from '../run/runner.js';
 import type { GroupTallies } from './group-tallies.js';
 import {
   committedFigures,

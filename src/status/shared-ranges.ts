@@ -1,9 +1,9 @@
 /** Lets the groups of one list or scrape share the ranges of the logs that they read, because many read the same topic. */
-import type { LogState } from '../../core/same-log.js';
-import type { TopicPlace } from '../../scan/plan/query.js';
-import type { Range } from '../../source/remote/remote-log.js';
-import type { Log, LogCall, MeasuredTopic, MeasureTopic } from '../logs/log.js';
-import type { Logs } from '../logs/logs.js';
+import type { LogState } from '../core/same-log.js';
+import type { TopicPlace } from '../scan/plan/query.js';
+import type { Range } from '../source/remote/remote-log.js';
+import type { Log, LogCall, MeasuredTopic, MeasureTopic } from '../run/logs/log.js';
+import type { Logs } from '../run/logs/logs.js';
 
 /** A topic's ranges as one group sees them. */
 export interface GroupRanges {

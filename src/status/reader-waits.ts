@@ -6,18 +6,18 @@
  * - A wait belongs to an offset, not to a connection. So a client that connects again goes on with its wait.
  * - Only the time in which a reader asks counts. One that is busy elsewhere for a minute hasn't waited for a minute.
  */
-import type { GroupKey } from '../../catalog/catalog.js';
-import { type Clock, WALL_CLOCK } from '../../core/clock.js';
-import { LISTENER_GROUPS_KEPT, VIEW_STOP_HELD_MS } from '../../core/limits/fetch-limits.js';
+import type { GroupKey } from '../catalog/catalog.js';
+import { type Clock, WALL_CLOCK } from '../core/clock.js';
+import { LISTENER_GROUPS_KEPT, VIEW_STOP_HELD_MS } from '../core/limits/fetch-limits.js';
 import {
   WAIT_AGE_MS_MAX,
   WAIT_GAP_MS_MAX,
   WAIT_OFFSETS_MAX,
   WAIT_PARTITIONS_MAX,
   WAIT_STUCK_MS,
-} from '../../core/limits/status-limits.js';
-import { isViewKey } from '../../core/view-key.js';
-import type { GroupFault, PartitionWait } from '../../wire/group-status.js';
+} from '../core/limits/status-limits.js';
+import { isViewKey } from '../core/view-key.js';
+import type { GroupFault, PartitionWait } from '../wire/group-status.js';
 
 /** The reason of a wait whose cause isn't known, and of the fault that any long wait becomes. */
 export const STALLED = 'stalled';
