@@ -25,6 +25,8 @@ export interface Saving<Saved> {
   /** The deleted view of this name, if there is one. */
   readonly before: ViewTopics | undefined;
   save(topics: ViewTopics, provision: Provision): Promise<Saved>;
+  /** Runs before a topic is created, so that a second request doesn't take it for another Winnow's. */
+  noteCreation(): Promise<void>;
   /** Runs before a topic that accepts writes is locked, so that no crash loses the way to give it back. */
   noteTakeOver(topicId: string, takeOver: TakeOver): Promise<void>;
   /** Gets the way back if the view isn't saved. Only the caller knows if another request has saved it meanwhile. */
@@ -51,6 +53,7 @@ export async function provideTopic<Saved>(
   const base = usableBase(admin, topic, outline);
   const size = { name, partitions: base.leaders.length };
   const wasThere = exists(name, found, allowMaking(admin));
+  if (!wasThere) await saving.noteCreation();
   const made = wasThere ? undefined : await create(admin, size, base.replicas);
   const { id, undo } = made ?? (await adopt(admin, size, saving));
   const provision = made ? 'made' : undo ? 'closed' : wasThere ? 'locked' : 'raced';

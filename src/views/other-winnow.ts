@@ -28,6 +28,8 @@ export async function adoptionWarning(
   { name, id, isKnown }: LockedTopic,
   lookup: KafkaOffsetLookup = admin.offsetLookup(),
 ): Promise<Warning | undefined> {
+  // A request notes the origin before it drops its note of the creation. So in this order, one of them is seen.
+  if (await notes.isBeingCreated(name)) return undefined;
   const origin = await notes.originOf(id);
   if (origin === 'made' || (isKnown && origin === undefined)) return undefined;
   const readers = await lookup.readers().catch(asRefusal);

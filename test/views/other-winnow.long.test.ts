@@ -7,6 +7,7 @@ import type { Catalog } from '../../src/catalog/catalog.js';
 import { type CatalogPlace, openCatalog } from '../../src/catalog/open-catalog.js';
 import { DEFAULT_SETTINGS } from '../../src/catalog/settings.js';
 import { cel, type View, Winnow } from '../../src/client/client.js';
+import { TopicAdmin } from '../../src/views/topic-admin.js';
 import { runHere } from '../cli/run-here.js';
 import { testDatabases } from '../support/catalog/databases.js';
 import { serviceWith, stopServices } from '../support/http-service.js';
@@ -164,6 +165,29 @@ it('a trial that came first is refused the topic with --strict, once groups have
   broker.commits.set('billing', name);
   expect(await ui.run(`view delete ${name} --delete-topic --strict`)).toMatchObject(refusedFor('owner_unknown'));
   await expectUntouched();
+});
+
+it("a topic that another replica has just created isn't taken for another Winnow's", async () => {
+  const replica = await start(live.place);
+  name = `${name}-raced`;
+  let warned;
+  const { spread } = TopicAdmin.prototype;
+  // The first request waits here, between creating the topic and saving the view.
+  const waiting = vi.spyOn(TopicAdmin.prototype, 'spread').mockImplementationOnce(async function (...parts) {
+    waiting.mockRestore();
+    warned = [await replica.view().check('orders'), await replica.view().create('orders', EU)].flatMap(reasonsOf);
+    return spread.apply(this, parts);
+  });
+  await live.view().create('orders', EU);
+  expect([warned, await live.catalog.topicNotes.isBeingCreated(name)]).toEqual([[], false]);
+});
+
+it("a replica that died before it created a topic doesn't hide the warning for long", async () => {
+  const clock = vi.spyOn(Date, 'now').mockReturnValue(Date.now() - 121_000);
+  const noted = trial.catalog.topicNotes.noteCreation(name);
+  clock.mockRestore();
+  await noted;
+  expect(reasonsOf(await trial.view().check('orders'))).toEqual(['other_winnow']);
 });
 
 it('the catalog that made a view deletes it, creates it again and deletes its topic without a finding', async () => {

@@ -202,7 +202,13 @@ describe('a broker that is behind', () => {
     broker.behind.set(1, new Map(broker.topics));
     broker.onRequest = (request, node) => void (request === 'Metadata' && node === 0 && broker.behind.clear());
     const unused = () => expect.unreachable();
-    const saving = { before: undefined, save: async () => broker.behind.size, noteTakeOver: unused, abandon: unused };
+    const saving = {
+      before: undefined,
+      save: async () => broker.behind.size,
+      noteCreation: async () => {},
+      noteTakeOver: unused,
+      abandon: unused,
+    };
     expect(await provideTopic(admin, 'eu', 'orders', saving)).toBe(0);
   });
 });

@@ -3,7 +3,7 @@
  * the limit that it had before a view took it over, and the offsets that groups had before they fell to 0.
  *
  * Invariants:
- * - A note belongs to a topic's id, so it never applies to a later topic of that name.
+ * - A lasting note belongs to a topic's id, so it never applies to a later topic of that name.
  * - Notes are no changes: they have no operation id, and don't move the catalog's position.
  */
 import type { Database, Sql, SqlRow } from '../db/database.js';
@@ -21,6 +21,11 @@ const ADD_GROUP = `INSERT INTO view_commits (topic_id, kafka_group, offsets)
   ON CONFLICT (topic_id, kafka_group) DO NOTHING`;
 const AS_BEFORE = 'WHERE topic_id = ? AND kafka_group = ? AND offsets = ?';
 const SELECT_GROUPS = 'SELECT topic_id, kafka_group, offsets FROM view_commits WHERE topic_id IN';
+const ADD_NOTE = 'INSERT INTO view_commits (topic_id, kafka_group, offsets) VALUES (?, ?, ?)';
+const DROP_NOTE = `DELETE FROM view_commits ${AS_BEFORE}`;
+
+/** A broker creates a topic within seconds. An older note is from a replica that died, and must not hide a warning. */
+const CREATION_MS_MAX = 120_000;
 
 export function sqlTopicNotes(database: Pick<Database, 'read' | 'write'>): TopicNotes {
   return {
@@ -40,6 +45,15 @@ export function sqlTopicNotes(database: Pick<Database, 'read' | 'write'>): Topic
     async noteOrigin(topicId, origin) {
       const ifNoted = origin === 'made' ? 'UPDATE SET offsets = excluded.offsets' : 'NOTHING';
       await database.write((sql) => sql.run(`${ADD_ORIGIN} ${ifNoted}`, originKey(topicId), origin));
+    },
+    async noteCreation(name) {
+      const note = [creationKey(name), crypto.randomUUID(), String(Date.now())];
+      await database.write((sql) => sql.run(ADD_NOTE, ...note));
+      return () => database.write((sql) => sql.run(DROP_NOTE, ...note));
+    },
+    async isBeingCreated(name) {
+      const rows = await database.read((sql) => rowsIn(sql, SELECT_GROUPS, [creationKey(name)]));
+      return rows.some((row) => Date.now() - Number(row['offsets']) < CREATION_MS_MAX);
     },
     historyOf: (topicIds) =>
       database.read(async (sql) => {
@@ -68,6 +82,11 @@ function originKey(topicId: string): string {
   return `origin ${topicId}`;
 }
 
+/** Like an origin, with a row for each request that says when it began. */
+function creationKey(name: string): string {
+  return `creation ${name}`;
+}
+
 export async function dropTopicNotes(sql: Sql, topicId: string): Promise<void> {
   await sql.run('DELETE FROM taken_topics WHERE topic_id = ?', topicId);
   await sql.run('DELETE FROM view_commits WHERE topic_id IN (?, ?)', topicId, originKey(topicId));
@@ -77,7 +96,7 @@ export async function dropTopicNotes(sql: Sql, topicId: string): Promise<void> {
 function saveGroup(sql: Sql, { topicId, group, before, offsets }: GroupChange): Promise<number> {
   const [name, old, text] = [JSON.stringify(group), JSON.stringify(before), JSON.stringify(offsets)];
   if (before.length === 0) return sql.run(ADD_GROUP, topicId, name, text, topicId);
-  if (offsets.length === 0) return sql.run(`DELETE FROM view_commits ${AS_BEFORE}`, topicId, name, old);
+  if (offsets.length === 0) return sql.run(DROP_NOTE, topicId, name, old);
   return sql.run(`UPDATE view_commits SET offsets = ? ${AS_BEFORE}`, text, topicId, name, old);
 }
 

@@ -72,6 +72,9 @@ export interface TopicNotes {
   originOf(topicId: string): Promise<TopicOrigin | undefined>;
   /** `found` never replaces `made`, because of two requests for one new view, the slower finds the other's topic. */
   noteOrigin(topicId: string, origin: TopicOrigin): Promise<void>;
+  /** Notes that a request is about to create the topic `name`, which has no id yet. Returns the way to drop the note. */
+  noteCreation(name: string): Promise<() => Promise<unknown>>;
+  isBeingCreated(name: string): Promise<boolean>;
   /** Says for many topics at once which were taken over, and what their known origins are. */
   historyOf(topicIds: readonly string[]): Promise<TopicHistory[]>;
   groupsOf(topicIds: readonly string[]): Promise<KnownGroup[]>;

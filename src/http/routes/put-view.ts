@@ -109,6 +109,7 @@ async function createView(
   const ofAcls = [...(access?.warnings ?? []), ...(access?.notes ?? [])];
   const before = await storedView(call);
   const notes = call.catalog().topicNotes;
+  let dropNote: (() => Promise<unknown>) | undefined;
   return provideTopic(kafka.admin, name, topic, {
     before,
     save: async (topics, provision) => {
@@ -123,6 +124,9 @@ async function createView(
       const ofTopic = provision === 'closed' ? { pointer: '', reason: 'topic_closed', hint } : ofOwner;
       return withMoreWarnings(outcome, [...(ofTopic ? [ofTopic] : []), ...ofAcls]);
     },
+    noteCreation: async () => {
+      dropNote = await notes.noteCreation(name);
+    },
     noteTakeOver: (topicId, takeOver) => notes.noteTakeOver(topicId, takeOver),
     abandon: async (topicId, undo) => {
       // If the catalog can't say whether the view exists, the topic stays. A second try adopts it.
@@ -130,5 +134,5 @@ async function createView(
       if (await isSettled().catch(() => false)) return;
       call.log.warn({ stream, view: name }, 'a view was not created, but its empty topic stays');
     },
-  });
+  }).finally(() => dropNote?.().catch(asRefusal));
 }
