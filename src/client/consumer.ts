@@ -6,7 +6,6 @@
  *
  * Invariant: no record is stored as done before the application has handled it.
  */
-import { LEASE_MS_DEFAULT, LEASE_MS_MAX, LEASE_MS_MIN } from '../core/limits/catalog-limits.js';
 import type { PolicyChangeHandler } from './auto-rejoin.js';
 import { isRetryable } from './connection.js';
 import { ClosedError, WinnowError } from './errors.js';
@@ -15,7 +14,7 @@ import type { LocalGuard } from './local-guard.js';
 import type { Membership } from './membership.js';
 import type { ScanPage } from './page.js';
 import { type GiveUpHandler, giveUpWarningFor, type PollLimit } from './poll-limit.js';
-import { integer, type ReaderBuilder, refuseOption, type Start } from './reader-builder.js';
+import { integer, leaseOf, type ReaderBuilder, refuseOption, type Start } from './reader-builder.js';
 import type { GroupReader } from './reader.js';
 import type { WinnowRecord } from './record.js';
 import { withRepeatedReads } from './repeated-reads.js';
@@ -192,7 +191,7 @@ export class Consumer implements AsyncIterable<WinnowRecord> {
     if (options.largeRecords === true) reading.largeRecords();
     if (options.requireFilter) reading.requireFilter();
     if (autoRejoin !== false) reading.autoRejoin(autoRejoin === true ? undefined : autoRejoin);
-    this.leaseMs = integer('leaseMs', options.leaseMs ?? LEASE_MS_DEFAULT, LEASE_MS_MIN, LEASE_MS_MAX);
+    this.leaseMs = leaseOf(options.leaseMs);
     if (partitions === undefined) {
       ({ reader: this.reader, join: this.join } = reading.buildShared(
         this.leaseMs,

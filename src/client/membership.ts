@@ -1,9 +1,10 @@
 /**
- * One stay of a consumer in its group (docs/contract/catalog.md §4). It sends heartbeats beside the handler, and opens
- * and drops the reader's partitions as the service says.
+ * One stay of a consumer or reader in its group (docs/contract/catalog.md §4). It sends heartbeats beside the program,
+ * and opens and drops the reader's partitions as the service says.
  *
  * Invariants:
- * - A partition is released only after its record in hand is handled and its progress is stored.
+ * - A partition is released only after its record in hand is handled and its progress is stored. A program that
+ *   acknowledges by itself has one lease for that.
  * - No record is handed out after the lease may have ended. The lease counts from when its heartbeat was sent, so it
  *   ends here before it ends in the service.
  * - The stay ends when a record has been in hand for the poll limit. That record is not stored.
@@ -12,27 +13,41 @@ import { HEARTBEATS_PER_LEASE } from '../core/limits/catalog-limits.js';
 import type { Assignment } from '../wire/members.js';
 import { newOperationId } from './change.js';
 import { backOffMs, type Connection, isRetryable } from './connection.js';
-import { PartitionLostError } from './errors.js';
+import { PartitionLostError, type WinnowError } from './errors.js';
 import { type GroupAddress, groupPath } from './group-address.js';
 import type { PartitionReading } from './partition-reading.js';
 import type { GiveUpHandler, PollLimit } from './poll-limit.js';
-import type { GroupReader } from './reader.js';
 import type { WinnowRecord } from './record.js';
 
+/** What a membership needs of the reader whose partitions it manages. */
+export interface PartitionHolder {
+  /** Called after each heartbeat with the partitions that are new, if any. */
+  grant(partitionIds: readonly number[], member: string): void;
+  drop(partitionId: number): PartitionReading;
+  /** True if the program has yet to acknowledge records that it got from this partition. */
+  awaitsAcks(partitionId: number): boolean;
+  /** Makes a waiting read look at the membership again. */
+  wake(): void;
+}
+
 export class Membership {
-  /** An error that retrying can't mend. The consumer throws it. */
+  /** An error that retrying can't mend. The next read throws it. */
   failure: unknown;
+  /** Why the last heartbeat failed, if a later one may succeed. */
+  trouble: WinnowError | undefined;
   /** Set at the poll limit. It resolves when the member has left and the application has heard of that. */
   givingUp: Promise<void> | undefined;
   /** The consumer's loops that take part in this stay. */
   loops = 0;
   private readonly connection: Connection;
   private readonly group: GroupAddress;
-  private readonly reader: GroupReader;
+  private readonly reader: PartitionHolder;
   private readonly leaseMs: number;
   private readonly member = newOperationId();
   /** A `wanted` partition must go once its record in hand is handled. A promise means that it is being stored. */
   private readonly held = new Map<number, 'reading' | 'wanted' | Promise<void>>();
+  /** When each `wanted` partition goes, even if acknowledgments are still missing. */
+  private readonly dueAtMs = new Map<number, number>();
   /** The time when the application got each record, or infinity once it has asked for the next. */
   private readonly inHand = new Map<WinnowRecord, number>();
   private readonly beating: Promise<void>;
@@ -45,12 +60,18 @@ export class Membership {
   private warnsAtMs: number | undefined;
   private leaving: Promise<void> | undefined;
 
-  constructor(connection: Connection, group: GroupAddress, reader: GroupReader, leaseMs: number, limit?: PollLimit) {
+  constructor(
+    connection: Connection,
+    group: GroupAddress,
+    reader: PartitionHolder,
+    leaseMs: number,
+    limit?: PollLimit,
+  ) {
     this.connection = connection;
     this.group = group;
     this.reader = reader;
     this.leaseMs = leaseMs;
-    this.beating = this.beat().catch((error: unknown) => void (this.failure ??= error));
+    this.beating = this.beat().catch((error: unknown) => this.fail(error));
     if (limit !== undefined) void this.watch(limit);
   }
 
@@ -67,12 +88,17 @@ export class Membership {
   }
 
   /**
-   * Keeps the record's partition until {@link end}. Returns false if the partition is on its way to another member, or
-   * if half the lease is gone. A batch of synchronous handlers must then pause, because no heartbeat can run beside it.
+   * False if the partition is on its way to another member, or if half the lease is gone. A batch of synchronous
+   * handlers must then pause, because no heartbeat can run beside it.
    */
+  mayHandOut(partitionId: number): boolean {
+    const isFresh = this.connection.timer.nowMs() < this.leaseEndsAtMs - this.leaseMs / 2;
+    return isFresh && this.held.get(partitionId) === 'reading';
+  }
+
+  /** Keeps the record's partition until {@link end}. Returns false if the record may not be handed out. */
   begin(record: WinnowRecord): boolean {
-    if (this.connection.timer.nowMs() >= this.leaseEndsAtMs - this.leaseMs / 2) return false;
-    if (this.held.get(record.partitionId) !== 'reading') return false;
+    if (!this.mayHandOut(record.partitionId)) return false;
     this.inHand.set(record, this.connection.timer.nowMs());
     return true;
   }
@@ -85,6 +111,11 @@ export class Membership {
   end(record: WinnowRecord): void {
     this.inHand.delete(record);
     if (this.held.get(record.partitionId) === 'wanted') this.releaseIfIdle(record.partitionId);
+  }
+
+  /** Releases the partitions that others wait for, unless the program still needs them. */
+  handOver(): void {
+    for (const partitionId of this.dueAtMs.keys()) this.releaseIfIdle(partitionId);
   }
 
   /** Stores what is done and frees all partitions. Never throws: if the service is away, the lease frees them. */
@@ -100,7 +131,7 @@ export class Membership {
       const sinceMs = [...this.inHand.values()].reduce((oldest, atMs) => Math.min(oldest, atMs), nowMs);
       const leftMs = sinceMs + ms - nowMs;
       if (leftMs > 0) await timer.sleep(leftMs, this.watching.signal);
-      else this.givingUp = this.giveUp(onGiveUp).catch((error: unknown) => void (this.failure ??= error));
+      else this.givingUp = this.giveUp(onGiveUp).catch((error: unknown) => this.fail(error));
     }
   }
 
@@ -113,7 +144,7 @@ export class Membership {
   private async releaseAll(): Promise<void> {
     this.watching.abort();
     this.inHand.clear();
-    for (const partitionId of this.held.keys()) this.releaseIfIdle(partitionId);
+    for (const partitionId of this.held.keys()) this.releaseNow(partitionId);
     this.waking.abort();
     // A heartbeat that arrived after the leave would join the group again.
     await this.beating;
@@ -135,14 +166,18 @@ export class Membership {
         if (this.leaving !== undefined) return;
         this.follow(assignment);
         this.leaseEndsAtMs = sentAtMs + this.leaseMs;
+        this.trouble = undefined;
         failures = 0;
         waitMs = assignment.heartbeat_ms;
       } catch (error) {
         if (!isRetryable(error)) throw error;
+        this.trouble = error;
         waitMs = this.hasLease ? this.leaseMs / HEARTBEATS_PER_LEASE : backOffMs(++failures, error);
         this.connection.noteRetry(error, failures);
       }
-      await timer.sleep(waitMs, this.waking.signal);
+      const untilDueMs = Math.min(...this.dueAtMs.values()) - timer.nowMs();
+      await timer.sleep(Math.min(waitMs, Math.max(untilDueMs, 0)), this.waking.signal);
+      this.handOver();
     }
   }
 
@@ -154,11 +189,9 @@ export class Membership {
     }
     const assigned = new Set(partitions);
     for (const partitionId of this.held.keys()) if (!assigned.has(partitionId)) this.releaseIfIdle(partitionId);
-    for (const partitionId of assigned) {
-      if (this.held.has(partitionId)) continue;
-      this.held.set(partitionId, 'reading');
-      this.reader.open(partitionId, 'next', this.member);
-    }
+    const granted = [...assigned].filter((partitionId) => !this.held.has(partitionId));
+    for (const partitionId of granted) this.held.set(partitionId, 'reading');
+    this.reader.grant(granted, this.member);
     this.warnIfIdle(partition_count);
   }
 
@@ -178,8 +211,18 @@ export class Membership {
 
   private releaseIfIdle(partitionId: number): void {
     if (typeof this.held.get(partitionId) !== 'string') return;
-    const isBusy = [...this.inHand.keys()].some((record) => record.partitionId === partitionId);
-    this.held.set(partitionId, isBusy ? 'wanted' : this.release(this.reader.drop(partitionId)));
+    this.held.set(partitionId, 'wanted');
+    if ([...this.inHand.keys()].some((record) => record.partitionId === partitionId)) return;
+    const nowMs = this.connection.timer.nowMs();
+    const dueAtMs = this.dueAtMs.get(partitionId) ?? nowMs + this.leaseMs;
+    if (nowMs < dueAtMs && this.reader.awaitsAcks(partitionId)) this.dueAtMs.set(partitionId, dueAtMs);
+    else this.releaseNow(partitionId);
+  }
+
+  private releaseNow(partitionId: number): void {
+    if (typeof this.held.get(partitionId) !== 'string') return;
+    this.dueAtMs.delete(partitionId);
+    this.held.set(partitionId, this.release(this.reader.drop(partitionId)));
   }
 
   private async release(partition: PartitionReading): Promise<void> {
@@ -188,7 +231,7 @@ export class Membership {
         await partition.store();
       } catch (error) {
         if (isRetryable(error) && this.leaving === undefined) continue;
-        if (!isRetryable(error) && !(error instanceof PartitionLostError)) this.failure ??= error;
+        if (!isRetryable(error) && !(error instanceof PartitionLostError)) this.fail(error);
       }
       return this.forget(partition.partitionId);
     }
@@ -197,7 +240,13 @@ export class Membership {
   /** Tells the service at once that the partition is free. */
   private forget(partitionId: number): void {
     this.held.delete(partitionId);
+    this.dueAtMs.delete(partitionId);
     this.waking.abort();
+  }
+
+  private fail(error: unknown): void {
+    this.failure ??= error;
+    this.reader.wake();
   }
 
   private async send<T>(route: 'heartbeat' | 'leave', body: object): Promise<T> {

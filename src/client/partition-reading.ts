@@ -85,6 +85,7 @@ export class PartitionReading {
   /** Thrown by the next read: the records before it were handed out first. */
   private blockedBy: WinnowError | undefined;
   private failures = 0;
+  private handedOutOffset = -1;
   private storedOffset = -1;
   private storing: Promise<void> | undefined;
 
@@ -107,6 +108,15 @@ export class PartitionReading {
   /** See {@link JoinedPolicy.isOutdated}. */
   get isOutdated(): boolean {
     return this.joined.isOutdated;
+  }
+
+  /** True if the program has got records that are not stored as done. */
+  get awaitsAcks(): boolean {
+    return !this.hasStored(this.handedOutOffset);
+  }
+
+  noteHandedOut(offset: number): void {
+    this.handedOutOffset = Math.max(this.handedOutOffset, offset);
   }
 
   /**

@@ -1,6 +1,7 @@
 /**
  * Collects and checks the options of a group reader (docs/contract/catalog.md §7). It does no I/O.
  */
+import { LEASE_MS_DEFAULT, LEASE_MS_MAX, LEASE_MS_MIN } from '../core/limits/catalog-limits.js';
 import { COUNT_DEFAULT, COUNT_MAX, MAX_REPLY_BYTES_DEFAULT, MAX_REPLY_BYTES_MAX } from '../core/limits/limits.js';
 import { changeWarningFor, type PolicyChangeHandler } from './auto-rejoin.js';
 import type { Connection } from './connection.js';
@@ -11,6 +12,7 @@ import { Membership } from './membership.js';
 import type { GroupStart } from './partition-reading.js';
 import type { PollLimit } from './poll-limit.js';
 import { GroupReader, type ReaderPlan } from './reader.js';
+import { warnOfUnknownOptions } from './unknown-options.js';
 import { wireText } from './wire-text.js';
 
 /** Where reading begins. Only `next` uses the group's stored offset. */
@@ -50,10 +52,21 @@ export class ReaderBuilder {
     return this.with({ start: wireStart(typeof start === 'string' ? { kind: start } : start) });
   }
 
-  /** Reads this partition too. At least one has to be named. */
+  /** Reads this partition too. Name at least one, or call {@link join}. */
   partition(partitionId: number): this {
     this.partitions.add(integer('partition', partitionId, 0, 0xffff_ffff));
     return this;
+  }
+
+  /**
+   * Shares the topic with the group's other members, from the first read until `close()`. The start applies only to the
+   * partitions that the reader gets at once. `leaseMs` is how long it may be silent before its partitions move, and how
+   * long a hand-over waits for acknowledgments. Default 10,000.
+   */
+  join(options: { readonly leaseMs?: number } = {}): this {
+    if (typeof options !== 'object') refuseOption("join()'s argument", 'like { leaseMs: 10000 }', options);
+    warnOfUnknownOptions('join()', options, { leaseMs: true });
+    return this.with({ leaseMs: leaseOf(options.leaseMs) });
   }
 
   /** Maximum number of records on a page. */
@@ -112,13 +125,20 @@ export class ReaderBuilder {
   build(): GroupReader {
     const { connection, group, plan } = this;
     const partitions = [...this.partitions];
-    if (partitions.length === 0) {
-      throw new WinnowError('invalid_request', 'A reader needs at least one partition: call partition(n).');
+    if (partitions.length === 0 && plan.leaseMs === undefined) {
+      throw new WinnowError('invalid_request', 'A reader needs at least one partition: call partition(n) or join().');
     }
-    if (partitions.length > 1 && typeof plan.start === 'object' && 'continue' in plan.start) {
+    if (partitions.length > 0 && plan.leaseMs !== undefined) {
       throw new WinnowError(
         'invalid_request',
-        `A continuation belongs to one partition, but ${partitions.length} were given. Name only that one.`,
+        'With join(), the group assigns the partitions. Leave out partition(n).',
+      );
+    }
+    if (partitions.length !== 1 && typeof plan.start === 'object' && 'continue' in plan.start) {
+      const given = partitions.length === 0 ? 'join() may get any' : `${partitions.length} were given`;
+      throw new WinnowError(
+        'invalid_request',
+        `A continuation belongs to one partition, but ${given}. Name only that one.`,
       );
     }
     // A reader with its own position would ignore a reset, and then acknowledge past the records to repeat.
@@ -162,6 +182,11 @@ function wireStart(start: Start): GroupStart {
         start,
       );
   }
+}
+
+/** Checks a member's `leaseMs`, or returns the default. */
+export function leaseOf(leaseMs: number | undefined): number {
+  return integer('leaseMs', leaseMs ?? LEASE_MS_DEFAULT, LEASE_MS_MIN, LEASE_MS_MAX);
 }
 
 /** Throws `invalid_request` for an option that has none of the allowed values. */

@@ -15,6 +15,7 @@ import { AutoRejoin, type PolicyChangeHandler } from './auto-rejoin.js';
 import type { Connection } from './connection.js';
 import { ClosedError, NotOfThisReaderError, PartitionLostError, ServiceError } from './errors.js';
 import type { GroupAddress } from './group-address.js';
+import { Membership } from './membership.js';
 import type { ScanPage } from './page.js';
 import { type GroupStart, type JoinedPolicy, type PageBudgets, PartitionReading } from './partition-reading.js';
 import type { WinnowRecord } from './record.js';
@@ -24,6 +25,8 @@ import { type OptionNames, warnOfUnknownOptions } from './unknown-options.js';
 export interface ReaderPlan extends PageBudgets {
   /** Partitions, each once. */
   readonly partitions: readonly number[];
+  /** If it is given, the reader joins the group to get its partitions. */
+  readonly leaseMs?: number;
   readonly start: GroupStart;
   readonly maxUnackedPages: number;
   readonly requiresFilter?: boolean;
@@ -53,6 +56,10 @@ export class GroupReader implements AsyncIterable<WinnowRecord> {
   private readonly readings = new Map<number, PartitionReading>();
   private readonly autoRejoin: AutoRejoin | undefined;
   private joined: JoinedPolicy;
+  /** From a joined reader's first read on. A consumer keeps its membership itself. */
+  private membership: Membership | undefined;
+  /** Where the partitions of the next heartbeat begin. */
+  private grantedStart: GroupStart;
   /** The reading that returned each record or page. */
   private readonly origins = new WeakMap<object, PartitionReading>();
   /** Concurrent reads are queued after this promise. */
@@ -68,7 +75,7 @@ export class GroupReader implements AsyncIterable<WinnowRecord> {
   private turn = 0;
   /** The page of which a read has left records, and the place of the first of them. */
   private begun: { readonly page: ScanPage; readonly next: number } | undefined;
-  /** Records that a loop took but never delivered, and those behind them. They are read before anything is asked for. */
+  /** Records that a loop gave back, or that a member had to hold back. They are read before anything is asked for. */
   private unread: ScanPage[] = [];
   private readonly closing = new AbortController();
   private waking = new AbortController();
@@ -79,6 +86,7 @@ export class GroupReader implements AsyncIterable<WinnowRecord> {
     this.connection = connection;
     this.group = group;
     this.plan = plan;
+    this.grantedStart = plan.start;
     this.autoRejoin = plan.onPolicyChange && new AutoRejoin(plan.onPolicyChange);
     this.joined = this.join();
     for (const partitionId of plan.partitions) this.open(partitionId, plan.start);
@@ -86,12 +94,11 @@ export class GroupReader implements AsyncIterable<WinnowRecord> {
 
   /**
    * True if every partition was at its end when last read, and all records have been returned. Use this to read to the
-   * end and stop. A timeout only means that no match was found yet.
+   * end and stop. A timeout only means that no match was found yet. It is false while a joined reader has no partitions.
    */
   get isAtEnd(): boolean {
-    return (
-      this.begun === undefined && this.unread.length === 0 && this.partitions.every((partition) => partition.isAtEnd)
-    );
+    if (this.begun !== undefined || this.unread.length > 0 || this.readings.size === 0) return false;
+    return this.partitions.every((partition) => partition.isAtEnd);
   }
 
   /**
@@ -157,12 +164,8 @@ export class GroupReader implements AsyncIterable<WinnowRecord> {
 
   /** Stores what is done, of one partition or of all. */
   async store(partitionId?: number): Promise<void> {
-    if (partitionId !== undefined) return this.readings.get(partitionId)?.store();
-    const held = this.partitions.filter(({ isLost }) => !isLost);
-    // Wait for all of them, so that a failure in one partition doesn't cost the progress of the others.
-    for (const result of await Promise.allSettled(held.map((partition) => partition.store()))) {
-      if (result.status === 'rejected' && !(result.reason instanceof PartitionLostError)) throw result.reason;
-    }
+    await (partitionId === undefined ? this.storeAll() : this.readings.get(partitionId)?.store());
+    this.membership?.handOver();
   }
 
   /**
@@ -175,12 +178,13 @@ export class GroupReader implements AsyncIterable<WinnowRecord> {
   }
 
   /**
-   * Ends reading, and resolves once what is done is stored. What is still being handled can be acknowledged afterwards.
+   * Ends reading, and resolves once what is done is stored. What is still being handled can be acknowledged afterwards,
+   * unless the reader has joined its group, which it now leaves.
    */
   async close(): Promise<void> {
     this.closing.abort(new ClosedError());
     this.wake();
-    await this.store();
+    await this.store().finally(() => this.membership?.leave());
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -197,13 +201,22 @@ export class GroupReader implements AsyncIterable<WinnowRecord> {
     return this.readPage(this.connection.timer.nowMs() + timeoutMs, () => false);
   }
 
-  /** @internal Starts to read a partition. */
-  open(partitionId: number, start: GroupStart, member?: string): PartitionReading {
-    const partition = new PartitionReading(partitionId, start, this.connection, this.group, this.plan, this.joined);
-    partition.member = member;
-    this.readings.set(partitionId, partition);
+  /** @internal Starts to read a member's new partitions. */
+  grant(partitionIds: readonly number[], member: string): void {
+    for (const partitionId of partitionIds) this.open(partitionId, this.grantedStart, member);
+    // Any other start would skip or repeat records each time that a partition moves.
+    this.grantedStart = 'next';
     this.wake();
-    return partition;
+  }
+
+  /** @internal True if a hand-over must wait for the program. A consumer tells its membership that itself. */
+  awaitsAcks(partitionId: number): boolean {
+    return this.membership !== undefined && this.readings.get(partitionId)!.awaitsAcks;
+  }
+
+  /** @internal Makes a waiting read look again. */
+  wake(): void {
+    this.waking.abort();
   }
 
   /**
@@ -229,6 +242,8 @@ export class GroupReader implements AsyncIterable<WinnowRecord> {
     const partition = this.readings.get(partitionId)!;
     this.readings.delete(partitionId);
     partition.isLost = true;
+    if (this.begun?.page.partitionId === partitionId) this.begun = undefined;
+    this.unread = this.unread.filter((page) => page.partitionId !== partitionId);
     return partition;
   }
 
@@ -246,6 +261,22 @@ export class GroupReader implements AsyncIterable<WinnowRecord> {
   /** @internal True if the record's partition is read no further until more is acknowledged. */
   isPausedAt(record: WinnowRecord): boolean {
     return this.partitionOf(record).acks.openPages >= this.plan.maxUnackedPages;
+  }
+
+  private async storeAll(): Promise<void> {
+    const held = this.partitions.filter(({ isLost }) => !isLost);
+    // Wait for all of them, so that a failure in one partition doesn't cost the progress of the others.
+    for (const result of await Promise.allSettled(held.map((partition) => partition.store()))) {
+      if (result.status === 'rejected' && !(result.reason instanceof PartitionLostError)) throw result.reason;
+    }
+  }
+
+  private open(partitionId: number, start: GroupStart, member?: string): PartitionReading {
+    const partition = new PartitionReading(partitionId, start, this.connection, this.group, this.plan, this.joined);
+    partition.member = member;
+    this.readings.set(partitionId, partition);
+    this.wake();
+    return partition;
   }
 
   private join(): JoinedPolicy {
@@ -338,6 +369,7 @@ export class GroupReader implements AsyncIterable<WinnowRecord> {
       if (page === undefined) return undefined;
       const [record, isKept] = [page.records[next]!, mayBeAbandoned()];
       this.keepRest(page, isKept ? next : next + 1);
+      this.origins.get(page)!.noteHandedOut(record.offset);
       if (!isKept) loop?.pages.set(record, page);
       return record;
     });
@@ -346,7 +378,9 @@ export class GroupReader implements AsyncIterable<WinnowRecord> {
   private readPage(endAtMs: number, mayBeAbandoned: () => boolean): Promise<ScanPage | undefined> {
     return this.inTurn(async () => {
       const page = this.takeRest() ?? (await this.awaitPage(endAtMs));
-      if (page !== undefined && mayBeAbandoned()) this.keepRest(page, 0);
+      if (page === undefined) return undefined;
+      if (mayBeAbandoned()) this.keepRest(page, 0);
+      this.origins.get(page)!.noteHandedOut(page.offsets.at(-1)!);
       return page;
     });
   }
@@ -359,6 +393,9 @@ export class GroupReader implements AsyncIterable<WinnowRecord> {
   private inTurn<T>(read: () => Promise<T> | T): Promise<T> {
     const result = this.lastRead.then(() => {
       this.closing.signal.throwIfAborted();
+      const { leaseMs } = this.plan;
+      if (leaseMs !== undefined) this.membership ??= new Membership(this.connection, this.group, this, leaseMs);
+      if (this.begun !== undefined && !this.mayHandOut(this.begun.page)) this.unread.unshift(this.takeRest()!);
       return read();
     });
     this.lastRead = result.catch(() => undefined);
@@ -377,26 +414,42 @@ export class GroupReader implements AsyncIterable<WinnowRecord> {
     );
   }
 
+  private takeUnread(): ScanPage | undefined {
+    const at = this.unread.findIndex((page) => this.mayHandOut(page));
+    return at < 0 ? undefined : this.unread.splice(at, 1)[0];
+  }
+
   /** Asks partitions in turn until one has a record; waits while all of them rest or are full. */
   private async awaitPage(endAtMs: number, ending?: AbortSignal): Promise<ScanPage | undefined> {
     const { timer } = this.connection;
     for (;;) {
       if (ending?.aborted) return undefined;
-      const page = this.unread.shift() ?? (await this.readRound());
+      const page = this.takeUnread() ?? (await this.readRound());
       if (page !== undefined) return page;
       this.closing.signal.throwIfAborted();
+      if (this.membership?.failure !== undefined) return this.leaveFailed(this.membership);
       const nowMs = timer.nowMs();
       const ready = this.partitions.filter((partition) => this.isReadable(partition));
       if (nowMs >= endAtMs) {
-        const trouble = ready.find((partition) => partition.trouble !== undefined)?.trouble;
+        // A loop of reads that never wait must leave the heartbeats a turn.
+        if (this.membership !== undefined) await timer.sleep(0);
+        const trouble = ready.find((partition) => partition.trouble !== undefined)?.trouble ?? this.membership?.trouble;
         if (trouble !== undefined) throw trouble;
         return undefined;
       }
       const wakeAtMs = ready.reduce((first, { restsUntilMs }) => Math.min(first, restsUntilMs), endAtMs);
-      if (wakeAtMs <= nowMs || this.unread.length > 0 || ending?.aborted) continue;
+      if (wakeAtMs <= nowMs || this.unread.some((unread) => this.mayHandOut(unread)) || ending?.aborted) continue;
       this.waking = new AbortController();
       await timer.sleep(wakeAtMs - nowMs, this.waking.signal);
     }
+  }
+
+  /** Throws a membership's failure. The next read joins again, so this pauses as after a partition's failure. */
+  private async leaveFailed(membership: Membership): Promise<never> {
+    await membership.leave();
+    await this.connection.timer.sleep(this.plan.idleIntervalMs, this.closing.signal);
+    this.membership = undefined;
+    throw membership.failure;
   }
 
   /** Reads the ready partitions round-robin until one has a record. */
@@ -409,7 +462,9 @@ export class GroupReader implements AsyncIterable<WinnowRecord> {
       try {
         const page = await partition.read(this.closing.signal);
         // The page is stale if the reader rejoined or lost the partition during the read.
-        if (page !== undefined && this.isCurrent(partition)) return this.owned(page, partition);
+        if (page === undefined || !this.isCurrent(partition)) continue;
+        if (this.mayHandOut(page)) return this.owned(page, partition);
+        this.unread.push(this.owned(page, partition));
       } catch (error) {
         if (!partition.isLost && !partition.isOutdated) throw error;
       }
@@ -418,7 +473,14 @@ export class GroupReader implements AsyncIterable<WinnowRecord> {
   }
 
   private isReadable(partition: PartitionReading): boolean {
-    return this.isCurrent(partition) && !partition.isAwaited && partition.acks.openPages < this.plan.maxUnackedPages;
+    if (!this.isCurrent(partition) || !this.mayHandOut(partition)) return false;
+    return !partition.isAwaited && partition.acks.openPages < this.plan.maxUnackedPages;
+  }
+
+  private mayHandOut({ partitionId }: ScanPage | PartitionReading): boolean {
+    if (this.membership === undefined) return true;
+    if (this.membership.failure !== undefined) return false;
+    return this.membership.mayHandOut(partitionId) && !this.readings.get(partitionId)!.isLost;
   }
 
   private owned(page: ScanPage, partition: PartitionReading): ScanPage {
@@ -434,9 +496,5 @@ export class GroupReader implements AsyncIterable<WinnowRecord> {
     if (partition?.isLost === true) throw new PartitionLostError(partition.partitionId);
     if (partition === undefined || !this.isCurrent(partition)) throw new NotOfThisReaderError();
     return partition;
-  }
-
-  private wake(): void {
-    this.waking.abort();
   }
 }

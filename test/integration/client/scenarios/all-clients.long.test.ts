@@ -3,9 +3,10 @@
  * chosen record is in hand or the reader is at the end, so a scenario can say exactly which records must arrive.
  */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { newOperationId } from '../../../../src/client/change.js';
 import { cel } from '../../../../src/client/client.js';
 import { CLIENTS, type Driver } from './driver.js';
-import { type Cast, eventually, Stage } from './stage.js';
+import { type Cast, eventually, Scene, Stage } from './stage.js';
 
 const CASTS = CLIENTS.flatMap((client): Cast[] => [
   { client, role: 'consumer' },
@@ -121,6 +122,55 @@ describe.concurrent.each(CASTS)('the $client $role', (cast) => {
     await scene.stored();
     expect(await storyOf(driver)).toBe('a0 a3');
     expect(driver.seen('skipped')).toEqual([2]);
+  });
+});
+
+const WITH_ADMIN = CLIENTS.filter((client) => (process.env.WITH_ADMIN ?? 'TypeScript').includes(client));
+
+describe.concurrent.each(WITH_ADMIN)("a group's filter in %s", (client) => {
+  it('goes from its creation to its deletion, and two joined readers miss no record although one dies', async () => {
+    const scene = new Scene(stage, { client, role: 'reader' }, ['a0 b1', 'b0']);
+    const admin = scene.start({ role: 'admin' });
+    const [onlyA, onlyB, operationId] = ['name.startsWith("a")', 'name.startsWith("b")', newOperationId()];
+    const groupId = await admin.call('create', onlyA, operationId);
+    expect(groupId).toBe((await scene.group.info()).identity.group_id);
+    expect(await admin.call('create', onlyA, operationId)).toBe(groupId);
+
+    const survivor = scene.start({ joins: true });
+    await scene.stored();
+    const victim = scene.start({ joins: true, heldAt: 'abandoned', leaseMs: 3000 });
+    await eventually(async () => expect(await scene.shares()).toEqual([[0], [1]]));
+    scene.append(0, 'a2');
+    scene.append(1, 'acked abandoned b3 after');
+    await Promise.all([reaches(survivor, 'a2'), reaches(victim, 'abandoned')]);
+    await victim.kill();
+    await scene.stored();
+    expect(victim.seen('records')).toEqual(['acked', 'abandoned']);
+
+    // A new revision is a draft, so the group keeps running the first.
+    expect(await admin.call('revise', 1, onlyB)).toBe(2);
+    expect(await admin.call('revise', 1, 'name == "late"')).toBe('conflict');
+    expect(await admin.call('revisions')).toEqual([2, 1]);
+
+    expect(await admin.call('pause', 1)).toBeNull();
+    await eventually(() => expect(survivor.seen('errors')).toContain('revision_disabled'));
+    scene.append(0, 'a3 b4');
+    expect(await admin.call('resume', 1)).toBeNull();
+    await scene.stored();
+
+    expect(await admin.call('release')).toBeNull();
+    await eventually(() => expect(survivor.seen('changes')).toEqual(['released']));
+    scene.append(1, 'b5');
+    await scene.stored();
+    expect(await storyOf(survivor)).toBe('a0 a2 abandoned after a3 released b5');
+    expect(new Set(survivor.seen('errors'))).toEqual(new Set(['revision_disabled']));
+    expect(await scene.shares()).toEqual([]);
+
+    expect(await admin.call('revisions')).toEqual([2, 1]);
+    expect(await admin.call('delete')).toBeNull();
+    // With any other operation id, this would bring the filter back.
+    expect(await admin.call('create', onlyA, operationId)).toBe(groupId);
+    expect(await admin.call('revisions')).toBe('not_found');
   });
 });
 

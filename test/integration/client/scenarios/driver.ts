@@ -7,31 +7,44 @@
  * - After it has reported a record, it keeps that in hand until a line arrives on its standard input. Heartbeats,
  *   signals and the poll limit go on meanwhile.
  * - A consumer reports each error that stops a partition. A reader reports each error of a read or an acknowledgment.
- *   Both then go on.
+ *   Both then go on. Of the errors that the client retries, they report `revision_disabled`.
  * - On SIGTERM it tells the client to stop, and then reports the signal. It still waits for the line of a record in
  *   hand, which counts as handled. Then it closes the client and exits with 0.
+ * - An admin reads no records. It makes the `Call` on each line of its input, and reports the result or the error.
  */
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { createInterface } from 'node:readline';
+import { createInterface, type Interface } from 'node:readline';
 import { pythonEnvironment } from '../../../setup/python-tools.js';
 import { buildExample } from '../../../setup/rust-tools.js';
 import { endingWithUs } from '../../../support/installed.js';
 
-/** Asks a program to read the group `shop/TOPIC/g` from the broker `main`. */
+/** Asks a program to read or manage the group `shop/TOPIC/g` from the broker `main`. */
 export interface Task {
   readonly address: string;
   readonly topic: string;
-  /** A consumer joins as a member. A reader reads `partitions`, and acknowledges each record but `ajar`. */
-  readonly role: 'consumer' | 'reader';
-  readonly partitions: readonly number[];
-  /** This and the next are only for a consumer. */
+  /** A consumer joins as a member. A reader acknowledges each record but `ajar`. */
+  readonly role: 'consumer' | 'reader' | 'admin';
+  /** What a reader reads. Without them, it joins as a member. */
+  readonly partitions?: readonly number[];
   readonly leaseMs: number;
-  /** Absent if there is no poll limit. */
+  /** A consumer's poll limit, if it has one. */
   readonly maxPollIntervalMs?: number;
 }
 
+/** A call on the group's filter. Its result is null, unless one is named here. */
+export type Call =
+  /** Gives the group's id. All other calls name the group by that id. */
+  | readonly ['create', cel: string, operationId: string]
+  /** Gives the new revision's number. */
+  | readonly ['revise', expectedRevision: number, cel: string]
+  /** Gives their numbers, newest first. */
+  | readonly ['revisions']
+  | readonly ['pause' | 'resume', revision: number]
+  | readonly ['release' | 'delete'];
+
 export type Event =
+  | readonly ['results', result: number | readonly number[] | null]
   /** The member `name` of a record's JSON payload. */
   | readonly ['records', name: string]
   | readonly ['changes', kind: 'changed' | 'released']
@@ -56,6 +69,7 @@ export const CLIENTS = Object.keys(PROGRAMS) as Client[];
 export class Driver {
   readonly events: Event[] = [];
   private readonly child: ChildProcessWithoutNullStreams;
+  private readonly lines: Interface;
   private readonly ended: Promise<unknown>;
   private stderr = '';
   private heldAt: string | undefined;
@@ -70,7 +84,7 @@ export class Driver {
     this.ended = once(this.child, 'close');
     this.child.stderr.on('data', (text: Buffer) => (this.stderr += String(text)));
     this.child.stdin.on('error', ({ message }) => (this.stderr += message));
-    createInterface(this.child.stdout).on('line', (line) => {
+    this.lines = createInterface(this.child.stdout).on('line', (line) => {
       const event = JSON.parse(line) as Event;
       this.events.push(event);
       if (event[0] === 'records' && event[1] !== this.heldAt) this.child.stdin.write('\n');
@@ -87,6 +101,13 @@ export class Driver {
   resume(heldAt?: string): void {
     this.heldAt = heldAt;
     this.child.stdin.write('\n');
+  }
+
+  /** Has an admin make a call, and returns its result or the code of its error. */
+  async call(...call: Call): Promise<Event[1]> {
+    this.child.stdin.write(`${JSON.stringify(call)}\n`);
+    await Promise.race([once(this.lines, 'line'), this.ended.then(() => Promise.reject(this.failure()))]);
+    return this.events.at(-1)![1];
   }
 
   async stop(): Promise<void> {

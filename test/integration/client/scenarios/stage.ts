@@ -20,9 +20,11 @@ export interface Cast {
   readonly role: Task['role'];
 }
 
-interface DriverOptions extends Partial<Pick<Task, 'leaseMs' | 'maxPollIntervalMs'>> {
+interface DriverOptions extends Partial<Pick<Task, 'role' | 'leaseMs' | 'maxPollIntervalMs'>> {
   readonly heldAt?: string;
   readonly client?: Client;
+  /** Makes a reader join the group, instead of naming all partitions. */
+  readonly joins?: boolean;
 }
 
 export async function eventually(check: () => unknown): Promise<void> {
@@ -74,7 +76,8 @@ export class Stage {
   }
 }
 
-class Scene {
+/** A topic with a partition for each of `logs`. Its group isn't created yet. */
+export class Scene {
   readonly group: ConsumerGroup;
   private readonly winnow: Winnow;
   private readonly stage: Stage;
@@ -103,10 +106,17 @@ class Scene {
   }
 
   /** Starts a driver. By default its lease outlasts the test, so only a hand-over moves its partitions. */
-  start({ heldAt, client = this.cast.client, ...limits }: DriverOptions = {}): Driver {
+  start({ heldAt, client = this.cast.client, joins = false, ...more }: DriverOptions = {}): Driver {
     const { address } = this.stage.service;
     const { topic, partitions } = this;
-    const task = { address, topic, role: this.cast.role, partitions, leaseMs: LEASE_MS_MAX, ...limits };
+    const task = {
+      address,
+      topic,
+      role: this.cast.role,
+      ...(!joins && { partitions }),
+      leaseMs: LEASE_MS_MAX,
+      ...more,
+    };
     const driver = new Driver(client, task, heldAt);
     this.stage.drivers.push(driver);
     return driver;

@@ -1,15 +1,22 @@
 /** The driver program for the TypeScript client. driver.ts has its rules. */
 import { createInterface } from 'node:readline';
 import { type PolicyChange, Winnow, type WinnowError, type WinnowRecord } from '../../../../src/client/client.js';
-import type { Event, Task } from './driver.js';
+import type { Call, Event, Task } from './driver.js';
 
 const task = JSON.parse(process.argv[2]!) as Task;
 const lines = createInterface(process.stdin)[Symbol.asyncIterator]();
 const stopping = new AbortController();
-const group = new Winnow({ address: task.address, onSkipped: ({ count }) => report('skipped', count) })
+const topic = new Winnow({
+  address: task.address,
+  onSkipped: ({ count }) => report('skipped', count),
+  onRetry: (error) => {
+    if (error.code === 'revision_disabled') reportError(error);
+  },
+})
   .stream('shop')
-  .topic(task.topic, { broker: 'main' })
-  .consumerGroup('g');
+  .topic(task.topic, { broker: 'main' });
+const group = topic.consumerGroup('g');
+let groupId = 0;
 
 function report(...event: Event): void {
   console.log(JSON.stringify(event));
@@ -46,7 +53,8 @@ async function consume(): Promise<void> {
 
 async function read(): Promise<void> {
   const builder = group.reader().autoRejoin(reportChange);
-  for (const partitionId of task.partitions) builder.partition(partitionId);
+  if (task.partitions === undefined) builder.join({ leaseMs: task.leaseMs });
+  else for (const partitionId of task.partitions) builder.partition(partitionId);
   const reader = builder.build();
   while (!stopping.signal.aborted) {
     const page = await reader.nextPage({ timeoutMs: 100 }).catch(reportError);
@@ -58,9 +66,36 @@ async function read(): Promise<void> {
   await reader.close();
 }
 
+async function make(call: Call): Promise<number | number[] | null> {
+  const filter = topic.consumerGroupId(groupId).filter();
+  switch (call[0]) {
+    case 'create': {
+      const { identity } = await group.create({ filter: { dialect: 'cel', filter: call[1] }, operationId: call[2] });
+      return (groupId = identity.group_id);
+    }
+    case 'revise':
+      return (await filter.revise(call[1], { dialect: 'cel', filter: call[2] })).revision;
+    case 'revisions':
+      return (await filter.revisions()).map(({ revision }) => revision);
+    case 'pause':
+    case 'resume':
+      await filter.setRevisionEnabled(call[1], call[0] === 'resume');
+      return null;
+    default:
+      await filter[call[0]]();
+      return null;
+  }
+}
+
+async function manage(): Promise<void> {
+  for await (const line of lines) {
+    await make(JSON.parse(line) as Call).then((result) => report('results', result), reportError);
+  }
+}
+
 process.once('SIGTERM', () => {
   stopping.abort();
   report('signals', 'SIGTERM');
 });
-await (task.role === 'consumer' ? consume() : read());
+await { consumer: consume, reader: read, admin: manage }[task.role]();
 process.stdin.destroy();
