@@ -40,7 +40,7 @@ export {
   type ViewLists,
 } from './view.js';
 export { Me, type GroupRights, type ViewRights } from './me.js';
-export { ReaderBuilder, type Start } from './reader-builder.js';
+export { ReaderBuilder, type MemberOptions, type Start } from './reader-builder.js';
 export { GroupReader, type Waiting } from './reader.js';
 export { Commit, Consumer, type CommitPolicy, type ConsumerOptions } from './consumer.js';
 export type { PolicyChange, PolicyChangeHandler } from './auto-rejoin.js';

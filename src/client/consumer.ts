@@ -9,12 +9,18 @@
 import type { PolicyChangeHandler } from './auto-rejoin.js';
 import { isRetryable } from './connection.js';
 import { ClosedError, WinnowError } from './errors.js';
-import type { GroupAddress } from './group-address.js';
 import type { LocalGuard } from './local-guard.js';
 import type { Membership } from './membership.js';
 import type { ScanPage } from './page.js';
-import { type GiveUpHandler, giveUpWarningFor, type PollLimit } from './poll-limit.js';
-import { integer, leaseOf, type ReaderBuilder, refuseOption, type Start } from './reader-builder.js';
+import {
+  integer,
+  leaseOf,
+  type MemberOptions,
+  pollLimitOf,
+  type ReaderBuilder,
+  refuseOption,
+  type Start,
+} from './reader-builder.js';
 import type { GroupReader } from './reader.js';
 import type { WinnowRecord } from './record.js';
 import { withRepeatedReads } from './repeated-reads.js';
@@ -43,18 +49,9 @@ export const Commit = {
   disabled: { when: 'disabled' },
 } as const satisfies Record<string, CommitPolicy | ((given: number) => CommitPolicy)>;
 
-export interface ConsumerOptions {
+export interface ConsumerOptions extends MemberOptions {
   /** Partitions to read, at least one. Without them, the consumer joins the group as a member and gets its share. */
   readonly partitions?: readonly number[];
-  /** How long a member may be silent before its partitions move to others. Default 10,000. */
-  readonly leaseMs?: number;
-  /**
-   * How long one record may be in hand. Then the member gives up its partitions, and that record comes again. It joins
-   * again when it asks for the next record. By default there is no limit.
-   */
-  readonly maxPollIntervalMs?: number;
-  /** Called in place of a warning when `maxPollIntervalMs` has passed, with the partitions that were given up. */
-  readonly onGiveUp?: GiveUpHandler;
   /** Maximum number of records in one batch. Default 100. */
   readonly batchLength?: number;
   /** Maximum number of records to examine for one batch. Default: `batchLength` if given, else the service's. */
@@ -143,12 +140,6 @@ function chosenPolicy({ commit, autoCommit }: ConsumerOptions): CommitPolicy {
     );
   }
   return policy;
-}
-
-function pollLimitOf({ maxPollIntervalMs, onGiveUp }: ConsumerOptions, group: GroupAddress): PollLimit | undefined {
-  if (maxPollIntervalMs === undefined) return undefined;
-  const ms = integer('maxPollIntervalMs', maxPollIntervalMs, 1);
-  return { ms, onGiveUp: onGiveUp ?? giveUpWarningFor(group, ms) };
 }
 
 export class Consumer implements AsyncIterable<WinnowRecord> {

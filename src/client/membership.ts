@@ -7,7 +7,7 @@
  *   acknowledges by itself has one lease for that.
  * - No record is handed out after the lease may have ended. The lease counts from when its heartbeat was sent, so it
  *   ends here before it ends in the service.
- * - The stay ends when a record has been in hand for the poll limit. That record is not stored.
+ * - The stay ends when the program hasn't read for the poll limit. A record in hand is not stored.
  */
 import { HEARTBEATS_PER_LEASE } from '../core/limits/catalog-limits.js';
 import type { Assignment } from '../wire/members.js';
@@ -39,6 +39,8 @@ export class Membership {
   givingUp: Promise<void> | undefined;
   /** The consumer's loops that take part in this stay. */
   loops = 0;
+  /** When a joined reader's last read ended, or infinity while one waits. The poll limit counts from then. */
+  readEndedAtMs: number = Number.POSITIVE_INFINITY;
   private readonly connection: Connection;
   private readonly group: GroupAddress;
   private readonly reader: PartitionHolder;
@@ -128,7 +130,7 @@ export class Membership {
     const { timer } = this.connection;
     while (!this.isOver) {
       const nowMs = timer.nowMs();
-      const sinceMs = [...this.inHand.values()].reduce((oldest, atMs) => Math.min(oldest, atMs), nowMs);
+      const sinceMs = Math.min(nowMs, this.readEndedAtMs, ...this.inHand.values());
       const leftMs = sinceMs + ms - nowMs;
       if (leftMs > 0) await timer.sleep(leftMs, this.watching.signal);
       else this.givingUp = this.giveUp(onGiveUp).catch((error: unknown) => this.fail(error));

@@ -10,7 +10,7 @@ import type { GroupAddress } from './group-address.js';
 import type { LocalGuard } from './local-guard.js';
 import { Membership } from './membership.js';
 import type { GroupStart } from './partition-reading.js';
-import type { PollLimit } from './poll-limit.js';
+import { type GiveUpHandler, giveUpWarningFor, type PollLimit } from './poll-limit.js';
 import { GroupReader, type ReaderPlan } from './reader.js';
 import { warnOfUnknownOptions } from './unknown-options.js';
 import { wireText } from './wire-text.js';
@@ -23,6 +23,19 @@ export type Start =
   | { readonly kind: 'timestamp'; readonly micros: number | bigint }
   /** `continuation` of a page of the same partition and group. */
   | { readonly kind: 'continue'; readonly continuation: string };
+
+/** The options of a consumer or reader that joins its group. */
+export interface MemberOptions {
+  /** How long a member may be silent before its partitions move to others. Default 10,000. */
+  readonly leaseMs?: number;
+  /**
+   * How long the program may take between two reads. Then the member gives up its partitions, and the records in hand
+   * come again. It joins again at the next read. By default there is no limit.
+   */
+  readonly maxPollIntervalMs?: number;
+  /** Called in place of a warning when `maxPollIntervalMs` has passed, with the partitions that were given up. */
+  readonly onGiveUp?: GiveUpHandler;
+}
 
 const IDLE_INTERVAL_MS_DEFAULT = 250;
 const UNACKED_PAGES_DEFAULT = 1024;
@@ -60,13 +73,12 @@ export class ReaderBuilder {
 
   /**
    * Shares the topic with the group's other members, from the first read until `close()`. The start applies only to the
-   * partitions that the reader gets at once. `leaseMs` is how long it may be silent before its partitions move, and how
-   * long a hand-over waits for acknowledgments. Default 10,000.
+   * partitions that the reader gets at once. A hand-over waits up to one lease for acknowledgments.
    */
-  join(options: { readonly leaseMs?: number } = {}): this {
+  join(options: MemberOptions = {}): this {
     if (typeof options !== 'object') refuseOption("join()'s argument", 'like { leaseMs: 10000 }', options);
-    warnOfUnknownOptions('join()', options, { leaseMs: true });
-    return this.with({ leaseMs: leaseOf(options.leaseMs) });
+    warnOfUnknownOptions('join()', options, { leaseMs: true, maxPollIntervalMs: true, onGiveUp: true });
+    return this.with({ joining: { leaseMs: leaseOf(options.leaseMs), limit: pollLimitOf(options, this.group) } });
   }
 
   /** Maximum number of records on a page. */
@@ -125,10 +137,10 @@ export class ReaderBuilder {
   build(): GroupReader {
     const { connection, group, plan } = this;
     const partitions = [...this.partitions];
-    if (partitions.length === 0 && plan.leaseMs === undefined) {
+    if (partitions.length === 0 && plan.joining === undefined) {
       throw new WinnowError('invalid_request', 'A reader needs at least one partition: call partition(n) or join().');
     }
-    if (partitions.length > 0 && plan.leaseMs !== undefined) {
+    if (partitions.length > 0 && plan.joining !== undefined) {
       throw new WinnowError(
         'invalid_request',
         'With join(), the group assigns the partitions. Leave out partition(n).',
@@ -187,6 +199,15 @@ function wireStart(start: Start): GroupStart {
 /** Checks a member's `leaseMs`, or returns the default. */
 export function leaseOf(leaseMs: number | undefined): number {
   return integer('leaseMs', leaseMs ?? LEASE_MS_DEFAULT, LEASE_MS_MIN, LEASE_MS_MAX);
+}
+
+export function pollLimitOf(
+  { maxPollIntervalMs, onGiveUp }: MemberOptions,
+  group: GroupAddress,
+): PollLimit | undefined {
+  if (maxPollIntervalMs === undefined) return undefined;
+  const ms = integer('maxPollIntervalMs', maxPollIntervalMs, 1);
+  return { ms, onGiveUp: onGiveUp ?? giveUpWarningFor(group, ms) };
 }
 
 /** Throws `invalid_request` for an option that has none of the allowed values. */

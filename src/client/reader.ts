@@ -18,15 +18,21 @@ import type { GroupAddress } from './group-address.js';
 import { Membership } from './membership.js';
 import type { ScanPage } from './page.js';
 import { type GroupStart, type JoinedPolicy, type PageBudgets, PartitionReading } from './partition-reading.js';
+import type { PollLimit } from './poll-limit.js';
 import type { WinnowRecord } from './record.js';
 import { CallRounds, withRepeatedReads } from './repeated-reads.js';
 import { type OptionNames, warnOfUnknownOptions } from './unknown-options.js';
+
+interface Joining {
+  readonly leaseMs: number;
+  readonly limit: PollLimit | undefined;
+}
 
 export interface ReaderPlan extends PageBudgets {
   /** Partitions, each once. */
   readonly partitions: readonly number[];
   /** If it is given, the reader joins the group to get its partitions. */
-  readonly leaseMs?: number;
+  readonly joining?: Joining;
   readonly start: GroupStart;
   readonly maxUnackedPages: number;
   readonly requiresFilter?: boolean;
@@ -393,13 +399,34 @@ export class GroupReader implements AsyncIterable<WinnowRecord> {
   private inTurn<T>(read: () => Promise<T> | T): Promise<T> {
     const result = this.lastRead.then(() => {
       this.closing.signal.throwIfAborted();
-      const { leaseMs } = this.plan;
-      if (leaseMs !== undefined) this.membership ??= new Membership(this.connection, this.group, this, leaseMs);
-      if (this.begun !== undefined && !this.mayHandOut(this.begun.page)) this.unread.unshift(this.takeRest()!);
-      return read();
+      return this.plan.joining === undefined ? read() : this.asMember(this.plan.joining, read);
     });
     this.lastRead = result.catch(() => undefined);
     return result;
+  }
+
+  /** Joins the group for a read, unless the reader is still in it. */
+  private async asMember<T>({ leaseMs, limit }: Joining, read: () => Promise<T> | T): Promise<T> {
+    if (this.membership?.givingUp !== undefined) await this.endStay(this.membership);
+    const membership = (this.membership ??= new Membership(this.connection, this.group, this, leaseMs, limit));
+    if (this.begun !== undefined && !this.mayHandOut(this.begun.page)) this.unread.unshift(this.takeRest()!);
+    membership.readEndedAtMs = Number.POSITIVE_INFINITY;
+    try {
+      return await read();
+    } finally {
+      membership.readEndedAtMs = this.connection.timer.nowMs();
+    }
+  }
+
+  /** Leaves the group, so that the reader can join again. Throws the membership's failure, if it has one. */
+  private async endStay(membership: Membership): Promise<void> {
+    await (membership.givingUp ?? membership.leave());
+    this.membership = undefined;
+    this.closing.signal.throwIfAborted();
+    if (membership.failure === undefined) return;
+    // Without a pause, a program that reads on after errors would join and leave at full speed.
+    await this.connection.timer.sleep(this.plan.idleIntervalMs, this.closing.signal);
+    throw membership.failure;
   }
 
   /** Returns the records that an earlier read has left, as a page. */
@@ -427,7 +454,7 @@ export class GroupReader implements AsyncIterable<WinnowRecord> {
       const page = this.takeUnread() ?? (await this.readRound());
       if (page !== undefined) return page;
       this.closing.signal.throwIfAborted();
-      if (this.membership?.failure !== undefined) return this.leaveFailed(this.membership);
+      if (this.membership?.failure !== undefined) await this.endStay(this.membership);
       const nowMs = timer.nowMs();
       const ready = this.partitions.filter((partition) => this.isReadable(partition));
       if (nowMs >= endAtMs) {
@@ -442,14 +469,6 @@ export class GroupReader implements AsyncIterable<WinnowRecord> {
       this.waking = new AbortController();
       await timer.sleep(wakeAtMs - nowMs, this.waking.signal);
     }
-  }
-
-  /** Throws a membership's failure. The next read joins again, so this pauses as after a partition's failure. */
-  private async leaveFailed(membership: Membership): Promise<never> {
-    await membership.leave();
-    await this.connection.timer.sleep(this.plan.idleIntervalMs, this.closing.signal);
-    this.membership = undefined;
-    throw membership.failure;
   }
 
   /** Reads the ready partitions round-robin until one has a record. */

@@ -1,6 +1,7 @@
 /** A reader that joins its group. The simulated service takes any acknowledgment, so only the client can refuse one. */
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { ClosedError, ConnectionError, PartitionLostError, type WinnowRecord } from '../../src/client/client.js';
+import type { MemberOptions } from '../../src/client/reader-builder.js';
 import { stagedGroup } from '../support/client/simulated-group.js';
 
 /** No multiple of the time between heartbeats, so that a hand-over's end needs a timer of its own. */
@@ -10,9 +11,13 @@ const HEARTBEAT_MS = 1000;
 beforeEach(() => void vi.spyOn(console, 'warn').mockReturnValue());
 afterEach(() => vi.restoreAllMocks());
 
-function joined(logs: readonly string[], start: 'next' | 'first' | 'last' = 'next') {
+function joined(logs: readonly string[], start: 'next' | 'first' | 'last' = 'next', options: MemberOptions = {}) {
   const { service, timer, group } = stagedGroup(...logs);
-  const reader = group.reader().join({ leaseMs: LEASE_MS }).start(start).build();
+  const reader = group
+    .reader()
+    .join({ leaseMs: LEASE_MS, ...options })
+    .start(start)
+    .build();
   const pass = (ms: number) => timer.until(timer.sleep(ms));
   const next = () => timer.until(reader.nextRecord({ timeoutMs: 1 })) as Promise<WinnowRecord>;
   return {
@@ -108,6 +113,20 @@ describe('a joined reader', () => {
     service.share = [0];
     reader.rejoin();
     expect(await rest()).toEqual(['0:0', '0:1']);
+  });
+
+  it('leaves at its poll limit, but not while a read waits, and comes back after the stored offset', async () => {
+    const onGiveUp = vi.fn();
+    const { service, timer, reader, next, rest, pass } = joined(['mm'], 'first', { maxPollIntervalMs: 500, onGiveUp });
+    reader.finish(await next());
+    const late = await next();
+    await timer.until(reader.nextRecord({ timeoutMs: 1200 }));
+    await pass(499);
+    expect(service.members.size).toBe(1);
+    await pass(2);
+    expect([service.members.size, onGiveUp.mock.calls]).toEqual([0, [[[0]]]]);
+    expect(await rest()).toEqual(['0:1']);
+    await expect(reader.ack(late)).rejects.toThrow(PartitionLostError);
   });
 
   it('refuses partitions, a continuation and a lease out of range', () => {
