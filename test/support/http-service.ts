@@ -1,6 +1,7 @@
 /** Starts a service on a free loopback port and sends it requests. `stopServices` stops everything started here. */
 import { request as httpRequest, type ClientRequest, type IncomingMessage } from 'node:http';
 import { once } from 'node:events';
+import { setTimeout as pause } from 'node:timers/promises';
 import type { Catalog } from '../../src/catalog/catalog.js';
 import { loadConfig } from '../../src/config/load.js';
 import { startService, type Service, type ServiceOptions } from '../../src/service.js';
@@ -139,10 +140,12 @@ export async function stat(
 
 /** Asks again until `isTrue`, at most for a minute: for facts that another thread or socket brings about. */
 export async function eventually(isTrue: () => Promise<boolean> | boolean): Promise<void> {
-  const endAt = performance.now() + 60_000;
+  const began = performance.now();
   while (!(await isTrue())) {
-    if (performance.now() > endAt) throw new Error('it did not become true within a minute');
-    await new Promise((resolve) => setImmediate(resolve));
+    const waitedMs = performance.now() - began;
+    if (waitedMs > 60_000) throw new Error('it did not become true within a minute');
+    // Asking without a pause would take a core from the threads and servers that the test waits for.
+    await (waitedMs < 20 ? new Promise(setImmediate) : pause(5));
   }
 }
 
