@@ -26,6 +26,7 @@ const timed = STATES.map((record, at) => ({ ...record, timestamp: HOUR_MS + (at 
 writeUnder(folder, `states-0/${fileNameOf(7)}`, kafkaBatch({ baseOffset: 7, records: timed }));
 writeUnder(folder, `orders-0/${fileNameOf(0)}`, kafkaBatch({ records: [{ value: '{"order":"X-1"}' }] }));
 writeUnder(folder, `refunds-0/${fileNameOf(0)}`, kafkaBatch({ records: [{ value: '{"ref":"X-1"}' }] }));
+writeUnder(folder, `refunds-3/${fileNameOf(0)}`, kafkaBatch({ records: [{ value: '{"ref":"X-3"}' }] }));
 writeUnder(folder, 'lines', '{"a":1,"tags":["x","y"]}\n{"a":1,"tags":["x"]}\n');
 
 let broker: LogBroker;
@@ -64,6 +65,7 @@ it.each([
   ['-F X- @ --count-by record.topic', '2\torders\n1\tpayments\n'],
   ['-cF X-1 @ --latest', 'orders:0\npayments:1\ntext:0\n'],
   ['-F X-1 orders-0 refunds-0 --csv --select record.topic', 'record.topic\r\norders\r\nrefunds\r\n'],
+  [`record.partition==3 refunds-0/${fileNameOf(0)} refunds-3/${fileNameOf(0)}`, '{"ref":"X-3"}\n'],
   ['true lines --count-by a,tags[]', '2\t1\tx\n1\t1\ty\n'],
   ['true states-0 --every 1h --csv', 'count,time\r\n3,1970-01-01T01:00:00Z\r\n3,1970-01-01T02:00:00Z\r\n'],
 ])('prints the result of %s, and no message', async (words, out) => {

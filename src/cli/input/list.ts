@@ -1,7 +1,7 @@
 /** Turns the file arguments of `grep` and `scan` into inputs: files, standard input, partitions and topics. */
 import { existsSync, fstatSync, readdirSync, readlinkSync, realpathSync, type Stats, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { basename, dirname, join, sep } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import type { RegistrySettings } from '../../config/registry-url.js';
 import { hasStreams, type RemoteSettings } from '../../config/remote-url.js';
 import { refuse } from '../../core/error-codes.js';
@@ -14,6 +14,7 @@ import { cliAsker, type LocalEngine } from '../local-engine.js';
 import { type BrokerArgument, brokerOf, TOPIC_FIRST } from './broker-argument.js';
 import { type ClusterArguments, inputsOf } from './cluster-option.js';
 import { namedClusters } from './named-clusters.js';
+import { partitionIn } from './partition-folder.js';
 import { troubleText } from './trouble.js';
 
 export type InputPlace = PartitionPlace;
@@ -50,11 +51,6 @@ const BESIDE_SEGMENT = /^\d{20}\.(index|timeindex|txnindex|snapshot)$|^(leader-e
 const USERS_OWN = /^[^.].*\.(ndjson|jsonl|gz|zst)$/;
 /** Kafka's own topics, and partitions that it is deleting or moving. */
 const KAFKA_INTERNAL = /^__|\.[0-9a-f]{32}-(delete|future|stray)$/;
-const PARTITION_PATHS: readonly (readonly [StoreLayout, RegExp])[] = [
-  ['iggy', /^(?<root>.*\/)streams\/(?<stream>\d+)\/topics\/(?<topic>\d+)\/partitions\/(?<id>0|[1-9]\d{0,8})$/],
-  ['kafka', /^(?<root>.*\/)(?<topic>[^/]+)-(?<id>0|[1-9]\d{0,8})$/],
-  ['winnow', /^(?<root>.*\/)(?<stream>[^/]+)\/(?<topic>[^/]+)\/(?<id>0|[1-9]\d{0,8})$/],
-];
 
 export class InputList {
   readonly inputs: (Input | TopicInput)[] = [];
@@ -190,16 +186,12 @@ export class InputList {
 
   /** Returns false if the path doesn't tell which partition the folder is. */
   private addPartition(name: string): boolean {
-    const path = realpathSync(name).replaceAll(sep, '/');
-    for (const [layout, pattern] of PARTITION_PATHS) {
-      const { root, stream, topic, id } = pattern.exec(path)?.groups ?? {};
-      if (root === undefined) continue;
-      const store = this.store({ folder: realpathSync(root), layout });
-      const place = { store, source: { stream: stream ?? store, topic: topic! }, partition_id: Number(id) };
-      this.inputs.push({ kind: 'partition', name, place });
-      return true;
-    }
-    return false;
+    const found = partitionIn(name);
+    if (found === undefined) return false;
+    const store = this.store(found.root);
+    const place = { store, source: { stream: found.stream ?? store, topic: found.topic }, partition_id: found.id };
+    this.inputs.push({ kind: 'partition', name, place });
+    return true;
   }
 
   private store(root: StoreRoot): string {

@@ -5,11 +5,13 @@ import { basename, dirname, resolve } from 'node:path';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import type { StoreRoot } from '../../core/store-root.js';
 import { SEGMENT_FORMAT_NAMES, SEGMENT_FORMATS, type SegmentFormatName } from '../../segment/formats.js';
+import { offsetsNamed } from '../../source/files/segment-name.js';
 import { openFile } from '../../source/files/stored-file.js';
 import type { SegmentInput } from '../../wire/scan-request.js';
 import { countOf } from '../command-output.js';
 import { addOptions } from '../help.js';
 import { type EachPath, eachPathOf } from './each-path.js';
+import { partitionIn } from './partition-folder.js';
 import { formatOf, partitionOf } from './segment-format.js';
 
 /** The parsed options. */
@@ -90,7 +92,10 @@ function readAs(file: string, named: string | undefined): { format: SegmentForma
   const source = openFile(file);
   try {
     const format = formatOf(file, source, named);
-    return { format, partitionId: partitionOf(source, format) };
+    // Only a broker's own file has its folder's partition. `exports-2026/orders.log` isn't in partition 2026.
+    const isInLog =
+      offsetsNamed([basename(file)], 'log').length > 0 && SEGMENT_FORMATS[format].partitionOf === undefined;
+    return { format, partitionId: isInLog ? (partitionIn(dirname(file))?.id ?? 0) : partitionOf(source, format) };
   } finally {
     source.close();
   }
