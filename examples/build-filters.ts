@@ -7,13 +7,15 @@ export const entries = [
     dialect: 'laser',
     filter_text: laser.laserText({
       codec: 'json',
-      expr: laser.all(laser.pred('mode', 'eq', laser.string('safe')), laser.header('severity', 'gte', laser.int(2))),
+      expr: laser.all(laser.pred('mode', 'eq', 'safe'), laser.header('severity', 'gte', 2)),
     }),
   },
   {
     id: 'errors',
     dialect: 'net',
-    filter_text: net.netText(new net.NetFilterBuilder().eq('level', 'error').eq('attempt', 3).buildAnd()),
+    filter_text: net.netText(
+      net.and(net.eq('level', 'error'), net.not(net.or(net.eq('attempt', 1), net.eq('attempt', 2)))),
+    ),
   },
   {
     id: 'orders',

@@ -20,7 +20,14 @@
 import { filterText, type NormalMember, objectText, orderClauses, orderOperators } from './normal-form.js';
 import { type ELEMENT, OPERATORS, type ROOTS } from './tree.js';
 
-export type IiiJson = null | boolean | number | string | readonly IiiJson[] | { readonly [key: string]: IiiJson };
+export type IiiJson =
+  | null
+  | boolean
+  | number
+  | bigint
+  | string
+  | readonly IiiJson[]
+  | { readonly [key: string]: IiiJson };
 
 type DocumentRoot = (typeof ROOTS)[number];
 type PathFrom<Start extends string> = Start | `${Start}.${string}`;
@@ -29,10 +36,10 @@ type PathFrom<Start extends string> = Start | `${Start}.${string}`;
 interface Operands {
   readonly $eq: IiiJson;
   readonly $ne: IiiJson;
-  readonly $gt: number | string;
-  readonly $gte: number | string;
-  readonly $lt: number | string;
-  readonly $lte: number | string;
+  readonly $gt: number | bigint | string;
+  readonly $gte: number | bigint | string;
+  readonly $lt: number | bigint | string;
+  readonly $lte: number | bigint | string;
   readonly $in: readonly IiiJson[];
   readonly $nin: readonly IiiJson[];
   readonly $exists: boolean;
@@ -122,7 +129,14 @@ function jsonText(value: unknown, place: string): string {
   if (value === null || typeof value === 'string' || typeof value === 'boolean' || Number.isFinite(value)) {
     return JSON.stringify(value);
   }
-  if (Array.isArray(value)) return `[${value.map((item, index) => jsonText(item, `${place}[${index}]`)).join(',')}]`;
+  if (typeof value === 'bigint') {
+    if (Number.isSafeInteger(Number(value))) return String(value);
+    throw new TypeError(
+      `${place} is ${value}, but iii rounds integers beyond ±(2^53−1). Use cel to compare it exactly.`,
+    );
+  }
+  if (Array.isArray(value))
+    return `[${Array.from(value, (item, index) => jsonText(item, `${place}[${index}]`)).join(',')}]`;
   const members = entriesOf(value, place);
   return objectText(
     members.map(([key, member]) => ({ key, text: jsonText(member, `${place}[${JSON.stringify(key)}]`) })),

@@ -8,8 +8,9 @@
  */
 import type { COMMON_CODECS } from '../../../core/codecs.js';
 import { refuse } from '../../../core/error-codes.js';
+import { typeNameOf } from '../../../core/json/exact-text.js';
 import type { Coercion, FaultPolicy, RecordPolicy, TextKind } from '../../ir.js';
-import { writableDouble, writableInteger, writableText } from '../writable.js';
+import { writableChildren, writableDouble, writableInteger, writableNode, writableText } from '../writable.js';
 import {
   canonicalText,
   type WrittenComparison,
@@ -31,21 +32,25 @@ type StringLiteral = Kind<'string'>;
 /** Any literal except null or a list. */
 export type ValueLiteral = BooleanLiteral | NumberLiteral | StringLiteral;
 
-/** The literals that each operator accepts on a header. Headers can't be compared with null. */
+type Ordered = number | bigint | string | NumberLiteral | StringLiteral;
+/** A literal or a plain value. A whole number is a `long`, as in LaserData's builder, so that the digests agree. */
+export type LaserValue = Ordered | boolean | BooleanLiteral;
+
+/** The values that each operator accepts on a header. Headers can't be compared with null. */
 interface HeaderOperands {
-  readonly eq: ValueLiteral;
-  readonly ne: ValueLiteral;
-  readonly lt: NumberLiteral | StringLiteral;
-  readonly lte: NumberLiteral | StringLiteral;
-  readonly gt: NumberLiteral | StringLiteral;
-  readonly gte: NumberLiteral | StringLiteral;
-  readonly in: WrittenList;
-  readonly contains: ValueLiteral;
-  readonly prefix: StringLiteral;
+  readonly eq: LaserValue;
+  readonly ne: LaserValue;
+  readonly lt: Ordered;
+  readonly lte: Ordered;
+  readonly gt: Ordered;
+  readonly gte: Ordered;
+  readonly in: readonly LaserValue[] | WrittenList;
+  readonly contains: LaserValue;
+  readonly prefix: string | StringLiteral;
 }
 interface FieldOperands extends Omit<HeaderOperands, 'eq' | 'ne'> {
-  readonly eq: ValueLiteral | NullLiteral;
-  readonly ne: ValueLiteral | NullLiteral;
+  readonly eq: LaserValue | null | NullLiteral;
+  readonly ne: LaserValue | null | NullLiteral;
 }
 type CoercedOperands = Pick<HeaderOperands, 'eq' | 'ne' | 'lt' | 'lte' | 'gt' | 'gte' | 'in'>;
 
@@ -75,22 +80,22 @@ export function string(value: string): StringLiteral {
 }
 
 /** The items of `in`. */
-export function list(...items: readonly ValueLiteral[]): WrittenList {
-  return { kind: 'list', items };
+export function list(...items: readonly LaserValue[]): WrittenList {
+  return { kind: 'list', items: items.map(scalarOf) };
 }
 
 /** Every child has to match. Refuses an empty group. */
 export function all(...children: readonly LaserNode[]): LaserNode {
-  return group('all', children);
+  return { node: 'all', children: writableChildren('all', children) };
 }
 
 /** Some child has to match. Refuses an empty group. */
 export function any(...children: readonly LaserNode[]): LaserNode {
-  return group('any', children);
+  return { node: 'any', children: writableChildren('any', children) };
 }
 
 export function not(child: LaserNode): LaserNode {
-  return { node: 'not', child };
+  return { node: 'not', child: writableNode(child) };
 }
 
 /** Compares a payload field, given as a path in its text form (docs/contract/laser-filter.md §2). */
@@ -156,17 +161,38 @@ export function laserText({ expr, codec, schemaRefs = [], schemaStream, ...polic
   return canonicalText({ expr, codec, faultPolicy, foreignPolicy, mismatchPolicy, schemaRefs: refs, schemaStream });
 }
 
-function group(node: 'all' | 'any', children: readonly LaserNode[]): LaserNode {
-  if (children.length === 0) refuse('invalid_request', `\`${node}\` needs at least one child.`, { limit: 1, given: 0 });
-  return { node, children };
-}
-
 function path(field: string): WrittenPath {
   return { text: writableText(field) };
 }
 
-function comparison(op: WrittenComparison['op'], value: WrittenComparison['value']): WrittenComparison {
-  return { op, value };
+function comparison(op: WrittenComparison['op'], value: unknown): WrittenComparison {
+  const items = isTagged(value) && value.kind === 'list' ? value.items : value;
+  return { op, value: Array.isArray(items) ? { kind: 'list', items: Array.from(items, scalarOf) } : scalarOf(value) };
+}
+
+function scalarOf(value: unknown): WrittenScalar {
+  if (value === null) return NULL;
+  if (typeof value === 'boolean') return boolean(value);
+  if (typeof value === 'string') return string(value);
+  if (typeof value === 'bigint') return long(value);
+  if (typeof value === 'number') return Number.isInteger(value) ? long(value) : double(value);
+  // A literal is made again, because a value from parsed JSON may only look like one.
+  if (isTagged(value)) {
+    if (value.kind === 'null') return NULL;
+    if (value.kind === 'int') return int(value.value);
+    if (value.kind === 'long') return long(value.value);
+    if (value.kind === 'double') return double(value.value);
+    if (value.kind === 'string') return string(value.value);
+    if (value.kind === 'boolean' && typeof value.value === 'boolean') return value;
+  }
+  return refuse(
+    'invalid_request',
+    `A value must be text, a number, a bigint, a boolean, null or a flat array, not ${typeNameOf(value)}.`,
+  );
+}
+
+function isTagged(value: unknown): value is WrittenScalar | WrittenList {
+  return typeof value === 'object' && value !== null && 'kind' in value;
 }
 
 function match(kind: TextKind, pattern: string, { caseInsensitive = false }: TextOptions): WrittenMatch {

@@ -125,12 +125,12 @@ function predicateText(field: string, comparison: WrittenComparison): string {
 }
 
 function comparisonText({ op, value }: WrittenComparison): string {
-  return `"op":"${op}","value":${literalText(value)}`;
+  return `"op":${quoted(op)},"value":${literalText(value)}`;
 }
 
 function matchText(field: string, { kind, pattern, caseInsensitive }: WrittenMatch): string {
   const flag = caseInsensitive ? ',"case_insensitive":true' : '';
-  return `{"field":${quoted(field)},"kind":"${kind}","pattern":${quoted(pattern)}${flag}}`;
+  return `{"field":${quoted(field)},"kind":${quoted(kind)},"pattern":${quoted(pattern)}${flag}}`;
 }
 
 function literalText(literal: WrittenScalar | WrittenList): string {

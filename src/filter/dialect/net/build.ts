@@ -6,15 +6,16 @@
  * (`invalid_request`) values that can't be written at all; the service checks limits.
  */
 import { refuse } from '../../../core/error-codes.js';
+import { membersOf } from '../../../core/json/exact-text.js';
 import { NET_TEXT_DEPTH_MAX } from '../../../core/limits/limits.js';
 import { compareByCodePoint } from '../../../core/text-order.js';
 import type { Literal } from '../../ir.js';
-import { writableDouble, writableInteger, writableText } from '../writable.js';
+import { writableChildren, writableDouble, writableInteger, writableNode, writableText } from '../writable.js';
 import type { WrittenNet } from './canonical.js';
 
 export { netText } from './canonical.js';
 
-/** A filter, made by {@link NetFilterBuilder}; immutable. */
+/** A filter, made by the functions below or by {@link NetFilterBuilder}; immutable. */
 export type NetFilter = WrittenNet;
 
 /** A whole number that is written with a point; made by {@link float}. */
@@ -42,6 +43,26 @@ export function float(value: number): NetValue {
   return new NetFloat(writableDouble(value));
 }
 
+/** The value at `path` has the same type as `value` and is deeply equal to it. */
+export function eq(path: string, value: NetValue): NetFilter {
+  return { node: 'eq', isWrapped: false, path: writableText(path), value: literalOf(value, 1) };
+}
+
+/** Every child has to match. Refuses an empty group, whose `not` would match everything. */
+export function and(...children: readonly NetFilter[]): NetFilter {
+  return { node: 'and', children: writableChildren('and', children) };
+}
+
+/** Some child has to match. Refuses an empty group. */
+export function or(...children: readonly NetFilter[]): NetFilter {
+  return { node: 'or', children: writableChildren('or', children) };
+}
+
+/** The child does not match. That includes an equality whose path is missing. */
+export function not(child: NetFilter): NetFilter {
+  return { node: 'not', child: writableNode(child) };
+}
+
 /**
  * Collects conditions, then combines them with `$and` or `$or`. With no conditions the result is an empty group, which
  * matches nothing. With one, it is just that condition.
@@ -49,19 +70,19 @@ export function float(value: number): NetValue {
 export class NetFilterBuilder {
   private readonly conditions: NetFilter[] = [];
 
-  /** Adds the condition that the value at `path` has the same type as `value` and is deeply equal to it. */
+  /** Adds the condition `eq(path, value)`. */
   eq(path: string, value: NetValue): this {
-    return this.matching({ node: 'eq', isWrapped: false, path: writableText(path), value: literalOf(value, 1) });
+    return this.matching(eq(path, value));
   }
 
-  /** Adds the condition that `filter` does not match. That includes an equality whose path is missing. */
+  /** Adds the condition `not(filter)`. */
   not(filter: NetFilter): this {
-    return this.matching({ node: 'not', child: filter });
+    return this.matching(not(filter));
   }
 
   /** Adds an existing filter as a condition. */
   matching(filter: NetFilter): this {
-    this.conditions.push(filter);
+    this.conditions.push(writableNode(filter));
     return this;
   }
 
@@ -83,7 +104,7 @@ const INTEGER_LEAST = -(2n ** 63n);
 const INTEGER_MOST = 2n ** 64n - 1n;
 
 /** `depth` counts the containers around the value. The depth limit also catches circular values. */
-function literalOf(value: NetValue, depth: number): Literal {
+function literalOf(value: unknown, depth: number): Literal {
   if (value === null) return { kind: 'null' };
   if (value instanceof NetFloat) return { kind: 'double', value: value.double };
   switch (typeof value) {
@@ -113,20 +134,15 @@ function integer(value: bigint): Literal {
   return { kind: 'integer', value };
 }
 
-function containerOf(value: readonly NetValue[] | { readonly [key: string]: NetValue }, depth: number): Literal {
+function containerOf(value: object, depth: number): Literal {
   if (depth > NET_TEXT_DEPTH_MAX) {
     const detail = `A filter may nest at most ${NET_TEXT_DEPTH_MAX} arrays and objects. This value is deeper, or circular.`;
     refuse('invalid_request', detail, { limit: NET_TEXT_DEPTH_MAX, given: depth });
   }
-  if (isList(value)) return { kind: 'array', items: Array.from(value, (item) => literalOf(item, depth)) };
+  if (Array.isArray(value)) return { kind: 'array', items: Array.from(value, (item) => literalOf(item, depth)) };
   const members = new Map<string, Literal>();
-  for (const [key, member] of Object.entries(value).toSorted(([a], [b]) => compareByCodePoint(a, b))) {
+  for (const [key, member] of membersOf(value).toSorted(([a], [b]) => compareByCodePoint(a, b))) {
     members.set(writableText(key), literalOf(member, depth));
   }
   return { kind: 'object', members };
-}
-
-/** `Array.isArray` does not narrow a read-only list. */
-function isList(value: readonly NetValue[] | { readonly [key: string]: NetValue }): value is readonly NetValue[] {
-  return Array.isArray(value);
 }

@@ -42,7 +42,7 @@ describe('the text of a built filter', () => {
 
   it('leaves nothing out: what JSON has no form for throws, with its place', () => {
     const equal = (value: unknown): IiiFilter => ({ 'input.a': { $eq: value } }) as IiiFilter;
-    for (const value of [undefined, NaN, Infinity, 1n, new Date(0), new Map(), () => 1, Symbol('s')]) {
+    for (const value of [undefined, NaN, Infinity, new Date(0), new Map(), () => 1, Symbol('s')]) {
       expect(() => iiiFilter(equal(value))).toThrow(/^filter\["input\.a"\]\.\$eq cannot be written as JSON/);
       expect(() => iiiFilter(equal([{ b: value }]))).toThrow(/\.\$eq\[0\]\["b"\] cannot be written/);
     }

@@ -1,0 +1,43 @@
+/** Writes a program's value as JSON without changing a number. This file also runs in browsers. */
+import { refuse } from '../error-codes.js';
+
+/** Deeper than any filter or payload may be, and far from the end of the stack. It catches circular values. */
+const DEPTH_MAX = 512;
+
+/**
+ * Like `JSON.stringify`, but a `bigint` is a number with all its digits, and bytes are base64. Refuses
+ * (`invalid_request`) what that would turn into `null` or `{}`, such as NaN or a `Set`.
+ */
+export function exactText(given: unknown, depth = 0): string {
+  if (typeof given === 'bigint') return String(given);
+  if (typeNameOf(given) === 'Uint8Array')
+    return `"${btoa(Array.from(given as Uint8Array, (byte) => String.fromCharCode(byte)).join(''))}"`;
+  if (given instanceof Date && Number.isNaN(given.getTime())) refuse('invalid_request', 'The Date is invalid.');
+  const value = hasJsonForm(given) ? given.toJSON() : given;
+  if (value === null || typeof value === 'string' || typeof value === 'boolean' || Number.isFinite(value))
+    return JSON.stringify(value);
+  if (depth === DEPTH_MAX) refuse('invalid_request', `The value is circular, or nested over ${DEPTH_MAX} levels deep.`);
+  if (Array.isArray(value)) return `[${Array.from(value, (item) => exactText(item, depth + 1)).join(',')}]`;
+  const members = membersOf(value).filter(([, member]) => member !== undefined);
+  return `{${members.map(([key, member]) => `${JSON.stringify(key)}:${exactText(member, depth + 1)}`).join(',')}}`;
+}
+
+/** Returns the members of an object. Refuses anything else, also an object whose content is elsewhere, such as a `Map`. */
+export function membersOf(value: unknown): [string, unknown][] {
+  const type = typeNameOf(value);
+  if (type === 'Object') return Object.entries(value as object);
+  return refuse(
+    'invalid_request',
+    `${type} cannot be written as JSON. Use a string, a finite number, an array or a plain object.`,
+  );
+}
+
+/** Names a value in a message without showing its content: `Date`, `Set`, `undefined`, `NaN`. */
+export function typeNameOf(value: unknown): string {
+  if (value === undefined || (typeof value === 'number' && !Number.isFinite(value))) return String(value);
+  return Object.prototype.toString.call(value).slice('[object '.length, -1);
+}
+
+function hasJsonForm(value: unknown): value is { toJSON(): unknown } {
+  return typeof value === 'object' && value !== null && 'toJSON' in value && typeof value.toJSON === 'function';
+}
