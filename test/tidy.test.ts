@@ -169,8 +169,8 @@ const NARROWED: readonly { from: string; to: string; files: RegExp; why: string 
   {
     from: 'guard',
     to: 'scan',
-    files: /\/(program-inputs|plan-options)\.ts$/,
-    why: 'the guard reads options and builds programs as scans do',
+    files: /^src\/scan\/(compile\/|plan\/|fault-policy\.ts$)/,
+    why: 'the guard plans, compiles and applies policies as scans do, but reads no log',
   },
   {
     from: 'column-cache',

@@ -3,8 +3,9 @@
  * in, or else the revision that the group is bound to. Either way, its digest must match the digest on the pages.
  */
 import { compileSchema, type WriterSchema } from '../codec/codecs.js';
-import type { SchemaFinder } from '../codec/schema-source.js';
+import type { SchemaFinder, SchemaSource } from '../codec/schema-source.js';
 import { refuse } from '../core/error-codes.js';
+import { exactText } from '../core/json/exact-text.js';
 import { withoutSchemaStream } from '../core/schema-stream.js';
 import type { Kernel } from '../core/kernel.js';
 import { withDefaults } from '../filter/dialect/filter-options.js';
@@ -41,7 +42,7 @@ export interface GuardOptions {
 }
 
 export interface GuardedSchema extends Pick<SchemaInput, 'id'> {
-  /** Null for a JSON Schema that the filter lists. */
+  /** Null for a JSON Schema. Protobuf may have the text of a `.proto` file as `schema`, in place of `descriptor_set`. */
   readonly source: SchemaInput['source'] | null;
   /** Needed only if records name the schema by it. */
   readonly guid?: string;
@@ -78,7 +79,8 @@ export class FilterGuard {
     this.kernel = kernel;
     this.given = filter;
     const guids = new Map(schemas.flatMap(({ id, guid }) => (guid === undefined ? [] : [[guid.toLowerCase(), id]])));
-    this.schemas = finderOf(new Map(schemas.map(({ id, source }) => [id, source && schemaOf(source)])), idBytes, guids);
+    const compiled = new Map(schemas.map(({ id, source }) => [id, source && compileSchema(sourceOf(source))]));
+    this.schemas = finderOf(compiled, idBytes, guids);
   }
 
   /**
@@ -112,7 +114,7 @@ export class FilterGuard {
     const dialect = dialectNamed(name);
     const filterOptions = filterOptionsOf(dialect, members);
     const options = { strict, regex: this.regex, ...(filterOptions === undefined ? {} : { filterOptions }) };
-    return dialect.compile(typeof filter === 'string' ? filter : textOf(filter), options);
+    return dialect.compile(typeof filter === 'string' ? filter : exactText(filter), options);
   }
 
   private checkSchemas(filter: LoweredFilter): void {
@@ -144,18 +146,14 @@ function filterOptionsOf({ name, filterOptions: rules }: Dialect, members: Given
   return options;
 }
 
-/** Serializes a filter the way requests do, with 64-bit integers as decimal strings. */
-function textOf(filter: object): string {
-  return JSON.stringify(filter, (_key, value: unknown) => (typeof value === 'bigint' ? String(value) : value));
-}
-
-function schemaOf({
+export function sourceOf({
   kind,
-  schema,
+  schema = '',
   descriptor_set: set,
-  message_type: messageType,
-}: SchemaInput['source']): WriterSchema {
-  if (kind === 'avro') return compileSchema({ kind, schema: schema ?? '' });
+  message_type: messageType = '',
+}: SchemaInput['source']): SchemaSource {
+  if (kind === 'avro') return { kind, schema };
+  if (set === undefined && schema !== '') return { kind: 'proto_text', text: schema, messageType };
   const descriptorSet = typeof set === 'string' ? Buffer.from(set, 'base64') : Uint8Array.from((set ?? []) as number[]);
-  return compileSchema({ kind, descriptorSet, messageType: messageType ?? '' });
+  return { kind, descriptorSet, messageType };
 }

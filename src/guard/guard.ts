@@ -4,10 +4,14 @@
  * Node.
  *
  *     const reader = group.reader().partition(0).localGuard(await openLocalGuard()).build();
+ *
+ * `compileFilter` evaluates a filter on a test's own records.
  */
 import { Kernel } from '../core/kernel.js';
+import type { RegexEngine } from '../filter/text/regex.js';
 import { rustRegexEngine } from '../filter/text/rust-regex.js';
 import { FilterGuard, type GuardOptions } from './filter-guard.js';
+import { type LocalDefinition, type LocalFilter, localFilterOf, type ServiceSetup } from './local-filter.js';
 
 export {
   FilterGuard,
@@ -17,6 +21,8 @@ export {
   type GuardOptions,
   type SavedFilter,
 } from './filter-guard.js';
+export type { Evaluation, LocalDefinition, LocalFilter, ServiceSetup } from './local-filter.js';
+export type { SampleRecord } from './sample-record.js';
 export type { GuardedPage, GuardedRecord, RecordJudge } from './record-judge.js';
 
 /** The loaders of the regex engine and the kernel. They are found by URL because `src/` may not import `workers/`. */
@@ -30,6 +36,7 @@ interface KernelLoader {
 
 /** All guards of a thread share one kernel. Each record is judged without a pause, so they can't disturb each other. */
 let kernel: Kernel | undefined;
+let regexModule: WebAssembly.Module | undefined;
 
 /**
  * Loads the engines, which takes tens of milliseconds, and creates a guard that any number of readers can share.
@@ -40,8 +47,23 @@ export async function openLocalGuard(
   regexUrl: URL = REGEX_URL,
   kernelUrl: URL = KERNEL_URL,
 ): Promise<FilterGuard> {
-  const loader = (await import(regexUrl.href)) as { readonly loadRegexModule: () => WebAssembly.Module };
   const { hasWasmSimd, loadKernelModule } = (await import(kernelUrl.href)) as KernelLoader;
   if (hasWasmSimd()) kernel ??= new Kernel(loadKernelModule());
-  return new FilterGuard(rustRegexEngine(loader.loadRegexModule()), options, kernel);
+  return new FilterGuard(await loadRegexEngine(regexUrl), options, kernel);
+}
+
+/**
+ * Compiles a filter in any language, to evaluate records without a service. Rejects with the service's `code` and
+ * `problem` if the service would refuse the filter.
+ *
+ *     const filter = await compileFilter(cel`mode == "safe"`);
+ *     filter.evaluate({ payload: { mode: 'safe' } }).action; // 'deliver'
+ */
+export async function compileFilter(definition: LocalDefinition, service: ServiceSetup = {}): Promise<LocalFilter> {
+  return localFilterOf(await loadRegexEngine(REGEX_URL), definition, service);
+}
+
+async function loadRegexEngine(url: URL): Promise<RegexEngine> {
+  const loader = (await import(url.href)) as { readonly loadRegexModule: () => WebAssembly.Module };
+  return rustRegexEngine((regexModule ??= loader.loadRegexModule()));
 }

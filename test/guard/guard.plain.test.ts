@@ -1,8 +1,8 @@
 /** The local guard in readers and consumers of a whole service (docs/contract/catalog.md §7 "Local guard"). */
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { type ConsumerGroup, laser, type LocalGuard, Winnow } from '../../src/client/client.js';
-import { type GuardOptions, openLocalGuard } from '../../src/guard/guard.js';
-import { type FleetService, fleetService } from '../support/client/fleet-service.js';
+import { cel, type ConsumerGroup, laser, type LocalGuard, Winnow } from '../../src/client/client.js';
+import { compileFilter, type GuardOptions, openLocalGuard } from '../../src/guard/guard.js';
+import { FLEET, type FleetService, fleetService } from '../support/client/fleet-service.js';
 
 /** Built beside the guard, which looks for it there. */
 const REGEX = new URL('../../dist/workers/regex-module.js', import.meta.url);
@@ -131,4 +131,27 @@ it('holds the service to the filter that the application gives, and asks it for 
     .localGuard(await guard({ filter: another }))
     .build();
   await expect(misled.nextPage()).rejects.toMatchObject({ name: 'WinnowError', code: 'conflict' });
+});
+
+it.each([
+  ['stopping', cel`battery > 10`],
+  ['passing', ON_MODE],
+  ['mismatching', { ...cel`satellite == "A1" && (mode > 1 || battery > 50)`, fault_policy: 'drop' }],
+  ['on-headers', cel`headers.severity >= 3 && headers.team != "orbit"`],
+  ['net', { dialect: 'net', filter: { $not: { path: 'battery', value: 17n } } }],
+  ['iii', { dialect: 'iii', document: 'input', filter: { 'input.battery': { $gt: 10 } } }],
+] as const)('a compiled filter predicts what a group delivers and leaves out: %s', async (name, filter) => {
+  const { evaluate, digest } = await compileFilter(filter);
+  const predicted = { offsets: [] as number[], leftOut: {} as Record<string, number>, digest };
+  for (const [offset, { payload, ...headers }] of FLEET.entries()) {
+    const { action, fault } = evaluate({ payload, headers });
+    if (action === 'stop') break;
+    if (action === 'deliver') predicted.offsets.push(offset);
+    if (action === 'leave_out') predicted.leftOut[fault!] = (predicted.leftOut[fault!] ?? 0) + 1;
+  }
+  const group = groupNamed(`predicted-${name}`);
+  await group.create({ filter });
+  await using reader = group.reader().partition(0).build();
+  const { offsets, leftOut, policy } = (await reader.nextPage())!;
+  expect({ offsets, leftOut: leftOut ?? {}, digest: policy.digest }).toEqual(predicted);
 });

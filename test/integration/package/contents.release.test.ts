@@ -5,13 +5,10 @@
 import { chmodSync, cpSync, existsSync, mkdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { beforeAll, expect, it } from 'vitest';
-import { itNamesMissingDriverIn, itWorksIn, MANIFEST, Project, ROOT, SCAN, succeeds } from './project.js';
+import { itNamesMissingDriverIn, itWorksIn, MANIFEST, PACK_MS_MAX, Project, ROOT, SCAN, succeeds } from './project.js';
 
 /** These are copied, not linked, so that they don't find their optional binaries in the checkout. */
 const NATIVE = ['@node-rs/crc32', '@node-rs/xxhash', 'lz4-napi', 'snappy'];
-
-/** npm reads thousands of the libraries' files, beside the rest of the release suite. */
-const PACK_MS_MAX = 600_000;
 
 const project = new Project();
 const installed = (path: string): string => project.path(join('node_modules/winnow', path));

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { beforeAll, describe, expect } from 'vitest';
-import { itHasTypesIn, itWorksIn, MANIFEST, Project, ROOT, succeeds } from './project.js';
+import { itHasTypesIn, itWorksIn, MANIFEST, PACK_MS_MAX, Project, ROOT, succeeds } from './project.js';
 
 /** Long enough for a slow registry and a build. */
 const INSTALL_MS_MAX = 600_000;
@@ -24,16 +24,24 @@ function versionsIn(folder: string): string[] {
 }
 
 describe('installed from the tarball', () => {
-  const project = new Project();
-  beforeAll(async () => install(project, [(await project.pack()).tarball]), INSTALL_MS_MAX);
-  itWorksIn(project);
-});
+  const packer = new Project();
+  let tarball: string;
+  beforeAll(async () => {
+    ({ tarball } = await packer.pack());
+  }, PACK_MS_MAX);
 
-describe('installed from the tarball with --omit=optional', () => {
-  const project = new Project();
-  beforeAll(async () => install(project, ['--omit=optional', (await project.pack()).tarball]), INSTALL_MS_MAX);
-  itWorksIn(project);
-  itHasTypesIn(project);
+  describe('with the defaults', () => {
+    const project = new Project();
+    beforeAll(() => install(project, [tarball]), INSTALL_MS_MAX);
+    itWorksIn(project);
+  });
+
+  describe('with --omit=optional', () => {
+    const project = new Project();
+    beforeAll(() => install(project, ['--omit=optional', tarball]), INSTALL_MS_MAX);
+    itWorksIn(project);
+    itHasTypesIn(project);
+  });
 });
 
 describe('installed from a git URL on a machine without a compiler', () => {
@@ -47,7 +55,7 @@ describe('installed from a git URL on a machine without a compiler', () => {
     await succeeds(project.run('git', [...git, 'commit', '--quiet', '--no-gpg-sign', '--message=Test']));
     const noCompiler = { CC: 'false', CXX: 'false' };
     await install(project, ['--allow-git=root', `git+${pathToFileURL(repository).href}`], noCompiler);
-  }, INSTALL_MS_MAX);
+  }, INSTALL_MS_MAX + PACK_MS_MAX);
   itWorksIn(project);
   itHasTypesIn(project);
 });

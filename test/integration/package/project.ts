@@ -15,12 +15,17 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import { blocksOf } from '../../docs/pages.js';
 import { type Ended, winnow } from '../../support/command.js';
+import { expectConformance } from '../../support/guard-conformance.js';
 import { TEST_SETTINGS } from '../../support/test-settings.js';
 
 export const ROOT = join(import.meta.dirname, '../../..');
 export const MANIFEST = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));
 export const SCAN = ['scan', 'records.ndjson', '--filter', 'filter.json', '--count'];
+
+/** npm walks a bundled library again for each one that depends on it. That takes minutes even on an idle machine. */
+export const PACK_MS_MAX = 1_800_000;
 
 const filterOf = (expr: object): object => ({ v: 1, evaluator_version: 1, codec: 'json', fault_policy: 'pass', expr });
 const FILTER = filterOf({ present: 'a' });
@@ -176,6 +181,14 @@ export function itWorksIn(project: Project): void {
     const { out } = await succeeds(project.run(process.execPath, ['use.js']));
     const names = Object.keys(await import('../../../src/client/client.js')).sort();
     expect(JSON.parse(out)).toEqual({ names, refusal: 'conflict' });
+  });
+
+  it('has an evaluator that passes the conformance cases', () => expectConformance(project.folder, SHELL));
+
+  it("passes the manual's unit test of a filter", async () => {
+    const name = 'filter.test.mjs';
+    project.write(name, blocksOf('docs/reference/client.md').find(({ file }) => file === name)!.text);
+    await succeeds(project.run(process.execPath, [name]));
   });
 }
 
