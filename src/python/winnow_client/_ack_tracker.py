@@ -11,9 +11,6 @@ from dataclasses import dataclass
 from threading import Lock
 from typing import NamedTuple
 
-# A partition pauses at so many unfinished pages, so that one forgotten record can't take up ever more memory.
-OPEN_PAGES_MAX = 1024
-
 
 class Mark(NamedTuple):
     offset: int
@@ -29,7 +26,8 @@ class _OpenPage:
 
 
 class AckTracker:
-    def __init__(self) -> None:
+    def __init__(self, pages_max: int) -> None:
+        self.pages_max = pages_max
         #: None until something is done: a reader knows nothing about the offsets before its start.
         self.done: Mark | None = None
         self._pages: list[_OpenPage] = []
@@ -37,7 +35,15 @@ class AckTracker:
 
     @property
     def is_full(self) -> bool:
-        return len(self._pages) >= OPEN_PAGES_MAX
+        return len(self._pages) >= self.pages_max
+
+    @property
+    def first_undone(self) -> int | None:
+        """The offset from which reading again would miss nothing. None before the first page."""
+        with self._lock:
+            if self.done:
+                return self.done.offset + 1
+            return self._pages[0].first_offset if self._pages else None
 
     def add(self, offsets: Sequence[int], end: Mark) -> None:
         """Add the next page. An empty one only extends the one before, so it takes no memory."""

@@ -35,6 +35,8 @@ class TopicAddress:
 class GroupAddress:
     topic: TopicAddress
     name: str
+    #: Set if the application gave the id. A later group of the same name is then not this one.
+    id: int | None = None
 
     @property
     def path(self) -> str:

@@ -9,7 +9,7 @@ import uuid
 from collections.abc import Callable, Generator, Iterator
 from contextlib import contextmanager, suppress
 from ssl import SSLContext
-from typing import TypeVar
+from typing import TypeAlias, TypeVar
 
 import urllib3
 from urllib3.exceptions import HTTPError, InvalidHeader
@@ -21,6 +21,9 @@ from ._tls import lasting_tls_trouble
 from ._wire import Json, decode, encode, without_none
 
 _T = TypeVar("_T")
+
+#: A UUID or a number from 1 to 2**128 - 1, or the text of either.
+OperationId: TypeAlias = uuid.UUID | int | str
 
 # The waits between six attempts add up to about six seconds.
 _ATTEMPTS_MAX = 6
@@ -68,9 +71,12 @@ class Connection:
         """Retry temporary failures. The request must be safe to repeat."""
         return self._retried(lambda: self.ask_once(method, path, body))
 
-    def change(self, method: str, path: str, body: Json) -> Json:
+    def change(self, method: str, path: str, body: Json, operation_id: OperationId | None) -> Json:
         """Change the catalog once, however often the request arrives. Return the changed object."""
-        operation = {**body, "operation_id": str(uuid.uuid4().int)}
+        id = uuid.uuid4() if operation_id is None else operation_id
+        if isinstance(id, str) and id.count("-") == 4:
+            id = uuid.UUID(id)
+        operation = {**body, "operation_id": str(id.int if isinstance(id, uuid.UUID) else id)}
         attempts = 0
 
         def attempt() -> Json:

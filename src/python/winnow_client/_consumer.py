@@ -9,9 +9,9 @@ from collections import deque
 from collections.abc import Callable, Generator
 from contextlib import closing, suppress
 from inspect import iscoroutine
-from typing import Literal, Self, TypeAlias, get_args
+from typing import Self
 
-from ._ack_tracker import OPEN_PAGES_MAX
+from ._commit import CommitMode, CommitSchedule
 from ._errors import PartitionLostError, StaleRecordError, WinnowError, refusal
 from ._membership import Membership
 from ._notices import logger
@@ -19,8 +19,6 @@ from ._owner import Owner
 from ._record import Record
 from ._rotation import Rotation
 from ._stuck import StuckPartitions
-
-CommitMode: TypeAlias = Literal["batch", "each", "manual"]
 
 # How often a waiting consumer looks at its claims, and whether it was stopped.
 _CHECK_SECONDS = 0.1
@@ -41,12 +39,10 @@ class Consumer:
         stuck: StuckPartitions,
         commit: CommitMode,
     ) -> None:
-        if commit not in get_args(CommitMode):
-            raise ValueError(f"commit must be one of {get_args(CommitMode)}, not {commit!r}.")
         self._rotation = rotation
         self._join = join
         self._stuck = stuck
-        self._commit_mode = commit
+        self._commits = CommitSchedule(commit, rotation.store)
         self._membership: Membership | None = None
         #: The unhandled records of the last page, which may include the one in hand.
         self._batch: deque[Record] = deque()
@@ -79,7 +75,7 @@ class Consumer:
             self._abandon_loop()
             raise
         # A member keeps its partitions to the end of the `with` block, so that the last records can be committed.
-        if not (self._commit_mode == "manual" and self._is_in_block):
+        if not (self._commits.is_manual and self._is_in_block):
             self._end_loop()
         elif self._membership:
             self._membership.note_pause()
@@ -130,7 +126,7 @@ class Consumer:
         """Return the record to handle, or take one step towards the next."""
         if self._membership and self._membership.has_given_up:
             self._come_back(self._membership)
-        if self._commit_mode == "each" or not self._batch:
+        if self._commits.is_due(has_batch_ended=not self._batch):
             self._store()
         if self._membership:
             self._follow_claims(self._membership)
@@ -158,7 +154,10 @@ class Consumer:
             stuck = next((partition for partition in partitions if partition.stuck_at is error), None)
             if stuck is None:
                 raise
-            self._stuck.note(stuck, error, partitions)
+            # A record can be skipped only after everything before it is stored.
+            self._store()
+            if not stuck.fence.is_outdated:
+                self._stuck.note(stuck, error, partitions)
             return []
         if not records:
             self._rotation.await_records()
@@ -170,12 +169,13 @@ class Consumer:
         # If the partition has moved or the consumer has rejoined meanwhile, the record is read again.
         with suppress(PartitionLostError, StaleRecordError):
             acks = self._rotation.partition_of(record).acks
-            if self._commit_mode != "manual":
+            if not self._commits.is_manual:
                 acks.finish(record.offset)
+                self._commits.note_handled()
             elif acks.is_full and not self._batch:
                 # The application only runs when it gets a record, so a pause could last for ever.
                 detail = (
-                    f"Partition {record.partition} has {OPEN_PAGES_MAX} batches that aren't committed, which is the "
+                    f"Partition {record.partition} has {acks.pages_max} batches that aren't committed, which is the "
                     "limit. A batch may be one record. Call commit() more often."
                 )
                 raise refusal("too_large", detail)
@@ -189,6 +189,7 @@ class Consumer:
         while not self._is_stopped:
             try:
                 self._rotation.store()
+                self._commits.reset()
                 return
             except WinnowError as error:
                 if not error.retryable:
@@ -199,14 +200,13 @@ class Consumer:
         if membership.failure:
             raise membership.failure
         for claim in membership.claims:
-            partition = self._rotation.partitions.get(claim.partition)
             if claim.is_wanted or claim.is_lost:
                 self._store()
                 # A stopped consumer stores and releases everything when its loop ends.
                 if not self._is_stopped:
                     membership.release(claim)
-            elif partition is None or partition.claim is not claim:
-                self._rotation.open(claim.partition, claim)
+            elif not self._rotation.under(claim):
+                self._rotation.open(claim.partition, claim, "next")
 
     def _abandon_loop(self) -> None:
         """Only logs a failure. After a `break` nobody could catch it, and after an exception it would hide that."""
@@ -220,6 +220,7 @@ class Consumer:
         if not self._is_looping or sys.is_finalizing() or self._owner.is_another_process:
             return
         self._is_looping = False
+        self._commits.reset()
         try:
             self._rotation.store()
         finally:

@@ -57,6 +57,10 @@ class Fence:
 
     def admit(self, policy: Policy) -> None:
         """Take the policy of every page, and raise if the page must not be used."""
+        if self.group.id not in (None, policy.group_id):
+            raise PolicyChangedError(
+                f"Group {self.group} was created again, with the id {policy.group_id}. Read it by that id or by name."
+            )
         if self.requires_filter and policy.mode == "unfiltered":
             raise PolicyChangedError(f"Group {self.group} has no filter. Give it one, or leave out require_filter.")
         if self.policy is None:

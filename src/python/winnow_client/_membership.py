@@ -1,4 +1,4 @@
-"""One stay of a consumer in its group (docs/contract/catalog.md §4).
+"""One stay of a consumer or reader in its group (docs/contract/catalog.md §4).
 
 A thread sends heartbeats and notes the answers in claims. The consumer acts on those between two records, so it never
 releases a partition whose record is being handled. The lease counts from when its heartbeat was sent, so it ends here
@@ -12,7 +12,7 @@ import uuid
 from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass
-from threading import Event, Lock, Thread
+from threading import Event, Lock, Thread, current_thread
 from typing import TypeAlias
 
 from ._address import GroupAddress
@@ -22,6 +22,8 @@ from ._notices import logger
 from ._wire import Json
 
 GiveUpHandler: TypeAlias = Callable[[list[int]], object]
+#: Called after each heartbeat, also a failed one. Returns the most seconds until it must be called again.
+BeatHandler: TypeAlias = Callable[[], float]
 
 # The service's own pace, which the member keeps while heartbeats fail.
 _HEARTBEATS_PER_LEASE = 8
@@ -33,9 +35,20 @@ class Claim:
 
     member: str
     partition: int
-    #: Another member is to get the partition, once this one has stored its progress.
-    is_wanted: bool = False
+    #: True if the reply to the member's first heartbeat granted it.
+    is_initial: bool
+    #: One lease after the service asked for the partition. A reader releases it by then.
+    due_at: float = math.inf
     is_lost: bool = False
+
+    @property
+    def is_wanted(self) -> bool:
+        """True if another member is to get the partition, once this one has stored its progress."""
+        return self.due_at < math.inf
+
+    @property
+    def seconds_left(self) -> float:
+        return self.due_at - time.monotonic()
 
 
 @dataclass(frozen=True)
@@ -50,11 +63,22 @@ class PollLimit:
 
 
 class Membership:
-    def __init__(self, connection: Connection, group: GroupAddress, lease_seconds: float, limit: PollLimit) -> None:
+    def __init__(
+        self,
+        connection: Connection,
+        group: GroupAddress,
+        lease_seconds: float,
+        limit: PollLimit,
+        on_beat: BeatHandler = lambda: math.inf,
+    ) -> None:
         #: What has ended the heartbeats. The consumer raises it.
         self.failure: BaseException | None = None
         #: True from the poll limit on. A consumer that comes back needs a new membership.
         self.has_given_up = False
+        self.has_joined = False
+        #: Why the last heartbeat failed, if the next may succeed.
+        self.trouble: WinnowError | None = None
+        self._on_beat = on_beat
         self._connection = connection
         self._group = group
         self._lease_seconds = lease_seconds
@@ -99,12 +123,17 @@ class Membership:
                 del self._claims[claim.partition]
         self._wake.set()
 
+    def abandon(self) -> None:
+        """End the heartbeats, so that the lease runs out. It takes no lock, so the garbage collector may call it."""
+        self._is_leaving = True
+
     def leave(self) -> None:
         """Free all partitions. If the service is away, the end of the lease does that."""
         self._is_leaving = True
         self._wake.set()
         # A heartbeat that arrived after the leave would join the group again.
-        self._thread.join()
+        if self._thread is not current_thread():
+            self._thread.join()
         for claim in self.claims:
             self.release(claim)
         if not self.has_given_up:
@@ -127,16 +156,18 @@ class Membership:
             try:
                 pause_seconds = self._beat(sequence)
                 failures = 0
+                self.trouble = None
             except WinnowError as error:
                 if not error.retryable:
                     raise
+                self.trouble = error
                 if time.monotonic() < self._lease_ends_at:
                     pause_seconds = self._lease_seconds / _HEARTBEATS_PER_LEASE
                 else:
                     failures += 1
                     pause_seconds = back_off_seconds(error, failures)
                 self._connection.notices.retry(error, failures)
-            self._pause(pause_seconds)
+            self._pause(min(pause_seconds, self._on_beat()))
 
     def _pause(self, seconds: float) -> None:
         """Wait for the next heartbeat or the poll limit, whose time may also begin during the wait."""
@@ -198,9 +229,11 @@ class Membership:
                 self._claims.pop(partition).is_lost = True
                 self._wake.set()
             for partition in self._claims.keys() - assigned:
-                self._claims[partition].is_wanted = True
+                claim = self._claims[partition]
+                claim.due_at = min(claim.due_at, time.monotonic() + self._lease_seconds)
             for partition in assigned - self._claims.keys():
-                self._claims[partition] = Claim(self._member, partition)
+                self._claims[partition] = Claim(self._member, partition, is_initial=not self.has_joined)
+        self.has_joined = True
         self._warn_if_idle(assignment.get("partition_count"))
 
     def _warn_if_idle(self, count: int | None) -> None:

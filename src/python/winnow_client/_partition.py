@@ -20,6 +20,7 @@ from ._membership import Claim
 from ._notices import LeftOutRecords, SkippedOffsets
 from ._page import Page, page_of
 from ._record import Record
+from ._start import WireStart
 from ._wire import Json
 
 # A partition at its end is asked at most four times a second.
@@ -30,24 +31,31 @@ _WAIT_MS = 10_000
 
 @dataclass(frozen=True)
 class PageBudgets:
-    """The names are those of a scan's members."""
-
     count: int
+    max_examined: int | None
     max_reply_bytes: int | None
     large_records: bool
+    max_unacked_pages: int
+
+    def __post_init__(self) -> None:
+        # The service checks the others.
+        if not self.max_unacked_pages >= 1:
+            raise ValueError(f"max_unacked_pages must be at least 1, not {self.max_unacked_pages}.")
 
 
 class Partition:
     """One thread reads. Any thread may finish records and store."""
 
     def __init__(
-        self, connection: Connection, fence: Fence, budgets: PageBudgets, id: int, claim: Claim | None
+        self, connection: Connection, fence: Fence, budgets: PageBudgets, id: int, claim: Claim | None, start: WireStart
     ) -> None:
         self.id = id
         self.fence = fence
         #: None if the partition was assigned by hand.
         self.claim = claim
-        self.acks = AckTracker()
+        self.acks = AckTracker(budgets.max_unacked_pages)
+        #: The last record that a joined reader has given to the application.
+        self.handed_out_offset = -1
         self.rests_until = 0.0
         self.is_at_end = False
         #: The end of the log, if the last read found nothing new.
@@ -61,6 +69,7 @@ class Partition:
         self._connection = connection
         self._group = fence.group
         self._budgets = budgets
+        self._start = start
         self._continuation: str | None = None
         self._next_offset: int | None = None
         self._last_read: Mark | None = None
@@ -72,6 +81,21 @@ class Partition:
     @property
     def is_lost(self) -> bool:
         return self.claim is not None and self.claim.is_lost
+
+    @property
+    def is_leaving(self) -> bool:
+        return self.claim is not None and (self.claim.is_wanted or self.claim.is_lost)
+
+    @property
+    def is_settled(self) -> bool:
+        """True if all that was handed out is stored, or never will be."""
+        return self.handed_out_offset <= self._stored_offset or self.fence.is_outdated
+
+    @property
+    def restart(self) -> WireStart:
+        """Where to read again. A reader with a start of its own doesn't go by the stored offset."""
+        offset = self.acks.first_undone
+        return self._start if self._start == "next" or offset is None else {"offset": offset}
 
     def read(self) -> list[Record]:
         """Return the records of the next page, or none after a temporary failure."""
@@ -148,7 +172,9 @@ class Partition:
         """Move past the record that stops this partition, if the group has skipped it."""
         if not isinstance(self.stuck_at, BlockedRecordError):
             return
-        if stored_offsets(self._connection, self._group).get(self.id, -1) >= self.stuck_at.offset:
+        stored = stored_offsets(self._connection, self._group).get(self.id, -1)
+        # A reader that replays old records is behind the stored offset anyway. That is no skip.
+        if stored == self.stuck_at.offset or (stored > self.stuck_at.offset and self._start == "next"):
             self._continuation = None
             self._next_offset = self.stuck_at.offset + 1
 
@@ -165,6 +191,9 @@ class Partition:
         self._continuation = page.continuation
         if page.next_offset is not None:
             self._next_offset = page.next_offset
+        if self._start == "last" and self._next_offset is None and page.is_at_end:
+            # The log is empty, so every future record is wanted. The continuation would skip to the last of them.
+            self._start, self._continuation = "first", None
         return page
 
     def _scan(self) -> Json:
@@ -180,7 +209,7 @@ class Partition:
                 if error.code != "invalid_request":
                     raise
             self._check_unstored()
-        return self._scan_from("next" if self._next_offset is None else {"offset": self._next_offset})
+        return self._scan_from(self._start if self._next_offset is None else {"offset": self._next_offset})
 
     def _check_unstored(self) -> None:
         """Raise `source_changed` if the log has lost what was read and isn't stored yet."""
@@ -198,7 +227,7 @@ class Partition:
             )
             raise refusal("source_changed", detail)
 
-    def _scan_from(self, start: str | Json, **more: object) -> Json:
+    def _scan_from(self, start: WireStart, **more: object) -> Json:
         body = {
             "v": 1,
             **self._group.topic.members,
@@ -206,7 +235,10 @@ class Partition:
             "filters": [{"id": "group", "group": self._group.name}],
             "start": start,
             "min_catalog_position": self._connection.bound_at.get(self._group.path),
-            **asdict(self._budgets),
+            "count": self._budgets.count,
+            "max_examined": self._budgets.max_examined,
+            "max_reply_bytes": self._budgets.max_reply_bytes,
+            "large_records": self._budgets.large_records,
             **more,
         }
         with self._conflicts_explained():

@@ -14,11 +14,17 @@ from ._fence import Fence, Policy
 from ._membership import Claim
 from ._partition import IDLE_SECONDS, PageBudgets, Partition
 from ._record import Record
+from ._start import WireStart
 
 
 class Rotation:
     def __init__(
-        self, connection: Connection, fence: Fence, budgets: PageBudgets, partitions: Iterable[int] | None
+        self,
+        connection: Connection,
+        fence: Fence,
+        budgets: PageBudgets,
+        partitions: Iterable[int] | None,
+        start: WireStart,
     ) -> None:
         self.fence = fence
         #: By id. The first has the next turn.
@@ -31,7 +37,7 @@ class Rotation:
         self._origins: WeakKeyDictionary[Record, Partition] = WeakKeyDictionary()
         if partitions is not None:
             for id in partitions:
-                self.open(id, None)
+                self.open(id, None, start)
             if not self.partitions:
                 raise ValueError("partitions is empty. Name at least one, such as [0].")
 
@@ -39,15 +45,19 @@ class Rotation:
     def held(self) -> list[Partition]:
         return [partition for partition in list(self.partitions.values()) if not partition.is_lost]
 
-    def open(self, id: int, claim: Claim | None) -> None:
-        """Start to read a partition after the group's stored offset."""
-        self.partitions[id] = Partition(self._connection, self.fence, self._budgets, id, claim)
+    def open(self, id: int, claim: Claim | None, start: WireStart) -> None:
+        self.partitions[id] = Partition(self._connection, self.fence, self._budgets, id, claim, start)
+
+    def under(self, claim: Claim) -> Partition | None:
+        """Return the partition if it was opened under this very claim."""
+        partition = self.partitions.get(claim.partition)
+        return partition if partition and partition.claim is claim else None
 
     def rejoin(self, predecessor: Policy | None = None) -> None:
-        """Start again at the stored offsets. With a `predecessor`, the next policy must follow that one."""
+        """Read again what is not done. With a `predecessor`, the next policy must follow that one."""
         self.fence = replace(self.fence, predecessor=predecessor, policy=None, is_outdated=False)
         for partition in self.held:
-            self.open(partition.id, partition.claim)
+            self.open(partition.id, partition.claim, partition.restart)
 
     def read(self) -> list[Record]:
         """Ask each partition that is ready, until one has records."""
@@ -66,7 +76,7 @@ class Rotation:
                 self._origins.update(dict.fromkeys(records, partition))
             except KeyboardInterrupt:
                 # A notebook may read on, and the interrupted page would never be delivered.
-                self.open(partition.id, partition.claim)
+                self.open(partition.id, partition.claim, partition.restart)
                 raise
             except WinnowError:
                 if not partition.is_lost and not self.fence.is_outdated:
@@ -103,10 +113,13 @@ class Rotation:
         """Store what is done in partitions that a member is giving up. Any thread may call this."""
         _store_all([partition for partition in list(self.partitions.values()) if partition.claim in claims])
 
+    def origin_of(self, record: Record) -> Partition:
+        return self._origins[record]
+
     def holds(self, record: Record) -> bool:
-        """True if a record of this rotation can still be stored as done."""
+        """True if a record of this rotation may still be handed out."""
         partition = self._origins[record]
-        return partition.fence is self.fence and not self.fence.is_outdated and not partition.is_lost
+        return partition.fence is self.fence and not self.fence.is_outdated and not partition.is_leaving
 
     def partition_of(self, record: Record) -> Partition:
         """Raises unless the record may be acknowledged. An outdated one may, but its partition stores nothing."""
@@ -123,7 +136,7 @@ class Rotation:
         return partition
 
     def _readable(self) -> list[Partition]:
-        return [one for one in self.held if not one.is_awaited and not one.acks.is_full]
+        return [one for one in self.held if not (one.is_awaited or one.acks.is_full or one.is_leaving)]
 
     def _await(self, idle: list[Partition]) -> None:
         try:

@@ -1,14 +1,15 @@
 """A topic on a broker or in a store: what can be asked about it, and its groups."""
 
+import operator
 from typing import Unpack
 
-from ._address import GroupAddress, TopicAddress
+from ._address import TopicAddress
 from ._connection import Connection
 from ._filter import Filter, members_of
 from ._group import Group
 from ._topic_set import TopicSet
 from ._trial import Envelope, Payload, PreviewOptions, Sample, tested_record
-from ._wire import Json
+from ._wire import Json, path_of
 
 
 class Topic(TopicSet):
@@ -19,7 +20,12 @@ class Topic(TopicSet):
         self._address = address
 
     def group(self, name: str) -> Group:
-        return Group(self._connection, GroupAddress(self._address, name))
+        path_of(self._address.stream, self._address.name, name)  # Raises for a name that no URL can hold.
+        return Group(self._connection, self._address, name)
+
+    def group_by_id(self, id: int) -> Group:
+        """The group whose `identity` has this `group_id`, and never a later one of the same name."""
+        return Group(self._connection, self._address, operator.index(id))
 
     def fields(self, *, codec: str | None = None, **sample: Unpack[Sample]) -> Json:
         """Return the `fields` of a sample with their types and top values, and how much of it was read."""

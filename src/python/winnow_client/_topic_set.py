@@ -30,10 +30,12 @@ class TopicSet:
         read_to_end: bool = False,
         partitions: Iterable[int] | None = None,
         latest: bool = False,
+        invert: bool = False,
         order: Literal["oldest", "newest"] = "oldest",
         limit: int | None = None,
         follow: bool = False,
         select: list[str] | None = None,
+        pad_times: bool = False,
         parse_float: FloatParser = exact_number,
         on_problem: Callable[[Json], object] | None = None,
     ) -> Search:
@@ -43,14 +45,16 @@ class TopicSet:
             since, until: The half-open range of the records' times.
             read_to_end: With `until`, look for late records up to the end of each partition.
             latest: Judge only the last record of each key in its partition.
+            invert: Select the records that the filter rejects.
             limit: The most matches of the whole search.
             follow: Go on with new records.
             select: Paths. A match then has their `values` in place of its payload, key and headers.
+            pad_times: Give typed times all the decimals of their type.
             parse_float: As in `json.loads`. By default a fraction is a float, or a Decimal if a float would round it.
             on_problem: Hears of each broken record and of deleted or unread offsets, which then raise no error.
         """
         body = {
-            **self._request(filter, since, until, read_to_end, partitions, latest),
+            **self._request(filter, since, until, read_to_end, partitions, latest, invert, pad_times),
             "order": order,
             "limit": None if limit is None else operator.index(limit),
             "follow": follow,
@@ -70,6 +74,8 @@ class TopicSet:
         read_to_end: bool = False,
         partitions: Iterable[int] | None = None,
         latest: bool = False,
+        invert: bool = False,
+        pad_times: bool = False,
         parse_float: FloatParser = exact_number,
         on_problem: Callable[[Json], object] | None = None,
     ) -> Counts:
@@ -93,7 +99,7 @@ class TopicSet:
         if not any(counting.values()):
             # The service sends the records unless it counts by something, and this costs it least.
             counting["count_by"] = ["record.partition"]
-        body = {**self._request(filter, since, until, read_to_end, partitions, latest), **counting}
+        body = {**self._request(filter, since, until, read_to_end, partitions, latest, invert, pad_times), **counting}
         run = SearchRun(self._connection, body, parse_float, on_problem, on_reply=sums.add)
         for _ in run.records():
             pass
@@ -107,6 +113,8 @@ class TopicSet:
         read_to_end: bool,
         partitions: Iterable[int] | None,
         latest: bool,
+        invert: bool,
+        pad_times: bool,
     ) -> Json:
         if since is not None and until is not None and in_utc(since) > in_utc(until):
             raise ValueError("since is later than until, so no record lies between them. Swap them.")
@@ -118,4 +126,6 @@ class TopicSet:
             "read_to_end": read_to_end or None,
             "partitions": None if partitions is None else list(partitions),
             "latest": latest or None,
+            "invert": invert or None,
+            "pad_times": pad_times or None,
         }

@@ -3,7 +3,7 @@
 from typing import Unpack
 
 from ._address import TopicAddress
-from ._connection import Connection
+from ._connection import Connection, OperationId
 from ._errors import refusal
 from ._filter import Filter, members_of
 from ._topic import Topic
@@ -21,15 +21,23 @@ class View:
         self._connection = connection
         self._path = path_of("views", name)
 
-    def create(self, topic: str, filter: Filter, *, private: bool = False, widen: bool = False) -> Json:
+    def create(
+        self,
+        topic: str,
+        filter: Filter,
+        *,
+        private: bool = False,
+        widen: bool = False,
+        operation_id: OperationId | None = None,
+    ) -> Json:
         """Create the view of `topic`, and its empty topic on the broker. The same again changes nothing.
 
         `widen` is as in `change`, for a view that had this name and was deleted.
         """
         body = {**members_of(filter), "topic": topic, **_switches(private=private, widen=widen is True)}
-        return self._connection.change("PUT", self._path, body)
+        return self._connection.change("PUT", self._path, body, operation_id)
 
-    def change(self, filter: Filter, *, widen: bool = False) -> Json:
+    def change(self, filter: Filter, *, widen: bool = False, operation_id: OperationId | None = None) -> Json:
         """Swap the filter and all its options. If the view hides fields, repeat or empty each of its lists.
 
         `widen` says that readers are meant to get more than before. With `views.strict` the service refuses such a
@@ -37,11 +45,12 @@ class View:
         """
         body = {**members_of(filter), **_switches(widen=widen is True)}
         _check_named(self.status().get("revision", {}).get("beside", {}), filter)
-        return self._connection.change("PUT", f"{self._path}?replace=true", body)
+        return self._connection.change("PUT", f"{self._path}?replace=true", body, operation_id)
 
-    def delete(self, *, delete_topic: bool = False) -> Json:
+    def delete(self, *, delete_topic: bool = False, operation_id: OperationId | None = None) -> Json:
         """Delete the view. `delete_topic` also deletes its empty topic, and with that its groups' offsets."""
-        return self._connection.change("DELETE", self._path + ("?delete_topic=true" if delete_topic else ""), {})
+        query = "?delete_topic=true" if delete_topic else ""
+        return self._connection.change("DELETE", self._path + query, {}, operation_id)
 
     def status(self) -> Json:
         """Return the view with its filter, problems, faults and groups."""

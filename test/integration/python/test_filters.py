@@ -4,7 +4,7 @@ import random
 from datetime import date, datetime, timedelta, timezone
 from decimal import Decimal
 from http import HTTPMethod, HTTPStatus
-from uuid import UUID
+from uuid import UUID, uuid4
 
 import pytest
 
@@ -128,6 +128,22 @@ def test_a_view_is_created_tried_changed_and_deleted(winnow, name):
     with pytest.raises(ServiceError) as refused:
         view.preview()
     assert refused.value.code == "not_found"
+
+
+def test_a_views_changes_take_an_operation_id(winnow, name):
+    view = winnow.view(name)
+    created, changed, deleted = uuid4(), uuid4(), uuid4()
+    first = view.create("python-users", cel("region == 'eu'"), operation_id=created)
+    view.change(cel("region == 'us'"), operation_id=changed)
+    view.change(cel("region == 'asia'"))
+    view.change(cel("region == 'us'"), operation_id=changed)
+    again = view.create("python-users", cel("region == 'eu'"), operation_id=created)
+    assert again["catalog_position"] == first["catalog_position"]
+    assert verdict(view.test({"region": "asia"})) == "selected"
+    with pytest.raises(ServiceError) as refused:
+        view.delete(operation_id=created)
+    assert refused.value.field == "/operation_id"
+    view.delete(delete_topic=True, operation_id=deleted)
 
 
 def test_a_change_keeps_a_hash_context_unless_it_is_emptied(winnow, name):

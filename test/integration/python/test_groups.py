@@ -1,14 +1,25 @@
 """Readers and consumers. Kills, rebalances and cut logs are in the scenarios that all clients share."""
 
+import json
 import random
+import uuid
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
+from datetime import UTC, datetime, timedelta
 from itertools import chain, islice
 from threading import Event
 
 import pytest
 
-from winnow_client import BlockedRecordError, PartitionLostError, PolicyChangedError, StaleRecordError, WinnowError, cel
+from winnow_client import (
+    BlockedRecordError,
+    PartitionLostError,
+    PolicyChangedError,
+    ServiceError,
+    StaleRecordError,
+    WinnowError,
+    cel,
+)
 
 
 def offsets(records):
@@ -146,6 +157,46 @@ def test_the_commit_mode_says_when_progress_is_stored(group, commit, meanwhile, 
     assert group.offsets() == at_last
 
 
+@pytest.mark.parametrize(
+    ("commit", "stored"),
+    [
+        ("polling", [None, None, None, 2, 2]),
+        ("all", [None, None, None, 2, 2]),
+        (2, [None, None, 1, 1, 3]),
+        (4, [None, None, None, None, 3]),
+        (timedelta(hours=1), [None] * 5),
+        ("disabled", [None] * 5),
+    ],
+)
+def test_each_commit_mode_keeps_its_pace_across_batches(group, commit, stored):
+    group.release()
+    with group.consumer([0], commit=commit, batch_length=3) as consumer:
+        assert [group.offsets().get(0) for _ in islice(consumer, 5)] == stored
+    assert group.offsets() == ({} if commit == "disabled" else {0: 3})
+
+
+def test_an_interval_commits_while_the_next_record_is_in_hand(proxy, group, name):
+    with proxy.orders.group(name).consumer([0], commit=timedelta(milliseconds=20)) as consumer:
+        records, has_stored = iter(consumer), Event()
+        next(records)
+        for stored in 2, 6:
+            has_stored.clear()
+            proxy.faults = [lambda _reply: has_stored.set()]
+            next(records)
+            assert has_stored.wait(60)
+            assert group.offsets() == {0: stored}
+
+
+def test_the_loop_raises_if_an_intervals_commit_is_refused(proxy, group, name):
+    records = iter(proxy.orders.group(name).consumer([0], commit=timedelta(milliseconds=20), rejoin=False))
+    has_tried = Event()
+    next(records)
+    group.release()
+    proxy.faults = [lambda _reply: has_tried.set()]
+    with pytest.raises(PolicyChangedError):
+        [has_tried.wait(60) for _ in islice(records, 2)]
+
+
 def test_a_member_commits_only_while_it_holds_the_partition(group):
     with group.consumer(commit="manual") as consumer:
         records = iter(consumer)
@@ -165,9 +216,10 @@ def test_a_stuck_partition_raises_after_the_others_are_read(stuck_group):
     assert stuck_group.offsets() == {0: 0, 1: 9}
 
 
-def test_a_stuck_partition_goes_on_after_a_skip(stuck_group):
+@pytest.mark.parametrize("commit", ["batch", 100, timedelta(hours=1)])
+def test_a_stuck_partition_goes_on_after_a_skip(stuck_group, commit):
     with stuck_group.consumer(
-        on_partition_error=lambda error, partition: stuck_group.skip(partition, error.offset)
+        commit=commit, on_partition_error=lambda error, partition: stuck_group.skip(partition, error.offset)
     ) as consumer:
         assert offsets(islice((record for record in consumer if record.partition == 0), 2)) == [0, 2]
 
@@ -216,10 +268,12 @@ def test_a_stopped_member_can_commit_until_its_block_ends(group):
     assert group.offsets() == {last.partition: 2}
 
 
-def test_a_consumer_that_never_commits_raises_instead_of_stalling(group, monkeypatch):
-    monkeypatch.setattr("winnow_client._ack_tracker.OPEN_PAGES_MAX", 2)
+def test_a_consumer_that_never_commits_raises_instead_of_stalling(group):
     records = []
-    with group.consumer([0], commit="manual", batch_length=1) as consumer, pytest.raises(WinnowError, match="commit"):
+    with (
+        group.consumer([0], commit="manual", batch_length=1, max_unacked_pages=2) as consumer,
+        pytest.raises(WinnowError, match="commit"),
+    ):
         consumer.run(records.append)
     assert offsets(records) == [1, 3]
 
@@ -274,3 +328,125 @@ def test_threads_that_poll_at_once_get_each_record_once(group):
 def test_a_new_group_on_a_misspelt_topic_gets_a_warning(shop, name, caplog):
     shop("ordrs").group(name).create(cel("true"))
     assert "Did you mean orders?" in caplog.text
+
+
+@pytest.mark.parametrize(("start", "first"), [("next", 5), ("first", 0), ("last", 9), (0, 0), (2, 2)])
+def test_reading_begins_at_the_start(group, start, first):
+    group.release()
+    group.reset(0, 5)
+    assert group.reader([0], start=start).poll()[0].offset == first
+    assert next(iter(group.consumer([0], start=start))).offset == first
+
+
+def test_reading_begins_at_a_time(winnow, name):
+    group = winnow.topic("kafka", "python-values", broker="kafka").group(name)
+    group.create()
+    time = datetime.fromtimestamp(group.reader([0]).poll()[7].timestamp / 1e6, UTC)
+    assert offsets(group.reader([0], start=time).poll()) == [7, 8, 9]
+
+
+def test_starting_at_the_last_record_of_an_empty_log_misses_no_later_one(proxy, group, name):
+    def empty(reply):
+        page = json.loads(reply.body) | {"examined": 0, "rejected": 0}
+        del page["next_scan_offset"], page["safe_ack_offset"]
+        reply.body = json.dumps(page).encode()
+
+    proxy.faults = [empty]
+    assert offsets(proxy.orders.group(name).reader([0], start="last").poll(timeout=30)) == [1, 3, 7]
+
+
+def test_a_replay_stops_at_a_change_and_rejoins_at_its_own_position(group):
+    group.reset(0, "latest")
+    with group.reader([0], start="first") as reader:
+        reader.ack(reader.poll()[0])
+        group.change(cel("n < 5"))
+        with pytest.raises(PolicyChangedError):
+            reader.poll()
+        reader.rejoin()
+        assert offsets(reader.poll()) == [3, 4]
+
+
+def test_a_replay_does_not_take_the_stored_offset_for_a_skip(stuck_group):
+    stuck_group.reset(0, "latest")
+    with stuck_group.reader([0], start=1) as reader:
+        for _ in range(2):
+            with pytest.raises(BlockedRecordError):
+                reader.poll()
+
+
+def test_a_reader_keeps_to_its_bounds_on_examined_records_and_open_pages(group):
+    with group.reader([0], max_examined=2, max_unacked_pages=2) as reader:
+        pages = [reader.poll(), reader.poll(), reader.poll(timeout=0.1)]
+        assert (list(map(offsets, pages)), reader.is_at_end) == ([[1], [3], []], False)
+        reader.ack(*pages[0])
+        assert offsets(reader.poll()) == [7]
+
+
+@pytest.mark.parametrize(
+    ("kind", "options"),
+    [
+        ("reader", {"partitions": None}),
+        ("reader", {"join": True}),
+        ("reader", {"lease_seconds": 5}),
+        ("reader", {"max_unacked_pages": 0}),
+        ("reader", {"start": "first", "rejoin": True}),
+        *[("reader", {"start": start}) for start in ("latest", -1, True, 1.5)],
+        ("consumer", {"start": "first", "partitions": None}),
+        *[("consumer", {"commit": commit}) for commit in ("every", 0, True, False, 0.5, timedelta(0))],
+    ],
+)
+def test_an_option_that_cannot_work_is_refused_by_name(group, kind, options):
+    with pytest.raises(ValueError, match=next(iter(options))):
+        getattr(group, kind)(**{"partitions": [0]} | options)
+
+
+def test_a_revision_is_a_draft_until_the_group_changes_to_it(group, monkeypatch):
+    monkeypatch.setattr("winnow_client._group._REVISIONS_PER_PAGE", 2)
+    for latest in 1, 2:
+        group.revise(latest, cel("n == $n", n=latest))
+    assert [one["revision"] for one in group.revisions()] == [3, 2, 1]
+    assert group.filter()["revision"]["revision"] == 1
+    group.change(cel("n == 1"))
+    assert group.filter()["revision"]["revision"] == 2
+
+
+def test_a_paused_filter_is_not_taken_for_no_match(group):
+    group.pause(1)
+    with pytest.raises(ServiceError) as refusal:
+        group.reader([0]).poll(timeout=0)
+    assert refusal.value.code == "revision_disabled"
+
+
+@pytest.mark.parametrize(
+    ("method", "arguments"),
+    [
+        ("change", [cel("true")]),
+        ("revise", [1, cel("true")]),
+        ("pause", [1]),
+        ("resume", [1]),
+        ("reset", [0, 5]),
+        ("release", []),
+        ("delete_filter", []),
+        ("delete", []),
+    ],
+)
+def test_an_operation_id_stands_for_one_change(group, method, arguments):
+    id = uuid.uuid4()
+    first, *repeats = [getattr(group, method)(*arguments, operation_id=form) for form in (id, id.int, str(id))]
+    assert repeats == [first, first]
+    with pytest.raises(ServiceError) as refusal:
+        group.create(operation_id=id)
+    assert refusal.value.field == "/operation_id"
+
+
+def test_an_id_never_means_a_later_group_of_the_same_name(shop, group):
+    by_id = shop("orders").group_by_id(group.info()["identity"]["group_id"])
+    assert offsets(by_id.reader([0]).poll()) == [1, 3, 7]
+    reader = by_id.reader([0])
+    group.delete()
+    group.create()
+    with pytest.raises(PolicyChangedError, match="created again"):
+        reader.poll()
+    with pytest.raises(ServiceError) as refusal:
+        by_id.delete()
+    assert refusal.value.code == "not_found"

@@ -1,13 +1,14 @@
-"""A member whose program stops reading, and one without partitions. Their clock moves only when a test says so."""
+"""Joined readers, and members that stop reading or are idle. Their clock moves only when a test says so."""
 
 from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
 from queue import Queue
 from threading import Condition, current_thread
+from threading import enumerate as threads
 
 import pytest
 
-from winnow_client import PartitionLostError
+from winnow_client import PartitionLostError, ServiceError, TransportError
 
 # A member's thread looks at the clock at least once in a limit, so a short one makes the tests quick.
 LIMIT = 1 / 64
@@ -176,3 +177,91 @@ def test_a_member_warns_once_when_it_has_had_no_partitions_for_a_lease(group, me
 def test_a_limit_that_cannot_work_is_refused(group, partitions, seconds):
     with pytest.raises(ValueError, match="max_poll_interval_seconds"):
         group.consumer(partitions, max_poll_interval_seconds=seconds)
+
+
+@pytest.fixture
+def joined(group, clock, monkeypatch):
+    """Makes joined readers with quick heartbeats. Their lease outlasts the test."""
+    monkeypatch.setattr("winnow_client._membership.Membership._pause", lambda self, _seconds: self._wake.wait(LIMIT))
+    return lambda **options: group.reader(join=True, lease_seconds=LEASE, **options)
+
+
+def places(reader, polls=1):
+    return sorted(place(record) for _ in range(polls) for record in reader.poll(timeout=30))
+
+
+def await_request_for_partition(holder, newcomer):
+    while not any(partition.is_leaving for partition in holder._rotation.held):
+        assert newcomer.poll(timeout=LIMIT) == []
+
+
+def test_a_partition_moves_once_its_records_are_acknowledged_and_then_ignores_the_start(joined):
+    with joined(batch_length=1) as first, joined(start="last") as second:
+        _, moving = first.poll() + first.poll()
+        await_request_for_partition(first, second)
+        assert places(first, polls=2) == [(0, 3), (0, 7)]
+        assert (second.poll(timeout=0.1), second.is_at_end) == ([], False)
+        first.ack(moving)
+        assert places(second) == [(1, 3), (1, 7)]
+
+
+def test_a_partition_moves_after_a_lease_although_its_reader_neither_polls_nor_acknowledges(group, joined, clock):
+    with joined(start=7) as first:
+        kept, late = first.poll() + first.poll()
+        assert [place(kept), place(late)] == [(0, 7), (1, 7)]
+        with joined() as second:
+            await_request_for_partition(first, second)
+            clock.advance(LEASE)
+            assert places(second) == [(1, 1), (1, 3), (1, 7)]
+        assert places(first) == [(1, 1), (1, 3), (1, 7)]
+        with pytest.raises(PartitionLostError):
+            first.ack(late, kept)
+        assert group.offsets() == {0: 9}
+
+
+def test_a_closed_reader_has_left_its_group(group, joined):
+    with joined() as reader:
+        done, late, _ = reader.poll()
+        reader.ack(done)
+    with pytest.raises(PartitionLostError):
+        reader.ack(late)
+    assert group.offsets() == {0: 2}
+    with joined() as reader:
+        while not reader.is_at_end:
+            reader.ack(*reader.poll(timeout=0.1))
+    assert group.offsets() == {0: 9, 1: 9}
+
+
+def test_a_dropped_reader_ends_its_heartbeats(joined, name):
+    reader = joined()
+    reader.poll()
+    [heartbeats] = [thread for thread in threads() if name in thread.name]
+    del reader
+    heartbeats.join(30)
+    assert not heartbeats.is_alive()
+
+
+def test_a_reader_that_stops_polling_gives_up_and_comes_back_at_the_stored_offset(joined, clock, given_up):
+    with joined(start=7, max_poll_interval_seconds=LIMIT, on_give_up=given_up.put) as reader:
+        assert places(reader) == [(0, 7)]
+        clock.advance(LIMIT)
+        assert given_up.get(timeout=60) == [0, 1]
+        assert reader.poll()[0].offset == 1
+
+
+def test_a_reader_raises_a_refused_heartbeat_and_then_joins_again(group, joined):
+    group.delete()
+    with joined(start=9) as reader:
+        with pytest.raises(ServiceError):
+            reader.poll()
+        group.create()
+        assert places(reader) == [(0, 9)]
+
+
+def test_failing_heartbeats_are_not_taken_for_no_match(proxy, group, name):
+    def fail(reply):
+        reply.status = 503
+
+    proxy.faults = [fail] * 10
+    with proxy.orders.group(name).reader(join=True) as reader, pytest.raises(TransportError):
+        any(reader.poll(timeout=0.05) for _ in range(600))

@@ -102,3 +102,15 @@ def test_swapped_times_are_refused(users):
     now = datetime.now(UTC)
     with pytest.raises(ValueError, match="Swap"):
         users.search(cel("true"), since=now, until=now - timedelta(hours=1))
+
+
+def test_invert_selects_what_the_filter_rejects(shop):
+    assert [match["offset"] for match in shop("orders").search(cel("n > 1"), partitions=[0], invert=True)] == [0, 1]
+    assert shop("orders").count(cel("n > 1"), invert=True).total == 4
+
+
+def test_pad_times_reaches_the_service(proxy):
+    list(proxy.orders.search(cel("true"), pad_times=True))
+    proxy.orders.count(cel("true"), pad_times=True)
+    proxy.orders.count(cel("true"))
+    assert [body.get("pad_times") for _, body in proxy.requests] == [True, True, None]

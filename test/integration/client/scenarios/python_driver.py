@@ -6,7 +6,7 @@ import signal
 import sys
 import threading
 
-from winnow_client import Winnow, WinnowError
+from winnow_client import Winnow, WinnowError, cel
 
 
 def report(kind, value):
@@ -54,7 +54,12 @@ def reporting_errors(call, *arguments, **options):
 def read(group, task):
     stopping = threading.Event()
     on_sigterm(stopping.set)
-    with group.reader(task["partitions"], on_rejoin=report_change) as reader:
+    share = (
+        {"partitions": task["partitions"]}
+        if "partitions" in task
+        else {"join": True, "lease_seconds": task["leaseMs"] / 1000}
+    )
+    with group.reader(**share, on_rejoin=report_change) as reader:
         while not stopping.is_set():
             for record in reporting_errors(reader.poll, timeout=0.1) or []:
                 handle(record)
@@ -62,12 +67,48 @@ def read(group, task):
                     reporting_errors(reader.ack, record)
 
 
+def administer(topic):
+    group = None
+    for line in sys.stdin:
+        result = None
+        try:
+            match json.loads(line):
+                case ["create", text, operation_id]:
+                    result = topic.group("g").create(cel(text), operation_id=operation_id)["identity"]["group_id"]
+                    group = topic.group_by_id(result)
+                case ["revise", expected, text]:
+                    result = group.revise(expected, cel(text))["revision"]
+                case ["revisions"]:
+                    result = [one["revision"] for one in group.revisions()]
+                case ["pause", revision]:
+                    group.pause(revision)
+                case ["resume", revision]:
+                    group.resume(revision)
+                case ["release"]:
+                    group.release()
+                case ["delete"]:
+                    group.delete_filter()
+            report("results", result)
+        except WinnowError as error:
+            report("errors", error.code)
+
+
+def report_pause(error):
+    if error.code == "revision_disabled":
+        report("errors", error.code)
+
+
 def main():
     task = json.loads(sys.argv[1])
-    winnow = Winnow(task["address"], on_skipped=lambda skipped: report("skipped", skipped.count))
-    group = winnow.topic("shop", task["topic"], broker="main").group("g")
-    run = consume if task["role"] == "consumer" else read
-    run(group, task)
+    winnow = Winnow(task["address"], on_retry=report_pause, on_skipped=lambda skipped: report("skipped", skipped.count))
+    topic = winnow.topic("shop", task["topic"], broker="main")
+    match task["role"]:
+        case "admin":
+            administer(topic)
+        case "consumer":
+            consume(topic.group("g"), task)
+        case "reader":
+            read(topic.group("g"), task)
 
 
 main()
