@@ -6,11 +6,11 @@ use std::time::Duration;
 use std::{env, io};
 
 use serde::{Deserialize, Serialize};
-use serde_json::json;
+use serde_json::{Value, from_value, json};
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::task::{JoinHandle, spawn_blocking};
 use tokio::time::timeout;
-use winnow_client::{Error, Group, PolicyChange, Record, Source, Winnow};
+use winnow_client::{Error, ErrorCode, Filter, Group, PolicyChange, Record, Source, Topic, Winnow};
 
 type Result<T = ()> = std::result::Result<T, Box<dyn std::error::Error>>;
 
@@ -20,6 +20,7 @@ struct Task {
     address: String,
     topic: String,
     role: String,
+    #[serde(default)]
     partitions: Vec<u32>,
     lease_ms: u64,
     max_poll_interval_ms: Option<u64>,
@@ -73,7 +74,11 @@ async fn consume(group: Group, task: Task, mut stop: JoinHandle<()>) -> Result {
 }
 
 async fn read(group: Group, task: Task, stop: JoinHandle<()>) -> Result {
-    let mut reader = group.reader(task.partitions).on_rejoin(report_change).build()?;
+    let reader = match task.partitions[..] {
+        [] => group.reader([]).join().lease(Duration::from_millis(task.lease_ms)),
+        _ => group.reader(task.partitions),
+    };
+    let mut reader = reader.on_rejoin(report_change).build()?;
     while !stop.is_finished() {
         // The timeout is short, so that most requests outlast the call that began them.
         match timeout(Duration::from_millis(5), reader.next_page()).await {
@@ -91,6 +96,39 @@ async fn read(group: Group, task: Task, stop: JoinHandle<()>) -> Result {
     Ok(reader.close().await?)
 }
 
+/// Makes one call of the role `admin`. `create` sets the id by which the others name the group.
+async fn call(topic: &Topic, id: &mut u64, line: Value) -> Result<Value> {
+    let text = |index: usize| from_value::<String>(line[index].clone());
+    let revision = || from_value::<u32>(line[1].clone());
+    if line[0] == "create" {
+        let created = topic.group("g").with_operation_id(text(2)?.parse()?).create(&Filter::cel(text(1)?)).await?;
+        *id = created.group_id.ok_or("The group has no id.")?;
+        return Ok(json!(id));
+    }
+    let group = topic.group_by_id(*id).await?;
+    match text(0)?.as_str() {
+        "revise" => return Ok(group.revise(revision()?, &Filter::cel(text(2)?)).await?.revision.into()),
+        "revisions" => return Ok(group.revisions().await?.iter().map(|one| one.revision).collect()),
+        "pause" => drop(group.pause(revision()?).await?),
+        "resume" => drop(group.resume(revision()?).await?),
+        "release" => drop(group.release().await?),
+        "delete" => drop(group.delete_filter().await?),
+        other => return Err(format!("There is no call {other}.").into()),
+    }
+    Ok(Value::Null)
+}
+
+async fn administer(topic: Topic) -> Result {
+    let mut id = 0;
+    while let Some(line) = spawn_blocking(|| io::stdin().lines().next()).await? {
+        match call(&topic, &mut id, line?.parse()?).await {
+            Ok(value) => report("results", value),
+            Err(error) => report_error(&*error.downcast()?),
+        }
+    }
+    Ok(())
+}
+
 #[tokio::main(flavor = "current_thread")]
 async fn main() -> Result {
     let mut sigterm = signal(SignalKind::terminate())?;
@@ -99,7 +137,18 @@ async fn main() -> Result {
         report("signals", "SIGTERM");
     });
     let task: Task = serde_json::from_str(&env::args().nth(1).ok_or("The only argument is a task as JSON.")?)?;
-    let winnow = Winnow::builder(&task.address).on_skipped(|skipped| report("skipped", skipped.count)).build()?;
-    let group = winnow.topic(Source::broker("main"), "shop", &task.topic).group("g");
-    if task.role == "consumer" { consume(group, task, stop).await } else { read(group, task, stop).await }
+    let winnow = Winnow::builder(&task.address)
+        .on_retry(|error| {
+            if error.code() == ErrorCode::RevisionDisabled {
+                report_error(error);
+            }
+        })
+        .on_skipped(|skipped| report("skipped", skipped.count))
+        .build()?;
+    let topic = winnow.topic(Source::broker("main"), "shop", &task.topic);
+    match task.role.as_str() {
+        "admin" => administer(topic).await,
+        "consumer" => consume(topic.group("g"), task, stop).await,
+        _ => read(topic.group("g"), task, stop).await,
+    }
 }

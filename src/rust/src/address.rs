@@ -81,6 +81,10 @@ impl TopicAddress {
         self.place().with("isolation", self.isolation.map(Isolation::as_str))
     }
 
+    pub(crate) fn path_of_group_id(&self, id: u64) -> Result<String> {
+        path_of(&["groups", &self.stream, &self.name, "by-id", &id.to_string()])
+    }
+
     /// Returns the members with which a request reads the topic.
     pub(crate) fn members(&self) -> Body {
         let source = Body::new()
@@ -101,6 +105,8 @@ impl fmt::Display for TopicAddress {
 pub(crate) struct GroupAddress {
     pub(crate) topic: TopicAddress,
     pub(crate) name: String,
+    /// Set if the group was named by its id. A later group of the same name is then refused.
+    pub(crate) id: Option<u64>,
 }
 
 impl GroupAddress {

@@ -56,7 +56,7 @@ impl Winnow {
 
     /// Addresses a view.
     pub fn view(&self, name: impl Into<String>) -> View {
-        View { winnow: self.clone(), name: name.into() }
+        View { winnow: self.clone(), name: name.into(), operation_id: None }
     }
 }
 

@@ -9,7 +9,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, SystemTime};
 use std::{fmt, mem};
 
-use reqwest::header::{ACCEPT, AUTHORIZATION, CONTENT_TYPE, HeaderMap, HeaderValue, RETRY_AFTER};
+use reqwest::header::{ACCEPT, AUTHORIZATION, CONTENT_TYPE, DATE, HeaderMap, HeaderValue, RETRY_AFTER};
 use reqwest::{Method, Response, Url, redirect};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
@@ -27,7 +27,7 @@ const ATTEMPTS_MAX: u32 = 6;
 const BACK_OFF_MIN: Duration = Duration::from_millis(200);
 const BACK_OFF_MAX: Duration = Duration::from_secs(5);
 // A proxy's mistake must not put a consumer to sleep for hours.
-const RETRY_AFTER_SECONDS_MAX: u64 = 60;
+const RETRY_AFTER_MAX: Duration = Duration::from_secs(60);
 /// No step of the service takes more than seconds, and a search sends a frame at least every ten.
 pub(crate) const SILENCE_MAX: Duration = Duration::from_secs(30);
 /// A program that has blocked its thread gets this long to read what has arrived meanwhile.
@@ -127,8 +127,9 @@ impl Connection {
         method: Method,
         path: &str,
         body: Body,
+        operation_id: Option<u128>,
     ) -> Result<Outcome<T>> {
-        let body = body.with("operation_id", operation_id());
+        let body = body.with("operation_id", operation_id.unwrap_or_else(|| random_id().max(1)).to_string());
         let mut attempts = 0;
         let attempt = || {
             attempts += 1;
@@ -227,9 +228,7 @@ impl Reply {
 
     async fn refusal(self) -> Error {
         let status = self.response.status().as_u16();
-        let retry_after = (self.response.headers().get(RETRY_AFTER))
-            .and_then(|seconds| seconds.to_str().ok()?.parse::<u64>().ok())
-            .map(|seconds| Duration::from_secs(seconds.min(RETRY_AFTER_SECONDS_MAX)));
+        let retry_after = retry_after(self.response.headers());
         let document = match self.whole().await {
             Ok(document) => document,
             Err(error) => return error,
@@ -288,8 +287,15 @@ pub(crate) fn random_id() -> u128 {
     half() << 64 | half()
 }
 
-fn operation_id() -> String {
-    random_id().max(1).to_string()
+/// A date is compared with the reply's own `Date`, because our clock may differ from the sender's.
+fn retry_after(headers: &HeaderMap) -> Option<Duration> {
+    let text = |name| headers.get(name)?.to_str().ok();
+    let date = |name| httpdate::parse_http_date(text(name)?).ok();
+    let wait = match text(RETRY_AFTER)?.parse() {
+        Ok(seconds) => Duration::from_secs(seconds),
+        Err(_) => date(RETRY_AFTER)?.duration_since(date(DATE).unwrap_or_else(SystemTime::now)).unwrap_or_default(),
+    };
+    Some(wait.min(RETRY_AFTER_MAX))
 }
 
 fn append(buffer: &mut Vec<u8>, bytes: &[u8]) -> Result<()> {

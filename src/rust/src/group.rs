@@ -1,7 +1,6 @@
 //! A consumer group: its filter and its offsets. `reading` has the two ways to read it.
 
 use std::collections::BTreeMap;
-use std::future::ready;
 use std::sync::Arc;
 use std::time::SystemTime;
 
@@ -26,6 +25,7 @@ use crate::wire::{Body, escaped, instant_of};
 pub struct Group {
     pub(crate) connection: Arc<Connection>,
     pub(crate) address: GroupAddress,
+    pub(crate) operation_id: Option<u128>,
 }
 
 /// The record that a group reads next, after [`Group::reset`].
@@ -43,6 +43,15 @@ pub enum ResetTo {
 }
 
 impl Group {
+    /// Returns a handle for one change with your own operation id, such as the bits of a UUID. It must not be 0.
+    ///
+    /// Save the id, and repeat the call after a crash: you get the first outcome, and nothing is applied again. A
+    /// different change with the same id fails with `conflict`.
+    #[must_use]
+    pub fn with_operation_id(&self, id: u128) -> Self {
+        Self { operation_id: Some(id), ..self.clone() }
+    }
+
     /// Creates the group with its filter, in one step. The same again changes nothing, and another filter is refused.
     ///
     /// The topic may be made later, so one that doesn't exist gets a warning, and no error.
@@ -65,6 +74,11 @@ impl Group {
         self.apply(Method::DELETE, "/filter?release=true", Body::new()).await
     }
 
+    /// Releases the group, and deletes its own filter with all revisions. The group and its offsets stay.
+    pub async fn delete_filter(&self) -> Result<Changed> {
+        self.apply(Method::DELETE, "/filter", Body::new()).await
+    }
+
     /// Deletes the group and its offsets.
     pub async fn delete(&self) -> Result<Changed> {
         self.apply(Method::DELETE, "", Body::new()).await
@@ -85,7 +99,7 @@ impl Group {
     /// Moves the group past its next record. Consumers that are stuck at it go on by themselves.
     pub async fn skip(&self, partition: u32, offset: u64) -> Result<()> {
         let body = self.address.topic.place_and_isolation().with("partition_id", partition).with("offset", offset);
-        self.connection.ask::<IgnoredAny>(Method::POST, &self.path("/offsets/skip")?, Some(&body)).await?;
+        self.connection.ask::<IgnoredAny>(Method::POST, &self.path("/offsets/skip").await?, Some(&body)).await?;
         Ok(())
     }
 
@@ -101,7 +115,7 @@ impl Group {
             offset: u64,
         }
 
-        let reply: Reply = self.connection.ask(Method::GET, &self.path("/offsets")?, None).await?;
+        let reply: Reply = self.connection.ask(Method::GET, &self.path("/offsets").await?, None).await?;
         Ok(reply.offsets.into_iter().map(|stored| (stored.partition_id, stored.offset)).collect())
     }
 
@@ -113,8 +127,8 @@ impl Group {
         }
 
         // An empty name in the query would stand for any.
-        self.address.path()?;
-        let GroupAddress { topic, name } = &self.address;
+        self.path("").await?;
+        let GroupAddress { topic, name, .. } = &self.address;
         let [stream, topic, name] = [&topic.stream, &topic.name, name].map(|name| escaped(name));
         let path = format!("/v1/groups?stream={stream}&topic={topic}&group={name}");
         self.connection.ask::<Reply>(Method::GET, &path, None).await?.groups.pop().ok_or_else(|| {
@@ -125,16 +139,22 @@ impl Group {
     /// Does what [`Topic::test`](crate::Topic::test) does, with the group's filter.
     pub async fn test(&self, record: &TestRecord) -> Result<Trial> {
         let body = Body::new().with("record", record.members());
-        self.connection.ask(Method::POST, &self.path("/filter/test")?, Some(&body)).await
+        self.connection.ask(Method::POST, &self.path("/filter/test").await?, Some(&body)).await
     }
 
     /// Does what [`Topic::preview`](crate::Topic::preview) does, with the group's filter.
     pub fn preview(&self) -> Sampling<Preview> {
-        let target = self.path("/filter/preview").map(|path| (path, self.address.topic.place_and_isolation()));
-        Sampling::new(self.connection.clone(), ready(target))
+        let group = self.clone();
+        Sampling::new(self.connection.clone(), async move {
+            Ok((group.path("/filter/preview").await?, group.address.topic.place_and_isolation()))
+        })
     }
 
-    fn path(&self, route: &str) -> Result<String> {
+    /// An id is looked up every time, because the name may now belong to another group.
+    pub(crate) async fn path(&self, route: &str) -> Result<String> {
+        if let Some(id) = self.address.id {
+            self.connection.ask::<IgnoredAny>(Method::GET, &self.address.topic.path_of_group_id(id)?, None).await?;
+        }
         Ok(self.address.path()? + route)
     }
 
@@ -144,7 +164,8 @@ impl Group {
 
     async fn apply(&self, method: Method, route: &str, body: Body) -> Result<Changed> {
         let (group, removes) = (self.address.path()?, method == Method::DELETE);
-        let changed = Changed::from(self.connection.change(method, &self.path(route)?, body).await?);
+        let path = self.path(route).await?;
+        let changed = Changed::from(self.connection.change(method, &path, body, self.operation_id).await?);
         let mut bound_at = self.connection.bound_at();
         if removes {
             bound_at.remove(&group);

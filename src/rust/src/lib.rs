@@ -43,6 +43,7 @@ mod param;
 mod payload;
 mod reading;
 mod record;
+mod revision;
 mod sample;
 mod search;
 mod status;
@@ -72,6 +73,7 @@ pub use view::{View, ViewChange};
 pub mod reply {
     pub use crate::browse::TopicInfo;
     pub use crate::error::Trouble;
+    pub use crate::revision::Revision;
     pub use crate::sample::{Field, Fields, Funnel, Preview, PreviewRecord, Sample, TopValue, Undecoded};
     pub use crate::search::{Count, Counts, FieldCounts, Summary, Totals, ValueCount};
     pub use crate::status::{

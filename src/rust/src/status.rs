@@ -8,12 +8,15 @@ use crate::connection::Outcome;
 use crate::error::Trouble;
 use crate::filter::Filter;
 use crate::notices::Warning;
-use crate::wire::{Body, words};
+use crate::revision::Revision;
+use crate::wire::words;
 
 /// A group or a view, after a change.
 #[derive(Debug, Clone)]
 #[non_exhaustive]
 pub struct Changed {
+    /// The group's id, or `None` for a view. A group that is created again has a new one.
+    pub group_id: Option<u64>,
     /// The filter that it runs, if it has one.
     pub binding: Option<Binding>,
     /// It rises whenever the filter changes or an offset is reset.
@@ -26,14 +29,26 @@ pub struct Changed {
 
 #[derive(Deserialize)]
 pub(crate) struct ChangedObject {
+    #[serde(rename = "identity", default, deserialize_with = "group_id")]
+    group_id: Option<u64>,
     binding: Option<Binding>,
     policy_generation: u64,
 }
 
 impl From<Outcome<ChangedObject>> for Changed {
     fn from(Outcome { result, catalog_position, warnings }: Outcome<ChangedObject>) -> Self {
-        Self { binding: result.binding, policy_generation: result.policy_generation, catalog_position, warnings }
+        let ChangedObject { group_id, binding, policy_generation } = result;
+        Self { group_id, binding, policy_generation, catalog_position, warnings }
     }
+}
+
+fn group_id<'de, D: serde::Deserializer<'de>, T: From<u64>>(deserializer: D) -> Result<T, D::Error> {
+    #[derive(Deserialize)]
+    struct Identity {
+        group_id: u64,
+    }
+
+    Ok(Identity::deserialize(deserializer)?.group_id.into())
 }
 
 /// Names the filter that a group or a view runs.
@@ -48,23 +63,17 @@ pub struct Binding {
     pub digest: String,
 }
 
-/// A filter as the catalog has it.
-#[derive(Deserialize)]
-struct Revision {
-    dialect: String,
-    filter_text: String,
-    beside: Body,
-}
-
 fn saved_filter<'de, D: serde::Deserializer<'de>>(deserializer: D) -> Result<Option<Filter>, D::Error> {
-    let revision = Option::<Revision>::deserialize(deserializer)?;
-    Ok(revision.map(|Revision { dialect, filter_text, beside }| Filter { dialect, text: filter_text, options: beside }))
+    Ok(Option::<Revision>::deserialize(deserializer)?.map(|revision| revision.filter()))
 }
 
 /// The state of a group.
 #[derive(Debug, Clone, Deserialize)]
 #[non_exhaustive]
 pub struct GroupStatus {
+    /// What [`Topic::group_by_id`](crate::Topic::group_by_id) takes.
+    #[serde(rename = "identity", deserialize_with = "group_id")]
+    pub group_id: u64,
     /// `None` if the group gets every record.
     pub binding: Option<Binding>,
     /// The filter in canonical form. It needs the grant `filter:read`.

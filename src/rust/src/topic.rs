@@ -4,6 +4,7 @@ use std::future::ready;
 use std::sync::Arc;
 
 use reqwest::Method;
+use serde::Deserialize;
 
 use crate::address::{GroupAddress, Isolation, TopicAddress};
 use crate::connection::Connection;
@@ -39,8 +40,23 @@ impl Topic {
 
     /// Addresses a consumer group of this topic.
     pub fn group(&self, name: impl Into<String>) -> Group {
-        let address = GroupAddress { topic: self.address.clone(), name: name.into() };
-        Group { connection: self.connection.clone(), address }
+        let address = GroupAddress { topic: self.address.clone(), name: name.into(), id: None };
+        Group { connection: self.connection.clone(), address, operation_id: None }
+    }
+
+    /// Looks up a group by its [id](crate::reply::Changed::group_id).
+    ///
+    /// Once that group is deleted, its calls and reads fail with `not_found`, even if a new group has its name.
+    pub async fn group_by_id(&self, id: u64) -> Result<Group> {
+        #[derive(Deserialize)]
+        struct Reply {
+            group: String,
+        }
+
+        let reply: Reply = self.connection.ask(Method::GET, &self.address.path_of_group_id(id)?, None).await?;
+        let mut group = self.group(reply.group);
+        group.address.id = Some(id);
+        Ok(group)
     }
 
     /// Starts a search of all partitions. Nothing is sent until its first result is asked for.

@@ -22,9 +22,16 @@ const HASH_CONTEXT: &str = "hash_context";
 pub struct View {
     pub(crate) winnow: Winnow,
     pub(crate) name: String,
+    pub(crate) operation_id: Option<u128>,
 }
 
 impl View {
+    /// Does what [`Group::with_operation_id`](crate::Group::with_operation_id) does, for one change of the view.
+    #[must_use]
+    pub fn with_operation_id(&self, id: u128) -> Self {
+        Self { operation_id: Some(id), ..self.clone() }
+    }
+
     /// Creates the view of `topic`, and its empty topic on the broker. The same again changes nothing.
     pub fn create(&self, topic: &str, filter: &Filter) -> ViewChange {
         ViewChange { view: self.clone(), body: filter.members().with("topic", topic), replaces: false }
@@ -71,7 +78,7 @@ impl View {
     }
 
     async fn apply(&self, method: Method, query: &str, body: Body) -> Result<Changed> {
-        Ok(self.winnow.connection.change(method, &(self.path()? + query), body).await?.into())
+        Ok(self.winnow.connection.change(method, &(self.path()? + query), body, self.operation_id).await?.into())
     }
 
     async fn definition(&self) -> Result<(Topic, Filter)> {

@@ -5,9 +5,6 @@
 
 use std::collections::{BTreeSet, VecDeque};
 
-/// A partition pauses at so many unfinished pages, so that one forgotten record can't take up ever more memory.
-pub(super) const OPEN_PAGES_MAX: usize = 1024;
-
 /// An offset, and the identity of the log in which it was read.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Mark {
@@ -35,8 +32,14 @@ impl AckTracker {
         self.done.as_ref()
     }
 
-    pub fn is_full(&self) -> bool {
-        self.pages.len() >= OPEN_PAGES_MAX
+    pub fn open_pages(&self) -> usize {
+        self.pages.len()
+    }
+
+    /// Returns the offset from which a new read misses no unfinished record, once a page was added.
+    pub fn first_not_done(&self) -> Option<u64> {
+        let after_done = self.done.as_ref().map(|done| done.offset.saturating_add(1));
+        after_done.or(self.pages.front().map(|page| page.first_offset))
     }
 
     /// Adds the next page. An empty one only extends the one before, so it takes no memory.

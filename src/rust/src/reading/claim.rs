@@ -8,7 +8,7 @@ use super::link::locked;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Standing {
     Held,
-    /// Another member is to get the partition, once the record in hand is finished and stored.
+    /// Another member is to get the partition, once the records in hand are finished and stored.
     Wanted,
     /// The member is leaving. What is finished is still stored, but nothing more can finish.
     Leaving,
@@ -19,12 +19,14 @@ pub(super) enum Standing {
 pub(super) struct Claim {
     pub member: u128,
     pub partition: u32,
+    /// True if the first answer to a heartbeat has granted it. Only then does a reader's start apply.
+    pub is_initial: bool,
     standing: Mutex<Standing>,
 }
 
 impl Claim {
-    pub fn new(member: u128, partition: u32) -> Self {
-        Self { member, partition, standing: Mutex::new(Standing::Held) }
+    pub fn new(member: u128, partition: u32, is_initial: bool) -> Self {
+        Self { member, partition, is_initial, standing: Mutex::new(Standing::Held) }
     }
 
     pub fn standing(&self) -> Standing {

@@ -10,11 +10,10 @@ use std::vec;
 
 use tokio::time::{Instant, sleep_until};
 
-use super::ack_tracker::OPEN_PAGES_MAX;
-use super::membership::{MemberOptions, Membership};
+use super::commit::{Commit, Committer};
+use super::member::Member;
 use super::options::Callback;
 use super::partition::IDLE_PAUSE;
-use super::poll_clock::PollClock;
 use super::progress::Progress;
 use super::rotation::{Rotation, Step};
 use super::stuck::{StuckPartition, StuckPartitions};
@@ -26,19 +25,6 @@ use crate::record::Record;
 
 /// A timeout may drop a handler a few times in a row. A record that comes this often has stopped the consumer.
 const DELIVERIES_TO_WARN: u64 = 10;
-
-/// When a [`Consumer`] stores the records that are done.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-#[non_exhaustive]
-pub enum Commit {
-    /// After each batch, before a partition moves, and when the consumer is closed.
-    #[default]
-    Batch,
-    /// After each record. The next one is handed out only then, so a crash repeats at most one.
-    Each,
-    /// Only in [`Consumer::commit`].
-    Manual,
-}
 
 /// Delivers each record of a group at least once, and in order within its partition.
 ///
@@ -78,11 +64,8 @@ pub enum Commit {
 #[derive(Debug)]
 pub struct Consumer {
     rotation: Rotation,
-    commit: Commit,
-    /// `None` if the partitions were assigned by hand.
-    member_options: Option<MemberOptions>,
-    membership: Option<Membership>,
-    clock: PollClock,
+    committer: Committer,
+    member: Member,
     stuck: StuckPartitions,
     batch: Option<Batch>,
     uncommitted: Uncommitted,
@@ -132,15 +115,13 @@ impl Consumer {
     pub(super) fn new(
         rotation: Rotation,
         commit: Commit,
-        member_options: Option<MemberOptions>,
+        member: Member,
         on_partition_error: Option<Callback<StuckPartition>>,
     ) -> Self {
         Self {
+            committer: Committer::new(commit, rotation.ledger.clone()),
             rotation,
-            commit,
-            member_options,
-            membership: None,
-            clock: PollClock::default(),
+            member,
             stuck: StuckPartitions::new(on_partition_error),
             batch: None,
             uncommitted: BTreeMap::new(),
@@ -160,13 +141,13 @@ impl Consumer {
     /// This method is cancel safe. Its requests go on in the background, and the next call takes their results. So a
     /// loop with a timeout makes progress, however short that is.
     pub async fn next(&mut self) -> Result<Delivery<'_>> {
-        let _reading = self.clock.begin_reading();
+        let _reading = self.member.clock.begin_reading();
         loop {
             match self.advance().await {
                 Ok(Some(batch)) => {
                     let batch = self.batch.insert(batch);
                     batch.count_delivery(self.rotation.link.address());
-                    return Ok(Delivery { batch, commit: self.commit, uncommitted: &mut self.uncommitted });
+                    return Ok(Delivery { batch, committer: &mut self.committer, uncommitted: &mut self.uncommitted });
                 }
                 Ok(None) => {}
                 Err(error) if error.is_retryable() => self.rests_until = Some(Instant::now() + back_off(&error, 1)),
@@ -220,10 +201,7 @@ impl Consumer {
     ///
     /// Dropping the future drops the consumer, which does the same in the background.
     pub async fn close(mut self) -> Result<()> {
-        match &mut self.membership {
-            Some(membership) => membership.leave().await,
-            None => self.rotation.ledger.store().await,
-        }
+        self.member.close(&self.rotation).await
     }
 
     /// Returns the batch if its next record may be handed out. Otherwise it takes one step towards that.
@@ -232,17 +210,13 @@ impl Consumer {
             sleep_until(instant).await;
             self.rests_until = None;
         }
-        self.follow_membership().await?;
+        self.member.follow(&mut self.rotation).await?;
         self.batch = self.batch.take().and_then(Batch::rest);
-        if self.batch.is_none() || self.commit == Commit::Each {
-            self.rotation.ledger.store().await?;
-        }
+        self.committer.store_due(self.batch.is_none()).await?;
         match &self.batch {
             None => self.read().await?,
             Some(batch) if !batch.progress.is_held() => {}
-            Some(_) if self.membership.as_ref().is_none_or(Membership::has_time_for_record) => {
-                return Ok(self.batch.take());
-            }
+            Some(_) if self.member.has_time_for_record() => return Ok(self.batch.take()),
             Some(_) => self.rotation.link.wake.notified().await,
         }
         Ok(None)
@@ -254,35 +228,20 @@ impl Consumer {
             && full.progress.is_held()
         {
             let detail = format!(
-                "Partition {} has {OPEN_PAGES_MAX} batches that aren't committed, which is the limit. A batch may be \
+                "Partition {} has {} batches that aren't committed, which is the limit. A batch may be \
                  one record. Call commit() more often.",
-                full.id()
+                full.id(),
+                self.rotation.link.open_pages_max
             );
             return Err(Error::refusal(ErrorCode::TooLarge, detail));
         }
         self.rotation.await_records();
-        match self.rotation.step().await? {
+        match self.rotation.step(|| true).await? {
             Step::Records(progress, records) => self.batch = Batch::new(progress, records.into_iter()),
             Step::Stuck(progress, error) => self.stuck.note(&progress, error, &self.rotation)?,
             Step::Setback { .. } | Step::Nothing => {}
         }
         Ok(())
-    }
-
-    /// Joins if the consumer is out of its group, and reads the partitions that it is given.
-    async fn follow_membership(&mut self) -> Result<()> {
-        let Some(options) = &self.member_options else {
-            return Ok(());
-        };
-        if let Some(membership) = self.membership.as_mut().filter(|membership| membership.is_ending()) {
-            let outcome = membership.leave().await;
-            self.membership = None;
-            outcome?;
-        }
-        let Rotation { link, ledger, .. } = &self.rotation;
-        let join = || Membership::join(link.clone(), options.clone(), ledger.clone(), self.clock.clone());
-        let membership = self.membership.get_or_insert_with(join);
-        membership.steer(&mut self.rotation).await
     }
 }
 
@@ -309,7 +268,7 @@ impl Drop for Consumer {
 #[must_use = "the record comes again unless you call done()"]
 pub struct Delivery<'a> {
     batch: &'a mut Batch,
-    commit: Commit,
+    committer: &'a mut Committer,
     uncommitted: &'a mut Uncommitted,
 }
 
@@ -320,12 +279,10 @@ impl Delivery<'_> {
     pub fn done(self) {
         let Batch { progress, current, is_current_done, later, .. } = self.batch;
         *is_current_done = true;
-        if self.commit == Commit::Manual {
+        if self.committer.mode == Commit::Manual {
             self.uncommitted.insert(progress.partition, (progress.clone(), current.offset));
-        } else if progress.finish(|acks| acks.finish(current.offset)).is_ok()
-            && (self.commit == Commit::Each || later.len() == 0)
-        {
-            progress.store_soon();
+        } else if progress.finish(|acks| acks.finish(current.offset)).is_ok() {
+            self.committer.note_done(later.len() == 0);
         }
     }
 }

@@ -3,7 +3,7 @@
 //! A fetch works on a copy of the cursor and changes nothing. So it can be aborted, or its page thrown away, and the
 //! next fetch gets the same records.
 
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 
 use serde_json::{Value, json};
 
@@ -13,13 +13,43 @@ use super::link::Link;
 use super::log_cut::is_cut;
 use super::scan_page::{ScanPage, WirePage};
 use crate::error::{Error, ErrorCode, Result};
-use crate::wire::Body;
+use crate::wire::{Body, instant_of};
+
+/// Where reading begins in each partition. The stored offset never goes back, wherever that is.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Start {
+    /// After the group's stored offset, or at the oldest record if it has none.
+    #[default]
+    Next,
+    /// At the oldest record that the log still has.
+    First,
+    /// At the newest record.
+    Last,
+    /// At this offset.
+    Offset(u64),
+    /// At the first record of this time or later.
+    Time(SystemTime),
+}
+
+impl Start {
+    fn to_json(self) -> Value {
+        match self {
+            Self::Next => json!("next"),
+            Self::First => json!("first"),
+            Self::Last => json!("last"),
+            Self::Offset(offset) => json!({ "offset": offset }),
+            Self::Time(time) => instant_of(time),
+        }
+    }
+}
 
 #[derive(Debug, Clone)]
 pub(super) struct Cursor {
+    pub start: Start,
     partition: u32,
     continuation: Option<String>,
-    /// `None` until the first progress: the read then starts after the group's stored offset.
+    /// `None` until the first progress: the read then begins at `start`.
     next_offset: Option<u64>,
     last_read: Option<Mark>,
     /// The record at which the last page has stopped. The group may skip it.
@@ -37,8 +67,8 @@ pub(super) enum Fetched {
 }
 
 impl Cursor {
-    pub fn new(partition: u32) -> Self {
-        Self { partition, continuation: None, next_offset: None, last_read: None, blocked_at: None }
+    pub fn new(partition: u32, start: Start) -> Self {
+        Self { start, partition, continuation: None, next_offset: None, last_read: None, blocked_at: None }
     }
 
     pub fn move_past(&mut self, page: &ScanPage) {
@@ -69,7 +99,7 @@ impl Cursor {
                 return Ok(cut);
             }
         }
-        self.scan(link, self.next_offset.map_or(json!("next"), |offset| json!({ "offset": offset }))).await
+        self.scan(link, self.next_offset.map_or(self.start, Start::Offset).to_json()).await
     }
 
     async fn pass_skipped(&mut self, link: &Link) -> Result<()> {

@@ -3,11 +3,11 @@
 //! No acknowledgment covers two selections of records. No page of a new policy is handed out or stored before the
 //! application has heard of that policy.
 
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
 use serde::Deserialize;
+use tokio::sync::watch;
 
-use super::link::locked;
 use super::options::Callback;
 use crate::address::GroupAddress;
 use crate::error::{Error, ErrorCode, Result};
@@ -77,7 +77,7 @@ impl PolicyChange {
 #[derive(Debug)]
 pub(super) struct Term {
     rejoins_by_itself: bool,
-    state: Mutex<TermState>,
+    state: watch::Sender<TermState>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -91,11 +91,16 @@ pub(super) enum TermState {
 
 impl Term {
     fn new(rejoins_by_itself: bool) -> Arc<Self> {
-        Arc::new(Self { rejoins_by_itself, state: Mutex::new(TermState::Current) })
+        Arc::new(Self { rejoins_by_itself, state: watch::Sender::new(TermState::Current) })
     }
 
     pub fn state(&self) -> TermState {
-        *locked(&self.state)
+        *self.state.borrow()
+    }
+
+    pub async fn ended(&self) {
+        // The sender is in `self`, so the channel stays open.
+        drop(self.state.subscribe().wait_for(|state| *state != TermState::Current).await);
     }
 
     /// Takes the news that the group has another policy now.
@@ -106,10 +111,11 @@ impl Term {
     }
 
     fn end(&self, how: TermState) {
-        let mut state = locked(&self.state);
-        if *state == TermState::Current {
-            *state = how;
-        }
+        self.state.send_modify(|state| {
+            if *state == TermState::Current {
+                *state = how;
+            }
+        });
     }
 }
 
@@ -160,6 +166,10 @@ impl Fence {
 
     /// Takes the policy of every page, and fails if the page must not be used.
     pub fn admit(&mut self, policy: &Policy, group: &GroupAddress) -> Result<()> {
+        if let Some(id) = group.id.filter(|&id| id != policy.group_id) {
+            let detail = format!("The group with the id {id} was deleted. {group} is now another group.");
+            return Err(Error::refusal(ErrorCode::NotFound, detail));
+        }
         if self.requires_filter && !policy.is_filtered() {
             let message = format!("Group {group} has no filter. Give it one, or leave out require_filter.");
             return Err(Error::PolicyChanged(message));

@@ -1,6 +1,7 @@
 //! What all parts of one reader or consumer share: the way to its group, and a signal that ends its wait.
 
 use std::collections::BTreeMap;
+use std::sync::atomic::AtomicBool;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -19,6 +20,10 @@ use crate::wire::Body;
 pub(super) struct Link {
     /// Notified by whatever may give the reading task something to do.
     pub wake: Notify,
+    /// A partition pauses at so many unfinished pages.
+    pub open_pages_max: usize,
+    /// True once a heartbeat of any stay has got an answer.
+    pub has_joined: AtomicBool,
     group: Group,
     path: String,
     /// The members of a scan that limit its page.
@@ -26,8 +31,9 @@ pub(super) struct Link {
 }
 
 impl Link {
-    pub fn new(group: Group, budgets: Body) -> Result<Self> {
-        Ok(Self { wake: Notify::new(), path: group.address.path()?, group, budgets })
+    pub fn new(group: Group, budgets: Body, open_pages_max: usize) -> Result<Self> {
+        let (wake, has_joined) = Default::default();
+        Ok(Self { wake, open_pages_max, has_joined, path: group.address.path()?, group, budgets })
     }
 
     pub fn address(&self) -> &GroupAddress {
@@ -44,7 +50,7 @@ impl Link {
 
     /// Makes one attempt. `members` must name the start. The service may take `wait` longer than usual to answer.
     pub async fn scan<T: DeserializeOwned>(&self, partition: u32, members: Body, wait: Duration) -> Result<T> {
-        let Group { connection, address } = &self.group;
+        let Group { connection, address, .. } = &self.group;
         let bound_at = connection.bound_at().get(&self.path).copied();
         let body = (address.topic.members())
             .with("v", 1)

@@ -1,11 +1,12 @@
-//! One stay of a consumer in its group.
+//! One stay of a consumer or a reader in its group.
 //!
-//! A task sends heartbeats and notes the answers in claims. The consumer acts on those between two records, so it never
-//! releases a partition whose record is in hand. The lease counts from when its heartbeat was sent, so it ends here
-//! before it ends in the service. However the stay ends, the task stores what is finished, and then leaves.
+//! A task sends heartbeats and notes the answers in claims. [`HandOver`] says who gives up the partitions that must
+//! move. The lease counts from when its heartbeat was sent, so it ends here before it ends in the service. However the
+//! stay ends, the task stores what is finished, and then leaves.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::future::pending;
+use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -20,7 +21,7 @@ use super::link::{Link, locked};
 use super::options::Callback;
 use super::poll_clock::PollClock;
 use super::progress::{Ledger, Progress};
-use super::rotation::Rotation;
+use super::rotation::{Rotation, Step};
 use super::task::joined;
 use crate::connection::{back_off, random_id};
 use crate::error::{Error, Result};
@@ -32,15 +33,25 @@ const HEARTBEATS_PER_LEASE: u32 = 8;
 /// The service shares no larger topic, and the work of following an answer grows with the square of its partitions.
 const PARTITIONS_MAX: usize = 4096;
 
-/// What all stays of a consumer have in common.
+/// When a member gives up a partition that another is to get.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum HandOver {
+    /// When a consumer asks for its next record, so never while one is in hand.
+    BetweenRecords,
+    /// In the background, once a reader's records are acknowledged and stored, or else after one lease.
+    WhenDrained,
+}
+
+/// What all stays of a member have in common.
 #[derive(Debug, Clone)]
 pub(super) struct MemberOptions {
+    pub hand_over: HandOver,
     pub lease: Duration,
     pub max_poll_interval: Option<Duration>,
     pub on_give_up: Option<Callback<[u32]>>,
 }
 
-/// The consumer's side of a stay. Dropping it ends the stay in the background.
+/// The program's side of a stay. Dropping it ends the stay in the background.
 #[derive(Debug)]
 pub(super) struct Membership {
     stay: Arc<Stay>,
@@ -52,6 +63,7 @@ pub(super) struct Membership {
 struct Stay {
     link: Arc<Link>,
     options: MemberOptions,
+    ledger: Ledger,
     member: u128,
     share: Mutex<Share>,
     /// Ends the pause before the next heartbeat.
@@ -66,6 +78,8 @@ struct Share {
     renewed_at: Option<Instant>,
     /// How many heartbeats got an answer. Only those bring or move a partition.
     answers: u64,
+    /// Why the last heartbeat has failed, and how many have failed since the lease ended.
+    failure: Option<(Error, u32)>,
     is_ending: bool,
 }
 
@@ -80,8 +94,8 @@ struct Assignment {
 impl Membership {
     pub fn join(link: Arc<Link>, options: MemberOptions, ledger: Ledger, clock: PollClock) -> Self {
         let (share, beat_now, ending) = Default::default();
-        let stay = Arc::new(Stay { link, options, member: random_id().max(1), share, beat_now, ending });
-        Self { task: tokio::spawn(StayTask(stay.clone()).run(ledger, clock)), stay, answers_followed: 0 }
+        let stay = Arc::new(Stay { link, options, ledger, member: random_id().max(1), share, beat_now, ending });
+        Self { task: tokio::spawn(StayTask(stay.clone()).run(clock)), stay, answers_followed: 0 }
     }
 
     pub fn is_ending(&self) -> bool {
@@ -91,6 +105,20 @@ impl Membership {
     /// Returns false once half of the lease is gone.
     pub fn has_time_for_record(&self) -> bool {
         self.stay.is_renewed_within(self.stay.options.lease / 2)
+    }
+
+    /// Returns true if the rotation has exactly the partitions that the member holds now.
+    pub fn is_followed(&self) -> bool {
+        let has_time = self.has_time_for_record();
+        let share = locked(&self.stay.share);
+        has_time && !share.is_ending && share.answers == self.answers_followed
+    }
+
+    /// Waits for the outcome of a heartbeat, or for another reason to look again. Cancel safe.
+    pub async fn await_heartbeat(&self) -> Step {
+        self.stay.link.wake.notified().await;
+        let failure = locked(&self.stay.share).failure.take();
+        failure.map_or(Step::Nothing, |(error, failures)| Step::Setback { error, failures })
     }
 
     /// Opens the partitions that the member has got, and hands over those that must move. Cancel safe.
@@ -103,13 +131,12 @@ impl Membership {
             (share.answers, Vec::from_iter(share.claims.values().cloned()))
         };
         for claim in claims {
-            let is_of_claim =
-                |progress: &Arc<Progress>| progress.claim.as_ref().is_some_and(|own| Arc::ptr_eq(own, &claim));
-            match (claim.standing(), rotation.ledger.get(claim.partition).filter(is_of_claim)) {
+            match (claim.standing(), rotation.ledger.get(&claim)) {
                 (Standing::Held, Some(_)) => {}
                 (Standing::Held, None) => rotation.open(claim.partition, Some(claim)),
+                (Standing::Wanted, _) if self.stay.options.hand_over == HandOver::WhenDrained => {}
                 (_, Some(progress)) => self.hand_over(&claim, &progress).await?,
-                (_, None) => self.release(&claim),
+                (_, None) => self.stay.release(&claim),
             }
         }
         rotation.close_lost();
@@ -121,19 +148,12 @@ impl Membership {
     async fn hand_over(&self, claim: &Arc<Claim>, progress: &Arc<Progress>) -> Result<()> {
         let stored = progress.store().await;
         if !stored.as_ref().is_err_and(Error::is_retryable) {
-            self.release(claim);
+            self.stay.release(claim);
         }
         match stored {
             Err(Error::PartitionLost { .. }) => Ok(()),
             stored => stored,
         }
-    }
-
-    /// Tells the service at once that the partition is free.
-    fn release(&self, claim: &Arc<Claim>) {
-        claim.weaken_to(Standing::Lost);
-        locked(&self.stay.share).claims.retain(|_, held| !Arc::ptr_eq(held, claim));
-        self.stay.beat_now.notify_one();
     }
 
     /// Ends the stay, and returns once the member has left. Cancel safe, but don't call it again after it returns.
@@ -153,8 +173,8 @@ impl Drop for Membership {
 struct StayTask(Arc<Stay>);
 
 impl StayTask {
-    async fn run(self, ledger: Ledger, clock: PollClock) -> Result<()> {
-        self.0.run(&ledger, &clock).await
+    async fn run(self, clock: PollClock) -> Result<()> {
+        self.0.run(&clock).await
     }
 }
 
@@ -166,7 +186,7 @@ impl Drop for StayTask {
 }
 
 impl Stay {
-    async fn run(&self, ledger: &Ledger, clock: &PollClock) -> Result<()> {
+    async fn run(self: &Arc<Self>, clock: &PollClock) -> Result<()> {
         let beating = async {
             let outcome = self.keep_beating().await;
             self.end();
@@ -179,7 +199,7 @@ impl Stay {
                 limit = self.poll_limit_reached(clock) => Some(limit),
             };
             self.end();
-            (exceeded, ledger.store().await)
+            (exceeded, self.ledger.store().await)
         };
         // A heartbeat that arrived after the leave would join the group again.
         let (beaten, (exceeded, stored)) = tokio::join!(beating, storing);
@@ -220,6 +240,20 @@ impl Stay {
         }
     }
 
+    async fn release_when_drained(self: Arc<Self>, claim: Arc<Claim>) {
+        if let Some(progress) = self.ledger.get(&claim) {
+            let _ = timeout(self.options.lease, progress.drain()).await;
+        }
+        self.release(&claim);
+    }
+
+    /// Tells the service at once that the partition is free.
+    fn release(&self, claim: &Arc<Claim>) {
+        claim.weaken_to(Standing::Lost);
+        locked(&self.share).claims.retain(|_, held| !Arc::ptr_eq(held, claim));
+        self.beat_now.notify_one();
+    }
+
     fn lose_all(&self) -> Vec<u32> {
         let claims = std::mem::take(&mut locked(&self.share).claims);
         claims.values().for_each(|claim| claim.weaken_to(Standing::Lost));
@@ -230,7 +264,7 @@ impl Stay {
         locked(&self.share).renewed_at.is_some_and(|renewed_at| renewed_at.elapsed() < time)
     }
 
-    async fn keep_beating(&self) -> Result<()> {
+    async fn keep_beating(self: &Arc<Self>) -> Result<()> {
         let lease = self.options.lease;
         let mut idleness = Idleness::Busy;
         let mut failures = 0_u32;
@@ -246,6 +280,8 @@ impl Stay {
                     let has_lease = self.is_renewed_within(lease);
                     failures = failures.saturating_add((!has_lease).into());
                     self.link.notices().retry(&error, failures);
+                    locked(&self.share).failure = Some((error.clone(), failures));
+                    self.link.wake.notify_one();
                     if has_lease { lease / HEARTBEATS_PER_LEASE } else { back_off(&error, failures) }
                 }
             };
@@ -254,7 +290,7 @@ impl Stay {
         Ok(())
     }
 
-    async fn beat(&self, sequence: u64) -> Result<Assignment> {
+    async fn beat(self: &Arc<Self>, sequence: u64) -> Result<Assignment> {
         let lease = self.options.lease;
         let held: Vec<u32> = locked(&self.share).claims.keys().copied().collect();
         // A holder gives up on a silent connection while its lease still has time for another attempt.
@@ -273,7 +309,7 @@ impl Stay {
         Ok(assignment)
     }
 
-    fn note(&self, assignment: &Assignment, sent_at: Instant) {
+    fn note(self: &Arc<Self>, assignment: &Assignment, sent_at: Instant) {
         let share = &mut *locked(&self.share);
         if share.is_ending {
             return;
@@ -283,12 +319,18 @@ impl Stay {
             self.beat_now.notify_one();
         }
         for claim in share.claims.values().filter(|claim| !assignment.partitions.contains(&claim.partition)) {
+            let is_news = claim.standing() == Standing::Held;
             claim.weaken_to(Standing::Wanted);
+            if is_news && self.options.hand_over == HandOver::WhenDrained {
+                tokio::spawn(self.clone().release_when_drained(claim.clone()));
+            }
         }
+        let is_initial = !self.link.has_joined.swap(true, Ordering::Relaxed);
         for &partition in &assignment.partitions {
-            share.claims.entry(partition).or_insert_with(|| Arc::new(Claim::new(self.member, partition)));
+            share.claims.entry(partition).or_insert_with(|| Arc::new(Claim::new(self.member, partition, is_initial)));
         }
         share.renewed_at = Some(sent_at);
+        share.failure = None;
         share.answers += 1;
         self.link.wake.notify_one();
     }

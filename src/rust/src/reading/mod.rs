@@ -6,11 +6,13 @@
 
 mod ack_tracker;
 mod claim;
+mod commit;
 mod consumer;
 mod cursor;
 mod fence;
 mod link;
 mod log_cut;
+mod member;
 mod membership;
 mod options;
 mod partition;
@@ -22,7 +24,9 @@ mod scan_page;
 mod stuck;
 mod task;
 
-pub use consumer::{Commit, Consumer, Delivery};
+pub use commit::Commit;
+pub use consumer::{Consumer, Delivery};
+pub use cursor::Start;
 pub use fence::{Policy, PolicyChange};
 pub use options::{ConsumerBuilder, ReaderBuilder};
 pub use reader::{Page, PendingRecord, Reader};

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-use super::cursor::{Cursor, Fetched};
+use super::cursor::{Cursor, Fetched, Start};
 use super::fence::{Fence, Term};
 use super::link::{Link, refused_field};
 use super::progress::Progress;
@@ -64,9 +64,9 @@ pub(super) struct Partition {
 }
 
 impl Partition {
-    pub fn new(progress: Arc<Progress>) -> Self {
+    pub fn new(progress: Arc<Progress>, start: Start) -> Self {
         Self {
-            cursor: Cursor::new(progress.partition),
+            cursor: Cursor::new(progress.partition, start),
             progress,
             position: Position::Behind,
             rests_until: Instant::now(),
@@ -77,6 +77,14 @@ impl Partition {
 
     pub fn id(&self) -> u32 {
         self.progress.partition
+    }
+
+    /// Returns where to go on after a rejoin. The stored offset may be far from a start that the program has chosen.
+    pub fn restart(&self) -> Start {
+        match self.cursor.start {
+            Start::Next => Start::Next,
+            chosen => self.progress.first_not_done().map_or(chosen, Start::Offset),
+        }
     }
 
     pub fn is_at_end(&self) -> bool {
@@ -96,7 +104,7 @@ impl Partition {
             self.position = Position::Behind;
         }
         if let Some(error) = self.blocked_by.take() {
-            return Task::spawn(async { Err(error) });
+            return self.store_before(Some(error));
         }
         let (cursor, link, term, stored) = (self.cursor.clone(), link.clone(), term.clone(), self.progress.stored());
         Task::spawn(async move { cursor.fetch(&link, &term, stored).await.map(Answer::Fetched) })
@@ -146,12 +154,16 @@ impl Partition {
             self.blocked_by = page.blocked_by;
             return Outcome::Records(page.records);
         }
-        // A record can be skipped only after everything before it is stored, so that comes before its error.
+        Outcome::Storing(self.store_before(page.blocked_by))
+    }
+
+    /// A record can be skipped only after everything before it is stored, so that comes before its error.
+    fn store_before(&self, blocked_by: Option<Error>) -> Task<Answer> {
         let progress = self.progress.clone();
-        Outcome::Storing(Task::spawn(async move {
+        Task::spawn(async move {
             progress.store().await?;
-            page.blocked_by.map_or(Ok(Answer::Stored), Err)
-        }))
+            blocked_by.map_or(Ok(Answer::Stored), Err)
+        })
     }
 
     fn report_missing(&self, page: &ScanPage, link: &Link) {

@@ -68,7 +68,11 @@ impl Progress {
     }
 
     pub fn is_full(&self) -> bool {
-        self.state.borrow().acks.is_full()
+        self.state.borrow().acks.open_pages() >= self.link.open_pages_max
+    }
+
+    pub fn first_not_done(&self) -> Option<u64> {
+        self.state.borrow().acks.first_not_done()
     }
 
     pub fn standing(&self) -> Standing {
@@ -95,7 +99,7 @@ impl Progress {
             TermState::Current if self.standing() >= Standing::Leaving => Err(self.lost()),
             TermState::Current => {
                 self.update(|state| {
-                    let was_full = state.acks.is_full();
+                    let was_full = state.acks.open_pages() >= self.link.open_pages_max;
                     finish(&mut state.acks);
                     if was_full {
                         self.link.wake.notify_one();
@@ -126,6 +130,16 @@ impl Progress {
             }
         }
         Ok(())
+    }
+
+    /// Returns when every record that was read is finished and stored, or never will be.
+    pub async fn drain(self: &Arc<Self>) {
+        let mut state = self.state.subscribe();
+        tokio::select! {
+            _ = state.wait_for(|state| state.acks.open_pages() == 0) => {}
+            () = self.term.ended() => {}
+        }
+        while self.store().await.is_err_and(|error| error.is_retryable()) {}
     }
 
     /// Stores without waiting. Outside a runtime, that is left to the next `store`.
@@ -236,8 +250,10 @@ impl Ledger {
         locked(&self.0).insert(progress.partition, progress);
     }
 
-    pub fn get(&self, partition: u32) -> Option<Arc<Progress>> {
-        locked(&self.0).get(&partition).cloned()
+    /// Returns the partition's progress, unless that belongs to another claim.
+    pub fn get(&self, claim: &Arc<Claim>) -> Option<Arc<Progress>> {
+        let progress = locked(&self.0).get(&claim.partition).cloned();
+        progress.filter(|progress| progress.claim.as_ref().is_some_and(|own| Arc::ptr_eq(own, claim)))
     }
 
     pub fn remove(&self, partition: u32) {

@@ -4,7 +4,8 @@ use std::ops::Deref;
 use std::sync::Arc;
 use std::{slice, vec};
 
-use super::ack_tracker::OPEN_PAGES_MAX;
+use super::member::Member;
+use super::membership::Membership;
 use super::progress::Progress;
 use super::rotation::{Rotation, Step};
 use crate::error::Result;
@@ -14,10 +15,11 @@ use crate::record::Record;
 /// The waits between so many attempts add up to about six seconds, as for any other call.
 const FAILURES_TO_RETURN: u32 = 6;
 
-/// Reads the partitions that it was given. Their records may be acknowledged in any order, and from any task.
+/// Reads the partitions that it was given, or its share if it has [joined](super::ReaderBuilder::join) its group. Their
+/// records may be acknowledged in any order, and from any task.
 ///
 /// The stored offset never moves past a record that wasn't acknowledged. Such a record comes again after a
-/// [`rejoin`](Self::rejoin), or in the next reader. A partition pauses while 1,024 of its pages aren't stored.
+/// [`rejoin`](Self::rejoin), or in the next reader.
 ///
 /// ```no_run
 /// # async fn ship(_: &winnow_client::Record) -> winnow_client::Result<()> { Ok(()) }
@@ -35,14 +37,15 @@ const FAILURES_TO_RETURN: u32 = 6;
 #[derive(Debug)]
 pub struct Reader {
     rotation: Rotation,
+    member: Member,
     /// True from a call of `next_page_or_end` until a call returns, so that a dropped call leaves its work behind.
     is_seeking_end: bool,
     has_warned_of_pause: bool,
 }
 
 impl Reader {
-    pub(super) fn new(rotation: Rotation) -> Self {
-        Self { rotation, is_seeking_end: false, has_warned_of_pause: false }
+    pub(super) fn new(rotation: Rotation, member: Member) -> Self {
+        Self { rotation, member, is_seeking_end: false, has_warned_of_pause: false }
     }
 
     /// Waits for the next records of one partition.
@@ -57,10 +60,12 @@ impl Reader {
     /// This method is cancel safe. Its requests go on in the background, and the next call takes their results. So a
     /// loop with a timeout makes progress, however short that is.
     pub async fn next_page(&mut self) -> Result<Page> {
+        let _reading = self.member.clock.begin_reading();
         self.is_seeking_end = false;
         loop {
-            match self.rotation.step().await? {
-                Step::Records(progress, records) => return Ok(self.page_of(progress, records)),
+            self.follow_group().await?;
+            match self.step().await? {
+                Step::Records(progress, records) => return Ok(Page::new(progress, records)),
                 Step::Stuck(_, error) => return Err(error),
                 Step::Setback { .. } | Step::Nothing => {}
             }
@@ -68,6 +73,8 @@ impl Reader {
     }
 
     /// Like [`next_page`](Self::next_page), but returns `None` once this call has found every partition at its end.
+    ///
+    /// For a member, those are the partitions that it holds now. While it has none, it waits.
     ///
     /// # Errors
     ///
@@ -78,6 +85,7 @@ impl Reader {
     ///
     /// This method is cancel safe. The next call goes on where a dropped one was.
     pub async fn next_page_or_end(&mut self) -> Result<Option<Page>> {
+        let _reading = self.member.clock.begin_reading();
         if !self.is_seeking_end {
             self.rotation.forget_ends();
             self.is_seeking_end = true;
@@ -88,11 +96,15 @@ impl Reader {
     }
 
     /// Goes on after the stored offsets with the group's current filter. Earlier records can't be acknowledged.
+    ///
+    /// A partition that began at a [`start`](super::ReaderBuilder::start) goes on at its first unacknowledged record.
     pub fn rejoin(&mut self) {
         self.rotation.rejoin();
     }
 
-    /// Ends reading, and waits until all that was acknowledged is stored. Other records can still be acknowledged.
+    /// Ends reading, and waits until all that was acknowledged is stored.
+    ///
+    /// A member then leaves its group. Any other reader's records can still be acknowledged.
     ///
     /// # Errors
     ///
@@ -101,32 +113,54 @@ impl Reader {
     /// # Cancel safety
     ///
     /// This method is cancel safe. Once it was polled, storing goes on in the background.
-    pub async fn close(self) -> Result<()> {
-        self.rotation.ledger.store().await
+    pub async fn close(mut self) -> Result<()> {
+        self.member.close(&self.rotation).await
     }
 
     async fn seek_end(&mut self) -> Result<Option<Page>> {
-        while !self.rotation.is_at_end() {
-            match self.rotation.step().await? {
-                Step::Records(progress, records) => return Ok(Some(self.page_of(progress, records))),
+        loop {
+            self.follow_group().await?;
+            if self.rotation.is_at_end() && self.member.membership.as_ref().is_none_or(Membership::is_followed) {
+                return Ok(None);
+            }
+            match self.step().await? {
+                Step::Records(progress, records) => return Ok(Some(Page::new(progress, records))),
                 Step::Stuck(_, error) | Step::Setback { error, failures: FAILURES_TO_RETURN.. } => return Err(error),
                 Step::Setback { .. } | Step::Nothing => {}
             }
         }
-        Ok(None)
     }
 
-    fn page_of(&mut self, progress: Arc<Progress>, records: Vec<Record>) -> Page {
-        if progress.is_full() && !self.has_warned_of_pause {
+    /// If an earlier stay couldn't store its progress for the moment, those records come again.
+    async fn follow_group(&mut self) -> Result<()> {
+        loop {
+            match self.member.follow(&mut self.rotation).await {
+                Err(error) if error.is_retryable() => {}
+                outcome => return outcome,
+            }
+        }
+    }
+
+    async fn step(&mut self) -> Result<Step> {
+        self.warn_of_pause();
+        match &self.member.membership {
+            Some(membership) if !membership.has_time_for_record() => Ok(membership.await_heartbeat().await),
+            _ => self.rotation.step(|| self.member.has_time_for_record()).await,
+        }
+    }
+
+    fn warn_of_pause(&mut self) {
+        if !self.has_warned_of_pause
+            && let Some(full) = self.rotation.partitions().find(|partition| partition.progress.is_full())
+        {
             self.has_warned_of_pause = true;
             warn(format_args!(
-                "Partition {} of {} pauses, because a record from {OPEN_PAGES_MAX} pages ago isn't acknowledged.",
-                progress.partition,
-                self.rotation.link.address()
+                "Partition {} of {} pauses until its oldest page is acknowledged, because max_unacked_pages is {}.",
+                full.id(),
+                self.rotation.link.address(),
+                self.rotation.link.open_pages_max
             ));
         }
-        let records = records.into_iter().map(|record| PendingRecord { record, progress: progress.clone() });
-        Page { records: records.collect(), progress }
     }
 }
 
@@ -139,6 +173,11 @@ pub struct Page {
 }
 
 impl Page {
+    fn new(progress: Arc<Progress>, records: Vec<Record>) -> Self {
+        let records = records.into_iter().map(|record| PendingRecord { record, progress: progress.clone() });
+        Self { records: records.collect(), progress }
+    }
+
     /// Returns the id of the records' partition.
     pub fn partition(&self) -> u32 {
         self.progress.partition
@@ -199,8 +238,9 @@ impl PendingRecord {
     ///
     /// # Errors
     ///
-    /// [`Error::StaleRecord`](crate::Error::StaleRecord) after [`Reader::rejoin`]. If the offset can't be stored, the
-    /// record stays marked, and the next acknowledgment tries again.
+    /// [`Error::StaleRecord`](crate::Error::StaleRecord) after [`Reader::rejoin`], and
+    /// [`Error::PartitionLost`](crate::Error::PartitionLost) once a member has given up the partition. If the offset
+    /// can't be stored, the record stays marked, and the next acknowledgment tries again.
     ///
     /// # Cancel safety
     ///

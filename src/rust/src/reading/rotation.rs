@@ -13,6 +13,7 @@ use serde_json::json;
 use tokio::time::{Instant, sleep_until};
 
 use super::claim::{Claim, Standing};
+use super::cursor::Start;
 use super::fence::Fence;
 use super::link::Link;
 use super::partition::{Answer, IDLE_PAUSE, Outcome, Partition, Position};
@@ -54,31 +55,35 @@ pub(super) struct Rotation {
     pub link: Arc<Link>,
     pub ledger: Ledger,
     fence: Fence,
+    start: Start,
     /// The first has the next turn.
     partitions: VecDeque<Partition>,
     request: Option<Request>,
 }
 
 impl Rotation {
-    pub fn new(link: Link, fence: Fence) -> Self {
-        Self { link: Arc::new(link), ledger: Ledger::default(), fence, partitions: VecDeque::new(), request: None }
+    pub fn new(link: Link, fence: Fence, start: Start) -> Self {
+        let (ledger, partitions, request) = Default::default();
+        Self { link: Arc::new(link), ledger, fence, start, partitions, request }
     }
 
     pub fn partitions(&self) -> impl Iterator<Item = &Partition> {
         self.partitions.iter()
     }
 
-    /// Returns true if every partition was at its end when it was last read.
+    /// Returns true if it keeps some partitions, and each was at its end when it was last read.
     pub fn is_at_end(&self) -> bool {
-        self.request.is_none() && !self.fence.is_outdated() && self.partitions().all(Partition::is_at_end)
+        let mut kept = self.partitions().filter(|partition| partition.progress.standing() == Standing::Held).peekable();
+        self.request.is_none() && !self.fence.is_outdated() && kept.peek().is_some() && kept.all(Partition::is_at_end)
     }
 
-    /// Starts to read a partition after the group's stored offset.
+    /// Starts to read a partition. One that a member gets later begins after the group's stored offset.
     pub fn open(&mut self, id: u32, claim: Option<Arc<Claim>>) {
         self.close(id);
+        let start = if claim.as_ref().is_none_or(|claim| claim.is_initial) { self.start } else { Start::Next };
         let progress = Progress::new(self.link.clone(), self.fence.term().clone(), id, claim);
         self.ledger.insert(progress.clone());
-        self.partitions.push_back(Partition::new(progress));
+        self.partitions.push_back(Partition::new(progress, start));
     }
 
     pub fn close_lost(&mut self) {
@@ -95,7 +100,7 @@ impl Rotation {
         self.ledger.remove(id);
     }
 
-    /// Starts again at the stored offsets, with whatever policy the group has.
+    /// Starts again, with whatever policy the group has.
     pub fn rejoin(&mut self) {
         self.fence.abandon();
         self.reopen(Duration::ZERO);
@@ -136,7 +141,9 @@ impl Rotation {
     }
 
     /// Returns when a request has ended, or when [`Link::wake`] asks the caller to look at its state.
-    pub async fn step(&mut self) -> Result<Step> {
+    ///
+    /// An answer is thrown away unless `is_welcome` holds when it arrives. Its records are then read again.
+    pub async fn step(&mut self, is_welcome: impl Fn() -> bool) -> Result<Step> {
         if self.fence.is_outdated() {
             self.fence.succeed();
             // A replica that lags may serve the old policy again. Its records must not repeat at full speed.
@@ -146,18 +153,18 @@ impl Rotation {
         tokio::select! {
             biased;
             () = link.wake.notified() => Ok(Step::Nothing),
-            step = self.next_answer() => step,
+            step = self.next_answer(is_welcome) => step,
         }
     }
 
-    async fn next_answer(&mut self) -> Result<Step> {
+    async fn next_answer(&mut self, is_welcome: impl Fn() -> bool) -> Result<Step> {
         loop {
             match &mut self.request {
                 None => self.request_next().await,
                 Some(Request::Partition(id, task)) => {
                     let (id, answer) = (*id, task.await);
                     self.request = None;
-                    return self.take(id, answer);
+                    return if is_welcome() { self.take(id, answer) } else { Ok(Step::Nothing) };
                 }
                 Some(Request::Waiting(task)) => {
                     // The reads that follow meet any trouble again.
@@ -206,8 +213,8 @@ impl Rotation {
         self.request = None;
         for partition in &mut self.partitions {
             let claim = partition.progress.claim.clone();
-            *partition =
-                Partition::new(Progress::new(self.link.clone(), self.fence.term().clone(), partition.id(), claim));
+            let progress = Progress::new(self.link.clone(), self.fence.term().clone(), partition.id(), claim);
+            *partition = Partition::new(progress, partition.restart());
             partition.rest(pause);
             self.ledger.insert(partition.progress.clone());
         }

@@ -74,6 +74,16 @@ impl Search {
         self.with("isolation", isolation.as_str())
     }
 
+    /// Gives the records that the filter rejects, in place of those that it selects.
+    pub fn invert(self) -> Self {
+        self.with("invert", true)
+    }
+
+    /// Writes the times of Avro and Protobuf records with all the decimals of their type.
+    pub fn pad_times(self) -> Self {
+        self.with("pad_times", true)
+    }
+
     /// Gives the newest matches first, in place of the oldest.
     pub fn newest_first(self) -> Self {
         self.with("order", "newest")

@@ -49,9 +49,32 @@ async fn every_call_can_be_spawned() {
         group.reset(0, ResetTo::Latest).await?;
         group.skip(0, 0).await?;
         group.status().await?;
+        topic.group_by_id(1).await?.revise(1, &filter).await?;
+        group.pause(group.revisions().await?[0].revision).await?;
+        let mut reader = group.reader([]).join().build()?;
+        reader.next_page().await?.ack().await?;
+        reader.next_page_or_end().await?;
+        reader.close().await?;
         view.change(&filter).await?;
         view.test(&record).await
     });
     task.abort();
     assert!(task.await.unwrap_err().is_cancelled());
+}
+
+#[tokio::test]
+async fn revisions_are_listed_across_pages_and_a_page_that_repeats_is_an_error() {
+    let revision = |number: u32| {
+        json!({
+            "filter_id": 7, "revision": number, "digest": "", "enabled": true, "created_at_micros": 1,
+            "dialect": "cel", "filter_text": "true", "beside": {},
+        })
+    };
+    let own = || ok(json!({ "revision": revision(1) }));
+    let page = |oldest, newest| ok(json!({ "revisions": Vec::from_iter((oldest..=newest).rev().map(revision)) }));
+    let mock = Mock::replying([own(), page(3, 202), page(1, 2), own(), page(3, 202), page(3, 202)]).await;
+    let group = mock.topic().group("g");
+    assert_eq!(group.revisions().await.unwrap().len(), 202);
+    assert!(mock.requests()[2].head.starts_with("GET /v1/filters/7/revisions?page_size=200&before_id=3 "));
+    assert!(matches!(group.revisions().await, Err(Error::Reply(_))));
 }

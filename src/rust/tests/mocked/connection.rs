@@ -110,6 +110,24 @@ async fn a_refusal_keeps_a_code_that_the_client_does_not_know_and_waits_at_most_
 }
 
 #[tokio::test]
+async fn a_date_in_retry_after_counts_from_the_date_of_the_reply_or_else_from_now() {
+    let sent = "date: Tue, 01 Jun 2021 10:00:00 GMT\r\n";
+    for (date, after, seconds) in [
+        (sent, "Tue, 01 Jun 2021 10:00:07 GMT", Some(7)),
+        (sent, "Tuesday, 01-Jun-21 10:00:08 GMT", Some(8)),
+        (sent, "Tue Jun  1 10:00:09 2021", Some(9)),
+        (sent, "soon", None),
+        ("", "Tue, 01 Jun 2021 10:00:07 GMT", Some(0)),
+        ("", "Fri, 31 Dec 9999 23:59:59 GMT", Some(60)),
+    ] {
+        let headers = format!("{date}retry-after: {after}\r\n");
+        let mock = Mock::replying([reply(403, &headers, problem("forbidden", false))]).await;
+        let error = mock.client().sources().await.unwrap_err();
+        assert_eq!(error.retry_after(), seconds.map(Duration::from_secs), "{after}");
+    }
+}
+
+#[tokio::test]
 async fn a_reply_that_is_not_the_services_is_an_error() {
     for body in ["", "<html>", "[]", "{}", r#"{"sources":7}"#, &"[".repeat(100_000)] {
         let mock = Mock::replying([ok(body)]).await;

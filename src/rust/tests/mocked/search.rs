@@ -210,3 +210,10 @@ async fn swapped_times_and_an_interval_that_would_be_rounded_are_refused() {
         assert!(matches!(search(&mock).count().every(interval).await, Err(Error::InvalidInput(_))));
     }
 }
+
+#[tokio::test]
+async fn a_search_asks_for_padded_times() {
+    let mock = Mock::replying([frames(&[end("end_of_range", 0)])]).await;
+    assert!(search(&mock).pad_times().matches().next().await.is_none());
+    assert_eq!(mock.requests()[0].body["pad_times"], true);
+}

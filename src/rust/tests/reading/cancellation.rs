@@ -61,7 +61,8 @@ fn assert_each_once_in_order(service: &StandIn, mut seen: Vec<Place>) {
 #[test]
 fn a_consumer_whose_calls_are_always_dropped_at_the_same_wait_gets_each_record_once() {
     run(async {
-        for commit in [Commit::Batch, Commit::Each, Commit::Manual] {
+        let interval = Commit::Interval(Duration::from_millis(20));
+        for commit in [Commit::Batch, Commit::Each, Commit::Manual, Commit::Polling, Commit::Every(3), interval] {
             for waits in 1..=6 {
                 let service = watched(&[8, 5]).await;
                 let mut consumer = service.group.consumer().commit(commit).batch_length(2).build().unwrap();
@@ -86,9 +87,10 @@ fn a_consumer_whose_calls_are_always_dropped_at_the_same_wait_gets_each_record_o
 #[test]
 fn a_reader_whose_calls_are_always_dropped_at_the_same_wait_gets_each_record_once() {
     run(async {
-        for waits in 1..=6 {
+        for (waits, joins) in (1..=6).flat_map(|waits| [(waits, false), (waits, true)]) {
             let service = watched(&[8, 5]).await;
-            let mut reader = service.group.reader([0, 1]).batch_length(2).build().unwrap();
+            let reader = if joins { service.group.reader([]).join() } else { service.group.reader([0, 1]) };
+            let mut reader = reader.batch_length(2).build().unwrap();
             let mut seen = Vec::new();
             loop {
                 let page = match dropped_at(waits, reader.next_page_or_end()).await.transpose().unwrap() {

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use serde_json::json;
 use tokio::time::{sleep, timeout};
-use winnow_client::{Commit, Consumer, Error, ErrorCode};
+use winnow_client::{Commit, Consumer, Error, ErrorCode, Start};
 
 use crate::stand_in::{Place, StandIn, place, problem, run, seconds};
 
@@ -41,6 +41,54 @@ fn each_commit_mode_stores_at_its_own_time() {
             stored.push(service.stored(0).filter(|&offset| offset > 0));
             assert_eq!(stored, expected, "{commit:?}");
         }
+    });
+}
+
+#[test]
+fn what_is_due_is_stored_while_the_program_is_busy() {
+    run(async {
+        for (commit, expected) in [
+            (Commit::Batch, [None, Some(2), Some(2), Some(5)]),
+            (Commit::Polling, [None, None, Some(2), Some(2)]),
+            (Commit::Every(3), [None, None, Some(4), Some(4)]),
+            (Commit::Interval(seconds(25)), [None, None, Some(4), Some(4)]),
+            (Commit::Interval(seconds(5)), [Some(1), Some(2), Some(4), Some(5)]),
+            (Commit::Interval(Duration::MAX), [None; 4]),
+        ] {
+            let service = StandIn::start(&[12]).await;
+            let mut consumer = service.group.consumer().commit(commit).batch_length(2).build().unwrap();
+            for expected in expected {
+                finish_next(&mut consumer).await;
+                sleep(seconds(10)).await;
+                assert_eq!(service.stored(0), expected, "{commit:?}");
+            }
+            consumer.close().await.unwrap();
+            assert_eq!(service.stored(0), Some(5), "{commit:?}");
+        }
+    });
+}
+
+#[test]
+fn a_commit_that_is_refused_at_the_end_of_an_interval_fails_the_next_read() {
+    run(async {
+        let service = StandIn::start(&[12]).await;
+        let mut consumer = service.group.consumer().commit(Commit::Interval(seconds(1))).build().unwrap();
+        service.state().refusals.insert("acks", problem("forbidden"));
+        finish_next(&mut consumer).await;
+        sleep(seconds(2)).await;
+        assert_eq!(consumer.next().await.unwrap_err().code(), ErrorCode::Forbidden);
+    });
+}
+
+#[test]
+fn all_before_a_broken_record_is_stored_before_its_error_so_that_it_can_be_skipped() {
+    run(async {
+        let service = StandIn::start(&[12]).await;
+        service.state().broken = Some((0, 2));
+        let mut consumer = service.group.consumer().partitions([0]).commit(Commit::Every(100)).build().unwrap();
+        finish_next(&mut consumer).await;
+        assert!(matches!(consumer.next().await, Err(Error::BlockedRecord { offset: 2, .. })));
+        assert_eq!(service.stored(0), Some(1));
     });
 }
 
@@ -244,6 +292,9 @@ fn options_that_cannot_work_are_refused() {
         let group = StandIn::start(&[]).await.group;
         for builder in [
             group.consumer().partitions([]),
+            group.consumer().start(Start::First),
+            group.consumer().commit(Commit::Every(0)),
+            group.consumer().commit(Commit::Interval(Duration::ZERO)),
             group.consumer().partitions([0]).lease(seconds(5)),
             group.consumer().partitions([0]).max_poll_interval(seconds(5)),
             group.consumer().lease(Duration::MAX),

@@ -2,5 +2,6 @@
 
 mod cancellation;
 mod consumer;
+mod joined;
 mod reader;
 mod stand_in;

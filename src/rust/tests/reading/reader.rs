@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 use tokio::task::JoinSet;
 use tokio::time::timeout;
-use winnow_client::{Error, ErrorCode, Page};
+use winnow_client::{Error, ErrorCode, Page, Start};
 
 use crate::stand_in::{StandIn, problem, run, seconds};
 
@@ -142,5 +142,51 @@ fn a_page_that_contradicts_itself_is_discarded_whole_and_read_again() {
         }
         service.state().tampering = Some(("frontier".to_owned(), json!(u64::MAX)));
         assert_eq!((offsets(&reader.next_page().await.unwrap()), service.stored(0)), (vec![3, 5], Some(2)));
+    });
+}
+
+#[test]
+fn a_partition_pauses_at_the_chosen_number_of_unacknowledged_pages() {
+    run(async {
+        let service = StandIn::start(&[9]).await;
+        let mut reader = service.group.reader([0]).batch_length(1).max_unacked_pages(1).build().unwrap();
+        reader.next_page().await.unwrap().ack().await.unwrap();
+        let open = reader.next_page().await.unwrap();
+        assert!(service.warnings().is_empty());
+        assert!(timeout(seconds(5), reader.next_page()).await.is_err());
+        open.ack().await.unwrap();
+        assert_eq!(offsets(&reader.next_page().await.unwrap()), [3]);
+    });
+}
+
+#[test]
+fn a_reader_with_a_start_rejoins_only_when_told_and_at_its_first_unacknowledged_record() {
+    run(async {
+        let service = StandIn::start(&[9]).await;
+        service.state().stored.insert(0, 8);
+        let mut reader = service.group.reader([0]).start(Start::Offset(3)).build().unwrap();
+        reader.next_page().await.unwrap()[0].ack().await.unwrap();
+        service.state().policy_generation = 1;
+        assert!(matches!(reader.next_page().await, Err(Error::PolicyChanged(_))));
+        reader.rejoin();
+        assert_eq!(offsets(&reader.next_page().await.unwrap()), [5, 6, 8]);
+    });
+}
+
+#[test]
+fn options_that_contradict_each_other_or_are_out_of_range_are_refused() {
+    run(async {
+        let group = StandIn::start(&[]).await.group;
+        for builder in [
+            group.reader([]),
+            group.reader([0]).join(),
+            group.reader([0]).lease(seconds(5)),
+            group.reader([]).join().lease(seconds(301)),
+            group.reader([0]).max_unacked_pages(0),
+            group.reader([0]).start(Start::Last).auto_rejoin(true),
+            group.reader([0]).start(Start::Last).on_rejoin(|_| {}),
+        ] {
+            assert!(matches!(builder.clone().build(), Err(Error::InvalidInput(_))), "{builder:?}");
+        }
     });
 }

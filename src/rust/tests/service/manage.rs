@@ -3,7 +3,7 @@ use std::time::{Duration, UNIX_EPOCH};
 
 use serde_json::{Value, json};
 use winnow_client::reply::{Truth, ViewState};
-use winnow_client::{ErrorCode, Filter, HeaderValue, ResetTo, TestRecord, Verdict, cel};
+use winnow_client::{ErrorCode, Filter, HeaderValue, ResetTo, Start, TestRecord, Verdict, cel};
 
 use crate::{all, on_kafka, stored, winnow};
 
@@ -24,6 +24,71 @@ async fn a_group_is_created_changed_released_and_deleted() {
     assert_eq!(group.release().await.unwrap().binding, None);
     group.delete().await.unwrap();
     assert_eq!(group.status().await.unwrap_err().code(), ErrorCode::NotFound);
+}
+
+#[tokio::test]
+async fn a_filter_is_revised_paused_resumed_and_deleted() {
+    let group = stored("orders").group("revised");
+    group.create(&Filter::cel("n > 7")).await.unwrap();
+    let draft =
+        group.revise(1, &Filter::cel("n > 8").option("fault_policy", "drop").option("registry", "data")).await.unwrap();
+    assert_eq!(group.revise(1, &Filter::cel("n > 6")).await.unwrap_err().code(), ErrorCode::Conflict);
+    assert_eq!(group.status().await.unwrap().binding.unwrap().revision, 1);
+    assert_eq!(group.change(&draft.filter()).await.unwrap().binding.unwrap().revision, 2);
+
+    group.pause(2).await.unwrap();
+    let revisions = group.revisions().await.unwrap();
+    assert_eq!(Vec::from_iter(revisions.iter().map(|one| (one.revision, one.is_enabled))), [(2, false), (1, true)]);
+    assert!(group.resume(2).await.unwrap().is_enabled);
+
+    assert_eq!(group.delete_filter().await.unwrap().binding, None);
+    assert_eq!(group.revisions().await.unwrap_err().code(), ErrorCode::NotFound);
+}
+
+#[tokio::test]
+async fn a_change_that_is_repeated_with_its_operation_id_is_not_applied_again() {
+    let (group, filter) = (stored("orders").group("once"), Filter::cel("n > 7"));
+    let once = group.with_operation_id(u128::MAX);
+    let created = once.create(&filter).await.unwrap();
+    group.release().await.unwrap();
+    assert_eq!(once.create(&filter).await.unwrap().catalog_position, created.catalog_position);
+    assert_eq!(group.status().await.unwrap().binding, None);
+    assert_eq!(once.delete().await.unwrap_err().code(), ErrorCode::Conflict);
+    assert_eq!(group.with_operation_id(0).delete().await.unwrap_err().code(), ErrorCode::InvalidRequest);
+
+    let view = winnow().view("rust-once").with_operation_id(1);
+    assert_eq!(view.create("rust-users", &Filter::cel("true")).await.unwrap().group_id, None);
+    assert_eq!(view.delete().await.unwrap_err().code(), ErrorCode::Conflict);
+}
+
+#[tokio::test]
+async fn an_id_never_reaches_a_later_group_of_the_same_name() {
+    let named = stored("orders").group("reborn");
+    let id = named.create(&Filter::cel("n > 7")).await.unwrap().group_id.unwrap();
+    let group = stored("orders").group_by_id(id).await.unwrap();
+    assert_eq!(group.status().await.unwrap().group_id, id);
+    assert_eq!(group.reader([0]).build().unwrap().next_page().await.unwrap()[0].offset, 8);
+    group.delete().await.unwrap();
+    named.create_unfiltered().await.unwrap();
+    assert_eq!(group.delete().await.unwrap_err().code(), ErrorCode::NotFound);
+    assert_eq!(group.reader([0]).build().unwrap().next_page().await.unwrap_err().code(), ErrorCode::NotFound);
+}
+
+#[tokio::test]
+async fn a_reader_begins_at_its_start_and_examines_as_much_as_it_may() {
+    let group = stored("orders").group("started");
+    group.create(&Filter::cel("n != 1")).await.unwrap();
+    group.reset(0, ResetTo::Offset(5)).await.unwrap();
+    for (start, expected) in [
+        (Start::Next, &[5, 6, 7][..]),
+        (Start::First, &[0, 2]),
+        (Start::Last, &[9]),
+        (Start::Offset(1), &[2, 3]),
+        (Start::Time(UNIX_EPOCH), &[0, 2]),
+    ] {
+        let page = group.reader([0]).start(start).max_examined(3).build().unwrap().next_page().await.unwrap();
+        assert_eq!(Vec::from_iter(page.iter().map(|record| record.offset)), expected, "{start:?}");
+    }
 }
 
 #[tokio::test]

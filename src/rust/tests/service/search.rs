@@ -142,3 +142,9 @@ async fn a_search_of_several_topics_names_each() {
     places.sort();
     assert_eq!(places, [("long".to_owned(), 0), ("orders".to_owned(), 0), ("orders".to_owned(), 1)]);
 }
+
+#[tokio::test]
+async fn an_inverted_search_gives_what_the_filter_rejects() {
+    let search = stored("orders").search(&Filter::cel("n > 1")).partitions([0]);
+    assert_eq!(offsets(search.invert().pad_times()).await, [0, 1]);
+}
