@@ -99,7 +99,7 @@ class SqlCatalog implements Catalog {
       write: (work) => this.#write(work),
     };
     this.progress = new SqlGroupProgress(guarded, nowMicros);
-    this.topicNotes = sqlTopicNotes(guarded);
+    this.topicNotes = sqlTopicNotes(guarded, nowMicros);
     this.starts = new SqlGroupStarts(guarded, nowMicros);
     this.#outcomes = new OutcomeCache(settings.outcomes_cached);
   }

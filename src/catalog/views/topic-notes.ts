@@ -25,9 +25,9 @@ const ADD_NOTE = 'INSERT INTO view_commits (topic_id, kafka_group, offsets) VALU
 const DROP_NOTE = `DELETE FROM view_commits ${AS_BEFORE}`;
 
 /** A broker creates a topic within seconds. An older note is from a replica that died, and must not hide a warning. */
-const CREATION_MS_MAX = 120_000;
+const CREATION_MICROS_MAX = 120_000_000;
 
-export function sqlTopicNotes(database: Pick<Database, 'read' | 'write'>): TopicNotes {
+export function sqlTopicNotes(database: Pick<Database, 'read' | 'write'>, nowMicros: () => number): TopicNotes {
   return {
     async takeOverOf(topicId) {
       const [row] = await database.read((sql) =>
@@ -47,13 +47,13 @@ export function sqlTopicNotes(database: Pick<Database, 'read' | 'write'>): Topic
       await database.write((sql) => sql.run(`${ADD_ORIGIN} ${ifNoted}`, originKey(topicId), origin));
     },
     async noteCreation(name) {
-      const note = [creationKey(name), crypto.randomUUID(), String(Date.now())];
+      const note = [creationKey(name), crypto.randomUUID(), String(nowMicros())];
       await database.write((sql) => sql.run(ADD_NOTE, ...note));
       return () => database.write((sql) => sql.run(DROP_NOTE, ...note));
     },
     async isBeingCreated(name) {
       const rows = await database.read((sql) => rowsIn(sql, SELECT_GROUPS, [creationKey(name)]));
-      return rows.some((row) => Date.now() - Number(row['offsets']) < CREATION_MS_MAX);
+      return rows.some((row) => nowMicros() - Number(row['offsets']) < CREATION_MICROS_MAX);
     },
     historyOf: (topicIds) =>
       database.read(async (sql) => {

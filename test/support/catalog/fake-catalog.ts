@@ -45,7 +45,7 @@ export function revisionOf(more: Partial<Revision> = {}, entry: object = { filte
 
 export class FakeCatalog implements Catalog {
   readonly progress = new SqlGroupProgress({ read: unasked, write: unasked }, unasked);
-  readonly topicNotes = sqlTopicNotes({ read: unasked, write: unasked });
+  readonly topicNotes = sqlTopicNotes({ read: unasked, write: unasked }, () => 0);
   readonly starts = new SqlGroupStarts({ read: unasked, write: unasked }, unasked);
   /** Where it stands; every change by a test raises it. */
   at = 1;
