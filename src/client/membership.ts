@@ -130,7 +130,7 @@ export class Membership {
     const { timer } = this.connection;
     while (!this.isOver) {
       const nowMs = timer.nowMs();
-      const sinceMs = Math.min(nowMs, this.readEndedAtMs, ...this.inHand.values());
+      const sinceMs = earliest([nowMs, this.readEndedAtMs, ...this.inHand.values()]);
       const leftMs = sinceMs + ms - nowMs;
       if (leftMs > 0) await timer.sleep(leftMs, this.watching.signal);
       else this.givingUp = this.giveUp(onGiveUp).catch((error: unknown) => this.fail(error));
@@ -177,7 +177,7 @@ export class Membership {
         waitMs = this.hasLease ? this.leaseMs / HEARTBEATS_PER_LEASE : backOffMs(++failures, error);
         this.connection.noteRetry(error, failures);
       }
-      const untilDueMs = Math.min(...this.dueAtMs.values()) - timer.nowMs();
+      const untilDueMs = earliest([...this.dueAtMs.values()]) - timer.nowMs();
       await timer.sleep(Math.min(waitMs, Math.max(untilDueMs, 0)), this.waking.signal);
       this.handOver();
     }
@@ -259,4 +259,8 @@ export class Membership {
     const silenceMs = route === 'heartbeat' && this.held.size === 0 ? this.leaseMs : this.leaseMs / 2;
     return this.connection.ask<T>({ method: 'POST', path, body: { member: this.member, ...body }, silenceMs });
   }
+}
+
+function earliest(timesMs: readonly number[]): number {
+  return timesMs.reduce((first, atMs) => Math.min(first, atMs), Number.POSITIVE_INFINITY);
 }

@@ -125,9 +125,7 @@ describe.concurrent.each(CASTS)('the $client $role', (cast) => {
   });
 });
 
-const WITH_ADMIN = CLIENTS.filter((client) => (process.env.WITH_ADMIN ?? 'TypeScript').includes(client));
-
-describe.concurrent.each(WITH_ADMIN)("a group's filter in %s", (client) => {
+describe.concurrent.each(CLIENTS)("a group's filter in %s", (client) => {
   it('goes from its creation to its deletion, and two joined readers miss no record although one dies', async () => {
     const scene = new Scene(stage, { client, role: 'reader' }, ['a0 b1', 'b0']);
     const admin = scene.start({ role: 'admin' });
