@@ -151,7 +151,7 @@ export async function startService(config: Config, options: ServiceOptions): Pro
     // A misspelt path makes a new catalog, and the listener would pass every view on as an empty topic.
     if ((await catalog.position()) === 0)
       options.log[config.kafka ? 'warn' : 'info'](
-        { file: file || undefined },
+        { code: 'catalog_new', file: file || undefined },
         'the catalog is new, and has no views or filters',
       );
     const service = await startWithCatalog(config, { ...options, catalog }, renewals);

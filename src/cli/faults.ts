@@ -28,7 +28,11 @@ export const GROUP_ADVISER: Adviser = (fault) => groupAdvice([fault]).join(' ');
 
 export const HIDING_CODECS = 'Fields can be hidden only in JSON, Avro and Protobuf.';
 
-export const TOO_LARGE_DECODED = 'the record matches, but is too large to show once it is decoded';
+export const TOO_LARGE_DECODED: NamedFault = {
+  reason: 'too_large',
+  cause: 'too_large_decoded',
+  detail: 'the record matches, but is too large to show once it is decoded',
+};
 
 /** Finds a field of the key, or the decoded key, in an expression. A method such as `record.key.size()` is neither. */
 const DECODES_KEY = /\brecord\.key(\[|\.\w+\b(?!\())|\bdecoded\(record\.key/;
@@ -39,25 +43,25 @@ const CALL = /\b(?!has\()\w+\(/;
 /** Advises the options that a command without a service lacks. Only CEL can do without a codec and a list of ids. */
 export function localAdviser(filter: GivenFilter, deps: LocalDeps): Adviser {
   return (fault) => {
-    if (fault.detail === TOO_LARGE_DECODED) return 'To count such matches without decoding them, give -c.';
+    if (fault.cause === TOO_LARGE_DECODED.cause) return 'To count such matches without decoding them, give -c.';
     if (fault.reason === 'too_large')
       return 'For a large payload, raise WINNOW_LIMITS_MAX_PAYLOAD_BYTES. If the filter needs too much work, simplify it.';
     const cause = causeOf(fault);
-    if (cause === 'notLookedUp' || cause === 'encrypted' || cause === 'key' || cause === 'reader')
+    if (cause === 'not_looked_up' || cause === 'encrypted' || cause === 'key_schema' || cause === 'reader_schema')
       return SERVICE_ADVISER(fault);
-    if (cause === 'notInGlue' || cause === 'notOfGlue') return SERVICE_ADVISER(fault);
+    if (cause === 'not_in_glue' || cause === 'not_of_glue') return SERVICE_ADVISER(fault);
     if (filter.dialect !== EXPRESSION_DIALECT) return SERVICE_ADVISER(fault);
     if (cause === 'glue')
       return 'For Avro or Protobuf from Glue, give --schema-registry glue://REGION, and leave out --codec and --schema-ref.';
     const changes = schemaChanges(fault, filter, deps);
-    if (cause === 'noRegistry' && changes === '' && deps.registry === undefined && hasRegistry(deps))
+    if (cause === 'no_registry' && changes === '' && deps.registry === undefined && hasRegistry(deps))
       return 'This input has no schema registry. Add its cluster to [registries], or search it alone with --schema-registry URL.';
-    // If fields are hidden, a fault has only its detail.
-    const namesSchema = schemaText(fault) !== '' || cause === 'noRegistry';
+    // If fields are hidden, a fault doesn't name its schema.
+    const namesSchema = schemaText(fault) !== '' || cause === 'no_registry';
     switch (fault.reason) {
       case 'malformed':
         // The detail names the codec that would fit.
-        if (hidesFields(filter) && /use the codec (text|cbor|msgpack)/.test(fault.detail ?? '')) return HIDING_CODECS;
+        if (hidesFields(filter) && (cause === 'other_codec' || cause === 'plain_text')) return HIDING_CODECS;
         return namesSchema && changes !== '' ? `For Avro or Protobuf, ${changes}.` : '';
       case 'type_mismatch': {
         const advice = CALL.test(filter.filter_text) ? SERVICE_ADVISER(fault) : OTHER_TYPE_ADVICE;

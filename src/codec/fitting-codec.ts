@@ -1,7 +1,7 @@
 /** Guesses the codec of a payload that a filter can't read, for the detail of its fault. */
 import { type CodecName, type PlainCodec, takesSchemas } from '../core/codecs.js';
 import { DEPTH_MAX } from '../core/limits/limits.js';
-import { MISREAD_WORDS } from '../core/record/fault-advice.js';
+import type { Diagnosis } from '../core/record/diagnosis.js';
 import { isGlueFrame } from '../core/record/glue-frame.js';
 import { isUtf8 } from '../core/utf8.js';
 import { plainDecoder } from './codecs.js';
@@ -16,9 +16,10 @@ const OBJECT_CODECS: readonly (readonly [PlainCodec, string])[] = [
 const JSON_LINES_ADVICE = String.raw`the payload has several lines of JSON: use the codec text (--codec text), as in payload.trim().split("\n").exists(row, json(row).id == 7)`;
 
 /** Returns the advice for a filter that has `codec`, or undefined if the payload looks like nothing else. */
-export function fittingCodec(payload: Uint8Array, codec: CodecName): string | undefined {
+export function fittingCodec(payload: Uint8Array, codec: CodecName): Diagnosis | undefined {
   if (isGlueFrame(payload, 0, payload.length)) {
-    return `the payload begins like a frame of ${MISREAD_WORDS.glue}'s schema registry; for Avro or Protobuf, give glue://REGION as the schema registry, and use cel with the codec auto and no schema_refs`;
+    const detail = `the payload begins like a frame of AWS Glue's schema registry; for Avro or Protobuf, give glue://REGION as the schema registry, and use cel with the codec auto and no schema_refs`;
+    return { detail, cause: 'glue' };
   }
   const own = codec === 'auto' ? 'json' : codec;
   for (const [other, title] of OBJECT_CODECS) {
@@ -26,18 +27,20 @@ export function fittingCodec(payload: Uint8Array, codec: CodecName): string | un
     const decoded = plainDecoder(other)(payload, { maxPayloadBytes: payload.length, maxDepth: DEPTH_MAX });
     // With `json`, a topic's Avro or Protobuf records would fail instead.
     const fitting = other === 'json' && takesSchemas(codec) ? 'auto' : other;
-    if (decoded.ok && decoded.value instanceof Map) return `the payload is ${title}: use the codec ${fitting}`;
+    const cause = other === 'json' ? 'auto_codec' : 'other_codec';
+    if (decoded.ok && decoded.value instanceof Map)
+      return { detail: `the payload is ${title}: use the codec ${fitting}`, cause };
   }
-  if (hasJsonLines(payload)) return JSON_LINES_ADVICE;
+  if (hasJsonLines(payload)) return { detail: JSON_LINES_ADVICE, cause: 'other_codec' };
   const start = Buffer.from(payload.subarray(0, 64)).toString('latin1');
   if (payload.length === 0 || /^\s*[{[]/.test(start)) return undefined;
   const hasControls = payload.some((byte) => byte < 0x09 || (byte > 0x0d && byte < 0x1b));
   // A quote is also how Avro begins a text of 17 bytes, and Protobuf its field 4.
   if (!hasControls && /^\s*"/.test(start)) return undefined;
-  if (!hasControls && isUtf8(payload, 0, payload.length)) return 'if all payloads are plain text, use the codec text';
-  return own === 'json'
-    ? 'if the payload is Avro or Protobuf, use that codec and list its one schema in schema_refs'
-    : undefined;
+  if (!hasControls && isUtf8(payload, 0, payload.length))
+    return { detail: 'if all payloads are plain text, use the codec text', cause: 'plain_text' };
+  const detail = 'if the payload is Avro or Protobuf, use that codec and list its one schema in schema_refs';
+  return own === 'json' ? { detail, cause: 'other_format' } : undefined;
 }
 
 /** True if the first line is a whole object, and the next begins another. */

@@ -1,4 +1,5 @@
 /** What the obvious evaluator needs to decode the payloads and keys of one filter. */
+import type { Diagnosis } from '../core/record/diagnosis.js';
 import type { DescribePath } from './schema-shape.js';
 import type { EncryptedFields, SchemaFinder } from './schema-source.js';
 import type { PayloadDecoder, SchemaFamily } from './value.js';
@@ -26,10 +27,10 @@ export interface RecordDecoders {
   /** The schemas of payloads, as the filter's reader schema sees them. */
   readonly ofPayloads: SchemaFinder<SchemaDecoder>;
   readonly ofKeys: SchemaFinder<SchemaDecoder>;
-  /** Returns what a compressed payload or key holds, or words about why it can't be unpacked. */
-  readonly unpack?: (payload: Uint8Array, maxPayloadBytes: number, isKey?: boolean) => Uint8Array | string;
-  /** Returns words about the codec that would fit a payload that can't be read. */
-  readonly advise?: (payload: Uint8Array) => string | undefined;
+  /** Returns what a compressed payload or key holds, or why it can't be unpacked. */
+  readonly unpack?: (payload: Uint8Array, maxPayloadBytes: number, isKey?: boolean) => Uint8Array | Diagnosis;
+  /** Names the codec that would fit a payload that can't be read. */
+  readonly advise?: (payload: Uint8Array) => Diagnosis | undefined;
 }
 
 /** There are two short forms: one decoder for all payloads, or one for each schema id. */

@@ -3,6 +3,7 @@
  * it. These are plain data, because they are sent from the main thread to the workers.
  */
 import { bytesDigest } from '../core/digest.js';
+import type { Cause } from '../core/record/diagnosis.js';
 import { GLUE_NAME_START } from '../core/record/glue-frame.js';
 import type { Reason } from '../core/record/verdict.js';
 
@@ -126,6 +127,7 @@ export interface SchemaAnswers {
     readonly schema: RegistrySchema | null;
     /** Why the registry's schema can't be used, as a sentence. `schema` is then null. */
     readonly problem?: string;
+    readonly cause?: Cause | undefined;
   }[];
   /** True if so many names were unknown that no more are asked for now. A new name then counts as unknown. */
   readonly isFlooded: boolean;
@@ -173,8 +175,7 @@ export interface FoundSchema<Schema> {
   readonly jsonSchema?: JsonSchemaTexts;
   /** Why the schema can't be used, in whole sentences. */
   readonly mistake?: string;
-  /** True if the mistake is only that the filter's reader schema can't read this schema. */
-  readonly misfitsReader?: boolean;
+  readonly cause?: Cause | undefined;
   /** Set if some fields of its records are ciphertext. */
   readonly encryption?: Encryption<Schema>;
 }

@@ -1,5 +1,6 @@
 /** The values that every codec decodes to (docs/contract/codecs.md §2). The obvious evaluator works on these. */
 import type { SchemaCodec } from '../core/codecs.js';
+import type { Diagnosis } from '../core/record/diagnosis.js';
 import { Meaning } from '../core/record/meaning.js';
 import type { Reason } from '../core/record/verdict.js';
 import type { PackedParts } from './schema-source.js';
@@ -56,7 +57,7 @@ export function childOf(value: Value | undefined, step: string | number): Value 
  */
 export type Decoded =
   | { readonly ok: true; readonly value: Value; readonly packed?: PackedParts | undefined }
-  | { readonly ok: false; readonly reason: Reason; readonly detail?: string };
+  | ({ readonly ok: false; readonly reason: Reason } & Partial<Diagnosis>);
 
 /** Decodes a whole payload; reasons are `too_large`, `too_deep`, `malformed`, in the codec's order of checks. */
 export type PayloadDecoder = (payload: Uint8Array, limits: DecoderLimits) => Decoded;

@@ -13,7 +13,7 @@
 import type { SchemaName } from '../codec/schema-source.js';
 import type { DecoderLimits, NameRules } from '../codec/walker.js';
 import { type CodecName, needsSchema, takesSchemas } from '../core/codecs.js';
-import { MISREAD_WORDS } from '../core/record/fault-advice.js';
+import type { Diagnosis } from '../core/record/diagnosis.js';
 import { binaryIdEnd } from '../core/record/key-window.js';
 import type { Path } from '../core/record/path.js';
 import type { Truth } from '../core/record/truth.js';
@@ -288,9 +288,9 @@ export function isKeyFault(reason: Reason, name: SchemaName | undefined, hasRegi
   return reason === SCHEMA_PENDING || reason === TOO_LARGE || reason === TOO_DEEP;
 }
 
-/** The fault of a compressed key that can't be unpacked, given the words about why. Nobody knows what it holds. */
-export function packedKeyFault(why: string): Reason {
-  return why.includes(MISREAD_WORDS.compressed) ? TOO_LARGE : MALFORMED;
+/** The fault of a compressed key that can't be unpacked. Nobody knows what it holds. */
+export function packedKeyFault({ cause }: Diagnosis): Reason {
+  return cause === 'compressed' ? TOO_LARGE : MALFORMED;
 }
 
 /**

@@ -1,5 +1,6 @@
 /** Asks a registry that has Confluent's HTTP API. */
 import type { SchemaName } from '../codec/schema-source.js';
+import type { Diagnosis } from '../core/record/diagnosis.js';
 import { CONTEXT_PREFIX, fetchLatest, fetchSchema } from './fetch-schema.js';
 import { type Fetch, isGlueName, type RegistryApi } from './registry-api.js';
 import { getJson, type RegistryConnection } from './request.js';
@@ -42,9 +43,11 @@ export class ConfluentApi implements RegistryApi {
       .map((subject) => subject.replace(CONTEXT_PREFIX, ''));
   }
 
-  whyUnknown(name: SchemaName): string | undefined {
+  whyUnknown(name: SchemaName): Diagnosis | undefined {
     if (!isGlueName(name)) return undefined;
-    return `Schema ${name} is one of AWS Glue, but the schema registry is of another kind. Set it to glue://REGION.`;
+    return {
+      detail: `Schema ${name} is one of AWS Glue, but the schema registry is of another kind. Set it to glue://REGION.`,
+    };
   }
 
   /** The list is empty if the registry lacks the route. */

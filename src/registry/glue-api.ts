@@ -8,6 +8,7 @@
 import type { RegistrySchema, SchemaName } from '../codec/schema-source.js';
 import type { GlueSettings } from '../config/glue-url.js';
 import { refuse } from '../core/error-codes.js';
+import type { Diagnosis } from '../core/record/diagnosis.js';
 import { GLUE_NAME_START } from '../core/record/glue-frame.js';
 import { checkedType, contentOf } from './fetch-schema.js';
 import { getSchemaVersion } from './glue-request.js';
@@ -76,13 +77,18 @@ export class GlueApi implements RegistryApi {
     return [registry === this.#settings.registry ? `${schema}-value` : OF_OTHER_REGISTRY];
   }
 
-  whyUnknown(name: SchemaName): string {
+  whyUnknown(name: SchemaName): Diagnosis {
     if (!isGlueName(name))
-      return `Schema ${name} is named as in Confluent's registry or Apicurio, but the schema registry is AWS Glue.`;
-    return (
-      `Glue has no schema ${name} in ${this.#settings.region}. ` +
-      "An id holds only in its own region and account, so check that both are the producer's."
-    );
+      return {
+        cause: 'not_of_glue',
+        detail: `Schema ${name} is named as in Confluent's registry or Apicurio, but the schema registry is AWS Glue.`,
+      };
+    return {
+      cause: 'not_in_glue',
+      detail:
+        `Glue has no schema ${name} in ${this.#settings.region}. ` +
+        "An id holds only in its own region and account, so check that both are the producer's.",
+    };
   }
 
   async #withId(name: SchemaName): Promise<ReplyBody | undefined> {

@@ -5,6 +5,7 @@
  * `unavailable` if asking again may help, and another one if a schema can't be used.
  */
 import type { RegistrySchema, SchemaName } from '../codec/schema-source.js';
+import type { Diagnosis } from '../core/record/diagnosis.js';
 import { GLUE_NAME_START } from '../core/record/glue-frame.js';
 
 export type Fetch = Promise<RegistrySchema | undefined>;
@@ -20,7 +21,7 @@ export interface RegistryApi {
   /** The subjects that a schema is registered under, without their context. They tell whose schema it is. */
   subjects(name: SchemaName): Promise<string[]>;
   /** A sentence on why there is no schema of this name, if there is more to say than that. It sends no request. */
-  whyUnknown(name: SchemaName): string | undefined;
+  whyUnknown(name: SchemaName): Diagnosis | undefined;
 }
 
 export function isGlueName(name: SchemaName): name is `${typeof GLUE_NAME_START}${string}` {

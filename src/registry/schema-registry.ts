@@ -21,6 +21,7 @@ import {
   REGISTRY_SPARE_MISSES_OF_ALL,
   REGISTRY_SPARE_MISSES_PER_ASKER,
 } from '../core/limits/registry-limits.js';
+import type { Diagnosis } from '../core/record/diagnosis.js';
 import { ConfluentApi } from './confluent-api.js';
 import { EarlierVersions } from './earlier-versions.js';
 import { GlueApi } from './glue-api.js';
@@ -112,7 +113,7 @@ export class SchemaRegistry {
   }
 
   /** Returns a sentence on why the registry has no schema of this name, if there is more to say than that. */
-  whyUnknown(name: SchemaName): string | undefined {
+  whyUnknown(name: SchemaName): Diagnosis | undefined {
     return this.api.whyUnknown(name);
   }
 
@@ -149,8 +150,8 @@ export class SchemaRegistry {
   }
 
   private unknown(name: SchemaName): Answer {
-    const problem = this.whyUnknown(name);
-    return { name, schema: null, ...(problem !== undefined && { problem }) };
+    const why = this.whyUnknown(name);
+    return { name, schema: null, ...(why && { problem: why.detail, cause: why.cause }) };
   }
 
   /** Returns the budget that would pay for a miss, if one has room. */

@@ -88,7 +88,7 @@ export class PartRewriter {
     const { record, maxPayloadBytes, isKey } = this.setting;
     const { bytes, payloadStart, payloadEnd, headersStart, headersEnd, marks, entry } = record;
     const plain = unpackPayload(bytes.subarray(start, end), maxPayloadBytes, isKey);
-    if (typeof plain === 'string') throw new RewriteFault(packedKeyFault(plain), plain);
+    if ('detail' in plain) throw new RewriteFault(packedKeyFault(plain), plain.detail);
     const whole = isKey ? plain : Buffer.concat([plain, bytes.subarray(headersStart, headersEnd)]);
     this.wasUnpacked = true;
     record.begin(whole, 0, plain.length, plain.length, whole.length, marks, entry);

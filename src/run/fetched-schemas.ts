@@ -150,7 +150,7 @@ export class FetchedSchemas {
 
   private async listed(id: number, filters: readonly FilterTextSpec[]): Promise<SchemaSpec | undefined> {
     const schema = await this.registry.lookUp(id);
-    const why = schema === undefined ? this.registry.whyUnknown(id) : undefined;
+    const why = schema === undefined ? this.registry.whyUnknown(id)?.detail : undefined;
     if (why !== undefined)
       refuse('invalid_request', `${why} Leave the id out, or add it to the schema folder.`, { given: id });
     if (schema?.source === null && filters.some((filter) => needsSourceOf(filter, id)))

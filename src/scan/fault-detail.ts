@@ -5,14 +5,15 @@
 import { fittingCodec } from '../codec/fitting-codec.js';
 import type { SchemaName } from '../codec/schema-source.js';
 import { Refusal } from '../core/error-codes.js';
-import { CAUSE_WORDS, maySkip, MISREAD_WORDS } from '../core/record/fault-advice.js';
-import { wasNotLookedUp } from '../core/record/not-looked-up.js';
+import type { Cause } from '../core/record/diagnosis.js';
+import { maySkip, schemaMembers } from '../core/record/fault-advice.js';
 import { MALFORMED } from '../core/record/verdict.js';
 import type { EvaluationLimits, LoweredFilter } from '../filter/ir.js';
 import { faultCauseOf } from '../filter/oracle/fault-cause.js';
 import { type EvaluatedRecord, type RecordValues, readRecord } from '../filter/oracle/record-values.js';
 import type { RecordPart } from '../rewrite/field-rule.js';
 import type { Frame } from '../segment/frame.js';
+import type { PageFault } from '../wire/page.js';
 import type { SliceControl } from './control.js';
 import { sharedDecoders } from './compile/payload-decoders.js';
 import type { SeenSchemas } from './compile/schema-cache.js';
@@ -26,8 +27,18 @@ const NAME_BYTES_MAX = 1024;
 
 /** What is wrong with a record, and the schema that it names. */
 export interface FaultFacts {
-  readonly detail?: string;
-  readonly schema?: SchemaName;
+  readonly detail?: string | undefined;
+  readonly cause?: Cause | undefined;
+  readonly schema?: SchemaName | undefined;
+}
+
+/** Returns the facts as a reply carries them. */
+export function faultMembers({
+  detail,
+  cause,
+  schema,
+}: FaultFacts): Pick<PageFault, 'detail' | 'cause' | 'schema_id' | 'schema_guid'> {
+  return { ...(detail && { detail }), ...(cause && { cause }), ...schemaMembers(schema) };
 }
 
 /** `part` is where the fault is, if the filter's rewriter has found it. The filter itself may not read that. */
@@ -53,12 +64,13 @@ export function faultFacts(
     decodersOf ??= sharedDecoders(schemas);
     try {
       const reading = readRecord(filter, decodersOf(filter), last.record, limits);
-      const { detail: found, schema } = faultCauseOf(reading, part);
-      const details = found !== undefined && (!isLarge || holdsForWhole(found)) ? [found] : [];
+      const found = faultCauseOf(reading, part);
+      const { detail, cause, schema } = found;
+      if (detail === undefined) return { schema };
+      const facts: FaultFacts = !isLarge || holdsForWhole(cause, reading!) ? found : { schema };
       // Only the detail of a small payload under CEL has said so already.
-      const isUntold = found !== undefined && schema === undefined && (isLarge || filter.findsSchemas !== true);
-      if (isUntold && isOfOtherFormat(reading!, filter, last.record)) details.push(MISREAD_WORDS.otherFormat);
-      return { ...(details.length > 0 && { detail: details.join('; ') }), ...(schema !== undefined && { schema }) };
+      const isUntold = schema === undefined && (isLarge || filter.findsSchemas !== true);
+      return isUntold && isOfOtherFormat(reading!, filter, last.record) ? withOtherFormat(facts) : facts;
     } catch (thrown) {
       // A payload with too many values for the plain decoder is still just a fault.
       if (thrown instanceof Refusal) return {};
@@ -68,15 +80,24 @@ export function faultFacts(
 }
 
 /** True if a detail that comes from the start of a payload is true of all of it. */
-function holdsForWhole(detail: string): boolean {
-  return (
-    wasNotLookedUp({ detail }) ||
-    [CAUSE_WORDS.encrypted, MISREAD_WORDS.noRegistry].some((words) => detail.includes(words))
-  );
+function holdsForWhole(cause: Cause | undefined, reading: RecordValues): boolean {
+  return cause === 'not_looked_up' || cause === 'encrypted' || (cause === 'no_registry' && isMalformed(reading));
+}
+
+function isMalformed({ decoded }: RecordValues): boolean {
+  return decoded?.ok === false && decoded.reason === MALFORMED;
+}
+
+function withOtherFormat({ detail, cause }: FaultFacts): FaultFacts {
+  const guess = 'the payload seems to be in another format';
+  return {
+    detail: detail === undefined ? guess : `${detail}; ${guess}`,
+    cause: cause === 'compressed' ? cause : 'other_format',
+  };
 }
 
 /** True if a malformed payload looks like one of another codec. Nobody must be told to drop such records. */
-function isOfOtherFormat({ datum }: RecordValues, { codec }: LoweredFilter, { payload }: EvaluatedRecord): boolean {
-  if (payload === null || datum?.decoded.ok !== false || datum.decoded.reason !== MALFORMED) return false;
-  return !maySkip({ reason: 'malformed', detail: fittingCodec(payload, codec) });
+function isOfOtherFormat(reading: RecordValues, { codec }: LoweredFilter, { payload }: EvaluatedRecord): boolean {
+  if (payload === null || !isMalformed(reading)) return false;
+  return !maySkip({ reason: 'malformed', cause: fittingCodec(payload, codec)?.cause });
 }

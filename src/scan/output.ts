@@ -122,7 +122,9 @@ export class Output {
     if (!this.isMatch) return this.factsOf(lowered, this.bytes, this.stored);
     const { part, detail } = rewriter!;
     const own = detail === undefined ? {} : { detail: part === 'key' ? `in the key, ${detail}` : detail };
-    return this.reason === NOT_REWRITABLE ? own : { ...own, ...this.factsOf(lowered, this.bytes, this.stored, part) };
+    if (this.reason === NOT_REWRITABLE) return own;
+    const facts = this.factsOf(lowered, this.bytes, this.stored, part);
+    return facts.detail === undefined ? { ...facts, ...own } : facts;
   }
 
   private decide(outcome: Outcome, bytes: Uint8Array, frame: Frame): Fate {
@@ -146,12 +148,12 @@ export class Output {
     return fate;
   }
 
-  /** A search passes its faults in order to report them. It gets their place, and their detail as the payload. */
+  /** A search passes its faults in order to report them. It gets their place, and their `Diagnosis` as a JSON payload. */
   private leaveAsStandIn(): void {
     this.standIns += 1;
     const isExplained = this.reason === NOT_REWRITABLE || this.standIns <= EXPLAINED_STAND_INS_MAX;
-    const { detail = '' } = isExplained ? this.facts() : {};
-    faultWriter.writeStandIn(this.bytes, this.stored, detail);
+    const { detail, cause } = isExplained ? this.facts() : {};
+    faultWriter.writeStandIn(this.bytes, this.stored, detail === undefined ? '' : JSON.stringify({ detail, cause }));
     this.leaveAs(faultWriter.out.bytes, faultWriter.frame);
   }
 

@@ -2,7 +2,7 @@
 import { type Inflate, inflateSync } from 'node:zlib';
 import { UNPACKED_PAYLOAD_BYTES_MAX } from '../core/limits/limits.js';
 import { compressedStart, type Compression, compressionOf } from '../core/record/compression.js';
-import { MISREAD_WORDS } from '../core/record/fault-advice.js';
+import type { Diagnosis } from '../core/record/diagnosis.js';
 import { GLUE_HEAD_BYTES, GLUE_PLAIN, isGlueFrame } from '../core/record/glue-frame.js';
 import type { FrameFault } from './frame.js';
 import { unpackRecords } from './kafka/codecs.js';
@@ -32,16 +32,18 @@ export function unpackedSoFar(): number {
 }
 
 /**
- * Takes a payload that `compressionOf` recognises. Returns new bytes, with the prefix if it has one, or else the reason
- * in words. Glue's frame becomes a plain one. With `isKey`, the bytes after its zlib stay: they may be a window.
+ * Takes a payload that `compressionOf` recognises. Returns new bytes, with the prefix if it has one, or else why it
+ * can't. The cause is then `compressed`, unless the bytes are damaged. Glue's frame becomes a plain one. With `isKey`,
+ * the bytes after its zlib stay: they may be a window.
  */
-export function unpackPayload(payload: Uint8Array, maxPayloadBytes: number, isKey = false): Uint8Array | string {
+export function unpackPayload(payload: Uint8Array, maxPayloadBytes: number, isKey = false): Uint8Array | Diagnosis {
   const name = compressionOf(payload, 0, payload.length)!;
   const codec = KAFKA_CODECS[name];
   const isGlue = name === "Glue's zlib" && isGlueFrame(payload, 0, payload.length);
   const part = isKey ? 'the frame' : 'the payload';
-  const compressed = `${part} ${MISREAD_WORDS.compressed} ${name}`;
-  if (codec === undefined && name !== 'zlib' && !isGlue) return `${compressed}, which Winnow can't unpack`;
+  const compressed = `${part} is compressed with ${name}`;
+  if (codec === undefined && name !== 'zlib' && !isGlue)
+    return { detail: `${compressed}, which Winnow can't unpack`, cause: 'compressed' };
   const start = isGlue ? GLUE_HEAD_BYTES : compressedStart(payload, 0, payload.length);
   const bytesMax = Math.min(maxPayloadBytes, UNPACKED_PAYLOAD_BYTES_MAX);
   const fault =
@@ -50,8 +52,9 @@ export function unpackPayload(payload: Uint8Array, maxPayloadBytes: number, isKe
       : unpackRecords(codec, payload, start, payload.length, bytesMax - start, unpacked);
   if (fault === '') unpackedTotal += unpacked.end - unpacked.start;
   else unpackedTotal += fault === 'unpacked_size' ? Math.ceil(bytesMax * UNDECODED_SHARE) : payload.length;
-  if (fault === 'unpacked_size') return `${compressed}, and unpacks to over ${bytesMax} bytes`;
-  if (fault !== '') return `${part} begins like ${name}, but is damaged or cut off`;
+  if (fault === 'unpacked_size')
+    return { detail: `${compressed}, and unpacks to over ${bytesMax} bytes`, cause: 'compressed' };
+  if (fault !== '') return { detail: `${part} begins like ${name}, but is damaged or cut off` };
   const whole = Buffer.concat([payload.subarray(0, start), unpacked.bytes.subarray(unpacked.start, unpacked.end)]);
   if (isGlue) whole[1] = GLUE_PLAIN;
   return whole;

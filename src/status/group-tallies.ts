@@ -123,12 +123,13 @@ export class GroupTallies {
   withFacts(group: GroupKey, fault: GroupFault): GroupFault {
     const met = this.#faults.get(keyOf(group, fault.partition_id));
     if (met?.offset !== fault.offset || met.reason !== fault.reason) return fault;
-    const { schema_id, schema_guid, detail } = met;
+    const { schema_id, schema_guid, detail, cause } = met;
     return {
       ...fault,
       ...(schema_id === undefined ? {} : { schema_id }),
       ...(schema_guid === undefined ? {} : { schema_guid }),
       ...(detail === undefined ? {} : { detail }),
+      ...(cause === undefined ? {} : { cause }),
     };
   }
 

@@ -10,7 +10,7 @@ import { DEPTH_CEILING } from '../core/limits/limits.js';
 import { PREVIEW_EXAMINED_MAX, PREVIEW_RECORDS_MAX } from '../core/limits/service-limits.js';
 import { SEARCH_FRAMES } from './browse/search.js';
 import { JSON_SCHEMA_MEMBERS, VIEW_MEMBERS, WIDEN_MEMBER } from './filter-options.js';
-import { FAULT_SCHEMA_MEMBERS, FaultDetailSchema } from './page.js';
+import { FAULT_SCHEMA_MEMBERS, FaultCauseSchema, FaultDetailSchema } from './page.js';
 import { CLOSED, JsonValue, Uint53, words } from './primitives.js';
 import { FILTER_MEMBERS, SCHEMA_MEMBERS, SourceSchema } from './scan-request.js';
 import { FindingSchema, WARNINGS_MEMBER, WarningsSchema } from './warnings.js';
@@ -192,6 +192,7 @@ export const ExplanationSchema = Type.Object({
     Type.String({ description: 'Why the record could not be evaluated. Also set if a `reject` policy rejected it.' }),
   ),
   fault_detail: Type.Optional(FaultDetailSchema),
+  fault_cause: Type.Optional(FaultCauseSchema),
   ...FAULT_SCHEMA_MEMBERS,
   root: Type.Unsafe<ExplainNode>({
     type: 'object',

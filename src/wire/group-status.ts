@@ -3,7 +3,7 @@
  */
 import * as Type from 'typebox';
 import { GroupObjectSchema, RevisionSchema } from './catalog.js';
-import { FAULT_SCHEMA_MEMBERS, LeftOutSchema, UNVALIDATED_MEMBER } from './page.js';
+import { FAULT_SCHEMA_MEMBERS, FaultCauseSchema, LeftOutSchema, UNVALIDATED_MEMBER } from './page.js';
 import { Uint53, words } from './primitives.js';
 
 const Figure = (description: string) => Type.Optional(Type.Integer({ minimum: 0, description }));
@@ -21,6 +21,7 @@ const GroupFaultSchema = Type.Object(
     at_micros: Uint53,
     ...FAULT_SCHEMA_MEMBERS,
     detail: Type.Optional(Type.String({ description: 'Like the schema, known only to a replica that met the fault.' })),
+    cause: Type.Optional(FaultCauseSchema),
     other_views: Type.Optional(
       Type.Integer({
         minimum: 1,

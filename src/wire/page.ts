@@ -27,6 +27,10 @@ export const FaultDetailSchema = Type.String({
   description: 'What is wrong with the payload and where, such as `byte 21: expected , or }`. The wording may change.',
 });
 
+export const FaultCauseSchema = Type.String({
+  description: 'A stable code for what the detail says, such as `cut_off` or `no_registry`. More may be added.',
+});
+
 /** The schema that a record names, beside its fault. */
 export const FAULT_SCHEMA_MEMBERS = {
   schema_id: Type.Optional(Type.Integer({ minimum: 0, description: 'The id of the schema that the record names.' })),
@@ -62,6 +66,7 @@ export const PageFaultSchema = Type.Object({
   offset: Type.Optional(Uint53),
   reason: Type.String(),
   detail: Type.Optional(FaultDetailSchema),
+  cause: Type.Optional(FaultCauseSchema),
   ...FAULT_SCHEMA_MEMBERS,
   bytes: Type.Optional(Uint53),
   segment: Type.Optional(Uint53),

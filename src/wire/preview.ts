@@ -10,7 +10,7 @@ import { OFFSET_MAX, SEGMENTS_PER_SCAN_MAX } from '../core/limits/limits.js';
 import { PREVIEW_EXAMINED_MAX, PREVIEW_RECORDS_MAX, PREVIEW_TEXT_BYTES } from '../core/limits/service-limits.js';
 import { ExplanationSchema, SpanSchema } from './filter-request.js';
 import { STOP_NAMES } from '../core/stop-names.js';
-import { FAULT_SCHEMA_MEMBERS, FaultDetailSchema, LeftOutSchema, PageFaultSchema } from './page.js';
+import { FAULT_SCHEMA_MEMBERS, FaultCauseSchema, FaultDetailSchema, LeftOutSchema, PageFaultSchema } from './page.js';
 import { PagePolicySchema } from './policy.js';
 import { CLOSED, Uint53, Uint64Input, words } from './primitives.js';
 import {
@@ -195,6 +195,7 @@ export const PreviewRecordSchema = Type.Object({
     Type.String({ description: 'Why the record could not be evaluated. Also set if a `reject` policy rejected it.' }),
   ),
   fault_detail: Type.Optional(FaultDetailSchema),
+  fault_cause: Type.Optional(FaultCauseSchema),
   ...FAULT_SCHEMA_MEMBERS,
   payload_text: Type.Union([Type.String(), Type.Null()], {
     description: `The first ${PREVIEW_TEXT_BYTES} bytes of the payload, with U+FFFD for invalid UTF-8. Null for a tombstone.`,

@@ -205,9 +205,9 @@ async function outlineOfListener(
     const loginAdvice = logins_file
       ? "See the service's log. Give this command a certificate that kafka.logins_file lists, and no user. Add this URL: 'kafkas://HOST:PORT?ca=FILE&cert=FILE&key=FILE'"
       : "See the service's log. For TLS or a login, give this command the service's file with --config, and a private authority's certificate in NODE_EXTRA_CA_CERTS. Or give a URL with all of it: 'kafkas://USER:PASSWORD@HOST:PORT?sasl=MECHANISM&ca=FILE'";
-    const isClosed = outline.message.includes('ECONNREFUSED');
+    const isClosed = outline.kind === 'refused';
     const keysAdvice = "This command uses the AWS keys of its own environment, not the service's.";
-    const openAdvice = outline.message.includes('AWS keys') ? keysAdvice : loginAdvice;
+    const openAdvice = outline.kind === 'aws_keys' ? keysAdvice : loginAdvice;
     const advice = isClosed ? 'Start "winnow serve" with this configuration.' : openAdvice;
     const problem = `The listener ${outline.message}. ${advice}`;
     if (server_names === '' || address.host !== advertised_host) problems.push(problem);
@@ -250,13 +250,13 @@ function nodeProblem(fault: BrokerFault, nodeId: number, address: BrokerAddress,
 }
 
 /** For a listener with server names. Returns undefined unless the fault lies in DNS, the certificate or the port. */
-function nameProblem({ message }: BrokerFault, { host, port }: BrokerAddress, role: string): string | undefined {
+function nameProblem({ kind }: BrokerFault, { host, port }: BrokerAddress, role: string): string | undefined {
   const subject = `The host ${host} ${role}`;
-  if (/can't be reached: (ENOTFOUND|EAI_)/.test(message))
+  if (kind === 'unresolved')
     return `${subject} doesn't resolve. Add a DNS record that leads it to the listener or its balancer.`;
-  if (message.includes(`:${port}) has a certificate for another host`))
+  if (kind === 'other_host')
     return `${subject} isn't in the certificate. Add it to kafka.tls_cert, or change the setting and restart the service. A balancer must pass TLS through.`;
-  if (message.includes("can't be reached: ECONNREFUSED"))
+  if (kind === 'refused')
     return `${subject} refuses connections on port ${port}. Check that "winnow serve" runs. Behind a balancer, end kafka.server_names with the balancer's :PORT.`;
   return undefined;
 }

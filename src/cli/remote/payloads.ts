@@ -58,8 +58,8 @@ export class RemotePayloads extends Payloads {
   }
 
   override async faultOf(found: Undecoded, reason: string): Promise<NamedFault> {
-    const { problem, detail = problem?.detail, schema_id, schema_guid } = (found as Sent<SearchProblem>).frame;
-    return { reason, detail, ...schemaMembers(schema_id ?? schema_guid) };
+    const { problem, detail = problem?.detail, cause, schema_id, schema_guid } = (found as Sent<SearchProblem>).frame;
+    return { reason, detail, cause, ...schemaMembers(schema_id ?? schema_guid) };
   }
 
   override async decodingFault(found: Undecoded): Promise<NamedFault | undefined> {

@@ -157,7 +157,12 @@ export class Payloads {
   async decodingFault(found: Found): Promise<NamedFault | undefined> {
     const { decoded, name } = (await this.readingOf(found)).datum ?? {};
     if (decoded?.ok !== false) return undefined;
-    return { reason: REASON_NAMES[decoded.reason]!, detail: decoded.detail, ...schemaMembers(name) };
+    return {
+      reason: REASON_NAMES[decoded.reason]!,
+      detail: decoded.detail,
+      cause: decoded.cause,
+      ...schemaMembers(name),
+    };
   }
 
   protected readerOf({ broker }: Found): Reader {

@@ -3,7 +3,7 @@ import type { Logger } from '../../http/log.js';
 
 export function plainLog(say: (text: string) => void): Logger {
   const warn = (fields: object, message: string): void => {
-    if (!message.startsWith('the catalog is new')) say(loggedText({ ...fields }, message));
+    if (!('code' in fields && fields.code === 'catalog_new')) say(loggedText({ ...fields }, message));
   };
   return { debug: () => undefined, info: () => undefined, warn, error: warn };
 }

@@ -32,5 +32,10 @@ export function isLasting(cause: unknown): boolean {
 }
 
 function whyNotConnected(cause: unknown): string | undefined {
-  return NOT_CONNECTED.get((cause as { cause?: { code?: string } } | undefined)?.cause?.code ?? '');
+  return NOT_CONNECTED.get(socketCodeOf(cause) ?? '');
+}
+
+/** Such as `ECONNREFUSED`. */
+export function socketCodeOf(cause: unknown): string | undefined {
+  return (cause as { cause?: { code?: string } } | undefined)?.cause?.code;
 }

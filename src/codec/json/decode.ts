@@ -8,7 +8,7 @@
  * Invariants: the depth check runs before parsing and bounds recursion. Faults are returned, never thrown.
  */
 import { isUtf8 } from 'node:buffer';
-import { CUT_OFF_WORDS } from '../../core/record/fault-advice.js';
+import type { Cause, Diagnosis } from '../../core/record/diagnosis.js';
 import { MALFORMED, TOO_DEEP, TOO_LARGE } from '../../core/record/verdict.js';
 import { HeapBudget } from '../heap-budget.js';
 import type { Decoded, Value } from '../value.js';
@@ -17,19 +17,36 @@ import type { DecoderLimits } from '../walker.js';
 const utf8 = new TextDecoder('utf-8', { ignoreBOM: true });
 /** Made once, because a stack trace takes longer than decoding a short payload. */
 const NOT_JSON = new SyntaxError('not JSON');
-const HALF_A_PAIR = 'half of a surrogate pair, as when text is cut inside an emoji';
+const CUT_OFF = 'the JSON is cut off';
+
+interface Mistake {
+  readonly what: string;
+  readonly cause?: Cause;
+  /** Matches the rest of a text that has this mistake because it ends inside a word, a number or an escape. */
+  readonly unfinished?: RegExp | undefined;
+}
+
+const HALF_A_PAIR: Mistake = {
+  what: 'half of a surrogate pair, as when text is cut inside an emoji',
+  cause: 'lax_value',
+};
+const RAW_CONTROL: Mistake = { what: 'a control character in a string must be escaped', cause: 'lax_syntax' };
+const UNKNOWN_ESCAPE: Mistake = { what: 'unknown escape; a backslash is written twice', cause: 'lax_syntax' };
+const NO_VALUE: Mistake = { what: 'expected a value', unfinished: /^(t|tr|tru|f|fa|fal|fals|n|nu|nul|-)$/ };
+const NO_HEX: Mistake = { what: 'expected four hex digits', unfinished: /^[\da-fA-F]{1,3}$/ };
+const UNFINISHED_NUMBER = /^(\.|[eE][+-]?)$/;
 
 /** Decodes the payload. Reasons: `too_large`, `too_deep`, `malformed`, looked at in this order. */
 export function decodeJson(payload: Uint8Array, limits: DecoderLimits): Decoded {
   if (payload.length > limits.maxPayloadBytes) return { ok: false, reason: TOO_LARGE };
   if (bracketDepth(payload) > limits.maxDepth) return { ok: false, reason: TOO_DEEP };
   const text = utf8.decode(payload);
-  if (!isUtf8(payload)) return { ok: false, reason: MALFORMED, detail: encodingMistake(payload, text) };
+  if (!isUtf8(payload)) return { ok: false, reason: MALFORMED, ...encodingMistake(payload, text) };
   const parser = new Parser(text, limits.allowsNonFinite === true);
   try {
     return { ok: true, value: parser.parse() };
   } catch (thrown) {
-    if (thrown === NOT_JSON) return { ok: false, reason: MALFORMED, detail: parser.mistake };
+    if (thrown === NOT_JSON) return { ok: false, reason: MALFORMED, ...parser.mistake };
     throw thrown;
   }
 }
@@ -80,7 +97,7 @@ const ESCAPES: Readonly<Record<string, string>> = {
 /** RFC 8259 by recursive descent; throws NOT_JSON. */
 class Parser {
   /** What was wrong and where, once NOT_JSON is thrown. */
-  mistake = '';
+  mistake: Diagnosis | undefined;
   readonly #text: string;
   readonly #allowsNonFinite: boolean;
   readonly #heap = new HeapBudget();
@@ -93,7 +110,7 @@ class Parser {
 
   parse(): Value {
     const value = this.#element();
-    if (this.#at !== this.#text.length) this.#fail('expected nothing after the value');
+    if (this.#at !== this.#text.length) this.#fail({ what: 'expected nothing after the value' });
     return value;
   }
 
@@ -138,7 +155,7 @@ class Parser {
       this.#heap.addValues();
       members.set(key, this.#element());
     } while (this.#take(','));
-    this.#expect('}', ', or }');
+    this.#expect('}', ', or }', UNFINISHED_NUMBER);
     return members;
   }
 
@@ -150,7 +167,7 @@ class Parser {
     if (this.#take(']')) return items;
     do items.push(this.#element());
     while (this.#take(','));
-    this.#expect(']', ', or ]');
+    this.#expect(']', ', or ]', UNFINISHED_NUMBER);
     return items;
   }
 
@@ -160,7 +177,7 @@ class Parser {
     let from = this.#at;
     while (!this.#take('"')) {
       const character = this.#next();
-      if (character < ' ') this.#fail('a control character in a string must be escaped', this.#at - 1);
+      if (character < ' ') this.#fail(RAW_CONTROL, this.#at - 1);
       if (character !== '\\') continue;
       // A joined string keeps its parts, so each escape takes memory.
       this.#heap.addValues(2);
@@ -175,7 +192,7 @@ class Parser {
     const letter = this.#next();
     if (letter !== 'u') {
       const meant = ESCAPES[letter];
-      if (meant === undefined) return this.#fail('unknown escape; a backslash is written twice', start);
+      if (meant === undefined) return this.#fail(UNKNOWN_ESCAPE, start);
       return meant;
     }
     const unit = this.#fourHex();
@@ -189,7 +206,7 @@ class Parser {
 
   #fourHex(): number {
     const digits = this.#text.slice(this.#at, this.#at + 4);
-    if (!/^[0-9a-fA-F]{4}$/.test(digits)) this.#fail('expected four hex digits');
+    if (!/^[0-9a-fA-F]{4}$/.test(digits)) this.#fail(NO_HEX);
     this.#at += 4;
     return Number.parseInt(digits, 16);
   }
@@ -206,20 +223,20 @@ class Parser {
       if (integer >= INTEGER_MIN && integer <= INTEGER_MAX) return integer;
     }
     const double = Number(literal);
-    if (!Number.isFinite(double)) this.#fail('the number is too large for a double', match.index);
+    if (!Number.isFinite(double)) this.#fail({ what: 'the number is too large for a double' }, match.index);
     return double;
   }
 
   #nonFinite(): number {
     NON_FINITE.lastIndex = this.#at;
     const match = this.#allowsNonFinite ? NON_FINITE.exec(this.#text) : null;
-    if (match === null) return this.#fail('expected a value');
+    if (match === null) return this.#fail(NO_VALUE);
     this.#at = NON_FINITE.lastIndex;
     return Number(match[0]);
   }
 
   #word<T extends boolean | null>(word: string, value: T): T {
-    if (!this.#text.startsWith(word, this.#at)) this.#fail('expected a value');
+    if (!this.#text.startsWith(word, this.#at)) this.#fail(NO_VALUE);
     this.#at += word.length;
     return value;
   }
@@ -234,54 +251,50 @@ class Parser {
     return true;
   }
 
-  #expect(character: string, wanted = character): void {
-    if (!this.#take(character)) this.#fail(`expected ${wanted}`);
+  #expect(character: string, wanted = character, unfinished?: RegExp): void {
+    if (!this.#take(character)) this.#fail({ what: `expected ${wanted}`, unfinished });
   }
 
-  #fail(what: string, at = this.#at): never {
-    this.mistake = mistakeAt(this.#text, at, what);
+  #fail(mistake: Mistake, at = this.#at): never {
+    this.mistake = mistakeAt(this.#text, at, mistake);
     throw NOT_JSON;
   }
 
   /** The next UTF-16 unit. */
   #next(): string {
     const character = this.#text[this.#at++];
-    if (character === undefined) return this.#fail('expected a closing quote');
+    if (character === undefined) return this.#fail({ what: 'expected a closing quote' });
     return character;
   }
 }
 
 /** What people and lax encoders write in place of JSON, by the text at which the parser stopped. */
-const LOOK_ALIKES: readonly (readonly [RegExp, string])[] = [
+const LOOK_ALIKES: readonly (readonly [RegExp, string, Cause?])[] = [
   [/^\uFEFF/, 'found a byte order mark'],
-  [/^(NaN|-?Infinity)\b/, 'JSON has no NaN or Infinity'],
-  [/^(True|False|None)\b/, 'JSON writes true, false and null'],
-  [/^'/, 'JSON needs double quotes'],
-  [/^\/[/*]/, 'JSON has no comments'],
+  [/^(NaN|-?Infinity)\b/, 'JSON has no NaN or Infinity', 'lax_value'],
+  [/^(True|False|None)\b/, 'JSON writes true, false and null', 'lax_syntax'],
+  [/^'/, 'JSON needs double quotes', 'lax_syntax'],
+  [/^\/[/*]/, 'JSON has no comments', 'lax_syntax'],
 ];
 
 /** The start of an object or a list. Plain text seldom has one, and then fails long before its end. */
 const OPENS_JSON = /^\s*[{[]/;
 
-/** The last characters of a text that ends inside a word, a number or an escape, by what the parser expected there. */
-const UNFINISHED: readonly (readonly [what: RegExp, rest: RegExp])[] = [
-  [/^expected a value/, /^(t|tr|tru|f|fa|fal|fals|n|nu|nul|-)$/],
-  [/^expected , or/, /^(\.|[eE][+-]?)$/],
-  [/^expected four hex/, /^[\da-fA-F]{1,3}$/],
-];
-
 /** Describes a mistake at the UTF-16 index `at`. It runs only after the parser has failed, and quotes no data. */
-function mistakeAt(text: string, at: number, what: string): string {
+function mistakeAt(text: string, at: number, { what, cause, unfinished }: Mistake): Diagnosis {
   const rest = text.slice(at);
-  const isAtEnd = rest === '' || UNFINISHED.some(([expected, start]) => expected.test(what) && start.test(rest));
-  const otherwise = rest === '' ? 'the payload ends' : LOOK_ALIKES.find(([start]) => start.test(rest))?.[1];
-  const found = isAtEnd && OPENS_JSON.test(text) ? CUT_OFF_WORDS : otherwise;
-  return `byte ${Buffer.byteLength(text.slice(0, at)) + 1}: ${what}${found === undefined ? '' : `, but ${found}`}`;
+  const detail = `byte ${Buffer.byteLength(text.slice(0, at)) + 1}: ${what}`;
+  const isAtEnd = rest === '' || unfinished?.test(rest) === true;
+  if (isAtEnd && OPENS_JSON.test(text)) return { detail: `${detail}, but ${CUT_OFF}`, cause: 'cut_off' };
+  if (rest === '') return { detail: `${detail}, but the payload ends`, cause };
+  const [, found, habit] = LOOK_ALIKES.find(([start]) => start.test(rest)) ?? [];
+  return found === undefined ? { detail, cause } : { detail: `${detail}, but ${found}`, cause: habit };
 }
 
 /** Describes a payload that isn't UTF-8. `text` is the payload with U+FFFD for the invalid bytes. */
-function encodingMistake(payload: Uint8Array, text: string): string {
-  if (payload[0] === 0x1f && payload[1] === 0x8b) return 'byte 1: the payload is compressed with gzip';
+function encodingMistake(payload: Uint8Array, text: string): Diagnosis {
+  if (payload[0] === 0x1f && payload[1] === 0x8b)
+    return { detail: 'byte 1: the payload is compressed with gzip', cause: 'compressed' };
   const repaired = Buffer.from(text);
   let at = 0;
   while (payload[at] === repaired[at]) at += 1;
@@ -289,5 +302,8 @@ function encodingMistake(payload: Uint8Array, text: string): string {
   while ((repaired[at]! & 0xc0) === 0x80) at -= 1;
   // The decoder puts a single U+FFFD in place of a character that lacks its last bytes.
   const endsInCharacter = at === repaired.length - 3 && payload[at]! >= 0xc2 && payload[at]! <= 0xf4;
-  return `byte ${at + 1}: invalid UTF-8${endsInCharacter && OPENS_JSON.test(text) ? `, because ${CUT_OFF_WORDS}` : ''}`;
+  const detail = `byte ${at + 1}: invalid UTF-8`;
+  return endsInCharacter && OPENS_JSON.test(text)
+    ? { detail: `${detail}, because ${CUT_OFF}`, cause: 'cut_off' }
+    : { detail };
 }

@@ -5,8 +5,9 @@
  * Invariant: nobody is told to skip or drop a record unless it seems broken. One that lacks its schema, is in another
  * format or exceeds a limit may match, and so may all that follow it.
  */
+import { causeInDetail } from '../older-services.js';
 import { commandText } from '../shell-word.js';
-import { NOT_LOOKED_UP } from './not-looked-up.js';
+import type { Cause } from './diagnosis.js';
 import type { REASON_NAMES } from './verdict.js';
 
 /** A page's fault and a group's both fit. */
@@ -15,6 +16,7 @@ export interface NamedFault {
   readonly schema_id?: number | undefined;
   readonly schema_guid?: string | undefined;
   readonly detail?: string | undefined;
+  readonly cause?: string | undefined;
 }
 
 /** How to find the field behind a `type_mismatch`. */
@@ -35,9 +37,6 @@ export interface Advised {
 
 /** Why a reader of the Kafka listener is stuck at a batch that is too large to unpack. No filter gives this reason. */
 export const OVERSIZED_BATCH = 'oversized_batch';
-
-/** The detail of a `too_large` that no limit mends. */
-export const COSTLY_WORDS = 'the filter keeps losing its worker at this record';
 
 /** What makes a packed value readable. */
 export const UNPACK_ADVICE =
@@ -65,74 +64,42 @@ const REMEDIES: Readonly<Record<string, string>> = {
     "Raise the service's limits.batch_bytes_max, up to 256 MiB, and have the producer write smaller batches. A skip leaves out all records of the batch.",
 } satisfies Record<Exclude<(typeof REASON_NAMES)[number], 'none'> | typeof OVERSIZED_BATCH, string>;
 
-/** The words with which the detail of an `unknown_schema` tells its cause. The first that is found counts. */
-export const CAUSE_WORDS = {
-  notLookedUp: NOT_LOOKED_UP,
-  encrypted: 'is encrypted by a rule of schema',
-  key: 'in the key,',
-  reader: "can't read the record's schema",
-  notListed: 'is not in schema_refs',
-  notInRegistry: "the schema registry doesn't have",
-  notInGlue: 'Glue has no schema',
-  notOfGlue: 'the schema registry is AWS Glue',
-  noRegistry: 'is not in the request or the schema folder',
-} as const;
-
-/** The same for `malformed`: signs that the record is sound, and the filter reads it in the wrong way. */
-export const MISREAD_WORDS = {
-  noRegistry: 'give a schema registry or a schema folder',
-  otherCodec: ': use the codec ',
-  jsonOnly: 'use the codec auto',
-  glue: 'AWS Glue',
-  compressed: 'is compressed with',
-  binary: 'if the payload is Avro or Protobuf',
-  otherFormat: 'the payload seems to be in another format',
-} as const;
-
-/** The words with which the detail of a `malformed` says that the payload is JSON, but only its start. */
-export const CUT_OFF_WORDS = 'the JSON is cut off';
-
-/** What the JSON decoder says of the habits of lax encoders, such as `NaN` or an unescaped line break. */
-const LAX_JSON = /JSON (has no|writes|needs)|unknown escape|must be escaped|half of a surrogate pair/;
-
-/**
- * Those that a serializer with a schema can have too. The others then point to a wrong registry: read as JSON, sound
- * Avro that begins with a text of 17 bytes is a string with a control character.
- */
-const LAX_SERIALIZER = /JSON has no NaN|half of a surrogate pair/;
-
-/** A serializer that names a schema writes sound records, so `otherSchema` needs no words. */
-type Cause = keyof typeof CAUSE_WORDS | keyof typeof MISREAD_WORDS | 'otherSchema' | 'costly';
+/** `other_schema` is never sent. It follows from a fault's schema, as a serializer that names one writes sound records. */
+type KnownCause = Cause | 'other_schema';
 
 const USE_THAT_CODEC = 'The record is not broken. Give the filter that codec.';
-const FIND_THE_FORMAT =
-  'The record may be sound, and all others like it. Give the filter the codec that the producer writes, and for Avro or Protobuf set schemas.registry_url or a schema folder.';
+const FIX_THE_JSON = 'The record is not valid JSON, so its producer needs a fix.';
 
-const CAUSE_REMEDIES: Readonly<Record<Cause, string>> = {
-  notLookedUp:
+const CAUSE_REMEDIES: Readonly<Record<KnownCause, string>> = {
+  not_looked_up:
     'Read again from this offset in a few seconds, as a Kafka consumer does by itself. Then find the producer whose records name unknown schemas.',
   encrypted:
     'Winnow has no keys, so test only fields that are not encrypted. Or set the fault policy to pass, except in a view that is private or hides fields: such records are then delivered unjudged, and the consumer must test them after it decrypts them.',
-  key: "If the keys are binary numbers, they only seem to name a schema: test bigEndian(record.key) instead. A view can keep or hide such keys, but can't hash them. Otherwise the registry must have the key's schema.",
-  reader: 'Use a reader schema that can read this schema, or none.',
-  notListed: "Add the schema's id to the filter's schema_refs. Reading then goes on at this record.",
-  notInRegistry:
+  key_schema:
+    "If the keys are binary numbers, they only seem to name a schema: test bigEndian(record.key) instead. A view can keep or hide such keys, but can't hash them. Otherwise the registry must have the key's schema.",
+  reader_schema: 'Use a reader schema that can read this schema, or none.',
+  not_listed: "Add the schema's id to the filter's schema_refs. Reading then goes on at this record.",
+  not_in_registry:
     "Check that [registries], or else schemas.registry_url, names the producer's registry and context, or add the schema to the schema folder and restart the service. Reading then goes on at this record.",
-  notInGlue:
+  not_in_glue:
     "Check that the region in glue://REGION, and the account of Winnow's AWS keys, are those of the producer. Reading then goes on at this record.",
-  notOfGlue:
+  not_of_glue:
     "The record is not from Glue's serializer. Add its schema to the schema folder under its id, or name the producer's registry in place of Glue. Then start Winnow again.",
-  noRegistry:
+  no_registry:
     'Set schemas.registry_url (winnow serve --schema-registry URL), or add the schema to the schema folder, and restart the service. Reading then goes on at this record.',
-  otherCodec: USE_THAT_CODEC,
-  jsonOnly: USE_THAT_CODEC,
+  other_codec: USE_THAT_CODEC,
+  auto_codec: USE_THAT_CODEC,
   glue: 'The record is probably sound. Set schemas.registry_url to glue://REGION (winnow serve --schema-registry glue://REGION), and restart the service. The filter must be in cel, with the codec auto and no schema_refs.',
   compressed:
     'The record may be sound. Test only the key or the headers of such records, or set the fault policy to pass, except in a view that is private or hides fields: they are then delivered unjudged.',
-  binary: FIND_THE_FORMAT,
-  otherFormat: FIND_THE_FORMAT,
+  other_format:
+    'The record may be sound, and all others like it. Give the filter the codec that the producer writes, and for Avro or Protobuf set schemas.registry_url or a schema folder.',
+  cut_off: 'The record is incomplete. Check whether its producer, or a tool on its way, cuts long records.',
+  lax_syntax: FIX_THE_JSON,
+  lax_value: FIX_THE_JSON,
+  plain_text: REMEDIES['malformed']!,
   costly: "Simplify the filter or its lists of fields, or raise the service's slice.kill_after.",
-  otherSchema:
+  other_schema:
     "The record is probably sound, and read without its schema or with another one. Check that [registries], or else schemas.registry_url, names the producer's registry and context, and that the schema folder has no other schema of that id.",
 };
 
@@ -146,15 +113,17 @@ const NEEDS_OTHER_FILTER: ReadonlySet<string> = new Set([
   'packed',
   'not_rewritable',
   'encrypted',
-  'key',
-  'reader',
-  'otherCodec',
-  'jsonOnly',
+  'key_schema',
+  'reader_schema',
+  'other_codec',
+  'auto_codec',
   'glue',
   'compressed',
-  'binary',
-  'otherFormat',
+  'plain_text',
+  'other_format',
 ]);
+
+const SEEMS_BROKEN: ReadonlySet<KnownCause> = new Set(['cut_off', 'lax_syntax', 'lax_value', 'plain_text']);
 
 /** One fault can't tell a broken record from a topic of plain text, so the advice to leave it out has this condition. */
 const IF_BROKEN = 'Go past it only if it is broken, and most other records are not.';
@@ -182,18 +151,8 @@ export function faultAdvice(fault: NamedFault, skipHint?: string): string {
   const { reason } = fault;
   if (!Object.hasOwn(REMEDIES, reason)) return '';
   const cause = causeOf(fault);
-  const remedy = cause === undefined ? (brokenJsonRemedy(fault) ?? REMEDIES[reason]!) : CAUSE_REMEDIES[cause];
+  const remedy = cause === undefined ? REMEDIES[reason]! : CAUSE_REMEDIES[cause];
   return skipHint !== undefined && maySkip(fault) ? `${remedy} ${IF_BROKEN} ${skipHint}` : remedy;
-}
-
-/** Returns the advice for a payload that is surely meant as JSON. No codec and no schema would help with it. */
-function brokenJsonRemedy({ reason, detail = '', schema_id, schema_guid }: NamedFault): string | undefined {
-  // Such a detail has found that the payload may be something else.
-  if (reason !== 'malformed' || detail.includes('codec') || foundIn(detail, MISREAD_WORDS)) return undefined;
-  if (detail.includes(CUT_OFF_WORDS))
-    return 'The record is incomplete. Check whether its producer, or a tool on its way, cuts long records.';
-  const habits = (schema_id ?? schema_guid) === undefined ? LAX_JSON : LAX_SERIALIZER;
-  return habits.test(detail) ? 'The record is not valid JSON, so its producer needs a fix.' : undefined;
 }
 
 /** True if one of the hints about a filter names a field of the wrong type. General advice then adds nothing. */
@@ -203,21 +162,27 @@ export function explainsMismatch(hints: readonly string[]): boolean {
 
 /** True if the record seems broken, so that no setting and no other filter would make it readable. */
 export function maySkip(fault: NamedFault): boolean {
-  return fault.reason === 'malformed' && causeOf(fault) === undefined;
+  // A cause of a later release may well mean that the record is sound.
+  if (fault.reason !== 'malformed' || (fault.cause !== undefined && !isKnown(fault.cause))) return false;
+  const cause = causeOf(fault);
+  return cause === undefined || SEEMS_BROKEN.has(cause);
 }
 
-/** Returns why a schema is unknown or a record seems malformed, if the fault tells. */
-export function causeOf(fault: NamedFault): Cause | undefined {
-  const { reason, detail = '', schema_id, schema_guid } = fault;
-  if (reason === 'unknown_schema') return foundIn(detail, CAUSE_WORDS);
-  if (reason === 'too_large' && detail === COSTLY_WORDS) return 'costly';
-  if (reason === 'missing_schema' && detail.includes(MISREAD_WORDS.glue)) return 'glue';
-  if (reason !== 'malformed' || brokenJsonRemedy(fault) !== undefined) return undefined;
-  return foundIn(detail, MISREAD_WORDS) ?? ((schema_id ?? schema_guid) === undefined ? undefined : 'otherSchema');
+/** Returns the fault's cause, if it calls for other advice than its reason does. */
+export function causeOf(fault: NamedFault): KnownCause | undefined {
+  const { reason, detail, cause = causeInDetail(reason, detail), schema_id, schema_guid } = fault;
+  if (cause !== undefined && !isKnown(cause)) return undefined;
+  if (reason === 'malformed') {
+    // Read as JSON, sound Avro that begins with a text of 17 bytes is a string with a control character.
+    const isVague = cause === undefined || cause === 'lax_syntax';
+    return isVague && (schema_id ?? schema_guid) !== undefined ? 'other_schema' : cause;
+  }
+  if (reason === 'missing_schema') return cause === 'glue' ? cause : undefined;
+  return reason === 'unknown_schema' || cause === 'costly' ? cause : undefined;
 }
 
-function foundIn<Name extends Cause>(detail: string, words: Readonly<Record<Name, string>>): Name | undefined {
-  return (Object.keys(words) as Name[]).find((cause) => detail.includes(words[cause]));
+function isKnown(cause: string): cause is KnownCause {
+  return Object.hasOwn(CAUSE_REMEDIES, cause);
 }
 
 /** Like {@link faultAdvice}, for the faults of a group or a view. It also says how that gets another filter. */
@@ -232,7 +197,7 @@ export function groupAdvice(
   const change = (...options: string[]): string =>
     `"${commandText(`winnow ${verb}`, faultsOf === undefined ? names : [faultsOf], ...flags, ...options)}"`;
   const advice = faults.map((fault) => faultAdvice(fault)).filter((text) => text !== '');
-  if (faults.some((fault) => NEEDS_OTHER_FILTER.has(causeOf(fault) ?? fault.reason) && !brokenJsonRemedy(fault)))
+  if (faults.some((fault) => NEEDS_OTHER_FILTER.has(causeOf(fault) ?? fault.reason)))
     advice.push(`To change the filter or its options, run ${change()} with the new ones. The offsets stay.`);
   if (skipHint === undefined) return advice;
   if (faults.some(({ reason }) => reason === OVERSIZED_BATCH)) return [...advice, skipHint];

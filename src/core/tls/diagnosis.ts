@@ -17,6 +17,8 @@ export interface TlsTrouble {
   readonly text: string;
   /** True if a retry would fail in the same way. */
   readonly isFinal: boolean;
+  /** Set if the server's certificate is for another host, or the server refuses ours. */
+  readonly kind?: 'other_host' | 'client_certificate' | undefined;
 }
 
 /** For requests with `fetch`, which has no options for TLS. */
@@ -39,19 +41,27 @@ export function tlsTrouble(thrown: unknown, advice: TlsAdvice): TlsTrouble | und
   if (code === NO_TUNNEL) return { text: message, isFinal: false };
   // If a write meets the failure, the code is EPROTO and only the message has OpenSSL's reason.
   const reason = code === 'EPROTO' ? message.toUpperCase().replaceAll(' ', '_') : code;
-  const final = (what: string, remedy: string): TlsTrouble => ({ text: `${what} (${code}). ${remedy}`, isFinal: true });
+  const final = (what: string, remedy: string, kind?: TlsTrouble['kind']): TlsTrouble => ({
+    text: `${what} (${code}). ${remedy}`,
+    isFinal: true,
+    kind,
+  });
   if (UNTRUSTED.test(code)) return final("has a certificate that isn't trusted", advice.trust);
   if (code === 'ERR_TLS_CERT_ALTNAME_INVALID')
-    return final('has a certificate for another host', advice.rename ?? 'Use a host name that the certificate lists');
+    return final(
+      'has a certificate for another host',
+      advice.rename ?? 'Use a host name that the certificate lists',
+      'other_host',
+    );
   if (code === 'CERT_HAS_EXPIRED' || code === 'CERT_NOT_YET_VALID') {
     const when = code === 'CERT_HAS_EXPIRED' ? 'has expired' : "isn't valid yet";
     return final(`has a certificate that ${when}`, "Renew it or its issuer's, or correct this machine's clock");
   }
   if (/ALERT_(\w*CERTIFICATE|UNKNOWN_CA|ACCESS_DENIED)/.test(reason))
-    return final('wants a client certificate that it trusts', advice.identify);
+    return final('wants a client certificate that it trusts', advice.identify, 'client_certificate');
   // With TLS 1.2, a server may say no more than this about a missing certificate.
   if (/ALERT_HANDSHAKE_FAILURE/.test(reason))
-    return final('wants a client certificate, or shares no cipher with Winnow', advice.identify);
+    return final('wants a client certificate, or shares no cipher with Winnow', advice.identify, 'client_certificate');
   if (/ALERT_PROTOCOL_VERSION|UNSUPPORTED_PROTOCOL/.test(reason))
     return final('shares no version of TLS with Winnow', 'Turn on TLS 1.2 or 1.3 there');
   // An answer in another protocol will come again. A server that only hangs up may be restarting.

@@ -6,6 +6,7 @@ import type { SchemaFinder, ValueRead } from '../../codec/schema-source.js';
 import type { SchemaFamily } from '../../codec/value.js';
 import type { DecoderLimits, NameReader, NameRules, PayloadWalker, SchemaWalker } from '../../codec/walker.js';
 import type { PlainCodec } from '../../core/codecs.js';
+import type { Diagnosis } from '../../core/record/diagnosis.js';
 import type { Path } from '../../core/record/path.js';
 import type { Slots } from '../../core/record/slots.js';
 import type { ValueTape } from '../../core/record/value-tape.js';
@@ -65,7 +66,7 @@ export interface ProgramDeps<Schema extends FamilySchema = FamilySchema> {
   /** Creates readers that use no kernel. They are slow, but disturb no other reader and take any schema. */
   readonly portable: Pick<ProgramDeps<Schema>, 'makeWalker' | 'makeSchemaWalker' | 'makeHeaders'>;
   /** Returns what a compressed payload or key holds, or words about why it can't be unpacked. */
-  unpackPayload(payload: Uint8Array, maxPayloadBytes: number, isKey?: boolean): Uint8Array | string;
+  unpackPayload(payload: Uint8Array, maxPayloadBytes: number, isKey?: boolean): Uint8Array | Diagnosis;
   makeNameReader(rules: NameRules, finder: SchemaFinder<Schema>): NameReader<Schema>;
   /** Returns a schema that reads the payloads of `writer` as `reader` sees them. */
   resolveSchema(writer: Schema, reader: Schema): Schema;

@@ -78,7 +78,7 @@ export function keyValues<Schema extends FamilySchema>(
   const loadCompressed = (start: number, end: number): Reason => {
     key.state = 'unstructured';
     const bytes = deps.unpackPayload(record.bytes.subarray(start, end), limits.maxPayloadBytes, true);
-    if (typeof bytes === 'string') return packedKeyFault(bytes);
+    if ('detail' in bytes) return packedKeyFault(bytes);
     reader = ofUnpacked ??= keyReader(paths, limits, { ...setting, record: emptyRecord(deps.portable, keySlots) });
     reader.record.begin((key.unpacked = bytes), 0, 0, 0, 0, 0, undefined);
     const reason = withinSmallHeap(() => reader.read(0, bytes.length)) ?? TOO_LARGE;

@@ -48,8 +48,8 @@ export class UnpackedRecords {
     const { serial, bytes, payloadStart, payloadEnd, headersStart, headersEnd, marks, entry, partition } = this.record;
     const payload = this.deps.unpackPayload(bytes.subarray(payloadStart, payloadEnd), this.deps.limits.maxPayloadBytes);
     this.serial = serial;
-    this.isUnpacked = typeof payload !== 'string';
-    if (typeof payload === 'string') return;
+    this.isUnpacked = payload instanceof Uint8Array;
+    if ('detail' in payload) return;
     const whole = Buffer.concat([payload, bytes.subarray(headersStart, headersEnd)]);
     this.program ??= this.compile();
     this.program.topic = this.record.topic;

@@ -14,7 +14,7 @@ import {
 import type { Decoded } from '../../codec/value.js';
 import { type DecoderLimits, type NameRules, NO_ID } from '../../codec/walker.js';
 import { SCHEMA_DEPTH_MAX } from '../../core/limits/limits.js';
-import { CAUSE_WORDS } from '../../core/record/fault-advice.js';
+import { type Cause, NOT_LOOKED_UP } from '../../core/record/diagnosis.js';
 import { type HeaderValue, SCHEMA_ID_KEY, SCHEMA_ID_MAX } from '../../core/record/header-value.js';
 import { KEY_SCHEMA_HEADERS, PAYLOAD_SCHEMA_HEADERS } from '../../core/record/schema-headers.js';
 import {
@@ -56,8 +56,6 @@ export interface Datum {
   readonly unpacked?: Uint8Array;
   /** True for a compressed key that can't be unpacked. */
   readonly isPacked?: boolean;
-  /** True if its schema is known, but the reader schema can't read it. */
-  readonly misfitsReader?: boolean | undefined;
 }
 
 export interface DatumSetting {
@@ -175,7 +173,8 @@ export class DatumReader {
       ...(hasSchemas ? [] : ['give a schema registry or a schema folder']),
     ];
     const advice = `for Avro or Protobuf, ${remedies.join(' and ')}${this.#otherIdLength()}`;
-    return { ...failure(decoded.reason, `the payload is not JSON, and names schema ${name}; ${advice}`), name };
+    const detail = `the payload is not JSON, and names schema ${name}; ${advice}`;
+    return { ...failure(decoded.reason, detail, hasSchemas ? 'auto_codec' : 'no_registry'), name };
   }
 
   /** A prefix counts only if the payload is no valid datum of the schema in `agdx.sid`. */
@@ -201,8 +200,8 @@ export class DatumReader {
   #byPrefix(prefix: Naming): Datum {
     const { codec, schemaRefs, findsSchemas } = this.#rules;
     const prefixed = this.#byNaming(prefix);
-    const { decoded, misfitsReader } = prefixed;
-    const isUnknown = !decoded.ok && decoded.reason === UNKNOWN_SCHEMA && misfitsReader !== true;
+    const { decoded } = prefixed;
+    const isUnknown = !decoded.ok && decoded.reason === UNKNOWN_SCHEMA && decoded.cause !== 'reader_schema';
     if (!isUnknown || findsSchemas !== true || hasRegistryFor(prefix.name ?? NO_ID, this.#finder.options))
       return prefixed;
     // Without a registry, a datum may only seem to have a prefix, and nobody can tell the id of a JSON Schema.
@@ -245,23 +244,24 @@ export class DatumReader {
   /** Returns the schema if the filter may read with it, and otherwise the fault. `place` is what names it. */
   #find(name: SchemaName, place: string, kind?: IdKind): FoundSchema<SchemaDecoder> | Datum {
     const { codec, schemaRefs } = this.#rules;
-    const unknown = (why: string): Datum =>
-      failure(UNKNOWN_SCHEMA, `${place} names schema ${name}, which ${why}${this.#otherIdLength()}`);
+    const unknown = (cause: Cause, why: string): Datum =>
+      failure(UNKNOWN_SCHEMA, `${place} names schema ${name}, which ${why}${this.#otherIdLength()}`, cause);
+    const unlisted = (): Datum => unknown('not_listed', 'is not in schema_refs');
     const isListed = (id: number | undefined): boolean => schemaRefs.some((listed) => listed === id);
-    if (schemaRefs.length > 0 && typeof name === 'number' && !isListed(name)) return unknown(CAUSE_WORDS.notListed);
+    if (schemaRefs.length > 0 && typeof name === 'number' && !isListed(name)) return unlisted();
     const found = this.#finder.named(name, kind);
     if (found === SCHEMA_PENDING) return failure(SCHEMA_PENDING);
     if (typeof found === 'number') {
-      if (this.#finder.isUnasked?.(name, kind) === true) return unknown(CAUSE_WORDS.notLookedUp);
+      if (this.#finder.isUnasked?.(name, kind) === true) return unknown('not_looked_up', NOT_LOOKED_UP);
       const { options } = this.#finder;
-      if (hasRegistryFor(name, options)) return unknown(CAUSE_WORDS.notInRegistry);
-      return unknown(options.isGlue ? `can't be looked up, because ${CAUSE_WORDS.notOfGlue}` : CAUSE_WORDS.noRegistry);
+      if (hasRegistryFor(name, options)) return unknown('not_in_registry', "the schema registry doesn't have");
+      if (options.isGlue) return unknown('not_of_glue', "can't be looked up, because the schema registry is AWS Glue");
+      return unknown('no_registry', 'is not in the request or the schema folder');
     }
     if (schemaRefs.length > 0 && typeof name === 'string') {
-      return isListed(found.id) ? this.#find(found.id!, place) : unknown(CAUSE_WORDS.notListed);
+      return isListed(found.id) ? this.#find(found.id!, place) : unlisted();
     }
-    const { mistake, misfitsReader } = found;
-    if (mistake !== undefined) return { ...failure(UNKNOWN_SCHEMA, mistake), misfitsReader };
+    if (found.mistake !== undefined) return failure(UNKNOWN_SCHEMA, found.mistake, found.cause);
     return codec === 'auto' || found.schema?.family === codec ? found : failure(SCHEMA_MISMATCH);
   }
 
@@ -355,6 +355,6 @@ function firstToken(bytes: Uint8Array): string {
   return String.fromCharCode(bytes.find((byte) => !' \t\r\n'.includes(String.fromCharCode(byte))) ?? 0);
 }
 
-function failure(reason: Reason, detail?: string): Datum {
-  return { decoded: { ok: false, reason, ...(detail === undefined ? {} : { detail }) } };
+function failure(reason: Reason, detail?: string, cause?: Cause): Datum {
+  return { decoded: { ok: false, reason, ...(detail === undefined ? {} : { detail, cause }) } };
 }

@@ -5,9 +5,9 @@
  * decode, an encrypted field, or a value that stayed packed.
  */
 import type { SchemaName } from '../../codec/schema-source.js';
-import { CAUSE_WORDS, MISREAD_WORDS } from '../../core/record/fault-advice.js';
+import type { Cause } from '../../core/record/diagnosis.js';
 import { UNKNOWN } from '../../core/record/truth.js';
-import { MALFORMED, MISSING_SCHEMA_FAULT } from '../../core/record/verdict.js';
+import { MALFORMED, MISSING_SCHEMA_FAULT, UNKNOWN_SCHEMA } from '../../core/record/verdict.js';
 import { forEachLeaf, type Predicate, readsPayload, sourcesOf } from '../ir.js';
 import { packedCause } from '../term-packed.js';
 import { readsBelow } from '../term-reads.js';
@@ -16,6 +16,7 @@ import type { Ciphertext, RecordValues } from './record-values.js';
 export interface FaultCause {
   /** What is wrong with the payload or the key, if anything is and the decoder can say. */
   readonly detail: string | undefined;
+  readonly cause?: Cause | undefined;
   /** The schema that the record names: that of the key if the fault is there. */
   readonly schema: SchemaName | undefined;
 }
@@ -30,19 +31,22 @@ export function faultCauseOf(values: RecordValues | undefined, alsoRead?: 'paylo
   const payload = readsPayload(root) || alsoRead === 'payload' ? values.datum : null;
   if (payload !== null && values.compression !== undefined) return compressedCause(values);
   if (payload?.decoded.ok === false) {
-    const { reason, detail } = payload.decoded;
+    const { reason, detail, cause } = payload.decoded;
     const mayBeOtherCodec = (reason === MALFORMED || reason === MISSING_SCHEMA_FAULT) && payload.name === undefined;
     const advice = mayBeOtherCodec ? values.payloadAdvice : undefined;
-    const hasBoth = detail !== undefined && advice !== undefined;
-    return { detail: hasBoth ? `${detail}; ${advice}` : (detail ?? advice), schema: payload.name };
+    if (advice === undefined) return { detail, cause, schema: payload.name };
+    return { ...advice, ...(detail !== undefined && { detail: `${detail}; ${advice.detail}` }), schema: undefined };
   }
   const key = (readsKey(root) || alsoRead === 'key') && values.isKeyFault ? values.keyDatum : null;
   if (key?.decoded.ok === false) {
-    const { detail } = key.decoded;
-    return { detail: detail && `in the key, ${detail}`, schema: key.name };
+    const { reason, detail, cause } = key.decoded;
+    // A binary key may only seem to name a schema, which matters more than where that was looked for.
+    const mayBeBinary = reason === UNKNOWN_SCHEMA && cause !== 'not_looked_up' && cause !== 'encrypted';
+    return { detail: detail && `in the key, ${detail}`, cause: mayBeBinary ? 'key_schema' : cause, schema: key.name };
   }
   const ciphertext = values.ciphertextIn(readsBelow(root));
-  if (ciphertext !== undefined) return { detail: ciphertextDetail(ciphertext), schema: ciphertext.datum.name };
+  if (ciphertext !== undefined)
+    return { detail: ciphertextDetail(ciphertext), cause: 'encrypted', schema: ciphertext.datum.name };
   return { detail: packedDetail(values), schema: payload?.name };
 }
 
@@ -57,10 +61,11 @@ function packedDetail(values: RecordValues): string | undefined {
 }
 
 function compressedCause({ unpacked, compression }: RecordValues): FaultCause {
-  if (typeof unpacked !== 'object') return { detail: unpacked, schema: undefined };
-  const { detail, schema } = faultCauseOf(unpacked);
-  const otherwise = `the payload ${MISREAD_WORDS.compressed} ${compression}, and the filter can't judge what it holds`;
-  return { detail: detail === undefined ? otherwise : `after ${compression} is unpacked, ${detail}`, schema };
+  if (unpacked === undefined || 'detail' in unpacked) return { detail: undefined, ...unpacked, schema: undefined };
+  const inner = faultCauseOf(unpacked);
+  if (inner.detail !== undefined) return { ...inner, detail: `after ${compression} is unpacked, ${inner.detail}` };
+  const detail = `the payload is compressed with ${compression}, and the filter can't judge what it holds`;
+  return { detail, cause: 'compressed', schema: inner.schema };
 }
 
 /** A search reads the key too. */
@@ -72,5 +77,5 @@ function readsKey(root: Predicate): boolean {
 
 function ciphertextDetail({ field, datum, isInKey }: Ciphertext): string {
   const place = isInKey ? 'in the key, ' : '';
-  return `${place}the field ${field} ${CAUSE_WORDS.encrypted} ${datum.name ?? datum.writer?.id}`;
+  return `${place}the field ${field} is encrypted by a rule of schema ${datum.name ?? datum.writer?.id}`;
 }

@@ -13,9 +13,9 @@ import { childOf, type Decoded, Typed, type Value } from '../../codec/value.js';
 import type { DecoderLimits, NameRules } from '../../codec/walker.js';
 import { contentTypesOf } from '../../core/codecs.js';
 import { type Compression, compressionOf, isCompressedKey } from '../../core/record/compression.js';
+import type { Diagnosis } from '../../core/record/diagnosis.js';
 import { isLikelyGlueFrame } from '../../core/record/glue-frame.js';
 import { HEADER_MAP_ENTRIES_MAX } from '../../core/limits/expression-limits.js';
-import { MISREAD_WORDS } from '../../core/record/fault-advice.js';
 import { CONTENT_TYPE_KEY, CONTENT_TYPE_NAMES, type HeaderValue } from '../../core/record/header-value.js';
 import { mayEndInWindow, WINDOW_BYTES, windowedTextEnd } from '../../core/record/key-window.js';
 import { FLOAT_MEANING } from '../../core/record/meaning.js';
@@ -127,7 +127,7 @@ export class RecordValues {
   #keyDatum: Datum | undefined;
   /** True if `payload` is what the stored one holds. */
   isUnpacked = false;
-  #unpacked: RecordValues | string | undefined;
+  #unpacked: RecordValues | Diagnosis | undefined;
 
   constructor(
     filter: LoweredFilter,
@@ -229,13 +229,16 @@ export class RecordValues {
     return mayBeCompressed(filter.codec, decoded.ok ? NO_REASON : decoded.reason) ? name : undefined;
   }
 
-  /** The record with what its compressed payload holds, or words about why it can't be unpacked. */
-  get unpacked(): RecordValues | string | undefined {
+  /** The record with what its compressed payload holds, or why it can't be unpacked. */
+  get unpacked(): RecordValues | Diagnosis | undefined {
     if (this.#unpacked !== undefined || this.compression === undefined) return this.#unpacked;
     if (this.isUnpacked)
-      return `the payload ${MISREAD_WORDS.compressed} ${this.compression} inside another compression`;
+      return {
+        detail: `the payload is compressed with ${this.compression} inside another compression`,
+        cause: 'compressed',
+      };
     const payload = this.#decoders.unpack?.(this.payload!, this.#limits.maxPayloadBytes);
-    if (typeof payload !== 'object') return (this.#unpacked = payload);
+    if (!(payload instanceof Uint8Array)) return (this.#unpacked = payload);
     const record = { ...this.#record, payload };
     const values = new RecordValues(this.filter, this.#decoders, this.#limits, this.#headers, record);
     values.isUnpacked = true;
@@ -245,7 +248,7 @@ export class RecordValues {
 
   /** The record as people see it: unpacked, if it can be. */
   get shown(): RecordValues {
-    return typeof this.unpacked === 'object' ? this.unpacked : this;
+    return this.unpacked instanceof RecordValues ? this.unpacked : this;
   }
 
   /** Returns the parts of the payload or the key that stayed packed, if there are any. */
@@ -273,8 +276,8 @@ export class RecordValues {
     if (stored.decoded.ok || stored.decoded.reason !== MALFORMED || !isCompressedKey(key, 0, key.length)) return stored;
     const unpacked = this.unpack?.(key, this.maxPayloadBytes, true);
     if (unpacked === undefined) return stored;
-    if (typeof unpacked === 'string')
-      return { ...stored, decoded: { ok: false, reason: packedKeyFault(unpacked), detail: unpacked }, isPacked: true };
+    if ('detail' in unpacked)
+      return { ...stored, decoded: { ok: false, reason: packedKeyFault(unpacked), ...unpacked }, isPacked: true };
     return { ...(withinSmallHeap(() => this.#readKey(unpacked, false)) ?? TOO_MANY_VALUES), unpacked };
   }
 
@@ -323,7 +326,7 @@ export class RecordValues {
   }
 
   /** What the decoders advise for a payload that may be in another codec, or undefined. */
-  get payloadAdvice(): string | undefined {
+  get payloadAdvice(): Diagnosis | undefined {
     return this.payload === null ? undefined : this.#decoders.advise?.(this.payload);
   }
 

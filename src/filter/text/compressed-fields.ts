@@ -1,7 +1,6 @@
 /** Lets `search` look into fields of bytes that are compressed (docs/contract/packed-values.md §1). */
 import type { RecordDecoders } from '../../codec/schema-decoders.js';
 import { compressionOf } from '../../core/record/compression.js';
-import { MISREAD_WORDS } from '../../core/record/fault-advice.js';
 import type { SoughtText } from './sought-text.js';
 
 /** Unpacking even a few bytes takes some 20 µs, and a payload has room for 50,000 such fields. */
@@ -22,13 +21,13 @@ export function isInCompressed(
   let failed: string | undefined;
   for (const field of fields) {
     const held = unpack?.(field, share);
-    if (typeof held === 'object') {
+    if (held instanceof Uint8Array) {
       if (sought.isInBytes(held)) return true;
       continue;
     }
     const name = compressionOf(field, 0, field.length)!;
     // One in 16,384 hashes begins like zlib, so only one that does unpack, but to too much, is taken for it.
-    if (name !== 'zlib' || held?.includes(MISREAD_WORDS.compressed) === true) failed ??= name;
+    if (name !== 'zlib' || held?.cause === 'compressed') failed ??= name;
   }
   return failed !== undefined && `a field of bytes has ${failed} that can't be unpacked`;
 }

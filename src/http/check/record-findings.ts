@@ -159,7 +159,7 @@ function faultFindings(first: PreviewReply, whole: PreviewReply, isView: boolean
   const reach = isSomeLarge ? ` ${VIEWS_READ_MORE}` : '';
   const fact = `The filter can't judge ${count} of ${total} recent records (${causes}).${reach}`;
   const hint = `${fact} ${faultAdvice(fault)}`.trimEnd();
-  if (causeOf(fault) === 'noRegistry') return [mistake('registry_missing', hint)];
+  if (causeOf(fault) === 'no_registry') return [mistake('registry_missing', hint)];
   // A sample that a record has cut short says nothing about their share.
   const isMost = whole.fault === undefined && count > total / 2;
   const isMisread = reason === 'unknown_schema' || (whole.fault !== undefined && !maySkip(fault));

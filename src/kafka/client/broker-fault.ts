@@ -27,8 +27,8 @@ export class MissingRight extends BrokerFault {
 export class NeverReached extends BrokerFault {
   readonly advice: string;
 
-  constructor(message: string, address: BrokerAddress) {
-    super(message);
+  constructor({ message, kind }: BrokerFault, address: BrokerAddress) {
+    super(message, false, kind);
     this.advice = `${advertisedAdvice(address)}. With --command-config, give that URL as the input`;
   }
 }

@@ -84,7 +84,7 @@ export class Cluster extends Retries {
     } catch (thrown) {
       if (!(thrown instanceof BrokerFault)) throw thrown;
       const fault = faultOfAll([[this.textOf(address), this.inOwnTerms(thrown)]]);
-      throw fault.isFinal || this.isKnown(address) ? fault : new NeverReached(fault.message, address);
+      throw fault.isFinal || this.isKnown(address) ? fault : new NeverReached(fault, address);
     }
   }
 

@@ -61,7 +61,7 @@ function loginByToken(login: TokenLogin | IamLogin, advice: LoginAdvice, token: 
   const refusal: Refusal = (reason) => {
     const said = quotedReason(reason, token.text);
     if (reason?.includes(MSK_IS_BUSY)) return new BrokerFault(`takes no more logins just now${said}`);
-    return new BrokerFault(refused + said, !token.drop());
+    return new BrokerFault(refused + said, !token.drop(), login.mechanism === 'aws-iam' ? 'aws_keys' : undefined);
   };
   const members = [`auth=Bearer ${token.text}`, ...('extensions' in login ? login.extensions : [])];
   return loginBy(login, token.text, advice, refusal, async (exchange) => {

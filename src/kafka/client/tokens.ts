@@ -84,7 +84,7 @@ export async function iamTokenFor(login: IamLogin): Promise<BearerToken> {
 /** Throws a {@link BrokerFault}. */
 export function iamKeysFor({ region }: IamLogin): Promise<HeldKeys> {
   return awsKeys(region).catch((thrown: unknown) => {
-    throw thrown instanceof AwsKeysFault ? new BrokerFault(thrown.message, thrown.isFinal) : thrown;
+    throw thrown instanceof AwsKeysFault ? new BrokerFault(thrown.message, thrown.isFinal, 'aws_keys') : thrown;
   });
 }
 

@@ -66,7 +66,7 @@ export class ClientLogin {
 
   /** True if the broker has ended TLS because of the certificate. With TLS 1.3, that comes after the handshake. */
   isCertificateRefused(broker: MessageSocket | undefined): boolean {
-    return tlsTrouble(broker?.error, MAPPED_TLS_ADVICE)?.text.endsWith(MAPPED_TLS_ADVICE.identify) === true;
+    return tlsTrouble(broker?.error, MAPPED_TLS_ADVICE)?.kind === 'client_certificate';
   }
 
   /** Takes a renewed password or certificate. Returns false if the connection must end instead. */

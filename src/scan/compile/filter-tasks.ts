@@ -98,11 +98,12 @@ export function explanationOf(
 export function verdictMembers(outcome: Outcome, read: () => RecordValues | undefined): Omit<ExplanationReply, 'root'> {
   const reason = reasonOf(outcome);
   const reading = reason === NO_REASON ? undefined : read();
-  const { detail, schema } = faultCauseOf(reading);
+  const { detail, cause, schema } = faultCauseOf(reading);
   return {
     verdict: VERDICT_NAMES[verdictOf(outcome)],
     ...(reason === NO_REASON ? {} : { fault: REASON_NAMES[reason] }),
     ...(detail === undefined ? {} : { fault_detail: detail }),
+    ...(cause === undefined ? {} : { fault_cause: cause }),
     ...schemaMembers(schema),
   };
 }

@@ -52,7 +52,7 @@ function decoderFinder(schemas: SchemaFinder<WriterSchema>, readerId: number | u
     } catch (thrown) {
       if (!(thrown instanceof Refusal)) throw thrown;
       const mistake = `Reader schema ${readerId} can't read the record's schema. ${thrown.problem.detail}`;
-      return { id: found.id, schema: null, mistake, misfitsReader: true };
+      return { id: found.id, schema: null, mistake, cause: 'reader_schema' };
     }
   };
   return {

@@ -32,7 +32,6 @@ import { domainDigest } from '../../core/digest.js';
 import { type Problem, Refusal, refuse } from '../../core/error-codes.js';
 import { SCHEMAS_CACHED_BYTES_MAX, SCHEMAS_PER_SCAN_MAX } from '../../core/limits/limits.js';
 import { SCHEMAS_WANTED_MAX } from '../../core/limits/schema-limits.js';
-import { CAUSE_WORDS } from '../../core/record/fault-advice.js';
 import type { Path } from '../../core/record/path.js';
 import { type Reason, SCHEMA_PENDING, UNKNOWN_SCHEMA } from '../../core/record/verdict.js';
 import type { PathShape } from '../../codec/schema-shape.js';
@@ -141,9 +140,11 @@ export class SchemaCache {
     this.registered = ids ? new Map([...this.folder].filter(([id]) => ids.has(id))) : this.folder;
     const { cached, idMax = -1 } = told?.stillAnswered ?? {};
     this.flood = told?.isFlooded === true ? { cached: new Set(cached), idMax } : undefined;
-    for (const { name, schema, problem } of told?.answers ?? []) {
+    for (const { name, schema, problem, cause } of told?.answers ?? []) {
       const unusable =
-        problem === undefined ? null : { found: once(() => ({ id: undefined, schema: null, mistake: problem })) };
+        problem === undefined
+          ? null
+          : { found: once(() => ({ id: undefined, schema: null, mistake: problem, cause })) };
       this.pinned.set(
         typeof name === 'string' ? interned(name) : name,
         schema === null ? unusable : this.remember(name, schema),
@@ -340,7 +341,8 @@ function ofJson(schema: Pick<RegistrySchema, 'id' | 'jsonSchema' | 'jsonReferenc
 function withRules(found: Found, rules: EncryptionRules | undefined): Found {
   if (rules === undefined) return found;
   if (!rules.isWhole) return { ...found, encryption: new SchemaEncryption(rules) };
-  return { ...found, mistake: `the whole payload ${CAUSE_WORDS.encrypted} ${found.id ?? 'with this GUID'}` };
+  const mistake = `the whole payload is encrypted by a rule of schema ${found.id ?? 'with this GUID'}`;
+  return { ...found, mistake, cause: 'encrypted' };
 }
 
 function once(find: () => Found): () => Found {

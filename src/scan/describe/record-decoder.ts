@@ -12,10 +12,10 @@ import type { DecoderLimits } from '../../codec/walker.js';
 import { bufferOf } from '../../core/record/buffer-of.js';
 import { compressionOf, isPlainText } from '../../core/record/compression.js';
 import { isJson } from '../../core/json/is-json.js';
+import { NOT_LOOKED_UP } from '../../core/record/diagnosis.js';
 import { type NamedFault, schemaMembers } from '../../core/record/fault-advice.js';
 import { SCHEMA_ID_KEY } from '../../core/record/header-value.js';
 import { type KeyWindow, windowedTextEnd, windowOf } from '../../core/record/key-window.js';
-import { NOT_LOOKED_UP } from '../../core/record/not-looked-up.js';
 import { KEY_SCHEMA_HEADERS, PAYLOAD_SCHEMA_HEADERS } from '../../core/record/schema-headers.js';
 import { type EvaluationLimits, limitsFor, type LoweredFilter } from '../../filter/ir.js';
 import { faultCauseOf } from '../../filter/oracle/fault-cause.js';
@@ -26,6 +26,7 @@ import { headersOf, type RecordParts } from '../../segment/record-parts.js';
 import type { SchemaInput } from '../../wire/scan-request.js';
 import type { ScanCompiler } from '../compile/compile.js';
 import { sharedDecoders } from '../compile/payload-decoders.js';
+import { faultMembers } from '../fault-detail.js';
 import { type DeliveredRecord, partsOf } from '../pages/plain-page.js';
 import { planReading } from '../plan/plan-filter.js';
 import { planSchemas } from '../plan/plan-schemas.js';
@@ -162,9 +163,10 @@ export class RecordDecoder {
     const isOfSize = reason === 'too_large' && (isLong || reading.decoded?.ok === true);
     // This reading has its own share of requests, so it can find a schema that the search went without.
     const isFoundNow = reason === 'unknown_schema' && !isRegistryDown && reading.decoded?.ok !== false;
-    const cause = faultCauseOf(reading);
-    const detail = cause.detail ?? (isOfSize ? size : isFoundNow ? `its schema ${NOT_LOOKED_UP}` : undefined);
-    return { reason, detail, ...schemaMembers(cause.schema) };
+    const fault = { reason, ...faultMembers(faultCauseOf(reading)) };
+    if (fault.detail !== undefined) return fault;
+    if (isOfSize) return { ...fault, detail: size };
+    return isFoundNow ? { ...fault, detail: `its schema ${NOT_LOOKED_UP}`, cause: 'not_looked_up' } : fault;
   }
 
   readingOf(found: Undecoded): RecordValues {

@@ -6,7 +6,6 @@
 import type { SchemaName } from '../../codec/schema-source.js';
 import type { Clock } from '../../core/clock.js';
 import { SLOW_PASS_BYTES_PER_MS, SLOW_PASS_MS } from '../../core/limits/fetch-filter-limits.js';
-import { schemaMembers } from '../../core/record/fault-advice.js';
 import type { Program } from '../../filter/engine/program.js';
 import { kafkaReader } from '../../segment/kafka/reader.js';
 import { CURSOR_DAMAGED, CURSOR_FRAME, CURSOR_SKIPPED } from '../../source/cursor-status.js';
@@ -14,7 +13,7 @@ import type { FrameCursor } from '../../source/frame-cursor.js';
 import { inlineSource } from '../../source/inline.js';
 import type { CompiledFilterSet, ScanCompiler } from '../compile/compile.js';
 import { CHECK_GO_ON, type SliceControl } from '../control.js';
-import { type FactsOfFault, faultFacts } from '../fault-detail.js';
+import { type FactsOfFault, faultFacts, faultMembers } from '../fault-detail.js';
 import { Output } from '../output.js';
 import { FilterBatcher } from './filter-batcher.js';
 import {
@@ -184,8 +183,7 @@ export class FetchPass {
   private explained(end: FetchPassEnd): FetchPassEnd {
     if (end.wanted !== undefined) return { wanted: this.wantedByLeader() };
     if (end.fault === undefined || end.fault.detail !== undefined) return end;
-    const { schema, ...facts } = this.leader!.output.facts();
-    return { fault: { ...end.fault, ...schemaMembers(schema), ...facts } };
+    return { fault: { ...end.fault, ...faultMembers(this.leader!.output.facts()) } };
   }
 
   /** Judges the record again, because followers and shortcuts note names too, and the leader must not wait for those. */

@@ -10,7 +10,7 @@
 import { VIEW_FAULTS_MAX } from '../../core/limits/broker-limits.js';
 import { AUTO_PACKED_BYTES_MIN, JOINED_SPAN_BYTES_MAX } from '../../core/limits/fetch-filter-limits.js';
 import { PAYLOAD_BYTES_MAX } from '../../core/limits/limits.js';
-import { COSTLY_WORDS, OVERSIZED_BATCH } from '../../core/record/fault-advice.js';
+import { OVERSIZED_BATCH } from '../../core/record/fault-advice.js';
 import {
   FAULT,
   NO_REASON,
@@ -101,7 +101,8 @@ export class FilterBatcher implements FilterResults {
   /** Takes the current record for a fault, because judging it has cost workers. */
   giveUp(): void {
     this.take(outcomeOf(FAULT, TOO_LARGE));
-    if (this.end?.fault !== undefined) this.end = { fault: { ...this.end.fault, detail: COSTLY_WORDS } };
+    const detail = 'the filter keeps losing its worker at this record';
+    if (this.end?.fault !== undefined) this.end = { fault: { ...this.end.fault, detail, cause: 'costly' } };
   }
 
   /**

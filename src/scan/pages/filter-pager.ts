@@ -13,7 +13,6 @@
  */
 import { identityMembers, identityOfStamp } from '../../core/log-identity.js';
 import { kafkaIdentityAt } from '../../core/same-log.js';
-import { schemaMembers } from '../../core/record/fault-advice.js';
 import { NO_REASON, type Outcome, REASON_NAMES, SCHEMA_PENDING } from '../../core/record/verdict.js';
 import type { EvaluationLimits } from '../../filter/ir.js';
 import type { FrameFormat } from '../../segment/formats.js';
@@ -26,7 +25,7 @@ import type { CompiledFilterEntry } from '../compile/compile.js';
 import { runBytes } from './plain-page.js';
 import type { Counter } from '../count/counter.js';
 import { addTo } from '../counters.js';
-import type { FactsOfFault } from '../fault-detail.js';
+import { type FactsOfFault, faultMembers } from '../fault-detail.js';
 import { Output } from '../output.js';
 import type { PageBuffers } from './page-buffers.js';
 import { writePage } from './page-encode.js';
@@ -136,13 +135,7 @@ export class FilterPager {
     if (fate === 'reject') return 'rejected';
     if (fate === 'stop') {
       this.countFault(REASON_NAMES[reason]);
-      const { detail, schema } = this.output.facts();
-      const fault = {
-        offset: frame.offset,
-        reason: REASON_NAMES[reason],
-        ...(detail === undefined ? {} : { detail }),
-        ...schemaMembers(schema),
-      };
+      const fault = { offset: frame.offset, reason: REASON_NAMES[reason], ...faultMembers(this.output.facts()) };
       this.stopAt(frame, place, { stop: 'fault', fault });
     } else if (fate === 'drop') {
       this.countFault(REASON_NAMES[reason]);

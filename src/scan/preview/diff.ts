@@ -8,7 +8,6 @@
  *
  * Invariant: `only_a`, `only_b`, `both` and `neither` add up to the examined records and bytes.
  */
-import { schemaMembers } from '../../core/record/fault-advice.js';
 import {
   FAULT,
   NO_REASON,
@@ -31,6 +30,7 @@ import type { DiffReply, Origin } from '../../wire/preview.js';
 import type { CompiledFilterEntry, CompiledScan } from '../compile/compile.js';
 import { sharedDecoders } from '../compile/payload-decoders.js';
 import { addTo } from '../counters.js';
+import { faultMembers } from '../fault-detail.js';
 import { type Explainer, explainSlice, isDelivered, progressMembers, stopsAt } from './preview.js';
 import type { SliceRunner } from '../slice.js';
 import type { DiffFound, DiffSliceReply, DiffTask, ScanState, WorkerReply } from '../task.js';
@@ -136,9 +136,9 @@ class DiffProgram extends ExplainingProgram {
   }
 
   private faultOfB(result: Outcome): PageFault {
-    const { detail, schema } = faultCauseOf(this.b.read(this.record, this.limits));
+    const facts = faultCauseOf(this.b.read(this.record, this.limits));
     const fault = { offset: this.cursor.frame.offset, reason: REASON_NAMES[reasonOf(result)] };
-    return { ...fault, ...(detail === undefined ? {} : { detail }), ...schemaMembers(schema) };
+    return { ...fault, ...faultMembers(facts) };
   }
 
   /** Counts a record that a filter doesn't deliver, unless the filter said no to it. */

@@ -9,7 +9,6 @@
 import { compileSchema, messagesOf, type WriterSchema } from '../../codec/codecs.js';
 import { asRefusal } from '../../core/error-codes.js';
 import { onceForEach } from '../../core/once-for-each.js';
-import { schemaMembers } from '../../core/record/fault-advice.js';
 import { FAULT, NO_REASON, type Outcome, outcome, REASON_NAMES } from '../../core/record/verdict.js';
 import { reasonOf, REJECTED, SCHEMA_PENDING, SELECTED, verdictOf } from '../../core/record/verdict.js';
 import { Hints } from '../../filter/advice/hints.js';
@@ -27,7 +26,7 @@ import { pathsOf, type RecordPath, rulesOf } from '../plan/field-lists.js';
 import { sharedDecoders } from '../compile/payload-decoders.js';
 import { type Found, foundOf, frameOf } from '../describe/describe-records.js';
 import { RecordDecoder } from '../describe/record-decoder.js';
-import { faultFacts } from '../fault-detail.js';
+import { faultFacts, faultMembers } from '../fault-detail.js';
 import { type Fate, Output } from '../output.js';
 import type { SubjectSchemas } from '../plan/subject-schemas.js';
 import { planReading } from '../plan/plan-filter.js';
@@ -247,8 +246,8 @@ class TrialProgram extends ExplainingProgram {
   private noteFault({ faults }: Effects, fate: Fate): void {
     const reason = REASON_NAMES[this.output.reason];
     if (!faults.has(reason)) {
-      const { detail, schema } = this.output.facts();
-      faults.set(reason, { first: { reason, detail, ...schemaMembers(schema) }, stops: fate === 'stop', records: 0 });
+      const first = { reason, ...faultMembers(this.output.facts()) };
+      faults.set(reason, { first, stops: fate === 'stop', records: 0 });
     }
     faults.get(reason)!.records += 1;
   }

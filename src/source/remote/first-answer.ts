@@ -51,5 +51,5 @@ export function faultOfAll(faults: readonly (readonly [address: string, BrokerFa
   for (const [address, { message }] of faults) byMessage.set(message, [...(byMessage.get(message) ?? []), address]);
   const sentences = [...byMessage].map(([message, addresses]) => `(${addresses.join(', ')}) ${message}`);
   const isFinal = faults.some(([, fault]) => fault.isFinal);
-  return new BrokerFault(sentences.join('. Another broker '), isFinal);
+  return new BrokerFault(sentences.join('. Another broker '), isFinal, faults[0]?.[1].kind);
 }

@@ -249,9 +249,9 @@ export abstract class ReplySocket {
 
   private faultOf(error?: NodeJS.ErrnoException): BrokerFault {
     const trouble = tlsTrouble(error, this.tlsAdvice);
-    if (trouble !== undefined) return new BrokerFault(trouble.text, trouble.isFinal);
+    if (trouble !== undefined) return new BrokerFault(trouble.text, trouble.isFinal, trouble.kind);
     if (error !== undefined && error.code !== 'ECONNRESET' && error.code !== 'EPIPE')
-      return new BrokerFault(`can't be reached: ${error.code ?? error.message}`);
+      return new BrokerFault(`can't be reached: ${error.code ?? error.message}`, false, kindOf(error));
     this.hasHungUp ||= this.fault === undefined;
     return new BrokerFault(`closed the connection${this.hangUpHint()}`);
   }
@@ -286,4 +286,9 @@ export class ConnectionPool<Connection extends ReplySocket> {
   async close(): Promise<void> {
     for (const opened of this.all.values()) opened.then((connection) => connection.close()).catch(() => undefined);
   }
+}
+
+function kindOf({ code = '' }: NodeJS.ErrnoException): BrokerFault['kind'] {
+  if (code === 'ECONNREFUSED') return 'refused';
+  return code === 'ENOTFOUND' || code.startsWith('EAI_') ? 'unresolved' : undefined;
 }

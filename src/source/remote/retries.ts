@@ -8,6 +8,7 @@ import { PROCESS_CLOCK } from '../../core/clock.js';
 import { Refusal } from '../../core/error-codes.js';
 import { BROKER_ANSWER_MS_MAX, BROKER_PAUSE_MS_MAX, BROKER_PAUSE_MS_MIN } from '../../core/limits/broker-limits.js';
 import { BROKER_RETRY_MS_MAX } from '../../core/limits/broker-limits.js';
+import type { TlsTrouble } from '../../core/tls/diagnosis.js';
 
 /**
  * A failed exchange with a broker. The message completes a sentence that starts with the broker's name and address:
@@ -17,9 +18,12 @@ export class BrokerFault extends Error {
   override readonly name = 'BrokerFault';
   /** True if a retry would fail in the same way. */
   readonly isFinal: boolean;
+  /** Set if a caller may have advice of its own for this failure. */
+  readonly kind: TlsTrouble['kind'] | 'refused' | 'unresolved' | 'aws_keys';
 
-  constructor(message: string, isFinal = false) {
+  constructor(message: string, isFinal = false, kind?: BrokerFault['kind']) {
     super(message);
+    this.kind = kind;
     this.isFinal = isFinal;
   }
 }

@@ -4,7 +4,14 @@
  * A complete stream ends with exactly one `end` or `error` frame. A stream without one was cut off.
  */
 import * as Type from 'typebox';
-import { FAULT_SCHEMA_MEMBERS, FaultDetailSchema, LeftOutSchema, RecordSchema, UNVALIDATED_MEMBER } from '../page.js';
+import {
+  FAULT_SCHEMA_MEMBERS,
+  FaultCauseSchema,
+  FaultDetailSchema,
+  LeftOutSchema,
+  RecordSchema,
+  UNVALIDATED_MEMBER,
+} from '../page.js';
 import { PagePolicySchema } from '../policy.js';
 import { Budget, CLOSED, Uint53, words } from '../primitives.js';
 import { ProblemSchema } from '../problem.js';
@@ -286,6 +293,7 @@ export const SEARCH_FRAMES = [
     offset: Type.Optional(Uint53),
     reason: text("Why the filter can't judge the record at `offset`."),
     detail: Type.Optional(FaultDetailSchema),
+    cause: Type.Optional(FaultCauseSchema),
     ...FAULT_SCHEMA_MEMBERS,
     deleted: Type.Optional(Uint53),
     ...UNREAD_MEMBER,

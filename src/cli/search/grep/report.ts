@@ -1,7 +1,6 @@
 /** What `winnow grep` tells of one input, or of one of an address's topics: all that it couldn't read there. */
 import type { Problem } from '../../../core/error-codes.js';
-import { brokenOf, type NamedFault } from '../../../core/record/fault-advice.js';
-import { wasNotLookedUp } from '../../../core/record/not-looked-up.js';
+import { brokenOf, causeOf, type NamedFault } from '../../../core/record/fault-advice.js';
 import { NO_KEY } from '../../../core/record/verdict.js';
 import type { SearchProblem } from '../../../search/query.js';
 import type { LeftOut } from '../../../wire/page.js';
@@ -19,6 +18,16 @@ const ONLY_SAMPLED = 'Not all records were validated. To see what is wrong with 
 
 /** A codec applies to all topics of a search, so the one that fits this topic would lose the matches of the others. */
 const ON_ITS_OWN = '(in a search of only this topic)';
+
+/** The causes and the reason whose detail advises a codec. */
+const NEEDS_CODEC: ReadonlySet<string> = new Set([
+  'auto_codec',
+  'other_codec',
+  'other_format',
+  'plain_text',
+  'glue',
+  'missing_schema',
+]);
 
 /** What a search couldn't read, apart from single records. */
 type Gap = Exclude<SearchProblem, { reason: string }>;
@@ -112,13 +121,14 @@ export class InputReport {
     // A fault that an option mends, such as a missing registry, is the same for each record.
     const isRepeat =
       reason === 'malformed' && fault.detail === this.examples.get(reason)?.detail && this.run.advise(fault) !== '';
-    if (wasNotLookedUp(fault) && 'record' in found) (this.unasked ??= { first: found, count: 0 }).count += 1;
+    if (causeOf(fault) === 'not_looked_up' && 'record' in found)
+      (this.unasked ??= { first: found, count: 0 }).count += 1;
     else if (schemaText(this.examples.get(reason) ?? {}) === '') this.examples.set(reason, fault);
     if (!isListed || isRepeat) return;
     this.listed += 1;
     const text = badRecordText(this.placeOf(found), fault);
     if (!isOneOfSeveral || follow || strict) return this.trouble(text);
-    this.firstBad = /\bcodec\b/.test(fault.detail ?? '') ? `${text} ${ON_ITS_OWN}` : text;
+    this.firstBad = NEEDS_CODEC.has(causeOf(fault) ?? reason) ? `${text} ${ON_ITS_OWN}` : text;
     this.run.outcome.hasTrouble = true;
   }
 

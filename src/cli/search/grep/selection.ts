@@ -104,7 +104,7 @@ export class Selection {
         if (printing !== undefined) await printing;
       } catch (thrown) {
         if (!isTooLarge(thrown)) throw thrown;
-        await report.skip(found, 'too_large', async () => ({ reason: 'too_large', detail: TOO_LARGE_DECODED }));
+        await report.skip(found, 'too_large', async () => TOO_LARGE_DECODED);
         continue;
       }
       if (report.selected === 0 && this.namesAtOnce) printer.name(report.origin.name);
