@@ -2,10 +2,10 @@
  * How commands tell of records that a filter couldn't judge: the one that stopped it, the counts of those that it left
  * out, and what to do about them.
  */
+import { saysMismatch } from '../core/older-services.js';
 import { hidesFields } from '../core/options/filter-options.js';
 import {
   causeOf,
-  explainsMismatch,
   faultAdvice,
   groupAdvice,
   leftOutText,
@@ -14,6 +14,7 @@ import {
   UNPACK_ADVICE,
 } from '../core/record/fault-advice.js';
 import type { LeftOut, PageFault } from '../wire/page.js';
+import type { PreviewReply } from '../wire/preview.js';
 import { EXPRESSION_DIALECT, type GivenFilter } from './filter-options.js';
 import type { LocalDeps } from './local-engine.js';
 import { figure, withDetail } from './terminal-text.js';
@@ -141,10 +142,11 @@ export function adviserAfter(
   advise: Adviser,
   { malformed = 0 }: LeftOut = {},
   examined: number,
-  hints: readonly string[] = [],
+  { hints = [], mismatch_hints }: Pick<PreviewReply, 'hints' | 'mismatch_hints'> = {},
 ): Adviser {
+  const namesField = mismatch_hints !== undefined || hints.some(saysMismatch);
   const isNeedless = ({ reason }: NamedFault): boolean =>
-    reason === 'type_mismatch' ? explainsMismatch(hints) : reason === 'malformed' && malformed < examined / 2;
+    reason === 'type_mismatch' ? namesField : reason === 'malformed' && malformed < examined / 2;
   return (fault) => (isNeedless(fault) ? '' : advise(fault));
 }
 

@@ -1,6 +1,7 @@
 /**
  * Manages saved filters (docs/contract/catalog.md §2), and tries filters out before they are saved.
  */
+import { saysUnknownRoute } from '../core/older-services.js';
 import type {
   CheckSample,
   FilterCheck,
@@ -207,7 +208,7 @@ function uncheckedOf(thrown: unknown, reason: string, what: string): Finding {
   if (!(thrown instanceof ServiceError)) throw thrown;
   // The service refuses this topic to everyone, so it isn't the caller who lacks a right to the check.
   if (thrown.problem.field === '/topic') throw thrown;
-  const isTooOld = thrown.message.startsWith('Unknown path');
+  const isTooOld = saysUnknownRoute(thrown.message);
   if (!isTooOld && !['forbidden', 'unavailable', 'capacity_exhausted'].includes(thrown.code)) throw thrown;
   const why = isTooOld ? 'The service is older than this check. Upgrade it.' : thrown.message;
   return { level: 'unchecked', pointer: '', reason, hint: `Couldn't check ${what}. ${why}` };

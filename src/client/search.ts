@@ -9,6 +9,7 @@
  *   first frame.
  */
 import type { ErrorCode } from '../core/error-codes.js';
+import { SEARCH_CUT_OFF } from '../core/search-cut-off.js';
 import type { SearchFrame, SearchRequest } from '../wire/browse/search.js';
 import type { Warning } from '../wire/warnings.js';
 import { definitionBody, type FilterDefinition } from './change.js';
@@ -159,7 +160,7 @@ export class Search implements AsyncIterable<SearchRecord> {
         return isRenewed ? { ...frame, frame: 'end', stop: 'deadline' } : frame;
       }
     }
-    throw new ConnectionError("The search's reply was cut off before its last frame. More records may match.");
+    throw new ConnectionError(`${SEARCH_CUT_OFF} More records may match.`);
   }
 }
 

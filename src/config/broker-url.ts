@@ -89,6 +89,7 @@ export const NOT_KAFKA =
   'this is an Iggy server, and the Kafka listener works only with Kafka. To read Iggy, name it only in [brokers]';
 
 export const ENCODING_ADVICE = ' (percent-encode the user and the password: / is %2F, ? is %3F, and @ is %40)';
+const TLS_IN_CLIENT_FILE = 'set security.protocol to SASL_SSL or SSL';
 const URL_PATTERN = /^([a-z]+):\/\/(?:([^@/?]*)@)?([^@/?]+)\/?(?:\?(.*))?$/;
 const ADDRESS_PATTERN = /^(\[[0-9a-fA-F:.]+\]|[^:[\]\s]+)(?::([0-9]{1,5}))?$/;
 const PORT = 9092;
@@ -122,8 +123,13 @@ export function readBrokerUrl(url: string): BrokerSettings | SettingFault {
     return { fault: `client_id must have 1 to ${CLIENT_ID_CHARS_MAX} characters` };
   const isLocal = addresses.every((address) => isLoopback(destinationOf(address, { connectTo }).host));
   const exposed = login && tls === undefined && !isLocal && optionNeedingTls(login);
-  if (exposed)
-    return { fault: `${exposed} needs TLS, because whoever sees the token can use it: start the URL with kafkas://` };
+  if (exposed) {
+    const why = 'needs TLS, because whoever sees the token can use it';
+    return {
+      fault: `${exposed} ${why}: start the URL with kafkas://`,
+      inClientFile: `${login.mechanism === 'aws-iam' ? 'IAM' : exposed} ${why}: ${TLS_IN_CLIENT_FILE}`,
+    };
+  }
   return {
     addresses,
     ...(tls === undefined ? {} : { tls }),
@@ -171,7 +177,10 @@ export function readOptions(
   const options = new URLSearchParams(query);
   const advice = query.includes('@') ? ENCODING_ADVICE : '';
   if ([...options.keys()].some((name) => !known.includes(name)))
-    return { fault: `unknown option in the URL: the options are ${known.join(', ')}${advice}` };
+    return {
+      fault: `unknown option in the URL: the options are ${known.join(', ')}${advice}`,
+      inClientFile: `unknown option in the URL: the options are bootstrap, ${known.join(', ')}${advice}`,
+    };
   const tls = readTls(scheme, isTls, options);
   if (tls !== undefined && 'fault' in tls) return tls;
   const relative = FILE_OPTIONS.find((name) => !isAbsolute(options.get(name) ?? '/'));
@@ -220,7 +229,10 @@ function readTls(scheme: string, isTls: boolean, options: URLSearchParams): Brok
   if (!isTls)
     return given.length === 0
       ? undefined
-      : { fault: `${given.join(', ')} can only be used with TLS: start the URL with ${scheme}s://` };
+      : {
+          fault: `${given.join(', ')} can only be used with TLS: start the URL with ${scheme}s://`,
+          inClientFile: `${given.join(', ')} can only be used with TLS: ${TLS_IN_CLIENT_FILE}`,
+        };
   if (options.has('cert') !== options.has('key')) return { fault: 'cert and key must be given together' };
   return Object.fromEntries(given.map((name) => [name, options.get(name)!]));
 }
@@ -233,7 +245,8 @@ function readLogin(
 ): Login | undefined | SettingFault {
   const mechanism = SASL_MECHANISMS.find((one) => one === options.get('sasl')?.toLowerCase());
   if (/^aws[-_]msk[-_]iam$/i.test(options.get('sasl') ?? '')) return { fault: 'for IAM, write sasl=aws-iam' };
-  if (mechanism !== 'aws-iam' && options.has('region')) return { fault: 'region needs sasl=aws-iam' };
+  if (mechanism !== 'aws-iam' && options.has('region'))
+    return { fault: 'region needs sasl=aws-iam', inClientFile: 'region needs IAM' };
   if (mechanism === 'oauthbearer') {
     const extensions = options.getAll('extensions').flatMap((list) => list.split(','));
     if (!extensions.every((one) => EXTENSION_PATTERN.test(one)))
@@ -262,6 +275,7 @@ function readIamLogin(given: string | null, addresses: readonly BrokerAddress[])
   if (given === null && named.size !== 1)
     return {
       fault: "sasl=aws-iam can't tell the cluster's region from the host names: add region=, as in region=eu-west-1",
+      inClientFile: "IAM can't tell the cluster's region from the host names: set AWS_REGION",
     };
   const region = readRegion(given ?? [...named][0]!);
   return region === undefined ? { fault: REGION_RULE } : { mechanism: 'aws-iam', region };
@@ -283,14 +297,19 @@ export function readTokenSource(
       fault: 'OAuth needs either CLIENT_ID:SECRET@ before the host and token_url, or only token_file',
     };
   if (!/^https?:\/\/[^@/]+(\/|$)/.test(url) || !URL.canParse(url))
-    return { fault: 'expected token_url=https://HOST/PATH, without a user' };
-  const isExposed = url.startsWith('http:') && !isLoopback(new URL(url).hostname.replaceAll(/[[\]]/g, ''));
-  if (isExposed && assertionFile !== null)
     return {
-      fault: 'with assertion_file, token_url must start with https://, or the assertion would travel unencrypted',
+      fault: 'expected token_url=https://HOST/PATH, without a user',
+      inClientFile: 'expected a token endpoint such as https://HOST/PATH, without a user',
     };
-  if (isExposed && isTls)
-    return { fault: 'with TLS, token_url must start with https://, or the secret would travel unencrypted' };
+  const isExposed = url.startsWith('http:') && !isLoopback(new URL(url).hostname.replaceAll(/[[\]]/g, ''));
+  if (isExposed && (assertionFile !== null || isTls)) {
+    const [option, proof] = assertionFile === null ? ['TLS', 'secret'] : ['assertion_file', 'assertion'];
+    const rule = `must start with https://, or the ${proof} would travel unencrypted`;
+    return {
+      fault: `with ${option}, token_url ${rule}`,
+      inClientFile: `with ${option}, the token endpoint's URL ${rule}`,
+    };
+  }
   const user = readUser(assertionFile === null ? userInfo : `${userInfo}:`);
   if ('fault' in user) return user;
   const proof = assertionFile === null ? { secret: user.password } : { assertionFile };

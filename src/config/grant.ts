@@ -62,7 +62,7 @@ export function keyLines(text: string): (string | undefined)[] {
   return text.split('\n').map((line) => line.replace(/(^|\s)#.*/s, '').trim() || undefined);
 }
 
-function readApiKey(entry: string): ApiKey | { readonly fault: string } {
+function readApiKey(entry: string): ApiKey | SettingFault {
   const [name = '', hash = '', ...words] = entry.trim().split(/\s+/);
   const hex = HASH_PATTERN.exec(hash)?.[1];
   if (!NAME_PATTERN.test(name))

@@ -9,6 +9,8 @@ import { isAbsolute, resolve } from 'node:path';
 /** Why a value is refused. It never repeats a secret. */
 export interface SettingFault {
   readonly fault: string;
+  /** The same for a URL that was made from a client file, whose author wrote no URL. */
+  readonly inClientFile?: string;
 }
 
 interface Described {

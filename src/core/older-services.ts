@@ -1,7 +1,8 @@
 /**
- * The fallback for services up to 0.5.0, which send no `cause`. It recovers one from their `detail`.
+ * The fallback for what older services say only in words, such as the `cause` of a fault up to 0.5.0.
  *
- * Invariant: these phrases are what those releases wrote, so they never change.
+ * Invariant: these phrases are what those releases wrote, so they never change. Their clients look for the same ones, so
+ * our messages keep them too (test/core/released-phrases.test.ts).
  */
 import type { Cause } from './record/diagnosis.js';
 
@@ -31,10 +32,27 @@ const FAULT_PHRASES: Readonly<Record<string, readonly (readonly [Cause, RegExp])
     ['lax_syntax', /JSON (has no|writes|needs)|unknown escape|must be escaped/],
   ],
   missing_schema: [['glue', /AWS Glue/]],
-  too_large: [['costly', /^the filter keeps losing its worker at this record$/]],
 };
 
 export function causeInDetail(reason: string, detail = ''): Cause | undefined {
   if (!Object.hasOwn(FAULT_PHRASES, reason)) return undefined;
   return FAULT_PHRASES[reason]!.find(([, phrase]) => phrase.test(detail))?.[0];
+}
+
+export function saysUnknownRoute(detail: string): boolean {
+  return detail.startsWith('Unknown path');
+}
+
+/** True if a service doesn't know a request's route, or one of its parameters or members. */
+export function saysUnknownRequest(detail: string): boolean {
+  return saysUnknownRoute(detail) || /^(Unknown query parameter|\S+ is not a known member)/.test(detail);
+}
+
+export function saysUnknownView(detail: string, name: string): boolean {
+  return detail.startsWith(`There is no view ${JSON.stringify(name)}.`);
+}
+
+/** True if a preview's hint names a field of the wrong type. */
+export function saysMismatch(hint: string): boolean {
+  return /, but is (compared with|used as) /.test(hint);
 }

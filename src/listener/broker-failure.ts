@@ -2,16 +2,16 @@
 import { type BrokerAddress, type BrokerSettings, isSameAddress } from '../config/broker-url.js';
 import { tlsTrouble } from '../core/tls/diagnosis.js';
 import { advertisedAdvice } from '../kafka/client/broker-fault.js';
-import { BROKER_TLS_ADVICE } from '../kafka/client/connection.js';
+import { BROKER_TLS_ADVICE, MAPPED_ADVICE } from '../kafka/client/connection.js';
 import type { BrokerSocket } from './broker-socket.js';
-import { type ClientLogin, MAPPED_TLS_ADVICE } from './logins/client-login.js';
+import type { ClientLogin } from './logins/client-login.js';
 
 type Failed = Pick<BrokerSocket, 'error'>;
 
 /** Says what went wrong with TLS, or else `what` and the error's code. */
 export function failureOf({ error }: Failed, login: ClientLogin | undefined, what: string, usualCode?: string): string {
   const code = error?.code ?? error?.message ?? usualCode;
-  const advice = login === undefined ? BROKER_TLS_ADVICE : MAPPED_TLS_ADVICE;
+  const advice = login === undefined ? BROKER_TLS_ADVICE : MAPPED_ADVICE;
   return tlsTrouble(error, advice)?.text ?? (code === undefined ? what : `${what} (${code})`);
 }
 

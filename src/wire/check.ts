@@ -11,6 +11,9 @@ import { type Problem, Refusal } from '../core/error-codes.js';
 import { pointerToken } from '../core/json/json-pointer.js';
 import { quickCheckOf } from './quick-check.js';
 
+/** Begins a problem's detail in place of an empty pointer. */
+export const WHOLE_BODY = 'The body';
+
 interface SchemaFault {
   readonly keyword: string;
   readonly schemaPath: string;
@@ -170,7 +173,7 @@ function noneOf(group: readonly SchemaFault[], at: string): string {
 function problemFor(fault: SchemaFault, root: unknown): Problem {
   const params = fault.params as Record<string, unknown>;
   const field = fault.instancePath;
-  const name = field === '' ? 'The body' : field;
+  const name = field === '' ? WHOLE_BODY : field;
   switch (fault.keyword) {
     case 'boolean':
       return {

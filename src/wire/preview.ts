@@ -232,6 +232,9 @@ export const PreviewReplySchema = Type.Object(
         description: 'For the hint with that index: a condition to write in place of `span`, which a record passed.',
       }),
     ),
+    mismatch_hints: Type.Optional(
+      Type.Array(Uint53, { description: 'The indexes of the hints about a field of the wrong type.' }),
+    ),
     optional_hints: Type.Optional(
       Type.Array(Uint53, {
         description:

@@ -2,11 +2,14 @@
 import { expect, it } from 'vitest';
 import { fittingCodec } from '../../src/codec/fitting-codec.js';
 import { decodeJson } from '../../src/codec/json/decode.js';
+import { causeInDetail } from '../../src/core/older-services.js';
 import { faultAdvice, groupAdvice, maySkip, type NamedFault } from '../../src/core/record/fault-advice.js';
 
 function faultOf(payload: string): NamedFault {
   const decoded = decodeJson(Buffer.from(payload), { maxPayloadBytes: 99, maxDepth: 9 });
-  return { reason: 'malformed', detail: decoded.ok ? undefined : decoded.detail };
+  const { detail, cause } = decoded.ok ? expect.unreachable() : decoded;
+  expect(causeInDetail('malformed', detail), "an older service's fault gets the same cause").toBe(cause);
+  return { reason: 'malformed', detail: 'any words', cause };
 }
 
 it.each([
@@ -36,13 +39,23 @@ it.each([
   ['Protobuf that begins with a text of 34 bytes', `\n"${'x'.repeat(34)}\x10\x01`],
 ])("doesn't take %s for broken JSON", (_, payload) => {
   const fault = faultOf(payload);
-  const withGuess = { ...fault, detail: `${fault.detail}; ${fittingCodec(Buffer.from(payload), 'json')}` };
+  const withGuess = { ...fault, cause: fittingCodec(Buffer.from(payload), 'json')?.cause };
   for (const one of [withGuess, { ...fault, schema_id: 7 }, { ...fault, schema_guid: 'a' }])
     expect([maySkip(one), faultAdvice(one)]).toEqual([false, expect.not.stringContaining('not valid JSON')]);
 });
 
 it('still names the codec if the payload may be something else', () => {
   expect(faultAdvice(faultOf('[INFO] started'))).toContain('codec');
-  const detail = `${faultOf("'a").detail}; if all payloads are plain text, use the codec text`;
+  const detail = 'JSON needs double quotes; if all payloads are plain text, use the codec text';
   expect(faultAdvice({ reason: 'malformed', detail })).toContain('codec');
+});
+
+it('goes by the cause, and by the detail only without one', () => {
+  const fault = { reason: 'malformed', detail: 'the payload is compressed with xz' };
+  expect([maySkip(fault), maySkip({ ...fault, cause: 'cut_off' })]).toEqual([false, true]);
+});
+
+it("advises no skip for a cause that it doesn't know", () => {
+  const advice = faultAdvice({ reason: 'malformed', cause: 'of_a_later_release' }, 'Skip it.');
+  expect(advice).toBe(faultAdvice({ reason: 'malformed' }));
 });

@@ -8,7 +8,7 @@ import { BrokerConnection } from '../../src/kafka/client/connection.js';
 import { prepareLogin } from '../../src/kafka/client/login.js';
 import { KafkaOffsetLookup } from '../../src/kafka/client/offset-lookup.js';
 import type { AskBroker } from '../../src/kafka/client/questions.js';
-import { withoutReason } from '../../src/kafka/client/refusal-reason.js';
+import { withoutLogin } from '../../src/kafka/client/refusal-reason.js';
 import { SASL_AUTHENTICATE, SASL_HANDSHAKE } from '../../src/kafka/protocol/messages.js';
 import type { BrokerFault } from '../../src/source/remote/retries.js';
 
@@ -66,7 +66,7 @@ it.each([AUTHENTICATION_FAILED, ILLEGAL_SASL_STATE])('repeats no short token wit
 
 it('can leave the reason out for an assistant', async () => {
   const { message } = await faultOf(PLAIN, () => refusal('No user "ann" here'));
-  expect(withoutReason(`${message}.`)).toMatch(/in the broker's URL or client file\.$/);
+  expect(withoutLogin(`${message}.`)).toMatch(/in the broker's URL or client file\.$/);
 });
 
 it('cuts a long reason, and escapes its controls', async () => {

@@ -232,6 +232,7 @@ describe('fault policies', () => {
       offset: 1,
       reason: 'malformed',
       detail: 'byte 6: expected a value, but the JSON is cut off',
+      cause: 'cut_off',
     });
     expect(reply.records.map(({ offset, verdict, fault }) => [offset, verdict, fault])).toEqual([
       [0, 'selected', undefined],

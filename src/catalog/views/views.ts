@@ -65,7 +65,7 @@ export function livingOf(view: StoredView): StoredView {
 }
 
 export function refuseMissingView(name: string): never {
-  refuse('not_found', `There is no view ${JSON.stringify(name)}. Check the name.`);
+  refuse('not_found', `There is no view ${JSON.stringify(name)}. Check the name.`, { given: name });
 }
 
 export function indexTopics({ views, filtered }: Pick<StreamTopics, 'views' | 'filtered'>): KafkaTopics {

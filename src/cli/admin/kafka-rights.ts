@@ -11,7 +11,7 @@ import { readTlsFiles } from '../../config/tls-files.js';
 import type { Destination } from '../../core/destination.js';
 import { Refusal } from '../../core/error-codes.js';
 import type { Cluster } from '../../kafka/client/cluster.js';
-import { BrokerConnection } from '../../kafka/client/connection.js';
+import { BrokerConnection, MAPPED_ADVICE } from '../../kafka/client/connection.js';
 import { OUTLINE } from '../../kafka/client/questions.js';
 import { BrokerFault } from '../../source/remote/retries.js';
 import { someOf } from '../../views/acl-rules.js';
@@ -106,10 +106,8 @@ function copiedEntryNotes(table: LoginTable): string[] {
   return [...noteOf("another principal's certificate", certificates), ...noteOf("another entry's user", users)];
 }
 
-/** A fault's advice about the broker's URL is left out, because these logins aren't there. */
 function reasonOf({ message }: BrokerFault): string {
-  const sentences = message.split('. ').filter((sentence, at) => at === 0 || !sentence.includes('URL'));
-  return `The broker ${sentences.join('. ')}. Check that entry, and that the broker knows its user or trusts its certificate.`;
+  return `The broker ${message}. Check that entry, and that the broker knows its user or trusts its certificate.`;
 }
 
 /** A broker answers ApiVersions before a login, so only a further question shows that it has accepted one. */
@@ -120,7 +118,7 @@ async function faultOf(
 ): Promise<BrokerFault | undefined> {
   let connection: BrokerConnection | undefined;
   try {
-    connection = await BrokerConnection.open(address, { login, tls });
+    connection = await BrokerConnection.open(address, { login, tls, advice: MAPPED_ADVICE });
     await connection.ask(OUTLINE);
     return undefined;
   } catch (thrown) {

@@ -6,7 +6,9 @@
  */
 import { type Command, Option } from 'commander';
 import type { Connection } from '../../client/connection.js';
+import { socketCodeOf } from '../../client/network/fault.js';
 import type { Winnow } from '../../client/winnow.js';
+import { saysUnknownRequest } from '../../core/older-services.js';
 import { type CommandOutput, EXIT_TROUBLE, guarded, problemLines, STANDARD_OUTPUT } from '../command-output.js';
 import { addOptions } from '../help.js';
 import { aligned, shown } from '../terminal-text.js';
@@ -88,9 +90,9 @@ export async function withService(
         refusal instanceof ServiceError ? problemLines({ ...refusal.problem, detail: error.message }) : [error.message];
       if (refusal instanceof ServiceError && error.code === 'unauthenticated')
         lines[0] = unauthenticatedText(given, lines[0]!);
-      if (/^(Unknown (path|query parameter)|\S+ is not a known member)/.test(error.message))
+      if (saysUnknownRequest(error.message))
         lines.push('If --address is right, the service is older than this command. Upgrade it.');
-      if (error.message.includes('the connection was refused'))
+      if (socketCodeOf(error.cause) === 'ECONNREFUSED')
         lines.push('"winnow serve" starts a service. If yours runs elsewhere, give --address or set WINNOW_ADDRESS.');
       for (const line of lines) output.error(`winnow ${command}: ${shown(line)}`);
       return EXIT_TROUBLE;

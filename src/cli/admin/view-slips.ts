@@ -5,6 +5,7 @@
  */
 import type { ServiceError } from '../../client/errors.js';
 import { refuse } from '../../core/error-codes.js';
+import { saysUnknownView } from '../../core/older-services.js';
 import { nearestWord } from '../../filter/dialect/nearest-word.js';
 import type { ViewStatus } from '../../wire/views.js';
 import { allOf, type ServiceAccess, unless } from './service-command.js';
@@ -14,9 +15,9 @@ const NAMED_MAX = 5;
 
 /** Throws the failure of a command on the view `name` again. If the name may be the cause, it says what was likely meant. */
 export async function rethrowWithViews(thrown: unknown, { winnow }: ServiceAccess, name: string): Promise<never> {
-  const { code, message = '' } = thrown as Partial<ServiceError>;
+  const { code, message = '', problem } = thrown as Partial<ServiceError>;
   const missing = `There is no view ${JSON.stringify(name)}.`;
-  const isMissing = code === 'not_found' && message.startsWith(missing);
+  const isMissing = code === 'not_found' && (problem?.given === name || saysUnknownView(message, name));
   // A key for only some views is refused before the service looks for the name.
   const listed = isMissing || code === 'forbidden' ? await unless(allOf(winnow.views())) : undefined;
   if (listed === undefined || listed.some((view) => view.name === name)) throw thrown;

@@ -12,7 +12,7 @@ import { parseToml, tomlValue } from '../../config/toml.js';
 import { Refusal, refuse } from '../../core/error-codes.js';
 import { hidesFields } from '../../core/options/filter-options.js';
 import { compareByCodePoint } from '../../core/text-order.js';
-import { checked } from '../../wire/check.js';
+import { checked, WHOLE_BODY } from '../../wire/check.js';
 import { JSON_SCHEMA_MEMBERS, SAVED_MEMBERS, VIEW_MEMBERS } from '../../wire/filter-options.js';
 import { FILTER_MEMBERS } from '../../wire/scan-request.js';
 import { jsonSchemasIn } from '../admin/json-schemas.js';
@@ -184,7 +184,8 @@ export function placed(heading: string, thrown: unknown): unknown {
   if (!(thrown instanceof Refusal || thrown instanceof ServiceError) || thrown.code === 'backend') return thrown;
   const { code, detail, filter_field } = thrown.problem;
   const place = filter_field ? `${heading} at ${filter_field}` : heading;
-  return new Refusal({ code, detail: `${place}: ${detail.replace(/^\//, '').replace(/^The body/, 'The table')}` });
+  const text = detail.startsWith(WHOLE_BODY) ? detail.replace(WHOLE_BODY, 'The table') : detail.replace(/^\//, '');
+  return new Refusal({ code, detail: `${place}: ${text}` });
 }
 
 /** Saved filters come first, then groups, views and views of faults, each by name. */

@@ -110,7 +110,7 @@ export function printPreview(
   const caveat = reply.examined === 0 ? NONE_EXAMINED : NOT_ALL;
   const lines = [...replyLines(reply, unit), ...(!delivers && reply.sample?.is_whole === false ? ['', caveat] : [])];
   for (const line of json === true ? [jsonText(reply)] : lines) output.out(line);
-  const ofLeftOut = adviserAfter(advise, reply.left_out, reply.examined, reply.hints);
+  const ofLeftOut = adviserAfter(advise, reply.left_out, reply.examined, reply);
   for (const line of leftOutLines(reply.left_out, ofLeftOut)) output.error(line.replace(PREVIEW_HINT, FUNNEL_HINT));
   const trouble = troubleOf(reply);
   const troubles = [...problemLines(reply), ...lateLines(reply, delivers)];

@@ -12,7 +12,7 @@ import { randomBytes } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import { refuse } from '../../core/error-codes.js';
 import { masked } from '../../core/safe-text.js';
-import { withoutReason } from '../../kafka/client/refusal-reason.js';
+import { withoutLogin } from '../../kafka/client/refusal-reason.js';
 import { objectText } from '../../core/json/object-text.js';
 import { countThatFits, cutToSize, ENVELOPE_BYTES, piecesOf, sizeOf } from './reply-sizes.js';
 
@@ -86,7 +86,7 @@ export class Replies {
   }
 
   errorText(message: string): string {
-    const error = cutToSize(withoutLogin(message), ERROR_SIZE_MAX);
+    const error = cutToSize(redacted(message), ERROR_SIZE_MAX);
     return JSON.stringify({ is_complete: false, notice: NOTICE, error });
   }
 
@@ -113,12 +113,12 @@ export class Replies {
 }
 
 /** When a broker turns a login down, the service names the user for its operator. */
-function withoutLogin(message: string): string {
-  return withoutReason(masked(message)).replaceAll(/(?<=refuses the user) .*?(?= or the password)/gs, '');
+function redacted(message: string): string {
+  return withoutLogin(masked(message));
 }
 
 function shownNotes(all: readonly string[], sizeMax: number): { notes: string[]; hasAll: boolean } {
-  const notes = [...new Set(all)].map((note) => cutToSize(withoutLogin(note), NOTE_SIZE_MAX));
+  const notes = [...new Set(all)].map((note) => cutToSize(redacted(note), NOTE_SIZE_MAX));
   const texts = notes.map((note) => JSON.stringify(note));
   const count = countThatFits(texts, sizeMax);
   if (count === notes.length) return { notes, hasAll: true };

@@ -91,7 +91,7 @@ function clusterOf(entries: Entries, options: URLSearchParams, folder: string): 
     options,
   );
   const broker = readBrokerUrl(anchorBrokerUrl(url, folder));
-  if ('fault' in broker) refuse('invalid_request', inFileTerms(broker.fault));
+  if ('fault' in broker) refuse('invalid_request', broker.inClientFile ?? broker.fault);
   const { login } = broker;
   return {
     ...broker,
@@ -123,15 +123,4 @@ function hostsOf(entries: Entries, given: string | null): string[] {
   if (hosts.some((host) => /[@/?"']/.test(host) || readAddress(host) === undefined))
     refuseKey(given === null ? 'bootstrap.servers' : 'bootstrap', 'must be HOST:PORT,HOST:PORT, without quotes');
   return hosts;
-}
-
-/** Rewords a fault of the URL for somebody who wrote none. */
-function inFileTerms(fault: string): string {
-  return fault
-    .replace('start the URL with kafkas://', 'set security.protocol to SASL_SSL or SSL')
-    .replace(/add region=.*/, 'set AWS_REGION')
-    .replace('sasl=aws-iam', 'IAM')
-    .replace('token_url must', "the token endpoint's URL must")
-    .replace('token_url=', 'a token endpoint such as ')
-    .replace('the options are ', 'the options are bootstrap, ');
 }

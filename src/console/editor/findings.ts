@@ -1,5 +1,6 @@
 /** Asks the service what is wrong with a filter, and places its answer in the text. */
 import { ServiceError, type Winnow } from '../../client/client.js';
+import { suggestionIn } from '../../core/suggestion.js';
 import { OFFERED_FUNCTIONS } from '../cel/functions.js';
 import { indexOfByte, tokensOf } from '../cel/tokens.js';
 import type { ShownPlace } from '../parts/place.js';
@@ -41,10 +42,12 @@ function placed(level: EditorFinding['level'], message: string, text: string, po
   const [index, tokens] = [indexOfByte(text, position), tokensOf(text)];
   const token = tokens.find(({ to }) => to > index) ?? tokens.at(-1)!;
   const mark = { from: Math.max(token.from, index < token.to ? index : 0), to: token.to };
-  const [, capital, meant] = /(?:(D)|; d)id you mean `(.+)`\?$/.exec(message) ?? [];
-  if (meant === undefined) return { level, message, mark };
+  const suggestion = suggestionIn(message);
+  if (!suggestion?.isLast) return { level, message, mark };
+  const { meant, isSentence } = suggestion;
   // A sentence of its own suggests a function or the whole filter. A clause suggests a field or an enum's value.
-  if (capital && !OFFERED_FUNCTIONS.some(({ name }) => name === meant)) return { level, message, mark, fixed: meant };
+  if (isSentence && !OFFERED_FUNCTIONS.some(({ name }) => name === meant))
+    return { level, message, mark, fixed: meant };
   const word = token.kind === 'string' ? `"${meant}"` : meant;
   const fixed = /^\w+$/.test(meant) ? text.slice(0, token.from) + word + text.slice(token.to) : undefined;
   return { level, message, mark, fixed };

@@ -4,6 +4,7 @@
  * Invariant: the words "No match" appear only if the whole range was read, and the filter judged a fair part of it.
  */
 import { ServiceError, WinnowError } from '../../client/client.js';
+import { SEARCH_CUT_OFF } from '../../core/search-cut-off.js';
 import { counted, countText, heldBackText, sumOf, timeText, zoneText } from '../parts/format.js';
 import { partKey, type Phase, type SearchReader, type SearchTrouble } from './reading.js';
 import type { SearchRun } from './run.js';
@@ -164,7 +165,7 @@ function isForgotten(error: Error | undefined): boolean {
 function reasonOf(error: Error): string {
   if (isForgotten(error)) return "It can't go on, because the service has restarted or another Winnow server answers.";
   // The line has said already that it was cut off.
-  if (!isMistake(error)) return error.message.replace(/^The search's reply was cut off.*?\. /, '');
+  if (!isMistake(error)) return error.message.replace(`${SEARCH_CUT_OFF} `, '');
   const isOverLimit = (error as ServiceError).problem.limit !== undefined;
   return error.message.split('\n')[0] + (isOverLimit ? '' : ' To find this as text, choose "Plain text".');
 }

@@ -155,11 +155,6 @@ export function faultAdvice(fault: NamedFault, skipHint?: string): string {
   return skipHint !== undefined && maySkip(fault) ? `${remedy} ${IF_BROKEN} ${skipHint}` : remedy;
 }
 
-/** True if one of the hints about a filter names a field of the wrong type. General advice then adds nothing. */
-export function explainsMismatch(hints: readonly string[]): boolean {
-  return hints.some((hint) => /, but is (compared with|used as) /.test(hint));
-}
-
 /** True if the record seems broken, so that no setting and no other filter would make it readable. */
 export function maySkip(fault: NamedFault): boolean {
   // A cause of a later release may well mean that the record is sound.

@@ -41,6 +41,8 @@ export interface Suspect {
 export interface Symptom {
   /** How far the record got, such as the steps of a path that it has. A later stage replaces an earlier one. */
   readonly stage: number;
+  /** Set for a field of the payload that is missing, and for a value of the wrong type. */
+  readonly kind?: 'missing' | 'mismatch';
   readonly start?: string;
   readonly records?: 'none' | 'all';
   readonly end?: string;
@@ -59,6 +61,13 @@ export interface Fix {
   /** The condition with the fix. Undefined if it is too long to try. */
   readonly condition: string | undefined;
   readonly isOfHiddenField?: boolean;
+}
+
+/** A line about a search, with the kind of its symptom and the text of the fix that it names. */
+export interface HintLine {
+  readonly text: string;
+  readonly kind?: Symptom['kind'];
+  readonly fix?: string | undefined;
 }
 
 /** For each suspect, what the records so far have shown, or null if it is cleared. */
@@ -181,19 +190,25 @@ export class Hints {
     );
   }
 
+  /** The indexes of the sentences about a value of the wrong type. */
+  mismatches(): number[] {
+    return this.hints('', '').flatMap(({ symptom }, hint) => (symptom.kind === 'mismatch' ? hint : []));
+  }
+
   /**
    * One line for each hint about a search, of which the records were the first `sampled` ones, or all. A search that
    * has selected something is only told of hidden fields.
    */
-  lines(sampled: number | 'all', hasSelected: boolean): string[] {
+  lines(sampled: number | 'all', hasSelected: boolean): HintLine[] {
     const first = sampled === 'all' ? undefined : `the first ${sampled.toLocaleString('en')} records`;
     return this.hints(first === undefined ? 'no record' : `none of ${first}`, '', first)
       .filter(({ suspect, fixes: [fix] }) => (hasSelected ? fix?.isOfHiddenField === true : !suspect.isOptional))
-      .map(({ fact, fixes: [fix], fails }) => {
-        if (fix === undefined) return fact;
+      .map(({ fact, fixes: [fix], fails, symptom: { kind } }) => {
+        if (fix === undefined) return { text: fact, kind };
         // The first records seldom have a rare value, such as one id, so they say nothing against a fix.
-        if (!fails || hasSelected || first !== undefined) return `${fact}; ${fix.advice}`;
-        return `${fact}; with \`${fix.text}\` the test fails too`;
+        const mayHelp = !fails || hasSelected || first !== undefined;
+        const advice = mayHelp ? fix.advice : `with \`${fix.text}\` the test fails too`;
+        return { text: `${fact}; ${advice}`, kind, fix: fix.text };
       });
   }
 

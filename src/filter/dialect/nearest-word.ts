@@ -1,4 +1,5 @@
 /** Suggests a correction for a misspelled word, for the "did you mean" part of a message. */
+import { suggestionClause } from '../../core/suggestion.js';
 import { shown } from './filter-reader.js';
 
 /** Limits on the number and length of candidates. With thousands of fields, a suggestion still takes only a few ms. */
@@ -32,7 +33,7 @@ export function nearestWord(given: string, words: readonly string[]): string | u
 /** Finishes a message about a missing key: suggests a similar key, or else lists some. `written` spells a key. */
 export function nearKey(wanted: string, keys: readonly string[], written = (key: string) => key): string {
   const nearest = nearestWord(wanted, keys);
-  if (nearest !== undefined) return `did you mean \`${shown(written(nearest))}\`?`;
+  if (nearest !== undefined) return suggestionClause(shown(written(nearest)));
   const some = keys.slice(0, KEYS_SHOWN).map((key) => `\`${shown(written(key))}\``);
   const more = keys.length > KEYS_SHOWN ? ` and ${keys.length - KEYS_SHOWN} more` : '';
   return `it has ${some.join(', ')}${more}.`;

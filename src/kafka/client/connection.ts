@@ -14,7 +14,7 @@ import { BrokerFault } from '../../source/remote/retries.js';
 import { type Api, headerVersions } from '../protocol/apis.js';
 import { BrokenMessage } from '../protocol/message-reader.js';
 import { REPLY_HEADER, REQUEST_HEADER } from '../protocol/messages.js';
-import { prepareLogin } from './login.js';
+import { type LoginAdvice, prepareLogin } from './login.js';
 import { APIS_NEEDED, type BrokerQuestion, VERSIONS, type Versions } from './questions.js';
 import { RENEWAL_SHARE } from './tokens.js';
 
@@ -23,6 +23,8 @@ export interface BrokerConnectionOptions extends SocketOptions {
   readonly login: BrokerSettings['login'];
   /** The default is `winnow`. */
   readonly clientId?: string | undefined;
+  /** For credentials that don't come from the broker's URL. */
+  readonly advice?: TlsAdvice & LoginAdvice;
 }
 
 export const BROKER_TLS_ADVICE: TlsAdvice = {
@@ -34,6 +36,14 @@ export const BROKER_TLS_ADVICE: TlsAdvice = {
     "Use a host name that the certificate lists, in the URL or bootstrap.servers, and in the broker's advertised.listeners",
 };
 
+/** For the credentials in `kafka.logins_file`. */
+export const MAPPED_ADVICE: TlsAdvice & LoginAdvice = {
+  ...BROKER_TLS_ADVICE,
+  identify: "Give the subject a cert and key in kafka.logins_file, from an issuer in the broker's truststore",
+  password: 'Check both in kafka.logins_file',
+  noSasl: 'name a SASL port in kafka.broker, or give the subject only a cert and key in kafka.logins_file',
+};
+
 const CLIENT_ID = 'winnow';
 const LENGTH_BYTES = 4;
 /** Correlation id: the shortest reply. */
@@ -43,7 +53,7 @@ const TLS_ALERT = 0x1503;
 
 export class BrokerConnection extends ReplySocket {
   protected readonly headerBytes = LENGTH_BYTES;
-  protected readonly tlsAdvice = BROKER_TLS_ADVICE;
+  protected readonly tlsAdvice: TlsAdvice;
   /** When to replace the connection because its login expires, on the process clock. */
   private endsAtMs = Infinity;
   private readonly options: BrokerConnectionOptions;
@@ -53,6 +63,7 @@ export class BrokerConnection extends ReplySocket {
   private constructor(address: Destination, options: BrokerConnectionOptions) {
     super(address, options);
     this.options = options;
+    this.tlsAdvice = options.advice ?? BROKER_TLS_ADVICE;
   }
 
   /** Connects, agrees on versions and logs in. Throws a {@link BrokerFault}. */
@@ -62,7 +73,7 @@ export class BrokerConnection extends ReplySocket {
       options.login && options.tls === undefined && !isLoopback(address.host) && optionNeedingTls(options.login);
     if (exposed)
       throw new BrokerFault(`isn't on this machine, so ${exposed} needs TLS: use a TLS port, and kafkas://`, true);
-    const logIn = options.login && (await prepareLogin(options.login));
+    const logIn = options.login && (await prepareLogin(options.login, options.advice));
     const connection = new BrokerConnection(address, options);
     return connection.greet(async () => {
       connection.versions = await connection.ask(VERSIONS);
@@ -138,12 +149,12 @@ export class BrokerConnection extends ReplySocket {
   }
 
   protected hangUpHint(): string {
-    const { tls, login } = this.options;
+    const { tls, login, advice } = this.options;
     if (this.replies === 0 && tls === undefined) return '. If it uses TLS, write kafkas:// instead of kafka://';
-    if (this.replies === 0) return `. It may want a client certificate. ${BROKER_TLS_ADVICE.identify}`;
+    if (this.replies === 0) return `. It may want a client certificate. ${this.tlsAdvice.identify}`;
     // Only ApiVersions is answered without a login.
     const lacksLogin = this.replies === 1 && login === undefined;
-    return lacksLogin
+    return lacksLogin && advice === undefined
       ? '. If it needs a login, add USER:PASSWORD@ and sasl= to the URL, or only sasl=aws-iam for IAM. In a client file, set security.protocol to SASL_SSL or SASL_PLAINTEXT, with the sasl.* settings'
       : '';
   }

@@ -6,7 +6,7 @@ import { type IamLogin, kafkaMechanismOf, type Login, type TokenLogin } from '..
 import { BrokerFault } from '../../source/remote/retries.js';
 import { KAFKA_ERRORS } from '../protocol/error-codes.js';
 import { type AskBroker, SASL_AUTHENTICATE, SASL_HANDSHAKE } from './questions.js';
-import { quotedReason } from './refusal-reason.js';
+import { quotedReason, refusedUser } from './refusal-reason.js';
 import { ScramFault, scramLogin } from './scram.js';
 import { type BearerToken, iamTokenFor, tokenFor } from './tokens.js';
 
@@ -43,10 +43,7 @@ export async function prepareLogin(login: Login, advice = URL_ADVICE): Promise<L
   }
   const { mechanism, user, password } = login;
   const refusal: Refusal = (reason) =>
-    new BrokerFault(
-      `refuses the user ${user} or the password. ${advice.password}${quotedReason(reason, password)}`,
-      true,
-    );
+    new BrokerFault(`${refusedUser(user)}. ${advice.password}${quotedReason(reason, password)}`, true);
   if (mechanism === 'plain')
     return loginBy(login, password, advice, refusal, (exchange) => exchange(`\0${user}\0${password}`));
   const hash = mechanism === 'scram-sha-256' ? 'sha256' : 'sha512';

@@ -11,9 +11,19 @@ const REASON_CHARACTERS_MAX = 300;
 /** Longer than the UUID by which MSK names a request, and no longer than a signature or a secret key. */
 const TOKEN_LIKE = /[\w+/=%.~-]{40,}/g;
 
-/** For those who may not know the login. A reason can name its user or role. */
-export function withoutReason(message: string): string {
-  return message.replace(/\. The broker says: "[^"]*"?/g, '');
+const BEFORE_USER = 'refuses the user';
+const AFTER_USER = 'or the password';
+const BEFORE_REASON = 'The broker says:';
+
+export function refusedUser(user: string): string {
+  return `${BEFORE_USER} ${user} ${AFTER_USER}`;
+}
+
+/** For those who may not know the login. It drops the user, and the reason, which can name the user or role. */
+export function withoutLogin(message: string): string {
+  return message
+    .replaceAll(new RegExp(`\\. ${BEFORE_REASON} "[^"]*"?`, 'g'), '')
+    .replaceAll(new RegExp(`(?<=${BEFORE_USER}) .*?(?= ${AFTER_USER})`, 'gs'), '');
 }
 
 /** Returns a sentence to append to a message, or nothing. */
@@ -22,5 +32,5 @@ export function quotedReason(reason: string | null, secret: string): string {
   if (!reason?.trim() || (secret !== '' && reason.includes(secret))) return '';
   const text = masked(reason.replace(TOKEN_LIKE, '***').replace(/\s+/g, ' ').trim());
   const shown = text.length > REASON_CHARACTERS_MAX ? `${text.slice(0, REASON_CHARACTERS_MAX)}…` : text;
-  return `. The broker says: "${escaped(shown).replaceAll('"', "'")}"`;
+  return `. ${BEFORE_REASON} "${escaped(shown).replaceAll('"', "'")}"`;
 }

@@ -11,9 +11,9 @@ import type { PasswordLogin } from '../../config/broker-url.js';
 import { entryLine, type LoginTable, type MappedLogin } from '../../config/logins-file.js';
 import { reversed } from '../../config/subject.js';
 import type { Clock } from '../../core/clock.js';
-import { type TlsAdvice, tlsTrouble } from '../../core/tls/diagnosis.js';
-import { BROKER_TLS_ADVICE } from '../../kafka/client/connection.js';
-import { type LoginAdvice, prepareLogin } from '../../kafka/client/login.js';
+import { tlsTrouble } from '../../core/tls/diagnosis.js';
+import { MAPPED_ADVICE } from '../../kafka/client/connection.js';
+import { prepareLogin } from '../../kafka/client/login.js';
 import type { AskBroker } from '../../kafka/client/questions.js';
 import { RENEWAL_SHARE } from '../../kafka/client/tokens.js';
 import { BrokerFault } from '../../source/remote/retries.js';
@@ -24,16 +24,6 @@ import { questionAfter, replyBody, type Request } from '../request.js';
 
 /** The subject isn't listed, or the broker doesn't take its login. */
 export class LoginRefusal extends ConnectionFault {}
-
-export const MAPPED_TLS_ADVICE: TlsAdvice = {
-  ...BROKER_TLS_ADVICE,
-  identify: "Give the subject a cert and key in kafka.logins_file, from an issuer in the broker's truststore",
-};
-
-const SASL_ADVICE: LoginAdvice = {
-  password: 'Check both in kafka.logins_file',
-  noSasl: 'name a SASL port in kafka.broker, or give the subject only a cert and key in kafka.logins_file',
-};
 
 const NO_CERTIFICATE: SecureContextOptions = {};
 
@@ -66,7 +56,7 @@ export class ClientLogin {
 
   /** True if the broker has ended TLS because of the certificate. With TLS 1.3, that comes after the handshake. */
   isCertificateRefused(broker: MessageSocket | undefined): boolean {
-    return tlsTrouble(broker?.error, MAPPED_TLS_ADVICE)?.kind === 'client_certificate';
+    return tlsTrouble(broker?.error, MAPPED_ADVICE)?.kind === 'client_certificate';
   }
 
   /** Takes a renewed password or certificate. Returns false if the connection must end instead. */
@@ -99,7 +89,7 @@ export class ClientLogin {
 
   async #logInBy(sasl: PasswordLogin, ask: AskBroker): Promise<number> {
     const startMs = this.#clock.nowMs();
-    const lifeMs = await (await prepareLogin(sasl, SASL_ADVICE))(ask);
+    const lifeMs = await (await prepareLogin(sasl, MAPPED_ADVICE))(ask);
     this.#renewAtMs = lifeMs > 0 ? startMs + lifeMs * RENEWAL_SHARE : Infinity;
     return lifeMs;
   }

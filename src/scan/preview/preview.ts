@@ -115,6 +115,7 @@ class PreviewExplainer implements Explainer<PreviewFound, PreviewReply> {
     const hints = this.judge.hints.sentences();
     const fixes = this.judge.hints.provenFixes();
     const optional_hints = this.judge.hints.optionalFields();
+    const mismatch_hints = this.judge.hints.mismatches();
     return {
       policy: entries[0]!.policy.policy,
       ...progressMembers(spec, state),
@@ -124,6 +125,7 @@ class PreviewExplainer implements Explainer<PreviewFound, PreviewReply> {
       ...(hints.length === 0 ? {} : { hints }),
       ...(fixes.length === 0 ? {} : { fixes }),
       ...(optional_hints.length === 0 ? {} : { optional_hints }),
+      ...(mismatch_hints.length === 0 ? {} : { mismatch_hints }),
       ...(tenants && { tenants: tenants.matches }),
     };
   }

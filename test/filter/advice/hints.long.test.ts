@@ -61,7 +61,10 @@ function hintsOf(text: string, records: readonly Given[]): Hints {
   return new Hints(suspects, regex, state);
 }
 
-const said = (text: string, ...records: Given[]): string[] => hintsOf(text, records).lines('all', false);
+const said = (text: string, ...records: Given[]): string[] =>
+  hintsOf(text, records)
+    .lines('all', false)
+    .map((line) => line.text);
 
 describe('a hint', () => {
   // The record, the expression, the part that the hint replaces, and what it says to write.
@@ -183,7 +186,7 @@ describe('a hint', () => {
 
   it('advises a fix that selects nothing only if there are more records', () => {
     const hints = hintsOf('moed == "off"', ['{"mode":"on"}', '{}']);
-    expect([...hints.lines('all', false), ...hints.lines(2, false)]).toEqual([
+    expect([...hints.lines('all', false), ...hints.lines(2, false)].map((line) => line.text)).toEqual([
       'no record has the field `moed`; with `mode` the test fails too',
       'none of the first 2 records has the field `moed`; did you mean `mode`?',
     ]);
@@ -193,14 +196,19 @@ describe('a hint', () => {
   it.each(['!has(headers.host)', '!("host" in headers)'])(
     'tells a search that %s selects of the hidden field',
     (typed) => {
-      expect(hintsOf(typed, ['{"headers":{"host":"a"}}']).lines('all', true)).toEqual([
-        'no record has the header `host`; did you mean `payload.headers.host`?',
-      ]);
+      expect(
+        hintsOf(typed, ['{"headers":{"host":"a"}}'])
+          .lines('all', true)
+          .map((line) => line.text),
+      ).toEqual(['no record has the header `host`; did you mean `payload.headers.host`?']);
     },
   );
 
   it('tells a search that selects of a field `payload`, unless that is an envelope or only its text is read', () => {
-    const told = (typed: string, record: string): string[] => hintsOf(typed, [record]).lines('all', true);
+    const told = (typed: string, record: string): string[] =>
+      hintsOf(typed, [record])
+        .lines('all', true)
+        .map((line) => line.text);
     expect([
       told('payload != null', '{"payload":null}'),
       told('payload != null', '{"payload":{}}'),

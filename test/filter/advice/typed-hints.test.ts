@@ -56,7 +56,7 @@ it.each([
   ['opens == "08:30:05"', '`opens` is a duration', 'opens == duration("08h30m05s")'],
 ])('%s gets a fix that selects the record', (typed, fact, fixed) => {
   const hints = hintsOf(typed);
-  expect(hints.lines('all', false)).toEqual([expect.stringContaining(fact)]);
+  expect(hints.lines('all', false)).toMatchObject([{ text: expect.stringContaining(fact) }]);
   expect(hints.provenFixes().map(({ condition }) => condition)).toEqual([fixed]);
   const verdicts = agreedVerdicts([typed, fixed].map(lowered), SOURCES, [[PAYLOAD.toString('hex')]]);
   expect(verdicts).toEqual([expect.stringContaining('rejected'), 'selected']);

@@ -2,6 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { fingerprintOf } from '../../../src/codec/avro/fingerprint.js';
 import { compileAvro } from '../../../src/codec/avro/schema.js';
+import { causeInDetail } from '../../../src/core/older-services.js';
 import { faultCauseOf } from '../../../src/filter/oracle/fault-cause.js';
 import type { FilterOptions } from '../../../src/filter/dialect/compiled-filter.js';
 import { loweredIn } from '../../support/filter/languages.js';
@@ -218,6 +219,8 @@ describe("a fault's detail", () => {
     ['use the codec auto', REGISTRY, prefixed(1, ORDER), { codec: 'json' }, 1],
     ['set schemas.id_bytes to 8', REGISTRY, `00 ${hexId(1, 8)} ${ORDER}`, {}, 0],
     ["the schema registry doesn't have", REGISTRY, `01 ${hexGuid(99)} ${ORDER}`, {}, guidOf(99)],
+    ['is not in schema_refs', REGISTRY, prefixed(2, ORDER), { schemaRefs: [1, 3] }, 2],
+    ['or the schema folder', FOLDER, prefixed(99, ORDER), {}, 99],
     ["Schema 7 can't be used", REGISTRY, prefixed(7, ORDER), {}, 7],
     ["Reader schema 8 can't read", REGISTRY, prefixed(2, ORDER), { readerSchema: 8 }, 2],
   ])('says: %s', (words, world, given, options, schema = undefined) => {
@@ -225,5 +228,7 @@ describe("a fault's detail", () => {
     const cause = faultCauseOf(reading);
     expect(cause.detail).toContain(words);
     expect(cause.schema).toBe(schema);
+    // An older service sends only the detail, which must lead to the same cause.
+    expect(cause.cause).toBe(causeInDetail('unknown_schema', cause.detail) ?? causeInDetail('malformed', cause.detail));
   });
 });

@@ -58,7 +58,13 @@ describe('a fetch', () => {
     const stage = await open(policy);
     stage.logs = [batchOf('x7x')];
     expect(await stage.read(0)).toEqual([[0]]);
-    const fault = { offset: 1, reason: 'unknown_schema', schema_id: 7, detail: expect.any(String) };
+    const fault = {
+      offset: 1,
+      reason: 'unknown_schema',
+      schema_id: 7,
+      detail: expect.any(String),
+      cause: 'not_in_registry',
+    };
     expect(await stage.status()).toMatchObject({ partitions: [{ stuck: true, last_fault: fault }] });
     expect(stage.events).toMatchObject([{ fault }]);
     registry.ids.add(7);

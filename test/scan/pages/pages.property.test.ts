@@ -83,7 +83,7 @@ class Tally {
 function compared(page: Page, expected: ExpectedPage, form: ReplyForm, encoding: 'json' | 'msgpack', format: string) {
   const { delivered, fault, ...rest } = expected;
   const actual = Object.fromEntries(Object.keys(rest).map((name) => [name, page[name as keyof Page]]));
-  const { offset_before: _before, detail: _detail, ...pageFault } = page.fault ?? { reason: undefined };
+  const { offset_before: _before, detail: _detail, cause: _cause, ...pageFault } = page.fault ?? { reason: undefined };
   expect({ ...actual, fault: page.fault === undefined ? undefined : pageFault }).toEqual({ ...rest, fault });
   expect(page.examined).toBe(page.matched + page.rejected + page.unevaluated_count + page.dropped);
   expect(page.evaluation_limits !== undefined).toBe(page.unevaluated.length > 0);

@@ -2,6 +2,7 @@
 import { stringOf, textAt } from '../../../core/json/text-at.js';
 import type { Path } from '../../../core/record/path.js';
 import { csvCell } from '../../../core/safe-text.js';
+import type { HintLine } from '../../../filter/advice/hints.js';
 import { EXPRESSIONS } from '../../../filter/dialect/dialects.js';
 import { nearestWord } from '../../../filter/dialect/nearest-word.js';
 import { type CountedRun, type FieldMisses, forEachRow } from '../../../scan/pages/plain-page.js';
@@ -124,23 +125,28 @@ export class Columns {
   }
 
   /** Returns messages about all that the rows lack. */
-  unseenLines(): string[] {
+  unseenLines(): HintLine[] {
     const timeless = 'records without a time are counted last, in rows without an interval';
-    return [...this.pathLines(), ...(this.hasTimeless ? [timeless] : [])];
+    return [...this.pathLines(), ...(this.hasTimeless ? [{ text: timeless }] : [])];
   }
 
   /** Returns a message for each path that none of the rows had, or that some may have had unseen. */
-  private pathLines(): string[] {
+  private pathLines(): HintLine[] {
     const { example } = this;
-    return this.columns.flatMap((column, at) => {
+    return this.columns.flatMap<HintLine>((column, at) => {
       const { packed, dotted, cut } = this.misses[at]!;
       if (cut > 0)
-        return `the counts are approximate: \`${column.name}\` was counted only in part in ${figure(cut)} of the records. One record gives at most ${figure(RECORD_ROWS.values)} rows, and fewer if they are long`;
+        return {
+          text: `the counts are approximate: \`${column.name}\` was counted only in part in ${figure(cut)} of the records. One record gives at most ${figure(RECORD_ROWS.values)} rows, and fewer if they are long`,
+        };
       if (packed > 0)
-        return `\`${column.name}\` counts as missing in ${figure(packed)} of the records, where it lies in a google.protobuf.Any that can't be unpacked`;
+        return {
+          text: `\`${column.name}\` counts as missing in ${figure(packed)} of the records, where it lies in a google.protobuf.Any that can't be unpacked`,
+        };
       if (column.isSeen || example === undefined) return [];
       const meant = dotted > 0 ? fieldText([column.path.join('.')], 'headers') : meantBy(column, example);
-      return `no selected record has \`${column.name}\`${meant === undefined ? '' : `; did you mean \`${meant}\`?`}`;
+      const text = `no selected record has \`${column.name}\`${meant === undefined ? '' : `; did you mean \`${meant}\`?`}`;
+      return { text, kind: 'missing' };
     });
   }
 

@@ -5,7 +5,7 @@
  * Invariant: if fields are hidden, every hint that is printed comes from rewritten records.
  */
 import { hidesFields } from '../../../core/options/filter-options.js';
-import { explainsMismatch } from '../../../core/record/fault-advice.js';
+import type { HintLine } from '../../../filter/advice/hints.js';
 import { readsPayload } from '../../../filter/ir.js';
 import { figure } from '../../terminal-text.js';
 import type { GrepRun } from './shared.js';
@@ -19,16 +19,22 @@ const HINT_WITHHELD =
 const NOTHING_READ =
   "this expression reads no payload, so it finds no broken one. To check each, search for 'payload != null'.";
 
+type Note = string | HintLine;
+
+const isHint = (note: Note): note is HintLine => typeof note !== 'string';
+const textOf = (note: Note): string => (isHint(note) ? note.text : note);
+
 export async function notesOf(run: GrepRun): Promise<string[]> {
-  const notes = await exactNotes(run);
-  const isExplained = explainsMismatch(notes) || notes.includes(HINT_WITHHELD);
+  const exact = await exactNotes(run);
+  const notes = exact.map(textOf);
+  const isExplained = exact.filter(isHint).some(({ kind }) => kind === 'mismatch') || notes.includes(HINT_WITHHELD);
   const needsAdvice = run.outcome.hasMismatch && run.options.messages && !isExplained;
   return needsAdvice ? [...notes, run.advise({ reason: 'type_mismatch' })] : notes;
 }
 
-async function exactNotes(run: GrepRun): Promise<string[]> {
+async function exactNotes(run: GrepRun): Promise<Note[]> {
   const { options, question, columns, tally, sample, rewrittenSample, payloads, status, outcome, limit } = run;
-  const notes = columns?.unseenLines() ?? [];
+  const notes: Note[] = columns?.unseenLines() ?? [];
   if (tally !== undefined && tally.error > 0) {
     notes.push(
       'there are too many different values, so the counts are approximate: ' +
@@ -57,20 +63,21 @@ async function exactNotes(run: GrepRun): Promise<string[]> {
   const hints = await hintsOf(run, sample, notes);
   if (rewrittenSample === undefined || hints.length === 0) return [...notes, ...hints];
   // The expression sees the stored records. Alone, the rewritten ones would say that a hidden field is missing.
-  const shown = (await hintsOf(run, rewrittenSample, notes)).filter((hint) => hints.includes(hint));
+  const texts = hints.map(textOf);
+  const shown = (await hintsOf(run, rewrittenSample, notes)).filter((hint) => texts.includes(textOf(hint)));
   return [...notes, ...shown, ...(shown.length < hints.length ? [HINT_WITHHELD] : [])];
 }
 
 async function hintsOf(
   { options, question, payloads, status: { examined, selected } }: GrepRun,
   sample: WhySample,
-  notes: readonly string[],
-): Promise<string[]> {
+  notes: readonly Note[],
+): Promise<Note[]> {
   const hasSelected = selected > 0 || question.isInverted;
   const offer = question.isText
     ? sample.storedTextHint(payloads, examined, hidesFields(question.filter))
     : (missingExpression(question.filter.filter_text, options) ?? textOffer(question));
-  const hints = await sample.hints(payloads, examined, hasSelected);
+  const hints: Note[] = await sample.hints(payloads, examined, hasSelected);
   const otherCase = question.isText && !hasSelected ? await sample.letterCaseHint(payloads) : undefined;
   const undecoded =
     question.isText && !hasSelected ? await sample.undecodedHint(payloads, question.wideWords.length > 0) : undefined;
@@ -79,7 +86,7 @@ async function hintsOf(
   if (undecoded !== undefined) hints.push(undecoded);
   if (options.each === undefined) {
     const each =
-      sample.eachHint([...notes, ...hints], question.filter.filter_text) ??
+      sample.eachHint([...notes, ...hints].filter(isHint), question.filter.filter_text) ??
       (hasSelected ? undefined : await sample.innerMatchHint(payloads));
     if (each !== undefined) hints.push(each);
   }

@@ -4,6 +4,7 @@ import { masked } from '../../../core/safe-text.js';
 import { CEL_MARK } from '../../../core/filter-mark.js';
 import { hidesFields } from '../../../core/options/filter-options.js';
 import { shellWord } from '../../../core/shell-word.js';
+import { suggestionIn } from '../../../core/suggestion.js';
 import { EXPRESSIONS } from '../../../filter/dialect/dialects.js';
 import { filterOf, type GivenFilter } from '../../filter-options.js';
 import type { GrepArguments } from './arguments.js';
@@ -94,12 +95,13 @@ export function refuseExpression(
   const lines = thrown.problem.detail.split('\n');
   const text = filter.filter_text;
   // What has no mark of a condition is most likely text, unless it is a condition of another tool.
-  const meant = /Did you mean `(.*)`\?/.exec(lines[0]!)?.[1] ?? '';
+  const suggestion = suggestionIn(lines[0]!);
+  const meant = suggestion?.isSentence ? suggestion.meant : '';
   // Why an id is no valid expression would only distract.
   if (/^\d+$/.test(text) || meant === `search(${literalText(text)})`)
     refuse('invalid_request', `${offerOf(text)}\n${fieldTestOffer(text)}`);
   if (!CEL_MARK.test(text)) lines.splice(CEL_MARK.test(meant) ? 1 : 0, 0, offerOf(text));
-  else if (!lines[0]!.includes('Did you mean `')) lines.splice(1, 0, offerOf(text));
+  else if (meant === '') lines.splice(1, 0, offerOf(text));
   throw new Refusal({ ...thrown.problem, detail: lines.join('\n') });
 }
 

@@ -4,7 +4,7 @@ import { childOf, type Value } from '../../../codec/value.js';
 import { isPlainText } from '../../../core/record/compression.js';
 import { MALFORMED, SELECTED, verdictOf } from '../../../core/record/verdict.js';
 import { shellWord } from '../../../core/shell-word.js';
-import { Hints } from '../../../filter/advice/hints.js';
+import { type HintLine, Hints } from '../../../filter/advice/hints.js';
 import { dialectNamed, EXPRESSIONS } from '../../../filter/dialect/dialects.js';
 import { Evaluator } from '../../../filter/oracle/evaluate.js';
 import type { RecordValues } from '../../../filter/oracle/record-values.js';
@@ -111,15 +111,15 @@ export class WhySample {
    * Offers `--each` after `notes` on fields that no record has: if the first record is little more than a list, or if a
    * note has found the field in a list.
    */
-  eachHint(notes: readonly string[], expression: string): string | undefined {
+  eachHint(notes: readonly HintLine[], expression: string): string | undefined {
     const [first] = this.records;
-    const missing = notes.filter((note) => /^no(?:ne of .*| selected record| record) has (?:the field )?`/.test(note));
+    const missing = notes.filter(({ kind }) => kind === 'missing');
     const list = missing.length > 0 && first?.payload && 'line' in first ? innerListOf(first.payload) : undefined;
     if (list === undefined) return undefined;
     const field = EXPRESSIONS.writing!.fieldText(list.keys);
     // With `--each`, an expression that goes into the list would find nothing.
     if (expression.includes(`${field}.`) || expression.includes(`${field}[`)) return undefined;
-    const isFoundThere = missing.some((note) => note.includes(`\`${field}.exists(`));
+    const isFoundThere = missing.some(({ fix }) => fix?.startsWith(`${field}.exists(`));
     return list.isMost || isFoundThere ? eachAdvice(list) : undefined;
   }
 
@@ -146,7 +146,7 @@ export class WhySample {
   }
 
   /** A search that has selected something is only told of hidden fields, and decodes nothing unless there may be one. */
-  async hints(payloads: Payloads, examined: number, hasSelected: boolean): Promise<string[]> {
+  async hints(payloads: Payloads, examined: number, hasSelected: boolean): Promise<HintLine[]> {
     const { records } = this;
     const name = hasSelected ? undefined : records.map((found) => payloads.missingKeySchema(found)).find(Boolean);
     const { dialect, filter, regex } = payloads;
@@ -157,7 +157,9 @@ export class WhySample {
     for await (const { reading } of this.readings(payloads, () => !hints.isCleared)) hints.add(reading);
     const lines = hints.lines(records.length < examined ? records.length : 'all', hasSelected);
     if (name)
-      lines.unshift(`it seems that a key names schema ${name}, which isn't at hand; give --schema-registry URL`);
+      lines.unshift({
+        text: `it seems that a key names schema ${name}, which isn't at hand; give --schema-registry URL`,
+      });
     return lines.slice(0, HINTS_MAX);
   }
 }

@@ -6,6 +6,7 @@ import type { CodecName } from '../../../../core/codecs.js';
 import { Refusal } from '../../../../core/error-codes.js';
 import { CEL_LIMITS } from '../../../../core/limits/expression-limits.js';
 import { shellWord } from '../../../../core/shell-word.js';
+import { suggestionSentence } from '../../../../core/suggestion.js';
 import { refuseIn } from '../../../../core/text-place.js';
 import { QUOTED } from '../build.js';
 import { canonicalText } from '../canonical.js';
@@ -133,7 +134,7 @@ export function withHabitsAdvice(detail: string, text: string, codec: CodecName)
   const isShort = text.length <= FIX_LENGTH_MAX;
   const search = isShort && BARE_VALUE.test(text) ? offer(`search("${text}")`) : undefined;
   if (search !== undefined)
-    return `A filter needs a condition such as \`mode == "safe"\`, but this is only a value. Did you mean \`${search}\`?`;
+    return `A filter needs a condition such as \`mode == "safe"\`, but this is only a value. ${suggestionSentence(search)}`;
   const bare = text.slice(0, CEL_LIMITS.source_bytes_max).replaceAll(QUOTED, '""');
   const meant = isShort ? offer(withoutHabits(text)) : undefined;
   const isKibana = isShort && meant === undefined && looksLikeKibana(text);
@@ -153,7 +154,7 @@ function kibanaAdvice(text: string, offer: Offer): string[] {
     const other = offer(fromKibana(text, mapping)) ?? meant;
     return other === meant ? [] : `${when}, write \`${other}\`.`;
   });
-  return [`Did you mean \`${meant}\`?`, ...others];
+  return [suggestionSentence(meant), ...others];
 }
 
 /** `bare` is the expression with empty texts. */
@@ -164,7 +165,7 @@ function habitsAdvice(bare: string, meant: string | undefined, ownAdvice: string
     const names = NAMES.flatMap(([name, advice]) => (name.test(bare) ? advice : []));
     return [...ownAdvice.filter((advice) => names.length === 0 || !advice.includes('`payload.record`')), ...names];
   }
-  const advice = [`Did you mean \`${meant}\`?`];
+  const advice = [suggestionSentence(meant)];
   if (meant.includes('string(payload)') && bare.includes('valueAsText') && codec !== 'text') advice.push(STORED_TEXT);
   const [[written, name] = []] = bare.matchAll(DOTTED_HEADER);
   if (written !== undefined && /^headers(?:\.[A-Za-z_]\w*)+$/.test(written)) {

@@ -1,4 +1,5 @@
 /** Says what to write instead of a function that a filter doesn't have. */
+import { suggestionSentence } from '../../../../core/suggestion.js';
 import { FUNCTIONS } from '../../../functions/table.js';
 import { nearestWord } from '../../nearest-word.js';
 import { clockAdvice } from './clock.js';
@@ -31,5 +32,5 @@ export function insteadOf(name: string): string {
   const names = [...FUNCTIONS.keys()];
   const nearest = nearestWord(name, names);
   const known = INSTEAD.find(([pattern]) => pattern.test(name))?.[1];
-  return known ?? (nearest === undefined ? `It has ${names.join(', ')}.` : `Did you mean \`${nearest}\`?`);
+  return known ?? (nearest === undefined ? `It has ${names.join(', ')}.` : suggestionSentence(nearest));
 }

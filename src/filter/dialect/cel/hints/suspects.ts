@@ -238,7 +238,14 @@ function ofField(record: Specimen, site: Site, wanted: Truth): Sighting {
   const lacked = path.slice(0, plain === null ? stage : stage + 1);
   const isExpected = isGuarded(owner, lacked) && nearName(String(path[stage]), keys) === undefined;
   return {
-    symptom: { stage, records: 'none', end: ` has the field ${name}`, isExpected, ...(hasDetail && { detail }) },
+    symptom: {
+      stage,
+      kind: 'missing',
+      records: 'none',
+      end: ` has the field ${name}`,
+      isExpected,
+      ...(hasDetail && { detail }),
+    },
     fixes,
   };
 }
@@ -262,7 +269,14 @@ function ofValues(record: Specimen, values: TermValue[], site: Site, name: strin
     const stage = value === null ? STAGE_NULL : STAGE_VALUE;
     const { owner, path } = partsOf(site.node);
     const isExpected = value === null && site.isGuarded(owner, path);
-    const symptom = { stage, start: `${name} is ${kind} in `, records: 'all', end, isExpected } as const;
+    const symptom = {
+      stage,
+      kind: 'mismatch',
+      start: `${name} is ${kind} in `,
+      records: 'all',
+      end,
+      isExpected,
+    } as const;
     return { symptom, fixes: kindFixes(site, value, kinds[0]!, literals) };
   }
   const [literal] = literals;
