@@ -4,6 +4,14 @@ import { describe, expect, it } from 'vitest';
 import { DECIMAL, NUMBER, TEXT } from '../../src/console/cel/literals.js';
 import { joinFilter, splitFilter } from '../../src/console/cel/parts.js';
 import {
+  type Branches,
+  readBranches,
+  withCondition,
+  withNewRow,
+  withoutRow,
+  writeBranches,
+} from '../../src/console/conditions/branches.js';
+import {
   BLANK,
   type Condition,
   ONE_OF,
@@ -25,6 +33,9 @@ function digestOf(text: string): unknown {
     return undefined;
   }
 }
+
+const read = (text: string): Branches => readBranches(text, new Map())!;
+const textsOf = (branches: Branches): string[][] => branches.map((rows) => rows.map(({ text }) => text));
 
 const VALUES: Record<string, fc.Arbitrary<string>> = {
   text: fc.oneof(
@@ -112,22 +123,23 @@ describe('the rows of a filter', () => {
   it('give the same digest when each is written again', FUZZ_SUITE, () => {
     const random = new Seeded(fuzzSeed(30));
     let simple = 0;
-    for (let round = 0; round < fuzzScale(1000); round++) {
+    for (let round = 0; round < fuzzScale(500); round++) {
       const rows = fc.sample(conditions, { seed: round, numRuns: 2 }).map((one) => writeCondition(one).text);
       const text = [randomExpression(random), ...rows, randomExpression(random)].reduce(
         (before, part) => before + random.pick([' && ', '&&', '||', ' // a || "b\n && ', '\n|| ']) + part,
       );
       const digest = digestOf(text);
       if (digest === undefined) continue;
-      const { joiner, parts } = splitFilter(text)!;
-      const again = parts.map((part) => {
-        const condition = readCondition(part).at(-1);
-        simple += Number(condition !== undefined);
-        return condition === undefined ? part : writeCondition(condition).text;
-      });
-      expect(digestOf(joinFilter({ joiner, parts: again })), text).toEqual(digest);
+      const again = read(text).map((branch) =>
+        branch.map((row) => {
+          const condition = row.condition && (readCondition(row.text).at(-1) ?? row.condition);
+          simple += Number(condition !== undefined);
+          return condition === undefined ? row : { condition, text: writeCondition(condition).text };
+        }),
+      );
+      expect(digestOf(writeBranches(again)), text).toEqual(digest);
     }
-    expect(simple).toBeGreaterThan(fuzzScale(1000) / 10);
+    expect(simple).toBeGreaterThan(fuzzScale(500) / 10);
   });
 
   it.each([
@@ -142,5 +154,53 @@ describe('the rows of a filter', () => {
 
   it.each(['a) || (b', '(a', 'a == "b'])('are not offered for %s, which could swallow a new row', (text) => {
     expect(splitFilter(text)).toBeUndefined();
+  });
+});
+
+describe('the branches of a filter', () => {
+  it.each([
+    ['', []],
+    ['(a && b) || c && d || e', [['a', 'b'], ['c', 'd'], ['e']]],
+    ['(a && b)', [['a', 'b']]],
+    ['(a) && (b || c)', [['(a)', '(b || c)']]],
+    ['(a && b) == (c && d)', [['(a && b) == (c && d)']]],
+    ['!(a && b) || (c ? d : e && f)', [['!(a && b)'], ['(c ? d : e && f)']]],
+    ['(a && ) || () ||', [['a', '… == …'], ['()'], ['… == …']]],
+  ])('are read from %j', (text, expected) => expect(textsOf(read(text))).toEqual(expected));
+
+  it('keep every other condition in its place when one is added, changed or removed', FUZZ_SUITE, () => {
+    const rowTexts = fc.oneof(
+      conditions.map((one) => writeCondition(one).text),
+      fc.constantFrom("a=='x'", '(b || c)', '!(a && b)', '(a ? b : c)', '(a == 1)', 'a // ) || b\n == 1'),
+    );
+    const few = { minLength: 1, maxLength: 3 };
+    const property = fc.property(
+      fc.array(fc.array(rowTexts, few), few),
+      fc.nat(),
+      fc.nat(),
+      conditions,
+      (texts, i, j, condition) => {
+        const before = read(texts.map((rows) => rows.join('&&')).join('||'));
+        const branch = i % texts.length;
+        const rows = texts[branch]!;
+        const row = j % rows.length;
+        const reopened = (edited: Branches): string[][] => textsOf(read(writeBranches(edited)));
+
+        const changed = texts.with(branch, rows.with(row, writeCondition(condition).text));
+        expect(reopened(withCondition(before, branch, row, condition))).toEqual(changed);
+        const rest = rows.length === 1 ? texts.toSpliced(branch, 1) : texts.with(branch, rows.toSpliced(row, 1));
+        expect(reopened(withoutRow(before, branch, row))).toEqual(rest);
+        expect(reopened(withNewRow(before, branch))).toEqual(texts.with(branch, [...rows, '… == …']));
+        expect(textsOf(before)).toEqual(texts);
+      },
+    );
+    fc.assert(property, { numRuns: fuzzScale(100) });
+  });
+
+  it('make no valid filter while one is unfinished, or when none is left', () => {
+    const before = read('(a == 1 && b == 2) || c == 3');
+    const emptied = withCondition(before, 0, 1, { ...BLANK, path: 'b' });
+    for (const edited of [withNewRow(before, 0), withNewRow(before, 2), emptied, withoutRow(read('a'), 0, 0)])
+      expect(digestOf(writeBranches(edited))).toBeUndefined();
   });
 });

@@ -1,10 +1,8 @@
 /** Splits a filter at its outermost `&&` or `||`, and joins the parts again. Each part keeps its text. */
 import { type EditorToken, tokensOf } from './tokens.js';
 
-export type Joiner = '&&' | '||';
-
 interface Parts {
-  readonly joiner: Joiner;
+  readonly joiner: '&&' | '||';
   readonly parts: readonly string[];
 }
 
@@ -36,6 +34,12 @@ export function splitFilter(text: string): Parts | undefined {
 export function joinFilter({ joiner, parts }: Parts): string {
   // A part has an outer `||` only inside `? :`, and an outer `&&` binds tightly enough.
   return parts.length === 1 ? parts[0]! : parts.map((part) => operandOf(part, ['?'])).join(` ${joiner} `);
+}
+
+/** Takes away one pair of brackets around the whole text. `(a) && (b)` has no such pair. */
+export function withoutBrackets(text: string): string {
+  const inner = text.slice(1, -1);
+  return text.startsWith('(') && text.endsWith(')') && outerTokens(inner) !== undefined ? inner : text;
 }
 
 /** Makes an expression safe to stand beside an operator that binds more tightly than those in `looser`. */

@@ -52,6 +52,11 @@ function endOfString(text: string, from: number, quote: string, isRaw: boolean):
   return { to: text.length, isOpen: true };
 }
 
+/** True if the text has the `…` that the visual editor writes for what is unfinished. The service refuses it. */
+export function hasGap(text: string): boolean {
+  return text.includes('…') && tokensOf(text).some((token) => token.text === '…');
+}
+
 /** Turns a position from the service, which counts UTF-8 bytes, into an index of `text`. */
 export function indexOfByte(text: string, position: number): number {
   return new TextEncoder().encodeInto(text, new Uint8Array(position)).read;

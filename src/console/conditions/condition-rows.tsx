@@ -1,108 +1,96 @@
-/** The visual editor: a filter's simple conditions as rows of field, operator and value. */
+/** The visual editor: a filter's branches, and their simple conditions as rows of field, operator and value. */
 import './conditions.css';
-import type { VNode } from 'preact';
+import type { ComponentChildren, VNode } from 'preact';
 import { useId, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
 import type { FieldsReply } from '../../client/client.js';
-import { type Joiner, joinFilter, splitFilter } from '../cel/parts.js';
 import { Offers, Select, SignButton } from '../parts/controls.js';
-import { BLANK, type Condition, ONE_OF, type Operator, readCondition, writeCondition } from './condition.js';
+import {
+  type Branches,
+  type ConditionRow,
+  readBranches,
+  ROWS_MAX,
+  withCondition,
+  withNewRow,
+  withoutRow,
+  writeBranches,
+} from './branches.js';
+import { type Condition, ONE_OF, type Operator, writeCondition } from './condition.js';
 import { kindsFor, type KnownFields, knownFields, operatorsFor, valuesFor } from './field-offers.js';
 
 interface ConditionRowsProps {
   /** In CEL. The text is the only stored form. */
   readonly text: string;
   readonly onChange: (text: string) => void;
-  readonly onSubmit: (text: string) => void;
   readonly sample: FieldsReply | undefined;
+  /** More buttons, below the rows. */
+  readonly children?: ComponentChildren;
 }
 
-/** Without a condition, it isn't simple and shows its text. */
-interface Row {
-  readonly text: string;
-  readonly condition: Condition | undefined;
-}
-
-interface Form {
-  readonly text: string;
-  readonly joiner: Joiner;
-  readonly rows: readonly Row[];
-}
-
-const JOINERS = Object.entries({ '&&': 'All must hold', '||': 'Any may hold' });
-
-/** Each row is read in about a hundred ways at each key, and a long path in quadratic time. */
-const [ROWS_MAX, ROW_LENGTH_MAX] = [50, 1000];
-
-function formOf(text: string, fields: KnownFields): Form | undefined {
-  const split = splitFilter(text);
-  const rowOf = (part: string, at: number): Row => {
-    const readings = at < ROWS_MAX && part.length <= ROW_LENGTH_MAX ? readCondition(part) : [];
-    const fitting = readings.find(({ path, operator, kind }) => kindsFor(fields, path, operator!).includes(kind));
-    return { text: part, condition: fitting ?? readings[0] };
-  };
-  return split && { text, joiner: split.joiner, rows: split.parts.map(rowOf) };
-}
-
-export function ConditionRows({ text, onChange, onSubmit, sample }: ConditionRowsProps): VNode {
+export function ConditionRows({ text, onChange, sample, children }: ConditionRowsProps): VNode {
   const fields = useMemo(() => knownFields(sample), [sample]);
   // The text lacks what is half typed, so the last edit stands until the text changes elsewhere.
-  const [edited, setEdited] = useState<Form>();
-  const form = useMemo(() => (edited?.text === text ? edited : formOf(text, fields)), [edited, text, fields]);
-  const pathsId = useId();
+  const [edited, setEdited] = useState<Branches>();
+  const branches = useMemo(
+    () => (edited && writeBranches(edited) === text ? edited : readBranches(text, fields)),
+    [edited, text, fields],
+  );
+  const rowCount = branches?.flat().length ?? 0;
   const box = useRef<HTMLElement>(null);
   const focusNext = useRef('');
   useLayoutEffect(() => {
     if (focusNext.current !== '') box.current?.querySelector<HTMLElement>(focusNext.current)?.focus();
     focusNext.current = '';
-  }, [form?.rows.length]);
-  if (form === undefined) return <p class="muted">Close the filter's brackets and quotes to edit it as rows.</p>;
-  if (form.rows.length > ROWS_MAX && form !== edited)
+  }, [rowCount]);
+  if (branches === undefined) return <p class="muted">Close the filter's brackets and quotes to edit it as rows.</p>;
+  if (rowCount > ROWS_MAX && branches !== edited)
     return <p class="muted">This filter has more than {ROWS_MAX} conditions. Edit it as text.</p>;
-  const change = (rows: readonly Row[], joiner = form.joiner, focus = ''): void => {
-    const next = { joiner, rows, text: joinFilter({ joiner, parts: rows.map((row) => row.text) }) };
+
+  const change = (next: Branches, focus = ''): void => {
     focusNext.current = focus;
     setEdited(next);
-    onChange(next.text);
+    onChange(writeBranches(next));
   };
-  const rowOf = (condition: Condition): Row => ({ text: writeCondition(condition).text, condition });
-  const { rows, joiner } = form;
-  const isFinished = rows.every(({ condition }) => !condition || !writeCondition(condition).problem);
-  const submit = (event: Event): void => {
-    event.preventDefault();
-    if (isFinished) onSubmit(text);
-  };
+  const within = (branch: number): string => `.branch:nth-child(${branch + 1})`;
+  const add = (branch: number): void => change(withNewRow(branches, branch), `${within(branch)} > :last-child input`);
+  const remove = (branch: number, row: number): void =>
+    change(withoutRow(branches, branch, row), `${within(branch)} .add, .add-branch`);
+  const shownRow = ({ text: part, condition }: ConditionRow, branch: number, row: number): VNode => (
+    <div class="condition-row" role="group" aria-label={`Condition ${row + 1}`}>
+      {condition === undefined ? (
+        <pre title="Edit this part in the filter's text.">{part}</pre>
+      ) : (
+        <Inputs {...{ condition, fields }} onChange={(next) => change(withCondition(branches, branch, row, next))} />
+      )}
+      <SignButton sign="✕" label="Remove" onClick={() => remove(branch, row)} />
+      <span role="status">{condition && writeCondition(condition).problem}</span>
+    </div>
+  );
   return (
-    <section aria-label="Conditions" ref={box}>
-      <form class="conditions" onSubmit={submit}>
-        <Offers id={pathsId} values={fields.keys()} />
-        {rows.map(({ text: part, condition }, at) => (
-          <div class="row" role="group" aria-label={`Condition ${at + 1}`}>
-            <span class="muted joiner">{at === 0 ? 'Where' : joiner === '&&' ? 'and' : 'or'}</span>
-            {condition === undefined ? (
-              <pre title="Edit this part in the filter's text.">{part}</pre>
-            ) : (
-              <Inputs {...{ condition, fields, pathsId }} onChange={(next) => change(rows.with(at, rowOf(next)))} />
+    <section class="conditions" aria-label="Conditions" ref={box}>
+      {branches.map((rows, branch) => (
+        <div class="branch" role="group" aria-label={`Branch ${branch + 1}`}>
+          <div class="row">
+            <b class="grow">{branch === 0 ? 'All of' : 'Or all of'}</b>
+            <button type="button" class="quiet add" onClick={() => add(branch)}>
+              + Add a condition
+            </button>
+            {branches.length > 1 && (
+              <SignButton
+                sign="✕"
+                label="Remove the branch"
+                onClick={() => change(branches.toSpliced(branch, 1), '.add-branch')}
+              />
             )}
-            <SignButton sign="✕" label="Remove" onClick={() => change(rows.toSpliced(at, 1), joiner, '.add')} />
-            <span class="muted" role="status">
-              {condition && writeCondition(condition).problem}
-            </span>
           </div>
-        ))}
-        <div class="row">
-          <button
-            type="button"
-            class="add"
-            onClick={() => change([...rows, rowOf(BLANK)], joiner, '.row:nth-last-child(2) input')}
-          >
-            Add a condition
-          </button>
-          {rows.length > 1 && (
-            <Select label="Join" value={joiner} choices={JOINERS} onChoose={(next) => change(rows, next)} />
-          )}
-          <button disabled={!isFinished}>Apply</button>
+          {rows.map((row, at) => shownRow(row, branch, at))}
         </div>
-      </form>
+      ))}
+      <div class="row">
+        <button type="button" class="add-branch" onClick={() => add(branches.length)}>
+          {branches.length === 0 ? 'Add a condition' : 'Add an "or" branch'}
+        </button>
+        {children}
+      </div>
     </section>
   );
 }
@@ -110,13 +98,11 @@ export function ConditionRows({ text, onChange, onSubmit, sample }: ConditionRow
 interface InputsProps {
   readonly condition: Condition;
   readonly fields: KnownFields;
-  readonly pathsId: string;
   readonly onChange: (condition: Condition) => void;
 }
 
-function Inputs({ condition, fields, pathsId, onChange }: InputsProps): VNode {
+function Inputs({ condition, fields, onChange }: InputsProps): VNode {
   const { path, operator, kind, values } = condition;
-  const valuesId = useId();
   /** The values stay only while their kind does. */
   const fit = (to: string, chosen: Operator | undefined): void => {
     const kinds = chosen === undefined ? [] : kindsFor(fields, to, chosen);
@@ -132,16 +118,8 @@ function Inputs({ condition, fields, pathsId, onChange }: InputsProps): VNode {
   const offered = operator && kinds.length > 0 ? valuesFor(fields, path, operator, kind) : undefined;
   const setValues = (next: readonly string[]): void => onChange({ ...condition, values: next });
   return (
-    <>
-      <input
-        class="mono"
-        aria-label="Field"
-        placeholder="field"
-        list={pathsId}
-        spellcheck={false}
-        value={path}
-        onInput={(event) => setPath(event.currentTarget.value)}
-      />
+    <div class="row">
+      <Pickable label="Field" value={path} offers={[...fields.keys()]} onChange={setPath} />
       <Choice label="Operator" all={operatorsFor(fields, path)} chosen={operator} onChoose={(one) => fit(path, one)} />
       {kinds.length > 1 && path !== '' && (
         <Choice label="Type" all={kinds} chosen={kind} onChoose={(one) => onChange({ ...condition, kind: one })} />
@@ -150,21 +128,13 @@ function Inputs({ condition, fields, pathsId, onChange }: InputsProps): VNode {
         values.map((value, at) => {
           const label = at === 0 ? 'Value' : `Value ${at + 1}`;
           const set = (typed: string): void => setValues(values.with(at, typed));
+          const isInvalid = value !== '' && writeCondition({ ...condition, values: [value] }).problem !== undefined;
           return offered.isAll ? (
             <Choice label={label} all={offered.values} chosen={value || undefined} onChoose={set} />
           ) : (
-            <input
-              class="mono"
-              aria-label={label}
-              aria-invalid={value !== '' && writeCondition({ ...condition, values: [value] }).problem !== undefined}
-              list={valuesId}
-              spellcheck={false}
-              value={value}
-              onInput={(event) => set(event.currentTarget.value)}
-            />
+            <Pickable {...{ label, value, isInvalid }} offers={offered.values} onChange={set} />
           );
         })}
-      <Offers id={valuesId} values={offered?.values} />
       {operator === ONE_OF && (
         <button type="button" aria-label="Add a value" onClick={() => setValues([...values, ''])}>
           +
@@ -175,7 +145,44 @@ function Inputs({ condition, fields, pathsId, onChange }: InputsProps): VNode {
           −
         </button>
       )}
-    </>
+    </div>
+  );
+}
+
+interface PickableProps {
+  readonly label: string;
+  readonly value: string;
+  readonly offers: readonly string[];
+  readonly isInvalid?: boolean;
+  readonly onChange: (value: string) => void;
+}
+
+/** A text that is typed or picked. An input suggests only what fits its text, so a list beside it has every offer. */
+function Pickable({ label, value, offers, isInvalid, onChange }: PickableProps): VNode {
+  const offersId = useId();
+  const name = label.toLowerCase();
+  return (
+    <span class="pickable">
+      <input
+        class="mono"
+        aria-label={label}
+        aria-invalid={isInvalid}
+        placeholder={name}
+        list={offersId}
+        spellcheck={false}
+        value={value}
+        onInput={(event) => onChange(event.currentTarget.value)}
+      />
+      <Offers id={offersId} values={offers} />
+      {offers.length > 0 && (
+        <select aria-label={`Pick ${name}`} value="" onChange={(event) => onChange(event.currentTarget.value)}>
+          <option value="" hidden />
+          {offers.map((offer) => (
+            <option value={offer}>{offer}</option>
+          ))}
+        </select>
+      )}
+    </span>
   );
 }
 

@@ -3,20 +3,19 @@ import type { ComponentChildren, VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import { type FilterDefinition, ServiceError, type ViewFilter } from '../../client/client.js';
 import { hidesFields } from '../../core/options/filter-options.js';
-import { FilterEditor } from '../editor/filter-editor.js';
 import { Fold } from '../parts/controls.js';
 import { Dialog } from '../parts/dialog.js';
 import type { ShownPlace } from '../parts/place.js';
 import { useSession } from '../parts/session.js';
 import { Loaded, Notes, Problem } from '../parts/states.js';
 import { useLoad } from '../parts/use-load.js';
-import { withRegistry } from '../parts/with-registry.js';
 import { BeforeAndAfter } from './before-after.js';
-import { definitionOf, listsOf, optionsText, readRevision, textOf, withOptionsOf, withoutLists } from './definition.js';
-import { readDiff, ShownDiff } from './filter-diff.js';
-import { afterChecks, type FindingsTarget, ShownFindings, toldBy, TYPING_MS, useFindings } from './findings.js';
+import { definitionOf, listsOf, optionsText, readRevision, textOf, withOptionsOf } from './definition.js';
+import { ShownDiff } from './filter-diff.js';
+import { DraftEditor, isShownInEditor, lackOf, useTrial } from './filter-draft.js';
+import { afterChecks, type FindingsTarget, ShownFindings, toldBy, useFindings } from './findings.js';
 import { TextChange } from './revisions.js';
-import { Outlook, rangeOf, readPreview } from './sample.js';
+import { Outlook } from './sample.js';
 import { checkTargetOf, findPlace, readPresent, setFilter, type DeliveryTarget, targetText } from './target.js';
 
 interface ChangeFilterProps {
@@ -134,46 +133,26 @@ export function ReviewDialog(props: ReviewProps): VNode {
     children,
     ...dialog
   } = props;
-  const session = useSession();
   const [after, setAfter] = useState(start);
   const text = textOf(after);
   const isSame =
     !isFixed && before !== undefined && textOf(before) === text && optionsText(before) === optionsText(after);
-  const isReady = !isSame && text.trim() !== '';
-  const inputs = [after, JSON.stringify(before)];
-  const check = useLoad(async (signal) => {
-    await new Promise((resolve) => setTimeout(resolve, TYPING_MS));
-    return (
-      isReady &&
-      !signal.aborted &&
-      withRegistry(place, (named) => session.winnow.filters.validate({ ...withoutLists(after), ...named }))
-    );
-  }, inputs);
-  const onceValid = <T,>(read: () => Promise<T>): Promise<T> => (check.value ? read() : new Promise(() => {}));
-  const diff = useLoad(() => onceValid(() => readDiff(session, { place, before, after })), [check.value]);
-  const preview = useLoad(() => onceValid(() => readPreview(session, place, after)), [check.value]);
+  const lack = isSame ? 'This is the present filter. Edit it to see which records would come and go.' : lackOf(after);
+  const { check, diff, preview } = useTrial(place, before, after, !lack);
   const findings = useFindings(checked, check.value ? after : undefined);
-  const sample = useLoad(async () => session.winnow.fields(rangeOf(session, place)), []);
   const isBlind = diff.error !== undefined || diff.value?.examined === 0;
   const isDisabled = [diff, preview, findings].some(({ value, error }) => !(value ?? error));
   const run = (): Promise<void> => apply(after, findings.widen);
   const action = { label: isBlind ? `${label} without a sample` : label, isDisabled, run };
-  const editor = { text, place, sample: sample.value, ...(after.dialect !== 'cel' && { isPlainText: true }) };
-  // The editor checks a CEL expression without its options, and shows the errors in place.
-  const isInText = check.error instanceof ServiceError && 'position' in check.error.problem;
-  const isInEditor = isInText && !isFixed && optionsText(withoutLists(after)) === '';
+  const isInEditor = check.error && !isFixed && isShownInEditor(check.error, after);
   return (
     <Dialog {...dialog} isWide action={afterChecks(action, findings)}>
-      {!isFixed && (
-        <FilterEditor {...editor} label="New filter" onChange={(filter) => setAfter({ ...after, filter })} />
-      )}
+      {!isFixed && <DraftEditor label="New filter" place={place} draft={after} onChange={setAfter} />}
       {text !== '' && <TextChange before={before} after={after} />}
       <ShownFindings findings={findings} />
-      {!isReady && (
-        <p class="muted">{isSame && 'This is the present filter. '}Edit it to see which records would come and go.</p>
-      )}
+      {lack && <p class="muted">{lack}</p>}
       {check.error && !isInEditor && <Problem error={check.error} retry={check.reload} />}
-      {isReady && !check.error && <ShownDiff {...{ place, before, after, diff }} />}
+      {!lack && !check.error && <ShownDiff {...{ place, before, after, diff }} />}
       {check.value && hidesFields(listsOf(after)) && (
         <Fold title="A record before and after hiding">
           <BeforeAndAfter check={findings} />

@@ -50,7 +50,13 @@ interface Props {
   readonly filter: FilterDefinition;
 }
 
-export function DeliverActions({ kinds, place, filter }: Props & { kinds: readonly DeliveryKind[] }): VNode {
+interface ActionsProps extends Props {
+  readonly kinds: readonly DeliveryKind[];
+  /** True if the user has edited `filter` since the search. It may lack conditions that the page shows. */
+  readonly isOutdated: boolean;
+}
+
+export function DeliverActions({ kinds, place, filter, isOutdated }: ActionsProps): VNode {
   const session = useSession();
   const [open, setOpen] = useState<Props & { kind: DeliveryKind }>();
   // A view of every record can still hide fields.
@@ -62,8 +68,14 @@ export function DeliverActions({ kinds, place, filter }: Props & { kinds: readon
         <button
           type="button"
           class={kind === 'view' && !whyNoView(session, place) ? 'primary' : undefined}
-          disabled={lacksFilter(kind)}
-          title={lacksFilter(kind) ? 'Search with a filter first.' : undefined}
+          disabled={isOutdated || lacksFilter(kind)}
+          title={
+            isOutdated
+              ? 'Search with the edited filter first.'
+              : lacksFilter(kind)
+                ? 'Search with a filter first.'
+                : undefined
+          }
           onClick={() => setOpen({ kind, place, filter })}
         >
           {KINDS[kind].title}

@@ -11,7 +11,7 @@ import { Visible } from '../records/value-text.js';
 import { EVERY_RECORD, forSample, searchParamsOf } from './definition.js';
 import { gapsOf, rangeOf, readSample, sampleText } from './sample.js';
 
-type Diff = Awaited<ReturnType<SavedFilters['diff']>>;
+export type Diff = Awaited<ReturnType<SavedFilters['diff']>>;
 
 /** Each example takes a search, and a dialog has room for few. */
 const EXAMPLES_SHOWN = 3;
@@ -34,7 +34,13 @@ export function FilterDiff(props: FilterDiffProps): VNode {
   return <ShownDiff {...props} diff={useLoad(() => readDiff(session, props), [JSON.stringify(props)])} />;
 }
 
-export function ShownDiff({ place, before, after, diff }: FilterDiffProps & { diff: Load<Diff> }): VNode {
+interface ShownDiffProps extends FilterDiffProps {
+  readonly diff: Load<Diff>;
+  /** Also gives examples of what both filters deliver. */
+  readonly showsKept?: boolean;
+}
+
+export function ShownDiff({ place, before, after, diff, showsKept }: ShownDiffProps): VNode {
   if (diff.error) return <Notes texts={[`It is unknown which records would come and go. ${diff.error.message}`]} />;
   if (!diff.value || !place) return <p class="loading">Comparing the newest records…</p>;
   const { examined, only_a, only_b, both } = diff.value;
@@ -46,6 +52,7 @@ export function ShownDiff({ place, before, after, diff }: FilterDiffProps & { di
         Of {sampleText(diff.value)} in {place.topic}, both filters deliver {countText(both.count)}.
       </p>
       <Notes texts={gaps} />
+      {showsKept && <Side verb="stay" part={both} place={place} filter={after} />}
       <Side verb="come" part={only_b} place={place} filter={after} />
       <Side verb="go" part={only_a} place={place} filter={before} />
     </section>
@@ -53,7 +60,7 @@ export function ShownDiff({ place, before, after, diff }: FilterDiffProps & { di
 }
 
 interface SideProps {
-  readonly verb: 'come' | 'go';
+  readonly verb: 'stay' | 'come' | 'go';
   readonly part: Diff['both'];
   readonly place: ShownPlace;
   /** The one that delivers these records. */

@@ -5,7 +5,7 @@ import type { VNode } from 'preact';
 import { useEffect, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
 import type { FieldsReply } from '../../client/client.js';
 import { fieldsOf } from '../cel/fields.js';
-import { tokensOf } from '../cel/tokens.js';
+import { hasGap } from '../cel/tokens.js';
 import type { ShownPlace } from '../parts/place.js';
 import { useSession } from '../parts/session.js';
 import { Message } from '../parts/states.js';
@@ -22,25 +22,28 @@ interface FilterEditorProps {
   readonly place?: ShownPlace | undefined;
   /** Its fields and values are suggested. */
   readonly sample?: FieldsReply | undefined;
-  /** True while the text is searched for as it is, so it is neither coloured nor checked. Unset if it never is. */
+  /** True while the text isn't CEL, so it is neither coloured nor checked. */
   readonly isPlainText?: boolean;
+  /** What it shows while it is empty. */
+  readonly hint?: string;
   /** The accessible name. Default "Filter". */
   readonly label?: string;
 }
+
+const HINT = 'A filter such as status == "paid" && total > 100';
 
 /** Longer than the pause between two keys. */
 const CHECK_DELAY_MS = 400;
 
 export function FilterEditor(props: FilterEditorProps): VNode {
-  const { onChange, onSubmit, place, sample, isPlainText = false, label = 'Filter' } = props;
+  const { hint = HINT, onChange, onSubmit, place, sample, isPlainText = false, label = 'Filter' } = props;
   // CodeMirror has one kind of line break, and positions must fit its text.
   const text = props.text.replace(/\r\n?/g, '\n');
   const { winnow } = useSession();
   const [check, setCheck] = useState({ checked: '', findings: [] as readonly EditorFinding[] });
   const [isListing, onList] = useState(false);
   // A text is unfinished while suggestions are open or a row of conditions leaves a gap, and that is no error.
-  const hasGap = text.includes('…') && tokensOf(text).some((token) => token.text === '…');
-  const isChecked = !isPlainText && text.trim() !== '' && !isListing && !hasGap;
+  const isChecked = !isPlainText && text.trim() !== '' && !isListing && !hasGap(text);
   const findings = isChecked ? check.findings : [];
   const host = useRef<HTMLDivElement>(null);
   const view = useRef<EditorView>(null);
@@ -67,8 +70,6 @@ export function FilterEditor(props: FilterEditorProps): VNode {
   };
 
   useLayoutEffect(() => {
-    const start = props.isPlainText === undefined ? 'A filter' : 'Any text, or a filter';
-    const hint = `${start} such as status == "paid" && total > 100`;
     view.current = editorIn(host.current!.attachShadow({ mode: 'open' }), text, hint, () => shown.current!);
     return () => view.current!.destroy();
   }, []);

@@ -1,7 +1,7 @@
 /** Shows one view or group: what stops it, its figures, filter and partitions, and what the caller can do about it. */
 import type { ComponentChildren, VNode } from 'preact';
 import { useLayoutEffect, useState } from 'preact/hooks';
-import type { ViewReader, ViewStatus } from '../../client/client.js';
+import type { GroupStatus, ViewReader, ViewStatus } from '../../client/client.js';
 import { hidesFields } from '../../core/options/filter-options.js';
 import { ChangeFilterDialog } from '../deliver/change-filter.js';
 import { ConsumerLines } from '../deliver/consumer-lines.js';
@@ -11,7 +11,7 @@ import { type DeliveryTarget, targetHref } from '../deliver/target.js';
 import { Access, ACCESS_TITLE } from '../deliver/view-access.js';
 import { currentAddress, go, hrefOf, type Params } from '../parts/address.js';
 import { Fold } from '../parts/controls.js';
-import { KafkaCommands, Snippet } from '../parts/copy.js';
+import { CopyButton, KafkaCommands, Snippet } from '../parts/copy.js';
 import { agoText, UNAVAILABLE } from '../parts/format.js';
 import { withoutSentences } from '../parts/own-words.js';
 import { clusterParams, membersOf, searchHref } from '../parts/place.js';
@@ -21,6 +21,7 @@ import { useLoad } from '../parts/use-load.js';
 import { Visible } from '../records/value-text.js';
 import { DeleteDialog, PauseDialog, ReleaseDialog, type Watched } from './confirmations.js';
 import { Badges, Members, Partitions, Risks, Tiles } from './figures.js';
+import { PreviewDialog } from './preview-dialog.js';
 import { ResetDialog } from './reset-dialog.js';
 import { faultsOf, isPrivateView, isView, lagOfGroup, lagText, type GroupOrViewStatus } from './standing.js';
 import { Troubles } from './troubles.js';
@@ -94,13 +95,20 @@ function Actions({ ask, ...asked }: Watched): VNode {
   const resumesSaved = view?.state === 'active' && !isPausing && status.saved_filter !== undefined;
   const ids = status.partitions.map(({ partition_id }) => partition_id);
   const changed = (): void => onEnd('The filter has changed.');
+  const place = placeOfStatus(status);
+  const knowsFilter = may.readFilter || !status.binding;
   const offers: [isOffered: unknown, label: string, dialog: VNode | undefined][] = [
     [
-      may.change && (may.readFilter || !status.binding) && view?.state !== 'deleted' && !faultsOf(status),
+      group && knowsFilter && place && me.maySearch(membersOf(place)),
+      'Preview',
+      group && <PreviewDialog status={group} onClose={() => onEnd()} />,
+    ],
+    [
+      may.change && knowsFilter && view?.state !== 'deleted' && !faultsOf(status),
       'Change filter',
       <ChangeFilterDialog
         target={targetOf(status)}
-        place={placeOfStatus(status)}
+        place={place}
         isPrivate={isPrivateView(status)}
         onChanged={changed}
         onClose={() => onEnd()}
@@ -166,6 +174,7 @@ function Body(watched: Watched): VNode {
                 )}
               </p>
             )}
+            {!isView(status) && <Policy status={status} />}
           </Section>
           {isView(status) && hidesFields(hiding) && (
             <Section title="Hidden fields">
@@ -208,6 +217,25 @@ function Body(watched: Watched): VNode {
         </div>
       </div>
     </>
+  );
+}
+
+/** Each page that a reader gets names these two, so they tell whether it was read with the present filter. */
+function Policy({ status: { binding, policy_generation } }: { status: GroupStatus }): VNode {
+  return (
+    <dl class="policy">
+      {binding && (
+        <>
+          <dt>Digest</dt>
+          <dd>
+            <code>{binding.digest}</code>
+            <CopyButton text={binding.digest} />
+          </dd>
+        </>
+      )}
+      <dt>Policy generation</dt>
+      <dd>{policy_generation}</dd>
+    </dl>
   );
 }
 

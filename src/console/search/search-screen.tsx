@@ -9,6 +9,7 @@ import type { VNode } from 'preact';
 import { useEffect, useImperativeHandle, useLayoutEffect, useMemo, useReducer, useRef, useState } from 'preact/hooks';
 import type { TopicEntry } from '../../client/client.js';
 import { grantsToSearch, roleToSearch } from '../../core/access/advice.js';
+import { hasGap } from '../cel/tokens.js';
 import { ConditionRows } from '../conditions/condition-rows.js';
 import { FieldList } from '../counts/field-list.js';
 import { Histogram, isSpread } from '../counts/histogram.js';
@@ -131,6 +132,11 @@ function ScopeSearch({ scope, params }: { scope: SearchScope; params: Params }):
   const onColumns = (chosen: readonly string[]): void => change({ columns: chosen.join('\n') || undefined });
   const onCondition = (condition: string): void => submit(narrowed(draft, condition));
   const onFilter = (text: string): void => submit(typedAs('filter', text));
+  const isUnfinished = hasGap(expressionOf(draft));
+  const applyRows = (event: Event): void => {
+    event.preventDefault();
+    onFilter(expressionOf(draft));
+  };
   const onRange = (range: Params): void =>
     submit(draft, { ...range, live: isLive({ ...params, ...range }) ? '1' : undefined });
   const isOpen = (name: string): boolean => (params[name] ?? (name === 'fields' && !isNarrow ? '1' : '0')) === '1';
@@ -146,7 +152,9 @@ function ScopeSearch({ scope, params }: { scope: SearchScope; params: Params }):
   const mayDeliver = place !== undefined && !isView && !isMistake((run?.live ?? run?.past)?.error);
   const deliveries = (...wanted: DeliveryKind[]): VNode | false => {
     const kinds = mayDeliver ? wanted.filter((kind) => isOffered(session, kind, place)) : [];
-    return kinds.length > 0 && <DeliverActions kinds={kinds} place={place!} filter={filter} />;
+    return (
+      kinds.length > 0 && <DeliverActions kinds={kinds} place={place!} filter={filter} isOutdated={draft.q !== q} />
+    );
   };
   const advanced = deliveries('saved', 'group');
   const hasNothing = run === undefined || (run.rows.length === 0 && ['ended', 'failed'].includes(run.past.phase));
@@ -189,6 +197,7 @@ function ScopeSearch({ scope, params }: { scope: SearchScope; params: Params }):
               place={place}
               sample={sample.value}
               isPlainText={isText}
+              hint='Any text, or a filter such as status == "paid" && total > 100'
             />
           </div>
           <button class="primary" onClick={() => submit(draft)}>
@@ -225,14 +234,15 @@ function ScopeSearch({ scope, params }: { scope: SearchScope; params: Params }):
         </p>
       )}
       {isOpen('conditions') && (
-        <div class="search-pane">
+        <form class="search-pane" onSubmit={applyRows}>
           <ConditionRows
             text={expressionOf(draft)}
             onChange={(text) => setDraft(typedAs('filter', text))}
-            onSubmit={onFilter}
             sample={sample.value}
-          />
-        </div>
+          >
+            <button disabled={isUnfinished}>Apply</button>
+          </ConditionRows>
+        </form>
       )}
       <div class="search-body">
         {isOpen('fields') && (

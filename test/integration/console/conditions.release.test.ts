@@ -1,12 +1,24 @@
 /** The visual editor: its operators on the real service, and its rows in a browser. */
 import { join } from 'node:path';
 import type { Locator, Page } from 'playwright-core';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import type { ConsumerGroup } from '../../../src/client/client.js';
 import { TEXT } from '../../../src/console/cel/literals.js';
 import { writeCondition } from '../../../src/console/conditions/condition.js';
 import { kindsFor, knownFields, operatorsFor } from '../../../src/console/conditions/field-offers.js';
 import { RECORDED_RECORDS, startRecordedRegistry, writeTopic } from '../../support/kafka/recorded-topics.js';
-import { expectAccessible, expectSoon, shoot, Stage } from './stage.js';
+import {
+  DESKTOP,
+  expectAccessible,
+  expectBrief,
+  expectSoon,
+  expectTidy,
+  PHONE,
+  pressAdvanced,
+  retype,
+  shoot,
+  Stage,
+} from './stage.js';
 
 const registry = await startRecordedRegistry();
 const stage = new Stage(() => ({ WINNOW_SCHEMAS_REGISTRY_URL: registry.url }));
@@ -95,14 +107,15 @@ describe('the operators that a field is offered', () => {
   });
 });
 
-const rowOf = (page: Page, number: number): Locator => page.getByRole('group', { name: `Condition ${number}` });
+const rowOf = (within: Page | Locator, number: number): Locator =>
+  within.getByRole('group', { name: `Condition ${number}` });
 const queryOf = (page: Page): string | null => new URLSearchParams(page.url().split('?')[1]).get('q');
 
 it('offers a value of an Avro enum that no sampled record has', async () => {
   const page = await stage.search('paid', { conditions: '1' });
   await page.getByRole('button', { name: 'Add a condition' }).click();
   await page.keyboard.type('status');
-  const value = rowOf(page, 1).getByLabel('Value');
+  const value = rowOf(page, 1).getByLabel('Value', { exact: true });
   await expectSoon(() => value.getByRole('option').allTextContents()).toEqual(['Choose…', 'OPEN', 'PAID']);
   await value.selectOption({ label: 'OPEN' });
   await page.getByRole('button', { name: 'Apply' }).click();
@@ -114,7 +127,7 @@ it('changes one row and leaves the others as they are written', async () => {
   const page = await stage.search('json', { conditions: '1', q: `id > 1 && ${rest}` });
   await rowOf(page, 2).getByText(`(name.matches('^Z')||paid)`).waitFor();
   await rowOf(page, 1).getByLabel('Operator').selectOption({ label: 'is' });
-  const value = rowOf(page, 1).getByLabel('Value');
+  const value = rowOf(page, 1).getByLabel('Value', { exact: true });
   await value.fill('22x');
   await rowOf(page, 1).getByText('Give an integer').waitFor();
   expect(await page.getByRole('button', { name: 'Apply' }).isDisabled()).toBe(true);
@@ -123,10 +136,9 @@ it('changes one row and leaves the others as they are written', async () => {
   await value.fill('2252587866922698251');
   await value.press('Enter');
   await expectSoon(() => queryOf(page)).toBe(`id == 2252587866922698251 && ${rest}`);
-  await page.getByLabel('Join').selectOption('||');
   await rowOf(page, 2).getByRole('button', { name: 'Remove' }).click();
   await page.getByRole('button', { name: 'Apply' }).click();
-  await expectSoon(() => queryOf(page)).toBe(`id == 2252587866922698251 || tags[0] in ['new', 'old']`);
+  await expectSoon(() => queryOf(page)).toBe(`id == 2252587866922698251 && tags[0] in ['new', 'old']`);
 });
 
 it('keeps a lone field a condition, and does not search for its name', async () => {
@@ -146,4 +158,151 @@ it('writes an unfinished row so that a search with it is refused', async () => {
   await page.getByRole('textbox', { name: 'Filter' }).press('Enter');
   const failure = page.getByText(/The search failed.*Expected a field or a value/);
   expect(await failure.locator('code').first().innerText()).toBe('…');
+});
+
+describe('a filter with branches', () => {
+  const UPDATES = 'table == "sat" && op == "u" && after.mode == "safe"';
+  const DELETES = 'table == "sat" && op == "d"';
+  /** The service stores no needless brackets. */
+  const FILTER = `${UPDATES} || ${DELETES}`;
+
+  beforeAll(() => {
+    const changes = [
+      { table: 'sat', op: 'u', after: { mode: 'safe' } },
+      { table: 'sat', op: 'u', after: { mode: 'nominal' } },
+      { table: 'sat', op: 'd' },
+      { table: 'station', op: 'd' },
+    ];
+    stage.write(
+      'changes',
+      changes.map((change) => ({ value: JSON.stringify(change) })),
+    );
+  });
+
+  const groupOf = (name: string): ConsumerGroup =>
+    stage.winnow.stream('shop').topic('changes', { store: 'shop' }).consumerGroup(name);
+  const savedText = async (name: string): Promise<string> => (await groupOf(name).filter().get()).revision.filter_text;
+  const branchOf = (page: Page, number: number): Locator => page.getByRole('group', { name: `Branch ${number}` });
+  const buttonOf = (within: Page | Locator, name: string): Locator => within.getByRole('button', { name, exact: true });
+
+  async function pick(row: Locator, what: 'field' | 'value', name: string): Promise<void> {
+    const list = row.getByLabel(`Pick ${what}`);
+    await list.click();
+    await list.getByRole('option', { name, exact: true }).click();
+  }
+
+  async function fillBranch(branch: Locator, values: Record<string, string>): Promise<void> {
+    for (const [at, [field, value]] of Object.entries(values).entries()) {
+      if (at > 0) await buttonOf(branch, '+ Add a condition').click();
+      await pick(rowOf(branch, at + 1), 'field', field);
+      await pick(rowOf(branch, at + 1), 'value', value);
+    }
+  }
+
+  async function openGroup(group: string, button: string): Promise<Page> {
+    await groupOf(group).create({ filter: { dialect: 'cel', filter: `(${UPDATES}) || (${DELETES})` } });
+    const page = await stage.open('group', { stream: 'shop', topic: 'changes', group });
+    await buttonOf(page, button).click();
+    return page;
+  }
+
+  it.each([DESKTOP, PHONE])('is built, saved, opened and changed with clicks alone at $width px', async (viewport) => {
+    const page = await stage.search('changes', {}, { viewport });
+    if (viewport === PHONE) await buttonOf(page, 'More').click();
+    await buttonOf(page, 'Conditions').click();
+    await buttonOf(page, 'Add a condition').click();
+    await fillBranch(branchOf(page, 1), { table: 'sat', op: 'u', 'after.mode': 'safe' });
+    await buttonOf(page, 'Add an "or" branch').click();
+    await fillBranch(branchOf(page, 2), { table: 'sat', op: 'd' });
+    await buttonOf(page, 'Apply').click();
+    await page.getByText('2 matches').first().waitFor();
+    await expectTidy(page, 'branches-search');
+    await pressAdvanced(page, 'Give to a group');
+    const name = await page.getByRole('dialog').getByLabel('Name').inputValue();
+    await buttonOf(page, 'Give the filter').click();
+    await page.getByRole('link', { name: 'Open the group' }).click();
+    onTestFinished(async () => void (await groupOf(name).delete()));
+    expect(await savedText(name)).toBe(FILTER);
+
+    await buttonOf(page, 'Change filter').click();
+    await buttonOf(page, 'Conditions').click();
+    // The first branch has the very same condition.
+    await pick(rowOf(branchOf(page, 2), 1), 'value', 'station');
+    await page.getByRole('heading', { name: '1 record would come' }).waitFor();
+    await expectAccessible(page);
+    await expectTidy(page, 'branches-dialog');
+    await buttonOf(page, 'Change the filter').click();
+    await expectSoon(() => savedText(name)).toBe(`${UPDATES} || table == "station" && op == "d"`);
+
+    const { binding, policy_generation } = await groupOf(name).info();
+    await page.getByText(binding!.digest).waitFor();
+    expect(await page.locator('dt:text("Policy generation") + dd').innerText()).toBe(String(policy_generation));
+    await expectTidy(page, 'branches-group');
+  });
+
+  it("can't be saved while it is unfinished or empty, and loses a branch with its last condition", async () => {
+    const page = await openGroup('emptied', 'Change filter');
+    const expectRefused = async (why: string): Promise<void> => {
+      await page.getByText(why).waitFor();
+      expect(await buttonOf(page, 'Change the filter').isDisabled()).toBe(true);
+    };
+    await buttonOf(page, 'Conditions').click();
+    await buttonOf(page, 'Add an "or" branch').click();
+    await expectRefused('Finish or remove');
+    await branchOf(page, 3).getByLabel('Pick field').click();
+    await shoot(page, 'branches-unfinished');
+    await page.keyboard.press('Escape');
+    await buttonOf(branchOf(page, 3), 'Remove the branch').click();
+    await expectRefused('This is the present filter.');
+    await rowOf(branchOf(page, 2), 2).getByLabel('Value', { exact: true }).clear();
+    await expectRefused('Finish or remove');
+    for (const row of [2, 1]) await buttonOf(rowOf(branchOf(page, 2), row), 'Remove').click();
+    await page.getByRole('heading', { name: '0 records would come' }).waitFor();
+    expect(await page.getByRole('textbox', { name: 'New filter' }).innerText()).toBe(UPDATES);
+    await expectSoon(() => buttonOf(page, 'Change the filter').isEnabled()).toBe(true);
+    await rowOf(page, 1).getByLabel('Value', { exact: true }).press('Enter');
+    for (const row of [3, 2, 1]) await buttonOf(rowOf(page, row), 'Remove').click();
+    await expectRefused('Write a filter');
+    expect(await savedText('emptied')).toBe(FILTER);
+  });
+
+  it("can't be saved from a search without a condition that isn't applied yet", async () => {
+    const page = await stage.search('changes', { q: DELETES, conditions: '1' });
+    await buttonOf(page, 'Advanced').click();
+    await buttonOf(page, '+ Add a condition').click();
+    for (const name of ['Make a view', 'Give to a group', 'Save filter'])
+      expect(await buttonOf(page, name).isDisabled(), name).toBe(true);
+  });
+
+  it("is previewed on a group's page, and compared with a filter in each language", async () => {
+    const page = await openGroup('previewed', 'Preview');
+    const editor = page.getByRole('textbox', { name: 'Filter to preview' });
+    await page.getByRole('heading', { name: '2 records would stay' }).waitFor();
+    for (const [language, text, matches] of [
+      ['iii', '{"input.mode": {"$eq": "safe"}}', 0],
+      ['laser', '{"v": 1, "evaluator_version": 1, "codec": "json", "expr": {"present": "op"}}', 4],
+      ['net', '{"path": "table", "value": "sat"}', 3],
+    ] as const) {
+      await buttonOf(page, language).click();
+      await retype(editor, '{');
+      await page.getByRole('dialog').getByRole('alert').waitFor();
+      await retype(editor, text);
+      await page.getByText(`of the sample: ${matches} of all 4 records`).waitFor();
+    }
+    await page.getByText('"mode":"nominal"').waitFor();
+    await expectAccessible(page);
+    await expectBrief(page, 'branches-preview');
+    await buttonOf(page, 'cel').click();
+    expect(await editor.innerText()).toBe(FILTER);
+    expect(await savedText('previewed')).toBe(FILTER);
+  });
+
+  it('is replaced by a filter in another language', async () => {
+    const page = await openGroup('translated', 'Change filter');
+    const text = '{"path":"table","value":"sat"}';
+    await buttonOf(page, 'net').click();
+    await retype(page.getByRole('textbox', { name: 'New filter' }), text);
+    await buttonOf(page, 'Change the filter').click();
+    await expectSoon(() => savedText('translated')).toBe(text);
+  });
 });

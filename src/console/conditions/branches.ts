@@ -1,0 +1,68 @@
+/**
+ * A filter as "any of" its branches, each of which is "all of" its rows.
+ *
+ * Invariants:
+ * - A row keeps its text until that row is edited.
+ * - No branch is empty. "All of nothing" would select every record, so a branch goes with its last row.
+ */
+import { joinFilter, splitFilter, withoutBrackets } from '../cel/parts.js';
+import { BLANK, type Condition, readCondition, writeCondition } from './condition.js';
+import { kindsFor, type KnownFields } from './field-offers.js';
+
+/** Without a condition, it isn't simple and shows its text. */
+export interface ConditionRow {
+  readonly text: string;
+  readonly condition: Condition | undefined;
+}
+
+export type Branches = readonly (readonly ConditionRow[])[];
+
+/** Each row is read in about a hundred ways at each key, and a long path in quadratic time. */
+export const ROWS_MAX = 50;
+const ROW_LENGTH_MAX = 1000;
+
+/** Returns undefined if a bracket or a quote has no partner. With more than `ROWS_MAX` rows, all stay text. */
+export function readBranches(text: string, fields: KnownFields): Branches | undefined {
+  const split = splitFilter(text);
+  if (split === undefined) return undefined;
+  if (split.parts.length === 0) return [];
+  const branches = (split.joiner === '||' ? split.parts : [text.trim()]).map(rowTextsOf);
+  const areFew = branches.flat().length <= ROWS_MAX;
+  const readRow = (part: string): ConditionRow => {
+    const readings = areFew && part.length <= ROW_LENGTH_MAX ? readCondition(withoutBrackets(part)) : [];
+    const fitting = readings.find(({ path, operator, kind }) => kindsFor(fields, path, operator!).includes(kind));
+    return { text: part, condition: fitting ?? readings[0] };
+  };
+  return branches.map((parts) => parts.map(readRow));
+}
+
+function rowTextsOf(branch: string): readonly string[] {
+  const split = splitFilter(withoutBrackets(branch));
+  return split?.joiner === '&&' && split.parts.length > 1 ? split.parts : [branch];
+}
+
+/**
+ * Without a branch, the text is empty. Branches get no brackets, as in the text that the service stores, so a
+ * comparison with that text marks only the edit.
+ */
+export function writeBranches(branches: Branches): string {
+  const parts = branches.map((rows) => joinFilter({ joiner: '&&', parts: rows.map(({ text }) => text) }));
+  return joinFilter({ joiner: '||', parts });
+}
+
+/** Adds an unfinished row. A `branch` after the last one is made for it. */
+export function withNewRow(branches: Branches, branch: number): Branches {
+  return branches.toSpliced(branch, 1, [...(branches[branch] ?? []), rowOf(BLANK)]);
+}
+
+export function withCondition(branches: Branches, branch: number, row: number, condition: Condition): Branches {
+  return branches.with(branch, branches[branch]!.with(row, rowOf(condition)));
+}
+
+export function withoutRow(branches: Branches, branch: number, row: number): Branches {
+  return branches.with(branch, branches[branch]!.toSpliced(row, 1)).filter((rows) => rows.length > 0);
+}
+
+function rowOf(condition: Condition): ConditionRow {
+  return { text: writeCondition(condition).text, condition };
+}
