@@ -3,7 +3,11 @@
  *
  * An epoch is named by its first position, which is the time in microseconds. No catalog makes a change every
  * microsecond, so that is above all positions that were lost. Clients and caches therefore need only the position.
- * `change.ts` keeps ids from being used again.
+ * `change.ts` keeps ids from being used again. Filter ids and revisions skip a random gap, because 32 bits have no room
+ * for the time.
+ *
+ * On SQLite, confirming the position needs a transaction only if a process has committed since the last one, or if the
+ * file or its marks were touched.
  *
  * Invariants:
  * - No answer comes from a catalog that may have gone back, until its new epoch is committed.

@@ -3,6 +3,11 @@
  *
  * A plain walk isn't counted, because the limit of payloads bounds it. Steps that cost far more than their bytes are:
  * making a rule, entering a text, and hashing. A thread rewrites one record at a time, so it has one counter.
+ *
+ * These exceed the bound, while the length of a name and the number of its dots don't count:
+ * - a MiB of JSON inside six strings, one within the other;
+ * - with 1,000 names under `**`, 90 kB of strings such as `User{id=7}`, each of which is searched for every name;
+ * - thousands of names that each combine the paths with wildcards in a new way.
  */
 import { TOO_LARGE } from '../core/record/verdict.js';
 import { RewriteFault } from './fault.js';

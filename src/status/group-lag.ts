@@ -4,6 +4,9 @@
  *
  * One measurement serves one list or scrape. It runs one small scan at a time, and finds each partition's range only
  * once.
+ *
+ * A broker reports all ranges of a topic at once: one Metadata request, and two ListOffsets requests for each leader. So
+ * only `estimated_matches_left` needs a scan for each partition, and only it can be late.
  */
 import type { FaultState, LogPlace, Progress, StoredOffset, ViewProgress } from '../catalog/catalog.js';
 import type { StoredView } from '../catalog/views/view.js';

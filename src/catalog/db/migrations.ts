@@ -6,6 +6,24 @@
  * - A released migration is never edited.
  * - An older release uses a newer schema only if its migration says that it may.
  * - A new column is nullable or has a default, so that older backups can still be restored.
+ *
+ * Each migration declares `oldest`, the oldest schema whose code may still use the catalog. `catalog_migrations` records
+ * it, and every transaction checks it. A release must admit the schema of the release before it, so a migration only adds:
+ * - A new table, with rows and indexes. No foreign key, and no change of rows in an older table.
+ * - A column that is nullable or has a constant default, with a name that no admitted schema uses.
+ * - A plain or partial index. No other constraint on an older table, and no unique index there.
+ *
+ * Further rules:
+ * - Never drop, rename or retype what admitted code uses. Stop using it in one release, and drop it in the next.
+ * - Statements name their columns, in SELECT as in INSERT.
+ * - New code must cope with rows that older code writes or deletes after the migration.
+ * - Older code doesn't see new columns and tables, so they must never narrow what a reader gets. A new filter option goes
+ *   into the revision's `beside`, where older code refuses it with `unsupported`. A new state of a view or filter looks
+ *   like corruption to older code, so one release learns to read it and the next writes it.
+ * - Keep it short. In PostgreSQL it locks `catalog_schema`, which every transaction reads first.
+ *
+ * `test/catalog/next-release.long.test.ts` enforces what may be added and the named columns, and runs today's code under a
+ * made-up next migration. It takes the last release's schema from the newest folder `test/fixtures/release-VERSION`.
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { Refusal, refuse } from '../../core/error-codes.js';

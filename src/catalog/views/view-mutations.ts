@@ -8,6 +8,9 @@
  * - No base is a view.
  * - A view is private or not from its creation to its deletion, and a private one has no `pass` policy.
  * - A view stops hiding fields only by a request that names a list, and loses its hash context only by one that names that.
+ *
+ * Under `views.strict`, `put_view` carries the identity and revision that it was compared with, and its transaction confirms
+ * them. If the name has had another filter or view since, it gets `unavailable` and has no outcome. A pause doesn't count.
  */
 import { refuse } from '../../core/error-codes.js';
 import { commandText } from '../../core/shell-word.js';

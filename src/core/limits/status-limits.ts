@@ -57,7 +57,10 @@ export const MATCH_PASSES_PER_TURN = 64;
 /** Unused bytes and time of that search are saved up for this long, which is Prometheus's default between scrapes. */
 export const MATCH_SAVED_MS_MAX = 60_000;
 
-/** The search may always take this long. It is half of what a scrape waits. */
+/**
+ * The search may always take this long. It is half of what a scrape waits. If the last search took as long, a scrape
+ * doesn't wait for the next. No more than this counts towards the rest after a round.
+ */
 export const MATCH_SEARCH_MS_MIN = SCRAPE_WAIT_MS / 2;
 
 /** A waiting match, or a partition that failed, is read again after this time. So it costs one batch a minute. */

@@ -4,6 +4,10 @@
  *
  * Invariant: only a schema that the converter wrote is exempt from the lists. Any other may be a user's own data, so
  * no more of it stays than the lists allow, but for the types that the converter needs.
+ *
+ * An envelope is in doubt if its schema is null or lacks `optional`, or if it repeats `schema` or `payload`. Then:
+ * - If `hide` or `hash` names `schema`, or `keep` a part of it, the record is plain JSON.
+ * - A `payload` that is hidden as a whole becomes `{}`, unless it is null. A path fits wherever it fits plain JSON.
  */
 import { onceForEach } from '../../core/once-for-each.js';
 import { RecentlyUsed } from '../../core/recently-used.js';
