@@ -24,7 +24,7 @@ export const ROOT = join(import.meta.dirname, '../../..');
 export const MANIFEST = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));
 export const SCAN = ['scan', 'records.ndjson', '--filter', 'filter.json', '--count'];
 
-/** npm walks a bundled library again for each one that depends on it. That takes minutes even on an idle machine. */
+/** npm walks a bundled library again for each one that depends on it. That takes about 90 s of CPU time. */
 export const PACK_MS_MAX = 1_800_000;
 
 const filterOf = (expr: object): object => ({ v: 1, evaluator_version: 1, codec: 'json', fault_policy: 'pass', expr });
@@ -200,6 +200,11 @@ export function itHasTypesIn(project: Project): void {
     async () => {
       cpSync(project.path('node_modules/winnow/examples'), project.folder, { recursive: true });
       project.write('guard.ts', "export * from 'winnow/guard';");
+      // One example imports this. All of Node's types would hide it if the package needed them.
+      project.write(
+        'timers.d.ts',
+        "declare module 'node:timers/promises' { function setTimeout(ms: number): Promise<void>; }",
+      );
       // The log server uses nothing of the package, and needs Node's types.
       const files = readdirSync(project.folder).filter((name) => name.endsWith('.ts') && name !== 'log-server.ts');
       expect(files.length).toBeGreaterThan(1);
