@@ -19,7 +19,7 @@ export interface Compared {
   readonly verdict: 'same' | 'better' | 'worse' | 'more' | 'less';
 }
 
-/** Compares the time per record of judged sides, each turn's fastest round; at least two turns, for the noise. */
+/** Compares the time per record of judged sides, each turn's median; at least two turns, for the noise. */
 export function compareTurns(turns: readonly Turn[], band: number): Compared[] {
   const keys = turns[0]!.a.results.map(keyOf).filter((key) => turns.every(({ b }) => timeOf(b, key) !== undefined));
   return keys.map((key) => {
@@ -81,7 +81,7 @@ function goodOf(one: Measured): Goal {
 }
 
 function timeOf({ results }: BenchReport, key: string): number | undefined {
-  return results.find((one: CaseResult) => keyOf(one) === key)?.sides[0]!.nsPerRecord.min;
+  return results.find((one: CaseResult) => keyOf(one) === key)?.sides[0]!.nsPerRecord.median;
 }
 
 /** The median step from one value to the next, as a share: what a thing differs from itself. */

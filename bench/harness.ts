@@ -67,8 +67,6 @@ export interface CaseResult {
   readonly name: string;
   readonly engine: Engine;
   readonly ratio: Spread;
-  /** The ratio of each side's fastest round: what is left when others on the machine are left out. */
-  readonly fastest: number;
   readonly kind: 'speedup' | 'cost';
   readonly bar: number | null;
   readonly nsPerRecordMax: number | null;
@@ -148,7 +146,6 @@ export async function measure(one: Case, rounds: number, warmups: number): Promi
     name: one.name,
     engine: one.engine,
     ratio,
-    fastest: ratioOf(results[0]!.nsPerRecord.min, results[1]!.nsPerRecord.min),
     kind: one.ratio,
     bar: one.bar ?? null,
     nsPerRecordMax: one.nsPerRecordMax ?? null,
@@ -171,11 +168,11 @@ export function toMarkdown(results: readonly CaseResult[]): string {
       .map((side) => `${side.name} ${nanoseconds(side.nsPerRecord.median)} (${side.mbPerSecond.toFixed(0)} MB/s)`)
       .join(' · ');
     const { median, min, max } = result.ratio;
-    const ratio = `${median.toFixed(2)}× (${min.toFixed(2)}–${max.toFixed(2)}, fastest ${result.fastest.toFixed(2)})`;
+    const ratio = `${median.toFixed(2)}× (${min.toFixed(2)}–${max.toFixed(2)})`;
     return `| ${result.name} | ${result.engine} | ${ratio} | ${barText(result)} | ${sides} | ${result.checksum?.toString(16) ?? '–'} |`;
   });
   return [
-    '| case | engine | ratio (min–max, of the fastest rounds) | bar | sides, median per record | checksum |',
+    '| case | engine | median ratio (min–max) | bar | sides, median per record | checksum |',
     '|---|---|---|---|---|---|',
     ...rows,
   ].join('\n');

@@ -26,10 +26,10 @@ export class JavaConsumer {
   private nanoseconds = 0;
 
   /** `program` is a file in `bench/` that answers each line with a line. */
-  constructor(address: string, program = 'FilteringConsumer.java') {
+  constructor(address: string, program = 'FilteringConsumer.java', jars = kafkaJars('4.4.0')) {
     // Java takes the last of options that say different things: broker and clients of tests are compiled in a hurry.
     const java = ['-Xmx1g', '-XX:TieredStopAtLevel=4', '-Dorg.slf4j.simpleLogger.defaultLogLevel=error'];
-    this.process = spawnJava(kafkaJars('4.4.0'), [...java, new URL(program, SOURCES).pathname, address]);
+    this.process = spawnJava(jars, [...java, new URL(program, SOURCES).pathname, address]);
     this.process.stderr!.pipe(process.stderr, { end: false });
     this.replies = createInterface({ input: this.process.stdout! })[Symbol.asyncIterator]();
   }

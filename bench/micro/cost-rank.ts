@@ -3,7 +3,7 @@
  * records, headers included, and Spearman's ρ between score and time (docs/contract/scan-protocol.md §2, `cost`).
  *
  * Filters run in turn within a round, in passes short enough to fit between two interruptions; the time of a filter is
- * its fastest round. Ranks need that: a busy machine slows one filter and not the next. The engine is the default one.
+ * the median of its rounds. The engine is the default one.
  */
 import { CURSOR_FRAME } from '../../src/source/cursor-status.js';
 import { COST_FILTERS } from '../datasets/cost-filters.js';
@@ -57,7 +57,7 @@ export function measureCostRank(scale: number, rounds: number, warmups: number):
   }
   const filters = COST_FILTERS.map((filter, index): RankedFilter => {
     const { class: costClass, score } = costOf(filter);
-    return { filter, costClass, score, nsPerRecord: spreadOf(times[index]!).min };
+    return { filter, costClass, score, nsPerRecord: spreadOf(times[index]!).median };
   });
   const rho = rankCorrelation(
     filters.map(({ score }) => score),

@@ -16,7 +16,7 @@ function steady(value: number): Spread {
 function caseOf(name: string, ratio: Spread, kind: CaseResult['kind'], nsPerRecord = 100): CaseResult {
   const sides = ['judged', 'other'].map((side) => ({ name: side, nsPerRecord: steady(nsPerRecord), mbPerSecond: 1 }));
   const verdict = { bar: null, nsPerRecordMax: null, met: null, checksum: null };
-  return { name, engine: 'walker', ratio, fastest: ratio.median, kind, ...verdict, sides };
+  return { name, engine: 'walker', ratio, kind, ...verdict, sides };
 }
 
 function reportOf(results: readonly CaseResult[], figures: BenchReport['figures'] = []): BenchReport {

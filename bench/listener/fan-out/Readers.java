@@ -6,6 +6,7 @@ import java.io.FileOutputStream;
 import java.io.IOException;
 import java.io.InputStreamReader;
 import java.io.OutputStream;
+import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -14,6 +15,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.stream.IntStream;
+import java.util.zip.CRC32C;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.apache.kafka.clients.consumer.ConsumerRecords;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
@@ -24,11 +26,12 @@ import org.apache.kafka.common.serialization.ByteArrayDeserializer;
 /**
  * Kafka's official consumers, a thread each, which write receipts (receipts.ts). It answers each command with a line:
  *
- *   start FILE ADDRESS,... TOPIC|- PARTITIONS OFFSET USER|- WISH...   one consumer and address for each wish (workload.ts)
- *   stop                                                              the milliseconds of each poll that had records, as JSON
+ *   start FILE ADDRESS,... BASE|PREFIX* PARTITIONS OFFSET USER|- CA|- length|checksum WISH...
+ *          one consumer and address for each wish (workload.ts)
+ *   stop   the milliseconds of each poll that had records, as JSON
  *
- * With a topic, each consumer filters for itself with Jackson's streaming parser. With `-`, it reads the view that is named
- * like its wish and keeps all that arrives. It still parses those records, as a program would.
+ * With a base, each consumer filters for itself with Jackson's streaming parser. With `*`, it reads the view or derived topic
+ * that is named like its wish, and keeps all that arrives. It still parses those records, as a program would.
  */
 public final class Readers {
   private static final JsonFactory JSON = new JsonFactory();
@@ -40,7 +43,7 @@ public final class Readers {
       List<Double> pollsMs = new ArrayList<>();
       try (OutputStream receipts = new FileOutputStream(words[1], true)) {
         List<Reader> readers = new ArrayList<>();
-        for (int word = 7; word < words.length; word++) readers.add(new Reader(word - 7, words[word], words, receipts));
+        for (int word = 9; word < words.length; word++) readers.add(new Reader(word - 9, words[word], words, receipts));
         readers.forEach(Thread::start);
         System.out.println("started");
         commands.readLine();
@@ -59,19 +62,20 @@ public final class Readers {
     final List<Double> pollsMs = new ArrayList<>();
     private final int number;
     private final Wish wish;
-    private final boolean keepsAll;
+    private final boolean keepsAll, hasChecksums;
     private final OutputStream receipts;
 
     Reader(int number, String name, String[] command, OutputStream receipts) {
       this.number = number;
       this.receipts = receipts;
       wish = wishNamed(name);
-      keepsAll = command[3].equals("-");
-      Map<String, Object> settings = new HashMap<>(loginOf(command[6]));
+      keepsAll = command[3].endsWith("*");
+      hasChecksums = command[8].equals("checksum");
+      Map<String, Object> settings = securityOf(command[6], command[7]);
       settings.put("bootstrap.servers", command[2].split(",")[number]);
       settings.put("isolation.level", "read_committed");
       consumer = new KafkaConsumer<>(settings, new ByteArrayDeserializer(), new ByteArrayDeserializer());
-      String topic = keepsAll ? name : command[3];
+      String topic = command[3].replace("*", name);
       List<TopicPartition> partitions =
           IntStream.range(0, Integer.parseInt(command[4])).mapToObj(index -> new TopicPartition(topic, index)).toList();
       consumer.assign(partitions);
@@ -96,18 +100,31 @@ public final class Readers {
       StringBuilder lines = new StringBuilder();
       for (ConsumerRecord<byte[], byte[]> record : records) {
         if (!wish.wants(record) && !keepsAll) continue;
-        lines.append(number + " " + record.partition() + " " + record.offset() + " " + record.value().length + "\n");
+        // Only the records of a derived topic have a key (Router.java).
+        long offset = record.key() == null ? record.offset() : ByteBuffer.wrap(record.key()).getInt(4);
+        long mark = hasChecksums ? checksumOf(record.value()) : record.value().length;
+        lines.append(number + " " + record.partition() + " " + offset + " " + mark + "\n");
       }
       if (!lines.isEmpty()) receipts.write(lines.toString().getBytes(StandardCharsets.UTF_8));
     }
   }
 
   /** A user's password is its name. */
-  private static Map<String, Object> loginOf(String user) {
-    if (user.equals("-")) return Map.of();
+  private static Map<String, Object> securityOf(String user, String ca) {
+    boolean hasLogin = !user.equals("-"), hasTls = !ca.equals("-");
     String module = "org.apache.kafka.common.security.plain.PlainLoginModule";
     String jaas = "%s required username=\"%s\" password=\"%s\";".formatted(module, user, user);
-    return Map.of("security.protocol", "SASL_PLAINTEXT", "sasl.mechanism", "PLAIN", "sasl.jaas.config", jaas);
+    Map<String, Object> settings = new HashMap<>();
+    settings.put("security.protocol", (hasLogin ? "SASL_" : "") + (hasTls ? "SSL" : "PLAINTEXT"));
+    if (hasLogin) settings.putAll(Map.of("sasl.mechanism", "PLAIN", "sasl.jaas.config", jaas));
+    if (hasTls) settings.putAll(Map.of("ssl.truststore.type", "PEM", "ssl.truststore.location", ca));
+    return settings;
+  }
+
+  private static long checksumOf(byte[] value) {
+    CRC32C checksum = new CRC32C();
+    checksum.update(value);
+    return checksum.getValue();
   }
 
   private interface Wish {

@@ -5,8 +5,9 @@
 import { setTimeout } from 'node:timers/promises';
 import { figure } from '../../../src/cli/terminal-text.js';
 import { inTurns } from '../../harness.js';
-import { medianOf, printHead, printRow, rangeOf } from '../table.js';
-import { peakMiB, percentile, type Reading, startMeter } from './meter.js';
+import { medianOf, printHead, printRow, rangeOf, ratiosOf } from '../table.js';
+import { allNs, peakMiB, percentile, type Reading, serviceNs, startMeter } from './meter.js';
+import { readsDirectly } from './options.js';
 import { ABORTED } from './producer.js';
 import { Receipts } from './receipts.js';
 import { type OpenSide, type Scene, topicText } from './scene.js';
@@ -24,7 +25,7 @@ interface Run extends Reading {
   readonly keptBytes: number;
   /** Sorted. Only Java tells them. */
   readonly pollsMs: Float64Array;
-  readonly peaksMiB: { readonly winnow: number; readonly broker: number; readonly readers: number };
+  readonly peaksMiB: { readonly service: number; readonly broker: number; readonly readers: number };
 }
 
 export async function measureBacklog(scene: Scene): Promise<void> {
@@ -32,7 +33,7 @@ export async function measureBacklog(scene: Scene): Promise<void> {
   await scene.fill(options.records, options.batchRows);
   const records = figure(producer.rows * producer.partitions);
   console.log(`${records} records, ${topicText(scene)}, ${options.batchRows} in a batch. Readers: ${options.readers}.`);
-  if (!options.isFleet) printCostHead();
+  if (!options.isFleet) printCostHead(scene);
   for (const count of options.viewCounts) {
     const sides: OpenSide[] = [];
     for (const side of options.sides) sides.push(await scene.open(side, scene.wishes(side, count)));
@@ -52,15 +53,16 @@ async function run(scene: Scene, side: OpenSide, fromRow: number): Promise<Run> 
   const firstRow = producer.offsets.findIndex((offset, row) => row >= fromRow && offset !== ABORTED);
   const receipts = new Receipts(scene.receiptsPath, producer, side.wishes, firstRow, side.receiptForm);
   const [fromOffset, expectedBytes] = [producer.offsets[firstRow]!, receipts.expectedBytes()];
+  const plan = await side.plan(fromOffset, receipts);
 
   const endMeter = await startMeter(side, scene.waitingPids);
   const startMs = performance.now();
-  const readers = await scene.startReaders(side.plan(fromOffset, receipts));
+  const readers = await scene.startReaders(plan);
   const wallMs = (await receipts.waitFor(expectedBytes)) - startMs;
   await setTimeout(SETTLE_MS);
   const reading = await endMeter(readers.pids);
-  const winnow = side.isDirect ? NaN : peakMiB(side.servicePids);
-  const peaksMiB = { winnow, broker: peakMiB([broker.pid]), readers: peakMiB(readers.pids) };
+  const service = side.isDirect ? NaN : peakMiB(side.servicePids);
+  const peaksMiB = { service, broker: peakMiB([broker.pid]), readers: peakMiB(readers.pids) };
   const pollsMs = Float64Array.from(await readers.stop()).sort();
 
   let keptBytes = 0;
@@ -70,60 +72,40 @@ async function run(scene: Scene, side: OpenSide, fromRow: number): Promise<Run> 
   return { ...reading, wallMs, keptBytes, pollsMs, peaksMiB };
 }
 
-const allNs = ({ winnowNs, brokerNs, readersNs }: Run): number => winnowNs + brokerNs + readersNs;
-
-function printCostHead(): void {
+function printCostHead({ options }: Scene): void {
   console.log('CPU time is in µs per record of the topic. Every reader got exactly its records.\n');
-  const cpu = ['Winnow', '÷ first', 'Main thread', 'Broker', 'Readers', 'All three'];
-  printHead(['Views', 'Side', ...cpu, 'Seconds', '÷ first', 'Bytes ÷ log', 'Peak MiB']);
+  const cpu = [
+    options.hasStreams ? 'Winnow or Streams' : 'Winnow',
+    '÷ first',
+    'Main thread',
+    'Broker',
+    'Readers',
+    'All three',
+  ];
+  printHead(['Views', 'Side', ...cpu, 'Seconds', '÷ first', 'Bytes ÷ log', 'Stored ÷ log', 'Peak MiB']);
 }
 
 function printCosts({ producer, options }: Scene, count: number, runsBySide: readonly (readonly Run[])[]): void {
   for (const [index, runs] of runsBySide.entries()) {
-    const { name, listener, tenants } = options.sides[index]!;
+    const side = options.sides[index]!;
     const cpuUs = (of: (one: Run) => number): number[] =>
       runs.map((one) => of(one) / (producer.rows * producer.partitions) / 1000);
-    const byFirst = (of: (one: Run) => number): string =>
-      rangeOf(
-        runs.map((one, round) => of(one) / of(runsBySide[0]![round]!)),
-        2,
-      );
-    const ofWinnow = (text: string): string => (listener === undefined ? '–' : text);
+    const medianUs = (of: (one: Run) => number): string => medianOf(cpuUs(of), 2);
+    const range = (of: (one: Run) => number): string => rangeOf(runs.map(of), 2);
+    const byFirst = (of: (one: Run) => number): string => ratiosOf(runs.map(of), runsBySide[0]!.map(of));
     printRow([
-      String(tenants ?? count),
-      name,
-      ofWinnow(
-        rangeOf(
-          cpuUs((one) => one.winnowNs),
-          2,
-        ),
-      ),
-      ofWinnow(byFirst((one) => one.winnowNs)),
-      ofWinnow(
-        medianOf(
-          cpuUs((one) => one.mainThreadNs),
-          2,
-        ),
-      ),
-      medianOf(
-        cpuUs((one) => one.brokerNs),
-        2,
-      ),
-      medianOf(
-        cpuUs((one) => one.readersNs),
-        2,
-      ),
+      String(side.tenants ?? count),
+      side.name,
+      ...(readsDirectly(side) ? ['–', '–'] : [rangeOf(cpuUs(serviceNs), 2), byFirst(serviceNs)]),
+      side.listener === undefined ? '–' : medianUs((one) => one.mainThreadNs),
+      medianUs((one) => one.brokerNs),
+      medianUs((one) => one.readersNs),
       rangeOf(cpuUs(allNs), 2),
-      rangeOf(
-        runs.map((one) => one.wallMs / 1000),
-        2,
-      ),
+      range((one) => one.wallMs / 1000),
       byFirst((one) => one.wallMs),
-      rangeOf(
-        runs.map((one) => one.fromBrokerBytes / producer.bytes),
-        2,
-      ),
-      medianOf([runs.at(-1)!.peaksMiB.winnow]),
+      range((one) => one.fromBrokerBytes / producer.bytes),
+      range((one) => 1 + one.derivedBytes / producer.bytes),
+      medianOf([runs.at(-1)!.peaksMiB.service]),
     ]);
   }
 }
@@ -133,7 +115,7 @@ function printFleet({ producer, options }: Scene, runsBySide: readonly (readonly
   let payloadBytes = 0;
   for (let record = 0; record < producer.rows * producer.partitions; record += 1)
     payloadBytes += producer.cycle[record % producer.cycle.length]!.value.length;
-  const isDirect = (one: Run): boolean => Number.isNaN(one.peaksMiB.winnow);
+  const isDirect = (one: Run): boolean => Number.isNaN(one.peaksMiB.service);
   const directs = runsBySide.find(([one]) => isDirect(one!));
   const brokerTcp = (one: Run): number => one.fromBrokerBytes + one.toBrokerBytes;
   const readersTcp = (one: Run): number =>
@@ -164,7 +146,7 @@ function printFleet({ producer, options }: Scene, runsBySide: readonly (readonly
   row('Wall time, s', 1, (one) => one.wallMs / 1000);
   for (const percent of [50, 99, 99.9]) row(`Poll p${percent}, ms`, 2, (one) => percentile(one.pollsMs, percent / 100));
   row('Polls', 0, (one) => one.pollsMs.length);
-  row('Peak MiB of Winnow', 0, (one) => one.peaksMiB.winnow);
+  row('Peak MiB of Winnow', 0, (one) => one.peaksMiB.service);
   const peakOf = (name: 'broker' | 'readers'): string =>
     figure(Math.round(Math.max(...runsBySide.flat().map(({ peaksMiB }) => peaksMiB[name]))));
   console.log(`\nPeak MiB over all sides: ${peakOf('broker')} for the broker, ${peakOf('readers')} for the consumers.`);

@@ -2,7 +2,7 @@
  * One more reader of a view, which makes as much work as one connection can. It sends its next request as soon as it has
  * an answer. At SIGTERM it prints what it got, and at any error it ends with that.
  *
- * Arguments: `KIND ADDRESS PARTITIONS END_OFFSET USER|- VIEW`. It stays in the offsets before the end.
+ * Arguments: `KIND ADDRESS PARTITIONS END_OFFSET USER|- CA|- VIEW`. It stays in the offsets before the end.
  */
 import { LOG_END, LOG_START, offsetsAt } from '../../../src/kafka/client/questions.js';
 import type { ExtraReader } from './options.js';
@@ -12,9 +12,9 @@ import { connectAs, fetchOnce } from './record-walk.js';
 const GOLDEN_SHARE = (Math.sqrt(5) - 1) / 2;
 const LOOKUP_AGE_MS = 5000;
 
-const [kind, address, partitionCount, end, user, view] = process.argv.slice(2);
+const [kind, address, partitionCount, end, user, ca, view] = process.argv.slice(2);
 const endOffset = Number(end);
-const connection = await connectAs(user!, address!);
+const connection = await connectAs(user!, ca!, address!);
 const positions = Array.from({ length: Number(partitionCount) }, () => 0);
 const startMs = performance.now();
 let [answers, records] = [0, 0];

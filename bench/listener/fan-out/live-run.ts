@@ -50,11 +50,14 @@ export interface Outcome {
   readonly notes: readonly string[];
 }
 
-/** The first run would otherwise pay for compiling the broker's code, and for creating the views' topics. */
+/** The first run would otherwise pay for compiling the broker and Kafka Streams, and for creating views. */
 export async function warmUpBroker(scene: Scene): Promise<void> {
   const { sides, viewCounts, warmUpMs } = scene.options;
+  if (warmUpMs === 0) return;
+  const streams = sides.filter(({ lingerMs }) => lingerMs !== undefined).slice(0, 1);
   // The scene profiles only its own first side, and not this copy.
-  if (warmUpMs > 0) await runLive(scene, { ...sides[0]! }, scene.wishes(sides[0]!, viewCounts[0]!), async () => ({}));
+  for (const side of [{ ...sides[0]! }, ...streams])
+    await runLive(scene, side, scene.wishes(side, viewCounts[0]!), async () => ({}));
 }
 
 /** Throws if a reader gets a wrong record, or leaves one out. */
@@ -72,8 +75,9 @@ export async function runLive<Result>(
   const expected = isDiscarded ? [] : [...wishes, ...stalledWishes];
   const receipts = new Receipts(scene.receiptsPath, producer, expected, producer.rows, open.receiptForm);
   // The last offset is that of a transaction's marker, which the broker may not have written yet.
-  const plan = open.plan((producer.offsets.at(-1) ?? -1) + 1, receipts);
+  const fromOffset = (producer.offsets.at(-1) ?? -1) + 1;
   await producer.fill(Math.ceil(GREETING_RECORDS / options.partitions), BATCH_RECORDS);
+  const plan = await open.plan(fromOffset, receipts);
   const readers = await scene.startReaders(plan);
   const stalled = startKcats({ ...plan, wishes: stalledWishes, firstReader: wishes.length });
   const extra = side.extraReader && (await startExtraReader(side.extraReader, plan));

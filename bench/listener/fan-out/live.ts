@@ -7,8 +7,8 @@ import { inTurns } from '../../harness.js';
 import { BATCH_RECORDS } from '../stage.js';
 import { medianOf, printHead, printRow, rangeOf } from '../table.js';
 import { delaysIn, type Outcome, rateNotes, runLive, verdictOf, warmUpBroker } from './live-run.js';
-import { percentile, type Reading } from './meter.js';
-import type { Side } from './options.js';
+import { allNs, percentile, type Reading, serviceNs } from './meter.js';
+import { readsDirectly, type Side } from './options.js';
 import { type Scene, topicText } from './scene.js';
 import type { Wish } from './workload.js';
 
@@ -24,12 +24,21 @@ export async function measureLive(scene: Scene): Promise<void> {
   console.log('CPU time is in µs per produced record, and delays are in ms.\n');
   if (sides.some(({ extraReader }) => extraReader !== undefined)) await scene.fill(records, BATCH_RECORDS);
   await warmUpBroker(scene);
-  const cpu = ['Winnow', '÷ first', 'Main thread', 'Broker', 'Readers', 'All three', 'Benchmark'];
-  printHead(['Views', 'Side', ...cpu, 'Bytes ÷ produced', 'p50', 'p99', 'p99.9', 'Peak MiB', 'Records']);
+  const cpu = [
+    scene.options.hasStreams ? 'Winnow or Streams' : 'Winnow',
+    '÷ first',
+    'Main thread',
+    'Broker',
+    'Readers',
+    'All three',
+    'Benchmark',
+  ];
+  const bytes = ['Bytes ÷ produced', 'Stored ÷ produced'];
+  printHead(['Views', 'Side', ...cpu, ...bytes, 'p50', 'p99', 'p99.9', 'Peak MiB', 'Records']);
   const notes: string[] = [];
   for (const count of viewCounts) {
     const runsBySide = await inTurns(sides, rounds, (side) => run(scene, side, scene.wishes(side, count)));
-    const directs = runsBySide[sides.findIndex(({ listener }) => listener === undefined)];
+    const directs = runsBySide[sides.findIndex(readsDirectly)];
     for (const [index, runs] of runsBySide.entries()) {
       const side = sides[index]!;
       printSide(scene, side.tenants ?? count, side, runs, runsBySide[0]!);
@@ -63,26 +72,29 @@ function addedDelay(runs: readonly Run[], directs: readonly Run[] | undefined): 
 function printSide({ options }: Scene, count: number, side: Side, runs: readonly Run[], firsts: readonly Run[]): void {
   const cpuUs = (of: (one: Run) => number, among = runs): number[] => among.map((one) => of(one) / one.records / 1000);
   const delaysMs = (share: number): number[] => runs.map((one) => percentile(one.delaysMs, share));
-  const winnowUs = cpuUs((one) => one.winnowNs);
-  const byFirst = cpuUs((one) => one.winnowNs, firsts).map((firstUs, round) => winnowUs[round]! / firstUs);
+  const serviceUs = cpuUs(serviceNs);
+  const byFirst = cpuUs(serviceNs, firsts).map((firstUs, round) => serviceUs[round]! / firstUs);
   const mainThreadUs = cpuUs((one) => one.mainThreadNs);
   const brokerUs = cpuUs((one) => one.brokerNs);
   const readersUs = cpuUs((one) => one.readersNs);
-  const allUs = cpuUs((one) => one.winnowNs + one.brokerNs + one.readersNs);
+  const allUs = cpuUs(allNs);
   const benchUs = cpuUs((one) => one.benchNs);
   const sent = runs.map((one) => one.fromBrokerBytes / one.producedBytes);
-  const ofWinnow = (text: string): string => (side.listener === undefined ? '–' : text);
+  const stored = runs.map((one) => 1 + one.derivedBytes / one.producedBytes);
+  const ofService = (text: string): string => (readsDirectly(side) ? '–' : text);
   printRow([
     String(count),
     side.name,
-    ...[rangeOf(winnowUs, 1), rangeOf(byFirst, 2), medianOf(mainThreadUs, 1)].map(ofWinnow),
+    ...[rangeOf(serviceUs, 1), rangeOf(byFirst, 2)].map(ofService),
+    side.listener === undefined ? '–' : medianOf(mainThreadUs, 1),
     rangeOf(brokerUs, 1),
     medianOf(readersUs, 1),
     rangeOf(allUs, 1),
     medianOf(benchUs, 1),
     rangeOf(sent, 2),
+    medianOf(stored, 2),
     ...[0.5, 0.99, 0.999].map((share) => rangeOf(delaysMs(share), options.isQuiet ? 1 : 0)),
-    ofWinnow(rangeOf(runs.map((one) => one.peakMiB))),
+    ofService(rangeOf(runs.map((one) => one.peakMiB))),
     verdictOf(runs),
   ]);
 }

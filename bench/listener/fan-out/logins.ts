@@ -1,8 +1,9 @@
 /**
- * The broker of `--private`: a second port with SASL PLAIN, Kafka's authorizer, and its users. The readers of private
- * views have no right on the base, so a side that served them ordinary views would deliver nothing.
+ * The broker's second port: TLS for `--tls`, and SASL PLAIN with Kafka's authorizer for `--private`. The readers of
+ * private views have no right on the base, so a side that served them ordinary views would deliver nothing.
  */
 import kafkajs, { type AclEntry } from 'kafkajs';
+import type { Identity } from '../../../test/support/certificates.js';
 import type { KafkaBrokerOptions } from '../../../test/support/kafka/kafka-broker.js';
 import { TOPIC } from './producer.js';
 
@@ -21,23 +22,34 @@ const STATUS_RIGHTS: readonly AclEntry[] = [
   },
 ];
 
-/** The producer stays on the port without a login. */
-export function guardedBroker(port: number): KafkaBrokerOptions {
+/** Returns Kafka's `security.protocol`. */
+export function protocolOf(hasLogin: boolean, hasTls: boolean) {
+  return `${hasLogin ? 'SASL_' : ''}${hasTls ? 'SSL' : 'PLAINTEXT'}` as const;
+}
+
+/** The producer stays on the port without SASL and TLS. */
+export function guardedBroker(port: number, hasLogins: boolean, tls: Identity | undefined): KafkaBrokerOptions {
   const passwords = Object.values(USERS).map((user) => `user_${user}="${user}"`);
   const module = 'org.apache.kafka.common.security.plain.PlainLoginModule';
+  const sasl = [
+    'authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+    'super.users=User:ANONYMOUS',
+    'listener.name.guarded.sasl.enabled.mechanisms=PLAIN',
+    `listener.name.guarded.plain.sasl.jaas.config=${module} required ${passwords.join(' ')};`,
+  ];
+  const ssl = tls === undefined ? [] : ['ssl.keystore.type=PEM', `ssl.keystore.location=${tls.both}`];
   return {
-    ports: { LOGIN: { port, protocol: 'SASL_PLAINTEXT' } },
-    settings: [
-      'authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer',
-      'super.users=User:ANONYMOUS',
-      'listener.name.login.sasl.enabled.mechanisms=PLAIN',
-      `listener.name.login.plain.sasl.jaas.config=${module} required ${passwords.join(' ')};`,
-    ],
+    ports: { GUARDED: { port, protocol: protocolOf(hasLogins, tls !== undefined) } },
+    // A thousand handshakes at once can delay the broker's heartbeat.
+    settings: [...(hasLogins ? sasl : []), ...ssl, 'broker.session.timeout.ms=60000'],
   };
 }
 
-export function loginUrl(address: string): string {
-  return `kafka://${USERS.winnow}:${USERS.winnow}@${address}?sasl=plain`;
+export function brokerUrl(address: string, hasLogins: boolean, tls: Identity | undefined): string {
+  const url = new URL(`${tls === undefined ? 'kafka' : 'kafkas'}://${address}`);
+  if (hasLogins) Object.assign(url, { username: USERS.winnow, password: USERS.winnow, search: 'sasl=plain' });
+  if (tls !== undefined) url.searchParams.set('ca', tls.cert);
+  return url.href;
 }
 
 /** `address` is that of the port without a login. */

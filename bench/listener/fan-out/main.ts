@@ -1,7 +1,7 @@
 /**
  * Many readers of one topic, each with its own view: at the end of the topic (`live.ts`), from its beginning
- * (`backlog.ts`), or through a freeze of the service (`overload.ts`). It compares builds, settings, and readers that
- * filter for themselves. bench/README.md has the options.
+ * (`backlog.ts`), or through a freeze of the service (`overload.ts`). It compares builds, settings, Kafka Streams,
+ * and readers that filter for themselves. bench/README.md has the options.
  */
 import { outputOf } from '../../../test/support/installed.js';
 import { missingForKafka } from '../../java-consumer.js';

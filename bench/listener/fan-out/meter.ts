@@ -8,6 +8,7 @@ import { promisify } from 'node:util';
 import { coarseNanoseconds, ownNanoseconds, usageOf } from '../../macro/process-usage.js';
 import type { Listener } from '../stage.js';
 import type { Producer } from './producer.js';
+import type { Streams } from './streams.js';
 
 /** What the broker writes besides its log and its replies, as a share of all and in bytes. */
 const WRITES_SLACK = { share: 0.03, bytes: 2 << 20 };
@@ -17,16 +18,22 @@ export interface Metered {
   readonly producer: Producer;
   /** One for each replica, and none if the readers go to the broker. */
   readonly listeners: readonly Listener[];
+  readonly streams: Streams | undefined;
 }
 
 /** Totals so far, or their growth. */
 export type Reading = Readonly<Record<Quantity, number>>;
 type Quantity =
-  | `${'winnow' | 'mainThread' | 'broker' | 'readers' | 'bench'}Ns`
+  | `${'winnow' | 'streams' | 'mainThread' | 'broker' | 'readers' | 'bench'}Ns`
   | `${'from' | 'to'}${'Broker' | 'Listener'}Bytes`
   | 'brokerWritesBytes'
   | 'producedBytes'
+  | 'derivedBytes'
   | 'records';
+
+/** The CPU time of what stands between the base and its readers: Winnow or Kafka Streams. */
+export const serviceNs = (one: Reading): number => one.winnowNs + one.streamsNs;
+export const allNs = (one: Reading): number => serviceNs(one) + one.brokerNs + one.readersNs;
 
 interface Socket {
   /** The port of the server, and the address of its client. */
@@ -79,16 +86,18 @@ export async function startMeter(
   };
 }
 
-function totalsOf({ broker, producer, listeners }: Metered, pids: readonly number[]) {
+function totalsOf({ broker, producer, listeners, streams }: Metered, pids: readonly number[]) {
   const usages = listeners.map(({ service }) => usageOf(service.pid)!);
   return {
     winnowNs: usages.reduce((sum, { allThreadsMs }) => sum + allThreadsMs * 1e6, 0),
     mainThreadNs: usages.reduce((sum, { mainThreadMs }) => sum + mainThreadMs * 1e6, 0),
+    streamsNs: streams === undefined ? 0 : coarseNanoseconds(streams.pid),
     brokerNs: coarseNanoseconds(broker.pid),
     readersNs: pids.reduce((sum, pid) => sum + coarseNanoseconds(pid), 0),
     benchNs: ownNanoseconds(),
     brokerWritesBytes: Number(/^wchar: (\d+)$/m.exec(readFileSync(`/proc/${broker.pid}/io`, 'utf8'))![1]),
     producedBytes: producer.bytes,
+    derivedBytes: streams?.storedBytes() ?? 0,
     records: producer.records,
   };
 }
@@ -97,8 +106,8 @@ function totalsOf({ broker, producer, listeners }: Metered, pids: readonly numbe
  * All that the broker has written, less its log, is a second count of what it sent. That one is a little too high, but it
  * survives a connection. So it is returned if the open connections show much less.
  */
-function sentByBroker({ brokerWritesBytes, producedBytes, fromBrokerBytes }: Reading): number {
-  const sentBytes = brokerWritesBytes - producedBytes;
+function sentByBroker({ brokerWritesBytes, producedBytes, derivedBytes, fromBrokerBytes }: Reading): number {
+  const sentBytes = brokerWritesBytes - producedBytes - derivedBytes;
   if (sentBytes - fromBrokerBytes <= WRITES_SLACK.share * brokerWritesBytes + WRITES_SLACK.bytes)
     return fromBrokerBytes;
   console.warn(

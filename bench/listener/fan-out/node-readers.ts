@@ -1,9 +1,9 @@
 /**
  * Reads many views in one process, for when a process each wouldn't fit on the machine. It fetches with the defaults of
- * Kafka's clients and prints receipts. It knows neither compression nor transactions, and ends at the first error.
+ * Kafka's clients and prints receipts. It knows no transactions, and ends at the first error.
  *
- * Arguments: `ADDRESS,... BASE|- PARTITIONS OFFSET USER|- length|checksum ARRIVAL_MS VIEW...`, with one address for each
- * view. Given a base of JSON, each reader fetches that, and keeps what its view would.
+ * Arguments: `ADDRESS,... BASE|* PARTITIONS OFFSET USER|- CA|- length|checksum ARRIVAL_MS VIEW...`, with one address for
+ * each view. Given a base of JSON, each reader fetches that, and keeps what its view would.
  */
 import { writeSync } from 'node:fs';
 import { setTimeout } from 'node:timers/promises';
@@ -13,7 +13,7 @@ import { connectAs, fetchOnce } from './record-walk.js';
 const STDOUT = 1;
 const CONNECT_TRIES = 10;
 
-const [addresses, base, partitionCount, fromOffset, user, mark, arrivalMs, ...views] = process.argv.slice(2);
+const [addresses, base, partitionCount, fromOffset, user, ca, mark, arrivalMs, ...views] = process.argv.slice(2);
 const addressList = addresses!.split(',');
 await Promise.all(views.map(read));
 
@@ -21,7 +21,7 @@ async function read(view: string, reader: number): Promise<never> {
   await setTimeout(reader * Number(arrivalMs));
   const connection = await connect(addressList[reader]!);
   const positions = Array.from({ length: Number(partitionCount) }, () => Number(fromOffset));
-  const [topic, keeps] = base === '-' ? [view, () => true] : [base!, filterOf(view)];
+  const [topic, keeps] = base === '*' ? [view, () => true] : [base!, filterOf(view)];
   for (;;) {
     let lines = '';
     await fetchOnce(connection, topic, positions, (partition, offset, value) => {
@@ -34,7 +34,7 @@ async function read(view: string, reader: number): Promise<never> {
 
 /** A broker queues only 50 new connections, so some of a thousand time out. Kafka's clients then try again too. */
 function connect(address: string, triesLeft = CONNECT_TRIES): ReturnType<typeof connectAs> {
-  const connecting = connectAs(user!, address);
+  const connecting = connectAs(user!, ca!, address);
   return triesLeft === 1 ? connecting : connecting.catch(() => connect(address, triesLeft - 1));
 }
 

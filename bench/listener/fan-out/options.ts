@@ -12,15 +12,25 @@ export type ExtraReader = (typeof EXTRA_READERS)[number];
 /** Up to this rate, the producer's wait of 5 ms gathers no two records, so delays can be timed from the sending. */
 const QUIET_RATE_MAX = 200;
 
+/** Kafka Streams' default of 100 ms saves CPU time. Live, it also runs with a plain producer's 5 ms, for low latency. */
+const LINGERS_MS = { backlog: '100', live: '5,100' };
+
 export interface Side {
   readonly name: string;
-  /** Undefined if the readers go to the broker, and filter for themselves. */
+  /** Undefined if the readers go to the broker. */
   readonly listener: ListenerOptions | undefined;
+  /** Set if they read derived topics there, which Kafka Streams writes with this `linger.ms`. */
+  readonly lingerMs?: number;
   readonly isPrivate?: boolean;
   readonly hides?: boolean;
   readonly extraReader?: ExtraReader;
   /** Its own number of views, each for one tenant. */
   readonly tenants?: number;
+}
+
+/** True if the readers get the whole topic, and filter for themselves. */
+export function readsDirectly({ listener, lingerMs }: Side): boolean {
+  return listener === undefined && lingerMs === undefined;
 }
 
 export type Options = ReturnType<typeof readOptions>;
@@ -36,6 +46,9 @@ export function readOptions() {
     options: {
       against: text,
       direct: flag,
+      streams: flag,
+      linger: text,
+      tls: flag,
       private: flag,
       set: texts,
       variant: texts,
@@ -71,19 +84,24 @@ export function readOptions() {
   if (where !== 'live' && values['extra-reader'] !== undefined) throw new Error('--extra-reader is an option of live.');
   if (where === 'overload' && values.direct) throw new Error('overload freezes a service, so leave out --direct.');
   if (where === 'status' && values.direct) throw new Error('status asks a service, so leave out --direct.');
-  const { fleet: isFleet, transactions: hasTransactions, direct: hasDirect } = values;
+  const { fleet: isFleet, transactions: hasTransactions, direct: hasDirect, streams: hasStreams } = values;
   const codec = oneOf('--codec', values.codec ?? 'json', ['json', 'avro', 'protobuf']);
-  const usualReaders = where !== 'backlog' || codec !== 'json' ? 'kcat' : 'java';
+  const usualReaders = hasStreams || (where === 'backlog' && codec === 'json') ? 'java' : 'kcat';
   const tenantCounts = values.tenants?.split(',').map((count) => integer('--tenants', count, 1, CYCLE_RECORDS)) ?? [];
   const hasTenants = tenantCounts.length > 0;
   const readers = oneOf('--readers', values.readers ?? (hasTenants ? 'node' : usualReaders), ['kcat', 'java', 'node']);
   const compression = oneOf('--compression', values.compression ?? 'none', COMPRESSIONS);
-  if (readers === 'node' && (hasTransactions || compression !== 'none'))
-    throw new Error('With --transactions or --compression, give --readers kcat or java.');
+  const needsRealClient = compression !== 'none' && compression !== 'zstd';
+  if (readers === 'node' && (hasTransactions || needsRealClient))
+    throw new Error('With --transactions or a --compression other than zstd, give --readers kcat or java.');
   if (readers === 'node' && hasDirect && (isFleet || codec !== 'json'))
     throw new Error('With --direct and --readers node, leave out --fleet and --codec.');
-  if (values['extra-reader'] !== undefined && compression !== 'none')
-    throw new Error('--extra-reader knows no --compression.');
+  if (values['extra-reader'] !== undefined && needsRealClient)
+    throw new Error('--extra-reader knows no --compression other than zstd.');
+  if (hasStreams && (hasTenants || isFleet || values.private || values.bases || values.stalled || codec !== 'json'))
+    throw new Error('--streams goes with none of --tenants, --fleet, --private, --bases, --stalled and --codec.');
+  if (hasStreams && readers !== 'java') throw new Error('With --streams, give --readers java.');
+  if (!hasStreams && values.linger !== undefined) throw new Error('--linger is an option of --streams.');
   if (readers === 'java' && codec !== 'json') throw new Error('With that --codec, give --readers kcat or node.');
   if (readers !== 'java' && hasDirect && where === 'backlog')
     throw new Error('For a backlog with --direct, give --readers java.');
@@ -114,6 +132,11 @@ export function readOptions() {
     sides.push(...builds.map(({ name, listener }) => ({ name: `${name}, ${extraReader}`, listener, extraReader })));
   }
   if (hasDirect) sides.push({ name: 'direct', listener: undefined });
+  if (hasStreams) {
+    if (where !== 'live' && where !== 'backlog') throw new Error('--streams is an option of live and backlog.');
+    for (const ms of (values.linger ?? LINGERS_MS[where]).split(','))
+      sides.push({ name: `Streams, linger.ms=${ms}`, listener: undefined, lingerMs: integer('--linger', ms, 0) });
+  }
 
   const viewCounts = (values.views ?? (where === 'overload' ? '50' : '10'))
     .split(',')
@@ -132,6 +155,8 @@ export function readOptions() {
     percent: percent === undefined ? undefined : integer('--percent', percent, 1, 100),
     hasTransactions,
     hasLogins: values.private,
+    hasTls: values.tls,
+    hasStreams,
     readers,
     compression,
     bases,

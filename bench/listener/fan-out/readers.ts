@@ -5,6 +5,7 @@ import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { endingWithUs } from '../../../test/support/installed.js';
 import type { JavaConsumer } from '../../java-consumer.js';
+import { protocolOf } from './logins.js';
 import type { ExtraReader } from './options.js';
 import { TOPIC } from './producer.js';
 import type { Receipts } from './receipts.js';
@@ -15,6 +16,10 @@ export interface ReadPlan {
   addressOf(reader: number): string;
   /** True if the readers get the whole topic from the broker. Otherwise each reads the view that is named like its wish. */
   readonly isDirect: boolean;
+  /** Set if each reads a derived topic, whose name is this and then that of its wish. */
+  readonly topicPrefix?: string;
+  /** With TLS: the file of the certificate that they trust. */
+  readonly ca: string | undefined;
   /** Who the readers log in as, by SASL PLAIN. It is also the password. */
   readonly user: string | undefined;
   readonly wishes: readonly Wish[];
@@ -35,20 +40,18 @@ export interface Readers {
 
 /** One process for each reader. `kcat` can't filter, so reading directly it discards everything and writes no receipts. */
 export function startKcats(plan: ReadPlan): Readers {
-  const { addressOf, isDirect, user, wishes, firstReader, fromOffset, receipts } = plan;
-  const sasl = [
-    'security.protocol=SASL_PLAINTEXT',
-    'sasl.mechanism=PLAIN',
-    `sasl.username=${user}`,
-    `sasl.password=${user}`,
-  ];
-  const login = user === undefined ? [] : sasl.flatMap((setting) => ['-X', setting]);
+  const { addressOf, isDirect, user, ca, wishes, firstReader, fromOffset, receipts } = plan;
+  const security = [
+    `security.protocol=${protocolOf(user !== undefined, ca !== undefined)}`,
+    ...(user === undefined ? [] : ['sasl.mechanism=PLAIN', `sasl.username=${user}`, `sasl.password=${user}`]),
+    ...(ca === undefined ? [] : [`ssl.ca.location=${ca}`]),
+  ].flatMap((setting) => ['-X', setting]);
   return readersOf(
     wishes.map(({ name }, index) => {
       const topic = isDirect ? ['-t', TOPIC, '-f', ''] : ['-t', name, '-f', `${firstReader + index} %p %o %S\n`];
       const address = addressOf(firstReader + index);
       // With its own -u, kcat writes each field separately, and the lines of several would mix.
-      const kcat = ['-oL', 'kcat', '-C', '-q', '-b', address, ...login, '-o', String(fromOffset), ...topic];
+      const kcat = ['-oL', 'kcat', '-C', '-q', '-b', address, ...security, '-o', String(fromOffset), ...topic];
       return start('stdbuf', kcat, receipts);
     }),
   );
@@ -57,8 +60,7 @@ export function startKcats(plan: ReadPlan): Readers {
 /** One process for all readers, each with its own connection. */
 export function startNodeReaders(plan: ReadPlan): Readers {
   const program = fileURLToPath(new URL('node-readers.js', import.meta.url));
-  const mark = plan.receipts.hasChecksums ? 'checksum' : 'length';
-  const parameters = [program, ...wordsOf(plan), mark, String(plan.arrivalMs), ...plan.wishes.map(({ name }) => name)];
+  const parameters = [program, ...wordsOf(plan), String(plan.arrivalMs), ...plan.wishes.map(({ name }) => name)];
   return readersOf([start(process.execPath, parameters, plan.receipts)]);
 }
 
@@ -70,9 +72,9 @@ export async function startJavaReaders(java: JavaConsumer, plan: ReadPlan): Prom
 
 /** It reads the first wish's view, before the plan's offset. `stop` returns what it got, and may be called twice. */
 export async function startExtraReader(kind: ExtraReader, plan: ReadPlan): Promise<{ stop(): Promise<string> }> {
-  const { addressOf, partitions, fromOffset, user = '-', wishes } = plan;
+  const { addressOf, partitions, fromOffset, user = '-', ca = '-', wishes } = plan;
   const program = fileURLToPath(new URL('extra-reader.js', import.meta.url));
-  const parameters = [program, kind, addressOf(0), String(partitions), String(fromOffset), user, wishes[0]!.name];
+  const parameters = [program, kind, addressOf(0), String(partitions), String(fromOffset), user, ca, wishes[0]!.name];
   const child = spawn(...endingWithUs('KILL', process.execPath, parameters), { stdio: ['ignore', 'pipe', 'inherit'] });
   const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
   // The first line says that it has had an answer.
@@ -88,10 +90,12 @@ export async function startExtraReader(kind: ExtraReader, plan: ReadPlan): Promi
   };
 }
 
-/** `ADDRESS,... BASE|- PARTITIONS OFFSET USER|-` */
-function wordsOf({ addressOf, isDirect, user = '-', wishes, partitions, fromOffset }: ReadPlan): string[] {
+/** `ADDRESS,... BASE|PREFIX* PARTITIONS OFFSET USER|- CA|- length|checksum`. The `*` stands for a wish's name. */
+function wordsOf(plan: ReadPlan): string[] {
+  const { addressOf, isDirect, topicPrefix = '', user = '-', ca = '-', wishes, partitions, fromOffset } = plan;
   const addresses = wishes.map((_, reader) => addressOf(reader)).join(',');
-  return [addresses, isDirect ? TOPIC : '-', String(partitions), String(fromOffset), user];
+  const mark = plan.receipts.hasChecksums ? 'checksum' : 'length';
+  return [addresses, isDirect ? TOPIC : `${topicPrefix}*`, String(partitions), String(fromOffset), user, ca, mark];
 }
 
 function start(command: string, parameters: string[], receipts: Receipts): ChildProcess {

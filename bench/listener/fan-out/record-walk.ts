@@ -1,4 +1,6 @@
-/** How the benchmark's own readers fetch, and find the records in a reply. They know no compression and no aborts. */
+/** How the benchmark's own readers fetch, and find the records in a reply. They know only zstd, and no aborts. */
+import { readFileSync } from 'node:fs';
+import { decompress, init } from '@bokuweb/zstd-wasm';
 import { readAddress } from '../../../src/config/broker-url.js';
 import { BrokerConnection } from '../../../src/kafka/client/connection.js';
 import { FETCH_BY_NAME } from '../../../src/kafka/client/questions.js';
@@ -10,11 +12,15 @@ const FETCH_DEFAULTS = { waitMs: 500, bytesMin: 1, bytesMax: 50 << 20, isCommitt
 const PARTITION_BYTES_MAX = 1 << 20;
 
 const varints = new Varints();
+await init();
 
-/** With the user `-` there is no login. A user's password is its name. */
-export function connectAs(user: string, address: string): Promise<BrokerConnection> {
+/** With the user `-` there is no login, and with the CA `-` no TLS. A user's password is its name. */
+export function connectAs(user: string, ca: string, address: string): Promise<BrokerConnection> {
   const login = user === '-' ? undefined : ({ mechanism: 'plain', user, password: user } as const);
-  return BrokerConnection.open(readAddress(address)!, { tls: undefined, login });
+  return BrokerConnection.open(readAddress(address)!, {
+    tls: ca === '-' ? undefined : { ca: readFileSync(ca) },
+    login,
+  });
 }
 
 /** Fetches all partitions without a session, and moves `positions` past what came. Throws at any error. */
@@ -43,9 +49,12 @@ function walk(batches: Uint8Array, position: number, visit: (offset: number, val
     const end = at + layout.LENGTH_COUNTS_FROM + view.getInt32(at + layout.LENGTH_AT);
     if (end > batches.length) break;
     const baseOffset = layout.readLong(view, at);
-    const isControl = (view.getInt16(at + layout.BATCH_ATTRIBUTES_AT) & layout.CONTROL_BIT) !== 0;
-    varints.start(batches, isControl ? end : at + layout.RECORDS_AT, end);
-    while (varints.at < end) {
+    const attributes = view.getInt16(at + layout.BATCH_ATTRIBUTES_AT);
+    const isControl = (attributes & layout.CONTROL_BIT) !== 0;
+    const stored = batches.subarray(at + layout.RECORDS_AT, end);
+    const records = (attributes & layout.CODEC_BITS) === 0 ? stored : decompress(stored);
+    varints.start(records, isControl ? records.length : 0, records.length);
+    while (varints.at < records.length) {
       const recordEnd = varints.next() + varints.at;
       // Skips the attributes and the time.
       varints.at += 1;
@@ -54,7 +63,7 @@ function walk(batches: Uint8Array, position: number, visit: (offset: number, val
       const keyBytes = Math.max(varints.next(), 0);
       varints.at += keyBytes;
       const valueBytes = varints.next();
-      if (offset >= next) visit(offset, batches.subarray(varints.at, varints.at + valueBytes));
+      if (offset >= next) visit(offset, records.subarray(varints.at, varints.at + valueBytes));
       varints.at = recordEnd;
     }
     next = Math.max(next, baseOffset + view.getInt32(at + layout.LAST_OFFSET_DELTA_AT) + 1);

@@ -4,6 +4,7 @@ import { mkdtempSync, readdirSync, rmSync, statfsSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { figure } from '../../../src/cli/terminal-text.js';
+import { makeIdentity } from '../../../test/support/certificates.js';
 import { KafkaClient } from '../../../test/support/kafka/kafka-broker-client.js';
 import { freePorts } from '../../../test/support/free-ports.js';
 import { startKafkaBroker } from '../../../test/support/kafka/kafka-broker.js';
@@ -12,12 +13,13 @@ import { profileFileMarkdown } from '../../cpu-profile.js';
 import { ORBIT_AVRO, ORBIT_PROTO, ORBIT_SCHEMA_IDS } from '../../datasets/orbit-schemas.js';
 import { JavaConsumer } from '../../java-consumer.js';
 import { type Listener, startListener } from '../stage.js';
-import { grantRights, guardedBroker, loginUrl, USERS } from './logins.js';
+import { brokerUrl, grantRights, guardedBroker, USERS } from './logins.js';
 import { type Metered, socketsAt } from './meter.js';
-import type { Options, Side } from './options.js';
+import { type Options, readsDirectly, type Side } from './options.js';
 import { Producer, TOPIC, topicOf } from './producer.js';
 import { type ReadPlan, type Readers, startJavaReaders, startKcats, startNodeReaders } from './readers.js';
 import type { ReceiptForm, Receipts } from './receipts.js';
+import { Streams } from './streams.js';
 import { cycleOf, FLEET_WISHES, HIDDEN_FIELDS, slotWish, tenantWish, type Wish } from './workload.js';
 
 /** A record with headers in a batch, with room to spare. */
@@ -43,10 +45,11 @@ export interface Scene {
 export interface OpenSide extends Metered {
   readonly wishes: readonly Wish[];
   readonly isDirect: boolean;
+  /** Those of Winnow's replicas, or of Kafka Streams. */
   readonly servicePids: readonly number[];
   readonly receiptForm: ReceiptForm;
-  /** For one reader of each wish. */
-  plan(fromOffset: number, receipts: Receipts): ReadPlan;
+  /** For one reader of each wish. The base must have a record at that offset, because Kafka Streams waits for it. */
+  plan(fromOffset: number, receipts: Receipts): Promise<ReadPlan>;
   /** All that the services have logged since they were ready. */
   log(): string;
   /** A profile leaves out what came before the first call. */
@@ -58,17 +61,23 @@ export async function onScene(options: Options, work: (scene: Scene) => Promise<
   const folder = mkdtempSync(join(tmpdir(), 'winnow-listener-'));
   const started = new Set<{ stop(): Promise<void> | void }>();
   try {
-    const { hasLogins } = options;
-    const [loginPort] = hasLogins ? await freePorts(1) : [];
-    const server = await startKafkaBroker(loginPort === undefined ? {} : guardedBroker(loginPort));
+    const { hasLogins, hasTls, hasStreams } = options;
+    // The tests' broker has only Java's quick compiler. That would overstate the cost of TLS and of derived topics.
+    if (hasTls || hasStreams)
+      process.env['_JAVA_OPTIONS'] = `-XX:TieredStopAtLevel=4 ${process.env['_JAVA_OPTIONS'] ?? ''}`;
+    const tls = hasTls ? makeIdentity(folder, 'server', 2, ['localhost', '127.0.0.1']) : undefined;
+    const [guardedPort] = hasLogins || hasTls ? await freePorts(1) : [];
+    const server = await startKafkaBroker(guardedPort === undefined ? {} : guardedBroker(guardedPort, hasLogins, tls));
     started.add(server);
     const { dataFolder } = server;
-    const address = hasLogins ? `localhost:${loginPort}` : server.address;
+    const address = guardedPort === undefined ? server.address : `localhost:${guardedPort}`;
     const views = options.sides.flatMap((side) => wishesOf(options, side, Math.max(...options.viewCounts)));
     if (hasLogins)
       await grantRights(server.address, [...new Set(views.map(({ name }) => name))], options.where === 'status');
     const java = options.readers === 'java' ? new JavaConsumer(address, 'listener/fan-out/Readers.java') : undefined;
     if (java !== undefined) started.add(java);
+    const streams = hasStreams ? new Streams(address, dataFolder, options.compression) : undefined;
+    if (streams !== undefined) started.add(streams);
     const admin = KafkaClient.start(server.address);
     started.add(admin);
     for (let base = 0; base < options.bases; base++) await admin.createTopic(topicOf(base), {}, options.partitions);
@@ -93,11 +102,12 @@ export async function onScene(options: Options, work: (scene: Scene) => Promise<
       const catalog = join(folder, `catalog-${place}.db`);
       const listeners: Listener[] = [];
       while (side.listener !== undefined && listeners.length < options.replicas) {
-        const listener = await startListener(hasLogins ? loginUrl(address) : address, catalog, {
+        const listener = await startListener(brokerUrl(address, hasLogins, tls), catalog, {
           ...side.listener,
           settings: {
             ...(registry && { WINNOW_SCHEMAS_REGISTRY_URL: registry.url }),
             ...(hasLogins && { WINNOW_KAFKA_FETCH_ONCE: 'true' }),
+            ...(tls && { WINNOW_KAFKA_TLS_CERT: tls.cert, WINNOW_KAFKA_TLS_KEY: tls.key }),
             ...side.listener.settings,
           },
           nodeArguments: profiles ? ['--cpu-prof', `--cpu-prof-dir=${profiles}`] : [],
@@ -107,30 +117,36 @@ export async function onScene(options: Options, work: (scene: Scene) => Promise<
         viewsMade.set(catalog, wishes.length);
         listeners.push(listener);
       }
-      const isDirect = listeners.length === 0;
+      const isDirect = readsDirectly(side);
+      const ownStreams = side.lingerMs === undefined ? undefined : streams;
       const isRewritten = side.hides === true;
-      const hasChecksums = options.readers === 'node' && options.stalled === 0 && !isRewritten;
+      const hasChecksums = options.readers !== 'kcat' && options.stalled === 0 && !isRewritten;
       const startLogs = listeners.map(({ service }) => service.log());
       let warmAtUs: number | undefined;
       return {
         broker,
         producer,
         listeners,
+        streams: ownStreams,
         wishes,
         isDirect,
-        servicePids: listeners.map(({ service }) => service.pid),
+        servicePids: ownStreams ? [ownStreams.pid] : listeners.map(({ service }) => service.pid),
         receiptForm: { isRewritten, hasChecksums, isQuiet: options.isQuiet },
-        plan: (fromOffset, receipts) => ({
-          addressOf: (reader) => listeners[replicaOf(reader, options)]?.address ?? address,
-          isDirect,
-          user: hasLogins ? USERS[side.isPrivate ? 'ofViews' : 'ofBase'] : undefined,
-          wishes,
-          firstReader: 0,
-          partitions: options.partitions,
-          arrivalMs: options.arrivalMs,
-          fromOffset,
-          receipts,
-        }),
+        async plan(fromOffset, receipts) {
+          const plan: ReadPlan = {
+            addressOf: (reader) => listeners[replicaOf(reader, options)]?.address ?? address,
+            isDirect,
+            user: hasLogins ? USERS[side.isPrivate ? 'ofViews' : 'ofBase'] : undefined,
+            ca: tls?.cert,
+            wishes,
+            firstReader: 0,
+            partitions: options.partitions,
+            arrivalMs: options.arrivalMs,
+            fromOffset,
+            receipts,
+          };
+          return ownStreams?.prepare(plan, side.lingerMs!) ?? plan;
+        },
         log: () => listeners.map(({ service }, replica) => service.log().slice(startLogs[replica]!.length)).join(''),
         endWarmUp: () => void (warmAtUs ??= Number(process.hrtime.bigint() / 1000n)),
         async close() {
@@ -156,6 +172,7 @@ export async function onScene(options: Options, work: (scene: Scene) => Promise<
       fill: (records, batchRows) => fill(producer, dataFolder, records, batchRows),
       open,
       async startReaders(plan) {
+        if (plan.topicPrefix !== undefined) return startDerivedReaders(streams!, java!, plan);
         if (java !== undefined) return startJavaReaders(java, plan);
         return options.readers === 'kcat' ? startKcats(plan) : startNodeReaders(plan);
       },
@@ -165,6 +182,11 @@ export async function onScene(options: Options, work: (scene: Scene) => Promise<
     for (const one of [...started].reverse()) await Promise.resolve(one.stop()).catch(console.error);
     rmSync(folder, { recursive: true });
   }
+}
+
+async function startDerivedReaders(streams: Streams, java: JavaConsumer, plan: ReadPlan): Promise<Readers> {
+  const [{ pids, stop }] = await Promise.all([startJavaReaders(java, plan), streams.go()]);
+  return { pids, stop: () => streams.endRun().then(stop) };
 }
 
 async function fill(producer: Producer, dataFolder: string, records: number, batchRows: number): Promise<void> {
@@ -214,6 +236,7 @@ export function topicText({ options, producer }: Scene): string {
     ...(replicas > 1 ? [`${replicas} replicas`] : []),
     ...(compression === 'none' ? [] : [compression]),
     ...(hasTransactions ? ['transactions'] : []),
+    ...(options.hasTls ? ['TLS'] : []),
     ...(hasLogins ? ['SASL and ACLs'] : []),
   ].join(', ');
 }
