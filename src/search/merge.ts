@@ -16,6 +16,7 @@ import { TASKS_AT_ONCE } from './limits.js';
 import { replyOf, type SearchQuery, type SearchStatus } from './query.js';
 import type { Room } from './room.js';
 import { compareTopics } from './searched-topic.js';
+import type { TopicSet } from './topic-set.js';
 import { addTotals, sumOf } from './totals.js';
 import type { Window } from './windows/window.js';
 
@@ -23,20 +24,22 @@ export class Merge {
   readonly #query: SearchQuery;
   readonly #room: Room;
   readonly #histogram: Histogram | undefined;
-  /** The cursors that have something left to read or deliver, in reverse order, so that `pop` gives the next. */
-  #queue: Cursor[] = [];
+  readonly #topics: Pick<TopicSet, 'cursors'>;
+  /** The cursors from which `#sorted` was made. Undefined if one of them has changed since. */
+  #sortedFrom: readonly Cursor[] | undefined;
+  #sorted: Cursor[] = [];
   /** The cursors whose problem was delivered. */
   readonly #told = new Set<Cursor>();
-  #partitions = 0;
   #matched = 0;
   #broken = 0;
   #heldBytes = 0;
   /** Of the last match that was delivered. */
   #lastRank = AT_ONCE;
 
-  constructor(query: SearchQuery, room: Room) {
+  constructor(query: SearchQuery, room: Room, topics: Pick<TopicSet, 'cursors'>) {
     this.#query = query;
     this.#room = room;
+    this.#topics = topics;
     this.#histogram = query.wantsHistogram === true ? new Histogram() : undefined;
   }
 
@@ -45,7 +48,7 @@ export class Merge {
   }
 
   get partitions(): number {
-    return this.#partitions;
+    return this.#topics.cursors.length;
   }
 
   /** How many more matches the limit allows. */
@@ -89,14 +92,7 @@ export class Merge {
    */
   roomOf({ held }: Cursor): number {
     const free = this.#room.bytes - this.#heldBytes + held.bytes;
-    return Math.max(this.#room.bytes / this.#partitions, free / (2 * TASKS_AT_ONCE));
-  }
-
-  /** Sorts the queue anew. Call it after anything but `take` or `apply` has changed a cursor, such as a failure. */
-  gather(cursors: readonly Cursor[]): void {
-    for (const cursor of this.#told) if (cursor.state !== 'failed') this.#told.delete(cursor);
-    this.#partitions = cursors.length;
-    this.#queue = cursors.filter((cursor) => hasMore(cursor) && !this.#told.has(cursor)).sort((a, b) => compare(b, a));
+    return Math.max(this.#room.bytes / this.partitions, free / (2 * TASKS_AT_ONCE));
   }
 
   /**
@@ -140,9 +136,7 @@ export class Merge {
     this.#insert(cursor);
   }
 
-  /**
-   * Drops the held findings, except those of failed partitions, which can't be read again. Call `gather` afterwards.
-   */
+  /** Drops the held findings, except those of failed partitions, which can't be read again. */
   dropHeld(): void {
     for (const cursor of this.#queue) {
       if (cursor.state === 'failed') continue;
@@ -169,6 +163,24 @@ export class Merge {
     };
   }
 
+  /**
+   * The cursors that have something left to read or deliver, in reverse order, so that `pop` gives the next. `take` and
+   * `apply` keep the order. After any other change, such as a failure or a new partition, they are sorted again.
+   */
+  get #queue(): Cursor[] {
+    const { cursors } = this.#topics;
+    if (cursors === this.#sortedFrom) return this.#sorted;
+    for (const cursor of cursors) cursor.watch(this.#onChange);
+    for (const cursor of this.#told) if (cursor.state !== 'failed') this.#told.delete(cursor);
+    this.#sorted = cursors.filter((one) => hasMore(one) && !this.#told.has(one)).sort((a, b) => compare(b, a));
+    this.#sortedFrom = cursors;
+    return this.#sorted;
+  }
+
+  readonly #onChange = (): void => {
+    this.#sortedFrom = undefined;
+  };
+
   #count({ topic: { totals } }: Cursor, { pages, times }: WindowRead): void {
     const examined = sumOf(pages, 'examined');
     addTotals(totals, { examined: examined - sumOf(times, 'outside'), examinedBytes: sumOf(pages, 'examined_bytes') });
@@ -182,7 +194,7 @@ export class Merge {
 
   #insert(cursor: Cursor): void {
     if (!hasMore(cursor)) return;
-    const queue = this.#queue;
+    const queue = this.#sorted;
     let [low, high] = [0, queue.length];
     while (low < high) {
       const middle = (low + high) >> 1;

@@ -135,9 +135,8 @@ class Search {
 
   constructor(parts: SearchParts) {
     this.#parts = parts;
-    this.#merge = new Merge(parts.query, parts.room);
+    this.#merge = new Merge(parts.query, parts.room, parts.topics);
     this.#planner = new Planner(parts.query, this.#merge, parts.room);
-    this.#merge.gather(parts.topics.cursors);
     parts.stop.signal.addEventListener('abort', () => this.#wake());
   }
 
@@ -185,7 +184,6 @@ class Search {
       }
     }
     this.#parts.deadlineAtMs += PROCESS_CLOCK.nowMs() - startedAtMs;
-    this.#merge.gather(topics.cursors);
     this.#warnings = keyWarnings(topics.all.map(({ topic }) => topic));
     // A reader may stop at the first match, so it must know by then.
     if (this.#warnings.length > 0) yield { kind: 'progress', ...this.#status, waiting: 0, continuation };
@@ -281,12 +279,11 @@ class Search {
 
   /** Another search calls this when memory is short and our reader has stalled (`room.ts`). */
   readonly #giveUp: GiveUp = () => {
-    const { chunks, topics } = this.#parts;
+    const { chunks } = this.#parts;
     if (this.#tasks.size > 0) return undefined;
     for (const [window] of this.#finished.splice(0)) this.#planner.done(window);
     chunks.dropAll();
     this.#merge.dropHeld();
-    this.#merge.gather(topics.cursors);
     return this.#usedBytes;
   };
 
@@ -345,16 +342,12 @@ class Search {
     else if (this.#planner.halve(window)) return;
     else cursor.failAtDamage(window, problem);
     if (problem.field === BROKER_FIELD) await topics.lookUpRanges(cursor, problem);
-    this.#merge.gather(topics.cursors);
   }
 
   /** Asks the broker's time index whether a waiting match can go out sooner. Returns true if ranks may have changed. */
   async #lookUp(): Promise<boolean> {
-    const { topics } = this.#parts;
     const rank = this.#merge.waitingRank;
-    if (rank === undefined || !(await topics.lookUp(rank))) return false;
-    this.#merge.gather(topics.cursors);
-    return true;
+    return rank !== undefined && this.#parts.topics.lookUp(rank);
   }
 
   async #poll(): Promise<void> {
@@ -362,7 +355,6 @@ class Search {
     if (PROCESS_CLOCK.nowMs() < this.#pollAtMs) return this.#sleep(Math.min(this.#pollAtMs, deadlineAtMs));
     this.#pollAtMs = PROCESS_CLOCK.nowMs() + topics.pollMs;
     await topics.grow();
-    this.#merge.gather(topics.cursors);
     this.#hasMoved ||= this.#merge.next === undefined;
   }
 

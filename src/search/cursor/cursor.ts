@@ -92,6 +92,7 @@ export class Cursor {
   #isClosed = false;
   #hasFound = false;
   #resume: Resume | undefined;
+  #onChange: (() => void) | undefined;
 
   constructor(topic: SearchedTopic, partition: number, { order, untilUs, readsToEnd }: CursorQuery) {
     this.topic = topic;
@@ -246,15 +247,24 @@ export class Cursor {
     return this.#span('newest', Math.max(read - offsets, this.readsAgain ? counted : this.#start), read);
   }
 
+  /**
+   * Sets the function to call when its state or rank may have changed. `advance`, `advanceAhead` and `take` don't call
+   * it, because the merge makes those changes itself.
+   */
+  watch(onChange: () => void): void {
+    this.#onChange = onChange;
+  }
+
   /** Sets the range, and begins to read it. */
   measure(start: number, end: End): void {
-    [this.#isMeasured, this.#start, this.#end, this.#problem] = [true, start, end, undefined];
-    this.#read = this.#counted = this.isNewest ? limitOf(end) : start;
+    this.#setRange(start, end);
+    this.#onChange?.();
   }
 
   /** With `until`: the range was cut at that time, and the log goes on up to `end`. The look-ahead begins at `from`. */
   lookAhead(from: number, end: number): void {
     this.#ahead?.begin(from, end);
+    this.#onChange?.();
   }
 
   identify(identity: string | undefined): void {
@@ -268,6 +278,7 @@ export class Cursor {
   /** A time index has said that all records below `offset` have at least this rank. */
   noteOlder(offset: number, rank: number): void {
     this.#times.noteOlder(offset, rank);
+    this.#onChange?.();
   }
 
   judgeOnly(latest: LatestOffsets): void {
@@ -276,12 +287,14 @@ export class Cursor {
 
   fail(problem: Problem): void {
     this.#problem = problem;
+    this.#onChange?.();
   }
 
   /** A window has met damage. If that lies after the range, it must not keep the search from reading the range. */
   failAtDamage({ kind }: Span, problem: Problem): void {
     if (kind === 'ahead' && this.#hasUnread) this.#isAheadPostponed = true;
-    else this.fail(problem);
+    else this.#problem = problem;
+    this.#onChange?.();
   }
 
   /**
@@ -290,14 +303,17 @@ export class Cursor {
    */
   grow(end: End, isPastUntil: boolean): void {
     if (!this.isOpen) return;
-    if (this.#ahead?.hasBegun !== true) return void (this.#end = laterEnd(this.#end, end));
-    this.#ahead.grow(end);
-    this.#isClosed = isPastUntil;
+    if (this.#ahead?.hasBegun === true) {
+      this.#ahead.grow(end);
+      this.#isClosed = isPastUntil;
+    } else this.#end = laterEnd(this.#end, end);
+    this.#onChange?.();
   }
 
   /** The log has answered again, so a partition that was out of reach goes on. */
   recover(): void {
     if (this.#isMeasured && this.#problem?.code === 'unavailable') this.#problem = undefined;
+    this.#onChange?.();
   }
 
   /** Takes in a window of the range, and holds its findings as far as they fit. See {@link HeldFindings.add}. */
@@ -325,8 +341,8 @@ export class Cursor {
     const end = read.times.reduce((most, { order }) => Math.max(most, order.lastOlder + 1), deletedEnd);
     if (end > from) {
       if (!this.#mayExtend) return this.#ahead!.block();
-      if (this.#start === this.#end) this.measure(from, end);
-      else if (this.isNewest) this.measure(this.#start, end);
+      if (this.#start === this.#end) this.#setRange(from, end);
+      else if (this.isNewest) this.#setRange(this.#start, end);
       else this.#end = end;
     }
     this.#ahead!.advance(span, { ...read, reached: Math.max(read.reached, end) });
@@ -343,6 +359,7 @@ export class Cursor {
   dropHeld(): void {
     this.#fallBackTo(this.#held.next);
     this.#held.clear();
+    this.#onChange?.();
   }
 
   report(): PartitionReport {
@@ -392,6 +409,11 @@ export class Cursor {
 
   get #knowsRecord(): boolean {
     return (markOfIdentity(this.#identity) ?? stampOfIdentity(this.#identity)) !== undefined;
+  }
+
+  #setRange(start: number, end: End): void {
+    [this.#isMeasured, this.#start, this.#end, this.#problem] = [true, start, end, undefined];
+    this.#read = this.#counted = this.isNewest ? limitOf(end) : start;
   }
 
   #span(kind: Span['kind'], from: number, end: End): Span {
