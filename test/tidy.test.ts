@@ -349,6 +349,15 @@ describe('the import table', () => {
     expect(faults).toEqual([]);
   });
 
+  it('has every runtime library of npm, Python and Rust in dependencies.md', () => {
+    const read = (path: string): string => readFileSync(join(ROOT, path), 'utf8');
+    const python = /^dependencies = \[[^\]]*/m.exec(read('src/python/pyproject.toml'))![0].match(/(?<=")[\w-]+/g)!;
+    const rust = /\[dependencies\].*?\n\[/s.exec(read('src/rust/Cargo.toml'))![0].match(/^[\w-]+/gm)!;
+    const page = read('docs/internals/dependencies.md');
+    const libraries = [...Object.keys(LIBRARY_HOME), ...python, ...rust];
+    expect(libraries.filter((name) => !page.includes(`\`${name}\``))).toEqual([]);
+  });
+
   it('names every dependency of the package', () => {
     const manifest = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));
     const installed = Object.keys({ ...manifest.dependencies, ...manifest.optionalDependencies });
