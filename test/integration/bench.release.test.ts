@@ -138,6 +138,12 @@ it('readers of private and ordinary views get the same records', { timeout: BENC
   expect(tablesIn(out)[0]).toEqual([expect.stringMatching(/ exact \|$/), expect.stringMatching(/private.* exact \|$/)]);
 });
 
+it('views and derived topics deliver the same records over TLS', { timeout: BENCHMARKS_MS_MAX }, async () => {
+  const peer = ['--streams', '--linger', '5', '--tls', '--compression', 'zstd'];
+  const { out } = await runBuilt([FAN_OUT, 'live', ...BRIEFLY, ...peer], BENCHMARKS_MS_MAX);
+  expect(tablesIn(out)[0]).toEqual([expect.stringMatching(/ exact \|$/), expect.stringMatching(/Streams.* exact \|$/)]);
+});
+
 it('readers of views that hide fields get the shorter records', { timeout: BENCHMARKS_MS_MAX }, async () => {
   const small = ['backlog', '--views', '1', '--records', '10000', '--rounds', '1', ...PATIENTLY];
   const { out } = await runBuilt([FAN_OUT, ...small, '--hide', '--codec', 'protobuf'], BENCHMARKS_MS_MAX);

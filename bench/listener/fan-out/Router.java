@@ -95,6 +95,7 @@ public final class Router {
       }
     }
 
+    @SuppressWarnings("removal") // The deprecated method is still the one that a partitioner must implement.
     StreamPartitioner<byte[], byte[]> samePartition =
         (topic, key, value, partitions) -> Optional.of(Set.of(ByteBuffer.wrap(key).getInt()));
     Topology topology = new Topology();

@@ -1,10 +1,12 @@
-/** How the benchmark's own readers fetch, and find the records in a reply. They know only zstd, and no aborts. */
+/** How the benchmark's own readers fetch, and find the records in a reply. They know zstd and gzip, and no aborts. */
 import { readFileSync } from 'node:fs';
+import { gunzipSync } from 'node:zlib';
 import { decompress, init } from '@bokuweb/zstd-wasm';
 import { readAddress } from '../../../src/config/broker-url.js';
 import { BrokerConnection } from '../../../src/kafka/client/connection.js';
 import { FETCH_BY_NAME } from '../../../src/kafka/client/questions.js';
 import * as layout from '../../../src/segment/kafka/layout.js';
+import { GZIP } from '../../../src/segment/kafka/pack.js';
 import { Varints } from '../../../src/segment/kafka/varints.js';
 
 /** Those of Kafka's clients. */
@@ -52,7 +54,9 @@ function walk(batches: Uint8Array, position: number, visit: (offset: number, val
     const attributes = view.getInt16(at + layout.BATCH_ATTRIBUTES_AT);
     const isControl = (attributes & layout.CONTROL_BIT) !== 0;
     const stored = batches.subarray(at + layout.RECORDS_AT, end);
-    const records = (attributes & layout.CODEC_BITS) === 0 ? stored : decompress(stored);
+    const codec = attributes & layout.CODEC_BITS;
+    // By default, a view of a zstd topic sends gzip to a client that Winnow doesn't know.
+    const records = codec === 0 ? stored : codec === GZIP ? gunzipSync(stored) : decompress(stored);
     varints.start(records, isControl ? records.length : 0, records.length);
     while (varints.at < records.length) {
       const recordEnd = varints.next() + varints.at;
