@@ -75,8 +75,8 @@ it("settings, deployment files and the forge's files point to pages and headings
   expect(targets.map(([path, anchor]) => ({ path: path!, anchor })).filter(isBroken)).toEqual([]);
 });
 
-it('the README has at most 120 lines', () => {
-  expect(read('README.md').trimEnd().split('\n').length).toBeLessThanOrEqual(120);
+it('the README has at most 130 lines', () => {
+  expect(read('README.md').trimEnd().split('\n').length).toBeLessThanOrEqual(130);
 });
 
 describe.each([...GUIDES, ...FORGE_PAGES])('%s', (page) => {

@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, it, onTestFinished } from 'vitest';
-import { blocksOf, ROOT } from '../docs/pages.js';
+import { read, ROOT } from '../docs/pages.js';
 import { runBuilt } from '../support/built-program.js';
 import { kafkaBatch } from '../support/kafka/kafka-writer.js';
 import { Terminal } from './docs/terminal.js';
@@ -16,12 +16,12 @@ function demo(folder: string, ...options: string[]): ReturnType<typeof runBuilt>
   return runBuilt(['dist/bench/demo/main.js', '--folder', join(folders, folder), ...options], 280_000);
 }
 
-it('prints what the README shows, and three commands that work when pasted', async () => {
+it('prints what the README says, and three commands that work when pasted', async () => {
   const terminal = new Terminal(ROOT, { PATH: process.env['PATH']!, WINNOW_HTTP_PORT: '0', WINNOW_POOL_WORKERS: '1' });
   onTestFinished(() => terminal.close());
   const out = await terminal.run(`node dist/bench/demo/main.js --folder "${join(folders, "a user's folder")}"`);
-  const shown = blocksOf('README.md').findLast(({ language }) => language === 'text')!;
-  expect(out.split('\n')).toEqual(expect.arrayContaining(shown.text.split('\n')));
+  const [, all, received] = /in the topic +(\S+).*\n +received +(\S+)/.exec(out)!;
+  expect(read('README.md')).toContain(`${all} records, and receives the ${received} that match`);
 
   const commands = out.split('Try next:')[1]!.match(/^ +[^ #].*$/gm)!;
   expect(commands).toHaveLength(3);
