@@ -75,6 +75,23 @@ it("settings, deployment files and the forge's files point to pages and headings
   expect(targets.map(([path, anchor]) => ({ path: path!, anchor })).filter(isBroken)).toEqual([]);
 });
 
+it.each([
+  ['authentication', 'operating/access-control.md'],
+  ['authorization', 'operating/access-control.md'],
+  ['RBAC', 'operating/access-control.md'],
+  ['mTLS', 'guides/client-certificates.md'],
+  ['PII', 'guides/hide-fields.md'],
+  ['masking', 'guides/hide-fields.md'],
+  ['proxy', 'guides/kafka-listener.md'],
+  ['latency', 'operating/performance.md'],
+  ['throughput', 'operating/performance.md'],
+  ['high availability', 'operating/replicas.md'],
+  ['multi-tenancy', 'guides/multi-tenancy.md'],
+  ['troubleshooting', 'guides/check-the-listener.md'],
+])('a search of the index for "%s" leads to %s', (term, page) => {
+  expect(read('docs/README.md')).toMatch(new RegExp(`${term}.*\\(${page}\\)`, 'i'));
+});
+
 it('the README has at most 130 lines', () => {
   expect(read('README.md').trimEnd().split('\n').length).toBeLessThanOrEqual(130);
 });
