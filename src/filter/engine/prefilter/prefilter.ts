@@ -4,6 +4,10 @@
  * It learns from the records that the kernel lets through. Their payload formats are approved one by one, and a sample
  * of their payloads shows which clauses and bytes are rare. It rests while it rules out too few records, or while the
  * filters decide without reading payloads. All that may outlive a scan, since it changes no verdict.
+ *
+ * A format is never approved if its schema could hide the wanted text, as an enum does. With `validate: "all"`, the
+ * kernel rules out only valid records. It can't validate Avro or Protobuf for that if an expression or a pattern could
+ * fault, or if a path may lead into an `Any`.
  */
 import type { Kernel, Prefilter, SchemaValidator } from '../../../core/kernel.js';
 import { SoughtText } from '../../text/sought-text.js';
