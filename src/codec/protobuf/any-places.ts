@@ -1,6 +1,9 @@
 /**
  * Finds out where a `google.protobuf.Any` can be, and whether a payload has one, without decoding. Only such payloads
  * and such reads leave the kernel (see `any.ts`).
+ *
+ * `has(event)`, `event == null`, `event.type_url`, `size(event.value)`, and the size or keys of a list or map of `Any`s
+ * stay in the kernel. `event.tries`, `size(event)`, `string` and `search` leave it.
  */
 import { ANY_BYTES } from '../../core/record/any.js';
 import type { ValueRead } from '../schema-source.js';

@@ -22,6 +22,7 @@
  *   like `string`, but prints numbers only if one could have its text.
  *
  * The bound allows two million terms, such as a test of each pair among 600 elements.
+ * `npm run bench:worst -- cel` times the worst case of each cost.
  */
 export const EXPRESSION_WORK_MAX = 2 ** 25;
 export const TERM_WORK = 16;

@@ -1,5 +1,5 @@
 /**
- * Builds `net` filters in code (docs/contract/net-filter.md §6), for clients in Node and in browsers.
+ * Builds `net` filters in code (docs/contract/net-filter.md), for clients in Node and in browsers.
  *
  * Literals are plain JavaScript values. This language tells `1` from `1.0`, so a whole `number` is an integer unless it
  * is wrapped in `float`. Use `bigint` beyond ±(2^53−1). `netText` writes the canonical text. The builder only refuses

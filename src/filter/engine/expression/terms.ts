@@ -2,6 +2,12 @@
  * Compiles the terms of an expression into closures over operands. `term.ts` says what each term means.
  *
  * Invariant: whoever calls a term passes the result through `run.counted` or its like, so work is counted as in the oracle.
+ *
+ * Rejecting a record allocates only for the rare values in `term-operations.ts` and `term-conversions.ts`, and for:
+ * - `string()` of an integer beyond 2^53 or of a Protobuf message
+ * - `search` on a key that names a schema, or for a number in a binary payload
+ * - a number or duration in a string with very many digits
+ * - `contains` with a computed part of 4 KiB or more
  */
 import { MATCH } from '../../../core/record/truth.js';
 import { Fault } from '../../../core/record/verdict.js';

@@ -1,6 +1,9 @@
 /**
  * Runs CEL's public conformance cases as filters. A case that expects a value becomes `(EXPRESSION) == VALUE`, and its
  * variables become payload fields.
+ *
+ * A refusal for wrong types counts as an expected error. The cases with a bare type name are excluded because `type`,
+ * `list` and `map` are common names of fields.
  */
 import { getConformanceSuite, type IncrementalTest } from '@bufbuild/cel-spec/testdata/tests.js';
 import { Refusal } from '../../../../src/core/error-codes.js';

@@ -1,4 +1,9 @@
-/** Compares our answers on random expressions and records with those of the library's own evaluator. */
+/**
+ * Compares our answers on random expressions and records with those of the library's own evaluator.
+ *
+ * The cases avoid three of its differences: it orders strings by UTF-16 unit, rounds an integer to compare it with a
+ * double, and reads `timestamp(integer)` as milliseconds. It also has no `string` of a list or an object.
+ */
 import { celEnv, celFunc, type CelInput, CelScalar, listType, mapType, parse, plan } from '@bufbuild/cel';
 import { strings } from '@bufbuild/cel/ext';
 import { describe, expect, it } from 'vitest';
