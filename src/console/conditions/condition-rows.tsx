@@ -103,24 +103,23 @@ interface InputsProps {
 
 function Inputs({ condition, fields, onChange }: InputsProps): VNode {
   const { path, operator, kind, values } = condition;
-  /** The values stay only while their kind does. */
-  const fit = (to: string, chosen: Operator | undefined): void => {
-    const kinds = chosen === undefined ? [] : kindsFor(fields, to, chosen);
-    const next = kinds.includes(kind) ? kind : (kinds[0] ?? kind);
-    const kept = next === kind && chosen === operator ? values : next === kind ? values.slice(0, 1) : [''];
-    onChange({ path: to, operator: chosen, kind: next, values: kept });
-  };
+  // On the way to `user.name`, the path is `user`, which has no "is not". So each key starts from the same condition.
+  const typing = useRef({ from: condition, last: condition });
   const setPath = (to: string): void => {
+    const from = typing.current.last === condition ? typing.current.from : condition;
     const fitting = operatorsFor(fields, to);
-    fit(to, fitting.find((one) => one === operator) ?? fitting.find((one) => one.kinds.length > 0));
+    const chosen = fitting.find((one) => one === from.operator) ?? fitting.find((one) => one.kinds.length > 0);
+    typing.current = { from, last: fitted(fields, { ...from, path: to }, chosen) };
+    onChange(typing.current.last);
   };
+  const setOperator = (chosen: Operator): void => onChange(fitted(fields, condition, chosen));
   const kinds = operator?.kinds.length ? [...new Set([...kindsFor(fields, path, operator), kind])] : [];
   const offered = operator && kinds.length > 0 ? valuesFor(fields, path, operator, kind) : undefined;
   const setValues = (next: readonly string[]): void => onChange({ ...condition, values: next });
   return (
     <div class="row">
       <Pickable label="Field" value={path} offers={[...fields.keys()]} onChange={setPath} />
-      <Choice label="Operator" all={operatorsFor(fields, path)} chosen={operator} onChoose={(one) => fit(path, one)} />
+      <Choice label="Operator" all={operatorsFor(fields, path)} chosen={operator} onChoose={setOperator} />
       {kinds.length > 1 && path !== '' && (
         <Choice label="Type" all={kinds} chosen={kind} onChoose={(one) => onChange({ ...condition, kind: one })} />
       )}
@@ -147,6 +146,15 @@ function Inputs({ condition, fields, onChange }: InputsProps): VNode {
       )}
     </div>
   );
+}
+
+/** Gives a condition the `chosen` operator and a kind that fits. The values stay only while their kind does. */
+function fitted(fields: KnownFields, condition: Condition, chosen: Operator | undefined): Condition {
+  const { path, operator, kind, values } = condition;
+  const kinds = chosen === undefined ? [] : kindsFor(fields, path, chosen);
+  const next = kinds.includes(kind) ? kind : (kinds[0] ?? kind);
+  const kept = next === kind && chosen === operator ? values : next === kind ? values.slice(0, 1) : [''];
+  return { path, operator: chosen, kind: next, values: kept };
 }
 
 interface PickableProps {

@@ -1,6 +1,6 @@
 /** Changes a filter. The button works only once the page shows what the text, as it now stands, would change. */
 import type { ComponentChildren, VNode } from 'preact';
-import { useState } from 'preact/hooks';
+import { useMemo, useState } from 'preact/hooks';
 import { type FilterDefinition, ServiceError, type ViewFilter } from '../../client/client.js';
 import { hidesFields } from '../../core/options/filter-options.js';
 import { Fold } from '../parts/controls.js';
@@ -10,7 +10,16 @@ import { useSession } from '../parts/session.js';
 import { Loaded, Notes, Problem } from '../parts/states.js';
 import { useLoad } from '../parts/use-load.js';
 import { BeforeAndAfter } from './before-after.js';
-import { definitionOf, listsOf, optionsText, readRevision, textOf, withOptionsOf } from './definition.js';
+import {
+  definitionOf,
+  hidingOf,
+  listsOf,
+  optionsText,
+  readRevision,
+  textOf,
+  withOptionsOf,
+  withoutLists,
+} from './definition.js';
 import { ShownDiff } from './filter-diff.js';
 import { DraftEditor, isShownInEditor, lackOf, useTrial } from './filter-draft.js';
 import { afterChecks, type FindingsTarget, ShownFindings, toldBy, useFindings } from './findings.js';
@@ -133,7 +142,10 @@ export function ReviewDialog(props: ReviewProps): VNode {
     children,
     ...dialog
   } = props;
-  const [after, setAfter] = useState(start);
+  const [draft, setAfter] = useState(start);
+  // The dialog doesn't edit what a view hides. After a conflict, `start` has what someone else has hidden meanwhile.
+  const hiding = hidingOf(start);
+  const after = useMemo(() => ({ ...withoutLists(draft), ...hiding }), [draft, JSON.stringify(hiding)]);
   const text = textOf(after);
   const isSame =
     !isFixed && before !== undefined && textOf(before) === text && optionsText(before) === optionsText(after);

@@ -1,6 +1,6 @@
 /** A filter's text and options: taken from a revision, written out, and compared. */
 import type { FilterDefinition, Revision, Winnow } from '../../client/client.js';
-import type { FieldLists, HidingOptions } from '../../core/options/filter-options.js';
+import { type FieldLists, type HidingOptions, readingOptionsOf } from '../../core/options/filter-options.js';
 import type { Params } from '../parts/address.js';
 import type { Session } from '../parts/session.js';
 import { typedAs } from '../search/question.js';
@@ -76,6 +76,18 @@ export function optionsText({ filter: _text, schemas: _schemas, ...options }: Fi
 /** Gives `next` the options of `before` that it doesn't set. Only what a view hides carries over to another language. */
 export function withOptionsOf(before: FilterDefinition | undefined, next: FilterDefinition): FilterDefinition {
   return before?.dialect === next.dialect ? { ...before, ...next } : { ...hidingOf(before), ...next };
+}
+
+/**
+ * Starts an empty filter in a language, with all that it takes of a valid filter's options. The language's defaults
+ * could lose records: `net` drops the faults at which the others stop.
+ */
+export function emptyIn({ capabilities }: Session, dialect: string, like: FilterDefinition): FilterDefinition {
+  const { beside, codecs } = capabilities.dialect_details.find(({ name }) => name === dialect)!;
+  const options = { fault_policy: 'stop', ...(like.dialect === 'laser' && JSON.parse(textOf(like))), ...like };
+  const unfit = codecs.includes(options.codec) ? {} : readingOptionsOf(options);
+  const kept = beside.filter((name) => !(name in unfit) && String(options[name] ?? '') !== '');
+  return { ...Object.fromEntries(kept.map((name) => [name, options[name]])), ...hidingOf(like), dialect, filter: '' };
 }
 
 /** Returns undefined for a language that has the policy inside the filter. */

@@ -10,7 +10,7 @@ import type { ShownPlace } from '../parts/place.js';
 import { useSession } from '../parts/session.js';
 import { type Load, useLoad } from '../parts/use-load.js';
 import { withRegistry } from '../parts/with-registry.js';
-import { optionsText, textOf, withOptionsOf, withoutLists } from './definition.js';
+import { emptyIn, optionsText, textOf, withoutLists } from './definition.js';
 import { type Diff, readDiff } from './filter-diff.js';
 import { TYPING_MS } from './findings.js';
 import { type Preview, rangeOf, readPreview } from './sample.js';
@@ -37,9 +37,10 @@ export function DraftEditor({ label, place, draft, onChange }: DraftEditorProps)
   const sample = useLoad(async () => session.winnow.fields(rangeOf(session, place)), []).value;
   // Nothing is translated, so each language keeps its own text and options.
   const drafts = useRef(new Map<string, FilterDefinition>()).current;
+  const first = useRef(draft).current;
   const switchTo = (next: string): void => {
     drafts.set(dialect, draft);
-    onChange(drafts.get(next) ?? withOptionsOf(draft, { dialect: next, filter: '' }));
+    onChange(drafts.get(next) ?? emptyIn(session, next, first));
   };
   const editor = { text: textOf(draft), sample, onChange: (filter: string) => onChange({ ...draft, filter }) };
   const isCel = dialect === 'cel';

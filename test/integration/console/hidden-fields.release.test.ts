@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto';
 import type { Locator, Page } from 'playwright-core';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { Winnow } from '../../../src/client/client.js';
+import { type FilterDefinition, laser, Winnow } from '../../../src/client/client.js';
 import { ACTIONS } from '../../../src/core/access/permission.js';
 import { AclBroker } from './acl-broker.js';
 import { expectAccessible, expectBrief, expectSoon, retype, shoot, Stage } from './stage.js';
@@ -148,6 +148,50 @@ it("shows and copies a view's lists, and keeps them when its filter changes", as
   await button(again, 'Change the filter').click();
   await again.getByRole('heading', { name: 'is ready' }).waitFor();
   expect((await owner().view('changed').status()).revision).toMatchObject({ filter_text: EU, beside: LISTS });
+});
+
+async function beginChange(name: string, definition: FilterDefinition): Promise<Page> {
+  await owner()
+    .view(name)
+    .create('orders', { ...definition, ...LISTS });
+  const page = await stage.open('view', { name, secret: 'owner' });
+  await button(page, 'Change filter').click();
+  return page;
+}
+
+it("keeps a row's operator while its field is typed, the view's options, and what is hidden meanwhile", async () => {
+  const options = { codec: 'json', fault_policy: 'drop', validate: 'all', hash_context: 'team' } as const;
+  const page = await beginChange('rows', { dialect: 'cel', filter: `${EU} && region != "x"`, ...options });
+  for (const name of ['net', 'cel', 'Conditions']) await button(page, name).click();
+  const row = page.getByRole('group', { name: 'Condition 2' });
+  await row.getByLabel('Pick field').waitFor();
+  for (const path of ['id', 'items', 'user', 'user.name']) await row.getByLabel('Field', { exact: true }).fill(path);
+  const change = page.getByRole('button', { name: 'Change the filter' });
+  const meanwhile = { ...options, ...LISTS, keep: ['id'] };
+  await owner()
+    .view('rows')
+    .change({ dialect: 'cel', filter: EU, ...meanwhile });
+  await change.click();
+  await page.getByText('Someone else has changed').waitFor();
+  await page.locator('pre.del').getByText(EU, { exact: true }).waitFor();
+  await change.click();
+  await page.getByText('The filter has changed.').waitFor();
+  expect((await owner().view('rows').status()).revision).toMatchObject({
+    filter_text: `${EU} && user.name != "x"`,
+    beside: meanwhile,
+  });
+});
+
+it.each([
+  ['cel', EU, 'net', '{"path":"id","value":1}', 'stop'],
+  ['laser', laser.laserText({ codec: 'json', faultPolicy: 'drop', expr: laser.present('id') }), 'cel', EU, 'drop'],
+])("keeps a %s view's options and lists in another language", async (dialect, filter, to, text, fault_policy) => {
+  const page = await beginChange(dialect, { dialect, filter, validate: 'all' });
+  for (const name of ['iii', 'laser', to]) await button(page, name).click();
+  await retype(page.getByRole('textbox', { name: 'New filter' }), text);
+  await button(page, 'Change the filter').click();
+  await page.getByText('The filter has changed.').waitFor();
+  expect(await savedOf(dialect)).toMatchObject({ ...LISTS, codec: 'json', validate: 'all', fault_policy });
 });
 
 it('opens a private view by its name for a key that has only its grants', async () => {
