@@ -110,7 +110,7 @@ const MAY_IMPORT: Record<string, readonly string[]> = {
   client: ['wire', 'filter'],
   oidc: [],
   console: ['client', 'oidc'],
-  guard: ['wire', 'segment', 'codec', 'filter', 'scan'],
+  guard: ['wire', 'segment', 'codec', 'filter', 'scan', 'client'],
   build: ['config', 'filter', 'cli', 'http', 'metrics'],
   workers: ['wire', 'segment', 'codec', 'filter', 'source', 'scan', 'column-cache'],
 };
@@ -178,6 +178,7 @@ const NARROWED: readonly { from: string; to: string; files: RegExp; why: string 
     files: /\/(columns\/(exchange|worker-columns)|task|plan\/[a-z-]+)\.ts$/,
     why: 'to the cache, a block is only bytes',
   },
+  { from: 'guard', to: 'client', files: /\/document-text\.ts$/, why: 'both must give a filter the same digest' },
   { from: 'console', to: 'client', files: /\/client\.ts$/, why: 'a program can do whatever the console does' },
   { from: 'registry', to: 'kafka', files: /\/tokens\.ts$/, why: 'a registry gets its tokens as a broker does' },
   { from: 'pool', to: 'scan', files: /\/(fetch-|view-)?task\.ts$/, why: 'the pool carries tasks, it does not scan' },

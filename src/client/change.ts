@@ -2,11 +2,11 @@
  * Sends changes to the catalog (docs/contract/catalog.md §2, §7). Each change has its own operation id, so the service
  * applies it once however often it arrives.
  */
-import { exactText } from '../core/json/exact-text.js';
 import type { OutcomeReply } from '../wire/catalog.js';
 import type { FilterEntryInput, SchemaInput } from '../wire/scan-request.js';
 import type { Warning } from '../wire/warnings.js';
 import type { Ask, Connection } from './connection.js';
+import { documentText } from './document-text.js';
 import { pathNamed } from './group-address.js';
 
 type Result = NonNullable<OutcomeReply['result']>;
@@ -53,7 +53,7 @@ export interface CheckedDefinition extends FilterDefinition {
 
 /** Converts a filter to the members of a request body. */
 export function definitionBody({ filter, ...options }: FilterDefinition): object {
-  return { ...options, filter_text: typeof filter === 'string' ? filter : exactText(filter) };
+  return { ...options, filter_text: documentText(filter, options.dialect) };
 }
 
 /** Sends a change, with retries, and resolves to the changed object. */

@@ -8,6 +8,7 @@ import type { BeginFrame, EndFrame, ErrorFrame, ProgressFrame } from '../wire/re
 import type { PageFrame } from '../wire/page.js';
 import type { ScanRequest } from '../wire/scan-request.js';
 import type { Connection, Exchange } from './connection.js';
+import { documentText } from './document-text.js';
 import { ConnectionError, ReplyError, ServiceError } from './errors.js';
 import { pageOf, type ScanPage } from './page.js';
 
@@ -32,6 +33,8 @@ export async function* scanPages(
   request: ScanRequest,
   signal?: AbortSignal,
 ): AsyncGenerator<ScanPage, ScanEnd, unknown> {
+  // This only checks. A document is sent as it is, so that the service's refusals point into it.
+  for (const { filter, dialect } of request.filters ?? []) if (filter) documentText(filter, dialect);
   const wanted = {
     partitionId: request.partition_id,
     generation: request.source.generation ?? '',

@@ -2,10 +2,10 @@
  * Chooses the filter that the guard runs (docs/contract/catalog.md §7 "Local guard"): the one the application passed
  * in, or else the revision that the group is bound to. Either way, its digest must match the digest on the pages.
  */
+import { documentText } from '../client/document-text.js';
 import { compileSchema, type WriterSchema } from '../codec/codecs.js';
 import type { SchemaFinder, SchemaSource } from '../codec/schema-source.js';
 import { refuse } from '../core/error-codes.js';
-import { exactText } from '../core/json/exact-text.js';
 import { withoutSchemaStream } from '../core/schema-stream.js';
 import type { Kernel } from '../core/kernel.js';
 import { withDefaults } from '../filter/dialect/filter-options.js';
@@ -114,7 +114,7 @@ export class FilterGuard {
     const dialect = dialectNamed(name);
     const filterOptions = filterOptionsOf(dialect, members);
     const options = { strict, regex: this.regex, ...(filterOptions === undefined ? {} : { filterOptions }) };
-    return dialect.compile(typeof filter === 'string' ? filter : exactText(filter), options);
+    return dialect.compile(documentText(filter, name), options);
   }
 
   private checkSchemas(filter: LoweredFilter): void {

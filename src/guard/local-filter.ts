@@ -2,6 +2,7 @@
  * Evaluates a filter without a service (docs/reference/client.md "Test a filter without a service"). It checks, compiles
  * and evaluates with the code of `POST /v1/filters/test`, so refusals and verdicts are the service's.
  */
+import { documentText } from '../client/document-text.js';
 import { NO_REGISTRY } from '../codec/schema-source.js';
 import { PROCESS_CLOCK } from '../core/clock.js';
 import { refuse } from '../core/error-codes.js';
@@ -107,7 +108,7 @@ function requestOf({ filter, input_schema: input, output_schema: output, ...opti
     refuse('invalid_request', 'Give the filter with its language, as { dialect, filter } or with the cel template.');
   return {
     ...options,
-    filter_text: typeof filter === 'string' ? filter : exactText(filter),
+    filter_text: documentText(filter, options.dialect),
     ...(input !== undefined && { input_schema: exactText(input) }),
     ...(output !== undefined && { output_schema: exactText(output) }),
   };

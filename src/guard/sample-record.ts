@@ -31,6 +31,8 @@ export function readSampleRecord(record: SampleRecord, codec: CodecName): Evalua
   const { payload, key, headers = [], timestamp } = record;
   if (isForJson(payload) && BINARY_CODECS.includes(codec))
     refuse('invalid_request', `The filter reads ${codec}, so give the payload as encoded bytes.`);
+  if (typeof timestamp === 'number')
+    refuse('invalid_request', 'Give the timestamp as a Date, or as a bigint of microseconds.');
   return readTestRecord(
     exactText({
       ...record,

@@ -4,6 +4,8 @@ import { cel } from '../../src/client/client.js';
 import { compileFilter, type SampleRecord } from '../../src/guard/guard.js';
 import { problemFrom } from '../support/refused.js';
 
+/** Node 20 has no `rawJSON`. */
+const rawJSON = Reflect.get(JSON, 'rawJSON') ?? BigInt;
 const ORDER = {
   kind: 'avro',
   schema: '{"type":"record","name":"Order","fields":[{"name":"qty","type":"int"}]}',
@@ -13,6 +15,7 @@ const orderOfSeven = (id: number): SampleRecord => ({ payload: Uint8Array.of(0, 
 it.each<[string, SampleRecord]>([
   ['id == 9007199254740993 && !has(gone)', { payload: { id: 2n ** 53n + 1n, gone: undefined } }],
   ['at == "1970-01-01T00:00:01.000Z"', { payload: { at: new Date(1000) } }],
+  ['id == 9007199254740993', { payload: { id: rawJSON('9007199254740993') } }],
   ['name == "é"', { payload: '{"name":"é"}' }],
   ['name == "é"', { payload: Buffer.from('{"name":"é"}') }],
   ['payload == null && record.key == "k"', { payload: null, key: 'k' }],
@@ -58,6 +61,7 @@ it.each([
   ['qty > 5', {}, 'with its language'],
   [{ ...cel`qty > 5`, faultPolicy: 'drop' }, {}, '/faultPolicy is not a known member'],
   [{ ...cel`qty > 5`, fault_policy: 'skip' }, {}, 'must be one of'],
+  [{ dialect: 'iii', filter: { 'input.qty': undefined } }, {}, '"input.qty" is undefined'],
   [cel`qty > 5`, { codec: 'cbor' }, 'beside `filter`'],
 ])('refuses to compile %o for %o', async (definition, service, advice) => {
   const refusal = { code: 'invalid_request', message: expect.stringContaining(advice) };
@@ -70,6 +74,7 @@ it.each([
   [{ payload: { qty: 7 } }, 'encoded bytes'],
   [{ key: { id: NaN } }, 'NaN cannot be written'],
   [{ headers: new Map([['a', 'x']]) }, 'Map cannot be written'],
+  [{ timestamp: 1_700_000_000_000 }, 'as a Date'],
   [{ headers: { a: ['x'] } }, 'Header "a"'],
   [{ headers: { a: 2 ** 53 } }, 'bigint'],
 ])('throws for the record %o instead of rejecting it', async (record, advice) => {

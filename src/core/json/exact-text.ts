@@ -16,6 +16,7 @@ export function exactText(given: unknown, depth = 0): string {
   const value = hasJsonForm(given) ? given.toJSON() : given;
   if (value === null || typeof value === 'string' || typeof value === 'boolean' || Number.isFinite(value))
     return JSON.stringify(value);
+  if (typeNameOf(value) === 'RawJSON') return JSON.stringify(value);
   if (depth === DEPTH_MAX) refuse('invalid_request', `The value is circular, or nested over ${DEPTH_MAX} levels deep.`);
   if (Array.isArray(value)) return `[${Array.from(value, (item) => exactText(item, depth + 1)).join(',')}]`;
   const members = membersOf(value).filter(([, member]) => member !== undefined);
@@ -35,6 +36,7 @@ export function membersOf(value: unknown): [string, unknown][] {
 /** Names a value in a message without showing its content: `Date`, `Set`, `undefined`, `NaN`. */
 export function typeNameOf(value: unknown): string {
   if (value === undefined || (typeof value === 'number' && !Number.isFinite(value))) return String(value);
+  if ((JSON as { isRawJSON?(value: unknown): boolean }).isRawJSON?.(value)) return 'RawJSON';
   return Object.prototype.toString.call(value).slice('[object '.length, -1);
 }
 

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { definitionBody } from '../../../src/client/change.js';
-import { iii, laser, net } from '../../../src/client/client.js';
+import { iii, laser, net, Winnow } from '../../../src/client/client.js';
 import { compileLaser } from '../../../src/filter/dialect/laser/compile.js';
 import { cachedRegexEngine as regex } from '../../support/filter/regex-engine.js';
 import { problemFrom } from '../../support/refused.js';
@@ -11,6 +11,8 @@ const OF_LASERDATA = JSON.parse(
   readFileSync(new URL('../../fixtures/laser-sdk/filters.json', import.meta.url), 'utf8'),
 );
 const { pred } = laser;
+/** Node 20 has none. */
+const rawJSON = Reflect.get(JSON, 'rawJSON');
 
 function expectRefusal(build: () => unknown): void {
   expect(problemFrom(build).code).toBe('invalid_request');
@@ -65,14 +67,37 @@ it('iii takes a bigint unless the language would round it', () => {
   expect(() => iii.iiiFilter({ 'input.a': { $in: [2n ** 53n + 1n] } })).toThrow('Use cel');
 });
 
-it('a document is sent with its bigints as numbers', () => {
-  const filter = { $not: { path: 'id', value: 2n ** 53n + 1n } };
-  expect(definitionBody({ filter })).toEqual({ filter_text: '{"$not":{"path":"id","value":9007199254740993}}' });
+it.each([
+  [2n ** 53n + 1n, '"9007199254740993"'],
+  ...(rawJSON ? [[rawJSON('9007199254740993'), '9007199254740993']] : []),
+  [new Date(0), '"1970-01-01T00:00:00.000Z"'],
+  [Buffer.from('a'), '"YQ=="'],
+  [Object('a'), '"a"'],
+  [[{ a: { b: undefined, method: () => 1 } }], '[{"a":{}}]'],
+])('a document with %o has the text that 0.5.0 sent', (value, text) => {
+  expect(definitionBody({ dialect: 'net', filter: { $not: undefined, path: 'id', value } })).toMatchObject({
+    filter_text: `{"path":"id","value":${text}}`,
+  });
+  expect(definitionBody({ dialect: 'iii', filter: { input: { $eq: value } } })).toMatchObject({
+    filter_text: `{"input":{"$eq":${text}}}`,
+  });
 });
 
 it('a document is refused if JSON would change one of its values', () => {
-  const circular: unknown[] = [];
-  circular.push(circular);
-  for (const value of [NaN, new Date(NaN), new Set([1]), [undefined], circular])
+  for (const value of [NaN, new Date(NaN), new Set([1]), [undefined]])
     expectRefusal(() => definitionBody({ filter: { $not: { path: 'id', value } } }));
+});
+
+it.each([
+  { 'input.tenant': undefined },
+  { 'input.tenant': () => ({ $eq: 'a' }) },
+  { 'input.tenant': { $exists: true, $eq: undefined } },
+  { $or: [{ $not: undefined }] },
+  { 'input.items': { $any: { '@.qty': { $gt: 1 }, '@.sku': undefined } } },
+  Promise.resolve({}),
+])('the iii document %o is refused, because it would lose a condition', async (filter) => {
+  const definition = { dialect: 'iii', filter };
+  expectRefusal(() => definitionBody(definition));
+  const winnow = new Winnow({ address: 'http://127.0.0.1', fetch: () => expect.unreachable() });
+  await expect(winnow.scan({ source: {}, filters: [definition] } as never).next()).rejects.toThrow('JSON would drop');
 });

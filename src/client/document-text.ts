@@ -1,0 +1,31 @@
+/** Writes a filter that a program gives as an object. */
+import { refuse } from '../core/error-codes.js';
+import { typeNameOf } from '../core/json/exact-text.js';
+import { base64Of } from './wire-text.js';
+
+/** The operators of `iii` whose operand holds values and no conditions. */
+const LITERAL_OPERATORS: ReadonlySet<string> = new Set(['$eq', '$ne', '$in', '$nin']);
+const KEPT_TYPES = new Set(['Null', 'Boolean', 'Number', 'String', 'Array', 'Object', 'Module', 'RawJSON']);
+const OMITTED_TYPES = new Set(['undefined', 'function', 'symbol']);
+
+/**
+ * Like the rest of a request, it has bytes as base64 and a `bigint` as a decimal string. Digests depend on that.
+ * Refuses (`invalid_request`) a value that JSON turns into `null` or `{}`, and a condition that it omits. Only `iii`
+ * has conditions as members. The other languages refuse a filter that lacks a needed member.
+ */
+export function documentText(filter: string | object, dialect: string | undefined): string {
+  if (typeof filter === 'string') return filter;
+  const literals = new Set<unknown>();
+  return JSON.stringify(filter, function (this: Record<string, unknown>, key, value: unknown) {
+    // `value` is what `toJSON` has made of the member.
+    const given = this[key];
+    if (given instanceof Uint8Array) return base64Of(given);
+    if (typeof value === 'bigint') return String(value);
+    if (literals.has(this) || LITERAL_OPERATORS.has(key)) literals.add(value);
+    const isOptional = !Array.isArray(this) && (dialect !== 'iii' || literals.has(this));
+    const type = given instanceof Date && value === null ? 'an invalid Date' : typeNameOf(value);
+    if (KEPT_TYPES.has(type) || (isOptional && OMITTED_TYPES.has(typeof value))) return value;
+    const place = given === filter ? 'The filter' : `In the filter, ${JSON.stringify(key)}`;
+    return refuse('invalid_request', `${place} is ${type}, which JSON would drop or change. Give it a JSON value.`);
+  });
+}
