@@ -116,7 +116,7 @@ async function read(
   if (page.fault !== undefined && next === from)
     return refusal(
       422,
-      `The filter can't judge record ${from} (${page.fault.reason}). To skip it, read from ${from + 1}.`,
+      `The filter can't evaluate record ${from} (${page.fault.reason}). To skip it, read from ${from + 1}.`,
     );
   return Response.json({
     // Payloads stay text, because parsing them would round large integers.

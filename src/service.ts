@@ -384,7 +384,7 @@ function graceOf(config: Config, catalog: Catalog, policies: Policies, log: Logg
   });
 }
 
-/** Without `kafka.fetch_once`, nobody has agreed that Winnow's login reads records and uses up its quota. */
+/** Without `kafka.fetch_once`, nobody has agreed that Winnow's principal reads records and uses up its quota. */
 function matchLagOf(
   { settings, cluster }: Pick<KafkaSide, 'settings' | 'cluster'>,
   catalog: Catalog,

@@ -32,7 +32,7 @@ export function loadKernelModule(url: URL = KERNEL_URL): WebAssembly.Module {
     return new WebAssembly.Module(bytes);
   } catch (thrown) {
     throw new Error(
-      `the kernel's binary kernel.wasm is broken: run "npm run build" in a checkout, or reinstall winnow`,
+      `the kernel's binary kernel.wasm is corrupt: run "npm run build" in a checkout, or reinstall winnow`,
       { cause: thrown },
     );
   }

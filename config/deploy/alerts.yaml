@@ -140,7 +140,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: Requests to {{ $labels.route }} keep failing with {{ $labels.outcome }}
-          description: '"backend" is a fault in Winnow, "source_corrupt" a damaged log, and "unavailable" mostly a broker or registry that is down.'
+          description: '"backend" is a bug in Winnow, "source_corrupt" a damaged log, and "unavailable" mostly a broker or registry that is down.'
 
       - alert: WinnowOverloaded
         expr: sum without (instance, pod) (rate(winnow_admission_refused_total{reason!="draining"}[5m])) > 0
@@ -205,7 +205,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: The certificate {{ $labels.subject }} of {{ $labels.setting }} has {{ $value | humanizeDuration }} left
-          description: Renew it in {{ $labels.file }}, which Winnow loads by itself. If it is an authority that nobody uses any more, remove it.
+          description: Renew it in {{ $labels.file }}, which Winnow loads by itself. If it is a CA that nobody uses any more, remove it.
 
       - alert: WinnowRenewalFails
         expr: winnow_renewal_failing == 1
@@ -213,7 +213,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: The replica {{ $labels.instance }} can't load the change of {{ $labels.setting }}
-          description: The log says why. Faulty keys don't work, old certificates or rights stay in use, and a restart may fail.
+          description: The log says why. Faulty keys don't work, old certificates or permissions stay in use, and a restart may fail.
 
       - alert: WinnowAuditFails
         expr: increase(winnow_audit_write_failures_total[15m]) > 0

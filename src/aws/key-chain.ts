@@ -104,7 +104,7 @@ function faultOf(thrown: unknown): AwsKeysFault {
   // The SDK says the same if the agent that serves a container's role is down for a moment.
   if (message === NO_KEYS) return new AwsKeysFault(`Winnow got none from ${places()}`, !isContainer());
   if (/\bSSO\b/i.test(message) && name.endsWith('ProviderError'))
-    return new AwsKeysFault(`the profile's SSO session is missing or has ended. Run "aws sso login"`, true);
+    return new AwsKeysFault(`the profile's SSO session is missing or has expired. Run "aws sso login"`, true);
   const kind = /^\w{1,64}$/.exec(code ?? name)?.[0] ?? 'an error';
   const check = `"aws sts get-caller-identity" with the same settings tells more`;
   const isFinal = $fault === 'client' && !kind.startsWith('Throttl');

@@ -13,7 +13,7 @@ const SAMPLED_TYPES: Readonly<Record<ValueType, readonly string[]>> = {
   'a condition': ['bool'],
   'an integer': ['int'],
   'a double': ['double', 'decimal'],
-  'a text': ['string'],
+  'a string': ['string'],
   bytes: [],
   'a list or an object': ['list', 'map'],
   'a time': ['timestamp'],
@@ -95,7 +95,7 @@ function completionOf({ name, form, completion, overloads }: CelFunction): strin
 
 /** The first argument is usually a field. A text after it is usually a literal, so it gets its quotes. */
 function roomFor({ takes }: Signature, form: CelFunction['form']): string {
-  const isText = ({ types }: Parameter): boolean => types.length === 1 && types[0] === 'a text';
+  const isText = ({ types }: Parameter): boolean => types.length === 1 && types[0] === 'a string';
   const rooms = takes.map((parameter, at) => (at > 0 && isText(parameter) ? '"|"' : '|'));
   const [first = '', ...others] = form === 'method' ? rooms.slice(1) : rooms;
   return [first, ...others.map((room) => room.replace('|', ''))].join(', ');

@@ -27,7 +27,7 @@ function valuesText(value: OptionValue): string {
     case 'paths':
       return 'a list of paths; only for a view';
     case 'text':
-      return `${value.placeholder === 'view' ? 'a name' : 'a text'}; only for a view`;
+      return `${value.placeholder === 'view' ? 'a name' : 'a string'}; only for a view`;
     case 'jsonSchema':
       return 'a JSON Schema';
   }

@@ -34,7 +34,7 @@ async function run(): Promise<void> {
 // Node ends with 0 when nothing is left to wait for. A command that never finished must not look like a success.
 function failUnfinished(): void {
   if (process.exitCode !== undefined) return;
-  console.error('winnow: The command ended before it had finished. This is a fault in Winnow.');
+  console.error('winnow: The command ended before it had finished. This is a bug in Winnow.');
   process.exitCode = 2;
 }
 

@@ -49,7 +49,7 @@ export async function guardPage(
     // In the package, the guard has its own copy of the class.
     if (!(error instanceof Error) || error.name !== 'Refusal') throw error;
     const { code, detail } = (error as Refusal).problem;
-    throw new WinnowError(code, `The local guard cannot judge this group: ${detail}`, { cause: error });
+    throw new WinnowError(code, `The local guard cannot evaluate this group: ${detail}`, { cause: error });
   }
   if (fault === undefined) return;
   throw new ReplyError(`The local guard refuses a page of partition ${page.partitionId}: ${fault}.`);

@@ -50,7 +50,7 @@ function readEntry(value: unknown, kind: string): Grant | SettingFault {
   const texts: unknown[] = Array.isArray(value) ? value : [value];
   if (!texts.every((text) => typeof text === 'string')) {
     // TOML reads the bare key `data.eu` as a table in a table.
-    return { fault: 'expected roles and grants as text, and quotes around a name with a dot' };
+    return { fault: 'expected roles and grants as strings, and quotes around a name with a dot' };
   }
   const words = texts.join(' ').match(/\S+/g);
   return words === null ? { fault: `the ${kind} gets nothing: add a role, or remove it` } : readWords(words, 0);

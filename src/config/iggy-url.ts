@@ -39,7 +39,9 @@ export function readIggyUrl(url: string): IggySettings | SettingFault {
   const [address, ...spares] = read as [BrokerAddress, ...BrokerAddress[]];
   const [token, tokenFile] = [options.get('token'), options.get('token_file')];
   if ([userInfo, token, tokenFile].filter(Boolean).length !== 1 || userInfo?.includes(':') === false)
-    return { fault: 'Iggy needs one login: USER:PASSWORD@ before the host, ?token=SECRET or ?token_file=FILE' };
+    return {
+      fault: 'Iggy needs one set of credentials: USER:PASSWORD@ before the host, ?token=SECRET or ?token_file=FILE',
+    };
   const isEncrypted = options.has('encrypted');
   if (isEncrypted && options.get('encrypted') !== 'true') return { fault: 'write encrypted=true, or leave it out' };
   // A token is base64, in which a + is no space.

@@ -123,13 +123,13 @@ function checkPrivateBases(
   if (patterns.length === 0 || login !== undefined) return;
   if (hasLogins) {
     if (tls?.cert !== undefined) return;
-    return refuse('private_bases', 'needs a SASL login or a certificate in kafka.broker, which reads the bases');
+    return refuse('private_bases', 'needs SASL credentials or a certificate in kafka.broker, which reads the bases');
   }
   refuse(
     'private_bases',
-    "needs a SASL login in kafka.broker, or every client would have Winnow's rights and could read the bases. Name " +
-      'a SASL port of the brokers, as in kafkas://USER:PASSWORD@HOST:PORT?sasl=scram-sha-512. For clients with ' +
-      'certificates, set kafka.logins_file',
+    "needs SASL credentials in kafka.broker, or every client would have Winnow's permissions and could read the " +
+      'bases. Name a SASL port of the brokers, as in kafkas://USER:PASSWORD@HOST:PORT?sasl=scram-sha-512. For ' +
+      'clients with certificates, set kafka.logins_file',
   );
 }
 

@@ -105,7 +105,10 @@ function readLogins(
       listed.add(subject);
       const login = readLogin(owner, readEntry(owner, value, dirname(logins_file)), broker, read);
       if (login.user === ownUser)
-        fail(owner, "this is the login of kafka.broker, so the client would have Winnow's rights. Give it its own.");
+        fail(
+          owner,
+          "this is the principal of kafka.broker, so the client would have Winnow's permissions. Give it its own.",
+        );
       table.set(subject, login);
     } catch (thrown) {
       if (!(thrown instanceof Refusal)) throw thrown;
@@ -175,7 +178,7 @@ function readEntry(owner: string, value: unknown, folder: string): Entry {
   const isKnown = members.length > 0 && members.every(([name]) => MEMBERS.some((one) => one === name));
   if (!isKnown) fail(owner, `expected only ${MEMBERS.join(', ')} on the lines below the subject.`);
   for (const [name, text] of members)
-    if (typeof text !== 'string' || text === '') fail(owner, `${name} must be a text in quotes, and not empty.`);
+    if (typeof text !== 'string' || text === '') fail(owner, `${name} must be a string in quotes, and not empty.`);
   const entry = { ...(value as Entry) };
   for (const name of ['cert', 'key', 'password_file'] as const)
     if (entry[name] !== undefined) entry[name] = absolutePath(entry[name], folder);
@@ -191,7 +194,7 @@ function readLogin(owner: string, entry: Entry, broker: BrokerSettings, read: Re
   if (cert === undefined || key === undefined) return fail(owner, 'cert and key must be given together.');
   if (broker.tls === undefined) fail(owner, 'a certificate needs TLS to the broker. Start kafka.broker with kafkas://');
   if (sasl === undefined && broker.login !== undefined)
-    fail(owner, 'kafka.broker is a SASL port, where a certificate is no login. Give sasl, user and password.');
+    fail(owner, "kafka.broker is a SASL port, where a certificate doesn't authenticate. Give sasl, user and password.");
   const tls = readTlsFiles(owner, { cert, key }, read);
   if (sasl !== undefined) return { user: sasl.user, sasl, tls };
   const user = subjectOf(new X509Certificate(tls.cert as Buffer));

@@ -30,13 +30,15 @@ export function readOidc(auth: Settings['auth'], faults: string[]): OidcSettings
   }
   // An empty table is valid. Otherwise a reload that removes the last group would fail, and leave it its rights.
   if (!isProtectedUrl(issuer) || /[?#\s]/.test(issuer)) {
-    faults.push('auth.oidc_issuer: expected https://HOST/PATH without a login or a query (http:// only on loopback)');
+    faults.push(
+      'auth.oidc_issuer: expected https://HOST/PATH without credentials or a query (http:// only on loopback)',
+    );
   } else if (issuer.endsWith(DISCOVERY_PATH)) {
     faults.push(`auth.oidc_issuer: leave out ${DISCOVERY_PATH}`);
   }
   if (issuer === auth.jwt_issuer) {
     faults.push(
-      "auth.oidc_issuer: must differ from auth.jwt_issuer, whose tokens get rights from their own claims. To move a provider's tokens to auth.groups, remove the settings auth.jwt_*",
+      "auth.oidc_issuer: must differ from auth.jwt_issuer, whose tokens get permissions from their own claims. To move a provider's tokens to auth.groups, remove the settings auth.jwt_*",
     );
   }
   for (const name of ['oidc_audience', 'oidc_name_claim', 'oidc_groups_claim'] as const) {

@@ -82,7 +82,7 @@ export function text(fallback: string, described: Described): Setting<string> {
   const mayBeEmpty = fallback === '';
   const read = (given: unknown): string | SettingFault => {
     if (typeof given === 'string' && (given !== '' || mayBeEmpty)) return given;
-    return { fault: mayBeEmpty ? 'expected text' : 'expected text that is not empty' };
+    return { fault: mayBeEmpty ? 'expected a string' : 'expected a string that is not empty' };
   };
   return { ...described, fallback, read };
 }

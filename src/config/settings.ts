@@ -319,14 +319,14 @@ export const SETTINGS = {
     fetch_once: choice('auto', {
       of: ['auto', true, false],
       doc:
-        'Fetches each base once for all its views, with the login of `kafka.broker`. Quotas and audit entries then ' +
-        'go to that login, and it needs Read on the bases. `auto` is `true` unless `kafka.broker` has a SASL login, ' +
-        'or `kafka.logins_file` is set.',
+        'Fetches each base once for all its views, with the principal of `kafka.broker`. Quotas and audit entries ' +
+        'then go to that principal, and it needs Read on the bases. `auto` is `true` unless `kafka.broker` has SASL ' +
+        'credentials, or `kafka.logins_file` is set.',
     }),
     private_bases: list((items) => items, {
       doc:
-        'The topics that may be the base of a [private view](contract/views.md#private-views), which the login of ' +
-        '`kafka.broker` reads for its consumers. `*` stands for any text. That login must use SASL, or a ' +
+        'The topics that may be the base of a [private view](contract/views.md#private-views), which the principal ' +
+        'of `kafka.broker` reads for its consumers. `*` stands for any text. That principal must use SASL, or a ' +
         'certificate if `kafka.logins_file` is set.',
     }),
     tail_interval: duration('20ms', {
@@ -355,7 +355,7 @@ export const SETTINGS = {
     tls_key: path('file', { doc: 'Its PEM key.' }),
     tls_ca: path('file', { doc: 'A PEM certificate. If it is set, clients need a certificate from this issuer.' }),
     logins_file: path('file', {
-      doc: "Maps the subjects of clients' certificates to logins at the broker. Other clients are refused. Needs `kafka.tls_ca`.",
+      doc: "Maps the subjects of clients' certificates to credentials at the broker. Other clients are refused. Needs `kafka.tls_ca`.",
     }),
     allow_anonymous: flag(false, {
       doc:

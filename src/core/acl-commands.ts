@@ -10,7 +10,7 @@ export function commandsToShow({ commands, missing_commands: missing = commands 
   return missing.length > 0 ? missing : commands.slice(1);
 }
 
-/** False if the commands are only for Winnow's login. */
+/** False if the commands are only for Winnow's principal. */
 export function admitsReader(commands: readonly string[]): boolean {
   return commands.some((command) => command.includes(' --consumer '));
 }

@@ -70,6 +70,6 @@ function typedValueOf(key: string, value: unknown): object | null {
     return { kind: value < 0 ? 'int' : 'uint', value: writableInteger(value) };
   return refuse(
     'invalid_request',
-    `Header ${JSON.stringify(key)} must be text, bytes, a number, a boolean or null, not ${typeNameOf(value)}.`,
+    `Header ${JSON.stringify(key)} must be a string, bytes, a number, a boolean or null, not ${typeNameOf(value)}.`,
   );
 }

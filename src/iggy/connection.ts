@@ -164,7 +164,7 @@ export class IggyConnection extends ReplySocket {
     if (WRONG_LOGIN.includes(status)) {
       const advice = isToken
         ? "the token. Check it, and that it hasn't expired"
-        : 'the login. Check the user and the password, and that the user is active';
+        : 'the credentials. Check the user and the password, and that the user is active';
       throw new BrokerFault(`refuses ${advice}`, true);
     }
     if (status !== 0) throw faultOf(status, 'a login');

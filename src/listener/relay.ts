@@ -102,7 +102,7 @@ interface Progress {
 const FIRST_REQUEST: Transfer = { length: 0, moved: 0 };
 const LAST_REPLIES: Transfer = { length: 0, moved: 0 };
 
-const NO_LOGIN_REPLY = "doesn't answer the login from kafka.logins_file";
+const NO_LOGIN_REPLY = "doesn't answer the authentication with the credentials from kafka.logins_file";
 
 export class Relay {
   private readonly context: RelayContext;
@@ -193,7 +193,7 @@ export class Relay {
   /** Ends the connection if the new table no longer gives it the same user. */
   followLogins(table: LoginTable): void {
     if (this.login?.follow(table) === false)
-      this.end(new ConnectionFault(`kafka.logins_file has removed ${this.subject}, or given it another login`));
+      this.end(new ConnectionFault(`kafka.logins_file has removed ${this.subject}, or given it other credentials`));
   }
 
   /** Ends the connection if a message moves too slowly. Call it regularly. */

@@ -103,12 +103,15 @@ const READER_METRICS = {
     reason: [],
   }),
   kafka_group_reads_total: counter('Partitions of fetches that were filtered', GROUP_LABELS),
-  kafka_group_records_examined_total: counter('Fetched records that were judged', GROUP_LABELS),
+  kafka_group_records_examined_total: counter('Fetched records that were evaluated', GROUP_LABELS),
   kafka_group_records_matched_total: counter('Fetched records that a filter delivered', GROUP_LABELS),
-  kafka_group_bytes_examined_total: counter('Bytes of the fetched batches that were judged, as stored', GROUP_LABELS),
+  kafka_group_bytes_examined_total: counter(
+    'Bytes of the fetched batches that were evaluated, as stored',
+    GROUP_LABELS,
+  ),
   kafka_group_bytes_returned_total: counter('Bytes of filtered batches, as sent', GROUP_LABELS),
   kafka_group_bytes_avoided_total: counter('Bytes on the wire that filtering saved Kafka clients', GROUP_LABELS),
-  kafka_group_last_offset: gauge('The last offset that the Kafka listener judged', PARTITION_LABELS),
+  kafka_group_last_offset: gauge('The last offset that the Kafka listener evaluated', PARTITION_LABELS),
 };
 
 /** All metrics except those named `*_info` and the process defaults, which the registry adds. */
@@ -179,10 +182,10 @@ export const METRICS = {
   kafka_place_lost_total: counter('Times that a Kafka group may have skipped matches, or may skip them at a restart', {
     reason: LOST_PLACE_REASONS,
   }),
-  kafka_faults_total: counter('Fetched records that a filter could not judge and went past', {
+  kafka_faults_total: counter('Fetched records that a filter could not evaluate and went past', {
     outcome: ['unevaluated', 'dropped'],
   }),
-  kafka_bytes_fetched_total: counter("Bytes of batches from brokers, for Winnow's own login or for a client's", {
+  kafka_bytes_fetched_total: counter("Bytes of batches from brokers, for Winnow's own principal or for a client's", {
     login: ['own', 'client'],
   }),
   kafka_bytes_unfiltered_total: counter('Bytes of batches for Kafka clients without a filter'),
@@ -192,9 +195,9 @@ export const METRICS = {
   }),
   kafka_memory_max_bytes: gauge('The size of that pool', { pool: MEMORY_POOLS }),
   kafka_reads_total: counter('Partitions of fetches that were filtered'),
-  kafka_records_examined_total: counter('Fetched records that were judged'),
+  kafka_records_examined_total: counter('Fetched records that were evaluated'),
   kafka_records_matched_total: counter('Fetched records that a filter delivered'),
-  kafka_bytes_examined_total: counter('Bytes of the fetched batches that were judged, as stored'),
+  kafka_bytes_examined_total: counter('Bytes of the fetched batches that were evaluated, as stored'),
   kafka_bytes_returned_total: counter('Bytes of filtered batches, as sent'),
   kafka_bytes_avoided_total: counter('Bytes on the wire that filtering saved Kafka clients'),
   certificate_start_seconds: gauge('When a certificate in use became valid, as Unix time', CERTIFICATE_LABELS),

@@ -160,7 +160,7 @@ export class RecordRewriter {
 
   private headers(bytes: Uint8Array, start: number, end: number): void {
     if (this.setting.rules.headers.action === 'keep' || start === end) return out.copy(bytes, start, end);
-    if (!this.record.hasHeaders()) malformed('its headers are broken');
+    if (!this.record.hasHeaders()) malformed('its headers are malformed');
     for (let at = start; at < end;) {
       const valueAt = fieldEnd(bytes, at);
       const valueEnd = fieldEnd(bytes, valueAt);
@@ -205,7 +205,7 @@ export class RecordRewriter {
   private keyValue(rule: FieldRule, bytes: Uint8Array, start: number, end: number): void {
     const { keys, record } = this;
     const { finder } = this.setting;
-    if (!record.hasHeaders()) malformed('its headers are broken');
+    if (!record.hasHeaders()) malformed('its headers are malformed');
     const first = bytes[start]!;
     const isJson = first === OPEN_OBJECT || first === OPEN_LIST || first === QUOTE;
     // Without Glue, a frame names no schema. Its JSON can still be entered, but a hash takes the key as a text.

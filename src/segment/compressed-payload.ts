@@ -43,7 +43,7 @@ export function unpackPayload(payload: Uint8Array, maxPayloadBytes: number, isKe
   const part = isKey ? 'the frame' : 'the payload';
   const compressed = `${part} is compressed with ${name}`;
   if (codec === undefined && name !== 'zlib' && !isGlue)
-    return { detail: `${compressed}, which Winnow can't unpack`, cause: 'compressed' };
+    return { detail: `${compressed}, which Winnow can't decompress`, cause: 'compressed' };
   const start = isGlue ? GLUE_HEAD_BYTES : compressedStart(payload, 0, payload.length);
   const bytesMax = Math.min(maxPayloadBytes, UNPACKED_PAYLOAD_BYTES_MAX);
   const fault =
@@ -53,7 +53,7 @@ export function unpackPayload(payload: Uint8Array, maxPayloadBytes: number, isKe
   if (fault === '') unpackedTotal += unpacked.end - unpacked.start;
   else unpackedTotal += fault === 'unpacked_size' ? Math.ceil(bytesMax * UNDECODED_SHARE) : payload.length;
   if (fault === 'unpacked_size')
-    return { detail: `${compressed}, and unpacks to over ${bytesMax} bytes`, cause: 'compressed' };
+    return { detail: `${compressed}, and decompresses to over ${bytesMax} bytes`, cause: 'compressed' };
   if (fault !== '') return { detail: `${part} begins like ${name}, but is damaged or cut off` };
   const whole = Buffer.concat([payload.subarray(0, start), unpacked.bytes.subarray(unpacked.start, unpacked.end)]);
   if (isGlue) whole[1] = GLUE_PLAIN;

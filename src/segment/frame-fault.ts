@@ -22,7 +22,7 @@ const DESCRIPTIONS: Readonly<Record<FrameFault, string>> = {
   version: 'The batch was written by a newer version of the broker.',
   codec: 'The batch is compressed with an unknown codec.',
   compressed: 'The batch cannot be decompressed.',
-  unpacked_size: 'The batch unpacks to more bytes than allowed.',
+  unpacked_size: 'The batch decompresses to more bytes than allowed.',
 };
 
 /** One sentence about a fault. */

@@ -7,12 +7,12 @@ import { laterKafkaMagic } from './kafka/recognise.js';
 
 /** Files that begin with certain bytes, given in hexadecimal. */
 const BEGINNINGS: readonly (readonly [hex: string, what: string])[] = [
-  ['1f8b', 'it is compressed with gzip; unpack it first.'],
-  ['28b52ffd', 'it is compressed with zstd; unpack it first.'],
-  ['04224d18', 'it is compressed with lz4; unpack it first.'],
-  ['425a68', 'it is compressed with bzip2; unpack it first.'],
-  ['fd377a585a00', 'it is compressed with xz; unpack it first.'],
-  ['504b0304', 'it is a zip archive; unpack it first.'],
+  ['1f8b', 'it is compressed with gzip; decompress it first.'],
+  ['28b52ffd', 'it is compressed with zstd; decompress it first.'],
+  ['04224d18', 'it is compressed with lz4; decompress it first.'],
+  ['425a68', 'it is compressed with bzip2; decompress it first.'],
+  ['fd377a585a00', 'it is compressed with xz; decompress it first.'],
+  ['504b0304', 'it is a zip archive; extract it first.'],
   ['50415231', 'it is a Parquet file.'],
   ['4f626a01', 'it is an Avro container file, which winnow grep reads.'],
   ['1e7b', 'it is a JSON sequence (RFC 7464), which winnow grep reads.'],
@@ -43,7 +43,7 @@ export function describeUnknown(head: SegmentHead): string {
   const known = BEGINNINGS.find(([beginning]) => hex.startsWith(beginning));
   if (known !== undefined) return known[1];
   if (Buffer.from(bytes.subarray(TAR_MAGIC_AT, TAR_MAGIC_AT + 5)).toString() === 'ustar')
-    return 'it is a tar archive; unpack it first.';
+    return 'it is a tar archive; extract it first.';
   if (bytes.every((byte) => byte === 0))
     return `it begins with nothing but zeros, like a preallocated file that is still empty. ${AFTER_ZEROS}`;
   // Every other byte of ASCII text is zero.

@@ -20,7 +20,7 @@ const ADVICE =
   'A group with auto.offset.reset=earliest loses nothing this way. To be safe, stop all its consumers and start them ' +
   'with that setting.';
 const OLDER = 'It then gets the older matches there too.';
-const UNKNOWN_LOGINS = 'unless it logs in with Kerberos or an opaque token';
+const UNKNOWN_LOGINS = 'unless it authenticates with Kerberos or an opaque token';
 const FLOORS_LATER = `A plain restart gives it floors, ${UNKNOWN_LOGINS}, but that one restart can still skip matches.`;
 const PAGE = 'See docs/contract/kafka-progress.md.';
 const CHOICES = 'docs/operating/monitoring.md#a-group-that-may-miss-matches';

@@ -19,9 +19,9 @@ export const NOT_ENFORCED: Warning = {
   pointer: '',
   reason: 'acls_not_enforced',
   hint:
-    "The broker may not enforce its ACLs: Winnow's login has rights that none of them gives. If so, every user can " +
-    'read private views and their bases. Turn authorization on (in Redpanda, kafka_enable_authorization). If the ' +
-    'login is a super user, give Winnow an ordinary one, so that it can tell.',
+    "The broker may not enforce its ACLs: Winnow's principal has permissions that none of them gives. If so, every " +
+    'user can read private views and their bases. Turn authorization on (in Redpanda, kafka_enable_authorization). ' +
+    'If the principal is a super user, give Winnow an ordinary one, so that it can tell.',
 };
 
 /** `acls` match a topic, and `operations` are the login's authorized ones on it. */

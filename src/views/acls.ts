@@ -87,7 +87,7 @@ function warningsOfBase(admin: TopicAdmin, view: GuardedTopic, base: BaseAnswer)
 
 function whyUnlisted({ error }: Pick<AclAnswer, 'error'>): string {
   if (error === KAFKA_ERRORS.clusterForbidden)
-    return 'The login in kafka.broker needs Describe on the cluster for that.';
+    return 'The principal in kafka.broker needs Describe on the cluster for that.';
   return `The broker answers with Kafka's error ${error}.`;
 }
 
@@ -96,7 +96,8 @@ function warningsOf(admin: TopicAdmin, own: OwnPrincipal, name: string, acls: re
   if (acls.length === 0 && admin.rightsKind !== 'confluent') {
     const hint =
       `No ACL matches ${name}. If the brokers have allow.everyone.if.no.acl.found, every user can read this view. ` +
-      `Any ACL closes it to all others, such as one for Winnow's login. ${admin.advice('acls', name, grantOptions(own.name, VIEW_OPERATIONS))}`;
+      "Any ACL closes it to all others, such as one for Winnow's principal. " +
+      admin.advice('acls', name, grantOptions(own.name, VIEW_OPERATIONS));
     return [{ level: 'mistake', pointer: '', reason: 'no_acl', hint }];
   }
   const wide = acls.filter((acl) => isWideRead(acl, acls) && acl.principal !== own.name);

@@ -20,7 +20,7 @@ export interface GuardedTopic {
   readonly acls: readonly ViewAcl[];
 }
 
-/** A base, with what Winnow's login may do there. */
+/** A base, with what Winnow's principal may do there. */
 export interface GuardedBase extends GuardedTopic {
   readonly own: OwnPrincipal;
   readonly isReadable: boolean;
@@ -53,15 +53,15 @@ function withoutAcls(admin: TopicAdmin, { name: base, isReadable, isAbove }: Gua
   if (isAbove) {
     const hint =
       `No ACL matches the base ${base}. If the brokers have allow.everyone.if.no.acl.found, every user can read all ` +
-      "of it. Winnow can't tell, because its login has rights that no ACL gives, as a super user has. Give Winnow " +
-      'an ordinary user, and it will.';
+      "of it. Winnow can't tell, because its principal has permissions that no ACL gives, as a super user has. Give " +
+      'Winnow an ordinary user, and it will.';
     return [{ reason: 'wide_acl', hint }];
   }
   const hint =
-    `No ACL matches the base ${base}, and Winnow's login can read it. So unless a role or super.users allows that, every user ` +
-    "can (allow.everyone.if.no.acl.found). Give ACLs on it to its producers, its consumers and Winnow's login. On " +
-    `such a cluster the first ACL locks out all others, so begin by allowing ${EVERYONE} the operation All on ${base}, ` +
-    'and remove that ACL last.';
+    `No ACL matches the base ${base}, and Winnow's principal can read it. So unless a role or super.users allows ` +
+    'that, every user can (allow.everyone.if.no.acl.found). Give ACLs on it to its producers, its consumers and ' +
+    `Winnow's principal. On such a cluster the first ACL locks out all others, so begin by allowing ${EVERYONE} the ` +
+    `operation All on ${base}, and remove that ACL last.`;
   return [{ reason: 'open_base', hint }];
 }
 

@@ -41,7 +41,7 @@ interface Sample extends TopicOutline {
 }
 
 const YES: Verdict = { works: 'yes' };
-const NO_SAMPLE = unknown("The login sees no topic to test with. Let it describe a view's base.");
+const NO_SAMPLE = unknown("Winnow's principal sees no topic to test with. Let it describe a view's base.");
 
 /** No topic gets this name, because the request is a trial. */
 const TRIAL_TOPIC = 'winnow-check';
@@ -84,7 +84,7 @@ export async function featuresOf(
   ];
   if (!rights.isTooGenerous) return { features };
   const warning =
-    `${rights.detail} The listener believes such reports, so a view may serve a reader who has no right to it. ` +
+    `${rights.detail} The listener trusts such reports, so a view may serve a reader who has no access to it. ` +
     'Use no private views on this cluster, and set kafka.fetch_once = false.';
   return { features, warning };
 }
@@ -125,7 +125,7 @@ async function viewsVerdict(admin: TopicAdmin, { name, id, replicas }: Sample): 
   if (!answer.error) return YES;
   const lock = `${WRITE_LIMIT}=${WRITE_LOCK}`;
   if (answer.error === KAFKA_ERRORS.topicForbidden || answer.error === KAFKA_ERRORS.topicExists)
-    return yes(`A topic with ${lock} wasn't tried, because the login can't create ${TRIAL_TOPIC}.`);
+    return yes(`A topic with ${lock} wasn't tried, because Winnow's principal can't create ${TRIAL_TOPIC}.`);
   return no(`A view needs a topic with ${lock}. ${declined('create', TRIAL_TOPIC, answer)}`);
 }
 
@@ -145,13 +145,16 @@ async function rightsVerdict(cluster: Cluster, admin: TopicAdmin, topic: Sample)
   const listOf = (some: typeof tried): string => some.map(([operation]) => admin.right(operation)).join(', ');
   const refused = wrong.filter(([, isAllowed]) => !isAllowed);
   if (refused.length > 0) {
-    const detail = `The broker reports that the login has ${listOf(refused)} on ${name}, but refuses that.`;
+    const detail = `The broker reports that Winnow's principal has ${listOf(refused)} on ${name}, but refuses that.`;
     return { ...no(detail), isTooGenerous: true };
   }
-  if (wrong.length > 0) return no(`The broker allows the login ${listOf(wrong)} on ${name}, but doesn't report that.`);
+  if (wrong.length > 0)
+    return no(`The broker allows Winnow's principal ${listOf(wrong)} on ${name}, but doesn't report that.`);
   return tried.some(([, isAllowed]) => !isAllowed)
     ? YES
-    : yes(`The login has each right that was tried on ${name}, so check that a reader without rights is refused.`);
+    : yes(
+        `Winnow's principal has each permission that was tried on ${name}, so check that a reader without permissions is refused.`,
+      );
 }
 
 /** Says for each operation whether the broker allows it. One that ends in an unexpected error is left out. */

@@ -36,15 +36,16 @@ export function withoutAclsText(broker: BrokerSettings): string | undefined {
   const kind = rightsKindOf(broker);
   if (hasAcls(kind)) return undefined;
   return (
-    `This cluster's rights come from ${kind === 'iam' ? 'IAM' : 'Azure'}, so Winnow doesn't look at ACLs, and can't ` +
-    "check rules for a client's address or network. The broker sees Winnow's address for every client of the listener."
+    `This cluster's permissions come from ${kind === 'iam' ? 'IAM' : 'Azure'}, so Winnow doesn't look at ACLs, and ` +
+    "can't check rules for a client's address or network. The broker sees Winnow's address for every client of the " +
+    'listener.'
   );
 }
 
 /** Says why the answer has no ACLs, after the words "the broker". A broker without an authorizer has none to miss. */
 export function whyUnlisted({ error }: AclAnswer): string | undefined {
   if (error === KAFKA_ERRORS.none || error === KAFKA_ERRORS.securityDisabled) return undefined;
-  if (error === KAFKA_ERRORS.clusterForbidden) return 'lists them only for a login with Describe on the cluster';
+  if (error === KAFKA_ERRORS.clusterForbidden) return 'lists them only for a principal with Describe on the cluster';
   return `answers with Kafka's error ${error}`;
 }
 
@@ -86,7 +87,7 @@ export async function hostAclWarnings({ resources }: AclAnswer, broker: BrokerSe
 
 function listAdvice({ addresses }: BrokerSettings): string {
   const command = `kafka-acls --bootstrap-server ${shellWord(addressText(addresses[0]!))} --list`;
-  return `To list all ACLs, run this, with an administrator's login in --command-config FILE if the broker needs one: ${command}`;
+  return `To list all ACLs, run this, with an administrator's credentials in --command-config FILE if the broker needs them: ${command}`;
 }
 
 function cut(name: string): string {

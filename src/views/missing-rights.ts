@@ -1,5 +1,5 @@
 /**
- * Names all rights that Winnow's login lacks for a new private view, so that one request to Kafka's administrator is
+ * Names all ACLs that Winnow's principal lacks for a new private view, so that one request to Kafka's administrator is
  * enough (docs/operating/kafka-rights.md).
  *
  * Invariant: a command is only for a resource on which the broker has refused something. That resource has ACLs or is
@@ -42,7 +42,7 @@ export async function missingRights(admin: TopicAdmin, view: string, base: strin
     const rights = new Set(operations.map((one) => admin.right(one)));
     return `${[...rights].join(', ')} on ${topic}`;
   });
-  const fact = `The login in kafka.broker may not ${cause}. Check that name first. For this view it lacks ${named.join('; ')}.`;
+  const fact = `The principal in kafka.broker may not ${cause}. Check that name first. For this view it lacks ${named.join('; ')}.`;
   if (admin.rightsKind === 'iam')
     return `${fact} Replace the words in capitals, and give its role this IAM policy: ${loginPolicy(admin.broker, view, base)}`;
   return hasAcls(admin.rightsKind) ? `${fact} ${await grantAdvice(admin, lacks)}` : fact;
@@ -78,6 +78,6 @@ async function grantAdvice(admin: TopicAdmin, lacks: readonly Lack[]): Promise<s
   const commands = lacks.map(({ topic, operations }) =>
     admin.command('acls', topic, `${topic === undefined ? '--cluster ' : ''}${grantOptions(name, operations)}`),
   );
-  const doubt = isKnown ? '' : `If the broker has another name for the login, put that in place of ${name}. `;
-  return [`${doubt}Run this, with an administrator's login in --command-config FILE:`, ...commands].join('\n');
+  const doubt = isKnown ? '' : `If the broker has another name for the principal, put that in place of ${name}. `;
+  return [`${doubt}Run this, with an administrator's credentials in --command-config FILE:`, ...commands].join('\n');
 }

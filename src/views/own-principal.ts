@@ -47,7 +47,7 @@ export async function askOwnPrincipal(admin: TopicAdmin): Promise<OwnPrincipal> 
 
 /** Follows the names of some readers, so that nobody denies Winnow its own rights. */
 export function ownCaveat({ isKnown }: OwnPrincipal): string {
-  return isKnown ? '' : " One may be Winnow's own login, which must keep its rights.";
+  return isKnown ? '' : " One may be Winnow's own principal, which must keep its permissions.";
 }
 
 /** Returns the names that a broker may take from a certificate or a token. Kafka's default comes first. */

@@ -67,7 +67,7 @@ export class PrivateProblems {
     if (readable.get(base) === undefined)
       return `The broker doesn't tell who may read ${base} (its authorized operations), and private views need that.`;
     const advice = await readingAdvice(this.#admin, base);
-    return `The login in kafka.broker may not read ${base}, which its private views need. Check that name first. ${advice}`;
+    return `The principal in kafka.broker may not read ${base}, which its private views need. Check that name first. ${advice}`;
   }
 
   async #ofCluster(isRoutine: boolean): Promise<ViewProblem[]> {

@@ -34,17 +34,18 @@ export function certificateRights({ tls, logins_file, broker }: Settings): Certi
   if (tls?.ca === undefined || logins_file !== '') return undefined;
   if (broker.login !== undefined) {
     const detail =
-      "A client's certificate only opens the listener. kafka.broker is a SASL port, so each client must also log in, " +
-      'and has the rights of that login. To give each certificate a login instead, set kafka.logins_file.';
+      "A client's certificate only opens the listener. kafka.broker is a SASL port, so each client must also " +
+      'authenticate, and has the permissions of that principal. To give each certificate a principal instead, set ' +
+      'kafka.logins_file.';
     return { shared: false, detail };
   }
   const cert = broker.tls?.cert;
   const whose =
     cert === undefined
-      ? 'the rights of User:ANONYMOUS, because kafka.broker has no certificate and no login. That is every right, if ' +
-        'the broker has no ACLs'
-      : `Winnow's own rights: the broker sees ${principalOf(broker.tls!)} from kafka.broker (or User:ANONYMOUS, if it asks ` +
-        'for no certificate)';
+      ? 'the permissions of User:ANONYMOUS, because kafka.broker has no certificate and no credentials. That is ' +
+        'every permission, if the broker has no ACLs'
+      : `Winnow's own permissions: the broker sees ${principalOf(broker.tls!)} from kafka.broker (or User:ANONYMOUS, ` +
+        'if it asks for no certificate)';
   const port = cert === undefined ? ', and name a port in kafka.broker that asks for SASL or a certificate' : '';
   const detail =
     `Every client with a certificate from kafka.tls_ca gets ${whose}. The ACLs for a client's own subject don't ` +

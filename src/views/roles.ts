@@ -12,11 +12,11 @@ const UNSEEN: Readonly<Record<RightsKind, string | undefined>> = {
   iam:
     "Couldn't check who may read a private view or its base: IAM decides that, Kafka's ACLs have no effect on it, and " +
     "Winnow can't see policies. Make sure that no reader has kafka-cluster:ReadData on the base, and that no wildcard " +
-    'gives it to others on the view. If the cluster also takes SCRAM, certificates or clients without a login, ACLs ' +
-    'decide for those, and by default MSK lets them read every topic that has no ACL.',
+    'gives it to others on the view. If the cluster also takes SCRAM, certificates or clients without credentials, ' +
+    'ACLs decide for those, and by default MSK lets them read every topic that has no ACL.',
   msk:
-    'The ACLs may not show all readers of a private view or its base. If this MSK cluster also takes IAM logins, ' +
-    'their policies grant kafka-cluster:ReadData whatever the ACLs say.',
+    'The ACLs may not show all readers of a private view or its base. If this MSK cluster also takes IAM ' +
+    'authentication, their policies grant kafka-cluster:ReadData whatever the ACLs say.',
   confluent:
     'The ACLs may not show all readers of a private view or its base, because roles in Confluent Cloud, such as ' +
     'DeveloperRead, grant more. Check the role bindings of both topics. A principal there is an account, such as ' +

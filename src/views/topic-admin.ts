@@ -99,7 +99,7 @@ export class TopicAdmin {
   /** Tells the user to make a change with one of Kafka's tools. The command comes last, so that it can be pasted. */
   advice(tool: Tool, name: string | undefined, options: string): string {
     const { login, tls } = this.broker;
-    const who = (login ?? tls) ? ", with an administrator's login in --command-config FILE" : '';
+    const who = (login ?? tls) ? ", with an administrator's credentials in --command-config FILE" : '';
     return `Run this${who}: ${this.command(tool, name, options)}`;
   }
 
@@ -149,8 +149,8 @@ export class TopicAdmin {
     );
     if (newest >= FETCH_TOPIC_IDS_FROM) return undefined;
     return (
-      `A broker speaks Fetch only up to version ${newest}, but the login in kafka.broker reads by topic id, which ` +
-      `needs version ${FETCH_TOPIC_IDS_FROM}. Upgrade the brokers to Kafka 3.1 or later.`
+      `A broker speaks Fetch only up to version ${newest}, but the principal in kafka.broker reads by topic id, ` +
+      `which needs version ${FETCH_TOPIC_IDS_FROM}. Upgrade the brokers to Kafka 3.1 or later.`
     );
   }
 

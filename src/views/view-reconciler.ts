@@ -1,7 +1,7 @@
 /**
  * Compares the views with their topics on the broker, every few seconds and for each status (docs/contract/views.md).
  * It grows an empty topic whose base has gained partitions, forgets a deleted view whose topic is gone, and reports
- * what it can't mend. It also follows the groups' offsets. Every replica does this; the broker and the catalog let only
+ * what it can't fix. It also follows the groups' offsets. Every replica does this; the broker and the catalog let only
  * one of them succeed.
  *
  * Invariants:

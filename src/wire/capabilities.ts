@@ -68,7 +68,9 @@ export const MeSchema = Type.Object(
   {
     name: Type.Optional(Type.String({ description: "The key's name or the name in the token." })),
     groups: Type.Optional(texts('The groups in a token of single sign-on.')),
-    notice: Type.Optional(Type.String({ description: 'Why these groups give no rights. Absent if they give any.' })),
+    notice: Type.Optional(
+      Type.String({ description: 'Why these groups give no permissions. Absent if they give any.' }),
+    ),
     expires_at_ms: Type.Optional(Type.Number({ description: 'When the token stops working, in ms since 1970.' })),
     grants: Type.Optional(
       Type.Object(
@@ -94,19 +96,20 @@ export const MeSchema = Type.Object(
           sasl: Type.Optional(
             Type.String({
               description:
-                "The mechanism of Winnow's login, such as `SCRAM-SHA-512`. If it has one, consumers must log in too. " +
-                'Only with `address`, and not with `kafka.logins_file`.',
+                "The mechanism of Winnow's authentication, such as `SCRAM-SHA-512`. If it has one, consumers must " +
+                'authenticate too. Only with `address`, and not with `kafka.logins_file`.',
             }),
           ),
           iam_region: Type.Optional(
-            Type.String({ description: 'The AWS region, if the login is by IAM. `sasl` is then `OAUTHBEARER`.' }),
+            Type.String({ description: 'The AWS region, if authentication is by IAM. `sasl` is then `OAUTHBEARER`.' }),
           ),
           needs_certificate: Type.Optional(
             Type.Literal(true, { description: 'Consumers must show a certificate. Only with `address`.' }),
           ),
           has_logins_file: Type.Optional(
             Type.Literal(true, {
-              description: "`kafka.logins_file` is set, so a consumer's certificate is its login. Only with `address`.",
+              description:
+                "`kafka.logins_file` is set, so a consumer's certificate is its identity. Only with `address`.",
             }),
           ),
           has_private_bases: Type.Optional(
@@ -150,12 +153,12 @@ export const KafkaSummarySchema = Type.Object(
     certificate_rights: Type.Optional(
       Type.Object(
         { shared: Type.Boolean({ description: 'True if they are all one user there.' }), detail: Type.String() },
-        { description: 'Whose rights clients with certificates get at the broker, without `kafka.logins_file`.' },
+        { description: 'Whose permissions clients with certificates get at the broker, without `kafka.logins_file`.' },
       ),
     ),
     bytes_spared: Type.Optional({
       ...Uint53,
-      description: 'The bytes that fetching once has spared the broker since this replica started, over all bases.',
+      description: 'The bytes that fetching once has saved the broker since this replica started, over all bases.',
     }),
     client_reads: Type.Optional(
       Type.Array(Type.Object({ topic: Type.String(), readers: Type.Array(Type.String()) }), {

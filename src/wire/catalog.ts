@@ -210,7 +210,7 @@ export const ViewObjectSchema = Type.Object({
   topic_id: Type.String({ description: "Kafka's id of the empty topic that has the view's name." }),
   state: words(['active', 'paused', 'deleted'], 'The consumers of a paused or deleted view wait.'),
   private: Type.Optional(
-    Type.Literal(true, { description: "Its consumers need Read on the view's topic, and no right on the base." }),
+    Type.Literal(true, { description: "Its consumers need Read on the view's topic, and no ACL on the base." }),
   ),
   faults_of: Type.Optional(Type.String({ description: 'The view whose faults it delivers.' })),
   binding: GroupObjectSchema.properties.binding,

@@ -46,7 +46,7 @@ const PartitionWaitSchema = Type.Object({
 
 const SHARED_MEMBERS = {
   lag: Figure('The retained offsets that the group has not acknowledged.'),
-  estimated_matches_left: Figure('How many of them the group will receive, judged by its next records.'),
+  estimated_matches_left: Figure('How many of them the group will receive, estimated from its next records.'),
   stuck: Type.Boolean({
     description: 'True while the group has not passed a fault, or is kept waiting at one offset.',
   }),
@@ -83,7 +83,7 @@ const REPLICA_MEMBERS = {
     Type.Array(PartitionWaitSchema, { description: "The partitions that wait in this replica's Kafka listener." }),
   ),
   examined: Figure(
-    'With `left_out` or `unvalidated`: the records that this replica has judged under the present policy.',
+    'With `left_out` or `unvalidated`: the records that this replica has evaluated under the present policy.',
   ),
   left_out: Type.Optional(LeftOutSchema),
   ...UNVALIDATED_MEMBER,

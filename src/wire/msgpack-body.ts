@@ -24,7 +24,7 @@ type BodyHead = Exclude<Head, { readonly is: 'extension' }>;
 
 const MISTAKES: Readonly<Record<Mistake, string>> = {
   cut_off: 'The body ends inside this value.',
-  not_utf8: 'This text is not valid UTF-8.',
+  not_utf8: 'This string is not valid UTF-8.',
   unused_byte: 'No value starts with the byte c1.',
 };
 

@@ -84,14 +84,14 @@ export const EvaluationLimitsSchema = Type.Object({
 export const HeaderValueSchema = Type.Object({
   kind: words(['bool', 'int', 'uint', 'float', 'string', 'raw'], 'The type of the value. `raw` values are base64.'),
   value: Type.Union([Type.Boolean(), Type.Number(), Type.String()], {
-    description: 'Integers beyond ±(2^53−1) are decimal text; floats may be "NaN", "Infinity", "-Infinity", "-0.0".',
+    description: 'Integers beyond ±(2^53−1) are decimal strings; floats may be "NaN", "Infinity", "-Infinity", "-0.0".',
   }),
 });
 
 /** A record as an object. Used in all JSON pages, and in MessagePack pages with `reply: headers`. */
 export const RecordSchema = Type.Object({
   offset: Uint53,
-  id: Type.Optional(Type.String({ description: 'u128 as decimal text.' })),
+  id: Type.Optional(Type.String({ description: 'u128 as a decimal string.' })),
   timestamp: Int64Output,
   origin_timestamp: Type.Optional(Int64Output),
   key: Type.Optional(

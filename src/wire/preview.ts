@@ -157,7 +157,7 @@ const NODE_MEMBERS = ['label', ...COUNT_NAMES, 'examples'];
 
 export const FunnelSchema = Type.Object({
   unjudged: Type.Array(Type.Object({ reason: Type.String(), records: Uint53, ...EXAMPLE_MEMBERS }), {
-    description: 'Examined records that the filter could not judge, by reason.',
+    description: 'Examined records that the filter could not evaluate, by reason.',
   }),
   root: Type.Unsafe<FunnelNodeReply>({
     type: 'object',
@@ -238,7 +238,7 @@ export const PreviewReplySchema = Type.Object(
     optional_hints: Type.Optional(
       Type.Array(Uint53, {
         description:
-          'The indexes of the hints about a field that the filter treats as optional, and that has no near namesake.',
+          'The indexes of the hints about a field that the filter treats as optional, and that has no similarly named field.',
       }),
     ),
   },

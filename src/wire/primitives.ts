@@ -18,7 +18,7 @@ export const Uint53 = Type.Integer({ minimum: 0, maximum: OFFSET_MAX });
  * don't fit a double into strings.
  */
 export const Uint64Input = Type.Union([Uint53, Type.String({ pattern: '^(0|[1-9][0-9]{0,19})$' })], {
-  description: 'Unsigned integer: a number up to 2^53−1, or decimal text.',
+  description: 'Unsigned integer: a number up to 2^53−1, or a decimal string.',
 });
 
 /**
@@ -36,7 +36,7 @@ export function Budget(least: 0 | 1) {
 
 /** A 64-bit integer in a reply: a number if that is exact, otherwise a decimal string. */
 export const Int64Output = Type.Union([Type.Integer(), Type.String({ pattern: '^-?[0-9]+$' })], {
-  description: 'Integer: a number within ±(2^53−1), decimal text beyond.',
+  description: 'Integer: a number within ±(2^53−1), a decimal string beyond.',
 });
 
 /** Bytes: base64 text in JSON, `bin` in MessagePack. */

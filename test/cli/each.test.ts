@@ -69,7 +69,7 @@ describe('the records', () => {
     ['records', '{"Records":[]}', 'the document has no `records`; did you mean `Records`?'],
     ['.a.items[]', '{"a":{"kind":1}}', '`.a` has no `items`; it has `kind`.'],
     ['items', '{"items":null}', '`.items` is null, not a list.'],
-    ['items', '"items"', 'the document is a text, not an object.'],
+    ['items', '"items"', 'the document is a string, not an object.'],
     ['items', '{"items":{"a":1}}', '`.items` is an object, not a list. For its values, write `.items[]`.'],
     ['a.b', '{"a":[{"b":[]}]}', '`.a` is a list, not an object. For its elements, write `.a[].b[]`.'],
     ['a[1]', '{"a":[[1]]}', '`.a` has no `[1]`.'],

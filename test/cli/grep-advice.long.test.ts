@@ -5,7 +5,7 @@ import { winnow } from '../support/command.js';
 const RECORD = '{"action":"opened","sender":{"login":"a"},"labels":[{"name":"bug"}],"price":2}';
 
 it.each([
-  [['action == opened'], 'no record has the field `opened`; if it is text, write "opened"'],
+  [['action == opened'], 'no record has the field `opened`; if it is a string, write "opened"'],
   [['price > budget'], 'no record has the field `budget`'],
   [['login == "a"'], 'no record has the field `login`; did you mean `sender.login`?'],
   [

@@ -20,7 +20,7 @@ async function read(input: string | Buffer, reading: Reading = {}): Promise<stri
 const [A, B, C] = ['{"a":1}', '{"a":2}', '{"a":3}'];
 const cut = (line: number): string => `!The JSON is cut off in line ${line}.`;
 const broken = (line: number, expected: string): string =>
-  `!The JSON is broken in line ${line}: expected ${expected}. The rest was not read.`;
+  `!The JSON is malformed in line ${line}: expected ${expected}. The rest was not read.`;
 
 describe('JSON', () => {
   it.each([
@@ -206,9 +206,9 @@ describe('an Avro container file', () => {
     ['null', 1, [0x80, 0x80, 0x80, 0x80, 0x01], 'a length is'],
     ['null', 1, [0x01], 'a length is'],
     ['null', 1, [0x02], 'a sync marker is wrong'],
-    ['deflate', 2, [0xff], "a block doesn't unpack"],
-    ['snappy', 9, [0x55], "a block doesn't unpack"],
-    ['zstandard', 3, [0], "a block doesn't unpack"],
+    ['deflate', 2, [0xff], "a block doesn't decompress"],
+    ['snappy', 9, [0x55], "a block doesn't decompress"],
+    ['zstandard', 3, [0], "a block doesn't decompress"],
   ])('with %s and damage at byte %i of a block gives the blocks before it', async (codec, at, bytes, why) => {
     const file = fileOf(`fastavro-${codec}`);
     file.set(bytes, endOfSync(file, endOfSync(file)) + at);

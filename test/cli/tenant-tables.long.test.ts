@@ -74,7 +74,7 @@ describe('a table with tenants', () => {
     [{ tenants: ['a'.repeat(243)] }, /must be a Kafka topic name/],
     [{ dialect: 'iii', filter: '{}' }, /must be in cel/],
     [{ saved: 'large' }, /lacks the tenant's condition/],
-    [{ faults_of: 'all' }, /broken records of any tenant/],
+    [{ faults_of: 'all' }, /malformed records of any tenant/],
     [{ fault_policy: 'pass' }, /would give every tenant/],
     [{ foreign_policy: 'pass' }, /would give every tenant/],
     [{ mismatch_policy: 'pass' }, /would give every tenant/],

@@ -60,12 +60,12 @@ it('create ends with the address and the topic for consumers', async () => {
 
 it('show says how the base is fetched, and what the broker was spared', async () => {
   await create();
-  expect(await view('show')).toMatch(/^fetched +once for all views of orders, with Winnow's login\n(?!broker)/m);
+  expect(await view('show')).toMatch(/^fetched +once for all views of orders, with Winnow's principal\n(?!broker)/m);
   const found = await status();
   const linesWith = (fetching: ViewFetching): string => viewLines({ ...found, fetching }).join('\n');
   expect(linesWith({ mode: 'off' })).toMatch(/^fetched +through each .* kafka\.fetch_once is off$/m);
   expect(linesWith({ mode: 'fallback', detail: 'Why.', bytes_fetched: 10, bytes_spared: 90 })).toMatch(
-    /^fetched +through each .*\. Why\.\nbroker +sent 10 bytes of orders .* spared 90$/m,
+    /^fetched +through each .*\. Why\.\nbroker +sent 10 bytes of orders .* saved 90$/m,
   );
   await view('delete');
   expect(await status()).not.toHaveProperty('fetching');

@@ -20,8 +20,8 @@ it.each([
 });
 
 it.each([
-  ['iggy://h', 'needs one login'],
-  ['iggy://me:hush@h?token=hush', 'needs one login'],
+  ['iggy://h', 'needs one set of credentials'],
+  ['iggy://me:hush@h?token=hush', 'needs one set of credentials'],
   ['iggy://hush@h', 'USER:PASSWORD'],
   ['iggy://me:hush@h,', "address 2 isn't HOST:PORT"],
   ['iggy://me:hu/sh@h', 'percent-encode'],

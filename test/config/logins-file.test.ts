@@ -141,16 +141,16 @@ describe('entries', () => {
     ['"CN=a" = "billing:s3cret"', 'expected only sasl'],
     [`["CN=a"]\n${PLAIN}\ns3cret = ""`, 'expected only sasl'],
     ['["CN=a"]\nuser = "billing"\npassword = "s3cret"', 'sasl must be one of'],
-    ['["CN=a"]\nsasl = "plain"\nuser = "billing"\npassword = 1234', 'password must be a text'],
+    ['["CN=a"]\nsasl = "plain"\nuser = "billing"\npassword = 1234', 'password must be a string'],
     [`["CN=a"]\n${PLAIN}\npassword_file = "password"`, 'either password or password_file'],
     [`["CN=a"]\n${PLAIN.replace('password', 'password_file')}`, "password_file can't be read"],
     ['["CN=a"]\ncert = "shop.crt"', 'given together'],
     ['["CN=a"]\ncert = "shop.crt"\nkey = "-----BEGIN s3cret"', 'paths of PEM files'],
     ['["CN=a"]\ncert = "shop.crt"\nkey = "winnow.key"', "isn't that of the first certificate"],
-    [SHOP.replaceAll('shop', 'winnow'), "would have Winnow's rights"],
-    [`["CN=a"]\n${PLAIN}`, "would have Winnow's rights", 'kafka://billing:other@broker:9092?sasl=scram-sha-512'],
+    [SHOP.replaceAll('shop', 'winnow'), "would have Winnow's permissions"],
+    [`["CN=a"]\n${PLAIN}`, "would have Winnow's permissions", 'kafka://billing:other@broker:9092?sasl=scram-sha-512'],
     [SHOP, 'needs TLS to the broker', 'kafka://broker:9092'],
-    [SHOP, 'a certificate is no login', 'kafkas://winnow:other@broker:9092?sasl=plain'],
+    [SHOP, "a certificate doesn't authenticate", 'kafkas://winnow:other@broker:9092?sasl=plain'],
   ])('%j is refused without a secret in the message', (text, fault, broker = BY_CERTIFICATE) => {
     expect(() => read(text, broker)).toThrow(fault);
     expect(() => read(text, broker)).not.toThrow(/s3cret|1234/);

@@ -46,7 +46,7 @@ const VALUES: Record<string, fc.Arbitrary<string>> = {
   decimal: fc.constantFrom('7', '12.50', '12345678901234567.89', '-0.000123456789012345', '-10.000000000000000001'),
   'true or false': fc.constantFrom('true', 'false'),
   time: fc.constant('2026-01-31T08:00:00.123456789+01:00'),
-  'time in a text': fc.constant('2026-01-31T08:00:00Z'),
+  'time in a string': fc.constant('2026-01-31T08:00:00Z'),
   duration: fc.constantFrom('1h30m', '-1.5s', '20ms'),
   bytes: fc.constant('00c8'),
 };

@@ -43,7 +43,7 @@ it.each([
 });
 
 it.each([
-  [{}, ', and a SASL login in kafka.broker.'],
+  [{}, ', and SASL credentials in kafka.broker.'],
   [{ sasl: 'PLAIN' }, '.'],
   [{ has_logins_file: true }, '.'],
 ])('advises a SASL login for private views only where it is needed: %j', (kafka, end) => {

@@ -82,12 +82,12 @@ test.each([
   [[end('end_of_range', { examined: 10 })], 'No match in 10 records. The whole topic was read.', 'no match'],
   [
     [end('end_of_range', { examined: 10, left_out: { type_mismatch: 2 } })],
-    'No match in 8 records that the filter could judge.',
+    'No match in 8 records that the filter could evaluate.',
     'no match',
   ],
   [
     [end('end_of_range', { examined: 10, left_out: { foreign_codec: 9 } })],
-    "The filter couldn't judge 9 of 10 records.",
+    "The filter couldn't evaluate 9 of 10 records.",
     'unjudged',
   ],
   [
@@ -171,7 +171,7 @@ test('a search that is cut off or stopped anywhere, and continued, gives and cou
       expect([given, reading.examined, gapsOf([reading])]).toEqual([
         [9, 4, 7, 0, 2],
         7,
-        ['1 broken record', '3 offsets deleted unread'],
+        ['1 unreadable record', '3 offsets deleted unread'],
       ]);
     }),
     { numRuns: 25 },
@@ -360,9 +360,9 @@ test('a search of several topics says where its broken records are', async () =>
     reason: 'malformed',
   });
   await service.last.send(begin(0, 10), progress(), broken('access', 9), broken('access', 8));
-  expect(gapsOf([run.past])).toEqual(['2 broken records in the topic access']);
+  expect(gapsOf([run.past])).toEqual(['2 unreadable records in the topic access']);
   await service.last.send(broken('orders', 9));
-  expect(gapsOf([run.past])).toEqual(['3 broken records in 2 topics']);
+  expect(gapsOf([run.past])).toEqual(['3 unreadable records in 2 topics']);
 });
 
 test('a live search says how far it is behind, until it has caught up', async () => {

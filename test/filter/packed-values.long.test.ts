@@ -96,8 +96,8 @@ describe('a compressed payload', () => {
   });
 
   it.each([
-    ['is in xz', UNREADABLE, "the payload is compressed with xz, which Winnow can't unpack"],
-    ['unpacks to too much', packed('20'.repeat(5000)), 'unpacks to over 4096 bytes'],
+    ['is in xz', UNREADABLE, "the payload is compressed with xz, which Winnow can't decompress"],
+    ['unpacks to too much', packed('20'.repeat(5000)), 'decompresses to over 4096 bytes'],
     ['is damaged', `${packed(ORDER).slice(0, -16)}${'00'.repeat(8)}`, 'begins like gzip, but is damaged'],
     ['is compressed twice', packed(packed(ORDER), 'zstd'), 'is compressed with gzip inside another compression'],
   ])('that %s is counted and named by a search, and malformed for a field', (_what, payload, words) => {

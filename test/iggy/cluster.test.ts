@@ -212,7 +212,9 @@ describe('a cluster of Iggy 0.10', () => {
 describe('the addresses of a cluster', () => {
   it('are tried in turn, but a wrong password is tried only once', async () => {
     const { cluster, log } = await started();
-    await expect(payloadsIn(logAt(cluster.url().replace('secret', 'wrong')))).rejects.toThrow('refuses the login');
+    await expect(payloadsIn(logAt(cluster.url().replace('secret', 'wrong')))).rejects.toThrow(
+      'refuses the credentials',
+    );
     expect(cluster.nodes.map(({ iggy }) => iggy.requests.length > 0)).toEqual([true, false, false]);
     await cluster.nodes[0]!.iggy.close();
     cluster.elect(1, [1, 2]);

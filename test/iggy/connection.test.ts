@@ -34,7 +34,9 @@ describe.each(IGGY_VERSIONS)('a connection to Iggy %s', (version) => {
     const iggy = await standInWith({ version });
     const log = logAt(iggy.url('', 'iggy:wrong'));
     const asked = await Promise.allSettled([0, 1, 2].map(() => log.partitionCount(TOPIC, NEVER)));
-    expect(asked).toMatchObject(asked.map(() => ({ reason: finalFault(/^Broker main \(127.*refuses the login/) })));
+    expect(asked).toMatchObject(
+      asked.map(() => ({ reason: finalFault(/^Broker main \(127.*refuses the credentials/) })),
+    );
     // 0.10 refuses the first login for its protocol, without a look at the password.
     expect(iggy.requests.filter(({ code }) => code === CODES.login)).toHaveLength(version === '0.10' ? 2 : 1);
   });

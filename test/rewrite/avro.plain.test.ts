@@ -161,7 +161,7 @@ describe('a path in Avro', () => {
 
 describe('a hash in Avro', () => {
   it.each<[string, unknown, unknown, unknown]>([
-    ['a text', 'string', 'é', hashOfText('é')],
+    ['a string', 'string', 'é', hashOfText('é')],
     ["Java's plain text", { type: 'string', 'avro.java.string': 'String' }, 'a', hashOfText('a')],
     ['a uuid', { type: 'string', logicalType: 'uuid' }, 'a', hashOfText('a')],
     ['a text of an unknown logical type', { type: 'string', logicalType: 'varchar' }, 'a', hashOfText('a')],
@@ -213,7 +213,7 @@ describe('rewriting Avro fails closed', () => {
     ['a text that is cut off', 'string', '04 61'],
     ['a negative length', 'bytes', '01'],
     ['a length of 2^31, whose lower 32 bits are 0', 'bytes', '8080808010'],
-    ["a text that isn't UTF-8", 'string', '02 ff'],
+    ["a string that isn't UTF-8", 'string', '02 ff'],
     ['a varint of eleven bytes', 'string', '80808080808080808080 00'],
     ['a branch that is not there', ['null', 'string'], '04'],
     ['a list without its end', array('string'), '02 00'],

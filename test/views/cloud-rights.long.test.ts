@@ -80,7 +80,7 @@ describe('with IAM', () => {
     const { code, out } = await kafkaCheck();
     expect([code, out]).toEqual([0, expect.stringMatching(/^private views +yes/m)]);
     expect(out.match(/warning: Couldn't check who may read/g)).toHaveLength(1);
-    expect(out).toContain("This cluster's rights come from IAM");
+    expect(out).toContain("This cluster's permissions come from IAM");
     expect(stage.broker.asked).not.toContain('DescribeAcls');
   });
 

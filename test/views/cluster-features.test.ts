@@ -52,7 +52,7 @@ it('finds every feature on a sound cluster, and neither changes it nor fetches a
     'topic settings': 'yes',
     views: 'yes',
     'fetching once': 'yes',
-    'private views': expect.stringMatching(/^yes .*check that a reader without rights is refused/),
+    'private views': expect.stringMatching(/^yes .*check that a reader without permissions is refused/),
   });
   expect(broker.topics).toEqual(before);
   expect(broker.bytesSent('orders')).toBe(0);
@@ -131,6 +131,6 @@ it("names the right for a topic's settings in IAM's terms, and says what it coul
 
 it("doesn't guess without a topic", async () => {
   broker.topics.clear();
-  const unknown = expect.stringMatching(/^unknown The login sees no topic/);
+  const unknown = expect.stringMatching(/^unknown Winnow's principal sees no topic/);
   expect(await check()).toMatchObject({ searches: 'yes', views: unknown, 'private views': unknown });
 });

@@ -70,7 +70,7 @@ it.each<[Kind, string]>([
 });
 
 it('a list of readers says so if the login may be among them', async () => {
-  const note = { reason: 'wide_acl', hint: expect.stringContaining("may be Winnow's own login") };
+  const note = { reason: 'wide_acl', hint: expect.stringContaining("may be Winnow's own principal") };
   expect(await accessOf(adminOf('opaque', ['sa-1']), 'eu', 'orders')).toMatchObject({ warnings: [note, note] });
 });
 

@@ -60,7 +60,7 @@ it.each(['kafka://one:9092', 'kafkas://one:9093?cert=/a.pem&key=/a.key'])(
   'kafka.private_bases refuses %s',
   (broker) => {
     const text = `[kafka]\nlisten = "127.0.0.1:9192"\nbroker = "${broker}"\nprivate_bases = ["orders"]`;
-    expect(() => loadConfig(text, {})).toThrow('kafka.private_bases: needs a SASL login');
+    expect(() => loadConfig(text, {})).toThrow('kafka.private_bases: needs SASL credentials');
   },
 );
 

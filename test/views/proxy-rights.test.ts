@@ -23,10 +23,10 @@ function answerWith(...acls: ReturnType<typeof aclOf>[]): AclAnswer {
 
 describe('clients with certificates', () => {
   it.each([
-    [PLAIN, true, 'the rights of User:ANONYMOUS'],
-    [{ ...PLAIN, tls: { cert: '/being-renewed.pem', key: '/key' } }, true, "Winnow's own rights"],
-    [SASL, false, 'has the rights of that login'],
-    [{ ...SASL, tls: { cert: '/cert', key: '/key' } }, false, 'has the rights of that login'],
+    [PLAIN, true, 'the permissions of User:ANONYMOUS'],
+    [{ ...PLAIN, tls: { cert: '/being-renewed.pem', key: '/key' } }, true, "Winnow's own permissions"],
+    [SASL, false, 'has the permissions of that principal'],
+    [{ ...SASL, tls: { cert: '/cert', key: '/key' } }, false, 'has the permissions of that principal'],
   ])('are told whose rights they get with the broker %j', (broker, shared, words) => {
     const rights = certificateRights({ ...SETTINGS, broker });
     expect(rights).toEqual({ shared, detail: expect.stringContaining(words) });

@@ -217,7 +217,7 @@ it.each([
   ['kafka://[::1]:9092', "Run this: kafka-topics --bootstrap-server '[::1]:9092' --topic eu --delete"],
   [
     'kafka://me:secret@one,two?sasl=plain',
-    "Run this, with an administrator's login in --command-config FILE: kafka-topics --bootstrap-server one:9092 --topic eu --delete",
+    "Run this, with an administrator's credentials in --command-config FILE: kafka-topics --bootstrap-server one:9092 --topic eu --delete",
   ],
 ])('advice for %s can be pasted, and has no password', (url, advice) => {
   expect(adminAt(url).advice('topics', 'eu', '--delete')).toBe(advice);

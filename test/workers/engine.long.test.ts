@@ -55,7 +55,7 @@ describe('the engine', () => {
 describe('the binary of the kernel', () => {
   test.each([
     ['missing', join(folder, 'missing.wasm'), 'cannot be read'],
-    ['no WebAssembly', BROKEN, 'is broken'],
+    ['no WebAssembly', BROKEN, 'is corrupt'],
   ])('that is %s is named, with the command that makes it', (_, path, why) => {
     expect(() => loadKernelModule(pathToFileURL(path))).toThrow(
       `the kernel's binary kernel.wasm ${why}: run "npm run build"`,

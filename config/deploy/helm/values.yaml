@@ -24,7 +24,7 @@ secrets:
   values: {}
 
 # The Kafka listener (docs/guides/kafka-listener.md). It is on if `settings.kafka.broker` or the secret kafka_broker is
-# set. If that broker has a SASL login, `settings.kafka.fetch_once: true` makes views share their fetches, and
+# set. If that broker has SASL credentials, `settings.kafka.fetch_once: true` makes views share their fetches, and
 # `settings.kafka.private_bases` lists the topics that may have private views.
 listener:
   port: 9192

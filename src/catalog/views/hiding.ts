@@ -68,8 +68,8 @@ export function checkListsOfSaved(lists: HidingOptions): void {
 export function notPrivateWarning(view: string, topic: string): Finding {
   const hint =
     `The view ${view} hides fields, but isn't private. Its consumers need Read on ${topic}, and can read those ` +
-    `fields there. A private view prevents that. It needs logins at the broker, and ${topic} in kafka.private_bases. ` +
-    `Once you have both, run \`${commandText('winnow view delete', [view])}\` if the view exists, and create it with ` +
-    '--private.';
+    `fields there. A private view prevents that. It needs authentication at the broker, and ${topic} in ` +
+    `kafka.private_bases. Once you have both, run \`${commandText('winnow view delete', [view])}\` if the view ` +
+    'exists, and create it with --private.';
   return { level: 'note', pointer: '', reason: 'not_private', hint };
 }

@@ -71,7 +71,9 @@ async function checkFiles(config: Config): Promise<void> {
     if (fault !== undefined) STANDARD_OUTPUT.error(`warning: ${fault}`);
   }
   if (auth.oidc !== undefined && auth.groups.size + auth.clients.size === 0)
-    STANDARD_OUTPUT.error('warning: auth.groups is empty, so nobody who signs in at auth.oidc_issuer has any rights');
+    STANDARD_OUTPUT.error(
+      'warning: auth.groups is empty, so nobody who signs in at auth.oidc_issuer has any permissions',
+    );
   if (kafka !== undefined) {
     (await import('../../listener/transport.js')).greeterOf(kafka, ignore, { renewals, onNames: ignore });
     if (kafka.logins_file !== '')

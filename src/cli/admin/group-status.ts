@@ -173,7 +173,7 @@ export function statusMembers(
       ],
     );
     for (const { partition_id, offset } of listener.last_offsets)
-      members.push(['judged', `partition ${partition_id} up to offset ${offset}`]);
+      members.push(['evaluated', `partition ${partition_id} up to offset ${offset}`]);
   }
   if (unvalidated !== undefined) members.push(['validated', `${examined! - unvalidated} of ${examined} examined`]);
   if (leftOut !== undefined) {
@@ -250,7 +250,7 @@ export function readerProblems(status: Figures, subject: GroupOrView, told: Set<
   if (mostly_left_out === true) {
     const { counts, faults } = leftOutText(left_out);
     problems.push(
-      `${title} misses nearly all recent records of ${topic}, because its filter can't judge them (of ${judgedText(status)}: ${counts}). ${leftOutAdvice(faults, subject).join(' ')}`,
+      `${title} misses nearly all recent records of ${topic}, because its filter can't evaluate them (of ${judgedText(status)}: ${counts}). ${leftOutAdvice(faults, subject).join(' ')}`,
     );
   }
   return problems;

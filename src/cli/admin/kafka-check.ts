@@ -204,7 +204,7 @@ async function outlineOfListener(
   if (outline instanceof BrokerFault) {
     const loginAdvice = logins_file
       ? "See the service's log. Give this command a certificate that kafka.logins_file lists, and no user. Add this URL: 'kafkas://HOST:PORT?ca=FILE&cert=FILE&key=FILE'"
-      : "See the service's log. For TLS or a login, give this command the service's file with --config, and a private authority's certificate in NODE_EXTRA_CA_CERTS. Or give a URL with all of it: 'kafkas://USER:PASSWORD@HOST:PORT?sasl=MECHANISM&ca=FILE'";
+      : "See the service's log. For TLS or SASL, give this command the service's file with --config, and a private CA's certificate in NODE_EXTRA_CA_CERTS. Or give a URL with all of it: 'kafkas://USER:PASSWORD@HOST:PORT?sasl=MECHANISM&ca=FILE'";
     const isClosed = outline.kind === 'refused';
     const keysAdvice = "This command uses the AWS keys of its own environment, not the service's.";
     const openAdvice = outline.kind === 'aws_keys' ? keysAdvice : loginAdvice;

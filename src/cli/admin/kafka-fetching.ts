@@ -7,7 +7,7 @@ import type { ReaderDelivery } from './kafka-report.js';
 
 const TURN_ON =
   'Set kafka.fetch_once = true to fetch it once for all its views. Quotas and audit entries then move from the ' +
-  'consumers to the login in kafka.broker, which needs Read on the bases.';
+  'consumers to the principal in kafka.broker, which needs Read on the bases.';
 
 /** It is the same for all views of a base. */
 export function fallbackWarning({ topic, fetching }: ViewStatus): string | undefined {
@@ -42,7 +42,7 @@ export function repeatedFetches(
 function viewAdvice(topic: string): string {
   return (
     "Only views share their fetches, so let the groups read views in place of their filters. Copy a group's " +
-    'offsets to its view, or it starts anew. To make one: ' +
+    'offsets to its view, or it starts over. To make one: ' +
     commandText('winnow view create', ['NAME'], '--topic', topic, '--where', 'EXPRESSION')
   );
 }

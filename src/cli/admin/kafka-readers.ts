@@ -183,7 +183,7 @@ async function groupReaders(
   for (const { group: name, error } of inKafka.filter(({ group }) => !inCatalog.has(group))) {
     if (error === KAFKA_ERRORS.groupForbidden && ofViews.length > 0) {
       findings.warnings.push(
-        `Group ${name} can't be described, so it may read a view or everything. Give the login in kafka.broker ${groupRight(rightsKind)} on that group.`,
+        `Group ${name} can't be described, so it may read a view or everything. Give the principal in kafka.broker ${groupRight(rightsKind)} on that group.`,
       );
       continue;
     }

@@ -57,7 +57,7 @@ export async function checkLogins(
   for (const note of copiedEntryNotes(table)) notes.push(note);
   if (address === undefined)
     return void warnings.push(
-      "The logins in kafka.logins_file weren't tried, because kafka.broker doesn't answer here.",
+      "The credentials in kafka.logins_file weren't tried, because kafka.broker doesn't answer here.",
     );
   // As in the listener, no login shows Winnow's own certificate.
   const trust = settings.broker.tls && {
@@ -75,15 +75,15 @@ export async function checkLogins(
     for (const [index, [subject, { user }]] of some.entries()) {
       const fault = faults[index];
       if (fault === undefined) accepted += 1;
-      else problems.push(`kafka.logins_file: ${entryLine(subject)} can't log in as ${user}. ${reasonOf(fault)}`);
+      else problems.push(`kafka.logins_file: ${entryLine(subject)} can't authenticate as ${user}. ${reasonOf(fault)}`);
     }
   }
-  notes.push(`The broker accepts ${accepted} of ${table.size} logins in kafka.logins_file.`);
+  notes.push(`The broker accepts ${accepted} of ${table.size} entries in kafka.logins_file.`);
   const hasCertificates = entries.some(([, { sasl }]) => sasl === undefined);
   if (hasCertificates && (await faultOf(destination, undefined, trust)) === undefined)
     warnings.push(
       'The broker also takes connections without a certificate. If it asks for none, every certificate in ' +
-        'kafka.logins_file has the rights of User:ANONYMOUS. Set ssl.client.auth=required for that port.',
+        'kafka.logins_file has the permissions of User:ANONYMOUS. Set ssl.client.auth=required for that port.',
     );
 }
 
@@ -101,7 +101,7 @@ function copiedEntryNotes(table: LoginTable): string[] {
     entries.length === 0
       ? []
       : [
-          `In kafka.logins_file, these entries have ${what}, and so its rights: ${someOf(entries)}. If that isn't meant, give each its own.`,
+          `In kafka.logins_file, these entries have ${what}, and so its permissions: ${someOf(entries)}. If that isn't meant, give each its own.`,
         ];
   return [...noteOf("another principal's certificate", certificates), ...noteOf("another entry's user", users)];
 }

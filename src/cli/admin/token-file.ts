@@ -51,7 +51,7 @@ export function unauthenticatedText({ address, token, tokenFile }: TokenArgument
   const file = LoginFile.of(address);
   if (token || tokenFile) {
     const given = token ? '--token (WINNOW_TOKEN)' : '--token-file (WINNOW_TOKEN_FILE)';
-    return file?.exists ? `${message} To use your stored login, leave out ${given}.` : message;
+    return file?.exists ? `${message} To use your stored tokens, leave out ${given}.` : message;
   }
   if (file?.exists) return `${message} Sign in again: ${file.command}`;
   const signOn = file === undefined ? '' : ` With single sign-on, run: ${file.command}`;

@@ -22,11 +22,13 @@ export function grantLines(access: ViewAccess): string[] {
   const commands = commandsToShow(access);
   const about = admitsReader(commands)
     ? [
-        "To let a user read it, replace the words in capitals and run these, with an administrator's login in",
-        "--command-config FILE. Those without READER are for Winnow's login. Name a group that only this user has:",
+        "To let a user read it, replace the words in capitals and run these, with an administrator's credentials in",
+        "--command-config FILE. Those without READER are for Winnow's principal. Name a group that only this user has:",
         'on a cluster that is open by default, its first ACL locks out all others.',
       ]
-    : ["To give Winnow's login its ACL on the view, run this, with an administrator's login in --command-config FILE."];
+    : [
+        "To give Winnow's principal its ACL on the view, run this, with an administrator's credentials in --command-config FILE.",
+      ];
   return [...about, ...commands.map((command) => `  ${shown(command)}`)];
 }
 

@@ -53,7 +53,7 @@ function stateText(view: ViewObject & Partial<ViewStatus>, findings: readonly Fi
     view.stuck && 'stuck',
     view.waiting?.length && 'waits',
     view.mostly_left_out && 'leaves out nearly all records',
-    findings.some(({ reason }) => UNJUDGED.includes(reason)) && "can't judge some recent records",
+    findings.some(({ reason }) => UNJUDGED.includes(reason)) && "can't evaluate some recent records",
     view.groups?.some(({ fell_to_zero }) => fell_to_zero) && 'a group fell to 0',
     view.groups?.some(({ may_miss }) => may_miss) && 'a group may miss matches',
     ...new Set(view.problems?.map(({ code }) => code)),
@@ -79,7 +79,7 @@ export function definitionLines(
   return memberLines([
     ['view', name],
     ['topic', topic],
-    ['private', view.private && `yes: consumers need ${readRight} on ${name}, and no right on ${topic}`],
+    ['private', view.private && `yes: consumers need ${readRight} on ${name}, and no ACL on ${topic}`],
     ['filter', revision?.filter_text],
     ['faults of', faults_of && `${faults_of}: as they are stored, with nothing hidden`],
     ...Object.entries(listsIn(revision?.beside)).map(([option, value]): PrintedMember => [option, String(value)]),
@@ -159,11 +159,11 @@ function fetchingMembers({ topic, fetching, private: isPrivate }: ViewStatus): P
   if (fetching === undefined) return [];
   const { mode, detail, bytes_fetched: fetched, bytes_spared: spared } = fetching;
   const how = {
-    once: `once for all ${isPrivate ? 'private ' : ''}views of ${topic}, with Winnow's login${detail === undefined ? '' : `. ${detail}`}`,
+    once: `once for all ${isPrivate ? 'private ' : ''}views of ${topic}, with Winnow's principal${detail === undefined ? '' : `. ${detail}`}`,
     off: "through each consumer's own connection, because kafka.fetch_once is off",
     fallback: `through each consumer's own connection. ${detail}`,
   };
-  const bytes = `sent ${fetched} bytes of ${topic} to this replica's login, and was spared ${spared}`;
+  const bytes = `sent ${fetched} bytes of ${topic} to this replica's principal, and saved ${spared}`;
   return [
     ['fetched', how[mode]],
     ['broker', fetched ? bytes : undefined],
@@ -177,7 +177,7 @@ function rewriteAdvice({ name, revision }: ViewStatus, skip: string): string[] {
   const paths = [...(listsIn(revision?.beside).hide ?? []), 'PATH'].join(',');
   const hide = revision ? ` If no consumer needs it: ${change(`--hide ${shellWord(paths)}`)}` : '';
   return [
-    `If the record is wrong, mend its producer. ${skip}`,
+    `If the record is wrong, fix its producer. ${skip}`,
     `To leave out all such records: ${change('--fault-policy drop')}`,
     `To still see them: ${faults}`,
     `Hiding the field PATH takes it from all records, so nobody can join on it.${hide}`,

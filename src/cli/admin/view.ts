@@ -106,7 +106,7 @@ export function register(program: Command): void {
   viewChoiceOptions(
     command('create', 'create a view, and an empty topic of its name on the broker', create)
       .option('--topic <name>', 'the topic whose records the view filters; required without --faults-of')
-      .option('--private', 'let consumers read it with an ACL on the view alone, and no right on that topic'),
+      .option('--private', 'let consumers read it with an ACL on the view alone, and no ACL on that topic'),
   );
   viewChoiceOptions(command('change', "replace a view's filter, or only some of its options", change))
     .addOption(resetOption())
@@ -184,7 +184,7 @@ async function baseOfFaults({ winnow, options }: ViewCall, { faults_of }: ViewFa
 function whereToRead(status: ViewObject & Partial<ViewStatus>): string {
   const { name, address } = status;
   if (!isServed(status)) return `The view ${name} exists, but delivers nothing now.`;
-  const how = status.private ? 'each with its own login.' : `for example: kcat -C -b ${address} -t ${name}`;
+  const how = status.private ? 'each with its own credentials.' : `for example: kcat -C -b ${address} -t ${name}`;
   return `Consumers read the topic ${name} ${address ? `at ${address}, ${how}` : 'from the Kafka listener.'}`;
 }
 

@@ -5,9 +5,10 @@ import { aclMembers, grantLines } from '../admin/view-access.js';
 import type { ApplyStep } from './entry.js';
 
 const NO_PREFIX =
-  'Give each tenant its own login and group, and no ACL by prefix: orders-acme would also open orders-acme-east.';
+  'Give each tenant its own principal and group, and no ACL by prefix: orders-acme would also open orders-acme-east.';
 
-const SHARED_ACLS = "Those with * also apply to other topics, and Winnow's login may need them for its other views.";
+const SHARED_ACLS =
+  "Those with * also apply to other topics, and Winnow's principal may need them for its other views.";
 
 /** Returns the commands that let each new tenant read its private view. */
 export async function grantsOfNewTenants({ winnow }: ServiceAccess, steps: readonly ApplyStep[]): Promise<string[]> {

@@ -119,7 +119,7 @@ function refuseUnknownKey(section: ApplyEntry['section'], [name]: string[], tabl
 
 function refuseWiden(): never {
   const detail =
-    "widen can't stand in the file, where it would also let every later change show more. Remove it, and give " +
+    "widen can't be in the file, where it would also let every later change show more. Remove it, and give " +
     '--widen to the one run that needs it.';
   refuse('invalid_request', detail);
 }

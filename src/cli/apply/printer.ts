@@ -25,7 +25,7 @@ const WORD = /\[views\.|[\w.-]*[\w-]/g;
 
 /** The service advises another filter, but the tenant's test isn't written in the file. */
 const CORRECT_THE_TABLE =
-  'In this table, correct tenant_field or tenants instead of the filter. There, "7" is text and 7 is a number.';
+  'In this table, correct tenant_field or tenants instead of the filter. There, "7" is a string and 7 is a number.';
 
 /** Call it before each of the `total` entries of a stage. */
 export function printProgress(

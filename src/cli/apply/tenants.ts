@@ -77,7 +77,7 @@ function checkShared(table: EntryTable): void {
   if (saved !== undefined)
     refuse('invalid_request', "A saved filter lacks the tenant's condition. Give its text in filter instead.");
   if (faults_of !== undefined)
-    refuse('invalid_request', 'A view of faults has broken records of any tenant. Give it a table without tenants.');
+    refuse('invalid_request', 'A view of faults has malformed records of any tenant. Give it a table without tenants.');
   if (dialect !== EXPRESSIONS.name)
     refuse(
       'invalid_request',
@@ -91,7 +91,10 @@ function checkShared(table: EntryTable): void {
     );
   for (const [key, value] of Object.entries(others)) {
     if (key.endsWith('_policy') && value === 'pass')
-      refuse('invalid_request', `${key} = "pass" would give every tenant the records that can't be judged. Remove it.`);
+      refuse(
+        'invalid_request',
+        `${key} = "pass" would give every tenant the records that can't be evaluated. Remove it.`,
+      );
     if (String(value).includes(PLACEHOLDER))
       refuse('invalid_request', `${key} can't have ${PLACEHOLDER}. Only the name, description and hash_context can.`);
   }

@@ -40,7 +40,7 @@ const LIST_HINT =
 
 const HELP = `
 Each path and value is CEL, so PATH == VALUE is a filter. A count with ≥ may be too low.
-For a text that ends in …, write PATH.startsWith(VALUE).
+For a string that ends in …, write PATH.startsWith(VALUE).
 ${LIST_HINT}
 
 Examples:

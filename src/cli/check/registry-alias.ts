@@ -6,7 +6,7 @@ export function aliasLines(registryUrl: string, view: string, base: string): str
   const body = shellWord(JSON.stringify({ alias: `${base}-value` }));
   const url = shellWord(`${registryUrl}/config/${view}-value`);
   return [
-    `Connect's converters and ksqlDB look for the subject ${view}-value. If they read this view, make it an alias, with the registry's login if it has one:`,
+    `Connect's converters and ksqlDB look for the subject ${view}-value. If they read this view, make it an alias, with the registry's credentials if it has any:`,
     `  curl -X PUT -H 'content-type: application/vnd.schemaregistry.v1+json' -d ${body} ${url}`,
   ];
 }

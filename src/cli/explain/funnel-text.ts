@@ -18,7 +18,7 @@ const COLUMNS = [
   ['no_match', 'no match'],
   ['unknown', 'unknown'],
   ['mismatch', 'mismatch'],
-  ['unjudged', 'unjudged'],
+  ['unjudged', 'not evaluated'],
   ['not_reached', 'not reached'],
   ['rejected', 'rejected'],
 ] as const;
@@ -46,7 +46,7 @@ export function funnelLines({ root, unjudged }: PreviewReply['funnel'], examined
   return [
     ...table,
     ...unjudged.map(({ reason, records, ...examples }) => {
-      return `  not judged: ${reason} ${figure(records)}, at offsets ${examplesText(examples, records)}`;
+      return `  not evaluated: ${reason} ${figure(records)}, at offsets ${examplesText(examples, records)}`;
     }),
     ...(hasRejected ? ['', mostLine(most.node, examined)] : []),
   ];

@@ -154,7 +154,7 @@ export async function* avroChunks(source: ByteChunks, baseOffset: number, isSeal
       isBetweenBlocks = true;
       const [datums, packed] = [yield* long(), yield* sized()];
       if (!sync.equals(yield* take(SYNC_BYTES))) refuseDamage('a sync marker is wrong');
-      const bytes = unpack(packed) ?? refuseDamage("a block doesn't unpack, or not to under 64 MiB");
+      const bytes = unpack(packed) ?? refuseDamage("a block doesn't decompress, or not to under 64 MiB");
       const ends = datumEnds(schema.root, bytes, datums) ?? refuseDamage("a block doesn't fit the schema");
       let start = 0;
       for (const end of ends) {

@@ -147,7 +147,7 @@ function fileAddress(argument: string, options: ClusterArguments): Address | und
   if (server === undefined || (typed !== undefined && 'fault' in typed) || path.includes(':') || argument === '')
     return refuse(
       'invalid_request',
-      'With --command-config, an input is TOPIC, TOPIC/PARTITION or kafka://HOST:PORT/TOPIC. The login comes from the file.',
+      'With --command-config, an input is TOPIC, TOPIC/PARTITION or kafka://HOST:PORT/TOPIC. The credentials come from the file.',
     );
   const given = new URLSearchParams(query);
   if (typed !== undefined) given.set('bootstrap', typed.addresses.map(addressText).join());

@@ -13,7 +13,7 @@ import { type EachPath, type EachStep, eachText } from './each-path.js';
 const [KEYS_MAX, KEY_LENGTH_MAX] = [1_000, 256];
 
 /** By a value's first character. */
-const KINDS: Readonly<Record<string, string>> = { '[': 'a list', '{': 'an object', '"': 'a text', n: 'null' };
+const KINDS: Readonly<Record<string, string>> = { '[': 'a list', '{': 'an object', '"': 'a string', n: 'null' };
 
 /** An open list or object on the path. */
 interface Holder {

@@ -212,7 +212,7 @@ export class ValueSplitter {
   /** A sequence hands on the broken record up to the wrong byte, so that it is reported and counted like a bad line. */
   private fail(byte: number, expected: string): void {
     if (this.form !== 'sequence') {
-      this.failure = `The JSON is broken in line ${this.line}: expected ${expected}. The rest was not read.`;
+      this.failure = `The JSON is malformed in line ${this.line}: expected ${expected}. The rest was not read.`;
       return;
     }
     this.write(byte === LINE_FEED ? SEPARATOR : byte, true);

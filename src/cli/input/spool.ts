@@ -56,6 +56,6 @@ export function checkRoom(length: number, freeBytes: number): void {
   refuse(
     'too_large',
     `This log needs a temporary file of over ${Math.floor(bytesMax / MIB)} MiB, which is ${limit}. ` +
-      'Save it as an unpacked file, and name that file instead.',
+      'Save it as an uncompressed file, and name that file instead.',
   );
 }

@@ -60,7 +60,7 @@ export class LoginFile {
   read(): Login {
     const login = this.#parse();
     if (login !== undefined) return login;
-    const why = this.exists ? `The login in ${this.path} can't be read.` : 'You have signed out.';
+    const why = this.exists ? `The tokens in ${this.path} can't be read.` : 'You have signed out.';
     throw new WinnowError('unauthenticated', why);
   }
 
@@ -96,7 +96,7 @@ export class LoginFile {
       return await change().finally(() => rmSync(lock, { force: true }));
     } catch (thrown) {
       if (thrown instanceof WinnowError) throw thrown;
-      throw new WinnowError('unavailable', `The login in ${dirname(lock)} can't be changed: ${troubleText(thrown)}.`);
+      throw new WinnowError('unavailable', `The tokens in ${dirname(lock)} can't be changed: ${troubleText(thrown)}.`);
     }
   }
 }

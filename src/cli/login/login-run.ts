@@ -50,9 +50,11 @@ export function runLogin(address: string, options: LoginArguments): Promise<void
     out(`Signed in to ${file.address} as ${name}.`);
     if (notice !== undefined) say(notice);
     if (login.refresh === undefined)
-      say(`The provider gave no refresh token, so the login ends with this token. Allow the client ${OFFLINE} there.`);
+      say(
+        `The provider gave no refresh token, so the session ends with this token. Allow the client ${OFFLINE} there.`,
+      );
     for (const variable of ['WINNOW_TOKEN', 'WINNOW_TOKEN_FILE'])
-      if (process.env[variable]) say(`${variable} is set. Unset it, or commands use it in place of this login.`);
+      if (process.env[variable]) say(`${variable} is set. Unset it, or commands use it in place of this session.`);
     if (LoginFile.of(process.env['WINNOW_ADDRESS'] ?? '')?.address !== file.address)
       say(`Give commands --address ${shellWord(file.address)}, or set WINNOW_ADDRESS to that.`);
   });
@@ -67,7 +69,10 @@ export function runLogout(address: string): Promise<void> {
         .finally(() => file.remove()),
     );
     if (trouble !== undefined)
-      refuse('unavailable', `The login is removed here, but not revoked. ${trouble} End the session at the provider.`);
+      refuse(
+        'unavailable',
+        `The tokens are removed here, but not revoked. ${trouble} End the session at the provider.`,
+      );
     out(`Signed out of ${file.address}.`);
   });
 }
@@ -78,7 +83,7 @@ async function withLoginFile(name: string, address: string, work: (file: LoginFi
     if (file === undefined)
       refuse(
         'invalid_request',
-        'Give the service as https://HOST, without a password. A login goes over http:// only to loopback.',
+        'Give the service as https://HOST, without a password. Tokens go over http:// only to loopback.',
       );
     await work(file).catch((thrown) => {
       if (thrown instanceof WinnowError) refuse('unavailable', thrown.message);

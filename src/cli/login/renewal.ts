@@ -15,7 +15,7 @@ export async function renewedToken(file: LoginFile): Promise<string> {
   } catch (thrown) {
     const { bearer, endsAtMs } = file.read();
     if (WALL_CLOCK.unixMs() < endsAtMs) return bearer;
-    if (thrown instanceof WinnowError) thrown.message = `Your login has expired. ${thrown.message}`;
+    if (thrown instanceof WinnowError) thrown.message = `Your session has expired. ${thrown.message}`;
     throw thrown;
   }
 }

@@ -45,7 +45,7 @@ export const WHY_NO_MATCH: Tool<typeof WHY_INPUT> = {
     const reply = await winnow.filters.preview(filter, { ...place, max_records: 0 });
     const { funnel, hints = [], warnings = [] } = reply;
     const gaps = funnel.unjudged.map(
-      ({ reason, records }) => `Records that the filter couldn't judge: ${records} (${reason}).`,
+      ({ reason, records }) => `Records that the filter couldn't evaluate: ${records} (${reason}).`,
     );
     return sampleFindings(reply, conditionsOf(funnel.root, 0), gaps, [...hints, ...warnings.map(({ hint }) => hint)]);
   },

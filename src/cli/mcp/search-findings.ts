@@ -26,8 +26,8 @@ const NOT_UTF8 =
   'Such lines, perhaps in Windows-1252, are in:';
 const CUT = 'Some values are too long for this list, and `cut` has their start. The tool record has all of them.';
 const NO_MATCH =
-  'Nothing matched. A misspelt field, or a text compared with a number, looks the same. If the filter names a field, ' +
-  'ask the tool why_no_match before you answer.';
+  'Nothing matched. A misspelt field, or a string compared with a number, looks the same. If the filter names a ' +
+  'field, ask the tool why_no_match before you answer.';
 
 export interface AskedSearch extends Pick<Session, 'clientFor'> {
   readonly options: SearchOptions;
@@ -136,7 +136,7 @@ function doubtsOf(summary: SearchSummary): string[] {
     hasMore(summary) && early,
     isHeldBack(summary) && 'An open transaction hides the newest records. Search again when it has ended.',
     totals.deleted > 0 && `Offsets that were deleted before they could be read: ${totals.deleted}.`,
-    unjudged > 0 && `Records that the filter couldn't judge, and that may be what you look for: ${unjudged}.`,
+    unjudged > 0 && `Records that the filter couldn't evaluate, and that may be what you look for: ${unjudged}.`,
     keyless > 0 && `Records that have no key, and that latest leaves out: ${keyless}.`,
     counts_approximate === true && 'There are too many values. Rare ones are missing, and a count may be too low.',
     counts_undecoded > 0 && `Matches that don't decode, and are counted without their values: ${counts_undecoded}.`,

@@ -28,12 +28,12 @@ tell the user of its notes. Totals and counts include the earlier replies of the
 and the tool record has all of it. If nothing matches, ask the tool why_no_match.`;
 
 const FILTER = `An expression in CEL. The fields of the payload are its variables. Examples:
-search('cust-42') finds a text anywhere in the payload, key or headers, and search('timeout', 'i') ignores case
+search('cust-42') finds a string anywhere in the payload, key or headers, and search('timeout', 'i') ignores case
 customer.id == 42 && status in ['paid', 'sent']
 message.contains('refused') || message.matches('^E[0-9]+')
 items.exists(item, item.qty > 10)
 record.key == 'A1' && headers['trace-id'] == 'abc'
-A text never equals a number. An id may be either, and search() finds both.
+A string never equals a number. An id may be either, and search() finds both.
 A record without the field fails even a test with !=, so use !has(field) for it.`;
 
 const INPUT = z.object({

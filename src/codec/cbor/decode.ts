@@ -173,7 +173,7 @@ class Reader {
     this.#heap.addValues();
     const head = this.#head();
     if (head >> 5 === TEXT) return this.#text(head & 31);
-    if (head >> 5 > NEGATIVE) throw malformed('a key that is neither text nor an integer');
+    if (head >> 5 > NEGATIVE) throw malformed('a key that is neither a string nor an integer');
     this.#allow('an integer key');
     return String(this.#integer(head));
   }

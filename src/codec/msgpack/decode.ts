@@ -19,7 +19,7 @@ const NOT_READABLE = new Error('not readable as MessagePack');
 
 const MISTAKES: Readonly<Record<Mistake, string>> = {
   cut_off: 'the payload ends inside this value',
-  not_utf8: 'a text or key that is not UTF-8',
+  not_utf8: 'a string or key that is not UTF-8',
   unused_byte: 'no value starts with c1',
 };
 
@@ -103,7 +103,7 @@ class PayloadReader extends MsgpackReader {
     const head = this.head();
     if (head.is === 'text' || head.is === 'bytes') return this.text(head.length);
     if (head.is === 'scalar' && typeof head.value === 'bigint') return String(head.value);
-    return this.fail('a key that is neither text nor an integer');
+    return this.fail('a key that is neither a string nor an integer');
   }
 
   private extensionValue(type: number, data: Uint8Array): Value {

@@ -69,11 +69,7 @@ function clusterOf(entries: Entries, options: URLSearchParams, folder: string): 
   const protocol = protocolOf(entries);
   const tls = protocol.endsWith('SSL') ? tlsOf(entries, 'ssl') : void entries.ignore(/^(enable\.)?ssl\./);
   if (tls)
-    entries.choice(
-      ['enable.ssl.certificate.verification'],
-      ['true'],
-      ", and name the brokers' authority in ssl.ca.location",
-    );
+    entries.choice(['enable.ssl.certificate.verification'], ['true'], ", and name the brokers' CA in ssl.ca.location");
   let sasl: UrlLogin = { options: {} };
   if (protocol.startsWith('SASL')) sasl = saslOf(entries);
   else entries.ignore(/^sasl\./);

@@ -12,7 +12,10 @@ const ADVICE: readonly (readonly [RegExp, string])[] = [
   [/cipher|curves|sigalgs|named\.groups/, "Remove it to use Node's defaults for TLS 1.2 and 1.3"],
   [/^aws/, "Remove it, and set AWS_PROFILE to a profile in AWS's config file, with role_arn if you need a role"],
   [/^oauth\.(access\.token|client\.assertion)$/, 'Put it in a file, and name that with .location after this key'],
-  [/refresh\.token|password\.grant|assertion|unsecure/, 'Log in with a client id and secret, or with a token file'],
+  [
+    /refresh\.token|password\.grant|assertion|unsecure/,
+    'Authenticate with a client id and secret, or with a token file',
+  ],
   [/^apicurio\./, 'Remove it, and name the registry in [registries] or with --schema-registry'],
   [/(basic|bearer)\.auth\./, 'It needs schema.registry.url, and a credentials.source that uses it'],
 ];

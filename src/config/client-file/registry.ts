@@ -30,7 +30,7 @@ function basicLogin(entries: Entries, sasl: UrlLogin): UrlLogin | undefined {
   const source = entries.choice(sourceKeys, ['URL', 'USER_INFO', 'SASL_INHERIT']);
   if (source === 'SASL_INHERIT') {
     if (sasl.user === undefined || sasl.options['sasl'] === 'oauthbearer')
-      refuseKey(sourceKeys[0]!, 'is SASL_INHERIT, which needs a login with PLAIN or SCRAM');
+      refuseKey(sourceKeys[0]!, 'is SASL_INHERIT, which needs authentication with PLAIN or SCRAM');
     return { ...sasl, options: {} };
   }
   // The clients that build on librdkafka need no source.

@@ -74,7 +74,10 @@ function loginOf(mechanism: string, entries: Entries, jaas: Entries): UrlLogin {
     return handler === IAM_HANDLER ? iamLogin(entries, jaas) : tokenLogin(entries, jaas);
   }
   if (jaas.text('tokenauth')?.toLowerCase() === 'true')
-    refuseKey('tokenauth', "in sasl.jaas.config asks for a delegation token, which Winnow can't use. Log in as a user");
+    refuseKey(
+      'tokenauth',
+      "in sasl.jaas.config asks for a delegation token, which Winnow can't use. Authenticate as a user",
+    );
   const user = either(jaas.text('username'), entries.text('sasl.username'));
   const password = either(jaas.text('password'), entries.text('sasl.password'));
   if (user === undefined || password === undefined)

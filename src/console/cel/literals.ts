@@ -28,7 +28,7 @@ function call(name: string, pattern: RegExp): Pick<Kind, 'write' | 'read'> {
 export const TEXT: Kind = {
   name: 'text',
   types: ['string', 'enum'],
-  hint: 'a text',
+  hint: 'a string',
   // An input can't hold a line break.
   write: (typed) => (typed === '' || /[\n\r]/.test(typed) ? undefined : JSON.stringify(typed)),
   read(literal) {
@@ -66,7 +66,7 @@ export const TIME: Kind = {
   ...call('timestamp', RFC_3339),
 };
 /** JSON has no times, so the field is converted. */
-export const TIME_IN_TEXT: Kind = { ...TIME, name: 'time in a text', types: [] };
+export const TIME_IN_TEXT: Kind = { ...TIME, name: 'time in a string', types: [] };
 export const DURATION: Kind = {
   name: 'duration',
   types: ['duration'],

@@ -104,7 +104,7 @@ export function ChangeFilterDialog({
       <Notes texts={notes} />
       <p>
         The new filter applies from each consumer's position on. Nothing is read again.
-        {isPrivate && ` They get all its matches, even without a right on ${present.topic}.`}
+        {isPrivate && ` They get all its matches, even without an ACL on ${present.topic}.`}
         {target.kind === 'group' && ' TypeScript consumers without autoRejoin stop until they rejoin or restart.'}
       </p>
     </ReviewDialog>

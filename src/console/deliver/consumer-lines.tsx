@@ -16,13 +16,13 @@ type Choice = readonly [name: string, lines: string, note: string, more?: string
 const ONLY_WINNOW = "List only this address: a consumer that reaches the broker doesn't get the filter.";
 const EMPTY_AT_BROKER = "List only this address: on the broker, the view's topic is empty.";
 const ONLY_NOW = 'This address works only while `winnow ui` runs. Its terminal says how to serve for good.';
-const TLS = ' A private certificate authority, a client certificate or SASL needs its usual settings too.';
-const TLS_WITH_SASL = ' A private certificate authority or a client certificate needs its usual settings too.';
-const CERTIFICATE = " Add the consumer's certificate and key, which the listener requires, and any private authority.";
-const SASL = " Fill in the consumer's own Kafka login.";
+const TLS = ' A private CA, a client certificate or SASL needs its usual settings too.';
+const TLS_WITH_SASL = ' A private CA or a client certificate needs its usual settings too.';
+const CERTIFICATE = " Add the consumer's certificate and key, which the listener requires, and any private CA.";
+const SASL = " Fill in the consumer's own Kafka credentials.";
 const MECHANISM = " Change the mechanism if the consumer's differs from Winnow's.";
-const FOR_JAVA = " The login's settings are Java's. Clients built on librdkafka take those of kcat.";
-const IAM = ' The consumer logs in with its own AWS keys.';
+const FOR_JAVA = " The authentication settings are Java's. Clients built on librdkafka take those of kcat.";
+const IAM = ' The consumer authenticates with its own AWS keys.';
 const IAM_FOR_JAVA = " These settings are Java's. Other languages use AWS's signer for MSK. kcat can't sign.";
 
 /** The kcat of Debian 12 has neither. */
@@ -82,7 +82,7 @@ export function ConsumerLines({ target, place, isPrivate }: ConsumerLinesProps):
       )}
       <Snippet text={shown[1]} />
       <p class="muted">{shown[2]}</p>
-      {shown[3] && <Fold title="Other clients and logins">{shown[3]}</Fold>}
+      {shown[3] && <Fold title="Other clients and authentication methods">{shown[3]}</Fold>}
       <Notes texts={[me.info.name === UI_KEY_NAME && ONLY_NOW]} />
     </section>
   );

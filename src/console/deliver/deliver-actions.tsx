@@ -303,7 +303,7 @@ function DeliverDialog({
             {whyNotPrivate(session, place)}
           </p>
         )}
-        {choice && <p>A hash hides a text, but equal texts stay equal, so consumers can count and join by it.</p>}
+        {choice && <p>A hash hides a string, but equal strings stay equal, so consumers can count and join by it.</p>}
       </Outlook>
     </Dialog>
   );

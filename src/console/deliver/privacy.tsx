@@ -15,7 +15,7 @@ import { TextChange } from './revisions.js';
 export function whyNotPrivate({ me }: Session, { topic }: ShownPlace): string | undefined {
   const { sasl, has_logins_file, has_private_bases } = me.info.kafka ?? {};
   if (has_private_bases) return undefined;
-  const login = sasl || has_logins_file ? '' : ', and a SASL login in kafka.broker';
+  const login = sasl || has_logins_file ? '' : ', and SASL credentials in kafka.broker';
   return `For a private view, start Winnow with ${topic} in kafka.private_bases${login}.`;
 }
 
@@ -42,7 +42,7 @@ export function PrivacyChoice({ place, isPrivate, onChoose }: ChoiceProps): VNod
       </label>{' '}
       <span id={aboutId} class="muted aside">
         {isPrivate
-          ? `Consumers need a right on the view, and none on ${place.topic}.`
+          ? `Consumers need an ACL on the view, and none on ${place.topic}.`
           : `${isOffered ? 'Without it, consumers' : 'Not set up here. Consumers'} need Read on ${place.topic}, and can read all of it.`}
       </span>
     </p>
@@ -88,7 +88,7 @@ export function MakeAgainDialog(props: MakeAgainProps): VNode {
         texts={[
           isPrivate &&
             !wasPrivate &&
-            `That view wasn't private, and this one is. Every user with Read on ${name} gets its records, even without a right on ${place.topic}.`,
+            `That view wasn't private, and this one is. Every user with Read on ${name} gets its records, even without an ACL on ${place.topic}.`,
         ]}
       />
     </Dialog>

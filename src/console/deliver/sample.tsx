@@ -22,7 +22,7 @@ const POLICY_CHOICES = Object.entries({
   pass: 'Deliver it',
 });
 const ONLY_CANDIDATES =
-  "A broken record counts only if it may match. If its bytes show that it can't, it is rejected unparsed.";
+  "A malformed record counts only if it may match. If its bytes show that it can't, it is rejected unparsed.";
 const FATES = { stop: 'would stop a partition', drop: 'would be left out', pass: 'would be delivered' };
 
 export function rangeOf({ me }: Session, place: ShownPlace | undefined): ReturnType<typeof membersOf> {
@@ -94,14 +94,14 @@ export function Outlook({ filter, isView, isPrivate, preview, told, onPolicy, ch
       {preview && !value && !error && <p class="loading">Trying the filter on the newest records…</p>}
       {policy && onPolicy && (
         <label class="row">
-          If the filter can't judge a record
+          If the filter can't evaluate a record
           <Select value={policy} choices={choices} onChoose={onPolicy} />
         </label>
       )}
       <Fold title="Details">
         {children}
         <p>
-          A filter can't judge a record that it can't read, such as broken JSON.{' '}
+          A filter can't evaluate a record that it can't read, such as malformed JSON.{' '}
           {policy && !parsesAll && ONLY_CANDIDATES}
         </p>
       </Fold>
@@ -127,7 +127,7 @@ function Delivered({ preview, policy, parsesAll, told }: DeliveredProps): VNode 
   ].filter(Boolean);
   const untold = [...warnings.map(({ hint }) => hint), ...hints].filter((hint) => !told.includes(hint));
   const why = reasons && ` (${reasons})`;
-  const unjudged = fates.length > 0 && `The filter can't judge some sampled records${why}: ${fates.join(', and ')}.`;
+  const unjudged = fates.length > 0 && `The filter can't evaluate some sampled records${why}: ${fates.join(', and ')}.`;
   return (
     <>
       {examined === 0 ? (

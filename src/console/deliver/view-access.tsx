@@ -24,7 +24,7 @@ interface AccessProps {
 export function Access({ view, told = [], isNew = false }: AccessProps): VNode {
   const { name, topic, access } = view;
   const readRight = access?.policies === undefined ? 'Read' : 'kafka-cluster:ReadData';
-  const about = `Consumers need ${readRight} on ${name}, and no right on ${topic}.`;
+  const about = `Consumers need ${readRight} on ${name}, and no ACL on ${topic}.`;
   if (view.problems.some(({ code }) => code === 'no_authorizer')) return <p>Every user, until the broker has ACLs.</p>;
   if (access === undefined) return <p>{`${about} The ACLs are ${UNAVAILABLE}. You lack filter:read.`}</p>;
   const { acls = [], warnings, notes = [], commands, policies } = access;
@@ -65,12 +65,12 @@ function Commands({ commands }: { commands: readonly string[] }): VNode {
       <p class="muted">
         {admitsReader(commands)
           ? 'To let a user read it, replace the words in capitals and run these:'
-          : "To give Winnow's login its ACL, run this:"}
+          : "To give Winnow's principal its ACL, run this:"}
       </p>
       <KafkaCommands commands={commands} />
       <Fold title="What the commands do">
         <p>
-          Those without READER are for Winnow's login, so that the view always has an ACL and the group's lag stays
+          Those without READER are for Winnow's principal, so that the view always has an ACL and the group's lag stays
           visible. On a cluster that is open by default, name a group that only this user has.
         </p>
       </Fold>

@@ -13,7 +13,7 @@ interface ExpressionProps {
   readonly root: ShownExplainNode | ShownFunnelNode;
 }
 
-const TRUTHS = { match: '✓ match', no_match: '✕ no match', unknown: '? unknown', none: '– not judged' };
+const TRUTHS = { match: '✓ match', no_match: '✕ no match', unknown: '? unknown', none: '– not evaluated' };
 
 export function Expression({ filter, root }: ExpressionProps): VNode {
   const bytes = new TextEncoder().encode(textOf(filter));
@@ -59,7 +59,7 @@ function Counts({ node, isWorst }: { node: ShownFunnelNode; isWorst: boolean }):
   const others = [
     [node.unknown - node.mismatch, 'unknown'],
     [node.mismatch, 'of the wrong type'],
-    [node.unjudged, 'not judged'],
+    [node.unjudged, 'not evaluated'],
   ] as const;
   const notes = others.filter(([count]) => count > 0).map(([count, what]) => ` · ${countText(count)} ${what}`);
   const share = (count: number): string => `${(100 * count) / (reached + node.not_reached)}%`;

@@ -117,7 +117,7 @@ function Findings(props: FilterReportProps & { preview: Preview }): VNode {
       )}
       {funnel.unjudged.map((group) => (
         <p>
-          The filter can't judge {counted(group.records, 'record')} (<code>{group.reason}</code>)
+          The filter can't evaluate {counted(group.records, 'record')} (<code>{group.reason}</code>)
           <Examples {...props} of={group} />
         </p>
       ))}

@@ -49,7 +49,7 @@ export function Tiles({ status }: { status: GroupOrViewStatus }): VNode {
         )}
         {isView(status) && status.fetching && <SparedTile view={status} fetching={status.fetching} />}
         <Tile title="Left out" figure={countText(leftOutOf(status))}>
-          {reasonsText(status.left_out ?? {}) || "Records that the filter couldn't judge"}
+          {reasonsText(status.left_out ?? {}) || "Records that the filter couldn't evaluate"}
         </Tile>
       </div>
       <AboutFigures status={status} isInKafka={isInKafka} />
@@ -63,21 +63,21 @@ function AboutFigures({ status, isInKafka }: { status: GroupOrViewStatus; isInKa
   return (
     <Fold title="About these figures">
       <p>
-        All but the lag count since this Winnow server started, and a new filter starts "Left out" anew. A record counts
-        each time that a consumer fetches it.
+        All but the lag count since this Winnow server started, and a new filter resets "Left out". A record counts each
+        time that a consumer fetches it.
       </p>
       {isInKafka && <p>Some clients, such as kcat, commit only up to their last match, so some lag stays.</p>}
       {fetching && fetching.mode !== 'off' && (
         <p>
           {fetching.bytes_fetched === undefined
             ? `You may not see the bytes of ${status.topic}.`
-            : `Winnow's login has fetched ${bytesText(fetching.bytes_fetched)} of ${status.topic}.`}
+            : `Winnow's principal has fetched ${bytesText(fetching.bytes_fetched)} of ${status.topic}.`}
         </p>
       )}
       {unvalidated !== undefined && (
         <p>
           {countText(unvalidated)} of {counted(examined, 'record')} couldn't match, and were rejected unparsed. "Left
-          out" lacks the broken ones among them.
+          out" lacks the malformed ones among them.
         </p>
       )}
     </Fold>
@@ -87,7 +87,7 @@ function AboutFigures({ status, isInKafka }: { status: GroupOrViewStatus; isInKa
 function SparedTile({ view, fetching }: { view: ViewStatus; fetching: ViewFetching }): VNode {
   const { mode, bytes_spared: spared } = fetching;
   return (
-    <Tile title="Broker spared" figure={bytesText(mode === 'off' ? 0 : spared)}>
+    <Tile title="Broker traffic saved" figure={bytesText(mode === 'off' ? 0 : spared)}>
       {mode === 'once'
         ? `Winnow fetches ${view.topic} once for all its ${view.private ? 'private ' : ''}views.`
         : `Each consumer fetches ${view.topic} for itself${mode === 'off' ? ', because kafka.fetch_once is off' : ''}.`}

@@ -29,9 +29,9 @@ export function KafkaCommands({ commands }: { commands: readonly string[] }): VN
       {commands.map((command) => (
         <Snippet text={command} />
       ))}
-      <Fold title="If the broker needs a login">
+      <Fold title="If the broker needs authentication">
         <p>
-          Put an administrator's login into a file, and add <code>--command-config FILE</code>.
+          Put an administrator's credentials into a file, and add <code>--command-config FILE</code>.
         </p>
       </Fold>
     </>

@@ -36,7 +36,7 @@ export async function conditionsFor(
     for (const candidate of candidatesOf(field, value, hasSchema)) {
       const is = escaped(candidate.filter);
       const { found, fault } = await reader.read(record, is);
-      if (fault !== undefined) return `A filter can't judge this record (${fault}).`;
+      if (fault !== undefined) return `A filter can't evaluate this record (${fault}).`;
       if (found !== undefined) return { is, isNot: escaped(otherThan(field, candidate)) };
     }
   } catch (thrown) {

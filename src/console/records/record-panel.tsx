@@ -39,7 +39,7 @@ const TOO_LARGE =
 const VERDICTS = {
   selected: 'The filter selects it',
   rejected: 'The filter rejects it',
-  fault: "The filter can't judge it",
+  fault: "The filter can't evaluate it",
 };
 
 export function RecordPanel(props: RecordPanelProps): VNode {

@@ -75,7 +75,7 @@ function GrepLine({ line, isDirect }: { line: string; isDirect: boolean }): VNod
       <Snippet text={line} />
       <p class="muted">
         It prints every match, on a machine that reaches this address. If the address has words in capitals, put your
-        own login and files in their place.
+        own credentials and files in their place.
       </p>
     </>
   );
@@ -94,7 +94,7 @@ function ServiceLine({ line }: { line: string }): VNode {
       ) : (
         <TokenStep />
       )}
-      <p class="muted">It asks this service, with your rights, and prints every match.</p>
+      <p class="muted">It asks this service, with your permissions, and prints every match.</p>
     </>
   );
 }

@@ -76,7 +76,7 @@ export function Gaps({
         )}
         {readings.some(({ unvalidated, broken, leftOut }) => unvalidated > 0 && broken + brokenOf(leftOut) > 0) && (
           <li>
-            More records may be broken, but none of those can match. Winnow doesn't parse most records that can't.
+            More records may be malformed, but none of those can match. Winnow doesn't parse most records that can't.
           </li>
         )}
         {readings.some(({ tornBytes }) => tornBytes > 0) && (

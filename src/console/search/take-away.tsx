@@ -81,7 +81,7 @@ function ExportDialog({ question, columns, onClose }: TakeAwayProps & { onClose:
         {isWhole ? `Saved ${job.file().name}, ${bytesText(job.file().size)}.` : isBusy && bytesText(job.bytes)}
       </p>
       <Notes
-        texts={[unjudged > 0 && `The file lacks ${counted(unjudged, 'record')} that the filter couldn't judge.`]}
+        texts={[unjudged > 0 && `The file lacks ${counted(unjudged, 'record')} that the filter couldn't evaluate.`]}
       />
       <Gaps readings={[reading]} />
       {unreadable > 0 && (

@@ -148,7 +148,7 @@ export const FILTER_OPTIONS = {
     scope: 'view',
     saved: 'unlessDefault',
     heading: 'hiding',
-    about: 'replace these texts by a keyed hash, so that equal ones stay equal',
+    about: 'replace these strings by a keyed hash, so that equal ones stay equal',
     description: 'These paths are replaced by their hash, and count as listed in `keep`. It needs `views.hash_secret`.',
   },
   hash_context: {

@@ -23,7 +23,7 @@ export interface NamedFault {
 export const PREVIEW_HINT = '"winnow preview" shows which one differs.';
 
 /** The usual cause of a `type_mismatch`. A filter that calls a function has a second one. */
-export const OTHER_TYPE_ADVICE = `A field probably has another type than its test needs, such as a number that is stored as text. ${PREVIEW_HINT}`;
+export const OTHER_TYPE_ADVICE = `A field probably has another type than its test needs, such as a number that is stored as a string. ${PREVIEW_HINT}`;
 
 /** A group or a view. Without `names`, its commands have placeholders. */
 export interface Advised {
@@ -40,7 +40,7 @@ export const OVERSIZED_BATCH = 'oversized_batch';
 
 /** What makes a packed value readable. */
 export const UNPACK_ADVICE =
-  "If it is a google.protobuf.Any, the record's schema must declare its type, or import it from a file that is at hand: in a registry, as a reference; in a schema folder, in a descriptor set made with protoc --include_imports and added under a new id or to a new folder. If it is compressed, it must be intact gzip, zlib, zstd, lz4 or snappy, and unpack to a payload within the size limit.";
+  "If it is a google.protobuf.Any, the record's schema must declare its type, or import it from a file that is at hand: in a registry, as a reference; in a schema folder, in a descriptor set made with protoc --include_imports and added under a new id or to a new folder. If it is compressed, it must be intact gzip, zlib, zstd, lz4 or snappy, and decompress to a payload within the size limit.";
 
 const REMEDIES: Readonly<Record<string, string>> = {
   foreign_codec: 'Give the filter the codec that the header agdx.ct names.',
@@ -56,9 +56,9 @@ const REMEDIES: Readonly<Record<string, string>> = {
   too_deep: 'Have the producer nest its values less deeply.',
   unknown_schema:
     "The schema must be in the registry ([registries], or else schemas.registry_url) or, from the service's start, in the schema folder. A payload's schema must also be in schema_refs, if the filter has them. Reading then goes on at this record.",
-  packed: `A value couldn't be unpacked, and may match. ${UNPACK_ADVICE} "winnow grep" with the same expression names each. To deliver such records unjudged, set the foreign policy to pass, except in a view that is private or hides fields.`,
+  packed: `A value couldn't be unpacked, and may match. ${UNPACK_ADVICE} "winnow grep" with the same expression names each. To deliver such records unevaluated, set the foreign policy to pass, except in a view that is private or hides fields.`,
   not_rewritable:
-    "Only texts and bytes can be hashed, and a path can't go on below a value without fields. Mend the producer, or hide that field, which takes it from all records. A compressed payload can't be rewritten at all.",
+    "Only strings and bytes can be hashed, and a path can't go on below a value without fields. Fix the producer, or hide that field, which takes it from all records. A compressed payload can't be rewritten at all.",
   schema_pending: 'Reading goes on by itself when the schema registry answers.',
   oversized_batch:
     "Raise the service's limits.batch_bytes_max, up to 256 MiB, and have the producer write smaller batches. A skip leaves out all records of the batch.",
@@ -67,14 +67,14 @@ const REMEDIES: Readonly<Record<string, string>> = {
 /** `other_schema` is never sent. It follows from a fault's schema, as a serializer that names one writes sound records. */
 type KnownCause = Cause | 'other_schema';
 
-const USE_THAT_CODEC = 'The record is not broken. Give the filter that codec.';
+const USE_THAT_CODEC = 'The record is not malformed. Give the filter that codec.';
 const FIX_THE_JSON = 'The record is not valid JSON, so its producer needs a fix.';
 
 const CAUSE_REMEDIES: Readonly<Record<KnownCause, string>> = {
   not_looked_up:
     'Read again from this offset in a few seconds, as a Kafka consumer does by itself. Then find the producer whose records name unknown schemas.',
   encrypted:
-    'Winnow has no keys, so test only fields that are not encrypted. Or set the fault policy to pass, except in a view that is private or hides fields: such records are then delivered unjudged, and the consumer must test them after it decrypts them.',
+    'Winnow has no keys, so test only fields that are not encrypted. Or set the fault policy to pass, except in a view that is private or hides fields: such records are then delivered unevaluated, and the consumer must test them after it decrypts them.',
   key_schema:
     "If the keys are binary numbers, they only seem to name a schema: test bigEndian(record.key) instead. A view can keep or hide such keys, but can't hash them. Otherwise the registry must have the key's schema.",
   reader_schema: 'Use a reader schema that can read this schema, or none.',
@@ -91,7 +91,7 @@ const CAUSE_REMEDIES: Readonly<Record<KnownCause, string>> = {
   auto_codec: USE_THAT_CODEC,
   glue: 'The record is probably sound. Set schemas.registry_url to glue://REGION (winnow serve --schema-registry glue://REGION), and restart the service. The filter must be in cel, with the codec auto and no schema_refs.',
   compressed:
-    'The record may be sound. Test only the key or the headers of such records, or set the fault policy to pass, except in a view that is private or hides fields: they are then delivered unjudged.',
+    'The record may be sound. Test only the key or the headers of such records, or set the fault policy to pass, except in a view that is private or hides fields: they are then delivered unevaluated.',
   other_format:
     'The record may be sound, and all others like it. Give the filter the codec that the producer writes, and for Avro or Protobuf set schemas.registry_url or a schema folder.',
   cut_off: 'The record is incomplete. Check whether its producer, or a tool on its way, cuts long records.',
@@ -126,7 +126,7 @@ const NEEDS_OTHER_FILTER: ReadonlySet<string> = new Set([
 const SEEMS_BROKEN: ReadonlySet<KnownCause> = new Set(['cut_off', 'lax_syntax', 'lax_value', 'plain_text']);
 
 /** One fault can't tell a broken record from a topic of plain text, so the advice to leave it out has this condition. */
-const IF_BROKEN = 'Go past it only if it is broken, and most other records are not.';
+const IF_BROKEN = 'Go past it only if it is malformed, and most other records are not.';
 
 /** Returns the member with which a fault names this id or GUID. */
 export function schemaMembers(name: number | string | undefined): { schema_id?: number; schema_guid?: string } {

@@ -17,7 +17,7 @@ export const WARNING_REASONS = {
   empty_group: 'an empty group, which matches no record even if it is an `$and`',
   never_true: 'a condition that contradicts another required condition',
   always_true: 'alternatives that between them match every record that can be evaluated',
-  number_against_text: 'a number compared with text, or digits compared as text',
+  number_against_text: 'a number compared with a string, or digits compared as strings',
   header_key_case: 'a header key that differs only by case from another one or from a reserved one',
   not_over_missing:
     '`not` or `ne` on a field or header that may be missing or null: unknown stays unknown and is not selected',
@@ -27,7 +27,7 @@ export const WARNING_REASONS = {
   redundant_group: 'a group of one, a group within a group of its own kind, or a double negation',
   in_single_item: 'an `in` with one item, which is the same as `eq`',
   in_repeated_item: 'an item of `in` that equals an earlier one',
-  matches_any_text: 'a pattern that every text matches',
+  matches_any_text: 'a pattern that every string matches',
   glob_without_wildcards: 'a glob without `*` or `?`, which is the same as `equals`',
   glob_idle_backslash: 'a backslash in a glob that escapes an ordinary character, and so matches no backslash',
   glob_never_its_own_text:

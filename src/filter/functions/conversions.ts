@@ -40,8 +40,8 @@ export const STRING_OF_ATOM: Callee = {
   isConversion: true,
   cost: { work: PRINT_WORK, score: 60, growth: 1, printedBytes: 32 },
   overloads: [
-    ...[TEXT, BOOLEAN, INTEGER, DOUBLE, DECIMAL, TIME, DURATION].map((one) => overload([one], 'a text', atomText)),
-    overload([BYTES], 'a text', textInBytes),
+    ...[TEXT, BOOLEAN, INTEGER, DOUBLE, DECIMAL, TIME, DURATION].map((one) => overload([one], 'a string', atomText)),
+    overload([BYTES], 'a string', textInBytes),
   ],
 };
 
@@ -97,19 +97,19 @@ export const CONVERSIONS: readonly CelFunction[] = [
   {
     name: 'string',
     form: 'function',
-    description: 'a value as text; of bytes, their UTF-8; of a list or an object, its JSON',
+    description: 'a value as a string; of bytes, their UTF-8; of a list or an object, its JSON',
     example: { call: 'string(code)', payload: '{"code":404}', gives: '"404"' },
     isConversion: true,
     cost: STRING_OF_ATOM.cost,
     overloads: [
       ...STRING_OF_ATOM.overloads,
-      overload([container((value) => shownWork(value, true))], 'a text', readableJson),
+      overload([container((value) => shownWork(value, true))], 'a string', readableJson),
     ],
   },
   {
     name: 'bool',
     form: 'function',
-    description: 'true or false, from a text such as "true" or "0"',
+    description: 'true or false, from a string such as "true" or "0"',
     example: { call: 'bool(paid)', payload: '{"paid":"True"}', gives: 'true' },
     isConversion: true,
     cost: { work: OBVIOUS_CALL_WORK, score: 250, growth: 1 },
@@ -121,7 +121,7 @@ export const CONVERSIONS: readonly CelFunction[] = [
   {
     name: 'bytes',
     form: 'function',
-    description: 'the UTF-8 of a text, or the bytes in a list of numbers',
+    description: 'the UTF-8 of a string, or the bytes in a list of numbers',
     example: { call: 'bytes(name)', payload: '{"name":"é"}', gives: String.raw`b"\xc3\xa9"` },
     cost: { work: 0, score: 60, growth: 1 },
     overloads: [overload([AS_BYTES], 'bytes', (bytes) => bytes)],

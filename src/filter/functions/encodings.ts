@@ -14,7 +14,7 @@ export const ENCODINGS: readonly CelFunction[] = [
   {
     name: 'json',
     form: 'function',
-    description: 'the JSON in a text or in bytes',
+    description: 'the JSON in a string or in bytes',
     example: { call: 'json(after).status', payload: String.raw`{"after":"{\"status\":\"paid\"}"}`, gives: '"paid"' },
     cost: { work: 256, score: 1000, isHeavy: true },
     overloads: [PLAIN_TEXT, TEXT_IN_BYTES].map((one) =>
@@ -27,7 +27,7 @@ export const ENCODINGS: readonly CelFunction[] = [
     description: 'bytes as hex digits in lower case',
     example: { call: 'hex(headers.trace)', headers: { trace: 'Az' }, gives: '"417a"' },
     cost: { work: 0, score: 60, growth: 2 },
-    overloads: [overload([AS_BYTES], 'a text', (bytes) => Buffer.from(bytes).toString('hex'))],
+    overloads: [overload([AS_BYTES], 'a string', (bytes) => Buffer.from(bytes).toString('hex'))],
   },
   {
     name: 'base64.encode',
@@ -35,7 +35,7 @@ export const ENCODINGS: readonly CelFunction[] = [
     description: 'bytes as base64',
     example: { call: 'base64.encode(bytes(user))', payload: '{"user":"u-1"}', gives: '"dS0x"' },
     cost: { work: OBVIOUS_CALL_WORK, score: 250, growth: 2, printedBytes: 4 },
-    overloads: [overload([AS_BYTES], 'a text', (bytes) => Buffer.from(bytes).toString('base64'))],
+    overloads: [overload([AS_BYTES], 'a string', (bytes) => Buffer.from(bytes).toString('base64'))],
   },
   {
     name: 'base64.decode',

@@ -38,12 +38,17 @@ export const DOUBLE = parameter('double', ['a double'], byMeaning, (value) => ty
 export const DECIMAL: Parameter<Scaled> = parameter('decimal', [], byMeaning, isScaled);
 
 /** A text, the name of an enum, or a UUID. */
-export const TEXT = parameter('text', ['a text'], byName, (value) => typeof value === 'string');
+export const TEXT = parameter('text', ['a string'], byName, (value) => typeof value === 'string');
 /** A text, but no enum. */
-export const PLAIN_TEXT = parameter('text', ['a text'], plainOf, (value) => typeof value === 'string');
+export const PLAIN_TEXT = parameter('text', ['a string'], plainOf, (value) => typeof value === 'string');
 
 /** The text in bytes that are UTF-8. */
-export const TEXT_IN_BYTES = parameter('bytes', ['a text', 'bytes'], textInBytes, (value) => typeof value === 'string');
+export const TEXT_IN_BYTES = parameter(
+  'bytes',
+  ['a string', 'bytes'],
+  textInBytes,
+  (value) => typeof value === 'string',
+);
 
 export const TIME = parameter('time', ['a time'], byMeaning, (value) => isNanosOf('time', value));
 export const DURATION = parameter('duration', ['a duration'], byMeaning, (value) => isNanosOf('duration', value));
@@ -55,7 +60,7 @@ function isNanosOf(kind: Nanos['kind'], value: unknown): value is Nanos {
 /** A key or a header that is not UTF-8, or bytes in a payload. */
 export const BYTES: Parameter<Uint8Array> = parameter(
   'bytes',
-  ['a text', 'bytes'],
+  ['a string', 'bytes'],
   byMeaning,
   (value) => value instanceof Uint8Array,
 );
@@ -108,7 +113,7 @@ export const ENTRY_COUNT: Parameter<number> = {
 /** One of a few texts, which must be written in quotes, as the unit in `timestamp(at, "ms")`. */
 export function oneOf<const Word extends string>(...words: Word[]): Parameter<Word> {
   const name = words.map((word) => `"${word}"`).join(' | ');
-  return { name, types: ['a text'], words, read: (value) => words.find((word) => word === value) };
+  return { name, types: ['a string'], words, read: (value) => words.find((word) => word === value) };
 }
 
 /** A text that `parse` must be able to read. The checker refuses a literal that it can't, and adds what the rule `says`. */

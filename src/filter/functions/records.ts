@@ -14,7 +14,7 @@ export const RECORD_FUNCTIONS: readonly CelFunction[] = [
   {
     name: 'search',
     form: 'function',
-    description: 'whether a text is anywhere in the record',
+    description: 'whether a string is anywhere in the record',
     example: { call: 'search("cust-42")', payload: '{"note":"for cust-42"}', gives: 'true' },
     completion: '"|"',
     isMacro: true,
@@ -27,7 +27,7 @@ export const RECORD_FUNCTIONS: readonly CelFunction[] = [
     name: 'size',
     form: 'function',
     isCalledBothWays: true,
-    description: 'the length of a text, a list or an object',
+    description: 'the length of a string, a list or an object',
     example: { call: 'size(items)', payload: '{"items":[7,8]}', gives: '2' },
     cost: { work: 0, score: 25, growth: 1 },
     overloads: [

@@ -7,7 +7,7 @@ export const TEXT_FUNCTIONS: readonly CelFunction[] = [
   {
     name: 'contains',
     form: 'method',
-    description: 'whether it has this text',
+    description: 'whether it has this string',
     example: { call: 'name.contains("a")', payload: '{"name":"sat"}', gives: 'true' },
     textTest: 'contains',
     cost: { work: 0, score: 25, growth: 1 },
@@ -16,7 +16,7 @@ export const TEXT_FUNCTIONS: readonly CelFunction[] = [
   {
     name: 'startsWith',
     form: 'method',
-    description: 'whether it begins with this text',
+    description: 'whether it begins with this string',
     example: { call: 'name.startsWith("a")', payload: '{"name":"alpha"}', gives: 'true' },
     textTest: 'prefix',
     cost: { work: 0, score: 25, growth: 1 },
@@ -25,7 +25,7 @@ export const TEXT_FUNCTIONS: readonly CelFunction[] = [
   {
     name: 'endsWith',
     form: 'method',
-    description: 'whether it ends with this text',
+    description: 'whether it ends with this string',
     example: { call: 'name.endsWith("a")', payload: '{"name":"beta"}', gives: 'true' },
     textTest: 'suffix',
     cost: { work: 0, score: 25, growth: 1 },
@@ -40,16 +40,16 @@ export const TEXT_FUNCTIONS: readonly CelFunction[] = [
     completion: 'r"|"',
     // A literal pattern is compiled with the filter.
     isMacro: true,
-    overloads: [{ takes: [TEXT, written('pattern', ['a text'])], gives: ['a condition'] }],
+    overloads: [{ takes: [TEXT, written('pattern', ['a string'])], gives: ['a condition'] }],
   },
   {
     name: 'lowerAscii',
     form: 'method',
-    description: 'the text with A to Z in lower case',
+    description: 'the string with A to Z in lower case',
     example: { call: 'name.lowerAscii()', payload: '{"name":"Sat-É"}', gives: '"sat-É"' },
     isConversion: true,
     cost: { work: 0, score: 60, growth: 1 },
-    overloads: [overload([TEXT], 'a text', (text) => text.replaceAll(/[A-Z]+/g, (upper) => upper.toLowerCase()))],
+    overloads: [overload([TEXT], 'a string', (text) => text.replaceAll(/[A-Z]+/g, (upper) => upper.toLowerCase()))],
   },
 ];
 

@@ -14,7 +14,7 @@ export const TIME_FUNCTIONS: readonly CelFunction[] = [
     description: 'a time, from RFC 3339 or from a count since 1970',
     example: { call: 'timestamp("2026-01-31T08:00:00Z")', gives: 'timestamp(1769846400000, "ms")' },
     wrongWord:
-      'The second argument of `timestamp` is "s", "ms", "us" or "ns" for a number, or "UTC" for a text without a zone.',
+      'The second argument of `timestamp` is "s", "ms", "us" or "ns" for a number, or "UTC" for a string without a zone.',
     isConversion: true,
     cost: { work: 64, score: 60, growth: 1 },
     // An integer that its schema calls a time is that time, whatever unit the call names.

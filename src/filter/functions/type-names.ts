@@ -22,12 +22,12 @@ export const TYPE: CelFunction = {
   description: 'the type of a value, such as int, double, string, list or map',
   example: { call: 'type(id)', payload: '{"id":7}', gives: 'int' },
   cost: COST,
-  overloads: [overload([ANY], 'a text', typeNameOf)],
+  overloads: [overload([ANY], 'a string', typeNameOf)],
 };
 
 /** `type` of an argument whose type only the text tells, as in `type(1u)`. An error in the argument stays one. */
 export function knownType(name: 'uint' | 'type'): Callee {
-  return { name: `type of ${name}`, cost: COST, overloads: [overload([ANY], 'a text', () => name)] };
+  return { name: `type of ${name}`, cost: COST, overloads: [overload([ANY], 'a string', () => name)] };
 }
 
 /** A value with two readings has the type of what it means. As in CEL, an enum is an integer. */

@@ -8,7 +8,7 @@ export type ValueType =
   | 'a condition'
   | 'an integer'
   | 'a double'
-  | 'a text'
+  | 'a string'
   | 'bytes'
   | 'a list or an object'
   | 'a time'
@@ -17,7 +17,7 @@ export type ValueType =
 /** The types that a part of an expression can have, of which each record decides for one. */
 export type Types = readonly ValueType[];
 
-export const HEADER_TYPES: Types = ['null', 'a condition', 'an integer', 'a double', 'a text'];
+export const HEADER_TYPES: Types = ['null', 'a condition', 'an integer', 'a double', 'a string'];
 export const FIELD_TYPES: Types = [...HEADER_TYPES, 'a list or an object'];
 /** Only a schema or MessagePack can say that a field is a time. */
 export const TYPED_FIELD_TYPES: Types = [...FIELD_TYPES, 'a time', 'a duration'];

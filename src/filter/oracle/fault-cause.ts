@@ -63,8 +63,8 @@ function packedDetail(values: RecordValues): string | undefined {
 function compressedCause({ unpacked, compression }: RecordValues): FaultCause {
   if (unpacked === undefined || 'detail' in unpacked) return { detail: undefined, ...unpacked, schema: undefined };
   const inner = faultCauseOf(unpacked);
-  if (inner.detail !== undefined) return { ...inner, detail: `after ${compression} is unpacked, ${inner.detail}` };
-  const detail = `the payload is compressed with ${compression}, and the filter can't judge what it holds`;
+  if (inner.detail !== undefined) return { ...inner, detail: `after ${compression} is decompressed, ${inner.detail}` };
+  const detail = `the payload is compressed with ${compression}, and the filter can't evaluate what it holds`;
   return { detail, cause: 'compressed', schema: inner.schema };
 }
 

@@ -29,5 +29,5 @@ export function isInCompressed(
     // One in 16,384 hashes begins like zlib, so only one that does unpack, but to too much, is taken for it.
     if (name !== 'zlib' || held?.cause === 'compressed') failed ??= name;
   }
-  return failed !== undefined && `a field of bytes has ${failed} that can't be unpacked`;
+  return failed !== undefined && `a field of bytes has ${failed} that can't be decompressed`;
 }

@@ -127,7 +127,7 @@ export function whyNoRights(caller: Caller): string | undefined {
     client !== undefined && groups.length === 0
       ? `The client ${JSON.stringify(client)} needs a role in auth.clients, such as searcher:STREAM/TOPIC.`
       : (whyNoGroups ?? has);
-  return `You are signed in, but have no rights here. ${why}`;
+  return `You are signed in, but have no permissions here. ${why}`;
 }
 
 async function verified(token: string, provider: IdentityProvider, options: JWTVerifyOptions): Promise<JWTPayload> {
@@ -167,7 +167,7 @@ function groupsIn(claims: JWTPayload, claim: string): Pick<Member, 'groups' | 'w
   if (!groups.every((group) => typeof group === 'string')) {
     refuse(
       'unauthenticated',
-      `The claim ${claim} of the token must be a text or a list of texts. Check auth.oidc_groups_claim.`,
+      `The claim ${claim} of the token must be a string or a list of strings. Check auth.oidc_groups_claim.`,
     );
   }
   return { groups: [...new Set(groups)], whyNoGroups: undefined };

@@ -8,7 +8,7 @@ import type { Finding } from '../../wire/filter-request.js';
 import { mistake, note } from './finding.js';
 import type { PlannedView, ViewChange } from './view-change.js';
 
-/** A list that is left out is no slip if the others make up for it, as when `email` moves from `hash` to `hide`. */
+/** A list that is left out is no mistake if the others make up for it, as when `email` moves from `hash` to `hide`. */
 export function droppedListFindings(before: HidingOptions, after: HidingOptions, showsMore: boolean): Finding[] {
   return droppedLists(before, after).map((list) => {
     if (list === 'hash_context')
@@ -52,7 +52,7 @@ export function droppedPathFindings({ view, wanted, last, gains, mayRead }: View
   if (last.delivery?.topic !== view.topic) return [];
   const [old, next] = [pathsOf(listsIn(last.delivery.definition.beside)), pathsOf(wanted)];
   const [kept, masked] = [next.filter(({ list }) => list === 'keep'), next.filter(({ list }) => list !== 'keep')];
-  // A path that has moved to another list is no slip, even if that shows more, as from `hide` to `hash`.
+  // A path that has moved to another list is no mistake, even if that shows more, as from `hide` to `hash`.
   const isLost = (path: RecordPath): boolean => {
     if (masked.some((one) => covers(one, path))) return false;
     if (path.list === 'keep') return !kept.some((one) => covers(one, path));

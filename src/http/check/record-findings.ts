@@ -157,7 +157,7 @@ function faultFindings(first: PreviewReply, whole: PreviewReply, isView: boolean
   const causes = [faultText(fault), ...others.map((one) => `${one.records} of them ${one.reason}`)].join('; ');
   const isSomeLarge = isView && [fault, ...others].some((one) => one.reason === 'too_large');
   const reach = isSomeLarge ? ` ${VIEWS_READ_MORE}` : '';
-  const fact = `The filter can't judge ${count} of ${total} recent records (${causes}).${reach}`;
+  const fact = `The filter can't evaluate ${count} of ${total} recent records (${causes}).${reach}`;
   const hint = `${fact} ${faultAdvice(fault)}`.trimEnd();
   if (causeOf(fault) === 'no_registry') return [mistake('registry_missing', hint)];
   // A sample that a record has cut short says nothing about their share.

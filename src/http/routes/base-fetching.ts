@@ -53,7 +53,7 @@ export function fetchingOf(read: BaseRead, { isOn, isPrivate, login, maySeeBase 
   if (login.whyNoFetching !== undefined) return { mode: 'fallback', detail: login.whyNoFetching, ...bytes };
   const detail =
     login.readable.get(read.topic) === false
-      ? `The login in kafka.broker may not read ${read.topic}. Give it ${login.readRight ?? 'Read'} on that topic, or set kafka.fetch_once = false.`
+      ? `The principal in kafka.broker may not read ${read.topic}. Give it ${login.readRight ?? 'Read'} on that topic, or set kafka.fetch_once = false.`
       : read.fallback && `${read.fallback} Winnow tries again within a minute, if a consumer is reading.`;
   return detail === undefined ? { mode: 'once', ...bytes } : { mode: 'fallback', detail, ...bytes };
 }

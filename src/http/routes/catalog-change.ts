@@ -43,7 +43,7 @@ export function change(
     headers: {
       'idempotency-key': {
         type: 'string',
-        description: 'An alternative to `operation_id` in the body: that number, a UUID, or a text in double quotes.',
+        description: 'An alternative to `operation_id` in the body: that number, a UUID, or a string in double quotes.',
       },
       'if-match': {
         type: 'string',

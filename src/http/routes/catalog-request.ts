@@ -95,7 +95,7 @@ export function operationIdOf(request: FastifyRequest, inBody: string | number |
   const field = '/operation_id';
   const wanted = 'a whole number from 1 to 2^128-1 in decimal digits, such as "1001"';
   if (key !== undefined && inHeader === undefined) {
-    refuse('invalid_request', `The Idempotency-Key header must be a UUID, a text in double quotes, or ${wanted}.`);
+    refuse('invalid_request', `The Idempotency-Key header must be a UUID, a string in double quotes, or ${wanted}.`);
   }
   if (inBody === undefined) return inHeader ?? newOperationId();
   const id = String(inBody);

@@ -61,10 +61,10 @@ export function codecProblem(totals: SearchTotals): Problem | undefined {
   const broken = brokenOf(totals.leftOut);
   const validated = totals.examined - (totals.unvalidated ?? 0);
   if (broken === 0 || broken < LEFT_OUT_SHARE_HIGH * validated) return undefined;
-  const advice = `${faultAdvice({ reason: 'malformed' })} With "validate": "all", the search reports each broken record.`;
+  const advice = `${faultAdvice({ reason: 'malformed' })} With "validate": "all", the search reports each malformed record.`;
   return {
     code: 'conflict',
-    detail: `${broken} of the ${validated} records that were validated are broken. ${advice}`,
+    detail: `${broken} of the ${validated} records that were validated are malformed. ${advice}`,
   };
 }
 

@@ -155,7 +155,7 @@ export class BrokerConnection extends ReplySocket {
     // Only ApiVersions is answered without a login.
     const lacksLogin = this.replies === 1 && login === undefined;
     return lacksLogin && advice === undefined
-      ? '. If it needs a login, add USER:PASSWORD@ and sasl= to the URL, or only sasl=aws-iam for IAM. In a client file, set security.protocol to SASL_SSL or SASL_PLAINTEXT, with the sasl.* settings'
+      ? '. If it needs authentication, add USER:PASSWORD@ and sasl= to the URL, or only sasl=aws-iam for IAM. In a client file, set security.protocol to SASL_SSL or SASL_PLAINTEXT, with the sasl.* settings'
       : '';
   }
 }

@@ -28,7 +28,7 @@ export interface LoginAdvice {
 const MSK_IS_BUSY = 'Too many connects';
 const URL_ADVICE: LoginAdvice = {
   password: "Check both in the broker's URL or client file",
-  noSasl: 'remove the login from the URL or client file',
+  noSasl: 'remove the credentials from the URL or client file',
 };
 
 /** Gets a token if one is needed, so that no connection waits for it. Throws a {@link BrokerFault}. */
@@ -57,7 +57,7 @@ export async function prepareLogin(login: Login, advice = URL_ADVICE): Promise<L
 function loginByToken(login: TokenLogin | IamLogin, advice: LoginAdvice, token: BearerToken, refused: string): LogIn {
   const refusal: Refusal = (reason) => {
     const said = quotedReason(reason, token.text);
-    if (reason?.includes(MSK_IS_BUSY)) return new BrokerFault(`takes no more logins just now${said}`);
+    if (reason?.includes(MSK_IS_BUSY)) return new BrokerFault(`takes no more authentication requests just now${said}`);
     return new BrokerFault(refused + said, !token.drop(), login.mechanism === 'aws-iam' ? 'aws_keys' : undefined);
   };
   const members = [`auth=Bearer ${token.text}`, ...('extensions' in login ? login.extensions : [])];
@@ -81,7 +81,7 @@ function loginBy(
     const { error, mechanisms } = await ask(SASL_HANDSHAKE.question({ mechanism: name }, (reply) => reply));
     if (error !== KAFKA_ERRORS.none) {
       const others = mechanisms.join(', ') || `none on this port, so ${advice.noSasl}`;
-      throw new BrokerFault(`doesn't accept logins with ${name}. It accepts: ${others}`, true);
+      throw new BrokerFault(`doesn't accept authentication with ${name}. It accepts: ${others}`, true);
     }
     let lifeMs = 0;
     await talk(async (message) => {

@@ -283,7 +283,7 @@ export class FetchWatch {
     const needsLogin = 'way' in route && route.way === 'shared only';
     const { fallback } = this.#context.options.groupMonitor.baseReads.of(topic);
     if (needsLogin && fallback !== undefined && (answer === undefined || this.#doubted?.has(asked)))
-      return `The login can't fetch the base. ${fallback}`;
+      return `Winnow's principal can't fetch the base. ${fallback}`;
     return STALL_CAUSES[this.#causeOf(asked, answer, needsLogin)];
   }
 

@@ -127,7 +127,7 @@ async function prepareTopic(
     ];
   });
   if (uncommitted.length < lacking.length)
-    reportNoFloor(preparing, "the login in kafka.broker wasn't told the log's end");
+    reportNoFloor(preparing, "the principal in kafka.broker wasn't told the log's end");
   const committed = commits.filter(({ offset }) => offset >= 0n).map(({ index }) => index);
   const notes = new Map(
     (await noteAssignment(preparing, uncommitted, committed)).map((note) => [note.partition, note]),

@@ -81,7 +81,7 @@ export class ClientLogin {
       broker.destroy();
       if (thrown instanceof Silence) return undefined;
       if (!(thrown instanceof BrokerFault)) throw thrown;
-      throw new LoginRefusal(`the login for ${this.subject} failed: the broker ${thrown.message}`);
+      throw new LoginRefusal(`authentication for ${this.subject} failed: the broker ${thrown.message}`);
     } finally {
       clearTimeout(timer);
     }
@@ -101,7 +101,7 @@ function unlisted(subject: string, table: LoginTable): string {
   const [line, other] = [entryLine(subject), reversed(subject)];
   const advice = table.has(other)
     ? `Kafka's order is the reverse of openssl's. If ${entryLine(other)} is meant for it, change that line to ${line}`
-    : `To let it in, add its login under the line ${line}`;
+    : `To let it in, add its credentials under the line ${line}`;
   return `kafka.logins_file doesn't list the client's subject. ${advice}`;
 }
 

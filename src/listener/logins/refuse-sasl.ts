@@ -3,7 +3,7 @@ import { KAFKA_ERRORS } from '../../kafka/protocol/error-codes.js';
 import { SASL_AUTHENTICATE, SASL_HANDSHAKE } from '../../kafka/protocol/messages.js';
 import type { Request } from '../request.js';
 
-export const NO_SASL = "the client's certificate is its login here, so set its security.protocol to SSL";
+export const NO_SASL = "the client's certificate is its identity here, so set its security.protocol to SSL";
 
 /** Returns the reply's body, or undefined for any other request. */
 export function refuseSasl({ name, version }: Request): Uint8Array | undefined {

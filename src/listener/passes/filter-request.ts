@@ -46,7 +46,7 @@ export interface FilteredRecords extends Omit<FetchPassEnd, 'wanted'> {
   readonly counts: Readonly<FilterCounts>;
   /** Why the schema registry hasn't said what the next record's schema is. */
   readonly unanswered?: Problem;
-  /** Present with `unanswered`, and with a `fault` that the registry can mend by getting the schema. */
+  /** Present with `unanswered`, and with a `fault` that the registry can fix by getting the schema. */
   readonly question?: SchemaQuestion;
 }
 

@@ -27,7 +27,7 @@ export interface BaseOptions {
 }
 
 const FORBIDDEN =
-  'At its last try, the login in kafka.broker lacked Read on this topic (with IAM, kafka-cluster:ReadData). ' +
+  'At its last try, the principal in kafka.broker lacked Read on this topic (with IAM, kafka-cluster:ReadData). ' +
   "Grant that if you haven't yet.";
 
 const GONE_ERRORS: readonly number[] = [KAFKA_ERRORS.none, KAFKA_ERRORS.unknownTopic, KAFKA_ERRORS.unknownTopicId];

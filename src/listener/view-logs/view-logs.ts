@@ -45,7 +45,7 @@ interface Connection {
 }
 
 const UNTOLD =
-  "The broker doesn't tell a client's authorized operations, so Winnow can't check its readers' rights. Set " +
+  "The broker doesn't tell a client's authorized operations, so Winnow can't check its readers' permissions. Set " +
   'kafka.fetch_once = false to end the tries for ordinary views.';
 
 export class ViewLogs {

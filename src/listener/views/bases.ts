@@ -64,7 +64,7 @@ export async function findBases(
 
 /** Lets the readers of a private view wait, because the login lacks a right on its base. */
 export function forbiddenBase(call: ViewCall, view: StoredView): FoundBase {
-  return waiting(call, view, `the login in kafka.broker may not read the base of the private view ${view.name}`);
+  return waiting(call, view, `the principal in kafka.broker may not read the base of the private view ${view.name}`);
 }
 
 function askedOfClient(view: StoredView): string[] {

@@ -23,10 +23,10 @@ class Winnow:
         token: An API key or JWT, or a function that returns one. It is called for every request, from any thread, so it
             should keep a token until shortly before its end.
         shard: The unit of isolation that this client's scans count toward.
-        ssl_context: For a private certificate authority, or a client certificate.
+        ssl_context: For a private CA, or a client certificate.
         on_retry: Called for each failed attempt that will be retried, also from a consumer's heartbeat thread.
         on_skipped: Called when a group misses offsets because the broker has deleted them.
-        on_left_out: Called for each page on which a group's filter left out records that it couldn't judge.
+        on_left_out: Called for each page on which a group's filter left out records that it couldn't evaluate.
 
     Without a callback, the logger `winnow_client` gets a warning.
     """

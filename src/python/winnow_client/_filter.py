@@ -20,13 +20,13 @@ _PARAMETER = re.compile(r"\$(\w+)")
 _TOKEN = re.compile(
     r"""
       //[^\r\n]*                                                      # a comment
-    | [rR] (?P<raw>"{3}|'{3}|"|') .*? (?:(?P=raw)|\Z)                 # a raw text, which has no escapes
+    | [rR] (?P<raw>"{3}|'{3}|"|') .*? (?:(?P=raw)|\Z)                 # a raw string, which has no escapes
     | (?P<quote>"{3}|'{3}|"|') (?:\\.|[^\\])*? (?:(?P=quote)|\\?\Z)   # any other text, closed or not
     | \$ (?P<name>\w+)
     """,
     re.VERBOSE | re.DOTALL,
 )
-# A neighbour could merge with the literal: after an `r`, a text's escapes would no longer count.
+# A neighbour could merge with the literal: after an `r`, a string's escapes would no longer count.
 _STANDS_ALONE = re.compile(r"""(?<![\w"'.])\$\w++(?!["'$]|\.\d)""")
 
 
@@ -55,10 +55,10 @@ def cel(expression: LiteralString, /, **parameters: Scalar | Collection[Scalar])
         if name is None:
             quoted = parameters.keys() & _PARAMETER.findall(token[0])
             if quoted and not token[0].startswith("//"):
-                raise ValueError(f"${min(quoted)} is inside a text. Let it stand alone, without quotes.")
+                raise ValueError(f"${min(quoted)} is inside a string. Let it stand alone, without quotes.")
             return token[0]
         if not _STANDS_ALONE.match(expression, token.start()):
-            raise ValueError(f"${name} touches a name, a number or a text. Let it stand alone.")
+            raise ValueError(f"${name} touches a name, a number or a string. Let it stand alone.")
         if name not in parameters:
             raise ValueError(f"${name} has no value. Pass it as {name}=VALUE.")
         unused.discard(name)
@@ -101,7 +101,7 @@ def _scalar_of(value: object) -> str:
             return json.dumps(value)
         case str():
             if re.search(r"[\ud800-\udfff]", value):
-                raise ValueError("A text has an unpaired surrogate, which UTF-8 cannot encode. Remove it.")
+                raise ValueError("A string has an unpaired surrogate, which UTF-8 cannot encode. Remove it.")
             return json.dumps(value, ensure_ascii=False)
         case bytes():
             return 'b"' + "".join(f"\\x{byte:02x}" for byte in value) + '"'

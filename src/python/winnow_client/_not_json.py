@@ -83,8 +83,8 @@ def _look_of(payload: bytes) -> tuple[PayloadLook, str, str]:
     if not _CONTROL.search(payload):
         with suppress(UnicodeDecodeError):
             if _JSON_START.match(payload.decode("utf-8-sig")):
-                advice = "Look at record.payload, and mend its producer."
-                return "broken_json", "begins like JSON, but is broken or cut off", advice
+                advice = "Look at record.payload, and fix its producer."
+                return "broken_json", "begins like JSON, but is malformed or cut off", advice
             return "text", "is text", "Read it with record.payload.decode()."
     if prefix := _CONFLUENT_PREFIX.match(payload):
         frame = f"behind Confluent's prefix, with schema id {int.from_bytes(prefix[1])}"
@@ -94,5 +94,5 @@ def _look_of(payload: bytes) -> tuple[PayloadLook, str, str]:
         return "glue", f"looks like Avro, Protobuf or JSON {frame}", _DESERIALIZE
     for name, start in _COMPRESSIONS.items():
         if re.match(start, payload):
-            return "compressed", f"looks compressed with {name}", "Unpack record.payload before you parse it."
+            return "compressed", f"looks compressed with {name}", "Decompress record.payload before you parse it."
     return "bytes", "is bytes that are not text", "Decode record.payload in the format that its producer writes."

@@ -62,7 +62,7 @@ class Notices:
             self.on_left_out(records)
         elif self._may_warn_of(records.group):
             logger.warning(
-                "Group %s left out records of partition %d that its filter couldn't judge: %s. "
+                "Group %s left out records of partition %d that its filter couldn't evaluate: %s. "
                 "Set on_left_out to hear of all.",
                 records.group,
                 records.partition,
@@ -78,7 +78,7 @@ class Notices:
 
 
 def counts_text(counts: Mapping[str, int]) -> str:
-    """Return a text such as `2 malformed, 1 unknown_schema`."""
+    """Return a string such as `2 malformed, 1 unknown_schema`."""
     return ", ".join(f"{count} {reason}" for reason, count in counts.items())
 
 

@@ -39,7 +39,7 @@ class Record:
     header_block: bytes | None
     #: Iggy's id of the record.
     id: int | None
-    #: Why the filter couldn't judge the record, if a `pass` policy delivered it anyway.
+    #: Why the filter couldn't evaluate the record, if a `pass` policy delivered it anyway.
     unevaluated: str | None
 
     def json(self, *, parse_float: FloatParser = exact_number) -> Any:

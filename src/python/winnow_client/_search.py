@@ -130,7 +130,7 @@ class SearchRun:
     def _conclude(self, last: Json) -> None:
         if self.summary.left_out:
             counts = counts_text(self.summary.left_out)
-            logger.warning("The search left out records that it couldn't judge: %s.", counts)
+            logger.warning("The search left out records that it couldn't evaluate: %s.", counts)
         by_topic = {name: topic.held_back for name, topic in self.summary.topics.items() if topic.held_back}
         if held_back := self.summary.held_back or by_topic:
             logger.warning("An open transaction hid the newest records of the partitions %s.", held_back)

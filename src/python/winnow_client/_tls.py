@@ -1,4 +1,4 @@
-"""Tells the failures of TLS that a retry can't mend, and says what to do about each.
+"""Tells the failures of TLS that a retry can't fix, and says what to do about each.
 
 A connection that merely ends during the handshake isn't one of them: a balancer does that while the service restarts.
 """

@@ -44,14 +44,14 @@ class TopicSet:
         Args:
             since, until: The half-open range of the records' times.
             read_to_end: With `until`, look for late records up to the end of each partition.
-            latest: Judge only the last record of each key in its partition.
+            latest: Evaluate only the last record of each key in its partition.
             invert: Select the records that the filter rejects.
             limit: The most matches of the whole search.
             follow: Go on with new records.
             select: Paths. A match then has their `values` in place of its payload, key and headers.
             pad_times: Give typed times all the decimals of their type.
             parse_float: As in `json.loads`. By default a fraction is a float, or a Decimal if a float would round it.
-            on_problem: Hears of each broken record and of deleted or unread offsets, which then raise no error.
+            on_problem: Hears of each malformed record and of deleted or unread offsets, which then raise no error.
         """
         body = {
             **self._request(filter, since, until, read_to_end, partitions, latest, invert, pad_times),

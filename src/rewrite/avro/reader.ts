@@ -101,7 +101,7 @@ export class AvroReader extends BinaryCursor {
     let at = start;
     // PERF: most of a datum is ASCII, so this takes four bytes at a time.
     while (at + 4 <= end && (view.getInt32(at, true) & 0x8080_8080) === 0) at += 4;
-    if (!isUtf8(this.bytes, at, end)) this.fail("has a text that isn't UTF-8");
+    if (!isUtf8(this.bytes, at, end)) this.fail("has a string that isn't UTF-8");
     return start;
   }
 

@@ -75,7 +75,7 @@ export class JsonEdit {
     const { action } = fittedToText(rule, tokens.bytes, tokens.at, tokens.end, this.tools);
     if (action === 'keep') return this.cut(tokens.end, tokens.end);
     if (action === 'hide' || tokens.at === tokens.end) return;
-    const found = 'a text that is no JSON object or list';
+    const found = 'a string that is no JSON object or list';
     try {
       if (tokens.peek() !== OPEN_OBJECT && tokens.peek() !== OPEN_LIST) cannotEnter(rule, found);
       this.value(rule, undefined, depth);

@@ -34,7 +34,7 @@ export async function skipRecord(
   const { source_generation: generation, group_id } = identity;
   const progress = await catalog.progress.of(group);
   const met = progress?.faults.get(partition_id);
-  // Damage isn't one record, and a skip doesn't mend an offset of another log.
+  // Damage isn't one record, and a skip doesn't fix an offset of another log.
   const isInSegments =
     progress?.place === undefined &&
     met?.isStuck === true &&

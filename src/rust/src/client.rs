@@ -124,7 +124,7 @@ impl WinnowBuilder {
         self
     }
 
-    /// Hears of each page on which a group's filter left out records that it couldn't judge.
+    /// Hears of each page on which a group's filter left out records that it couldn't evaluate.
     pub fn on_left_out(mut self, callback: impl Fn(&LeftOutRecords) + Send + Sync + 'static) -> Self {
         self.options.notices.on_left_out = Some(Box::new(callback));
         self

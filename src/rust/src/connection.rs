@@ -332,7 +332,7 @@ fn checked_url(address: &str) -> Result<Url> {
     let rule = if !address.split_once("://").is_some_and(|(scheme, _)| has_scheme(scheme)) {
         "must begin with http:// or https://. It is the Winnow service's, not the broker's"
     } else if address.contains('@') {
-        "can't hold a login. Give a key to Winnow::builder(address).token(key)"
+        "can't hold credentials. Give a key to Winnow::builder(address).token(key)"
     } else if address.contains(['?', '#']) {
         "can't have a ? or a #"
     } else if let Ok(url) = Url::parse(address) {

@@ -142,7 +142,7 @@ impl fmt::Display for Error {
                 write!(
                     f,
                     ". It may need another codec or a schema. \
-                     Only if it is broken, go past it with group.skip({partition}, {offset})."
+                     Only if it is malformed, go past it with group.skip({partition}, {offset})."
                 )
             }
             Self::PartitionLost { partition } => write!(

@@ -29,7 +29,7 @@ macro_rules! cel {
 
 /// A filter's text in one of the service's four languages, with options such as its codec.
 ///
-/// The service checks the text. The three JSON languages take whatever prints as JSON: a text, a
+/// The service checks the text. The three JSON languages take whatever prints as JSON: a string, a
 /// [`serde_json::Value`], or what [`serde_json::to_string`] makes of another crate's filter.
 #[derive(Debug, Clone)]
 #[must_use]
@@ -101,7 +101,7 @@ fn filled(expression: &str, params: &[(&str, &dyn Param)]) -> Result<String> {
             Token::Param => {
                 if !stands_alone(before, after) {
                     return Err(Error::invalid(format!(
-                        "{token} touches a name, a number or a text. Let it stand alone."
+                        "{token} touches a name, a number or a string. Let it stand alone."
                     )));
                 }
                 let name = &token[1..];
@@ -113,7 +113,7 @@ fn filled(expression: &str, params: &[(&str, &dyn Param)]) -> Result<String> {
             Token::Text => {
                 if let Some(name) = token.split('$').skip(1).map(word_at).find(|name| index_of(name).is_some()) {
                     return Err(Error::invalid(format!(
-                        "${name} is inside a text. Let it stand alone, without quotes."
+                        "${name} is inside a string. Let it stand alone, without quotes."
                     )));
                 }
                 text += token;
@@ -151,7 +151,7 @@ fn next_token(rest: &str) -> Option<(Token, usize)> {
     })
 }
 
-/// `rest` starts with a quote. A text that isn't closed takes all of it.
+/// `rest` starts with a quote. A string that isn't closed takes all of it.
 fn text_length(rest: &str, has_escapes: bool) -> usize {
     let bytes = rest.as_bytes();
     let quote = &bytes[..if bytes.starts_with(&[bytes[0]; 3]) { 3 } else { 1 }];
@@ -165,7 +165,7 @@ fn text_length(rest: &str, has_escapes: bool) -> usize {
     bytes.len()
 }
 
-/// A neighbour could merge with the literal: after an `r`, a text's escapes would no longer count.
+/// A neighbour could merge with the literal: after an `r`, a string's escapes would no longer count.
 fn stands_alone(before: &str, after: &str) -> bool {
     let is_fraction = after.strip_prefix('.').is_some_and(|digits| digits.starts_with(|c: char| c.is_ascii_digit()));
     !before.ends_with(|c| is_word(c) || matches!(c, '"' | '\'' | '.'))

@@ -67,11 +67,14 @@ impl fmt::Display for LeftOutRecords {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { group, partition, counts } = self;
         let counts = counts_text(counts);
-        write!(f, "Group {group} left out records of partition {partition} that its filter couldn't judge: {counts}.")
+        write!(
+            f,
+            "Group {group} left out records of partition {partition} that its filter couldn't evaluate: {counts}."
+        )
     }
 }
 
-/// Returns a text such as `2 malformed, 1 unknown_schema`.
+/// Returns a string such as `2 malformed, 1 unknown_schema`.
 pub(crate) fn counts_text(counts: &BTreeMap<String, u64>) -> String {
     Vec::from_iter(counts.iter().map(|(reason, count)| format!("{count} {reason}"))).join(", ")
 }

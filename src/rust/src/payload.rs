@@ -33,7 +33,7 @@ pub enum PayloadKind {
     Tombstone,
     /// A payload without bytes.
     Empty,
-    /// A text that begins like JSON, but is broken or cut off.
+    /// A string that begins like JSON, but is malformed or cut off.
     BrokenJson,
     /// Any other text.
     Text,
@@ -125,7 +125,7 @@ impl fmt::Display for PayloadError {
             PayloadKind::Tombstone => f.write_str("is a tombstone. Ask for an Option, which is then None."),
             PayloadKind::Empty => f.write_str("is empty. Check the payload's length before you parse it."),
             PayloadKind::BrokenJson => {
-                f.write_str("begins like JSON, but is broken or cut off. Look at the payload, and mend its producer.")
+                f.write_str("begins like JSON, but is malformed or cut off. Look at the payload, and fix its producer.")
             }
             PayloadKind::Text => f.write_str("is text. Read the payload with str::from_utf8."),
             PayloadKind::Confluent { schema_id } => {
@@ -139,7 +139,7 @@ impl fmt::Display for PayloadError {
                 write!(f, ". {DESERIALIZE}")
             }
             PayloadKind::Compressed { format } => {
-                write!(f, "looks compressed with {format}. Unpack the payload before you parse it.")
+                write!(f, "looks compressed with {format}. Decompress the payload before you parse it.")
             }
             PayloadKind::Bytes => {
                 f.write_str("is bytes that are not text. Decode the payload in the format that its producer writes.")

@@ -28,7 +28,7 @@ pub struct Record {
     pub header_block: Option<Vec<u8>>,
     /// Iggy's id of the record.
     pub id: Option<u128>,
-    /// Why the filter couldn't judge the record, if a `pass` policy delivered it anyway.
+    /// Why the filter couldn't evaluate the record, if a `pass` policy delivered it anyway.
     pub unevaluated: Option<String>,
 }
 
@@ -81,14 +81,14 @@ pub enum HeaderValue {
     Uint(u64),
     /// A float, which may be infinite or NaN.
     Float(f64),
-    /// A text.
+    /// A string.
     Text(String),
     /// Bytes without a type, as in every header of Kafka.
     Bytes(Vec<u8>),
 }
 
 impl HeaderValue {
-    /// Returns a text, or bytes that are UTF-8.
+    /// Returns a string, or bytes that are UTF-8.
     pub fn as_str(&self) -> Option<&str> {
         match self {
             Self::Text(text) => Some(text),

@@ -111,7 +111,7 @@ pub struct Sample {
 #[derive(Debug, Clone, Deserialize)]
 #[non_exhaustive]
 pub struct Preview {
-    /// The records that were judged.
+    /// The records that were evaluated.
     pub examined: u64,
     /// Those that match.
     pub matched: u64,
@@ -233,7 +233,7 @@ pub struct Field {
 pub struct TopValue {
     /// The value as a CEL literal, so that no digit is lost.
     pub value: String,
-    /// True if it stands for all texts that begin this way.
+    /// True if it stands for all strings that begin this way.
     #[serde(default)]
     pub is_cut: bool,
     /// The records that have it.

@@ -83,7 +83,7 @@ pub struct GroupStatus {
     pub policy_generation: u64,
     /// The retained offsets that the group hasn't acknowledged.
     pub lag: Option<u64>,
-    /// How many of them it will get, judged by its next records.
+    /// How many of them it will get, estimated from its next records.
     pub estimated_matches_left: Option<u64>,
     /// True while a partition waits at one record.
     #[serde(rename = "stuck")]
@@ -123,7 +123,7 @@ pub struct PartitionStatus {
     pub problem: Option<Trouble>,
 }
 
-/// A record that a filter couldn't judge.
+/// A record that a filter couldn't evaluate.
 #[derive(Debug, Clone, Deserialize)]
 #[non_exhaustive]
 pub struct Fault {
@@ -161,7 +161,7 @@ pub struct ViewStatus {
     pub address: String,
     /// Whether it delivers records.
     pub state: ViewState,
-    /// True if its consumers need no right on the base.
+    /// True if its consumers need no ACL on the base.
     #[serde(rename = "private", default)]
     pub is_private: bool,
     /// The view whose faults it delivers, if it has no filter of its own.

@@ -1,4 +1,4 @@
-//! Sets up TLS, and tells the failures that a retry can't mend.
+//! Sets up TLS, and tells the failures that a retry can't fix.
 //!
 //! A connection that merely ends during the handshake isn't one of them: a balancer does that while the service
 //! restarts.

@@ -198,7 +198,7 @@ pub(crate) fn path_of(names: &[&str]) -> Result<String> {
     })
 }
 
-/// Escapes a text for a URL's path or query.
+/// Escapes a string for a URL's path or query.
 pub(crate) fn escaped(text: &str) -> String {
     let mut escaped = String::with_capacity(text.len());
     for byte in text.bytes() {

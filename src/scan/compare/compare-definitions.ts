@@ -84,7 +84,7 @@ function recordGains(before: Compiled, after: Compiled, { regex, hasSchemas }: C
   // What a `pass` policy delivers depends on every part of the filter.
   const passing = POLICIES.find(([policy]) => next[policy] === 'pass' && !(isSame && earlier[policy] === 'pass'));
   if (passing !== undefined)
-    return [plainGain('records', `With the ${passing[1]} "pass", readers get records that the filter can't judge.`)];
+    return [plainGain('records', `With the ${passing[1]} "pass", readers get records that the filter can't evaluate.`)];
   const seesAlike = !hasSchemas || seesMapsAlike(earlier, next);
   const meetsEnums = hasSchemas && next.findsSchemas === true;
   if (seesAlike && (isSame || implies(next.root, earlier.root, { regex, meetsEnums }))) return [];

@@ -88,7 +88,7 @@ export function fieldGains(
 }
 
 function unfitWords(names: string): string {
-  return `With \`*\` or \`**\`, readers get numbers and texts where a path expected fields${names}.`;
+  return `With \`*\` or \`**\`, readers get numbers and strings where a path expected fields${names}.`;
 }
 
 function spellingWords(names: string): string {

@@ -124,7 +124,7 @@ export class FilterBatcher implements FilterResults {
       this.drop(TOO_LARGE, count);
       this.step(last, place.examined + count);
     } else {
-      const detail = `the batch with the offsets ${first} to ${last} is too large to unpack`;
+      const detail = `the batch with the offsets ${first} to ${last} is too large to decompress`;
       this.step(first - 1);
       this.end = { fault: { offset: first, reason: OVERSIZED_BATCH, detail } };
     }

@@ -158,7 +158,7 @@ function adviceFor(list: ListName, text: string): string {
     return `It has too many steps: use at most ${STEPS_MAX}.${list === 'keep' ? '' : ' For a name at any depth, write **.password.'}`;
   if (/\[\*?\]/.test(text))
     return 'Write items.note for every element of a list, and users.*.password for every key of an object or map.';
-  if (text.includes(',')) return 'Give each path as a text of its own.';
+  if (text.includes(',')) return 'Give each path as a string of its own.';
   const atAnyDepth = meantAtAnyDepth(text);
   if (atAnyDepth !== undefined) {
     if (list === 'keep') return NOT_IN_KEEP;

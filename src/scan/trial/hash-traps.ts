@@ -76,7 +76,7 @@ interface Message extends Pick<Finding, 'level' | 'reason'> {
   readonly hint: (paths: string) => string;
 }
 
-const ONE_FORM = 'Join only fields of one type, or have the producers write the id as a text everywhere.';
+const ONE_FORM = 'Join only fields of one type, or have the producers write the id as a string everywhere.';
 
 const MESSAGES: readonly Message[] = [
   {
@@ -101,15 +101,15 @@ const MESSAGES: readonly Message[] = [
     level: 'note',
     reason: 'two_hashes',
     hint: (paths) =>
-      `The hash of ${paths} is made from the 16 bytes of a \`fixed\` UUID. The same UUID as a text has another hash, ` +
-      `so a join of the two finds nothing. ${ONE_FORM}`,
+      `The hash of ${paths} is made from the 16 bytes of a \`fixed\` UUID. The same UUID as a string has another ` +
+      `hash, so a join of the two finds nothing. ${ONE_FORM}`,
   },
   {
     trap: 'uuidSized',
     level: 'note',
     reason: 'two_hashes',
     hint: (paths) =>
-      `The hash of ${paths} is made from 16 bytes. If they are a UUID, the same UUID as a text has another hash, ` +
+      `The hash of ${paths} is made from 16 bytes. If they are a UUID, the same UUID as a string has another hash, ` +
       `so a join of the two finds nothing. ${ONE_FORM}`,
   },
   {
@@ -117,7 +117,7 @@ const MESSAGES: readonly Message[] = [
     level: 'note',
     reason: 'two_hashes',
     hint: (paths) =>
-      `The hash of ${paths} is made from a header in JSON quotes, with the quotes. The same text in a payload or ` +
+      `The hash of ${paths} is made from a header in JSON quotes, with the quotes. The same string in a payload or ` +
       'key has another hash, so a join of the two finds nothing. Join on a field or the key, or have the producer ' +
       'write the header without quotes.',
   },

@@ -13,7 +13,7 @@ export type FieldsRequest = Type.Static<typeof FieldsRequestSchema>;
 
 const TopValueSchema = Type.Object({
   value: Type.String({ description: 'A CEL literal, so that no digit is lost.' }),
-  is_cut: Type.Optional(Type.Literal(true, { description: 'Stands for all texts that begin with `value`.' })),
+  is_cut: Type.Optional(Type.Literal(true, { description: 'Stands for all strings that begin with `value`.' })),
   records: Uint53,
   filter: Type.String({ description: 'The CEL condition that selects these records.' }),
 });

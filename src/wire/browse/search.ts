@@ -93,7 +93,7 @@ export const SearchRequestSchema = Type.Object(
       ),
     ),
     follow: flag('Keep the stream open, and send new records as they arrive.'),
-    latest: flag('Judge only the last record of each key in its partition, within the range.'),
+    latest: flag('Evaluate only the last record of each key in its partition, within the range.'),
     select: paths('Send only the values at these paths, instead of the payload, key and headers.'),
     count_by: paths('Send no records. Count the matches for each combination of the values at these paths.'),
     every_ms: Type.Optional(
@@ -291,7 +291,7 @@ export const SEARCH_FRAMES = [
     ...TOPIC_MEMBER,
     partition: Type.Optional(PartitionId),
     offset: Type.Optional(Uint53),
-    reason: text("Why the filter can't judge the record at `offset`."),
+    reason: text("Why the filter can't evaluate the record at `offset`."),
     detail: Type.Optional(FaultDetailSchema),
     cause: Type.Optional(FaultCauseSchema),
     ...FAULT_SCHEMA_MEMBERS,

@@ -8,7 +8,7 @@ const SourceSchema = Type.Object({
   name: Type.String(),
   kind: SourceKindSchema,
   address: Type.Optional(
-    Type.String({ description: "A broker's URL, with words in capitals for its login and files." }),
+    Type.String({ description: "A broker's URL, with words in capitals for its credentials and files." }),
   ),
   schema_registry: Type.Optional(Type.String({ description: "The registry's URL, likewise. Only beside `address`." })),
 });

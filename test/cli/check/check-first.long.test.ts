@@ -112,7 +112,7 @@ describe('a misspelt field', () => {
   });
 
   it('is found behind a broken record, which alone stops no change', async () => {
-    expect(await expectPass(`group create shop torn ${name} --where region=="EU"`)).toMatch(/can't judge 1 of 3/);
+    expect(await expectPass(`group create shop torn ${name} --where region=="EU"`)).toMatch(/can't evaluate 1 of 3/);
     await expectFinding(MEANT, `group configure shop torn ${name} --replace --where regoin=="EU"`);
   });
 });
@@ -407,7 +407,7 @@ it("view create and change don't call a view ok whose filter can't judge records
   const spy = vi.spyOn(SavedFilters.prototype, 'check').mockResolvedValue(found);
   onTestFinished(() => spy.mockRestore());
   for (const line of [`view create ${name} --topic orders --where a==1`, `view change ${name} --where a==2`])
-    expect((await run(line)).out).toMatch(/state +can't judge some recent records/);
+    expect((await run(line)).out).toMatch(/state +can't evaluate some recent records/);
 });
 
 it('view create prints the command for an alias only with a registry, and without its password', async () => {

@@ -68,5 +68,5 @@ it.each<[string, Buffer, FilterDefinition, string]>([
 
 it('broken JSON may be skipped, if the other records are sound', async () => {
   for (const advice of await adviceOn(bytes('{"region":"EU'), CEL))
-    expect(advice).toMatch(/only if it is broken, and most other records are not[^]*skip/);
+    expect(advice).toMatch(/only if it is malformed, and most other records are not[^]*skip/);
 });

@@ -247,7 +247,7 @@ describe('the latest schema', () => {
     await expectFindings({ hide: ['tags.phone'] }, /^note path_not_found/);
     await expectFindings({ hide: ['email'] }, /^mistake still_visible .* get `boss.email`/);
     await expectFindings({ keep: ['tags'] }, /^note not_null .*: `age`\. An enum gets its default or first/);
-    await expectFindings({ hash: ['age'], hide: ['boss'] }, /^mistake not_rewritable `age` is no text/);
+    await expectFindings({ hash: ['age'], hide: ['boss'] }, /^mistake not_rewritable `age` is not a string/);
     await expectFindings({ hash: ['email'], hide: ['boss'] });
   });
 

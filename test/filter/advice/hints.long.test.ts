@@ -172,7 +172,7 @@ describe('a hint', () => {
 
   it('offers quotes for a word that is compared with text', () => {
     expect(said('id == cust-42', '{"id":"cust-42"}')).toEqual([
-      '`cust-42` is read as a subtraction; if it is text, write "cust-42"',
+      '`cust-42` is read as a subtraction; if it is a string, write "cust-42"',
     ]);
   });
 

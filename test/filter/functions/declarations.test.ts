@@ -61,7 +61,7 @@ function typeOf(result: Result): string {
   if (result === null) return 'null';
   if (isNanos(result)) return `a ${result.kind}`;
   if (isScaled(result) || typeof result === 'number') return 'a double';
-  if (typeof result === 'string') return 'a text';
+  if (typeof result === 'string') return 'a string';
   if (result instanceof Uint8Array) return 'bytes';
   if (typeof result === 'object') return 'a list or an object';
   return typeof result === 'bigint' ? 'an integer' : 'a condition';
@@ -121,6 +121,6 @@ describe('the console', () => {
 
 it('the table for the docs shows the overloads and the example', () => {
   expect(functionTable()).toContain(
-    '| `size(text \\| bytes \\| list \\| object)` | the length of a text, a list or an object | `size(items)` is `2` for `{"items":[7,8]}` |\n',
+    '| `size(text \\| bytes \\| list \\| object)` | the length of a string, a list or an object | `size(items)` is `2` for `{"items":[7,8]}` |\n',
   );
 });

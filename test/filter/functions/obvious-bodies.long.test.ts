@@ -38,8 +38,8 @@ vi.mock('../../../src/filter/functions/lists.js', async (original) => {
       name: 'cut',
       example: { call: 'a.cut(1, 3)', payload: '{"a":"abcd"}', gives: '"bc"' },
       overloads: [
-        overload([TEXT, INTEGER], 'a text', (text, from) => text.slice(Number(from))),
-        overload([TEXT, INTEGER, INTEGER], 'a text', (text, from, to) => text.slice(Number(from), Number(to))),
+        overload([TEXT, INTEGER], 'a string', (text, from) => text.slice(Number(from))),
+        overload([TEXT, INTEGER, INTEGER], 'a string', (text, from, to) => text.slice(Number(from), Number(to))),
       ],
     },
     {
@@ -53,7 +53,7 @@ vi.mock('../../../src/filter/functions/lists.js', async (original) => {
       ...usual,
       name: 'glued',
       example: { call: 'a.glued("-")', payload: '{"a":["x","y"]}', gives: '"x-y"' },
-      overloads: [overload([LIST, TEXT], 'a text', (list, mark) => list.map((one) => TEXT.read(one)).join(mark))],
+      overloads: [overload([LIST, TEXT], 'a string', (list, mark) => list.map((one) => TEXT.read(one)).join(mark))],
     },
     {
       ...usual,
@@ -62,7 +62,7 @@ vi.mock('../../../src/filter/functions/lists.js', async (original) => {
       overloads: [
         overload(
           [TEXT, INTEGER],
-          'a text',
+          'a string',
           (text, count) => text.repeat(Number(count)),
           (text, count) => text.length * Number(count),
         ),
@@ -74,7 +74,7 @@ vi.mock('../../../src/filter/functions/lists.js', async (original) => {
       form: 'function',
       example: { call: 'text.cased(a, "up")', payload: '{"a":"x"}', gives: '"X"' },
       overloads: [
-        overload([TEXT, oneOf('up', 'same')], 'a text', (text, how) => (how === 'up' ? text.toUpperCase() : text)),
+        overload([TEXT, oneOf('up', 'same')], 'a string', (text, how) => (how === 'up' ? text.toUpperCase() : text)),
       ],
     },
     {
@@ -154,8 +154,8 @@ describe('a new function', () => {
   it.each([
     ['a.cut() == ""', 2, 'Call `cut` as in `a.cut(1, 3)`.'],
     ['cut(a, 1) == ""', 0, 'Call `cut` as in `a.cut(1, 3)`.'],
-    ['a.cut(1, "2") == ""', 9, '`cut` needs an integer, but this is a text.'],
-    ['a.cut(1) > 2', 9, '`>` does not take a text and an integer.'],
+    ['a.cut(1, "2") == ""', 9, '`cut` needs an integer, but this is a string.'],
+    ['a.cut(1) > 2', 9, '`>` does not take a string and an integer.'],
     ['a.cutt(1) == ""', 2, 'Did you mean `cut`?'],
     ['text.cased(a, b) == ""', 14, '`text.cased` takes "up" or "same" here, as in `text.cased(a, "up")`.'],
   ])('is checked: `%s` is refused at %i', (text, position, message) => {

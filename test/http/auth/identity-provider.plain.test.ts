@@ -209,7 +209,7 @@ it.each<[Record<string, string>, string]>([
   [{ AUDIENCE: '' }, 'auth.oidc_audience: required'],
   [{ ISSUER: '' }, 'auth.oidc_issuer: required'],
   [{ ISSUER: 'http://id.example' }, 'expected https'],
-  [{ ISSUER: 'https://user:password@id.example' }, 'without a login'],
+  [{ ISSUER: 'https://user:password@id.example' }, 'without credentials'],
   [{ ISSUER: 'https://id.example/.well-known/openid-configuration' }, 'leave out'],
   [{ SCOPE: 'openid,profile' }, 'must include openid'],
 ])('the settings %j are refused', (changes, fault) => {

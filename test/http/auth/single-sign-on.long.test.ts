@@ -173,7 +173,7 @@ describe('a token is refused', () => {
     ['without an end', () => provider.sign({ groups, exp: undefined }), 'claim exp'],
     ['before its start', () => provider.sign({ groups, nbf: nowS + 3000 }), 'claim nbf'],
     ['without a subject', () => provider.sign({ groups, sub: undefined }), 'claim sub'],
-    ['with groups that are no texts', () => provider.sign({ groups: [...groups, {}] }), 'list of texts'],
+    ['with groups that are no texts', () => provider.sign({ groups: [...groups, {}] }), 'list of strings'],
     ['that is opaque', async () => 'opaque', 'must be a JWT'],
     [
       'without a signature',

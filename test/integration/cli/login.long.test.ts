@@ -251,7 +251,7 @@ it('a file of version 1 serves only its own address, and a damaged one is not qu
   for (const text of [readFileSync(own.path), '{"bearer":secret']) {
     writeFileSync(file.path, text);
     await expect(storedToken()).rejects.toMatchObject({
-      message: `The login in ${file.path} can't be read. Sign in again: ${file.command}`,
+      message: `The tokens in ${file.path} can't be read. Sign in again: ${file.command}`,
     });
   }
 });

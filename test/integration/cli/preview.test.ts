@@ -97,8 +97,8 @@ describe('winnow preview', () => {
     const { code, out } = await winnow('preview', 'broken.ndjson', '--filter', filter);
     expect(code).toBe(0);
     expect(out).toContain('examined 4 = 2 matched + 1 rejected + 0 unevaluated + 1 dropped');
-    expect(out).toContain('not judged: malformed 1, at offsets 2');
-    expect(out).toMatch(/unjudged/);
+    expect(out).toContain('not evaluated: malformed 1, at offsets 2');
+    expect(out).toMatch(/no match .*not evaluated/);
     expect(out).not.toContain('mismatch');
   });
 

@@ -55,7 +55,7 @@ it('gives the filter to a new group, and ends with lines that run', async () => 
   await dialog.getByText('(1 malformed): 1 would stop a partition').waitFor();
   await expectAccessible(dialog.page());
   await expectBrief(dialog.page(), 'deliver-group');
-  await dialog.getByLabel("If the filter can't judge").selectOption('drop');
+  await dialog.getByLabel("If the filter can't evaluate").selectOption('drop');
   await dialog.getByText('1 would be left out').waitFor();
   await press(dialog, 'Give the filter');
   const lines = await dialog.getByRole('region', { name: 'Lines for a consumer' }).locator('pre').innerText();

@@ -59,7 +59,7 @@ it('reads on after a broken record, counts it, and compares with another filter'
   const page = await stage.search('damaged', { q: 'mode == "safe"', explain: '1' });
   const report = reportOf(page);
   await report.getByText('The sample is all 7 records of damaged. 4 match.').waitFor();
-  await report.getByText("The filter can't judge 1 record (malformed), such as 0:1.").waitFor();
+  await report.getByText("The filter can't evaluate 1 record (malformed), such as 0:1.").waitFor();
   await report.getByText(/delivers 57% of the sampled records, and \d\d% of their uncompressed bytes/).waitFor();
   await report.getByText('Compare with another filter').click();
   const other = report.getByRole('textbox', { name: 'Other filter' });

@@ -99,7 +99,7 @@ it('takes a typed path, and warns until nothing is misspelt or still visible', a
   await dialog.getByRole('alert').getByText('Did you mean user.email?').waitFor();
   await dialog.getByLabel('Hide user.emial').uncheck();
   await tick(dialog, 'Hide user');
-  await dialog.getByRole('alert').getByText('a text of user, in record.key').waitFor();
+  await dialog.getByRole('alert').getByText('a string of user, in record.key').waitFor();
   await button(dialog, 'Make the view anyway').waitFor();
   await expectBrief(dialog.page(), 'hiding-leak');
   await tick(dialog, 'Hide record.key');

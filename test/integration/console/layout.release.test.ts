@@ -214,7 +214,7 @@ it("lines a link's label up with those of the buttons beside it on a touch scree
 
 it('lays out a stuck group with its record and its dialogs', async () => {
   const page = await stage.open('group', { stream: 'shop', topic: ORDERS, group: GROUP }, ON_PHONE);
-  await check(page, 'group', "The filter can't judge it");
+  await check(page, 'group', "The filter can't evaluate it");
   await page.getByRole('list', { name: 'Fields of the record' }).scrollIntoViewIfNeeded();
   await expectTidy(page, 'group-record');
   await checkDialogs(page, 'group', ['Skip', 'Reset', 'Release']);

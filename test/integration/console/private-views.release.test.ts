@@ -10,7 +10,7 @@ import { AclBroker } from './acl-broker.js';
 import { expectAccessible, expectBrief, expectSoon, shoot, Stage } from './stage.js';
 
 const [EU, US] = ['region == "eu"', 'region == "us"'];
-const POLICY = "If the filter can't judge";
+const POLICY = "If the filter can't evaluate";
 const MANAGING = 'filter:read:*/*/* filter:write:*/*/* filter:admin:*/*/* filter:delete:*/*/* offset:store:*/*/*';
 /** Each key is its name. */
 const GRANTS = {
@@ -236,7 +236,7 @@ it('shows a forbidden base and a missing authorizer', async () => {
   broker.unreadable.add('winnow orders');
   broker.aclError = KAFKA_ERRORS.securityDisabled;
   const page = await openView('troubled');
-  await page.getByText('Its consumers wait. The login in kafka.broker may not read orders').waitFor();
+  await page.getByText('Its consumers wait. The principal in kafka.broker may not read orders').waitFor();
   await page.getByText('so every user can read every topic').waitFor();
   expect(await page.locator('header .badge').allInnerTexts()).toEqual(['base forbidden', 'no authorizer', 'private']);
   await expectBrief(page, 'private-problems');

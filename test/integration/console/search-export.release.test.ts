@@ -71,7 +71,7 @@ it('exports more than the table holds, and says how many broken records the file
   const page = await stage.search('many', { q: 'n >= 0' });
   const { name, text } = await saved(page, async () => {
     await startExport(page, /JSON/);
-    await page.getByText("The file lacks 1 record that the filter couldn't judge.").waitFor();
+    await page.getByText("The file lacks 1 record that the filter couldn't evaluate.").waitFor();
     await expectAccessible(page);
   });
   expect([name, text.trim().split('\n').length]).toEqual(['many.jsonl', 1499]);

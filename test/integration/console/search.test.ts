@@ -136,14 +136,14 @@ it('says "no match" for a whole range, and shows a broken expression as an error
 
 it('counts broken and left-out records, links to them, and offers another codec', async () => {
   const page = await stage.search('mixed', { q: 'n > 0' });
-  await page.locator('summary', { hasText: '1 broken record, 1 record left out (type_mismatch)' }).click();
+  await page.locator('summary', { hasText: '1 unreadable record, 1 record left out (type_mismatch)' }).click();
   await page.getByRole('link', { name: '0:1' }).click();
   await page.getByRole('heading', { name: 'Partition 0, offset 1' }).waitFor();
   await shoot(page, 'search-broken');
   await expectAccessible(page);
 
   const lines = await stage.search('lines', { q: 'payload.endsWith("503")' });
-  await expectStatus(lines, "The filter couldn't judge 2 of 2 records.");
+  await expectStatus(lines, "The filter couldn't evaluate 2 of 2 records.");
   await lines.getByRole('combobox', { name: 'Codec' }).selectOption('text');
   await expectStatus(lines, '1 match in all 2 records.');
 });

@@ -319,7 +319,7 @@ describe('with access tokens', () => {
     it('of groups that give no rights', async () => {
       const { page } = await scene.signedIn('guest');
       await expectSoon(() => page.getByRole('main').innerText()).toMatch(
-        /no rights.*"visitors".*searcher.*shop\/orders/s,
+        /no permissions.*"visitors".*searcher.*shop\/orders/s,
       );
       await expectAccessible(page);
       await expectTidy(page, 'sign-on-no-rights');

@@ -181,11 +181,15 @@ test.each<[string, RegExp[]]>([
 
 test.each([
   ['a lone surrogate', '{"a":"\\ud800"}', /^No condition/],
-  ['a neighbour of a lone surrogate', '{"a":1,"b":"\\ud800"}', /can't judge this record/],
+  ['a neighbour of a lone surrogate', '{"a":1,"b":"\\ud800"}', /can't evaluate this record/],
   ['a value that a later member replaces', '{"a":1,"a":2}', /^No condition/],
   ['a long text', `{"a":"${'x'.repeat(2000)}"}`, /too long/],
-  ['a record beyond the limit of size', `{"a":1,"b":"${'x'.repeat(1_100_000)}"}`, /can't judge this record/],
-  ['a record beyond the limit of depth', `{"a":1,"b":${'['.repeat(70)}${']'.repeat(70)}}`, /can't judge this record/],
+  ['a record beyond the limit of size', `{"a":1,"b":"${'x'.repeat(1_100_000)}"}`, /can't evaluate this record/],
+  [
+    'a record beyond the limit of depth',
+    `{"a":1,"b":${'['.repeat(70)}${']'.repeat(70)}}`,
+    /can't evaluate this record/,
+  ],
 ])('%s gets no condition, but a reason', async (name, value, reason) => {
   const topic = name.replaceAll(' ', '-');
   stage.write(topic, [{ value }]);

@@ -64,7 +64,9 @@ it.each(RECORDED_VERSIONS)('a group receives exactly the matches from a real Igg
 
   // Logins.
   const address = `127.0.0.1:${iggy.port}`;
-  await expect(logAt(`iggy://reader:wrong@${address}`).topics(undefined, NEVER)).rejects.toThrow('refuses the login');
+  await expect(logAt(`iggy://reader:wrong@${address}`).topics(undefined, NEVER)).rejects.toThrow(
+    'refuses the credentials',
+  );
   await expect(logAt(`iggy://${address}?token=wrong`).topics(undefined, NEVER)).rejects.toThrow('refuses the token');
   const log = logAt(`iggy://${address}?token=${encodeURIComponent(token as string)}`);
   expect(await log.topics(undefined, NEVER)).toEqual([{ ...TOPIC, ids: [0, 1] }]);

@@ -195,7 +195,7 @@ it('lists a view, and gives the commands that get it going', async () => {
   const view = (...words: string[]) => winnow(['view', ...words, '--address', service.address]);
   const created = await view('create', 'safe', '--topic', 'changes', '--where', SAFE.filter);
   expect(created).toMatchObject({ code: 0, out: expect.stringContaining(`kcat -C -b ${listen} -t safe\n`) });
-  expect(created.error).toMatch(/can't judge 1 of \d+ recent records \(malformed: /);
+  expect(created.error).toMatch(/can't evaluate 1 of \d+ recent records \(malformed: /);
   onTestFinished(async () => void (await client.view('safe').delete({ deleteTopic: true })));
   const offsets = await consume(listen, 'viewer', 'safe');
   await follow(await vi.waitUntil(async () => (await check()).problems[0], 30_000));
@@ -266,6 +266,6 @@ it('advises to fetch once for views that read one base, and the broker is then s
     views.length * 4 * batchBytes,
   ]);
   expect([await after.fetched('own'), await after.fetched('client')]).toEqual([bytes_fetched, 0]);
-  expect(await after.run('view', 'show', 'orders-b')).toContain(`was spared ${bytes_spared}\n`);
+  expect(await after.run('view', 'show', 'orders-b')).toContain(`saved ${bytes_spared}\n`);
   expect(await after.advice()).toEqual([]);
 });

@@ -176,10 +176,10 @@ describe('a login with a password', () => {
 
   it('is suggested where it is missing, and refused where the broker takes none', async () => {
     const { address, ca } = scene.broker.secure!;
-    await expect(visit(`kafkas://${address}?ca=${ca}`)).rejects.toThrow('If it needs a login');
-    await expect(visit(`kafka://${OAUTH}`)).rejects.toThrow('If it needs a login');
+    await expect(visit(`kafkas://${address}?ca=${ca}`)).rejects.toThrow('If it needs authentication');
+    await expect(visit(`kafka://${OAUTH}`)).rejects.toThrow('If it needs authentication');
     await expect(visit(`kafka://a:b@${OAUTH}?sasl=plain`)).rejects.toThrow('It accepts: OAUTHBEARER');
-    await expect(visit(`kafka://a:b@${scene.broker.address}?sasl=plain`)).rejects.toThrow('remove the login');
+    await expect(visit(`kafka://a:b@${scene.broker.address}?sasl=plain`)).rejects.toThrow('remove the credentials');
   });
 });
 

@@ -81,7 +81,7 @@ describe.each(['SSL', 'SASL_SSL'])('at a port with %s', (protocol) => {
     return { log: () => service.log(), check };
   }
 
-  const whose = hasSasl ? 'has the rights of that login' : 'the broker sees User:CN=winnow,O=Example';
+  const whose = hasSasl ? 'has the permissions of that principal' : 'the broker sees User:CN=winnow,O=Example';
 
   test("both say whose rights clients get, and that they couldn't look for ACLs", async () => {
     const { log, check } = await serve();
@@ -117,13 +117,13 @@ describe.each(['SSL', 'SASL_SSL'])('at a port with %s', (protocol) => {
     expect(await checked(), log()).toMatchObject({
       code: 0,
       problems: [],
-      notes: ['The broker accepts 1 of 1 logins in kafka.logins_file.'],
+      notes: ['The broker accepts 1 of 1 entries in kafka.logins_file.'],
     });
     expect(log()).not.toContain(whose);
 
     writeFileSync(LOGINS, sound + entry('shop', hasSasl ? billing : stranger, 'wrong-password'));
     const { code, problems } = await checked();
-    expect([code, problems]).toEqual([1, [expect.stringContaining(`["CN=shop,O=Example"] can't log in as`)]]);
+    expect([code, problems]).toEqual([1, [expect.stringContaining(`["CN=shop,O=Example"] can't authenticate as`)]]);
     expect(problems[0]).not.toMatch(/wrong-password|URL/);
 
     // The port wants a certificate beside the password, and Winnow's own must not stand in.

@@ -173,7 +173,7 @@ describe('the tools', () => {
   it('tell of a broken record, and keep its text out of the structure of a reply', async () => {
     const { notes, is_complete } = await host.call('search', { topics: ['torn'], filter: 'n > 0' });
     expect(is_complete).toBe(false);
-    expect(notes[0]).toMatch(/couldn't judge.*: 1\./);
+    expect(notes[0]).toMatch(/couldn't evaluate.*: 1\./);
     expect(await host.call('search', { topics: ['torn'] })).not.toHaveProperty('x');
   });
 

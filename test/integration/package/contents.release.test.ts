@@ -114,7 +114,7 @@ it("has a client that knows the guard's refusals, although each has its own clas
     console.log(error instanceof WinnowError, error.code, error.message);`,
   );
   const { out } = await succeeds(project.run(process.execPath, ['guarded.js']));
-  expect(out).toMatch(/^true conflict The local guard cannot judge this group/);
+  expect(out).toMatch(/^true conflict The local guard cannot evaluate this group/);
 });
 
 it('loads no installed library to scan JSON lines', async () => {

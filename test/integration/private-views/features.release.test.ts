@@ -30,7 +30,7 @@ async function check(user = 'winnow'): Promise<string[]> {
 }
 
 it('a super user finds every feature, but proves nothing about refusals', async () => {
-  expect(await check('admin')).toEqual(['yes', 'yes', 'yes', 'yes', expect.stringMatching(/^yes .*each right/)]);
+  expect(await check('admin')).toEqual(['yes', 'yes', 'yes', 'yes', expect.stringMatching(/^yes .*each permission/)]);
 });
 
 it("the broker's reports agree with what it lets an ordinary login do, with Read and without", async () => {

@@ -268,7 +268,7 @@ describe('a changed file', () => {
   test.each([
     ["missing.crt can't be read", byCertificate('billing', 'missing')],
     ['cut off or damaged', byCertificate('billing', 'cut')],
-    ["would have Winnow's rights", byCertificate('billing', 'winnow')],
+    ["would have Winnow's permissions", byCertificate('billing', 'winnow')],
     ['expected only', '["CN=billing,O=Example"]'],
     ['listed twice', plain('billing', 'one') + plain('billing', 'two').replace('CN', 'User:CN')],
     ["isn't a subject as Kafka writes it", `${plain('billing')}["CN=new, O=Example"]`],

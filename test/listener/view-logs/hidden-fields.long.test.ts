@@ -200,7 +200,7 @@ describe.each(fuzzSample(['true', 'false']))('with kafka.fetch_once %s', (fetch_
       base.log().append([UNHASHABLE]);
       await expectWaiting(reader);
       expect((await run(`view show ${reader.place.topic}`)).out).toMatch(
-        /stuck .*not_rewritable.*email.*\n.*mend its producer.*view skip[^]*--faults-of[^]*from all records.*--hide 'card,PATH'/,
+        /stuck .*not_rewritable.*email.*\n.*fix its producer.*view skip[^]*--faults-of[^]*from all records.*--hide 'card,PATH'/,
       );
       await run(`view change ${reader.place.topic} --hide card,email`);
       expect(valuesOf(await readTo(reader, 1))).toEqual([{ kind: 'a' }]);

@@ -56,7 +56,7 @@ const TOO_DEEP: i32 = 8;
 const LEVEL_BYTES: usize = 12;
 const STACK_AT: usize = memory.data(<i32>LEVEL_BYTES * 128);
 
-/** True if a part of a message lacked a required field, or a float was not valid. Other bytes may mend either. */
+/** True if a part of a message lacked a required field, or a float was not valid. Other bytes may fix either. */
 let hasDoubt: bool = false;
 
 /**

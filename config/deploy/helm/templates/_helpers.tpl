@@ -59,7 +59,7 @@ settings by SECTION_KEY. A test compares the three lists below with the settings
       {{- $isSecret := or (has $name $secretKeys) (and (has $section $secretSections) (not $isPath)) }}
       {{- range ternary $value (list $value) (kindIs "slice" $value) }}
         {{- if or (and (kindIs "map" .) (not (has $name $tables))) (kindIs "slice" .) }}
-          {{- fail (printf "settings.%s is nested too deeply. Give it one value, or a list of texts." $name) }}
+          {{- fail (printf "settings.%s is nested too deeply. Give it one value, or a list of strings." $name) }}
         {{- else if and $isSecret (not (kindIs "string" .)) (not (kindIs "invalid" .)) }}
           {{- fail (printf "settings.%s must be text. Put it in quotes, or give it with --set-string." $name) }}
         {{- end }}
@@ -81,7 +81,7 @@ settings by SECTION_KEY. A test compares the three lists below with the settings
 {{- end }}
 
 {{/*
-The texts of the chart's own Secret by name, as JSON: `secrets.values`, and the secret settings that `secrets` doesn't
+The strings of the chart's own Secret by name, as JSON: `secrets.values`, and the secret settings that `secrets` doesn't
 override. Those are written so that they mean in a secret's file what they would in winnow.toml.
 */}}
 {{- define "winnow.secretValues" -}}

@@ -17,7 +17,7 @@ const HINT_WITHHELD =
   'a hint is left out, because it may show hidden fields. To see it, leave out --keep, --hide and --hash.';
 
 const NOTHING_READ =
-  "this expression reads no payload, so it finds no broken one. To check each, search for 'payload != null'.";
+  "this expression reads no payload, so it finds no malformed one. To check each, search for 'payload != null'.";
 
 type Note = string | HintLine;
 

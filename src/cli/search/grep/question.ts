@@ -36,7 +36,10 @@ export function questionOf(argument: string, options: GrepArguments): GrepQuesti
   if (options.csv === true && (options.select ?? options.countBy ?? options.every) === undefined)
     refuse('invalid_request', '--csv needs columns. Add --select a,b.c or --count-by PATH.');
   if (options.verbatim === true && options.csv !== true)
-    refuse('invalid_request', '--verbatim is for --csv, which otherwise guards texts against spreadsheets. Add --csv.');
+    refuse(
+      'invalid_request',
+      '--verbatim is for --csv, which otherwise guards strings against spreadsheets. Add --csv.',
+    );
   if (options.raw === true && options.json !== true)
     refuse('invalid_request', '--raw adds the bytes of each record to what --json prints. Add --json.');
   const isText = fixedStrings || ignoreCase;

@@ -118,7 +118,7 @@ export class InputReport {
       await this.say('more bad records follow; from here on they are only counted');
     if (!isListed && reason === 'malformed' && this.examples.has(reason)) return;
     const fault = await explain();
-    // A fault that an option mends, such as a missing registry, is the same for each record.
+    // A fault that an option fixes, such as a missing registry, is the same for each record.
     const isRepeat =
       reason === 'malformed' && fault.detail === this.examples.get(reason)?.detail && this.run.advise(fault) !== '';
     if (causeOf(fault) === 'not_looked_up' && 'record' in found)

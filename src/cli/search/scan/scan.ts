@@ -20,7 +20,7 @@ Examples:
   winnow scan kafka://localhost:9092/orders/0 --where 'total > 100' --from 5000 --limit 20
   winnow scan 00000000000000000000.log --filter filter.json --count
 
-scan judges records as a view or group does: by default it stops at the first
+scan evaluates records as a view or group does: by default it stops at the first
 that it can't read. To search past such records, use winnow grep.
 
 Exit code: 0 if a record matched, 1 if none did, 2 if the scan couldn't finish.`;

@@ -31,7 +31,7 @@ export function cel({ raw }: TemplateStringsArray, ...values: readonly Expressio
     if (/[\w"']$/.test(before) || (before === '' && index > 0) || !`${before}\0`.replaceAll(QUOTED, '').endsWith('\0'))
       refuse(
         'invalid_request',
-        `Value ${index + 1} is inside a text, a comment or a name. Let it stand alone, without quotes.`,
+        `Value ${index + 1} is inside a string, a comment or a name. Let it stand alone, without quotes.`,
       );
     return before + (Array.isArray(value) ? `[${value.map(literalOf).join(', ')}]` : literalOf(value));
   });
@@ -48,6 +48,6 @@ function literalOf(value: unknown): string {
   if (value instanceof Date && !Number.isNaN(value.getTime())) return `timestamp("${value.toISOString()}")`;
   return refuse(
     'invalid_request',
-    'A value must be text, a number, a boolean, null, bytes, a valid Date, or a list of those.',
+    'A value must be a string, a number, a boolean, null, bytes, a valid Date, or a list of those.',
   );
 }

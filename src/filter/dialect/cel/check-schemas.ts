@@ -257,7 +257,7 @@ class SchemaCheck {
     if (mayFit) return;
     const text = shown(canonicalText(field));
     const forNumber = name === 'timestamp' ? `, and for milliseconds \`timestamp(${text}, "ms")\`` : '';
-    const hint = `\`${text}\` is a ${name} only if its schema says so. For a text, write \`${name}(${text})\`${forNumber}.`;
+    const hint = `\`${text}\` is a ${name} only if its schema says so. For a string, write \`${name}(${text})\`${forNumber}.`;
     this.findings.push({ at: field.start, reason: 'type_never_compares', hint });
   }
 

@@ -44,7 +44,7 @@ const SAMPLES: Readonly<Record<ValueType, readonly Atom[]>> = {
   'a condition': [true],
   'an integer': [1n, 2n],
   'a double': [0.5],
-  'a text': ['0', '2026-01-31T08:00:00Z'],
+  'a string': ['0', '2026-01-31T08:00:00Z'],
   bytes: [new Uint8Array(0)],
   'a list or an object': [],
   'a time': [{ kind: 'time', nanos: 0n }],
@@ -52,10 +52,10 @@ const SAMPLES: Readonly<Record<ValueType, readonly Atom[]>> = {
 };
 
 const CONDITION: Types = ['a condition'];
-const TEXT: Types = ['a text'];
+const TEXT: Types = ['a string'];
 const CONTAINER: Types = ['a list or an object'];
-const KEY: Types = ['a text', 'an integer', 'a condition'];
-const INDEX: Types = ['a text', 'an integer', 'a double'];
+const KEY: Types = ['a string', 'an integer', 'a condition'];
+const INDEX: Types = ['a string', 'an integer', 'a double'];
 const JOINED: Types = ['bytes', 'a list or an object'];
 const RECORD_FIELDS = new Map<string, Types>([
   ['key', TEXT],
@@ -75,7 +75,7 @@ const ROOT_USES: Readonly<Record<string, string>> = {
 
 const TYPE_USE = `A type is compared with one of ${TYPE_NAMES.join(', ')}.`;
 const SEARCH_USE =
-  '`search` takes a text in quotes, as in `search("42")`, and then "i" to ignore case. For one field, write `name.contains("a")`.';
+  '`search` takes a string in quotes, as in `search("42")`, and then "i" to ignore case. For one field, write `name.contains("a")`.';
 
 /** Refuses the expression at its first mistake. */
 export function checkCel(root: CelNode, codec: CodecName, refuseAt: RefuseAt): void {
@@ -100,7 +100,7 @@ class Check {
     const types = this.typesOf(node);
     if (types.some((type) => wanted.includes(type))) return types;
     const example = wanted === CONDITION ? ' such as `mode == "safe"`' : '';
-    const hint = isBytes(node) && wanted.includes('a text') ? ' Read their text with `string(…)`.' : '';
+    const hint = isBytes(node) && wanted.includes('a string') ? ' Read their text with `string(…)`.' : '';
     const detail = `${user} needs ${wanted.join(', ')}${example}, but this is ${nameOf(types)}.${hint}`;
     return this.refuseAt(node.start, detail);
   }
@@ -257,7 +257,7 @@ class Check {
     if (node.joins !== true) return this.tried(node, left, right, rule);
     // Beside bytes, a text is taken as bytes.
     if (isBytes(node))
-      return this.tried(node, asText(left), asText(right), rule).map((type) => (type === 'a text' ? 'bytes' : type));
+      return this.tried(node, asText(left), asText(right), rule).map((type) => (type === 'a string' ? 'bytes' : type));
     const areMaps = node.args.some((arg) => shapeOf(arg) === 'map');
     const joined = JOINED.filter((type) => !areMaps && left.includes(type) && right.includes(type));
     return this.tried(node, left, right, rule, joined);
@@ -298,7 +298,7 @@ class Check {
     const rule = parametersAt(overloads, at).find(({ literalRule }) => literalRule !== undefined)?.literalRule;
     if (text === undefined || rule === undefined || rule.holds(text)) return;
     const { call } = FUNCTIONS.get(name)!.example;
-    this.refuseAt(arg.start, `\`${name}\` cannot read this text. ${rule.says}, as in \`${call}\`.`);
+    this.refuseAt(arg.start, `\`${name}\` cannot read this string. ${rule.says}, as in \`${call}\`.`);
   }
 
   private membership(node: NodeOf<'call'>, item: CelNode, of: CelNode): void {
@@ -361,7 +361,7 @@ function unionOf(lists: readonly Types[]): Types {
 
 /** Bytes are compared with a text's bytes, so they count as a text there. */
 function asText(types: Types): Types {
-  return types.includes('bytes') ? [...new Set(types.map((type) => (type === 'bytes' ? 'a text' : type)))] : types;
+  return types.includes('bytes') ? [...new Set(types.map((type) => (type === 'bytes' ? 'a string' : type)))] : types;
 }
 
 function samplesOf(types: Types): Atom[] {
@@ -373,7 +373,7 @@ function typeOf(value: Atom | null): ValueType {
   if (isNanos(value)) return `a ${value.kind}`;
   if (value instanceof Uint8Array) return 'bytes';
   if (typeof value === 'boolean') return 'a condition';
-  return typeof value === 'bigint' ? 'an integer' : typeof value === 'number' ? 'a double' : 'a text';
+  return typeof value === 'bigint' ? 'an integer' : typeof value === 'number' ? 'a double' : 'a string';
 }
 
 function isTemporal(types: Types): boolean {

@@ -138,7 +138,7 @@ class Translation<Written> {
       this.inexact(node, 'It also selects tombstones.');
     if (op === 'eq' || op === 'ne')
       return this.test(node, { kind: 'among', field, values: [value], wanted: (op === 'eq') === wanted });
-    if (value === null || typeof value === 'boolean') this.inexact(node, 'It orders only numbers and texts.');
+    if (value === null || typeof value === 'boolean') this.inexact(node, 'It orders only numbers and strings.');
     if (!wanted && field.root === 'headers' && typeof value !== 'string')
       this.inexact(node, 'Its negation also selects a header that is NaN. Use the opposite sign instead.');
     return this.test(node, { kind: 'order', field, op: wanted ? op : OPPOSITE_ORDER[op], value });

@@ -65,7 +65,7 @@ function written(node: Predicate, wanted: boolean, level: number): CelPart {
       return inexact(
         node,
         node.coercion.kind === 'number'
-          ? '`double(…)` is close, but it rounds decimals and also reads texts such as "1e5".'
+          ? '`double(…)` is close, but it rounds decimals and also reads strings such as "1e5".'
           : '`timestamp(…)` is close, but it reads other forms of a time.',
       );
     case 'presence': {

@@ -52,7 +52,7 @@ function clauseOf(test: FieldTest<object>, inexact: Inexact): object {
     case 'order':
       return { [path]: { [`$${test.op}`]: operand(test.value) } };
     case 'text': {
-      if (test.match !== 'prefix') inexact('Its only text test is `startsWith`.');
+      if (test.match !== 'prefix') inexact('Its only string test is `startsWith`.');
       const starts = { [path]: { $prefix: test.text } };
       return test.wanted ? starts : { [path]: { $prefix: '' }, $not: starts };
     }

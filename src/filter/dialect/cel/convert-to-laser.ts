@@ -29,7 +29,7 @@ export const LASER_TARGET: TargetDialect<LaserNode> = {
         return textMatch(test, inexact);
       case 'holds':
         if (test.value === null || typeof test.value === 'string')
-          return inexact('Its `contains` also searches a text, and takes no null.');
+          return inexact('Its `contains` also searches a string, and takes no null.');
         return laser.pred(nameOf(field), 'contains', literalOf(test.value));
       case 'elements':
         return inexact('It has no loop over elements.');

@@ -38,7 +38,7 @@ const HINTS: readonly (readonly [RegExp, string])[] = [
   [/^not\b/i, 'Write `!(…)` for "not".'],
   [/^\.\d/, 'Write an index in brackets, as in `items[0]`.'],
   [/^\.[a-z_]/i, 'Write a field without a dot in front.'],
-  [/^[“”‘’]/, 'Write a text in straight quotes.'],
+  [/^[“”‘’]/, 'Write a string in straight quotes.'],
   [/^(?:[@$`]|(?!\w)\p{L})/u, 'Write such a name in brackets, as in `payload["@timestamp"]`.'],
 ];
 
@@ -71,14 +71,14 @@ export function readText(text: string, start: number, refuseAt: RefuseAt): { end
   let at = start + opening.length;
   while (!text.startsWith(quote, at)) {
     if (at === text.length || (quote.length === 1 && '\r\n'.includes(text[at]!))) {
-      refuseAt(start, `This text is not closed. End it with \`${quote}\`.`);
+      refuseAt(start, `This string is not closed. End it with \`${quote}\`.`);
     }
     let point = text.codePointAt(at)!;
     let length = point > 0xffff ? 2 : 1;
     if (raw === '' && text[at] === '\\') {
       const escape =
         matchAt(ESCAPE, text, at) ??
-        refuseAt(at, 'CEL has no such escape. Write `\\\\` for a backslash, or use a raw text such as `r"\\d+"`.');
+        refuseAt(at, 'CEL has no such escape. Write `\\\\` for a backslash, or use a raw string such as `r"\\d+"`.');
       if (bytes !== '' && /^\\u/i.test(escape[0])) refuseAt(at, 'Bytes have no `\\u`. Write each byte as in `\\xc8`.');
       point = Number.parseInt(escape[1] ?? escape[2] ?? '0', 16);
       length = escape[0].length;

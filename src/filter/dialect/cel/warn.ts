@@ -124,14 +124,14 @@ class MistakeWalk {
     // Nobody expects `a != null` to select a missing field.
     const isNullTest = args.some((arg) => arg.kind === 'literal' && arg.value === null);
     if (isTest && !isNullTest && isNegated !== name.startsWith('!')) this.negated(args);
-    if (isTextTest && textOf(second) === '') this.warn(second, 'matches_any_text', 'Every text passes this test.');
+    if (isTextTest && textOf(second) === '') this.warn(second, 'matches_any_text', 'Every string passes this test.');
     const digits = /^[<>]/.test(name) ? args.find((arg) => /^-?\d+(?:\.\d+)?$/.test(textOf(arg) ?? '')) : undefined;
     if (digits !== undefined) {
       const other = quoted(digits === first ? second : first);
       this.warn(
         digits,
         'number_against_text',
-        `As texts, "10" is less than "9". Compare \`double(${other})\` with a number.`,
+        `As strings, "10" is less than "9". Compare \`double(${other})\` with a number.`,
       );
     }
   }
@@ -161,7 +161,7 @@ class MistakeWalk {
     const parts = partsOf(sum);
     if (parts.length === 1 || parts.some((part) => pathOf(part) === undefined)) return;
     const sizes = parts.map((part) => `size(${quoted(part)})`).join(' + ');
-    const hint = `Between two fields, \`+\` joins texts but not lists. To count both, write \`(${sizes})\`.`;
+    const hint = `Between two fields, \`+\` joins strings but not lists. To count both, write \`(${sizes})\`.`;
     this.warn(sum, 'type_never_compares', hint);
   }
 
@@ -169,7 +169,7 @@ class MistakeWalk {
     if (!args.some(isRecordKey)) return;
     for (const arg of args.flatMap((one) => (one.kind === 'list' ? one.items : [one]))) {
       if (arg.kind !== 'literal' || (typeof arg.value !== 'bigint' && typeof arg.value !== 'number')) continue;
-      const hint = `A key is never a number. Write \`bigEndian(record.key)\` for a binary integer or \`decoded(record.key)\` for one with a schema, or compare with the text \`"${arg.value}"\`.`;
+      const hint = `A key is never a number. Write \`bigEndian(record.key)\` for a binary integer or \`decoded(record.key)\` for one with a schema, or compare with the string \`"${arg.value}"\`.`;
       return this.warn(arg, 'number_against_text', hint);
     }
   }

@@ -115,7 +115,7 @@ class Parser {
         return { name, spot, where: this.elementCondition(spot) };
       default:
         if (spot.json.kind !== 'number' && spot.json.kind !== 'string') {
-          const detail = `\`${name}\` takes a number or text, not ${nameOfKind(spot.json)}. Other types have no order.`;
+          const detail = `\`${name}\` takes a number or a string, not ${nameOfKind(spot.json)}. Other types have no order.`;
           this.reader.refuse(spot, detail);
         }
         return { name, spot, literals: [readLiteral(this.reader, spot)] };

@@ -187,7 +187,7 @@ function scalarOf(value: unknown): WrittenScalar {
   }
   return refuse(
     'invalid_request',
-    `A value must be text, a number, a bigint, a boolean, null or a flat array, not ${typeNameOf(value)}.`,
+    `A value must be a string, a number, a bigint, a boolean, null or a flat array, not ${typeNameOf(value)}.`,
   );
 }
 

@@ -127,7 +127,7 @@ class Validation {
       if (literal.kind === 'list' || !literalCoerces(scalarOf(literal), coercion)) {
         const wanted =
           coercion.kind === 'number'
-            ? 'a decimal (an integer, or text such as "12.5")'
+            ? 'a decimal (an integer, or a string such as "12.5")'
             : `a timestamp in the format ${coercion.format}`;
         this.refuseLiteral(literal, `This literal does not fit the coercion. It must be ${wanted}.`);
       }

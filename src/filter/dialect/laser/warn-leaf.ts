@@ -54,12 +54,12 @@ function warnOfDigits(
   if (op === 'eq' || op === 'ne' || op === 'in') return;
   const compared =
     op === 'contains' || op === 'prefix'
-      ? `\`${op}\` looks for these digits in text; a number in the record never matches.`
-      : `\`${op}\` compares text letter by letter ("9" is above "10"), and a number in the record never matches.`;
+      ? `\`${op}\` looks for these digits in strings; a number in the record never matches.`
+      : `\`${op}\` compares strings letter by letter ("9" is above "10"), and a number in the record never matches.`;
   const instead =
     node.node === 'header'
       ? 'If the header is a number, use an `int`, `long` or `double` literal.'
-      : 'Use an `int`, `long` or `double` literal, or `pred_as` with `coerce: number` for numbers stored as text.';
+      : 'Use an `int`, `long` or `double` literal, or `pred_as` with `coerce: number` for numbers stored as strings.';
   warn({ pointer: value.spot.pointer, reason: 'number_against_text', hint: `${compared} ${instead}` });
 }
 
@@ -68,7 +68,7 @@ function warnOfReserved(key: string, pointer: string, warn: (warning: FilterWarn
   warn({
     pointer,
     reason: 'number_against_text',
-    hint: `The reserved header \`${key}\` holds an integer${example}, which no text matches; use an \`int\` literal.`,
+    hint: `The reserved header \`${key}\` holds an integer${example}, which no string matches; use an \`int\` literal.`,
   });
 }
 
@@ -113,7 +113,7 @@ function isEqual(a: ScalarLiteral, b: ScalarLiteral): boolean {
 
 /** Says from which length on a regex can't test a text. */
 export function longTextHint(pattern: string): string {
-  return `A text longer than ${subjectBytesMaxOf(pattern)} bytes is a \`too_large\` fault.`;
+  return `A string longer than ${subjectBytesMaxOf(pattern)} bytes is a \`too_large\` fault.`;
 }
 
 function warnOfPattern(
@@ -133,7 +133,7 @@ function warnOfPattern(
   }
   if (matchesAnyText(match)) {
     const instead = node.node === 'text' ? ' To test whether the field exists, use `present`.' : '';
-    say('matches_any_text', `Every text matches this ${kind} pattern.${instead}`);
+    say('matches_any_text', `Every string matches this ${kind} pattern.${instead}`);
     return;
   }
   if (kind === 'glob') {

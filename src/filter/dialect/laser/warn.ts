@@ -201,8 +201,8 @@ class WarningWalk {
       if (exclusion === undefined) continue;
       if (exclusion === 'kinds' && areNumberAndText(other.leaf, leaf)) {
         const hint =
-          `This test and ${other.pointer} never both match: one needs a number and the other text. ` +
-          'Use `pred_as` with `coerce: number` to compare numbers stored as text.';
+          `This test and ${other.pointer} never both match: one needs a number and the other a string. ` +
+          'Use `pred_as` with `coerce: number` to compare numbers stored as strings.';
         this.warn(pointer, 'number_against_text', hint);
       } else {
         this.warn(

@@ -53,7 +53,7 @@ function refuseUnreadable(reader: FilterReader, spot: Spot): void {
       if (json.isUnpaired)
         reader.refuse(
           spot,
-          'This text has an unpaired surrogate, which UTF-8 cannot encode. Complete the pair or remove it.',
+          'This string has an unpaired surrogate, which UTF-8 cannot encode. Complete the pair or remove it.',
         );
       return;
     case 'number':

@@ -95,7 +95,7 @@ impl Search {
         self
     }
 
-    /// Judges only the last record of each key in its partition.
+    /// Evaluates only the last record of each key in its partition.
     pub fn latest(self) -> Self {
         self.with("latest", true)
     }
@@ -110,7 +110,7 @@ impl Search {
         self.with("continuation", continuation.into())
     }
 
-    /// Hears of each broken record, and of deleted or unread offsets. Those then cause no error.
+    /// Hears of each malformed record, and of deleted or unread offsets. Those then cause no error.
     pub fn on_problem(mut self, callback: impl FnMut(&SearchProblem) + Send + Sync + 'static) -> Self {
         self.on_problem = Some(Box::new(callback));
         self

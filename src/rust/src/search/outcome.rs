@@ -28,7 +28,7 @@ impl Summary {
     pub(super) fn log_gaps(&self) {
         if !self.totals.left_out.is_empty() {
             warn(format_args!(
-                "The search left out records that it couldn't judge: {}.",
+                "The search left out records that it couldn't evaluate: {}.",
                 counts_text(&self.totals.left_out)
             ));
         }
@@ -49,7 +49,7 @@ pub struct Totals {
     pub examined_bytes: u64,
     /// Those that match.
     pub matched: u64,
-    /// Those that the filter couldn't judge. Each is a [`SearchProblem`].
+    /// Those that the filter couldn't evaluate. Each is a [`SearchProblem`].
     pub broken: u64,
     /// The offsets that were deleted before they were read.
     pub deleted: u64,
@@ -94,7 +94,7 @@ pub struct SearchProblem {
     pub partition: Option<u32>,
     /// The broken record, or the first deleted one.
     pub offset: Option<u64>,
-    /// Why the filter can't judge the record, as a stable word.
+    /// Why the filter can't evaluate the record, as a stable word.
     pub reason: Option<String>,
     /// What is wrong with its payload, and where. Only the first problems have it.
     pub detail: Option<String>,

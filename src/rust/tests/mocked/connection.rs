@@ -39,7 +39,7 @@ fn a_refused_address_is_told_its_own_mistake() {
         ("127.0.0.1:7373", "begin with http://"),
         ("localhost:7373", "begin with http://"),
         ("iggy://me:secret@localhost", "not the broker's"),
-        ("http://me:secret@localhost", "can't hold a login"),
+        ("http://me:secret@localhost", "can't hold credentials"),
         ("http://localhost?a", "can't have a ?"),
         ("http://localhost:73730", "no valid host and port"),
     ] {

@@ -46,11 +46,11 @@ fn a_value_that_cel_cannot_hold_is_refused() {
 #[test]
 fn a_name_that_would_not_be_a_value_is_refused() {
     for (expression, why) in [
-        ("a == '$v'", "inside a text"),
-        (r#"a == "\"$v""#, "inside a text"),
-        ("a == '''é'$v'''", "inside a text"),
-        ("a == '$v", "inside a text"),
-        ("// a comment ends here\r'''\n$v'''", "inside a text"),
+        ("a == '$v'", "inside a string"),
+        (r#"a == "\"$v""#, "inside a string"),
+        ("a == '''é'$v'''", "inside a string"),
+        ("a == '$v", "inside a string"),
+        ("// a comment ends here\r'''\n$v'''", "inside a string"),
         ("a == r$v", "touches"),
         ("a == b$v", "touches"),
         ("a == 1$v", "touches"),

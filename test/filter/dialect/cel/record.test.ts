@@ -158,7 +158,7 @@ it('a record without a topic fits no test of its name', () => {
 
 describe('a mistake', () => {
   it.each([
-    ['timestamp(a, "Europe/Oslo") > timestamp(0)', '"UTC" for a text'],
+    ['timestamp(a, "Europe/Oslo") > timestamp(0)', '"UTC" for a string'],
     ['timestamp(a, unit) > timestamp(0)', '"ms"'],
     ['timestamp("soon", "UTC") > timestamp(0)', 'a date and a time'],
     ['a.startsWith(b"x")', '`string(…)`'],

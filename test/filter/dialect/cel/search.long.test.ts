@@ -136,7 +136,7 @@ describe('compiling', () => {
   });
 
   it.each([
-    ['search(42)', 7, 'a text in quotes'],
+    ['search(42)', 7, 'a string in quotes'],
     ['search(name, "a")', 7, 'name.contains("a")'],
     ['search("a", "g")', 12, '"i" to ignore case'],
     ['name.search("a")', 5, 'search("cust-42")'],

@@ -114,7 +114,7 @@ describe('the checks against schemas', () => {
   it.each([
     ['record.key.tags.exists(e, e.key == "a")', 'write `"a" in record.key.tags`'],
     ['record.key == 1234', 'Write `bigEndian(record.key)`'],
-    ['record.key in [1, 2]', 'the text `"1"`'],
+    ['record.key in [1, 2]', 'the string `"1"`'],
   ])('warn about the key in %s', (text, hint) => {
     expect(warnings(text)).toEqual([expect.stringContaining(hint)]);
   });

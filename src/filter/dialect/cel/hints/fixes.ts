@@ -85,7 +85,7 @@ export function* nameFixes(record: Specimen, site: Site, owner: CelNode, path: P
   if (top !== 'payload' || other === undefined || other.kind === 'literal' || site.isGuarded(owner, path)) return;
   if (valuesOf(record, other).some((one) => typeof one === 'string')) {
     const quoted = JSON.stringify(written);
-    yield* fix(quoted, `if it is text, write ${quoted}`, edited(site, [node, quoted]));
+    yield* fix(quoted, `if it is a string, write ${quoted}`, edited(site, [node, quoted]));
   }
 }
 
