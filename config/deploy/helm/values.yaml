@@ -2,9 +2,9 @@
 
 image:
   # Required. Winnow has no public image, so build config/deploy/Dockerfile and push it to your registry.
-  repository: ""
+  repository: ''
   # Empty takes the chart's appVersion. Quote a tag that looks like a number, such as '1.10', or use --set-string.
-  tag: ""
+  tag: ''
   # Such as [{name: registry-login}].
   pullSecrets: []
 
@@ -18,7 +18,7 @@ settings: {}
 # on. The service reads them from files. A list has one item a line. They override `settings`.
 secrets:
   # The name of a Secret of yours, and the keys that the service should take from it.
-  existing: ""
+  existing: ''
   existingKeys: []
   # The chart makes a Secret of these. Helm also keeps them in its record of the release. Quote any that look like numbers.
   values: {}
@@ -33,9 +33,9 @@ listener:
   # In place of brokerPorts, a host name for each broker, such as 'broker-{node}.winnow.example'. All then share one TLS
   # port, so set `settings.kafka.tls_cert` and `tls_key`. With `:PORT` at the end, the Service has that port.
   # The pods still listen on `port`.
-  serverNames: ""
+  serverNames: ''
   # The host that clients are told to connect to. Empty takes the Service's name in the cluster.
-  advertisedHost: ""
+  advertisedHost: ''
   # ClusterIP or LoadBalancer.
   serviceType: ClusterIP
   # For a LoadBalancer: Local or Cluster. With Cluster, each node puts its own address on a consumer's connections, and
@@ -75,7 +75,7 @@ serviceMonitor:
 serviceAccount:
   create: false
   # With `create`, empty takes the name of the other objects. Without, this names an account of yours.
-  name: ""
+  name: ''
   annotations: {}
 
 # The replicas' `env`, such as [{name: AWS_REGION, value: eu-west-1}]. WINNOW_SECTION_KEY gives a setting.
