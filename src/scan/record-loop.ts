@@ -267,7 +267,7 @@ export class RecordLoop {
   }
 
   /**
-   * Limits read-ahead to what the slice's bounds and the filters' budgets can use (docs/contract/scan-protocol.md §4).
+   * Limits read-ahead to what the slice's bounds and the filters' budgets can use.
    * Only reads from a file and the prefilter heed it.
    */
   private setReadAhead(): void {

@@ -57,10 +57,7 @@ const INLINE_CHUNK_BYTES = 64 * 1024;
  */
 const SIFTED_BYTES_MAX = 256 * 1024;
 
-/**
- * The first read of a stored segment is this many times the size of the smallest frame
- * (docs/contract/scan-protocol.md §4).
- */
+/** The first read of a stored segment is this many times the size of the smallest frame. */
 const FIRST_READ_RECORDS_MAX = 128;
 
 /** Walks segments; one for each worker, because it holds the worker's read buffer. */
@@ -79,8 +76,8 @@ export class FrameCursor {
   fault: FrameFault = '';
   /**
    * How many more bytes the caller expects to examine. A refill from a file reads no more, unless the next frame needs
-   * it (docs/contract/scan-protocol.md §4). The caller lowers it to its remaining byte budget, or to its remaining
-   * record budget times `averageFrameBytes`. It also bounds how far the prefilter works ahead.
+   * it. The caller lowers it to its remaining byte budget, or to its remaining record budget times
+   * `averageFrameBytes`. It also bounds how far the prefilter works ahead.
    */
   readAheadBytes = Number.POSITIVE_INFINITY;
 

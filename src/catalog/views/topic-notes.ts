@@ -5,6 +5,7 @@
  * Invariants:
  * - A lasting note belongs to a topic's id, so it never applies to a later topic of that name.
  * - Notes are no changes: they have no operation id, and don't move the catalog's position.
+ * - Of the three, backups have only the limit.
  */
 import type { Database, Sql, SqlRow } from '../db/database.js';
 import { rowsIn } from '../db/rows-in.js';

@@ -35,7 +35,7 @@ export const OUTCOMES_CACHED = 256;
 export const ID_GAP_MIN = 2 ** 14;
 export const ID_GAP_MAX = 2 ** 20;
 
-/** The most catalog mutations that run at once, in total and per caller (docs/contract/catalog.md §2). */
+/** The most catalog mutations that run at once, in total and per caller. */
 export const RUNNING_MUTATIONS_MAX = 32;
 export const RUNNING_MUTATIONS_PER_CALLER_MAX = 8;
 

@@ -341,10 +341,7 @@ export const FILTER_COMPILE_MS_MAX = 2;
  */
 export const FILTER_TEXTS_BYTES_MAX = 8 * MIB;
 
-/**
- * Compiled patterns per scan and per worker (docs/contract/scan-protocol.md §4): an engine instance is 1–2 MiB of
- * WebAssembly memory.
- */
+/** Compiled patterns per scan and per worker: an engine instance is 1–2 MiB of WebAssembly memory. */
 export const PATTERNS_PER_SCAN_MAX = 64;
 export const PATTERNS_PER_WORKER_MAX = 256;
 

@@ -1,5 +1,5 @@
 /**
- * Estimates a filter's cost per record from its shape alone (`cost` in docs/contract/scan-protocol.md §2).
+ * Estimates a filter's cost per record from its shape alone (`cost` in the reply of `validate`).
  *
  * The score follows short-circuit evaluation: header tests first, then payload tests in written order, each weighted by
  * the chance that evaluation reaches it. It ranks filters that each run alone over similar records. It can't predict a

@@ -1,7 +1,6 @@
 /**
- * One worker's compiled patterns (docs/contract/scan-protocol.md §4). A filter needs its patterns once for its check
- * and again to run, and callers send the same filters over and over. An evicted pattern lives as long as a program uses
- * it.
+ * One worker's compiled patterns. A filter needs its patterns once for its check and again to run, and callers send
+ * the same filters over and over. An evicted pattern lives as long as a program uses it.
  */
 import { PATTERNS_PER_WORKER_MAX } from '../../core/limits/limits.js';
 import { RecentlyUsed } from '../../core/recently-used.js';

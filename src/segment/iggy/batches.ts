@@ -20,8 +20,8 @@
  * contain part of a stored batch. A record has the batch's timestamp; its timestamp delta applies only to the origin
  * timestamp.
  *
- * The batch checksum covers the header fields and the frames' checksums, so together they cover everything. After
- * 0.10, byte 52 may say that the frames are stored elsewhere. Such a batch has the fault `version`.
+ * The batch checksum is XxHash3-64 of the header fields and the frames' checksums, so together they cover everything.
+ * After 0.10, byte 52 may say that the frames are stored elsewhere. Such a batch has the fault `version`.
  */
 import { BATCH_BYTES_MAX, OFFSET_MAX } from '../../core/limits/limits.js';
 import type { Batch, BatchDetails } from '../batch.js';
