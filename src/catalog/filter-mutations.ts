@@ -161,10 +161,12 @@ export async function drop(
   const filter = await withGroups(change.sql, await livingFilter(change.sql, filter_id));
   const { group_count: given = 0, view_count: views = 0 } = filter;
   if (views > 0) {
-    const detail =
-      `Filter ${filter_id} is used by ${views === 1 ? '1 view' : `${views} views`}, and a view needs a filter. First ` +
-      `run \`winnow view change\` or \`winnow view delete\`. List the views with: winnow filter show ${filter_id}`;
-    refuse('conflict', detail, { limit: 0, given: views });
+    const remedy = {
+      cli: `run \`winnow view change\` or \`winnow view delete\`. List the views with: winnow filter show ${filter_id}`,
+      console: `press "Change filter" or "Delete" on each view's page.`,
+    };
+    const fact = `Filter ${filter_id} is used by ${views === 1 ? '1 view' : `${views} views`}, and a view needs a filter.`;
+    refuse('conflict', `${fact} First ${remedy.cli}`, { limit: 0, given: views, remedy });
   }
   if (unused === true && given > 0) {
     const detail =

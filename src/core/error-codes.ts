@@ -6,6 +6,7 @@
  * or goes on the wire, because an error object loses its fields on the way. Match on `code`, never on the class. A
  * retired code is never reused.
  */
+import type { Remedy } from './remedy.js';
 
 /** Catalogue: HTTP status, title, whether a retry may help and whether the reply carries `Retry-After`. */
 export const ERROR_CATALOGUE = {
@@ -37,6 +38,7 @@ export type ErrorCode = keyof typeof ERROR_CATALOGUE;
 export interface Problem {
   readonly code: ErrorCode;
   readonly detail: string;
+  readonly remedy?: Remedy;
   /** Overrides the code's usual status, for the contract's 405, 406, 408, 415 and 431. */
   readonly status?: number;
   readonly field?: string;

@@ -7,7 +7,7 @@
  */
 import type { TakeOver, StoredView, ViewTopics } from '../catalog/views/view.js';
 import { refuse } from '../core/error-codes.js';
-import { commandText } from '../core/shell-word.js';
+import { viewDeletion } from '../core/remedy.js';
 import type { TopicOutline } from '../kafka/client/questions.js';
 import { isWriteLock, WRITE_LIMIT, WRITE_LOCK } from '../kafka/client/view-topics.js';
 import { KAFKA_ERRORS } from '../kafka/protocol/error-codes.js';
@@ -202,10 +202,12 @@ export async function checkDeletable(admin: TopicAdmin, view: StoredView): Promi
   if (!(await isThere(admin, view))) return;
   await checkEmpty(admin, name, 'Delete the view without its topic.');
   if (await admin.may('Delete', name)) return;
-  const advice =
-    `Delete the view without its topic first, with \`${commandText('winnow view delete', [name])}\`. Then delete the ` +
-    `topic. ${admin.advice('topics', name, '--delete')}`;
-  check({ error: KAFKA_ERRORS.topicForbidden }, 'delete', name, advice);
+  const { command, button } = viewDeletion(name);
+  const remedy = { cli: `\`${command}\``, console: button };
+  const detail =
+    `${declined('delete', name, { error: KAFKA_ERRORS.topicForbidden })} Delete the view without its topic first, ` +
+    `with ${remedy.cli}. Then delete the topic. ${admin.advice('topics', name, '--delete')}`;
+  refuse('conflict', detail, { remedy });
 }
 
 export async function deleteTopic(admin: TopicAdmin, { name, topic_id }: StoredView): Promise<void> {

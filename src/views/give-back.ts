@@ -9,7 +9,8 @@
  */
 import type { TopicNotes, StoredView } from '../catalog/views/view.js';
 import { asRefusal, refuse } from '../core/error-codes.js';
-import { commandText, shellWord } from '../core/shell-word.js';
+import { type Remedy, viewDeletion } from '../core/remedy.js';
+import { shellWord } from '../core/shell-word.js';
 import type { Commits } from '../kafka/client/questions.js';
 import type { KafkaOffsetLookup } from '../kafka/client/offset-lookup.js';
 import { isWriteLock, WRITE_LIMIT, WRITE_LOCK } from '../kafka/client/view-topics.js';
@@ -61,12 +62,13 @@ export async function giveBack(giving: Giving, view: StoredView): Promise<Warnin
 export async function giveBackIfUnused(giving: Giving, view: StoredView): Promise<Warning[]> {
   const { admin, notes } = giving;
   const { name, topic, topic_id } = view;
-  const command = commandText('winnow view delete', [name], '--give-back');
-  const kept = (why: string): Warning[] => [
+  const { command, button } = viewDeletion(name, '--give-back');
+  const kept = (why: string, remedy: Remedy): Warning[] => [
     {
       pointer: '',
       reason: 'topic_kept',
       hint: `The topic ${name} existed before the view, and still refuses writes${why}`,
+      remedy,
     },
   ];
   if ((await notes.takeOverOf(topic_id)) === undefined || (await notes.originOf(topic_id)) === 'found') return [];
@@ -75,15 +77,18 @@ export async function giveBackIfUnused(giving: Giving, view: StoredView): Promis
     const fallen = (await notes.groupsOf([topic_id])).filter(({ offsets }) => offsets.some((one) => one.hasFallen));
     const past = await groupsPastZero(admin.offsetLookup(), view);
     const groups = [...new Set([...past.keys(), ...fallen.map(({ group }) => group)])];
+    const remedy = { cli: `run: ${command}`, console: `press ${button}.` };
     if (groups.length > 0)
       return kept(
         `, because it holds the offsets of ${listed(groups)}. They count the records of ${topic}, so giving the ` +
-          `topic back moves them to 0. To do that, stop those consumers and run: ${command}`,
+          `topic back moves them to 0. To do that, stop those consumers and ${remedy.cli}`,
+        remedy,
       );
     await release(giving, view);
     return [givenBack(name)];
   } catch (thrown) {
-    return kept(`. \`${command}\` gives it back once this is mended: ${asRefusal(thrown).problem.detail}`);
+    const remedy = { cli: `\`${command}\` gives it back`, console: `Press ${button}` };
+    return kept(`. ${remedy.cli} once this is mended: ${asRefusal(thrown).problem.detail}`, remedy);
   }
 }
 

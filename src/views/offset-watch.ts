@@ -69,8 +69,10 @@ export function fallOf({ group, offsets }: KnownGroup, view: string, address: st
       ? `${tool} --topic ${view}:${id} --to-offset ${offset} --execute`
       : `csv=$(mktemp) && printf '%s\\n' ${lines.join(' ')} > "$csv" && ${tool} --from-file "$csv" --execute`;
   const places = partitions.map((one) => `${one.offset} in partition ${one.partition_id}`).join(', ');
-  const advice = 'To restore it, stop its consumers and run the command. With a login, add --command-config FILE.';
-  return { partitions, detail: `Its offset fell to 0 from ${places}. ${CAUSE} ${advice}`, command };
+  // The console says this below each of Kafka's commands.
+  const remedy = { cli: ' With a login, add --command-config FILE.', console: '' };
+  const advice = `To restore it, stop its consumers and run the command.${remedy.cli}`;
+  return { partitions, detail: `Its offset fell to 0 from ${places}. ${CAUSE} ${advice}`, remedy, command };
 }
 
 function followGroups(

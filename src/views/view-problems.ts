@@ -1,6 +1,6 @@
 /** Words what is wrong with a view's topics, each problem with the way out (docs/contract/views.md). */
 import type { StoredView } from '../catalog/views/view.js';
-import { commandText } from '../core/shell-word.js';
+import { type Remedy, viewDeletion } from '../core/remedy.js';
 import type { TopicOutline } from '../kafka/client/questions.js';
 import { KAFKA_ERRORS } from '../kafka/protocol/error-codes.js';
 import type { ViewProblem } from '../wire/views.js';
@@ -25,8 +25,9 @@ export function* mismatchesOf(
   const fate = ({ error }: TopicOutline): string => (error ? 'deleted' : 'deleted and created again');
   if (isGone(base, view.base_id)) {
     const what = `The base ${topic} was ${fate(base)}, so the view ${name} delivers nothing.`;
-    const detail = `${what} Its groups' offsets fit no other topic, and must go too. ${anew(view, '--delete-topic')}`;
-    yield { code: base.error ? 'base_missing' : 'base_replaced', detail };
+    const remedy = anew(view, '--delete-topic');
+    const detail = `${what} Its groups' offsets fit no other topic, and must go too. ${remedy.cli}`;
+    yield { code: base.error ? 'base_missing' : 'base_replaced', detail, remedy };
   } else if (base.error) {
     // For a private view, that is the problem `base_forbidden`.
     const isKnown = view.private && base.error === KAFKA_ERRORS.topicForbidden;
@@ -41,7 +42,8 @@ export function* mismatchesOf(
   }
   if (isGone(own, view.topic_id)) {
     const what = `The empty topic of the view ${name} was ${fate(own)}, and its groups' offsets are lost.`;
-    yield { code: own.error ? 'topic_missing' : 'topic_replaced', detail: `${what} ${anew(view)}` };
+    const remedy = anew(view);
+    yield { code: own.error ? 'topic_missing' : 'topic_replaced', detail: `${what} ${remedy.cli}`, remedy };
   } else if (own.error) yield { code: 'unknown', detail: declined('describe', name, own) };
 }
 
@@ -54,8 +56,10 @@ export function recordsProblem(
   if (!isWritten)
     return { code: 'unknown', detail: `A leader of the topic ${name} doesn't answer. Check the brokers.` };
   if (state === 'deleted') {
-    const advice = `To let its consumers read them, run: ${commandText('winnow view delete', [name], '--give-back')}`;
-    return { code: 'topic_has_records', detail: `Someone has written records to the topic ${name}. ${advice}` };
+    const { command, button } = viewDeletion(name, '--give-back');
+    const remedy = { cli: `run: ${command}`, console: `press ${button}.` };
+    const detail = `Someone has written records to the topic ${name}. To let its consumers read them, ${remedy.cli}`;
+    return { code: 'topic_has_records', detail, remedy };
   }
   const detail =
     `Someone has written to the topic ${name}, and the view doesn't deliver those records. Copy any that you need. ` +
@@ -63,7 +67,10 @@ export function recordsProblem(
   return { code: 'topic_has_records', detail };
 }
 
-function anew({ name, private: isPrivate }: StoredView, ...options: string[]): string {
-  const how = isPrivate ? ' with --private' : '';
-  return `Run \`${commandText('winnow view delete', [name], ...options)}\`, and create the view again${how}.`;
+function anew({ name, private: isPrivate }: StoredView, ...flags: '--delete-topic'[]): Remedy {
+  const { command, button } = viewDeletion(name, ...flags);
+  return {
+    cli: `Run \`${command}\`, and create the view again${isPrivate ? ' with --private' : ''}.`,
+    console: `Press ${button}, and create the view again${isPrivate ? ' with "Private" ticked' : ''}.`,
+  };
 }

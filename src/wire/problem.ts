@@ -8,7 +8,7 @@ import * as Type from 'typebox';
 import { ERROR_CATALOGUE, type ErrorCode, type Problem } from '../core/error-codes.js';
 import { masked } from '../core/safe-text.js';
 import { words } from './primitives.js';
-import { FindingSchema } from './warnings.js';
+import { FindingSchema, RemedySchema } from './warnings.js';
 
 const CODES = Object.keys(ERROR_CATALOGUE) as ErrorCode[];
 
@@ -33,6 +33,7 @@ export const ProblemSchema = Type.Object(
     status: Type.Integer({ minimum: 400, maximum: 599 }),
     instance: Type.Optional(Type.String()),
     ...PROBLEM_MEMBERS,
+    remedy: Type.Optional(RemedySchema),
     retryable: Type.Boolean(),
     request_id: Type.String(),
     operation_id: Type.Optional(Type.String({ description: 'Set for catalog changes. Use this id when you retry.' })),

@@ -5,7 +5,7 @@ import { VIEW_MEMBERS, WIDEN_MEMBER } from './filter-options.js';
 import { RUNNING_MEMBERS, ViewFiguresSchema } from './group-status.js';
 import { ConfigureGroupRequestSchema, PartitionId } from './groups.js';
 import { CLOSED, Uint53, words } from './primitives.js';
-import { WarningsSchema } from './warnings.js';
+import { RemedySchema, WarningsSchema } from './warnings.js';
 
 const { filter_id, revision } = ConfigureGroupRequestSchema.properties;
 
@@ -110,6 +110,7 @@ const ViewProblemSchema = Type.Object({
     '`unknown` means that the broker could not be asked. `topic` is the empty topic.',
   ),
   detail: Type.String({ description: 'What is wrong, and what to do.' }),
+  remedy: Type.Optional(RemedySchema),
 });
 
 const OffsetFallSchema = Type.Object(
@@ -118,6 +119,7 @@ const OffsetFallSchema = Type.Object(
       description: 'Each with the last commit that Winnow saw before. That names the next record to read.',
     }),
     detail: Type.String({ description: 'What has happened, and what to do.' }),
+    remedy: Type.Optional(RemedySchema),
     command: Type.String({ description: 'A line for a shell that restores those commits.' }),
   },
   { description: "Present while the group's commit is 0 in a partition where it was higher." },

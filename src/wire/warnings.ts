@@ -4,6 +4,11 @@ import { words } from './primitives.js';
 
 const LEVELS = ['mistake', 'unchecked', 'note'] as const;
 
+export const RemedySchema = Type.Object(
+  { cli: Type.String(), console: Type.String() },
+  { description: 'For the console, which shows `console` where the message has `cli`. Other clients can ignore it.' },
+);
+
 export const WarningsSchema = Type.Array(
   Type.Object({
     level: Type.Optional(words(LEVELS, 'As in a finding. A note always has it, and stops no change.')),
@@ -13,6 +18,7 @@ export const WarningsSchema = Type.Array(
     ),
     reason: Type.String({ description: 'A stable code that programs can match on.' }),
     hint: Type.String(),
+    remedy: Type.Optional(RemedySchema),
   }),
 );
 export type Warning = Type.Static<typeof WarningsSchema>[number];

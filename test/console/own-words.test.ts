@@ -3,10 +3,17 @@ import { expect, it } from 'vitest';
 import { checkSamePrivacy } from '../../src/catalog/views/privacy.js';
 import { checkSameTopics } from '../../src/catalog/views/view-mutations.js';
 import type { StoredView } from '../../src/catalog/views/view.js';
-import { inOwnWords, splitCommand } from '../../src/console/parts/own-words.js';
+import { ServiceError } from '../../src/client/errors.js';
+import { hintOf, inOwnWords, messageOf, splitCommand, withoutFlags } from '../../src/console/parts/own-words.js';
+import { problemOf } from '../../src/core/error-codes.js';
+import { plainGain } from '../../src/core/view-gain.js';
+import { showsMoreFindings } from '../../src/http/check/shows-more.js';
+import type { ViewChange } from '../../src/http/check/view-change.js';
 import { listsAdvice } from '../../src/scan/trial/list-advice.js';
 import type { TopicAdmin } from '../../src/views/topic-admin.js';
 import { mismatchesOf, recordsProblem, type Sighting } from '../../src/views/view-problems.js';
+import { problemDocument } from '../../src/wire/problem.js';
+import type { ViewProblem } from '../../src/wire/views.js';
 
 const VIEW = { name: 'eu.orders', topic: 'orders', base_id: 'a', topic_id: 'b', private: true } as StoredView;
 const ADMIN = {} as TopicAdmin;
@@ -15,20 +22,25 @@ function refusalOf(check: () => void): string {
   try {
     check();
   } catch (thrown) {
-    return (thrown as Error).message;
+    return messageOf(new ServiceError(problemDocument(problemOf(thrown), 'id')));
   }
   throw new Error('Nothing was refused.');
 }
 
+const shown = ({ detail, remedy }: ViewProblem): string => inOwnWords(detail, remedy);
+const lists = listsAdvice(
+  [{ list: 'hide', text: 'a' }],
+  ['b', '$&'].map((text) => ({ list: 'hide', text })),
+);
 const replaced = { view: VIEW, own: { id: 'b', leaders: [1] }, base: { id: 'new', leaders: [1] } };
 
 it.each([
   {
-    message: [...mismatchesOf(ADMIN, replaced as unknown as Sighting)][0]!.detail,
+    message: shown([...mismatchesOf(ADMIN, replaced as unknown as Sighting)][0]!),
     control: /Press "Delete" on the view's page and tick "Also delete its empty topic".* with "Private" ticked/,
   },
   {
-    message: recordsProblem(ADMIN, { ...VIEW, state: 'deleted' }, true).detail,
+    message: shown(recordsProblem(ADMIN, { ...VIEW, state: 'deleted' }, true)),
     control: /press "Delete" on the view's page and tick "Make its empty topic an ordinary one"\.$/,
   },
   { message: refusalOf(() => checkSamePrivacy(VIEW, false)), control: /press "Delete" on the view's page/ },
@@ -36,23 +48,30 @@ it.each([
     message: refusalOf(() => checkSameTopics(VIEW, { ...VIEW, topic: 'refunds' })),
     control: /tick "Also delete its empty topic"/,
   },
-  {
-    message: listsAdvice([{ list: 'hide', text: 'a["(b)"]' }], [{ list: 'hide', text: 'c' }]),
-    control: /^hide "a.*", "c"$/,
-  },
+  { message: inOwnWords(lists.cli, lists), control: /^hide "b", "\$&"$/ },
 ])('names the control $control, and no flag or command', ({ message, control }) => {
-  expect(inOwnWords(message)).toMatch(control);
-  expect(inOwnWords(message)).not.toMatch(/--|winnow |eu\.orders`/);
+  expect(message).toMatch(control);
+  expect(message).not.toMatch(/--|winnow |eu\.orders`/);
 });
 
-it('drops only the sentence about --widen', () => {
-  const message = 'It may show more. It lacks user.email. If that is meant, add --widen ("widen": true).';
-  expect(inOwnWords(message)).toBe('It may show more. It lacks user.email.');
+it('drops only the sentence about --widen, also from a refusal that quotes the finding', () => {
+  const change = {
+    view: { name: 'eu' },
+    last: { state: 'living' },
+    gains: [plainGain('unknown', 'It lacks user.email.')],
+    isStrict: true,
+  } as unknown as ViewChange;
+  const findings = showsMoreFindings(change);
+  const { hint: withoutAdvice } = showsMoreFindings({ ...change, widen: true })[0]!;
+  const refusal = problemDocument({ code: 'conflict', detail: findings[0]!.hint, findings }, 'id');
+  expect(refusal.detail).toContain('--widen');
+  expect(hintOf(findings[0]!)).toBe(withoutAdvice);
+  expect(messageOf(new ServiceError(refusal))).toBe(withoutAdvice);
 });
 
-it('leaves a command that the console has no control for', () => {
+it('drops a flag in brackets, and leaves a command that the console has no control for', () => {
   const message = 'The log is damaged (near byte 7). Check it with winnow inspect --verify.';
-  expect(inOwnWords(message)).toBe(message);
+  expect(withoutFlags(`Use the codec text (--codec text). ${message}`)).toBe(`Use the codec text. ${message}`);
 });
 
 it("splits off a command of Kafka's, unless it is all that the message says", () => {

@@ -381,7 +381,13 @@ describe("a view's problems", () => {
     async (code, deleteTopic, harm) => {
       harm();
       const advice = `\`winnow view delete ${name}${deleteTopic ? ' --delete-topic' : ''}\`, and create the view again`;
-      expect((await view.status()).problems).toEqual([{ code, detail: expect.stringContaining(advice) }]);
+      expect((await view.status()).problems).toEqual([
+        {
+          code,
+          detail: expect.stringContaining(advice),
+          remedy: { cli: expect.stringContaining(advice), console: expect.stringContaining(`Press "Delete"`) },
+        },
+      ]);
       expect(await refusal(() => view.create(base, EU))).toEqual(saying('conflict', advice));
       await view.delete({ deleteTopic });
       if (!broker.topics.has(base)) broker.add(base);

@@ -6,7 +6,7 @@
  * release makes it and seals the view again.
  */
 import { refuse } from '../../core/error-codes.js';
-import { commandText } from '../../core/shell-word.js';
+import { viewDeletion } from '../../core/remedy.js';
 import type { Definition } from '../catalog.js';
 import type { GroupRow } from '../rows.js';
 import { passPolicyOf } from '../selection.js';
@@ -19,14 +19,19 @@ export function sealOf({ identity, group: { binding } }: GroupRow): string {
 
 export function checkSamePrivacy({ name, topic, private: was }: StoredView, isPrivate: boolean): void {
   if (isPrivate === (was ?? false)) return;
+  const { command, button } = viewDeletion(name);
+  const again = 'and create it again, with the filter and options that';
+  const remedy = {
+    cli: `run \`${command}\` ${again} \`winnow view show\` prints now`,
+    console: `press ${button} ${again} the page shows now`,
+  };
   const detail =
-    `The view ${name} is ${was ? 'private' : 'not private'}. To make it ${was ? 'an ordinary one' : 'private'}, run ` +
-    `\`${commandText('winnow view delete', [name])}\` and create it again, with the filter and options that ` +
-    '`winnow view show` prints now. Its groups keep their offsets.';
+    `The view ${name} is ${was ? 'private' : 'not private'}. To make it ${was ? 'an ordinary one' : 'private'}, ` +
+    `${remedy.cli}. Its groups keep their offsets.`;
   const readers = was
     ? `Let its readers read ${topic} first.`
     : `Then take the right to read ${topic} from its readers.`;
-  refuse('conflict', `${detail} ${readers}`);
+  refuse('conflict', `${detail} ${readers}`, { remedy });
 }
 
 export function checkPrivateFilter({ options }: Definition): void {

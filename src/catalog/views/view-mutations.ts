@@ -13,7 +13,7 @@
  * them. If the name has had another filter or view since, it gets `unavailable` and has no outcome. A pause doesn't count.
  */
 import { refuse } from '../../core/error-codes.js';
-import { commandText } from '../../core/shell-word.js';
+import { viewDeletion } from '../../core/remedy.js';
 import { viewKey } from '../../core/view-key.js';
 import type { Mutation } from '../catalog.js';
 import type { Change } from '../change.js';
@@ -121,17 +121,20 @@ async function saveView(
 /** Throws `conflict` unless a view with these topics may take the place of `before`. */
 export function checkSameTopics(before: StoredView, { topic, base_id, topic_id }: ViewTopics): void {
   const { name } = before;
-  const deletion = (...options: string[]): string => `\`${commandText('winnow view delete', [name], ...options)}\``;
   if (before.topic_id !== topic_id) {
     if (before.state === 'deleted') return;
-    refuse('conflict', `The view ${name} exists with another empty topic. First run ${deletion()}.`);
+    const { command, button } = viewDeletion(name);
+    const remedy = { cli: `run \`${command}\``, console: `press ${button}` };
+    refuse('conflict', `The view ${name} exists with another empty topic. First ${remedy.cli}.`, { remedy });
   }
   if (before.topic === topic && before.base_id === base_id) return;
   const old = before.topic === topic ? `an earlier topic ${topic}` : before.topic;
+  const { command, button } = viewDeletion(name, '--delete-topic');
+  const remedy = { cli: `\`${command}\``, console: `press ${button}` };
   const detail =
     `The groups of the view ${name} have offsets of ${old}, which would mean other records in ${topic}. ` +
-    `Choose another name, or first delete the view with those offsets: ${deletion('--delete-topic')}.`;
-  refuse('conflict', detail, { field: '/topic' });
+    `Choose another name, or first delete the view with those offsets: ${remedy.cli}.`;
+  refuse('conflict', detail, { field: '/topic', remedy });
 }
 
 async function checkNotNested(sql: Sql, { stream, name, topic }: ViewName & { readonly topic: string }): Promise<void> {

@@ -1,6 +1,7 @@
 /** Says how much of a search its counts cover, and lets the user stop the counting or go on with it. */
 import type { ComponentChildren, VNode } from 'preact';
 import { counted } from '../parts/format.js';
+import { messageOf } from '../parts/own-words.js';
 import { Message } from '../parts/states.js';
 import { gapsOf, isPlaceLost } from '../search/status.js';
 import type { ShownCounts } from './use-counts.js';
@@ -31,7 +32,7 @@ export function Coverage({ shown: { coverage, isWhole, job }, lead, children }: 
       {gaps.length > 0 && <p class="partial">Not counted: {gaps.join(', ')}.</p>}
       {job?.error && (
         <p class="partial">
-          <Message text={job.error.message} />
+          <Message text={messageOf(job.error)} />
         </p>
       )}
     </div>

@@ -6,6 +6,7 @@ import { hidesFields } from '../../core/options/filter-options.js';
 import { Fold } from '../parts/controls.js';
 import type { DialogAction } from '../parts/dialog.js';
 import { counted } from '../parts/format.js';
+import { hintOf, messageOf } from '../parts/own-words.js';
 import { useSession } from '../parts/session.js';
 import { Note, Notes, Remark } from '../parts/states.js';
 import { type Load, useLoad } from '../parts/use-load.js';
@@ -122,14 +123,12 @@ function isRefused(check: FilterCheck): boolean {
 
 /** The texts that {@link ShownFindings} has, so that no other part of the dialog repeats them. */
 export function toldBy({ value }: Load<FilterCheck>): string[] {
-  return (value?.findings ?? []).filter(({ level }) => level === 'mistake').map(({ hint }) => hint);
+  return (value?.findings ?? []).filter(({ level }) => level === 'mistake').map(hintOf);
 }
 
 /** Shows each text once: a likely mistake in red, a note in grey, and any other warning in amber. */
 export function Warnings({ warnings }: { warnings: readonly Warning[] }): VNode {
-  const levels = new Map(
-    warnings.map(({ level, reason, hint }) => [reason === 'not_private' ? NOT_PRIVATE : hint, level]),
-  );
+  const levels = new Map(warnings.map((one) => [one.reason === 'not_private' ? NOT_PRIVATE : hintOf(one), one.level]));
   return (
     <>
       {Array.from(levels, ([text, level]) =>
@@ -151,7 +150,7 @@ export function ShownFindings({ findings }: { findings: Checking }): VNode {
         <Note text={hint} isMistake />
       ))}
       <Warnings warnings={notes.filter((note) => !folded.includes(note))} />
-      <Notes texts={[error?.message]} />
+      <Notes texts={[error && messageOf(error)]} />
       {folded.length > 0 && (
         <Fold title={`${counted(folded.length, 'note')} for consumers`}>
           <Warnings warnings={folded} />

@@ -19,6 +19,7 @@ import { groupOf } from '../deliver/target.js';
 import { go } from '../parts/address.js';
 import { type DialogAction, Dialog, type DialogProps } from '../parts/dialog.js';
 import { counted } from '../parts/format.js';
+import { hintOf } from '../parts/own-words.js';
 import { useSession } from '../parts/session.js';
 import { Loaded, Note, Notes } from '../parts/states.js';
 import { listOf, useLoad } from '../parts/use-load.js';
@@ -172,7 +173,7 @@ export function DeleteDialog(asked: ConfirmationProps<ViewStatus>): VNode {
     const options = { deleteTopic: fate === 'delete', giveBack: fate === 'give back', ifChangedAt: changed_at };
     const { warnings = [] } = await winnow.view(name).delete(options);
     if (fate !== undefined || warnings.some(({ reason }) => reason === 'topic_given_back')) go('views');
-    return ['Deleted.', ...warnings.map(({ hint }) => hint)].join(' ');
+    return ['Deleted.', ...warnings.map(hintOf)].join(' ');
   };
   const choice = (own: typeof fate, label: string): VNode => (
     <label>

@@ -1,7 +1,7 @@
 /** Shows one view or group: what stops it, its figures, filter and partitions, and what the caller can do about it. */
 import type { ComponentChildren, VNode } from 'preact';
 import { useLayoutEffect, useState } from 'preact/hooks';
-import type { GroupStatus, ViewReader, ViewStatus } from '../../client/client.js';
+import type { GroupStatus, OffsetFall, ViewReader, ViewStatus } from '../../client/client.js';
 import { hidesFields } from '../../core/options/filter-options.js';
 import { ChangeFilterDialog } from '../deliver/change-filter.js';
 import { ConsumerLines } from '../deliver/consumer-lines.js';
@@ -13,7 +13,7 @@ import { currentAddress, go, hrefOf, type Params } from '../parts/address.js';
 import { Fold } from '../parts/controls.js';
 import { CopyButton, KafkaCommands, Snippet } from '../parts/copy.js';
 import { agoText, UNAVAILABLE } from '../parts/format.js';
-import { withoutSentences } from '../parts/own-words.js';
+import { inOwnWords } from '../parts/own-words.js';
 import { clusterParams, membersOf, searchHref } from '../parts/place.js';
 import { useSession } from '../parts/session.js';
 import { Loaded, Message, Note } from '../parts/states.js';
@@ -272,10 +272,10 @@ function Readers({ status, ask, onEnd }: Watched & { status: ViewStatus }): VNod
   );
 }
 
-function FallToZero({ detail, command }: { detail: string; command: string }): VNode {
+function FallToZero({ detail, remedy, command }: OffsetFall): VNode {
   return (
     <div class="stack">
-      <Note text={withoutSentences(detail, '--command-config')} />
+      <Note text={inOwnWords(detail, remedy)} />
       <KafkaCommands commands={[command]} />
     </div>
   );

@@ -6,6 +6,7 @@ import { definitionOf, withoutLists } from '../deliver/definition.js';
 import { go, type Params } from '../parts/address.js';
 import { agoText, counted } from '../parts/format.js';
 import { membersOf, paramsOf } from '../parts/place.js';
+import { inOwnWords } from '../parts/own-words.js';
 import { useSession } from '../parts/session.js';
 import { Message, Notes } from '../parts/states.js';
 import { RecordPanel } from '../records/record-panel.js';
@@ -27,8 +28,8 @@ export function Troubles(watched: Watched): VNode {
 
 function viewNotesOf(view: ViewStatus): string[] {
   const { topic, problems, fetching } = view;
-  const notes = problems.map(({ code, detail }) =>
-    code === 'base_forbidden' ? `Its consumers wait. ${detail}` : detail,
+  const notes = problems.map(({ code, detail, remedy }) =>
+    code === 'base_forbidden' ? `Its consumers wait. ${detail}` : inOwnWords(detail, remedy),
   );
   const failure = loginFailureOf(view);
   if (failure !== undefined) notes.push(`Its consumers wait, because Winnow can't fetch ${topic}. ${failure}`);

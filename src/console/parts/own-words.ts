@@ -1,8 +1,10 @@
 /**
- * Rewrites the service's advice for somebody who has a page in front of them, and no terminal.
+ * Fits the service's advice to somebody who has a page in front of them, and no terminal.
  *
- * Invariant: only the commands and flags that are listed here change, so no fact of a message is lost.
+ * Invariant: nothing here depends on a message's wording, only on its `remedy` and on the syntax of a command line.
  */
+import { ServiceError, type Warning } from '../../client/client.js';
+import type { Remedy } from '../../core/remedy.js';
 
 /** The sentence that brings up a command of Kafka's tools, and that command. */
 export interface ToolCommand {
@@ -10,45 +12,28 @@ export interface ToolCommand {
   readonly command: string;
 }
 
-/** A command of `winnow view` with its name and flags, and the "run" before it. */
-const VIEW_COMMAND =
-  /(\b[Rr]un:? )?[`"]?winnow view (delete|resume)(?: '?[\w.-]*[\w-]'?(?=[ `".,]|$))??( --delete-topic| --give-back)?(?:[`"]|(?=\.?$))/g;
-
-const PRESSES: Readonly<Record<string, string>> = {
-  resume: `press "Resume" on the view's page`,
-  delete: `press "Delete" on the view's page`,
-  'delete --delete-topic': `press "Delete" on the view's page and tick "Also delete its empty topic"`,
-  'delete --give-back': `press "Delete" on the view's page and tick "Make its empty topic an ordinary one"`,
-};
-
-/** Such as `(--hide a,b)`. It repeats what the words before it say. */
+/** Such as `(--codec text)`. It repeats what the words before it say. */
 const FLAG_IN_BRACKETS = / \((?:winnow serve )?--[a-z][a-z-]+ (?:'[^']*'|[^()'])*\)/g;
-
-/** Such as `give hide = ["a","b"]`. */
-const NEW_LIST = /\bgive (keep|hide|hash) = \[((?:"(?:[^"\\]|\\.)*",?)+)\]/g;
 
 const SENTENCE_END = /(?<=[.?])\s+(?=[A-Z])/;
 
-export function inOwnWords(message: string): string {
-  const text = message
-    .replaceAll(FLAG_IN_BRACKETS, '')
-    .replaceAll(NEW_LIST, (_, list: string, paths: string) => `${list} ${paths.replaceAll('","', '", "')}`)
-    .replaceAll('with --private', 'with "Private" ticked')
-    .replaceAll('`winnow view show` prints', "the view's page shows")
-    .replaceAll(VIEW_COMMAND, (command, run: string | undefined, verb: string, flag: string | undefined) => {
-      // A message that ends with a command has no full stop.
-      const press = (PRESSES[verb + (flag ?? '')] ?? PRESSES[verb]!) + (message.endsWith(command) ? '.' : '');
-      return run?.startsWith('R') ? `P${press.slice(1)}` : press;
-    });
-  // The dialog has a tick or a button for that.
-  return withoutSentences(text, '--widen');
+export function inOwnWords(message: string, remedy: Remedy | undefined): string {
+  // With a function, a `$` in a field's name is no replacement pattern.
+  return remedy === undefined ? message : message.replace(remedy.cli, () => remedy.console);
 }
 
-/** Drops the sentences that name a flag. */
-export function withoutSentences(text: string, flag: string): string {
-  if (!text.includes(flag)) return text;
-  const sentences = text.split(SENTENCE_END);
-  return sentences.filter((sentence) => !sentence.includes(flag)).join(' ');
+export function hintOf({ hint, remedy }: Warning): string {
+  return inOwnWords(hint, remedy);
+}
+
+/** A refusal by `views.strict` quotes its findings, so their remedies apply too. */
+export function messageOf(error: Error): string {
+  const parts = error instanceof ServiceError ? [error.problem, ...error.findings] : [];
+  return parts.reduce((message, { remedy }) => inOwnWords(message, remedy), error.message);
+}
+
+export function withoutFlags(message: string): string {
+  return message.replaceAll(FLAG_IN_BRACKETS, '');
 }
 
 /** Splits off a command of Kafka's tools at the end of a message, unless nothing else would be left. */

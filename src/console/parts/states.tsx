@@ -2,13 +2,13 @@
 import type { ComponentChildren, VNode } from 'preact';
 import { Fold } from './controls.js';
 import { Snippet } from './copy.js';
-import { inOwnWords, splitCommand } from './own-words.js';
+import { messageOf, splitCommand, withoutFlags } from './own-words.js';
 import type { Load } from './use-load.js';
 
 export function Problem({ error, retry }: { error: Error; retry?: () => void }): VNode {
   return (
     <div class="note bad" role="alert">
-      <Advice text={error.message} />
+      <Advice text={messageOf(error)} />
       {retry && (
         <button type="button" onClick={retry}>
           Try again
@@ -77,6 +77,6 @@ function Advice({ text: whole }: { text: string }): VNode {
 
 /** A message from the service, which puts code in backticks. */
 export function Message({ text }: { text: string }): VNode {
-  const pieces = inOwnWords(text).split(/`([^`]+)`/);
+  const pieces = withoutFlags(text).split(/`([^`]+)`/);
   return <span>{pieces.map((piece, at) => (at % 2 === 1 ? <code>{piece}</code> : piece))}</span>;
 }

@@ -6,6 +6,7 @@
 import { ServiceError, WinnowError } from '../../client/client.js';
 import { SEARCH_CUT_OFF } from '../../core/search-cut-off.js';
 import { counted, countText, heldBackText, sumOf, timeText, zoneText } from '../parts/format.js';
+import { messageOf } from '../parts/own-words.js';
 import { partKey, type Phase, type SearchReader, type SearchTrouble } from './reading.js';
 import type { SearchRun } from './run.js';
 
@@ -165,7 +166,7 @@ function isForgotten(error: Error | undefined): boolean {
 function reasonOf(error: Error): string {
   if (isForgotten(error)) return "It can't go on, because the service has restarted or another Winnow server answers.";
   // The line has said already that it was cut off.
-  if (!isMistake(error)) return error.message.replace(`${SEARCH_CUT_OFF} `, '');
+  if (!isMistake(error)) return messageOf(error).replace(`${SEARCH_CUT_OFF} `, '');
   const isOverLimit = (error as ServiceError).problem.limit !== undefined;
   return error.message.split('\n')[0] + (isOverLimit ? '' : ' To find this as text, choose "Plain text".');
 }

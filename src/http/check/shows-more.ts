@@ -1,5 +1,6 @@
 /** Words the finding `shows_more`, and decides its level (docs/contract/views.md "Showing more"). */
 import { hidesFields } from '../../core/options/filter-options.js';
+import type { Remedy } from '../../core/remedy.js';
 import { type Gain, gainsText } from '../../core/view-gain.js';
 import type { Finding } from '../../wire/filter-request.js';
 import { namesFilter } from '../routes/view-filter.js';
@@ -11,7 +12,8 @@ type Part = NonNullable<Gain['lacks']>;
 /** A filter or list that a person wrote fits. The log has the whole of a longer one. */
 const QUOTED_CHARACTERS_MAX = 500;
 
-const WIDEN = 'If that is meant, add --widen ("widen": true).';
+/** The console's dialog has a checkbox or a button for that. */
+const WIDEN: Remedy = { cli: ' If that is meant, add --widen ("widen": true).', console: '' };
 
 export function showsMoreFindings(change: ViewChange): Finding[] {
   const { view, last, gains, mayRead, isStrict, widen } = change;
@@ -22,8 +24,8 @@ export function showsMoreFindings(change: ViewChange): Finding[] {
       : `The view ${view.name} may show more than before it was deleted, and ACLs on its name outlive it.`;
   const leftOut = last.delivery === undefined ? doubtAbout(change) : omissionsIn(change);
   const isMistake = !widen && (isStrict || leftOut.length > 0);
-  const hint = [fact, gainsText(gains, mayRead), ...leftOut, ...(isMistake ? [WIDEN] : [])].join(' ');
-  return [(isMistake ? mistake : note)('shows_more', hint)];
+  const hint = [fact, gainsText(gains, mayRead), ...leftOut].join(' ');
+  return [isMistake ? { ...mistake('shows_more', hint + WIDEN.cli), remedy: WIDEN } : note('shows_more', hint)];
 }
 
 /** Returns a sentence for each part that the view shows more without, and that the request says nothing about. */

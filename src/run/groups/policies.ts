@@ -191,8 +191,10 @@ export class Policies {
   async ofView(view: StoredView, confirmed = this.confirmation()): Promise<KafkaGroup> {
     const { name, state, binding } = view;
     if (state === 'deleted') refuse('conflict', `The view ${name} is deleted.`);
-    if (state === 'paused')
-      refuse('conflict', `The view ${name} is paused. To resume it: ${commandText('winnow view resume', [name])}`);
+    if (state === 'paused') {
+      const remedy = { cli: commandText('winnow view resume', [name]), console: `press "Resume" on the view's page.` };
+      refuse('conflict', `The view ${name} is paused. To resume it: ${remedy.cli}`, { remedy });
+    }
     const current = (await this.kafkaTopics(view.stream, confirmed)).viewNamed(name) ?? refuseMissingView(name);
     const kept = this.lastOfView(current);
     const found = kept ?? (await this.lookUpView(current));

@@ -56,14 +56,15 @@ export function namesakeFindings(
   const listed = new Set(paths.map(({ part, steps }) => inLowerCase(listedText(part, steps))));
   const hints = found.flatMap((path) => {
     const field = namesakeOf(namesakes, path);
-    if (field === undefined) return isWholePayload(path) ? needlessPathsHint(paths) : [];
+    if (field === undefined) return isWholePayload(path) ? needlessPathsHint(paths).map((hint) => ({ hint })) : [];
     if (listed.has(inLowerCase(field)) || (path.list !== 'keep' && namesakes.get(field) === false)) return [];
     const fact = `In \`${path.list}\`, \`${path.text}\` ${meaningOf(path)}, and not the record's field of that name.`;
-    return `${fact} For the field, write \`${field}\` in its place. ${meantAdvice(path, field, paths, namesakes)}`;
+    const meant = meantAdvice(path, field, paths, namesakes);
+    return { ...meant, hint: `${fact} For the field, write \`${field}\` in its place. ${meant.hint}` };
   });
   return hints
     .slice(0, FINDINGS_MAX)
-    .map((hint) => ({ level: 'mistake', pointer: '', reason: 'path_ambiguous', hint }));
+    .map((advice) => ({ level: 'mistake', pointer: '', reason: 'path_ambiguous', ...advice }));
 }
 
 /** Returns the steps of the field that is spelt like this path, if the path begins with the name of its part. */
@@ -78,20 +79,23 @@ function meaningOf({ part, steps }: RecordPath): string {
   return steps.length === 0 ? 'means the whole payload, with all its fields' : `means \`${listedText(part, steps)}\``;
 }
 
+type Advice = Pick<Finding, 'hint' | 'remedy'>;
+
 /** Says how to keep the path's meaning, and pass. */
-function meantAdvice(path: RecordPath, field: string, paths: readonly RecordPath[], namesakes: Namesakes): string {
+function meantAdvice(path: RecordPath, field: string, paths: readonly RecordPath[], namesakes: Namesakes): Advice {
   const { list, part, steps } = path;
-  if (part === 'payload' && steps.length > 0) return `Otherwise write \`${listedText(part, steps)}\`.`;
+  if (part === 'payload' && steps.length > 0) return { hint: `Otherwise write \`${listedText(part, steps)}\`.` };
   const opening = `If you do mean ${part === 'payload' ? 'the whole payload' : PART_NAMES[part]}, list \`${field}\` too`;
-  if (part === 'payload') return `${opening}, in \`keep\`.`;
+  if (part === 'payload') return { hint: `${opening}, in \`keep\`.` };
   const either = `${opening}: in \`hide\`, or in \`keep\` if consumers may get it.`;
-  if (list === 'keep' || paths.some((one) => one.list === 'keep')) return either;
+  if (list === 'keep' || paths.some((one) => one.list === 'keep')) return { hint: either };
   // A new `keep` must list all parts, and so their namesakes.
   const parts = Object.values(PART_WORDS);
   const seen = parts.map((words) => listedText('payload', words)).filter((text) => namesakes.has(text));
   const kept = [...parts.map((words) => words.join('.')), ...seen, field];
   const additions = kept.map((text) => ({ list: 'keep' as const, text }));
-  return `${either} For that, also ${listsAdvice(paths, additions)}.`;
+  const remedy = listsAdvice(paths, additions);
+  return { hint: `${either} For that, also ${remedy.cli}.`, remedy };
 }
 
 /** Even without a record, `id` beside `payload` shows that the owner didn't mean the whole. */

@@ -119,8 +119,9 @@ function leakFindings(twins: Effects['twins'], { versions }: TrialFound, paths: 
   ];
   if (additions.length === 0) return findings;
   const last = findings.findLast(({ level }) => level === 'mistake')!;
-  const hint = `${last.hint} To cover every field of those names, ${listsAdvice(paths, additions)}.`;
-  return findings.map((one) => (one === last ? { ...one, hint } : one));
+  const remedy = listsAdvice(paths, additions);
+  const hint = `${last.hint} To cover every field of those names, ${remedy.cli}.`;
+  return findings.map((one) => (one === last ? { ...one, hint, remedy } : one));
 }
 
 function twinFindings(twins: Effects['twins'], listed: readonly RecordPath[]): Finding[] {

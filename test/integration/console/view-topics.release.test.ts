@@ -56,7 +56,7 @@ it("doesn't show a search of a paused view as one without matches", async () => 
   await takeOver('uk', []);
   await stage.winnow.view('uk').pause();
   const page = await stage.open('search', { broker: 'kafka', stream: 'kafka', topic: 'uk' });
-  expect(await page.getByRole('alert').first().innerText()).toContain('paused');
+  expect(await page.getByRole('alert').first().innerText()).toMatch(/paused.*press "Resume"/);
   await page.getByRole('link', { name: 'view', exact: true }).click();
   await page.getByRole('button', { name: 'Resume' }).waitFor();
 });

@@ -44,7 +44,7 @@ export function compileCel(text: string, options: CompileOptions): CompiledFilte
     options.filterOptions ?? optionDefaults(CEL_OPTIONS);
   const refuseAt: RefuseAt = (index, detail, more) => refuseIn(text)(index, detail, { field: '', ...more });
   const refuseWithAdvice: RefuseAt = (index, detail, more) =>
-    refuseAt(index, withHabitsAdvice(detail, text, codec), more);
+    refuseAt(index, withHabitsAdvice(detail, text, index, codec), more);
   const tree = parseCel(text, refuseWithAdvice);
   checkCel(tree, codec, refuseWithAdvice);
   const canonical = canonicalText(tree);

@@ -156,7 +156,8 @@ class TreeBuilder {
     const before = qualified === undefined ? args : [this.place(index - 2)];
     const place = this.place(index, [...before, this.place(index + 1)]);
     const declared =
-      FUNCTIONS.get(name) ?? this.refuseAt(place.at, `A filter has no function \`${shown(name)}\`. ${insteadOf(name)}`);
+      FUNCTIONS.get(name) ??
+      this.refuseAt(place.at, `A filter has no function \`${shown(name)}\`. ${insteadOf(name)}`.trimEnd());
     const isMethod = declared.form === 'method';
     const hasForm = declared.isCalledBothWays === true || isMethod === args.length > 0;
     if (!hasForm || !declared.overloads.some(({ takes }) => takes.length === args.length + given.length)) {

@@ -191,10 +191,12 @@ describe('`now`', () => {
     );
   });
 
-  it.each(['record.time > now() - duration("24h")', '@timestamp > now-24h', 'at:[now-24h TO now]'])(
-    'leads there once if %s is refused',
-    (typed) => expect(adviceFor(typed).match(/--since 24h/g)).toHaveLength(1),
-  );
+  it.each([
+    'record.time > now() - duration("24h")',
+    'at > Date.now() - duration("24h")',
+    '@timestamp > now-24h',
+    'at:[now-24h TO now]',
+  ])('leads there once if %s is refused', (typed) => expect(adviceFor(typed).match(/--since 24h/g)).toHaveLength(1));
 });
 
 describe('a negative index', () => {

@@ -121,16 +121,19 @@ const STORED_TEXT =
 /** An id such as `ORD-1042`, a UUID or an e-mail address. It would be read as a subtraction, or not at all. */
 const BARE_VALUE = /^(?:(?=.*\d)\w+(?:-\w+)+|[\w.+-]+@[\w-]+(?:\.[\w-]+)+)$/;
 
+/** The name `now`, or a call such as `Date.now()`. */
+const NOW = /(?<![\w.])now\b|\.now\s*\(/;
+
 /** Returns the CEL for a text, or undefined if it is refused. */
 type Offer = (text: string | undefined) => string | undefined;
 
-/** Returns the detail of a refusal, with the whole expression in CEL as its advice if that can be told. */
-export function withHabitsAdvice(detail: string, text: string, codec: CodecName): string {
+/** Returns the detail of a refusal at `index`, with the whole expression in CEL as its advice if that can be told. */
+export function withHabitsAdvice(detail: string, text: string, index: number, codec: CodecName): string {
   const offer: Offer = (rewritten) => {
     const tree = rewritten === undefined ? undefined : validTree(rewritten, codec);
     return tree && canonicalText(tree);
   };
-  const [mistake = '', ...ownAdvice] = detail.replace(clockAdvice(), clockAdvice(text)).split(/(?<=\.) (?=[A-Z])/);
+  const [mistake = '', ...ownAdvice] = detail.split(/(?<=\.) (?=[A-Z])/);
   const isShort = text.length <= FIX_LENGTH_MAX;
   const search = isShort && BARE_VALUE.test(text) ? offer(`search("${text}")`) : undefined;
   if (search !== undefined)
@@ -138,13 +141,16 @@ export function withHabitsAdvice(detail: string, text: string, codec: CodecName)
   const bare = text.slice(0, CEL_LIMITS.source_bytes_max).replaceAll(QUOTED, '""');
   const meant = isShort ? offer(withoutHabits(text)) : undefined;
   const isKibana = isShort && meant === undefined && looksLikeKibana(text);
-  const advice = isKibana ? kibanaAdvice(text, offer) : habitsAdvice(bare, meant, ownAdvice, codec);
+  const names = NAMES.flatMap(([name, advice]) => (name.test(bare) ? advice : []));
+  // The checker takes an unknown `record.x` for a field of the payload, which another tool's name is not.
+  const fallback = names.length > 0 && text.endsWith('record.', index) ? names : [...ownAdvice, ...names];
+  const advice = isKibana ? kibanaAdvice(text, offer) : habitsAdvice(bare, meant, fallback, codec);
   const words = isShort && joinsWords(text) ? offer(fromKibana(text)) : undefined;
   if (words !== undefined) advice.push(`To search for the words, write \`${words}\`.`);
   const each = meant === undefined ? undefined : JQ_LIST.exec(text)?.[1];
   if (each !== undefined) advice.push(`To test each element in a file, use winnow grep --each ${shellWord(each)}`);
-  const lacksClock = /(?<![\w.])now\b/.test(isKibana ? text : bare) && !advice.join().includes('--since');
-  return [mistake, ...advice, ...(lacksClock ? [clockAdvice(text)] : [])].join(' ');
+  if (NOW.test(isKibana ? text : bare)) advice.push(clockAdvice(text));
+  return [mistake, ...advice].join(' ');
 }
 
 function kibanaAdvice(text: string, offer: Offer): string[] {
@@ -158,12 +164,11 @@ function kibanaAdvice(text: string, offer: Offer): string[] {
 }
 
 /** `bare` is the expression with empty texts. */
-function habitsAdvice(bare: string, meant: string | undefined, ownAdvice: string[], codec: CodecName): string[] {
+function habitsAdvice(bare: string, meant: string | undefined, fallback: string[], codec: CodecName): string[] {
   if (meant === undefined) {
     if (SCRIPT.test(bare))
       return ['A filter is one condition, without statements, as in `id == 2 && record.key == "a"`.'];
-    const names = NAMES.flatMap(([name, advice]) => (name.test(bare) ? advice : []));
-    return [...ownAdvice.filter((advice) => names.length === 0 || !advice.includes('`payload.record`')), ...names];
+    return fallback;
   }
   const advice = [suggestionSentence(meant)];
   if (meant.includes('string(payload)') && bare.includes('valueAsText') && codec !== 'text') advice.push(STORED_TEXT);

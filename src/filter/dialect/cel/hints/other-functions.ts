@@ -2,11 +2,11 @@
 import { suggestionSentence } from '../../../../core/suggestion.js';
 import { FUNCTIONS } from '../../../functions/table.js';
 import { nearestWord } from '../../nearest-word.js';
-import { clockAdvice } from './clock.js';
 
 /** The functions that people know from CEL's other extensions or from other languages. They are no misspellings. */
 const INSTEAD: readonly (readonly [RegExp, string])[] = [
-  [/^now$/, clockAdvice()],
+  // `withHabitsAdvice` answers this one, with a duration from the whole expression.
+  [/^now$/, ''],
   [/^(?:any|some|every)$/, 'Test elements with `exists`, `all` or `exists_one`.'],
   [/^(?:slice|distinct|flatten|sort|sortBy)$/, 'Test the elements as they are, with `exists`, `all` or `filter`.'],
   [/^first$/, 'Write `a[0]`.'],
