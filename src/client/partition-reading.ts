@@ -195,7 +195,8 @@ export class PartitionReading {
     if (this.origin === 'next') return this.origin;
     if (done !== undefined) return { offset: done + 1 };
     // Prefer an offset: `last` may mean another record by now, and a continuation is valid for only one policy.
-    return unfinished === undefined ? this.origin : { offset: unfinished };
+    const offset = unfinished ?? this.nextOffset;
+    return offset === undefined ? this.origin : { offset };
   }
 
   /** False for a conflict that would only come again: one before the first page, or of a scan without a continuation. */

@@ -3,7 +3,7 @@
  * case; `reader.property.test.ts` has the random ones.
  */
 import { describe, expect, it } from 'vitest';
-import { stagedGroup as staged } from '../support/client/simulated-group.js';
+import { logOf, stagedGroup as staged } from '../support/client/simulated-group.js';
 
 describe('a reader', () => {
   it('hands out pages with records and stores what is done, skipped ranges included', async () => {
@@ -113,6 +113,15 @@ describe('a reader', () => {
     service.logs.get(0)!.push({ offset: 3, outcome: 'matched' }, { offset: 4, outcome: 'matched' });
     reader.rejoin();
     expect((await timer.until(reader.nextPage()))!.offsets).toEqual([2, 3, 4]);
+  });
+
+  it('rejoins at a last record that it could not evaluate, although others have come since', async () => {
+    const { service, timer, reading } = staged('mf');
+    const reader = reading().start({ kind: 'last' }).build();
+    await expect(timer.until(reader.nextPage())).rejects.toMatchObject({ offset: 1 });
+    service.logs.get(0)!.splice(0, 2, ...logOf('mmmm'));
+    reader.rejoin();
+    expect((await timer.until(reader.nextPage()))!.offsets).toEqual([1, 2, 3]);
   });
 
   it('misses nothing that comes after it began at the last record of an empty partition', async () => {

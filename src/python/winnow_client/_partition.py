@@ -95,6 +95,8 @@ class Partition:
     def restart(self) -> WireStart:
         """Where to read again. A reader with a start of its own doesn't go by the stored offset."""
         offset = self.acks.first_undone
+        if offset is None:
+            offset = self._next_offset
         return self._start if self._start == "next" or offset is None else {"offset": offset}
 
     def read(self) -> list[Record]:

@@ -85,8 +85,11 @@ class Reader:
         for record, partition in partitions.items():
             partition.acks.finish(record.offset)
         self._rotation.wake.set()
-        for partition in set(partitions.values()):
-            partition.store()
+        for partition in dict.fromkeys(partitions.values()):
+            try:
+                partition.store()
+            except PartitionLostError as error:
+                lost = error
         if self._share:
             self._share.hand_over()
         if self._rotation.fence.is_outdated:

@@ -5,12 +5,13 @@ or else after one lease. The heartbeat thread sees to that too, so it happens ev
 """
 
 import math
+import time
 from collections.abc import Callable
 from threading import RLock
 
 from ._errors import WinnowError
 from ._membership import BeatHandler, Membership
-from ._partition import Partition
+from ._partition import IDLE_SECONDS, Partition
 from ._rotation import Rotation
 from ._start import WireStart
 
@@ -58,6 +59,8 @@ class Share:
             if ended.has_joined:
                 self._start = "next"
             if ended.failure:
+                # Without a pause, a program that polls on after errors would join and leave at full speed.
+                time.sleep(IDLE_SECONDS)
                 raise ended.failure
         with self._lock:
             if self._has_left:

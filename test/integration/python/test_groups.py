@@ -355,6 +355,16 @@ def test_starting_at_the_last_record_of_an_empty_log_misses_no_later_one(proxy, 
     assert offsets(proxy.orders.group(name).reader([0], start="last").poll(timeout=30)) == [1, 3, 7]
 
 
+def test_a_broken_last_record_is_still_the_start_after_a_rejoin(proxy, stuck_group, name):
+    reader = proxy.client.topic("shop", "broken", store="data").group(name).reader([0], start="last")
+    # At first, the service answers as if the broken record were the last.
+    for added in {"start": {"offset": 1}}, {}:
+        proxy.added = added
+        with pytest.raises(BlockedRecordError):
+            reader.poll()
+        reader.rejoin()
+
+
 def test_a_replay_stops_at_a_change_and_rejoins_at_its_own_position(group):
     group.reset(0, "latest")
     with group.reader([0], start="first") as reader:

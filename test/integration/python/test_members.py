@@ -5,6 +5,7 @@ from concurrent.futures import ThreadPoolExecutor
 from queue import Queue
 from threading import Condition, current_thread
 from threading import enumerate as threads
+from time import monotonic
 
 import pytest
 
@@ -219,6 +220,15 @@ def test_a_partition_moves_after_a_lease_although_its_reader_neither_polls_nor_a
         assert group.offsets() == {0: 9}
 
 
+def test_a_loss_that_only_the_service_knows_does_not_cost_the_other_partitions_acknowledgments(group, joined):
+    with joined() as reader:
+        records = reader.poll() + reader.poll()
+        reader._rotation.partitions[0].claim.member = "1"
+        with pytest.raises(PartitionLostError):
+            reader.ack(*records)
+        assert group.offsets() == {1: 9}
+
+
 def test_a_closed_reader_has_left_its_group(group, joined):
     with joined() as reader:
         done, late, _ = reader.poll()
@@ -252,8 +262,10 @@ def test_a_reader_that_stops_polling_gives_up_and_comes_back_at_the_stored_offse
 def test_a_reader_raises_a_refused_heartbeat_and_then_joins_again(group, joined):
     group.delete()
     with joined(start=9) as reader:
+        began_at = monotonic()
         with pytest.raises(ServiceError):
             reader.poll()
+        assert monotonic() - began_at > 0.2, "a loop that goes on after errors would spin"
         group.create()
         assert places(reader) == [(0, 9)]
 

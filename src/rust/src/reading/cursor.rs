@@ -50,7 +50,7 @@ pub(super) struct Cursor {
     partition: u32,
     continuation: Option<String>,
     /// `None` until the first progress: the read then begins at `start`.
-    next_offset: Option<u64>,
+    pub next_offset: Option<u64>,
     last_read: Option<Mark>,
     /// The record at which the last page has stopped. The group may skip it.
     blocked_at: Option<u64>,
@@ -79,6 +79,11 @@ impl Cursor {
             Some(Error::BlockedRecord { offset, .. }) => Some(offset),
             _ => None,
         };
+        if self.start == Start::Last && self.next_offset.is_none() && page.is_at_end {
+            // The log is empty, so every future record is wanted. The continuation would skip to the last of them.
+            self.start = Start::First;
+            self.continuation = None;
+        }
     }
 
     /// `stored` is the last offset that this reader has stored.
@@ -104,7 +109,9 @@ impl Cursor {
 
     async fn pass_skipped(&mut self, link: &Link) -> Result<()> {
         if let Some(blocked_at) = self.blocked_at
-            && link.stored_offsets().await?.get(&self.partition).is_some_and(|&stored| stored >= blocked_at)
+            && let Some(&stored) = link.stored_offsets().await?.get(&self.partition)
+            // A reader that replays old records is behind the stored offset anyway. That is no skip.
+            && (stored == blocked_at || (stored > blocked_at && self.start == Start::Next))
         {
             self.continuation = None;
             self.next_offset = Some(blocked_at.saturating_add(1));

@@ -83,7 +83,7 @@ impl Partition {
     pub fn restart(&self) -> Start {
         match self.cursor.start {
             Start::Next => Start::Next,
-            chosen => self.progress.first_not_done().map_or(chosen, Start::Offset),
+            chosen => self.progress.first_not_done().or(self.cursor.next_offset).map_or(chosen, Start::Offset),
         }
     }
 

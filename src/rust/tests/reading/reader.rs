@@ -174,6 +174,46 @@ fn a_reader_with_a_start_rejoins_only_when_told_and_at_its_first_unacknowledged_
 }
 
 #[test]
+fn starting_at_the_last_record_of_an_empty_log_misses_no_later_one() {
+    run(async {
+        let service = StandIn::start(&[0]).await;
+        let mut reader = service.group.reader([0]).start(Start::Last).build().unwrap();
+        assert!(reader.next_page_or_end().await.unwrap().is_none());
+        service.state().ends[0] = 4;
+        assert_eq!(offsets(&reader.next_page().await.unwrap()), [0, 2, 3]);
+    });
+}
+
+#[test]
+fn a_broken_last_record_is_still_the_start_after_a_rejoin() {
+    run(async {
+        let service = StandIn::start(&[3]).await;
+        service.state().broken = Some((0, 2));
+        let mut reader = service.group.reader([0]).start(Start::Last).build().unwrap();
+        for end in [3, 6] {
+            service.state().ends[0] = end;
+            assert!(matches!(reader.next_page().await, Err(Error::BlockedRecord { offset: 2, .. })));
+            reader.rejoin();
+        }
+    });
+}
+
+#[test]
+fn a_replay_does_not_take_the_stored_offset_for_a_skip() {
+    run(async {
+        let service = StandIn::start(&[9]).await;
+        service.state().stored.insert(0, 8);
+        service.state().broken = Some((0, 5));
+        let mut reader = service.group.reader([0]).start(Start::Offset(5)).build().unwrap();
+        for _ in 0..2 {
+            assert!(matches!(reader.next_page().await, Err(Error::BlockedRecord { offset: 5, .. })));
+        }
+        service.state().stored.insert(0, 5);
+        assert_eq!(offsets(&reader.next_page().await.unwrap()), [6, 8]);
+    });
+}
+
+#[test]
 fn options_that_contradict_each_other_or_are_out_of_range_are_refused() {
     run(async {
         let group = StandIn::start(&[]).await.group;

@@ -110,14 +110,16 @@ impl State {
     }
 
     fn scan(&self, partition: u32, body: &Value) -> Result<Value, Value> {
+        let end = self.ends[partition as usize];
+        let seeks_last = body["start"] == "last" || body["start"]["continue"] == "last";
         let start = match body["start"]["continue"].as_str().and_then(|token| token.split_once(':')) {
             Some((generation, _)) if generation.parse() != Ok(self.policy_generation) => {
                 return Err(problem("conflict"));
             }
             Some((_, offset)) => offset.parse().unwrap(),
+            None if seeks_last => end.saturating_sub(1),
             None => body["start"]["offset"].as_u64().unwrap_or(self.stored.get(&partition).map_or(0, |last| last + 1)),
         };
-        let end = self.ends[partition as usize];
         let (mut next, mut records) = (start, Vec::new());
         let stop = loop {
             if body["count"] == records.len() {
@@ -137,10 +139,14 @@ impl State {
             "policy": { "mode": mode, "group_id": self.group_id, "policy_generation": self.policy_generation },
             "examined": next - start, "matched": records.len(), "rejected": next - start - records.len() as u64,
             "dropped": 0, "unevaluated_count": 0, "unevaluated": [], "records": records,
-            "next_scan_offset": (next > start).then_some(next), "safe_ack_offset": (next > start).then(|| next - 1),
+            "next_scan_offset": (next > start || stop == "fault").then_some(next),
+            "safe_ack_offset": (next > start).then(|| next - 1),
             "fault": (stop == "fault").then(|| json!({ "offset": next, "reason": "malformed" })),
             "continuation": format!("{}:{next}", self.policy_generation),
         });
+        if seeks_last && end == 0 {
+            page["continuation"] = json!("last");
+        }
         if let Some((member, value)) = &self.tampering {
             page[member] = value.clone();
         }
