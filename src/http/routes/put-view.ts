@@ -67,7 +67,7 @@ export async function putView(call: RouteCall, body: PutViewRequest, isReplacing
   if (isPrivate && !first) await checkSwitchable(kafkaOf(call), living);
   const [problems = []] = living && !first && !isReplacing ? await kafkaOf(call).reconciler.problemsOf([living]) : [];
   const loss = problems.find(({ code }) => /_(?:missing|replaced)$/.test(code));
-  if (loss !== undefined) refuse('conflict', loss.detail);
+  if (loss !== undefined) refuse('conflict', loss.detail, loss.remedy && { remedy: loss.remedy });
   const request = { view: { ...view, topic, private: isPrivate }, given, wanted, widen };
   const clearance = first ? clearanceOfRetry(call, request) : await clearanceOf(call, request, use).catch(asRefusal);
   if (clearance instanceof Refusal) {
