@@ -31,7 +31,7 @@ export interface PartitionHolder {
 }
 
 export class Membership {
-  /** An error that retrying can't mend. The next read throws it. */
+  /** An error that retrying can't fix. The next read throws it. */
   failure: unknown;
   /** Why the last heartbeat failed, if a later one may succeed. */
   trouble: WinnowError | undefined;

@@ -46,7 +46,7 @@ function lookOf(payload: Uint8Array, isUtf8: boolean): [PayloadLook, says: strin
   if (payload.length === 0) return ['empty', 'is empty', 'Check record.payload.length before you parse it.'];
   if (isUtf8 && !payload.some(isControl)) {
     return JSON_START.test(new TextDecoder().decode(payload))
-      ? ['broken_json', 'begins like JSON, but is broken or cut off', 'Look at record.text(), and mend its producer.']
+      ? ['broken_json', 'begins like JSON, but is malformed or cut off', 'Look at record.text(), and fix its producer.']
       : ['text', 'is text', 'Read it with record.text().'];
   }
 
@@ -64,7 +64,7 @@ function lookOf(payload: Uint8Array, isUtf8: boolean): [PayloadLook, says: strin
   }
   const [format] = COMPRESSIONS.find(([, start]) => start.test(head)) ?? [];
   if (format !== undefined)
-    return ['compressed', `looks compressed with ${format}`, 'Unpack record.payload before you parse it.'];
+    return ['compressed', `looks compressed with ${format}`, 'Decompress record.payload before you parse it.'];
   return ['bytes', 'is bytes that are not text', 'Decode record.payload in the format that its producer writes.'];
 }
 

@@ -224,7 +224,8 @@ export function growAdvice(admin: TopicAdmin, { name, partitions }: TopicSize): 
 export function declined(verb: string, name: string, { error, errorMessage }: TopicAnswer): string {
   if (error === IN_DOUBT)
     return `One broker lacks the topic ${name}, but another has it or doesn't answer. If this lasts, check the brokers.`;
-  if (error === KAFKA_ERRORS.topicForbidden) return `Winnow's login in kafka.broker may not ${verb} the topic ${name}.`;
+  if (error === KAFKA_ERRORS.topicForbidden)
+    return `Winnow's principal in kafka.broker may not ${verb} the topic ${name}.`;
   return `The broker won't ${verb} the topic ${name}: Kafka error ${error}${errorMessage ? `, ${JSON.stringify(errorMessage)}` : ''}.`;
 }
 

@@ -88,7 +88,7 @@ export async function giveBackIfUnused(giving: Giving, view: StoredView): Promis
     return [givenBack(name)];
   } catch (thrown) {
     const remedy = { cli: `\`${command}\` gives it back`, console: `Press ${button}` };
-    return kept(`. ${remedy.cli} once this is mended: ${asRefusal(thrown).problem.detail}`, remedy);
+    return kept(`. ${remedy.cli} once this is fixed: ${asRefusal(thrown).problem.detail}`, remedy);
   }
 }
 

@@ -70,7 +70,7 @@ export function fallOf({ group, offsets }: KnownGroup, view: string, address: st
       : `csv=$(mktemp) && printf '%s\\n' ${lines.join(' ')} > "$csv" && ${tool} --from-file "$csv" --execute`;
   const places = partitions.map((one) => `${one.offset} in partition ${one.partition_id}`).join(', ');
   // The console says this below each of Kafka's commands.
-  const remedy = { cli: ' With a login, add --command-config FILE.', console: '' };
+  const remedy = { cli: ' With authentication, add --command-config FILE.', console: '' };
   const advice = `To restore it, stop its consumers and run the command.${remedy.cli}`;
   return { partitions, detail: `Its offset fell to 0 from ${places}. ${CAUSE} ${advice}`, remedy, command };
 }

@@ -12,7 +12,7 @@ const { filter_id, revision } = ConfigureGroupRequestSchema.properties;
 const IsPrivate = Type.Optional(
   Type.Boolean({
     description:
-      "If true, consumers need Read on the view's topic, and no right on the base. The default is false, and " +
+      "If true, consumers need Read on the view's topic, and no ACL on the base. The default is false, and " +
       '`replace` keeps what the view has.',
   }),
 );
@@ -129,15 +129,16 @@ const ViewFetchingSchema = Type.Object(
   {
     mode: words(
       ['once', 'off', 'fallback'],
-      "`once`: Winnow's login fetches the base for all its views. Otherwise each consumer's connection does: `off` " +
-        'because `kafka.fetch_once` is off, `fallback` although it is on.',
+      "`once`: Winnow's principal fetches the base for all its views. Otherwise each consumer's connection does: " +
+        '`off` because `kafka.fetch_once` is off, `fallback` although it is on.',
     ),
     detail: Type.Optional(
       Type.String({
-        description: 'Why the login fails, and what to do. A private view has no `fallback`, so its readers wait.',
+        description:
+          "Why Winnow's own fetch fails, and what to do. A private view has no `fallback`, so its readers wait.",
       }),
     ),
-    bytes_fetched: Type.Optional({ ...Uint53, description: "What Winnow's login has fetched of the base." }),
+    bytes_fetched: Type.Optional({ ...Uint53, description: "What Winnow's principal has fetched of the base." }),
     bytes_spared: Type.Optional({
       ...Uint53,
       description: 'What the broker would have sent beyond that, if each consumer had fetched for itself.',
@@ -171,11 +172,13 @@ const ViewAccessSchema = Type.Object(
     notes: RoleNotes,
     commands: Type.Array(Type.String(), {
       description:
-        "Lines for a shell that give Winnow's login its ACL, and let the user READER read in the group GROUP. " +
+        "Lines for a shell that give Winnow's principal its ACL, and let the user READER read in the group GROUP. " +
         'Empty if ACLs have no effect.',
     }),
     missing_commands: Type.Optional(
-      Type.Array(Type.String(), { description: 'The same without the rights that `acls` give. Only with `acls`.' }),
+      Type.Array(Type.String(), {
+        description: 'The same without the permissions that `acls` give. Only with `acls`.',
+      }),
     ),
     policies: Type.Optional(
       Type.Object(

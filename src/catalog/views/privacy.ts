@@ -30,7 +30,7 @@ export function checkSamePrivacy({ name, topic, private: was }: StoredView, isPr
     `${remedy.cli}. Its groups keep their offsets.`;
   const readers = was
     ? `Let its readers read ${topic} first.`
-    : `Then take the right to read ${topic} from its readers.`;
+    : `Then take the permission to read ${topic} from its readers.`;
   refuse('conflict', `${detail} ${readers}`, { remedy });
 }
 

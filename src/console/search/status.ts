@@ -110,10 +110,10 @@ function statusOfRecords(reading: SearchReader, whyFull: string | undefined, ove
       };
     const unjudged = broken + sumOf(Object.values(reading.leftOut));
     if (unjudged >= UNJUDGED_SHARE_HIGH * (examined - reading.unvalidated) && unjudged > 0) {
-      const text = `The filter couldn't judge ${countText(unjudged)} of ${counted(examined, 'record')}.`;
+      const text = `The filter couldn't evaluate ${countText(unjudged)} of ${counted(examined, 'record')}.`;
       return { text, tone: 'warn', nothing: 'unjudged' };
     }
-    const judged = unjudged === 0 ? `. The whole ${where} was read.` : ' that the filter could judge.';
+    const judged = unjudged === 0 ? `. The whole ${where} was read.` : ' that the filter could evaluate.';
     return {
       text: `No match in ${counted(examined - unjudged, 'record')}${ofTopics}${judged}`,
       tone: 'plain',
@@ -148,7 +148,7 @@ function boundText({ matches, reported }: SearchReader): string {
   return matches > reported ? 'at least ' : '';
 }
 
-/** True for a mistake in the filter's text, which another try won't mend. */
+/** True for a mistake in the filter's text, which another try won't fix. */
 export function isMistake(error: Error | undefined): boolean {
   return error instanceof ServiceError && error.problem.position !== undefined;
 }
@@ -204,7 +204,7 @@ export function gapsOf(readings: readonly SearchReader[]): string[] {
   const partitions = troubles.filter(({ partition }) => partition !== undefined);
   const hasOtherTrouble = troubles.some(({ topic, partition }) => (topic ?? partition) === undefined);
   const counts: (readonly [number, string, string])[] = [
-    [sum(({ broken }) => broken), 'broken record', whereBroken(readings)],
+    [sum(({ broken }) => broken), 'unreadable record', whereBroken(readings)],
     ...[...reasons].map((why) => [sum(({ leftOut }) => leftOut[why] ?? 0), 'record', ` left out (${why})`] as const),
     [sum(({ deleted }) => deleted), 'offset', ' deleted unread'],
     [sum(({ tornBytes }) => tornBytes), 'byte', ' of unfinished writes'],

@@ -1,4 +1,4 @@
-/** Writes the lists that mend a finding, so that the owner can paste them. */
+/** Writes the lists that fix a finding, so that the owner can paste them. */
 import type { Remedy } from '../../core/remedy.js';
 import { shellWord } from '../../core/shell-word.js';
 import type { RecordPath } from '../plan/field-lists.js';

@@ -105,7 +105,7 @@ function levelOf(paths: readonly Missing[]): Finding['level'] {
   return paths.every(mayBeRight) ? 'note' : 'mistake';
 }
 
-/** The last mistake also has the lists that mend all of them. */
+/** The last mistake also has the lists that fix all of them. */
 function leakFindings(twins: Effects['twins'], { versions }: TrialFound, paths: readonly RecordPath[]): Finding[] {
   const renamed = [...versions.histories]
     .filter(([, { delivered }]) => delivered.size > 0)
@@ -138,7 +138,7 @@ function twinFindings(twins: Effects['twins'], listed: readonly RecordPath[]): F
     const fact =
       by === 'name'
         ? `${subject} ${listText(paths)}, with the same name as \`${hidden}\`.`
-        : `${subject} a text of \`${hidden}\`, in ${listText(paths)}.`;
+        : `${subject} a string of \`${hidden}\`, in ${listText(paths)}.`;
     const ifMeant = by === 'name' && isLikelyLeak ? ` If they may, list it in \`keep\`${beside}.` : '';
     const hint = `${fact} If they must not, hide that too.${ifMeant}`;
     return finding(isLikelyLeak ? 'mistake' : 'note', 'still_visible', hint);
@@ -161,7 +161,7 @@ function faultFindings({ faults, records: total }: Effects, what: string): Findi
 }
 
 function unhashableFinding(path: string): Finding {
-  const hint = `\`${path}\` is no text in the latest schema, so it can't be hashed, and no match that has it is delivered. List it in \`hide\` instead.`;
+  const hint = `\`${path}\` is not a string in the latest schema, so it can't be hashed, and no match that has it is delivered. List it in \`hide\` instead.`;
   return finding('mistake', 'not_rewritable', hint);
 }
 

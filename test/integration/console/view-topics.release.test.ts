@@ -67,13 +67,15 @@ it('says what a private view needs where the service has none', async () => {
   expect(await page.getByRole('checkbox', { name: 'Private' }).isDisabled()).toBe(true);
   await expectBrief(page, 'private-unavailable');
   await page.getByRole('dialog').getByText('Details').click();
-  await page.getByText('start Winnow with orders in kafka.private_bases, and a SASL login in kafka.broker.').waitFor();
+  await page
+    .getByText('start Winnow with orders in kafka.private_bases, and SASL credentials in kafka.broker.')
+    .waitFor();
 });
 
 it('says how the base is fetched, what the broker was spared, and why a view has fallen back', async () => {
   await stage.winnow.view('us').create('orders', cel`region == "us"`);
   const page = await stage.open('view', { name: 'us' });
-  const tile = () => page.getByRole('group', { name: 'Broker spared' }).innerText();
+  const tile = () => page.getByRole('group', { name: 'Broker traffic saved' }).innerText();
   expect(await tile()).toMatch(/0 B\s+Winnow fetches orders once for all its views/);
 
   // The mock cluster has no records to fetch.
@@ -89,8 +91,8 @@ it('says how the base is fetched, what the broker was spared, and why a view has
   await page.getByText('has fetched 2 GB').waitFor();
   await answer({ mode: 'off' });
   await expectSoon(tile).toContain('Each consumer fetches orders for itself, because kafka.fetch_once is off.');
-  await answer({ mode: 'fallback', detail: 'The login in kafka.broker may not read orders.' });
-  await page.getByText('to each consumer separately. The login in kafka.broker may not read orders.').waitFor();
+  await answer({ mode: 'fallback', detail: 'The principal in kafka.broker may not read orders.' });
+  await page.getByText('to each consumer separately. The principal in kafka.broker may not read orders.').waitFor();
   await expectAccessible(page);
   await expectBrief(page, 'view-fallback');
   await page.getByText('About these figures').click();

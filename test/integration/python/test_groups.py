@@ -28,7 +28,7 @@ def offsets(records):
 
 @pytest.fixture
 def stuck_group(shop, name):
-    """Its filter can't judge offset 1 of partition 0."""
+    """Its filter can't evaluate offset 1 of partition 0."""
     group = shop("broken").group(name)
     group.create(cel("n >= 0"))
     return group
@@ -228,7 +228,7 @@ def test_dropped_records_are_logged(stuck_group, caplog):
     stuck_group.change(cel("n >= 0").with_options(fault_policy="drop"))
     with stuck_group.reader([0]) as reader:
         assert offsets(reader.poll()) == [0, 2]
-    assert "couldn't judge: 1 malformed." in caplog.text
+    assert "couldn't evaluate: 1 malformed." in caplog.text
 
 
 def test_a_large_record_comes_with_the_option_that_its_error_names(shop, name):

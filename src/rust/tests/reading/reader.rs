@@ -104,7 +104,7 @@ fn deleted_offsets_left_out_records_and_a_released_filter_are_logged_without_a_c
         let warnings = service.warnings();
         assert_eq!(warnings.len(), 3);
         for (warning, part) in
-            warnings.iter().zip(["read them: 7 in partition 0.", "judge: 2 malformed.", "lost its filter"])
+            warnings.iter().zip(["read them: 7 in partition 0.", "evaluate: 2 malformed.", "lost its filter"])
         {
             assert!(warning.contains(part), "{warning}");
         }

@@ -161,7 +161,7 @@ describe('a query of Kibana', () => {
   });
 
   it('is offered for the other mappings of its fields too', () => {
-    expect(selects(offerFor('log.text:timeout', 'within a text'), { value: { log: { text: 'A Timeout' } } })).toBe(
+    expect(selects(offerFor('log.text:timeout', 'within a string'), { value: { log: { text: 'A Timeout' } } })).toBe(
       true,
     );
     const quoted = offerFor('code:>=500 AND NOT code:503', 'in quotes');

@@ -109,7 +109,7 @@ const NAMES: readonly (readonly [RegExp, string])[] = [
 
 /** The other ways to read a query of Kibana. */
 const MAPPINGS: readonly (readonly [Mapping, string])[] = [
-  [{ seeksWords: true }, 'To find the words within a text'],
+  [{ seeksWords: true }, 'To find the words within a string'],
   [{ quotesNumbers: true }, 'If the numbers are in quotes'],
   [{ isFlat: true }, 'If the dots are part of a name'],
 ];

@@ -20,7 +20,7 @@ const INSTEAD: readonly (readonly [RegExp, string])[] = [
   [/^isEmail$/, 'Write a pattern, such as `a.matches("^[^@ ]+@[^@ ]+$")`.'],
   [/^isUuid$/, 'Write `a.matches("(?i)^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$")`.'],
   [/^(?:is(?:Ip|Uri|Host)\w*|test|regex)$/, 'Match a pattern with `name.matches("^a")`.'],
-  [/^includes$/, 'Write `a.contains("x")` for a text, or `"x" in a` for a list.'],
+  [/^includes$/, 'Write `a.contains("x")` for a string, or `"x" in a` for a list.'],
   [/^(?:len|length|count)$/, 'Use `size(x)`.'],
   [/^(?:to)?(?:lower|upper)(?:case)?$/i, 'Use `x.lowerAscii()` or `x.upperAscii()`.'],
   [/^(?:decode|encode)$/, 'For base64, write `string(base64.decode(a))` or `base64.encode(bytes(a))`.'],
