@@ -110,7 +110,7 @@ async function moveToZero(admin: TopicAdmin, name: string, group: string, commit
   const [error] = (await admin.offsetsOf(group).write(name, zeros)).values();
   if (error === undefined) return;
   const isForbidden = error === KAFKA_ERRORS.groupForbidden || error === KAFKA_ERRORS.topicForbidden;
-  const why = isForbidden ? "Winnow's login in kafka.broker may not move" : `Kafka error ${error} came from moving`;
+  const why = isForbidden ? "Winnow's principal in kafka.broker may not move" : `Kafka error ${error} came from moving`;
   const advice = admin.advice(
     'consumer-groups',
     name,

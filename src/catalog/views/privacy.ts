@@ -38,7 +38,7 @@ export function checkPrivateFilter({ options }: Definition): void {
   const policy = passPolicyOf(options);
   if (policy === undefined) return;
   const detail =
-    `A private view can't have the ${policy} "pass", which delivers records that its filter hasn't judged. ` +
+    `A private view can't have the ${policy} "pass", which delivers records that its filter hasn't evaluated. ` +
     `Use ${policy === 'fault_policy' ? '"stop" or "drop"' : '"reject"'}.`;
   refuse('invalid_request', detail);
 }
