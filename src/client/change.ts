@@ -2,6 +2,7 @@
  * Sends changes to the catalog (docs/contract/catalog.md §2, §7). Each change has its own operation id, so the service
  * applies it once however often it arrives.
  */
+import { refuse } from '../core/error-codes.js';
 import type { OutcomeReply } from '../wire/catalog.js';
 import type { FilterEntryInput, SchemaInput } from '../wire/scan-request.js';
 import type { Warning } from '../wire/warnings.js';
@@ -25,8 +26,8 @@ export type Warned<T> = T & { readonly warnings?: readonly Warning[] };
 
 export interface ChangeOptions {
   /**
-   * A non-zero 128-bit number in decimal. Save it and send it again after a crash to get the first outcome back. By
-   * default the client makes a new one for each call.
+   * A UUID, or a non-zero 128-bit number in decimal. Save it and send it again after a crash to get the first outcome
+   * back. By default the client makes a new one for each call.
    */
   readonly operationId?: string;
   /** Makes the call fail with `conflict` unless the group, view or filter still has this `changed_at`. */
@@ -52,7 +53,14 @@ export interface CheckedDefinition extends FilterDefinition {
 }
 
 /** Converts a filter to the members of a request body. */
-export function definitionBody({ filter, ...options }: FilterDefinition): object {
+export function definitionBody(definition: FilterDefinition): object {
+  if (typeof definition !== 'object' || !('filter' in definition)) {
+    refuse(
+      'invalid_request',
+      "Give the filter as cel`…` or { dialect, filter }, and to a group's create() as its `filter`.",
+    );
+  }
+  const { filter, ...options } = definition;
   return { ...options, filter_text: documentText(filter, options.dialect) };
 }
 

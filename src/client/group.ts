@@ -27,7 +27,8 @@ export class ConsumerGroupSetupError extends WinnowError {
   readonly identity: GroupObject['identity'];
 
   constructor(identity: GroupObject['identity'], cause: WinnowError, hadFilter: boolean = false) {
-    const state = hadFilter ? 'already has a filter' : 'reads unfiltered until you configure its filter';
+    const kept = cause.code === 'conflict' ? 'already has a filter' : 'keeps its earlier filter';
+    const state = hadFilter ? kept : 'reads unfiltered until you configure its filter';
     const message = `Group ${identity.group_id} exists, but ${state}: ${cause.message}`;
     super(cause.code, message, { cause, retryable: cause.retryable });
     this.identity = identity;
@@ -71,7 +72,8 @@ export class ConsumerGroup {
         .configure(filter, { operationId, create: true })
         .catch(async (error: unknown) => {
           if (!(error instanceof ServiceError && error.problem.field === '/operation_id')) throw error;
-          // Clients up to 0.2.0 made two changes for this id, and a retry must repeat those.
+          // Clients up to 0.2.0 made two changes for this id, and a retry must repeat those. Their ids were decimal.
+          if (!/^\d+$/.test(operationId)) throw error;
           const { identity } = await this.create({ operationId });
           return this.filter().configure(filter, { operationId: followingId(operationId), expectedIdentity: identity });
         });

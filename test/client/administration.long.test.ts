@@ -137,6 +137,14 @@ describe('a group', () => {
     await expect(group.create({ filter: { filter: { v: 1 } } })).rejects.toThrow('but reads unfiltered');
     await group.create({ filter: on('mode') });
     await expect(group.create({ filter: on('battery') })).rejects.toThrow('but already has a filter');
+    await expect(group.create({ filter: { filter: { v: 1 } } })).rejects.toThrow('but keeps its earlier filter');
+  });
+
+  it('reports a conflict if its UUID was used for another change', async () => {
+    const group = groupOf(client(), 'reused-uuid');
+    const operationId = crypto.randomUUID();
+    await group.create({ operationId });
+    await expect(group.create({ filter: on('mode'), operationId })).rejects.toMatchObject({ code: 'conflict' });
   });
 
   it('has a filter that is configured, revised, paused, tried, released and deleted', async () => {

@@ -49,3 +49,11 @@ it.each<[string, (options: object, staged: StagedGroup) => unknown]>([
   await make({ fromBeginning: true, groupId: undefined }, stagedGroup('mm'));
   expect(warnings).toEqual([expect.stringContaining(`${call} ignores the unknown option "fromBeginning".`)]);
 });
+
+it.each(['n > 1', { dialect: 'cel', filter_text: 'n > 1' }])(
+  'says how to give a filter instead of %j',
+  async (filter) => {
+    const group = new Winnow({ address, fetch }).stream('s').topic('t').consumerGroup('g');
+    await expect(group.create({ filter } as object)).rejects.toThrow('{ dialect, filter }');
+  },
+);

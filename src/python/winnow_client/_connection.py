@@ -74,7 +74,9 @@ class Connection:
     def change(self, method: str, path: str, body: Json, operation_id: OperationId | None) -> Json:
         """Change the catalog once, however often the request arrives. Return the changed object."""
         id = uuid.uuid4() if operation_id is None else operation_id
-        if isinstance(id, str) and id.count("-") == 4:
+        if isinstance(id, str) and not id.isdecimal():
+            if id.count("-") != 4:
+                raise ValueError(f"operation_id must be a UUID with its hyphens, or a positive integer, not {id!r}.")
             id = uuid.UUID(id)
         operation = {**body, "operation_id": str(id.int if isinstance(id, uuid.UUID) else id)}
         attempts = 0

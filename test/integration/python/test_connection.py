@@ -96,3 +96,8 @@ def test_a_poll_that_could_not_read_raises_and_the_next_goes_on(proxy, name):
 def test_an_address_without_a_scheme_is_told_so():
     with pytest.raises(ValueError, match="must begin with http://"):
         Winnow("127.0.0.1:7373")
+
+
+def test_a_name_is_no_operation_id(group):
+    with pytest.raises(ValueError, match="must be a UUID"):
+        group.release(operation_id="deploy-1")
