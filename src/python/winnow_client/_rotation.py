@@ -123,6 +123,8 @@ class Rotation:
 
     def partition_of(self, record: Record) -> Partition:
         """Raises unless the record may be acknowledged. An outdated one may, but its partition stores nothing."""
+        if not isinstance(record, Record):
+            raise TypeError(f"Expected a record, not {type(record).__name__}. A reader takes several as ack(*records).")
         partition = self._origins.get(record)
         if partition is not None and partition.fence.is_outdated:
             return partition

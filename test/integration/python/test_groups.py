@@ -60,6 +60,11 @@ def test_ack_through_covers_earlier_pages(group):
     assert group.offsets() == {0: 6}
 
 
+def test_ack_says_how_to_pass_a_list(group):
+    with group.reader([0]) as reader, pytest.raises(TypeError, match=r"ack\(\*records\)"):
+        reader.ack(reader.poll())
+
+
 def test_without_rejoin_a_changed_filter_fences_the_reader(group):
     with group.reader([0], rejoin=False) as reader:
         records = reader.poll()
