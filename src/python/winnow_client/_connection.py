@@ -48,7 +48,7 @@ class Connection:
         if not address.startswith(("http://", "https://")):
             raise ValueError("The address must begin with http:// or https://, as in http://127.0.0.1:7373.")
         if not re.fullmatch(r"https?://[^/@?#\s]+(/[^@?#\s]*)?", address):
-            raise ValueError("The address must be a URL without a login, such as http://127.0.0.1:7373.")
+            raise ValueError("The address must be a URL without credentials, such as http://127.0.0.1:7373.")
         self._token = token if token is None or callable(token) else _checked(token)
         self.notices = notices
         #: By a group's path, the catalog position at which this client gave it a filter. Its reads ask for that
