@@ -83,7 +83,7 @@ const AGAINST_LEAKS = [
   'config/pem-files.long',
   'http/auth/renewed-access.long',
   'http/auth/tokens',
-  'listener/logins/logins',
+  'listener/logins/logins.long',
   // Hidden fields, and changes that would show more
   'cli/check/passing-deletes.long',
   'integration/docs/commands.long',

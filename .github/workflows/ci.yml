@@ -1,4 +1,4 @@
-# No forge has run this workflow yet. See docs/internals/development.md#continuous-integration.
+# GitHub hasn't run this workflow yet. See docs/internals/development.md#continuous-integration.
 name: CI
 
 on:
