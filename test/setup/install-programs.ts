@@ -96,8 +96,13 @@ const PROGRAMS = {
   },
 };
 
-/** Preferred if apt has it, because the default JDK of Ubuntu 22.04 and Debian 11 is too old. */
-const OLDEST_JDK = `openjdk-${JAVA_VERSION_MIN}-jdk-headless`;
+/** Packages that are preferred if apt has them. */
+const PREFERRED: Partial<Record<Program, string>> = {
+  // The default JDK of Ubuntu 22.04 and Debian 11 is too old.
+  jdk: `openjdk-${JAVA_VERSION_MIN}-jdk-headless`,
+  // It opens a page with a third of the whole browser's CPU time.
+  chromium: 'chromium-headless-shell',
+};
 const APT_INSTALL = ['env', 'DEBIAN_FRONTEND=noninteractive', 'apt-get', 'install', '-qq', '--no-install-recommends'];
 /** apt starts these for the whole machine. Each has one name as a package, a command and a service. */
 const SERVERS = ['prometheus', 'prometheus-node-exporter', 'haproxy'] as const;
@@ -145,9 +150,10 @@ export function installPrograms(machine: Machine): void {
 function aptPackages(machine: Machine, programs: readonly Program[]): string[] {
   return programs
     .filter((program) => program !== 'go' || machine.offersNewGo())
-    .flatMap((program) =>
-      program === 'jdk' && machine.offersPackage(OLDEST_JDK) ? [OLDEST_JDK] : (PROGRAMS[program].apt?.split(' ') ?? []),
-    );
+    .flatMap((program) => {
+      const preferred = PREFERRED[program];
+      return preferred && machine.offersPackage(preferred) ? [preferred] : (PROGRAMS[program].apt?.split(' ') ?? []);
+    });
 }
 
 function listOf(programs: readonly Program[]): string {

@@ -106,5 +106,6 @@ export function endingWithUs(signal: 'KILL' | 'QUIT', command: string, parameter
 
 /** Returns Chromium or Chrome: the program that `CHROMIUM` names, or else the first on `PATH`. */
 export function findChromium(): string | undefined {
-  return process.env['CHROMIUM'] ?? ['chromium', 'chromium-browser', 'google-chrome'].map(findOnPath).find(Boolean);
+  const names = ['chromium-headless-shell', 'chromium', 'chromium-browser', 'google-chrome'];
+  return process.env['CHROMIUM'] ?? names.map(findOnPath).find(Boolean);
 }
