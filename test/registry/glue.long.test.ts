@@ -94,7 +94,12 @@ describe('the client', () => {
     async (type) => {
       glue.mishaps.push(glueError(type));
       expect((await registry.answer([AVRO], 'a')).answers).toEqual([
-        { name: AVRO, schema: null, problem: expect.stringMatching(/eu-west-1.*region and account/) },
+        {
+          name: AVRO,
+          schema: null,
+          cause: 'not_in_glue',
+          problem: expect.stringMatching(/eu-west-1.*region and account/),
+        },
       ]);
     },
   );
