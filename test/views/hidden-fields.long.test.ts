@@ -5,6 +5,7 @@ import { listsIn } from '../../src/catalog/views/hiding.js';
 import { cel, Winnow } from '../../src/client/client.js';
 import { ACTIONS } from '../../src/core/access/permission.js';
 import { Stage } from '../listener/view-logs/stage.js';
+import { runHere } from '../cli/run-here.js';
 import { winnow } from '../support/command.js';
 import { serviceWith } from '../support/http-service.js';
 
@@ -29,7 +30,8 @@ let base = '';
 const clientOf = (token = 'all') => new Winnow({ address: stage.service.address, token });
 const team = (token?: string) => clientOf(token).view('team');
 const broken = (token?: string) => clientOf(token).view('broken');
-const run = (words: string, input = '') => winnow([...words.split(' '), '--address', stage.service.address], input);
+const run = (words: string, input?: string) =>
+  (input === undefined ? runHere : winnow)([...words.split(' '), '--address', stage.service.address], input);
 const savedLists = async () => listsIn((await team().status()).revision!.beside);
 const refusedWith = (text: string) => ({ code: 2, error: expect.stringContaining(text) });
 const codeOf = (call: Promise<unknown>) =>

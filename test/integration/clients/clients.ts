@@ -49,17 +49,9 @@ const LIGHT: readonly Client[] = [
   LIBRDKAFKA,
   LIBRDKAFKA_848,
   FRANZ,
-  FRANZ_848,
   // It moves past rejected records, but commits that only when it delivers another record, of any partition.
   { name: 'kafkajs', ...node('kafkajs'), getsGzip: true, commits: 'match or end' },
   { name: '@platformatic/kafka', ...node('platformatic'), getsGzip: true, commits: 'end', endsInOutage: true },
-  {
-    name: '@platformatic/kafka with KIP-848',
-    ...node('platformatic-848'),
-    getsGzip: true,
-    commits: 'end',
-    endsInOutage: true,
-  },
   { name: 'sarama', ...go('sarama'), commits: 'match' },
   { name: 'kafka-go', ...go('kafka-go'), getsGzip: true, commits: 'match', mechanisms: ['PLAIN', 'SCRAM-SHA-512'] },
   { name: 'kafka-python 3.0', ...INSTALLS.kafkaPython, getsGzip: true, commits: 'end' },
@@ -70,6 +62,14 @@ const LIGHT: readonly Client[] = [
 ];
 
 const HEAVY: readonly Client[] = [
+  FRANZ_848,
+  {
+    name: '@platformatic/kafka with KIP-848',
+    ...node('platformatic-848'),
+    getsGzip: true,
+    commits: 'end',
+    endsInOutage: true,
+  },
   { ...STREAMS, name: 'Streams with KIP-1071', settings: ['group.protocol=streams'] },
   { name: 'Spring', ...INSTALLS.spring, commits: 'match' },
   { name: 'Connect', ...INSTALLS.connect, commits: 'match', groupPrefix: 'connect-' },
@@ -78,8 +78,11 @@ const HEAVY: readonly Client[] = [
 
 const isFull = testSuite === 'release';
 
-/** Only the release suite has the heavy ones. */
+/** Only the release suite has the heavy ones, and KIP-848 in further libraries. */
 export const CLIENTS = isFull ? [...LIGHT, ...HEAVY] : LIGHT;
+
+/** For tests of how batches are decoded, which neither the group protocol nor a framework changes. */
+export const DECODERS = CLIENTS.filter((client) => isFull || ![JAVA_848, LIBRDKAFKA_848, STREAMS].includes(client));
 
 /** Readers that fetch without ever naming a group. */
 export const GROUPLESS = isFull ? [KCAT, FLINK] : [KCAT];

@@ -12,7 +12,7 @@ import type { ConsumedRecord } from '../../support/consumers/protocol.js';
 import { readBatches, type SeenBatch } from '../../support/kafka/kafkajs-batches.js';
 import { startBalancer } from '../listener/balancer.js';
 import { eventually, isWanted, Scene, type Topic } from '../listener/scene.js';
-import { CLIENTS, USUAL_HEARTBEAT } from './clients.js';
+import { DECODERS, USUAL_HEARTBEAT } from './clients.js';
 import { tapFetches, type TappedFetch } from './fetch-tap.js';
 import { linesOf, Reader } from './reader.js';
 
@@ -132,7 +132,7 @@ function from(start: number, records: readonly ConsumedRecord[]): ConsumedRecord
 }
 
 describe('with default settings', { timeout: 240_000 }, () => {
-  it.each(CLIENTS)('$name starts inside a batch, and reads the joined matches of every codec', async (client) => {
+  it.each(DECODERS)('$name starts inside a batch, and reads the joined matches of every codec', async (client) => {
     const view = await scene.view(base);
     const group = `${client.groupPrefix ?? ''}${view.name}`;
     for (const partition of view.partitions)

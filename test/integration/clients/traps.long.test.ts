@@ -11,6 +11,7 @@ import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished, v
 import { cel } from '../../../src/client/client.js';
 import type { Consumer } from '../../support/consumers/driver.js';
 import type { ConsumedRecord } from '../../support/consumers/protocol.js';
+import { testSize } from '../../support/fuzz-mode.js';
 import { KAFKA_VERSION, startKafkaBroker, testedKafkaVersions } from '../../support/kafka/kafka-broker.js';
 import { fetchesOnce } from '../../support/kafka/fetch-mode.js';
 import { KafkaClient } from '../../support/kafka/kafka-broker-client.js';
@@ -141,7 +142,7 @@ describe('Kafka 4.4', { timeout: 240_000 }, () => {
     expect(checkpoint).toMatch(/\n[1-9] 12\n$/);
   });
 
-  it.each([JAVA, JAVA_848, LIBRDKAFKA, LIBRDKAFKA_848, FRANZ, FRANZ_848])(
+  it.each([JAVA_848, LIBRDKAFKA, FRANZ_848, ...(testSize === 'quick' ? [] : [JAVA, LIBRDKAFKA_848, FRANZ])])(
     '$name reads the base and two views in one consumer, each from its own offset',
     async (client) => {
       const [groupId, topics, offsets] = [`group-${++groups}`, [orders, wanted, others], [13, 3, 20]];
