@@ -2,7 +2,7 @@
  * Faults of `@platformatic/kafka` that `platformatic-consumer.ts` works around. Winnow doesn't run here: the library talks
  * straight to the brokers. If a newer version fails one of these tests, remove that workaround and its note in the guide.
  */
-import { once } from 'node:events';
+import { type EventEmitter, once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
@@ -10,7 +10,8 @@ import { loadPlatformatic } from '../../support/consumers/libraries.js';
 import { eventually, Scene, type Topic } from './scene.js';
 
 const TIMEOUT_MS = 300_000;
-const { Consumer } = await loadPlatformatic();
+const SYNC_GROUP = 14;
+const { Consumer, connectionsApiChannel } = await loadPlatformatic();
 
 let scene: Scene;
 beforeAll(async () => {
@@ -55,6 +56,24 @@ it('sends no heartbeat after one has failed', { timeout: TIMEOUT_MS }, async () 
   for (const event of ['start', 'error']) consumer.on(`consumer:heartbeat:${event}`, () => later.push(event));
   await scene.broker.restart();
   expect(later).toEqual([]);
+});
+
+it('fails a stream before a promise could deliver it, if closed while it joins', { timeout: TIMEOUT_MS }, async () => {
+  const topic = await scene.topic();
+  const consumer = open(topic, {});
+  const closeAtSync = ({ apiKey }: { apiKey: number }): void => {
+    if (apiKey === SYNC_GROUP) queueMicrotask(() => consumer.close(true));
+  };
+  connectionsApiChannel.start.subscribe(closeAtSync);
+  onTestFinished(() => void connectionsApiChannel.start.unsubscribe(closeAtSync));
+  const errors: Error[] = [];
+  await new Promise((resolve, reject) => {
+    consumer.consume({ topics: [topic.name] }, (failure: Error | null, stream: EventEmitter) => {
+      if (failure) reject(failure);
+      else resolve(stream.on('error', (error) => errors.push(error)));
+    });
+  });
+  expect(errors).toMatchObject([{ code: 'PLT_KFK_NETWORK', closed: true }]);
 });
 
 it('spends all its retries on the broker that a partition has left', { timeout: TIMEOUT_MS }, async () => {

@@ -42,19 +42,28 @@ const DEFAULTS = {
 } as const;
 
 const NOTES_SHOWN = 10;
+/** Enough for a stack trace. */
+const STDERR_CHARACTERS_SHOWN = 4000;
 
 export class Driver {
   readonly #process: ChildProcess;
   readonly #ended: Promise<unknown>;
   /** By the consumer's id. */
   readonly #receivers: ((report: Report) => void)[] = [];
+  /** Set once the process has ended. */
+  #exitMessage: string | undefined;
 
   /** `version` is that of the Java client. */
   constructor(library: Library, version: KafkaVersion = KAFKA_VERSION) {
     this.#process = spawnDriver(library, version);
-    this.#process.stderr!.on('data', (chunk: Buffer) => process.stderr.write(chunk));
+    let stderr = '';
+    this.#process.stderr!.setEncoding('utf8').on('data', (text: string) => {
+      process.stderr.write(text);
+      stderr = (stderr + text).slice(-STDERR_CHARACTERS_SHOWN);
+    });
     this.#ended = once(this.#process, 'close').then(([code, signal]) => {
-      for (const receive of this.#receivers) receive({ error: `The ${library} driver ended with ${code ?? signal}` });
+      this.#exitMessage = `The ${library} driver ended with ${code ?? signal}\n${stderr}`.trimEnd();
+      for (const receive of this.#receivers) receive({ error: this.#exitMessage });
     });
     createInterface({ input: this.#process.stdout! }).on('line', (line) => {
       const report = JSON.parse(line) as Line<Report>;
@@ -69,6 +78,7 @@ export class Driver {
   }
 
   open(options: ConsumerOptions): Consumer {
+    if (this.#exitMessage !== undefined) throw new Error(this.#exitMessage);
     const id = this.#receivers.length;
     const send = (command: Command): void => void this.#process.stdin!.write(`${JSON.stringify({ id, ...command })}\n`);
     const notes = new Notes();

@@ -1,7 +1,8 @@
 /**
- * A `@platformatic/kafka` consumer, for `node-driver.ts`. It works around three faults of the library, which
+ * A `@platformatic/kafka` consumer, for `node-driver.ts`. It works around four faults of the library, which
  * `test/integration/listener/platformatic.release.test.ts` shows without Winnow.
  */
+import type { EventEmitter } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { loadPlatformatic } from './libraries.js';
 import { fromZstd } from './missing-codecs.js';
@@ -14,6 +15,11 @@ interface Message {
   readonly key?: string;
   readonly value?: string;
   readonly headers: Map<string, string | undefined>;
+}
+
+interface MessageStream extends EventEmitter {
+  readonly offsetsToFetch: Map<string, bigint>;
+  close(): Promise<void>;
 }
 
 interface LibraryError extends Error {
@@ -60,12 +66,19 @@ export async function open(options: Opening, report: (report: Report) => void): 
   });
   consumer.on('consumer:group:join', () => report({ assigned: consumer.assignments?.[0]?.partitions ?? [] }));
 
-  async function consume(start: object): Promise<{ close(): Promise<void> }> {
-    const messages = await consumer.consume({ topics: [topic], fallbackMode: 'earliest', ...start });
+  async function consume(start: object): Promise<MessageStream> {
+    // If the consumer is closed while it joins, the stream emits an error before a promise could hand it over.
+    const messages = await new Promise<MessageStream>((resolve, reject) => {
+      const wanted = { topics: [topic], fallbackMode: 'earliest', ...start };
+      consumer.consume(wanted, (error: Error | null, opened: MessageStream) => {
+        if (error) reject(error);
+        else resolve(opened.on('error', reopen));
+      });
+    });
     const positions = (): string => [...messages.offsetsToFetch].map(([key, offset]) => `${key} at ${offset}`).join();
     messages.on('offsets', () => report({ note: `the stream starts with ${positions()}` }));
     messages.on('fetch', () => report({ note: `a fetch has ended for ${positions()}` }));
-    return messages.on('error', reopen).on('data', (message: Message) => {
+    return messages.on('data', (message: Message) => {
       const record = {
         partition: message.partition,
         offset: Number(message.offset),
