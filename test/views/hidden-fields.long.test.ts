@@ -155,7 +155,7 @@ describe('the lists of a view', () => {
   });
 
   it('are replaced by their flags, as the help says', async () => {
-    expect((await run('view change --help')).out).toContain('replaces its whole list');
+    expect((await winnow(['view', 'change', '--help'])).out).toContain('replaces its whole list');
   });
 
   it('come with advice on view change --private', async () => {
