@@ -61,7 +61,7 @@ describe('the URL of a cluster', () => {
     ['kafkas://host?key=/hunter2', 'cert and key must be given together'],
   ])('%s is refused: %s', (url, why) => {
     const read = readBrokerUrl(url);
-    expect(read).toMatchObject({ fault: expect.stringContaining(why) as string });
+    expect({ ...read, inClientFile: undefined }).toEqual({ fault: expect.stringContaining(why) as string });
     expect(JSON.stringify(read)).not.toContain('hunter2');
   });
 });

@@ -39,7 +39,7 @@ it.each([
   [`kafkas://app:hunter2@host?${ASSERTION}&token_url=https://login.example`, 'without a secret'],
   [`kafkas://host?${ASSERTION}&token_file=/token`, 'needs token_url'],
 ])('%s is refused', (url, fault) => {
-  expect(readBrokerUrl(url)).toMatchObject({ fault: expect.stringContaining(fault) });
+  expect({ ...readBrokerUrl(url), inClientFile: undefined }).toEqual({ fault: expect.stringContaining(fault) });
 });
 
 it('finds a relative assertion_file beside the settings', () => {

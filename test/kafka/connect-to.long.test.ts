@@ -120,5 +120,7 @@ it.each([
   ['client_id=', 'client_id must have'],
   ['sasl=aws-iam&region=eu-west-1&connect_to=localhost:1=far.example:1', 'needs TLS'],
 ])('refuses %s', (query, fault) => {
-  expect(readBrokerUrl(`kafka://localhost:1?${query}`)).toMatchObject({ fault: expect.stringContaining(fault) });
+  expect({ ...readBrokerUrl(`kafka://localhost:1?${query}`), inClientFile: undefined }).toEqual({
+    fault: expect.stringContaining(fault),
+  });
 });

@@ -62,7 +62,7 @@ test('size is looked at before depth, and depth before syntax', () => {
   const limits = { maxPayloadBytes: 6, maxDepth: 2 };
   expect(decodeJson(utf8('[[[[[[['), limits)).toEqual({ ok: false, reason: TOO_LARGE });
   expect(decodeJson(utf8('[[[}'), limits)).toEqual({ ok: false, reason: TOO_DEEP });
-  expect(decodeJson(utf8('[[}'), limits)).toMatchObject({
+  expect(decodeJson(utf8('[[}'), limits)).toEqual({
     ok: false,
     reason: MALFORMED,
     detail: expect.stringMatching(/^byte \d/),
@@ -126,17 +126,21 @@ test.each([
   '1\u000b',
   '1\u00a0',
 ])('%j is malformed', (text) => {
-  expect(decode(text)).toMatchObject({ ok: false, reason: MALFORMED, detail: expect.stringMatching(/^byte \d/) });
+  expect({ ...decode(text), cause: undefined }).toEqual({
+    ok: false,
+    reason: MALFORMED,
+    detail: expect.stringMatching(/^byte \d/),
+  });
 });
 
 test('bytes that are not UTF-8 are malformed wherever they stand', () => {
   for (const bad of [[0xff], [0xc0, 0xaf], [0xed, 0xa0, 0x80], [0xf4, 0x90, 0x80, 0x80], [0xe2, 0x82], [0x80]]) {
-    expect(decode(Uint8Array.of(0x22, ...bad, 0x22))).toMatchObject({
+    expect(decode(Uint8Array.of(0x22, ...bad, 0x22))).toEqual({
       ok: false,
       reason: MALFORMED,
       detail: expect.stringMatching(/^byte \d/),
     });
-    expect(decode(Uint8Array.of(0x31, ...bad))).toMatchObject({
+    expect(decode(Uint8Array.of(0x31, ...bad))).toEqual({
       ok: false,
       reason: MALFORMED,
       detail: expect.stringMatching(/^byte \d/),
