@@ -47,6 +47,8 @@ pub enum Error {
         reason: String,
         /// What is wrong with the payload, and where.
         detail: Option<String>,
+        /// A stable word for that, such as `cut_off` or `no_registry`.
+        cause: Option<String>,
     },
     /// This member no longer holds the partition.
     #[non_exhaustive]
@@ -134,7 +136,7 @@ impl fmt::Display for Error {
                 "Record {offset} of partition {partition} does not fit on a page. Read it with a larger \
                  max_reply_bytes, or with large_records(true) (up to the service's limits.max_payload_bytes)."
             ),
-            Self::BlockedRecord { partition, offset, reason, detail } => {
+            Self::BlockedRecord { partition, offset, reason, detail, .. } => {
                 write!(f, "Record {offset} of partition {partition} can't be evaluated: {reason}")?;
                 if let Some(detail) = detail {
                     write!(f, ", {detail:?}")?;
@@ -142,7 +144,7 @@ impl fmt::Display for Error {
                 write!(
                     f,
                     ". It may need another codec or a schema. \
-                     Only if it is malformed, go past it with group.skip({partition}, {offset})."
+                     Only if it is broken, go past it with group.skip({partition}, {offset})."
                 )
             }
             Self::PartitionLost { partition } => write!(

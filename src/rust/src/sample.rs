@@ -156,6 +156,8 @@ pub struct PreviewRecord {
     pub fault: Option<String>,
     /// What is wrong with its payload, and where.
     pub fault_detail: Option<String>,
+    /// A stable word for that, such as `cut_off` or `no_registry`.
+    pub fault_cause: Option<String>,
     /// The start of its payload, or `None` for a tombstone.
     pub payload_text: Option<String>,
     /// True if the payload is longer than that.

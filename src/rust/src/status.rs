@@ -136,6 +136,8 @@ pub struct Fault {
     pub reason: String,
     /// What is wrong with its payload, and where.
     pub detail: Option<String>,
+    /// A stable word for that, such as `cut_off` or `no_registry`.
+    pub cause: Option<String>,
 }
 
 /// A live consumer of a group.

@@ -85,6 +85,8 @@ pub struct Explanation {
     pub fault: Option<String>,
     /// What is wrong with its payload, and where.
     pub fault_detail: Option<String>,
+    /// A stable word for that, such as `cut_off` or `no_registry`.
+    pub fault_cause: Option<String>,
     /// The filter as a tree.
     pub root: Condition,
 }

@@ -68,6 +68,7 @@ struct Fault {
     reason: String,
     offset: Option<u64>,
     detail: Option<String>,
+    cause: Option<String>,
     segment: Option<u64>,
     position: Option<u64>,
 }
@@ -135,8 +136,8 @@ impl WirePage {
 
 fn blocker_of(partition: u32, stop: &str, fault: Option<Fault>) -> Result<Option<Error>, &'static str> {
     match (stop, fault) {
-        ("fault" | "oversized_record", Some(Fault { offset: Some(offset), reason, detail, .. })) => {
-            Ok(Some(Error::BlockedRecord { partition, offset, reason, detail }))
+        ("fault" | "oversized_record", Some(Fault { offset: Some(offset), reason, detail, cause, .. })) => {
+            Ok(Some(Error::BlockedRecord { partition, offset, reason, detail, cause }))
         }
         ("fault" | "oversized_record", _) => Err("it does not say which record stops it"),
         ("corrupt", fault) => {

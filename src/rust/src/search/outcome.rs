@@ -98,6 +98,8 @@ pub struct SearchProblem {
     pub reason: Option<String>,
     /// What is wrong with its payload, and where. Only the first problems have it.
     pub detail: Option<String>,
+    /// A stable word for that, such as `cut_off` or `no_registry`.
+    pub cause: Option<String>,
     /// The schema that the record names.
     pub schema_id: Option<u32>,
     /// How many offsets were deleted before they were read.

@@ -87,7 +87,8 @@ fn all_before_a_broken_record_is_stored_before_its_error_so_that_it_can_be_skipp
         service.state().broken = Some((0, 2));
         let mut consumer = service.group.consumer().partitions([0]).commit(Commit::Every(100)).build().unwrap();
         finish_next(&mut consumer).await;
-        assert!(matches!(consumer.next().await, Err(Error::BlockedRecord { offset: 2, .. })));
+        let error = consumer.next().await.unwrap_err();
+        assert!(matches!(error, Error::BlockedRecord { offset: 2, cause: Some(cause), .. } if cause == "cut_off"));
         assert_eq!(service.stored(0), Some(1));
     });
 }

@@ -141,7 +141,7 @@ impl State {
             "dropped": 0, "unevaluated_count": 0, "unevaluated": [], "records": records,
             "next_scan_offset": (next > start || stop == "fault").then_some(next),
             "safe_ack_offset": (next > start).then(|| next - 1),
-            "fault": (stop == "fault").then(|| json!({ "offset": next, "reason": "malformed" })),
+            "fault": (stop == "fault").then(|| json!({ "offset": next, "reason": "malformed", "cause": "cut_off" })),
             "continuation": format!("{}:{next}", self.policy_generation),
         });
         if seeks_last && end == 0 {
