@@ -13,6 +13,11 @@ const OBJECT_CODECS: readonly (readonly [PlainCodec, string])[] = [
   ['cbor', 'CBOR'],
 ];
 
+/** How a map's first byte begins. */
+const CBOR_MAP = 0b101;
+const MSGPACK_FIXMAP = 0b1000;
+const MSGPACK_LONGER_MAPS: readonly number[] = [0xde, 0xdf];
+
 const JSON_LINES_ADVICE = String.raw`the payload has several lines of JSON: use the codec text (--codec text), as in payload.trim().split("\n").exists(row, json(row).id == 7)`;
 
 /** Returns the advice for a filter that has `codec`, or undefined if the payload looks like nothing else. */
@@ -41,6 +46,19 @@ export function fittingCodec(payload: Uint8Array, codec: CodecName): Diagnosis |
     return { detail: 'if all payloads are plain text, use the codec text', cause: 'plain_text' };
   const detail = 'if the payload is Avro or Protobuf, use that codec and list its one schema in schema_refs';
   return own === 'json' ? { detail, cause: 'other_format' } : undefined;
+}
+
+/**
+ * True if a payload doesn't even look like one object of `codec`. It decodes nothing, so it suits any size. A broken
+ * array or number counts too, which errs on the safe side: nobody is advised to skip it.
+ */
+export function hasOtherShape(payload: Uint8Array, codec: CodecName): boolean {
+  const [first] = payload;
+  if (first === undefined) return false;
+  if (codec === 'cbor') return first >> 5 !== CBOR_MAP;
+  if (codec === 'msgpack') return first >> 4 !== MSGPACK_FIXMAP && !MSGPACK_LONGER_MAPS.includes(first);
+  const text = Buffer.from(payload.buffer, payload.byteOffset, payload.length);
+  return first === 0x7b && (text.includes('}\n{') || text.includes('}\r\n{'));
 }
 
 /** True if the first line is a whole object, and the next begins another. */

@@ -2,7 +2,7 @@
  * Finds out what is wrong with a record that stopped a filter. The kernel only says "malformed", so the plain decoder
  * reads that one payload again. Records that are passed or dropped don't pay for this.
  */
-import { fittingCodec } from '../codec/fitting-codec.js';
+import { fittingCodec, hasOtherShape } from '../codec/fitting-codec.js';
 import type { SchemaName } from '../codec/schema-source.js';
 import { Refusal } from '../core/error-codes.js';
 import type { Cause } from '../core/record/diagnosis.js';
@@ -68,6 +68,9 @@ export function faultFacts(
       const { detail, cause, schema } = found;
       if (detail === undefined) return { schema };
       const facts: FaultFacts = !isLarge || holdsForWhole(cause, reading!) ? found : { schema };
+      const isUnexplained = schema === undefined && facts.cause === undefined && isMalformed(reading!);
+      if (isUnexplained && hasOtherShape(bytes.subarray(payloadStart, payloadEnd), filter.codec))
+        return withOtherFormat(facts);
       // Only the detail of a small payload under CEL has said so already.
       const isUntold = schema === undefined && (isLarge || filter.findsSchemas !== true);
       return isUntold && isOfOtherFormat(reading!, filter, last.record) ? withOtherFormat(facts) : facts;
@@ -81,7 +84,12 @@ export function faultFacts(
 
 /** True if a detail that comes from the start of a payload is true of all of it. */
 function holdsForWhole(cause: Cause | undefined, reading: RecordValues): boolean {
-  return cause === 'not_looked_up' || cause === 'encrypted' || (cause === 'no_registry' && isMalformed(reading));
+  return (
+    cause === 'not_looked_up' ||
+    cause === 'encrypted' ||
+    cause === 'stricter_rules' ||
+    (cause === 'no_registry' && isMalformed(reading))
+  );
 }
 
 function isMalformed({ decoded }: RecordValues): boolean {

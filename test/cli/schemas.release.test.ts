@@ -175,6 +175,12 @@ describe('advice works when it is followed', () => {
   const WIDE = hex('00 0000000000000001 0e');
   const REGISTRY = ['--schema-registry', 'URL'];
 
+  it('test advises on a record that names its schema by a GUID', async () => {
+    writeUnder(folder, 'guid.bin', hex('01 6162636465666768696a6b6c6d6e6f70 0e'));
+    const { error } = await withRegistry('test', '--where', 'qty > 5', '--codec', 'json', '--payload', 'guid.bin');
+    expect(error).toContain('leave out --codec');
+  });
+
   it.each([
     ['give --schema-registry URL', SEVEN, [], REGISTRY],
     ['leave out --codec, and give --schema-registry', SEVEN, ['--codec', 'json'], REGISTRY],

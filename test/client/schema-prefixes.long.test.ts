@@ -124,7 +124,7 @@ it.each([
   expect(
     await post('/v1/filters/test', { filter: LASER, record: { payload_text: PAYLOADS[0], headers } }),
   ).toMatchObject({
-    explanation: { fault, fault_detail: expect.stringContaining('stricter rules') },
+    explanation: { fault, fault_cause: 'stricter_rules', fault_detail: expect.stringContaining('stricter rules') },
   });
 });
 

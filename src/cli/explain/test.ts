@@ -89,8 +89,8 @@ export function printTest(
 ): number {
   printWarnings(output, reply.warnings);
   for (const line of json === true ? [JSON.stringify(reply)] : replyLines(reply)) output.out(line);
-  const { fault: reason, schema_id, fault_detail: detail, fault_cause: cause } = reply.explanation;
-  const advice = reason === undefined ? '' : advise({ reason, schema_id, detail, cause });
+  const { fault: reason, schema_id, schema_guid, fault_detail: detail, fault_cause: cause } = reply.explanation;
+  const advice = reason === undefined ? '' : advise({ reason, schema_id, schema_guid, detail, cause });
   if (advice !== '') output.error(advice);
   return { selected: EXIT_SELECTED, rejected: EXIT_REJECTED, fault: EXIT_TROUBLE }[reply.explanation.verdict];
 }

@@ -10,6 +10,7 @@
  */
 import { isUtf8 } from 'node:buffer';
 import { CBOR_BIGNUM_BYTES_MAX } from '../../core/limits/limits.js';
+import type { Cause } from '../../core/record/diagnosis.js';
 import { BYTES_MEANING, FLOAT_MEANING, type Meaning, UUID_MEANING } from '../../core/record/meaning.js';
 import { UUID_BYTES } from '../../core/record/uuid.js';
 import { MALFORMED, type Reason, TOO_DEEP, TOO_LARGE } from '../../core/record/verdict.js';
@@ -25,17 +26,20 @@ export function decodeCbor(payload: Uint8Array, limits: DecoderLimits): Decoded 
     return { ok: true, value: reader.readWhole() };
   } catch (thrown) {
     if (!(thrown instanceof PayloadFault)) throw thrown;
-    return { ok: false, reason: thrown.reason, detail: `byte ${reader.headAt + 1}: ${thrown.message}` };
+    const { reason, message, cause } = thrown;
+    return { ok: false, reason, detail: `byte ${reader.headAt + 1}: ${message}`, ...(cause && { cause }) };
   }
 }
 
 /** Thrown by the reader and always caught in this file. */
 class PayloadFault extends Error {
   readonly reason: Reason;
+  override readonly cause: Cause | undefined;
 
-  constructor(reason: Reason, message: string) {
+  constructor(reason: Reason, message: string, cause?: Cause) {
     super(message);
     this.reason = reason;
+    this.cause = cause;
   }
 }
 
@@ -139,7 +143,8 @@ class Reader {
 
   /** Fails under the strict rules, which don't allow `what`. */
   #allow(what: string): void {
-    if (!this.#isLenient) throw malformed(`${what}, which the stricter rules of laser do not allow; try cel or iii`);
+    if (!this.#isLenient)
+      throw malformed(`${what}, which the stricter rules of laser do not allow; try cel or iii`, 'stricter_rules');
   }
 
   #head(): number {
@@ -292,8 +297,8 @@ class Reader {
   }
 }
 
-function malformed(message: string): PayloadFault {
-  return new PayloadFault(MALFORMED, message);
+function malformed(message: string, cause?: Cause): PayloadFault {
+  return new PayloadFault(MALFORMED, message, cause);
 }
 
 /** IEEE 754 binary16, from its bits. */

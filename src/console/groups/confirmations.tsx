@@ -88,9 +88,7 @@ export function SkipDialog({ fault, ...asked }: ConfirmationProps & { fault: Gro
         </label>
       )}
       <pre class="muted">{faultText(fault)}</pre>
-      <Notes
-        texts={[!maySkip(fault) && `This ${unit} is probably not malformed, and may match. ${faultAdvice(fault)}`]}
-      />
+      <Notes texts={[!maySkip(fault) && `This ${unit} is probably not broken, and may match. ${faultAdvice(fault)}`]} />
     </Confirm>
   );
 }

@@ -19,6 +19,7 @@ export type Cause =
   | 'other_format'
   | 'glue'
   | 'compressed'
+  | 'stricter_rules'
   // The record seems broken.
   | 'cut_off'
   | 'lax_syntax'

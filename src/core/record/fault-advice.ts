@@ -67,7 +67,7 @@ const REMEDIES: Readonly<Record<string, string>> = {
 /** `other_schema` is never sent. It follows from a fault's schema, as a serializer that names one writes sound records. */
 type KnownCause = Cause | 'other_schema';
 
-const USE_THAT_CODEC = 'The record is not malformed. Give the filter that codec.';
+const USE_THAT_CODEC = 'The record is not broken. Give the filter that codec.';
 const FIX_THE_JSON = 'The record is not valid JSON, so its producer needs a fix.';
 
 const CAUSE_REMEDIES: Readonly<Record<KnownCause, string>> = {
@@ -94,6 +94,7 @@ const CAUSE_REMEDIES: Readonly<Record<KnownCause, string>> = {
     'The record may be sound. Test only the key or the headers of such records, or set the fault policy to pass, except in a view that is private or hides fields: they are then delivered unevaluated.',
   other_format:
     'The record may be sound, and all others like it. Give the filter the codec that the producer writes, and for Avro or Protobuf set schemas.registry_url or a schema folder.',
+  stricter_rules: 'The record is probably sound. Write the filter in cel or iii.',
   cut_off: 'The record is incomplete. Check whether its producer, or a tool on its way, cuts long records.',
   lax_syntax: FIX_THE_JSON,
   lax_value: FIX_THE_JSON,
@@ -121,12 +122,16 @@ const NEEDS_OTHER_FILTER: ReadonlySet<string> = new Set([
   'compressed',
   'plain_text',
   'other_format',
+  'stricter_rules',
 ]);
 
 const SEEMS_BROKEN: ReadonlySet<KnownCause> = new Set(['cut_off', 'lax_syntax', 'lax_value', 'plain_text']);
 
-/** One fault can't tell a broken record from a topic of plain text, so the advice to leave it out has this condition. */
-const IF_BROKEN = 'Go past it only if it is malformed, and most other records are not.';
+/**
+ * One fault can't tell a broken record from a topic of plain text, so the advice to leave it out has this condition.
+ * It avoids the word "malformed", which is also the reason given for a sound record that is read with the wrong codec.
+ */
+const IF_BROKEN = 'Go past it only if it is broken, and most other records are not.';
 
 /** Returns the member with which a fault names this id or GUID. */
 export function schemaMembers(name: number | string | undefined): { schema_id?: number; schema_guid?: string } {

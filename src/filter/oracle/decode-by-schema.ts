@@ -194,7 +194,7 @@ export class DatumReader {
   /** Keeps the fault, but says so if another language would read the payload. */
   #strictly(failed: Datum): Datum {
     if (failed.decoded.ok || this.#prefix === undefined || !this.#byNaming(this.#prefix).decoded.ok) return failed;
-    return failure(failed.decoded.reason, STRICT_RULE);
+    return failure(failed.decoded.reason, STRICT_RULE, 'stricter_rules');
   }
 
   #byPrefix(prefix: Naming): Datum {

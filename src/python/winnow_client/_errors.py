@@ -93,7 +93,7 @@ class BlockedRecordError(WinnowError):
         detail = f", {self.fault['detail']!r}" if "detail" in self.fault else ""
         return (
             f"{record} can't be evaluated: {self.reason}{detail}. It may need another codec or a schema. "
-            f"Only if it is malformed, go past it with group.skip({self.partition}, {self.offset})."
+            f"Only if it is broken, go past it with group.skip({self.partition}, {self.offset})."
         )
 
 

@@ -16,6 +16,8 @@ const LASER = { filter: { v: 1, evaluator_version: 1, codec: 'json', expr: { pre
 const bytes = (text: string, padding = 0): Buffer => Buffer.concat([Buffer.from(text), Buffer.alloc(padding, 2)]);
 const AVRO = '\0\0\0\0\x01\x04EU';
 const LARGE = 200_000;
+const LARGE_VALUE = { region: 'x'.repeat(LARGE) };
+const LARGE_JSON = JSON.stringify(LARGE_VALUE);
 
 const store = newFolder();
 let service: TestService;
@@ -57,6 +59,18 @@ it.each<[string, Buffer, FilterDefinition, string]>([
   ['large Protobuf that names no schema', bytes('\x0a\x02EU', LARGE), CEL, 'schemas.registry_url'],
   ['MessagePack', pack({ region: 'EU' }), CEL, 'that codec'],
   ['JSON under the codec cbor', bytes('{"region":"EU"}'), { ...CEL, codec: 'cbor' }, 'that codec'],
+  ['Avro under the codec msgpack', bytes(AVRO), { ...CEL, codec: 'msgpack' }, 'codec that the producer'],
+  ['large JSON under the codec cbor', bytes(LARGE_JSON), { ...CEL, codec: 'cbor' }, 'codec that the producer'],
+  ['large JSON under the codec msgpack', bytes(LARGE_JSON), { ...CEL, codec: 'msgpack' }, 'codec that the producer'],
+  ['large MessagePack under the codec cbor', pack(LARGE_VALUE), { ...CEL, codec: 'cbor' }, 'codec that the producer'],
+  ['large JSON lines', bytes(`${LARGE_JSON}\n{}`), CEL, 'codec that the producer'],
+  ['large JSON lines from Windows', bytes(`${LARGE_JSON}\r\n{}`), CEL, 'codec that the producer'],
+  [
+    "Jackson's CBOR under laser",
+    Buffer.from('bf616101ff', 'hex'),
+    { filter: { ...LASER.filter, codec: 'cbor' } },
+    'in cel or iii',
+  ],
   ['a payload above the limit', bytes(`{"region":"${'x'.repeat(400_000)}"}`), CEL, 'max_payload_bytes'],
   ['a deep payload', bytes(`{"region":${'['.repeat(200)}${']'.repeat(200)}}`), CEL, 'less deeply'],
 ])('nobody is told to skip or drop %s', async (_, payload, filter, remedy) => {
@@ -66,7 +80,12 @@ it.each<[string, Buffer, FilterDefinition, string]>([
   }
 });
 
-it('broken JSON may be skipped, if the other records are sound', async () => {
-  for (const advice of await adviceOn(bytes('{"region":"EU'), CEL))
-    expect(advice).toMatch(/only if it is malformed, and most other records are not[^]*skip/);
+it.each<[string, Buffer, FilterDefinition]>([
+  ['JSON', bytes('{"region":"EU'), CEL],
+  ['large JSON', bytes(LARGE_JSON.slice(0, -1)), CEL],
+  ['MessagePack', pack({ region: 'EU' }).subarray(0, -1), { ...CEL, codec: 'msgpack' }],
+  ['CBOR', Buffer.from('a16161', 'hex'), { ...CEL, codec: 'cbor' }],
+])('broken %s may be skipped, if the other records are sound', async (_, payload, filter) => {
+  for (const advice of await adviceOn(payload, filter))
+    expect(advice).toMatch(/only if it is broken, and most other records are not[^]*skip/);
 });
