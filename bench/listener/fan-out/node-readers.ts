@@ -11,15 +11,21 @@ import { crc32c } from '@node-rs/crc32';
 import { connectAs, fetchOnce } from './record-walk.js';
 
 const STDOUT = 1;
-const CONNECT_TRIES = 10;
+/**
+ * A broker queues only 50 new connections. And ours time out after 5 s, so a thousand TLS handshakes that share the
+ * cores would all fail, however often they tried.
+ */
+const CONNECTS_AT_ONCE = 16;
 
 const [addresses, base, partitionCount, fromOffset, user, ca, mark, arrivalMs, ...views] = process.argv.slice(2);
 const addressList = addresses!.split(',');
+const connections: ReturnType<typeof connectAs>[] = [];
+for (const reader of views.keys()) connections.push(connect(reader));
+if (Number(arrivalMs) === 0) await Promise.all(connections);
 await Promise.all(views.map(read));
 
 async function read(view: string, reader: number): Promise<never> {
-  await setTimeout(reader * Number(arrivalMs));
-  const connection = await connect(addressList[reader]!);
+  const connection = await connections[reader]!;
   const positions = Array.from({ length: Number(partitionCount) }, () => Number(fromOffset));
   const [topic, keeps] = base === '*' ? [view, () => true] : [base!, filterOf(view)];
   for (;;) {
@@ -32,10 +38,10 @@ async function read(view: string, reader: number): Promise<never> {
   }
 }
 
-/** A broker queues only 50 new connections, so some of a thousand time out. Kafka's clients then try again too. */
-function connect(address: string, triesLeft = CONNECT_TRIES): ReturnType<typeof connectAs> {
-  const connecting = connectAs(user!, ca!, address);
-  return triesLeft === 1 ? connecting : connecting.catch(() => connect(address, triesLeft - 1));
+async function connect(reader: number): ReturnType<typeof connectAs> {
+  await setTimeout(reader * Number(arrivalMs));
+  await connections[reader - CONNECTS_AT_ONCE];
+  return connectAs(user!, ca!, addressList[reader]!);
 }
 
 /** The view `slots-0-300` keeps the slots from 0 to 299. */
