@@ -16,8 +16,8 @@ import type { Wish } from './workload.js';
 
 /** Waking up takes about 60 µs, so this costs 3% of a core. */
 const SAMPLE_MS = 2;
-/** Readers that have written nothing for this long have hung. */
-const SILENCE_MS_MAX = 30_000;
+/** Readers that have written nothing for this long have hung. On two cores, a thousand need 30 s to connect by TLS. */
+const SILENCE_MS_MAX = 90_000;
 const WAIT_STEP_MS = 5;
 
 /** Is called for each record that a reader must get. `atMs` is infinite if it never came. */
@@ -163,16 +163,22 @@ export class Receipts {
     return arrived;
   }
 
+  /** Goes reader by reader. Asking each of a thousand readers about each record would take longer than a round. */
   private forEachWanted(visit: (reader: number, partition: number, row: number) => void): void {
-    const { producer } = this;
-    for (const [reader, wanted] of this.wanted.entries()) {
-      const first = (reader % producer.bases) * this.perBase;
-      for (let row = this.firstRow; row < producer.rows; row += 1) {
-        if (producer.offsets[row] === ABORTED) continue;
-        for (let partition = first; partition < first + this.perBase; partition += 1)
-          if (wanted[producer.placeOf(row, partition)]) visit(reader, partition, row);
+    const { producer, wanted } = this;
+    const readersAt = producer.cycle.map((_, place) => [...wanted.keys()].filter((reader) => wanted[reader]![place]));
+    const recordsOf = wanted.map((): number[] => []);
+    for (let row = this.firstRow; row < producer.rows; row += 1) {
+      if (producer.offsets[row] === ABORTED) continue;
+      for (let partition = 0; partition < producer.partitions; partition += 1) {
+        const base = Math.floor(partition / this.perBase);
+        for (const reader of readersAt[producer.placeOf(row, partition)]!)
+          if (reader % producer.bases === base) recordsOf[reader]!.push(row * producer.partitions + partition);
       }
     }
+    for (const [reader, records] of recordsOf.entries())
+      for (const record of records)
+        visit(reader, record % producer.partitions, Math.floor(record / producer.partitions));
   }
 
   private lineOf(reader: number, partition: number, row: number): string {
