@@ -155,8 +155,8 @@ export class Consumer {
   }
 
   /** Polls until the program has this many records in all. Any error fails the test. */
-  async read(count: number, terms: Partial<Terms> = {}): Promise<number[]> {
-    const endsAtMs = performance.now() + 20_000;
+  async read(count: number, terms: Partial<Terms> = {}, msMax = 20_000): Promise<number[]> {
+    const endsAtMs = performance.now() + msMax;
     const got = (): number[] => this.places.flatMap((place) => place.got);
     while (got().length < count && performance.now() < endsAtMs)
       for (const { error } of await this.poll(terms)) expect(error).toBe(0);

@@ -13,6 +13,9 @@ import { type Base, recordOf, SLEEPING, Stage } from './stage.js';
 
 const stage = new Stage({ kafka: { private_bases: '*' }, env: () => ({ WINNOW_SLICE_TIME_MAX: '1s' }) });
 
+/** The start of 600 tenants takes about ten seconds of CPU time, which other test files can stretch several times. */
+const CROWD_MS_MAX = 120_000;
+
 function spyOn(...method) {
   const spy = vi.spyOn(...method);
   onTestFinished(() => spy.mockRestore());
@@ -32,11 +35,13 @@ async function expectOwnRecords(base: Base, readers: readonly Consumer[]): Promi
     for (let at = tenant; at < base.log().end; at += readers.length) if (at >= place.offset) offsets.push(at);
     return offsets;
   });
-  const got = await Promise.all(readers.map((reader, tenant) => reader.read(expected[tenant]!.length, SLEEPING)));
+  const got = await Promise.all(
+    readers.map((reader, tenant) => reader.read(expected[tenant]!.length, SLEEPING, CROWD_MS_MAX)),
+  );
   expect(got).toEqual(expected);
 }
 
-describe('600 tenants', { timeout: 120_000 }, () => {
+describe('600 tenants', { timeout: CROWD_MS_MAX }, () => {
   const TENANTS = 600;
   const views: string[] = [];
   let base: Base;
@@ -47,7 +52,7 @@ describe('600 tenants', { timeout: 120_000 }, () => {
     base = stage.base();
     for (let tenant = 0; tenant < TENANTS; tenant++) views.push(await base.view(`t${tenant}`));
     for (let round = 0; round < 10; round++) writeForAll(base, TENANTS);
-  }, 120_000);
+  }, CROWD_MS_MAX);
 
   it('that start together get their own records, and come to share one pass', async () => {
     const passes = spyOn(TopicPrograms.prototype, 'notePass');
