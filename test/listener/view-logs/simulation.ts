@@ -116,7 +116,7 @@ export class Simulation {
     const [log, reader] = [this.#someLog(), random.pick([...this.#readers])];
     const [name, view] = random.pick([...this.#views]);
     if (random.chance(0.7)) this.#write();
-    if (random.chance(0.15)) this.#endTransaction(log);
+    if (random.chance(0.15)) await this.#endTransaction(log);
     if (random.chance(0.1) && this.#readers.size < READERS_MAX) await this.#join();
     if (random.chance(0.04) && this.#readers.size > 1) await this.#leave(reader);
     if (random.chance(0.08)) this.#seek(reader);
@@ -154,7 +154,7 @@ export class Simulation {
       }
     };
     await this.#within(Promise.all(readers.map(catchUp)));
-    for (const log of this.#logs) while (log.now.open.length > 0) this.#endTransaction(log);
+    for (const log of this.#logs) while (log.now.open.length > 0) await this.#endTransaction(log);
     await this.#within(Promise.all(readers.map(catchUp)));
 
     const ends = new Map(this.#logs.map((log) => [log, log.end]));
@@ -390,11 +390,25 @@ export class Simulation {
     this.#note('write', `${this.#nameOf(log)} ${first} to ${log.end}, producer ${log.now.batches.at(-1)!.producer}`);
   }
 
-  #endTransaction(log: ModelLog): void {
+  async #endTransaction(log: ModelLog): Promise<void> {
     const [outcome, open] = [this.#random.pick(['commit', 'abort'] as const), this.#random.pick(log.now.open)];
     if (open === undefined) return;
+    if (outcome === 'commit' && log.wasAborted(open)) await this.#forgetAborted(log);
     log.endTransaction(open.producer, outcome);
     this.#note(outcome, `${this.#nameOf(log)} at ${log.end - 1}, producer ${open.producer}`);
+  }
+
+  /**
+   * No consumer goes back for records that were aborted when it passed them (lost-abort.long.test.ts). A reader without
+   * markers doesn't show the reference what it has passed, so it starts again from its position, and must get them.
+   */
+  async #forgetAborted(log: ModelLog): Promise<void> {
+    for (const reader of this.#readers) {
+      const { terms, places } = reader.consumer;
+      if (!terms.isCommitted || terms.library.hidesMarkers || places.every((one) => this.#logOf(one) !== log)) continue;
+      await this.#within(Promise.resolve(reader.polling));
+      await this.#reconnect(reader);
+    }
   }
 
   #elect(log: ModelLog): void {

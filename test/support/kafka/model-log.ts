@@ -168,6 +168,12 @@ export class ModelLog {
     this.#onChange();
   }
 
+  /** True if an open transaction has had an abort marker, which an unclean election has cut off. */
+  wasAborted({ producer, first }: Transaction): boolean {
+    const aborted = this.epochs.flatMap((log) => log.abortedIn(first, first + 1));
+    return aborted.some((one) => one.producer === producer && one.first === first);
+  }
+
   /** Begins an epoch. After an unclean election, the leader lacks the batches that reach `cut`. */
   elect(leader = this.now.leader, cut = Infinity): void {
     this.epochs.push(new EpochLog(leader, this.now, cut));
