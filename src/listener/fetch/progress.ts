@@ -3,8 +3,10 @@
  * For any other, its connection remembers how far nothing matched, and asks the broker from there.
  *
  * Invariant: a remembered stretch saves work, but the client gets what it would get from its own position. So the
- * stretch is forgotten when the position, the filter or the log may have changed. An unclean election that cuts the log
- * only after the stretch can go unseen, even if it loses an abort marker. No consumer of the topic goes back for that.
+ * stretch is forgotten when the position, the filter or the log may have changed.
+ *
+ * One exception: if the client names no leader epoch, a cut at an offset beyond the stretch can go unseen. If that cut
+ * removes an abort marker, the aborted records stay skipped, as for a consumer of the topic that has passed them.
  */
 import { REQUEST_ITEMS_MAX } from '../../core/limits/broker-limits.js';
 import { RecentlyUsed } from '../../core/recently-used.js';

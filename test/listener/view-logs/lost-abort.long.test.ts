@@ -11,7 +11,7 @@ const ONE_BATCH = { partitionBytesMax: 1, waitMs: 0 };
 function writeAborted(base: Base): void {
   base.write('a');
   base.write('a', { producer: PRODUCER });
-  base.write('a', { padding: 100_000 });
+  base.write('a');
   base.log().endTransaction(PRODUCER, 'abort');
 }
 
@@ -25,20 +25,32 @@ function commitInstead(base: Base): void {
 describe('a consumer that has just read past the aborted records', () => {
   const stage = new Stage({ kafka: { fetch_once: 'false' } });
 
+  async function passAborted(reader: Consumer): Promise<void> {
+    await reader.read(1, ONE_BATCH);
+    await reader.poll(ONE_BATCH);
+    expect(reader.got).toEqual([0]);
+  }
+
   it("doesn't go back for them, in a view as at the broker", async () => {
     const base = stage.base();
     writeAborted(base);
     const direct = await Consumer.open(stage.broker.address, { [base.name]: 0 }, WITHOUT_MARKERS);
     const ofView = await stage.open({ [await base.view('a')]: 0 }, WITHOUT_MARKERS);
-    for (const reader of [direct, ofView]) {
-      await reader.read(1, ONE_BATCH);
-      await reader.poll(ONE_BATCH);
-      expect(reader.got).toEqual([0]);
-    }
+    for (const reader of [direct, ofView]) await passAborted(reader);
     // The view's consumer gets no marker, so only its connection knows how far it is.
     expect([direct.place.offset, ofView.place.offset]).toEqual([2, 1]);
     commitInstead(base);
     for (const reader of [direct, ofView]) expect(await reader.read(3)).toEqual([0, 2, 4]);
+  });
+
+  it('gets them on the same connection if it has had no marker, and names the new leader epoch', async () => {
+    const base = stage.base();
+    writeAborted(base);
+    const reader = await stage.open({ [await base.view('a')]: 0 }, { library: LIBRARIES.unknown, isCommitted: true });
+    await passAborted(reader);
+    commitInstead(base);
+    await reader.findLeaders();
+    expect(await reader.read(4)).toEqual([0, 1, 2, 4]);
   });
 });
 

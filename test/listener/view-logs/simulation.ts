@@ -399,13 +399,15 @@ export class Simulation {
   }
 
   /**
-   * No consumer goes back for records that were aborted when it passed them (lost-abort.long.test.ts). A reader without
-   * markers doesn't show the reference what it has passed, so it starts again from its position, and must get them.
+   * A reader without markers or epochs needn't go back for records that were aborted when its connection passed them
+   * (lost-abort.long.test.ts). The reference can't see how far that was. So this reconnects it, and it must get them.
    */
   async #forgetAborted(log: ModelLog): Promise<void> {
+    const missesElections = (place: Place): boolean =>
+      this.#views.has(place.topic) && this.#logOf(place) === log && place.leaderEpoch < 0;
     for (const reader of this.#readers) {
       const { terms, places } = reader.consumer;
-      if (!terms.isCommitted || terms.library.hidesMarkers || places.every((one) => this.#logOf(one) !== log)) continue;
+      if (!terms.isCommitted || terms.library.hidesMarkers || !places.some(missesElections)) continue;
       await this.#within(Promise.resolve(reader.polling));
       await this.#reconnect(reader);
     }

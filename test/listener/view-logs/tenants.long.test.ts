@@ -14,7 +14,7 @@ import { type Base, recordOf, SLEEPING, Stage } from './stage.js';
 const stage = new Stage({ kafka: { private_bases: '*' }, env: () => ({ WINNOW_SLICE_TIME_MAX: '1s' }) });
 
 /** The start of 600 tenants takes about ten seconds of CPU time, which other test files can stretch several times. */
-const CROWD_MS_MAX = 120_000;
+const CROWD_MS_MAX = 90_000;
 
 function spyOn(...method) {
   const spy = vi.spyOn(...method);
@@ -41,7 +41,7 @@ async function expectOwnRecords(base: Base, readers: readonly Consumer[]): Promi
   expect(got).toEqual(expected);
 }
 
-describe('600 tenants', { timeout: CROWD_MS_MAX }, () => {
+describe('600 tenants', { timeout: 120_000 }, () => {
   const TENANTS = 600;
   const views: string[] = [];
   let base: Base;
@@ -52,7 +52,7 @@ describe('600 tenants', { timeout: CROWD_MS_MAX }, () => {
     base = stage.base();
     for (let tenant = 0; tenant < TENANTS; tenant++) views.push(await base.view(`t${tenant}`));
     for (let round = 0; round < 10; round++) writeForAll(base, TENANTS);
-  }, CROWD_MS_MAX);
+  }, 120_000);
 
   it('that start together get their own records, and come to share one pass', async () => {
     const passes = spyOn(TopicPrograms.prototype, 'notePass');

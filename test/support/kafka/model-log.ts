@@ -169,9 +169,10 @@ export class ModelLog {
   }
 
   /** True if an open transaction has had an abort marker, which an unclean election has cut off. */
-  wasAborted({ producer, first }: Transaction): boolean {
-    const aborted = this.epochs.flatMap((log) => log.abortedIn(first, first + 1));
-    return aborted.some((one) => one.producer === producer && one.first === first);
+  wasAborted({ first }: Transaction): boolean {
+    const batch = this.now.batches.find((one) => one.first === first)!;
+    const logs = this.epochs.filter(({ batches }) => batches.includes(batch));
+    return logs.some((log) => log.abortedIn(first, first + 1).some((one) => one.first === first));
   }
 
   /** Begins an epoch. After an unclean election, the leader lacks the batches that reach `cut`. */
