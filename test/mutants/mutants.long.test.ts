@@ -23,7 +23,14 @@ const CHECK_TIMEOUT_MS = 120_000;
 
 /** Vitest transforms only the test file. Node loads the rest, which is built. */
 const VITEST_CONFIG = String.raw`export default {
-  test: { pool: 'threads', cache: false, bail: 1, testTimeout: 0, server: { deps: { external: [/\.js$/] } } },
+  test: {
+    pool: 'threads',
+    cache: false,
+    bail: 1,
+    testTimeout: 0,
+    server: { deps: { external: [/\.js$/] } },
+    provide: { onlyReleaseTestsOf: [] },
+  },
 };`;
 
 const copy = mkdtempSync(join(tmpdir(), 'winnow-mutants-'));
