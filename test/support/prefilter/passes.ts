@@ -163,10 +163,14 @@ export class TrialWorker {
   }
 
   /** Returns the oracle's outcome for each record. */
-  judge(entry: FilterEntry, format: SegmentFormat, records: readonly LogRecord[]): [LoweredFilter, Outcome[]] {
+  judge(
+    entry: FilterEntry,
+    format: SegmentFormat,
+    records: readonly LogRecord[],
+    limits = this.runner.compiler.limits,
+  ): [LoweredFilter, Outcome[]] {
     const { entries, schemas } = this.compiled([entry]);
     const { lowered } = entries[0]!;
-    const { limits } = this.runner.compiler;
     const oracle = new Evaluator(lowered, sharedDecoders(schemas)(lowered), cachedRegexEngine);
     const outcomeOf = (record: LogRecord): Outcome => {
       const { length } = record.payload ?? [];

@@ -8,6 +8,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { PayloadCodec } from '../../../src/core/codecs.js';
 import { Refusal } from '../../../src/core/error-codes.js';
+import { FETCHED_PAYLOAD_BYTES } from '../../../src/core/limits/limits.js';
 import { FAULT, NO_REASON, type Outcome, REASON_NAMES } from '../../../src/core/record/verdict.js';
 import { reasonOf, SELECTED, verdictOf } from '../../../src/core/record/verdict.js';
 import type { LoweredFilter } from '../../../src/filter/ir.js';
@@ -60,8 +61,15 @@ function runTrial(codec: PayloadCodec, seed: number, spread: Spread): void {
     const filter = randomFilter(random, theme, codec, log);
     if (isAccepted(plain, filter)) filters.push(filter);
   }
-  const judged = filters.map((filter) => new Judged(...plain.judge(filter, format, records), records));
-  const firstFast = new Map<number, PassResult>();
+  const judgedWith = (maxPayloadBytes: number): Judged[] =>
+    filters.map(
+      (one) => new Judged(...plain.judge(one, format, records, { maxPayloadBytes }), records, maxPayloadBytes),
+    );
+  const scanned = judgedWith(PAYLOAD_BYTES_MAX);
+  // A fetch has a higher limit on payloads (docs/contract/codecs.md). Below both limits, it must equal a scan.
+  const limitMatters = format === 'kafka' && scanned.some(({ hasTooLarge }) => hasTooLarge);
+  const judgedIn = { scan: scanned, fetch: limitMatters ? judgedWith(FETCHED_PAYLOAD_BYTES) : scanned };
+  const firstFast = new Map<Judged, PassResult>();
 
   /** Runs the filters with these indexes in one pass, each with its `validate`. */
   const check = (worker: TrialWorker, way: 'scan' | 'fetch', pass: readonly (readonly [number, string])[]) => {
@@ -70,8 +78,9 @@ function runTrial(codec: PayloadCodec, seed: number, spread: Spread): void {
     return worker[way](entries, segment, bounds).map((result, at) => {
       const [index, validate] = pass[at]!;
       const isFast = validate === 'candidates';
-      if (isFast && !firstFast.has(index)) firstFast.set(index, result);
-      const problem = isFast ? judged[index]!.flawOfFast(result, firstFast.get(index)!) : judged[index]!.flawOf(result);
+      const judged = judgedIn[way][index]!;
+      if (isFast && !firstFast.has(judged)) firstFast.set(judged, result);
+      const problem = isFast ? judged.flawOfFast(result, firstFast.get(judged)!) : judged.flawOf(result);
       if (problem === undefined) return result;
       const where = `${way} of ${format} ${worker === plain ? 'without' : 'with'} the kernel`;
       const others = entries.length > 1 ? `\nall filters: ${JSON.stringify(entries)}` : '';
@@ -107,7 +116,7 @@ function runTrial(codec: PayloadCodec, seed: number, spread: Spread): void {
       );
   }
   // Without the kernel a pass is slow, and it has only the faults to add.
-  const faulting = together(() => 'candidates').filter(([index]) => judged[index]!.hasFaults);
+  const faulting = together(() => 'candidates').filter(([index]) => scanned[index]!.hasFaults);
   if (faulting.length > 0) check(plain, random.pick(ways), faulting);
 }
 
@@ -124,16 +133,25 @@ function isAccepted(worker: TrialWorker, filter: FilterEntry): boolean {
 /** The oracle's outcomes for one filter, and what follows from them. */
 class Judged {
   readonly hasFaults: boolean;
+  readonly hasTooLarge: boolean;
   /** The first offset at which the filter stops with `all`, or the length of the log. */
   private readonly firstStop: number;
   private readonly filter: LoweredFilter;
   private readonly outcomes: readonly Outcome[];
   private readonly records: readonly LogRecord[];
+  private readonly payloadBytesMax: number;
 
-  constructor(filter: LoweredFilter, outcomes: readonly Outcome[], records: readonly LogRecord[]) {
+  constructor(
+    filter: LoweredFilter,
+    outcomes: readonly Outcome[],
+    records: readonly LogRecord[],
+    payloadBytesMax: number,
+  ) {
     this.filter = filter;
     this.outcomes = outcomes;
     this.records = records;
+    this.payloadBytesMax = payloadBytesMax;
+    this.hasTooLarge = outcomes.some((_, offset) => this.reasonAt(offset) === 'too_large');
     this.hasFaults = outcomes.some((outcome) => verdictOf(outcome) === FAULT);
     this.firstStop = [...records.keys()].find((offset) => this.policyAt(offset) === 'stop') ?? records.length;
   }
@@ -179,7 +197,7 @@ class Judged {
     const { payload, key, hasBrokenHeaders = false } = this.records[offset]!;
     const reason = this.reasonAt(offset);
     if (reason === 'malformed') return hasBrokenHeaders && this.filter.heedsHeaders;
-    if (reason === 'too_large') return (payload?.length ?? 0) > PAYLOAD_BYTES_MAX;
+    if (reason === 'too_large') return (payload?.length ?? 0) > this.payloadBytesMax;
     if (reason === 'unknown_schema') return key === undefined;
     return reason !== 'too_deep' && reason !== 'type_mismatch';
   }
