@@ -88,6 +88,8 @@ it('saves an export that was cut short only on request, and under such a name', 
   await page.getByText('The export is incomplete').waitFor();
   const { name } = await saved(page, () => page.getByRole('button', { name: 'Save as' }).click());
   expect(name).toBe('INCOMPLETE-many.jsonl');
+  // Another search of the page may still be in the handler when the page closes.
+  await page.unrouteAll({ behavior: 'ignoreErrors' });
 });
 
 it('gives a command that finds the same records when it is pasted into a shell', async () => {
