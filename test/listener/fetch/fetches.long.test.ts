@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { setTimeout } from 'node:timers/promises';
 import { gzipSync } from 'node:zlib';
-import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { GROUP, refusalOf } from '../../support/catalog/catalog-scene.js';
 import { FakeRegistry, FilterStage } from '../../support/kafka/fetch-filter-stage.js';
 import { batchOf, FetchStage, partitionsOf, savedOf, seenIn, TOPIC } from './stage.js';
@@ -84,8 +84,7 @@ describe('the table "Never widened"', () => {
     "The workers' queue is full, or gives no turn in time": (stage) => {
       stage.logs = [batchOf('x..x')];
       const refusal = { reason: 'queue_full', retryAfterS: 1 } as const;
-      const take = vi.spyOn(stage.filtering.admission.turns, 'take').mockReturnValue({ state: 'refused', refusal });
-      onTestFinished(() => take.mockRestore());
+      vi.spyOn(stage.filtering.admission.turns, 'take').mockReturnValue({ state: 'refused', refusal });
     },
     "A filter in `kafka.clients` doesn't exist": (stage) => (stage.reader = { is: 'named', filter: 'one' }),
     'A filter in `kafka.clients` is archived': (stage) => endNamedFilter(stage, 'archive'),

@@ -1,5 +1,5 @@
 /** How much the broker is asked for, and that clients keep their limits (docs/contract/kafka-fetches.md). */
-import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { ConnectionFault } from '../../../src/listener/connection-fault.js';
 import { MessageMemory } from '../../../src/listener/message-memory.js';
 import { fuzzScale, fuzzSeed } from '../../support/fuzz-mode.js';
@@ -90,7 +90,6 @@ describe('the broker is asked', () => {
     const filter = fetchFilter.filter.bind(fetchFilter);
     const slow = vi.spyOn(fetchFilter, 'filter');
     slow.mockImplementationOnce((...asked) => filter(...asked).finally(() => stage.passTime(2000)));
-    onTestFinished(() => slow.mockRestore());
     expect(await polls(2)).toEqual([4, 1]);
   });
 

@@ -54,10 +54,11 @@ export async function seenIn(reply: Message): Promise<(number | number[])[]> {
   return seen;
 }
 
-const plainFiltering = new FilterStage();
+/** Only for definitions. A fetch filter keeps passes for its readers, so each test needs its own. */
+const defining = new FilterStage();
 
 export function savedOf(expression: string, fault_policy: FaultPolicy = 'stop'): Saved {
-  return plainFiltering.group({ dialect: 'cel', filter_text: expression, fault_policy }).definition!;
+  return defining.group({ dialect: 'cel', filter_text: expression, fault_policy }).definition!;
 }
 
 export class FetchStage {
@@ -112,13 +113,12 @@ export class FetchStage {
       onFault() {},
     });
     this.monitor.start();
-    filtering.onTask = () => false;
     this.restart();
     onTestFinished(() => this.monitor.stop());
   }
 
   /** The group is bound to filter 1, which is called `ones`. */
-  static async open(saved = savedOf('n == 1'), generation = '', filtering = plainFiltering): Promise<FetchStage> {
+  static async open(saved = savedOf('n == 1'), generation = '', filtering = new FilterStage()): Promise<FetchStage> {
     const scene = await openScene();
     await scene.createGroup(GROUP, generation);
     await scene.register('ones', saved);
@@ -179,7 +179,7 @@ export class FetchStage {
 
   endPauses(): void {
     this.passTime(PAUSE_MS);
-    if (this.filtering !== plainFiltering) this.filtering.clock.ms += PAUSE_MS;
+    this.filtering.clock.ms += PAUSE_MS;
   }
 
   async status(): Promise<GroupStatus> {

@@ -29,15 +29,7 @@ const BY_ID_AND_NAME = [
 
 /** The base has the views `ones` and `zeros`. */
 async function open(...partitions: string[][]): Promise<ViewStage> {
-  return withViews(await ViewStage.open(...partitions));
-}
-
-/** No other test has left passes in its fetch filter. */
-async function openAlone(...partitions: string[][]): Promise<ViewStage> {
-  return withViews(ViewStage.before(await FetchStage.open(undefined, '', new FilterStage()), ...partitions));
-}
-
-async function withViews(views: ViewStage): Promise<ViewStage> {
+  const views = await ViewStage.open(...partitions);
   await views.putView('ones', 'n == 1');
   await views.putView('zeros', 'n == 0');
   await views.learn();
@@ -201,7 +193,7 @@ describe('a view', () => {
   });
 
   it('shares a pass with other views and with the groups of its base', async () => {
-    const views = await openAlone(['.x']);
+    const views = await open(['.x']);
     const { stage } = views;
     stage.reader = { is: 'group', group: GROUP.group };
     const consumers = ['zeros', 'ones', BASE].map((name) => views.consumer(JAVA, { [name]: 0 }));
@@ -272,7 +264,7 @@ describe('a base and its views in one Fetch', () => {
   });
 
   it('share one pass there', async () => {
-    const views = await openAlone(['.x']);
+    const views = await open(['.x']);
     const { tasks } = views.stage.filtering;
     const consumer = views.consumer(JAVA, { ones: 0, zeros: 0 });
     await consumer.poll();
