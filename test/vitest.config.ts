@@ -59,6 +59,7 @@ const PLAIN: Options = {
   allowOnly: true,
 };
 const NO_EVAL: Options = { ...PLAIN, execArgv: ['--expose-gc', '--disallow-code-generation-from-strings'] };
+const CHECKS_PROCESS = 'test/setup/process-state.ts';
 
 function isBuilt(file: string): boolean {
   const built = statSync(join(ROOT, 'dist', file.replace(/\.ts$/, '.js')), { throwIfNoEntry: false });
@@ -103,7 +104,7 @@ function projectsOf(name: string, files: readonly string[], options: Options): T
   const shared = files.filter((file) => !mocking.includes(file) && !isolated.includes(file));
   const built = { root: ROOT, plugins: [BUILT_MODULES], resolve: { alias: { 'winnow/client': CLIENT } } };
   return [
-    { ...built, test: { ...options, name, include: shared, isolate: false } },
+    { ...built, test: { ...options, name, include: shared, isolate: false, setupFiles: CHECKS_PROCESS } },
     { ...built, test: { ...options, name: `${name}-isolated`, include: isolated } },
     { root: ROOT, test: { ...options, name: `${name}-mocking`, include: mocking } },
   ].filter(({ test }) => test.include.length > 0);

@@ -264,12 +264,7 @@ describe('admission and endings', () => {
   });
 
   it('past the deadline it answers with what it found so far', async () => {
-    // In one slice, a quick worker could reach the end of the file.
-    const hasty = await serviceWith({
-      WINNOW_STORES_DATA: folder,
-      WINNOW_SLICE_RECORDS_MAX: '10',
-      WINNOW_LIMITS_DEADLINE_MS: '1ms',
-    });
+    const hasty = await serviceWith({ WINNOW_STORES_DATA: folder, WINNOW_LIMITS_DEADLINE_MS: '1ms' });
     const segments = [{ format: 'ndjson', store: 'data', path: 'many.ndjson' }];
     const reply = await ask(hasty, {
       path: PREVIEW,

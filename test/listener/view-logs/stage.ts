@@ -151,6 +151,8 @@ export class Stage {
       } finally {
         await this.service.close();
         this.broker.stop();
+        // If a spy on this clock were restored later, it would bring the skipped time back.
+        vi.restoreAllMocks();
         PROCESS_CLOCK.nowMs = nowMs;
         rmSync(folder, { recursive: true });
       }
