@@ -1,5 +1,5 @@
 /**
- * Runs with each test file that shares a process, and fails the file if it leaves the process changed. Otherwise some
+ * Fails a test file that shares its process and leaves part of `processState` replaced, such as a clock. Otherwise a
  * later file would fail, and only in some orders. The environment isn't compared, because `src/aws/key-chain.ts` sets
  * two variables for the life of the process.
  */
@@ -13,7 +13,8 @@ function processState(): Record<string, unknown> {
 const before = processState();
 
 afterAll(() => {
-  // Vitest remembers a spy even after `mockRestore`. This call in a later file would put back what the spy had replaced.
+  // `restoreAllMocks` restores a spy again, even after `mockRestore`. If the spy wrapped a fake clock, that clock comes
+  // back. Calling it here blames the file that made the spy.
   vi.restoreAllMocks();
   const after = processState();
   const changed = Object.keys(before).filter((name) => before[name] !== after[name]);
