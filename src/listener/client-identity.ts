@@ -1,5 +1,5 @@
 /**
- * Who is on one connection, for the audit, for `kafka.user_connections_max` and for hints (`floors/`).
+ * Who is on one connection, for the audit, for `kafka.user_connections_max` and for resume offsets (`floors/`).
  *
  * Invariant: the name in a SASL request counts only once the broker has accepted every step of that login. Anyone can
  * claim a name, and a broker without SASL answers a login with an error but keeps the connection.

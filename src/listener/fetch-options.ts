@@ -24,7 +24,7 @@ export interface FilteringOptions {
   readonly policies: Policies;
   /** Present with `catalog.grace`. */
   readonly grace?: CatalogGrace | undefined;
-  /** Asks the broker with the login in `kafka.broker`. */
+  /** Asks the broker with the principal in `kafka.broker`. */
   readonly rangesOf: OffsetLookup['ranges'];
   readonly groupMonitor: GroupMonitor;
   readonly fetchFilter: FiltersFetches;

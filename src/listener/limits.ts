@@ -80,17 +80,17 @@ export const LOST_VIEW_LIMITS = {
   deniedTrustedMs: 60_000,
   /** How long an answer that can move a position waits. It covers a new connection, and is below all clients' timeouts. */
   longWaitMs: 3_000,
-  /** How long any other waits, and all of them while the login keeps failing. A sound broker takes a few ms. */
+  /** How long any other waits, and all of them while Winnow's client keeps failing. A sound broker takes a few ms. */
   shortWaitMs: 500,
 } as const;
 
-/** For the login's questions about the bases of private views. All are in ms. */
+/** For Winnow's client's questions about the bases of private views. All are in ms. */
 export const PRIVATE_BASE_LIMITS = {
   /** The request's other topics wait this long too. It covers a new connection, and is below all clients' timeouts. */
   metadataMsMax: 3_000,
   /** A broker may have to look in remote storage. Most clients give up after 30 s. */
   offsetsMsMax: 20_000,
-  /** How long the login isn't tried after a failure. */
+  /** How long Winnow's client isn't tried after a failure. */
   restMs: 1_000,
 } as const;
 

@@ -309,7 +309,7 @@ export class Relay {
     if (name === 'ApiVersions' && this.broker === undefined && this.route.addresses.length > 1)
       return rewriteReply(request, await this.greetAny(request, body), cluster);
     const sent = refused?.rest ?? (await this.keeper?.beforeRequest(call)) ?? body;
-    const broker = await this.pass(request, sent, isAnswered);
+    const broker = await this.sendToBroker(request, sent, isAnswered);
     // Another connection may get this memory at once, so a request that is read again with its reply keeps it.
     if (!CORRECTIONS.has(name) && !LOGIN_APIS.has(name)) message.release();
     if (!isAnswered) return undefined;
@@ -411,7 +411,7 @@ export class Relay {
   private async endLogin(next: Request): Promise<void> {
     this.isLoggingIn = false;
     const question = topicsQuestion(next, [], 4);
-    const broker = await this.pass(question, question.body);
+    const broker = await this.sendToBroker(question, question.body);
     (await broker.read())?.release();
   }
 
@@ -433,10 +433,10 @@ export class Relay {
   }
 
   private async forward(request: Request, body: Uint8Array): Promise<Buffer> {
-    return this.receive(await this.pass(request, body), request, []);
+    return this.receive(await this.sendToBroker(request, body), request, []);
   }
 
-  private async pass(request: Request, body: Uint8Array, isAnswered = true): Promise<BrokerSocket> {
+  private async sendToBroker(request: Request, body: Uint8Array, isAnswered = true): Promise<BrokerSocket> {
     this.reply?.release();
     this.reply = undefined;
     const broker = await this.brokerFor(request);

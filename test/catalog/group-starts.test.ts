@@ -31,19 +31,19 @@ describe.each(testDatabases())('on %s', (_, databases) => {
     return { starts, clock, assign, start, owners };
   }
 
-  it('a group that has started at the end gets a hint when it returns, until it has a commit', async () => {
+  it('a group that has started at the end gets a resume offset when it returns, until it has a commit', async () => {
     const { starts, assign, start, owners } = await open();
     await assign('g');
     await start(2 ** 40);
-    expect(await starts.hints(CLIENT, ['t'])).toEqual([]);
+    expect(await starts.resumeOffsets(CLIENT, ['t'])).toEqual([]);
     await assign('g', 7);
-    expect(await starts.hints(CLIENT, ['t', 'u'])).toMatchObject([{ floor: 7, end: 2 ** 40 }]);
-    expect(await starts.hints(CLIENT, ['u'])).toEqual([]);
+    expect(await starts.resumeOffsets(CLIENT, ['t', 'u'])).toMatchObject([{ floor: 7, end: 2 ** 40 }]);
+    expect(await starts.resumeOffsets(CLIENT, ['u'])).toEqual([]);
     await assign('g', undefined, [0]);
     expect(await owners()).toEqual([]);
   });
 
-  it("an assignment says if it meets another group's unused hint", async () => {
+  it("an assignment says if it meets another group's unused resume offset", async () => {
     const { assign } = await open();
     expect([(await assign('g', 7)).isShared, (await assign('g', 7)).isShared]).toEqual([false, false]);
     expect((await assign('other', undefined, [0])).isShared).toBe(true);
@@ -58,7 +58,7 @@ describe.each(testDatabases())('on %s', (_, databases) => {
     await starts.ask(CLIENT, 'g', 't', partitions);
     const start = { topic: 't', partition: 0, offset: 7, isLed: true };
     await starts.start(CLIENT, [start, start]);
-    expect(await starts.hints(CLIENT, ['t'])).toHaveLength(NOTES_PER_STATEMENT);
+    expect(await starts.resumeOffsets(CLIENT, ['t'])).toHaveLength(NOTES_PER_STATEMENT);
   });
 
   it('one note more than the limit costs the oldest', async () => {

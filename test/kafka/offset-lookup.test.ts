@@ -7,7 +7,7 @@ import { PartitionLog } from '../../src/kafka/client/partition-log.js';
 import { LOG_START } from '../../src/kafka/client/questions.js';
 import { KafkaOffsetLookup } from '../../src/kafka/client/offset-lookup.js';
 import {
-  COMMITS,
+  OFFSET_FETCH_FULL,
   CONSUMER_GROUP_DESCRIBE,
   DESCRIBE_GROUPS,
   FIND_COORDINATOR,
@@ -88,8 +88,8 @@ class FakeCluster {
     // A client may commit the metadata that it was told, so a real commit can have a floor's.
     const stored = [3n, -1n, 2n ** 63n - 1n].map((offset, index) => ({ index, offset, metadata: 'winnow:7' }));
     const topics = [{ name: 'eu', partitions: { decode: () => [...stored, { index: 3, offset: -1n }] } }];
-    const groups = COMMITS.request.read(body, version).groups.map(({ group }) => ({ group, topics }));
-    return COMMITS.reply.write({ groups }, version);
+    const groups = OFFSET_FETCH_FULL.request.read(body, version).groups.map(({ group }) => ({ group, topics }));
+    return OFFSET_FETCH_FULL.reply.write({ groups }, version);
   }
 }
 

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
 import { cel, Winnow } from '../../src/client/client.js';
 import { OFFSET_COMMIT } from '../../src/kafka/protocol/commit-messages.js';
-import { COMMITS } from '../../src/kafka/protocol/group-messages.js';
+import { OFFSET_FETCH_FULL } from '../../src/kafka/protocol/group-messages.js';
 import { runHere } from '../cli/run-here.js';
 import { serviceWith, stopServices, type TestService } from '../support/http-service.js';
 import { AdminBroker } from '../support/kafka/admin-broker.js';
@@ -29,7 +29,7 @@ class CommitBroker extends AdminBroker {
   readonly errors = { read: [] as number[][], write: [] as number[][] };
 
   keepCommits(): void {
-    this.on(COMMITS, ({ groups, isStable }) => {
+    this.on(OFFSET_FETCH_FULL, ({ groups, isStable }) => {
       const errors = (isStable && this.errors.read.shift()) || [];
       const topicsOf = (group: string) =>
         Array.from(this.topics.keys(), (name) => {

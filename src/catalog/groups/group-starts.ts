@@ -8,7 +8,7 @@ import type { Database, Sql, SqlRow, SqlValue } from '../db/database.js';
 import { integerOf, textOf } from '../rows.js';
 import { type GroupStarts, type NotedAssignment, type NotedClient, START_STATES } from './start-note.js';
 import type { MetNotes, Start, StartNote } from './start-note.js';
-import { afterAsking, afterStart, hasSkipped, isLiveHint, mayBeOf, notesOf, openUntilMs } from './start-rules.js';
+import { afterAsking, afterStart, hasSkipped, isResuming, mayBeOf, notesOf, openUntilMs } from './start-rules.js';
 
 const COLUMNS =
   'owner, topic, partition_id, id, client, software, state, floor_offset, end_offset, is_hint, is_asked, until_ms';
@@ -42,7 +42,7 @@ export class SqlGroupStarts implements GroupStarts {
       const before = (await sql.rows(SELECT_OF_OWNER, owner, topic)).map(noteOf);
       const notes = notesOf(assignment, new Map(before.map((note) => [note.partition, note])), nowMs);
       const ofClient = await notesByPartition(sql, assignee, topic, nowMs);
-      const isOthers = (note: StartNote): boolean => note.owner !== owner && isLiveHint(note, nowMs);
+      const isOthers = (note: StartNote): boolean => note.owner !== owner && isResuming(note, nowMs);
       const assigned = [...committed, ...notes.map((note) => note.partition)];
       const isShared = assigned.some((partition) => ofClient.get(partition)?.some(isOthers));
       const needless = new Set(committed);
@@ -77,11 +77,11 @@ export class SqlGroupStarts implements GroupStarts {
     });
   }
 
-  hints(client: NotedClient, topics: readonly string[]): Promise<StartNote[]> {
+  resumeOffsets(client: NotedClient, topics: readonly string[]): Promise<StartNote[]> {
     return this.#database.read(async (sql) => {
       const nowMs = this.#nowMs();
       const found = await Promise.all(topics.map((topic) => openNotes(sql, client, topic, nowMs)));
-      return found.flat().filter((note) => isLiveHint(note, nowMs));
+      return found.flat().filter((note) => isResuming(note, nowMs));
     });
   }
 
@@ -114,12 +114,12 @@ async function meet(
   for (const start of starts) {
     if (!byTopic.has(start.topic)) byTopic.set(start.topic, await notesByPartition(sql, client, start.topic, nowMs));
     const notes = byTopic.get(start.topic)!.get(start.partition) ?? [];
-    const lowestHint = notes.reduce(
-      (low, note) => (isLiveHint(note, nowMs) ? Math.min(low, note.floor) : low),
+    const lowestResume = notes.reduce(
+      (low, note) => (isResuming(note, nowMs) ? Math.min(low, note.floor) : low),
       Infinity,
     );
     for (const note of notes) {
-      const after = afterStart(note, start, { count: notes.length, lowestHint }, nowMs);
+      const after = afterStart(note, start, { count: notes.length, lowestResume }, nowMs);
       if (note.state !== 'overtaken') met.push(note);
       // With several notes, the start may be another group's.
       if (notes.length === 1 && hasSkipped(note, start)) skipped.push(note);
@@ -160,8 +160,8 @@ async function save(sql: Sql, notes: readonly StartNote[]): Promise<void> {
 }
 
 function rowOf(note: StartNote): SqlValue[] {
-  const { owner, topic, partition, id, client, software, state, floor, end, isHint, isAsked, untilMs } = note;
-  const flags = [Number(isHint), Number(isAsked)];
+  const { owner, topic, partition, id, client, software, state, floor, end, resumes, isAsked, untilMs } = note;
+  const flags = [Number(resumes), Number(isAsked)];
   return [owner, topic, partition, id, client, software, state, floor, end, ...flags, untilMs, openUntilMs(note)];
 }
 
@@ -177,7 +177,7 @@ function noteOf(row: SqlRow): StartNote {
     state: START_STATES.find((known) => known === row['state']) ?? 'new',
     floor: integerOf(row, 'floor_offset'),
     end: integerOf(row, 'end_offset'),
-    isHint: integerOf(row, 'is_hint') === 1,
+    resumes: integerOf(row, 'is_hint') === 1,
     isAsked: integerOf(row, 'is_asked') === 1,
     untilMs: integerOf(row, 'until_ms'),
   };

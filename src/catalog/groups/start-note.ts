@@ -19,7 +19,7 @@ export interface StartNote {
   /** Where the log ended at the assignment. */
   readonly end: number;
   /** True if the client is told `floor` in place of the end, up to `untilMs`. */
-  readonly isHint: boolean;
+  readonly resumes: boolean;
   /** False until the member has asked for its commit here. Before that it applies no reset policy, so nothing counts. */
   readonly isAsked: boolean;
   /** By the wall clock. */
@@ -63,13 +63,13 @@ export interface MetNotes {
 }
 
 export interface GroupStarts {
-  /** Returns the group's new notes, and whether its client will get the hint of another group. */
+  /** Returns the group's new notes, and whether its client will get the resume offset of another group. */
   assign(assignment: NotedAssignment): Promise<{ notes: StartNote[]; isShared: boolean }>;
   /** The group's member has asked for its commits, and has found only floors in these partitions. */
   ask(client: NotedClient, owner: string, topic: string, partitions: readonly number[]): Promise<void>;
   start(client: NotedClient, starts: readonly Start[]): Promise<MetNotes>;
-  /** Returns the client's live hints. */
-  hints(client: NotedClient, topics: readonly string[]): Promise<StartNote[]>;
+  /** Returns the client's live resume offsets. */
+  resumeOffsets(client: NotedClient, topics: readonly string[]): Promise<StartNote[]>;
   add(notes: readonly StartNote[]): Promise<void>;
   remove(notes: readonly StartNote[]): Promise<void>;
 }

@@ -8,20 +8,21 @@
  * | State     | Since the assignment                                            | The next assignment gives |
  * |-----------|-----------------------------------------------------------------|---------------------------|
  * | `new`     | nothing was fetched, and nothing is known                       | `new`                     |
- * | `due`     | nothing was fetched, but the group starts at the end            | a hint                    |
- * | `running` | the same, for a member whose old connections may show no start  | a hint                    |
- * | `at end`  | a client began at the end, or at the floor                      | a hint                    |
+ * | `due`     | nothing was fetched, but the group starts at the end            | a resume offset                    |
+ * | `running` | the same, for a member whose old connections may show no start  | a resume offset                    |
+ * | `at end`  | a client began at the end, or at the floor                      | a resume offset                    |
  * | `below`   | clients began only below that                                   | `earlier`                 |
  * | `earlier` | the group began below in an earlier run                         | `earlier`                 |
  *
- * `at end` wins over `below`, because two groups may share a client id, and a wrong hint loses no record.
+ * `at end` wins over `below`, because two groups may share a client id, and a wrong resume offset loses no record.
  */
-import { HINT_AFTER_START_MS, HINT_MS_MAX } from '../../core/limits/start-limits.js';
+import { RESUME_AFTER_START_MS, RESUME_MS_MAX } from '../../core/limits/start-limits.js';
 import type { NotedAssignment, Start, StartNote, Uncommitted } from './start-note.js';
 
 /**
- * `before` has the group's notes on the topic, by partition. A floor without a note gets its hint, because the catalog may
- * have been away at the group's first run. A floor that the log's start has reached needs no hint: every policy leads there.
+ * `before` has the group's notes on the topic, by partition. A floor without a note gets its resume offset, because the
+ * catalog may have been away at the group's first run. A floor that the log's start has reached needs no resume offset:
+ * every policy leads there.
  */
 export function notesOf(
   { assignee, uncommitted, isNewcomer }: NotedAssignment,
@@ -42,13 +43,13 @@ export function notesOf(
     const { partition, start, end } = one;
     const state = isEarlier ? 'earlier' : stateOf(one);
     const floor = state === 'new' ? end : (one.floor ?? end);
-    const isHint = startsAtEnd(state) && one.floor !== undefined && floor > start;
-    return { ...assignee, partition, state, floor, end, isHint, isAsked: false, untilMs: nowMs };
+    const resumes = startsAtEnd(state) && one.floor !== undefined && floor > start;
+    return { ...assignee, partition, state, floor, end, resumes, isAsked: false, untilMs: nowMs };
   });
 }
 
 export function afterAsking(note: StartNote, nowMs: number): StartNote {
-  return { ...note, isAsked: true, untilMs: nowMs + HINT_MS_MAX };
+  return { ...note, isAsked: true, untilMs: nowMs + RESUME_MS_MAX };
 }
 
 /** For the state that an assignment has given. */
@@ -62,8 +63,8 @@ export function openUntilMs({ state, isAsked, untilMs }: StartNote): number {
   return state === 'new' || startsAtEnd(state) ? Number.MAX_SAFE_INTEGER : untilMs;
 }
 
-export function isLiveHint({ isHint, untilMs }: StartNote, nowMs: number): boolean {
-  return isHint && nowMs < untilMs;
+export function isResuming({ resumes, untilMs }: StartNote, nowMs: number): boolean {
+  return resumes && nowMs < untilMs;
 }
 
 /** Some libraries name themselves only on their first connection, so only two different names prove anything. */
@@ -71,30 +72,30 @@ export function mayBeOf(note: StartNote, software: string): boolean {
   return note.software === '' || software === '' || note.software === software;
 }
 
-/** True if the group has started at the end without its hint, and so has passed the records from its floor on. */
+/** True if the group has started at the end without its resume offset, and so has passed the records from its floor on. */
 export function hasSkipped(note: StartNote, { offset }: Start): boolean {
-  const isReturning = note.state === 'earlier' || (note.state === 'due' && note.isHint);
+  const isReturning = note.state === 'earlier' || (note.state === 'due' && note.resumes);
   return isReturning && offset >= note.end && offset > note.floor;
 }
 
 interface OpenNotes {
   readonly count: number;
   /** A member that starts at the end was told this. */
-  readonly lowestHint: number;
+  readonly lowestResume: number;
 }
 
 /** `open` are all the client's open notes for the partition. */
 export function afterStart(note: StartNote, start: Start, open: OpenNotes, nowMs: number): StartNote {
-  const { state, isHint, untilMs } = note;
-  const soonMs = Math.min(untilMs, nowMs + HINT_AFTER_START_MS);
+  const { state, resumes, untilMs } = note;
+  const soonMs = Math.min(untilMs, nowMs + RESUME_AFTER_START_MS);
   if (state === 'overtaken') return note;
   if (state === 'earlier') return { ...note, untilMs: nowMs };
-  if (start.offset >= Math.min(note.floor, open.lowestHint)) {
-    // The only group that waited for the hint has used it.
+  if (start.offset >= Math.min(note.floor, open.lowestResume)) {
+    // The only group that waited for the resume offset has used it.
     const isUsed = start.isLed && open.count === 1;
     return { ...note, state: 'at end', untilMs: isUsed ? nowMs : soonMs };
   }
   // This may be another program's start. It counts only while the member's own can still overrule it.
   const counts = (state === 'new' || state === 'due') && nowMs < untilMs;
-  return counts ? { ...note, state: 'below', untilMs: isHint ? untilMs : soonMs } : note;
+  return counts ? { ...note, state: 'below', untilMs: resumes ? untilMs : soonMs } : note;
 }

@@ -26,12 +26,12 @@ export const JOINED_BYTES_MAX = 64 * KIB;
 export const WHOLE_BATCH_BYTES_MIN = 8 * KIB;
 
 /**
- * Over clients' connections, a joined batch spans no more fetched bytes. A follower whose fetch ends inside it fetches that
+ * Over clients' connections, a joined batch spans no more fetched bytes. A sharer whose fetch ends inside it fetches that
  * part again, which is then at most a quarter of the clients' default size.
  */
 export const JOINED_SPAN_BYTES_MAX = 256 * KIB;
 
-/** The memory that a worker keeps for writing filtered batches. It is as much as one pass writes for its followers. */
+/** The memory that a worker keeps for writing filtered batches. It is as much as one pass writes for its sharers. */
 export const SPARE_BATCH_BYTES_MAX = 8 * MIB;
 
 /** A smaller result is copied between threads, which is then cheaper than to transfer it. */
@@ -88,9 +88,9 @@ export const SHARED_PASS_SHARE = 1 / 8;
 /** The share of `kafka.cache_max` for results that wait for their readers. The rest is for the batches of kept logs. */
 export const CACHE_RESULTS_SHARE = 1 / 2;
 
-/** The size of the objects of a kept pass, and of those for each of its followers. */
+/** The size of the objects of a kept pass, and of those for each of its sharers. */
 export const SHARED_PASS_BYTES = KIB;
-export const SHARED_FOLLOWER_BYTES = 96;
+export const SHARED_SHARER_BYTES = 96;
 
 /**
  * A filter's pass is slow if it takes longer than this, for the bytes that it reads and writes. That is 20 MB/s, and

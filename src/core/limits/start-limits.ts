@@ -1,16 +1,23 @@
 /** Limits on how the Kafka listener keeps a group's place (docs/contract/kafka-progress.md), each with its reason. */
 
 /**
- * How long a hint waits for its member's first Fetch, in ms. A member asks for the end right after its commits, unless
- * the partition has no leader. Until the hint ends, other programs with the same client id get it too.
+ * How long a resume offset waits for its member's first Fetch, in ms. A member asks for the end right after its
+ * commits, unless the partition has no leader. Until the resume offset ends, other programs with the same client id get
+ * it too.
  */
-export const HINT_MS_MAX = 60_000;
+export const RESUME_MS_MAX = 60_000;
 
-/** How long a hint outlasts a first Fetch, in ms. That Fetch may have been another program's, with the same client id. */
-export const HINT_AFTER_START_MS = 15_000;
+/**
+ * How long a resume offset outlasts a first Fetch, in ms. That Fetch may have been another program's, with the same
+ * client id.
+ */
+export const RESUME_AFTER_START_MS = 15_000;
 
-/** How long a connection gets the same answer after a hint has ended, in ms. sarama asks twice, and trusts both. */
-export const HINT_REPEATED_MS = 2000;
+/**
+ * How long a connection gets the same answer after a resume offset has ended, in ms. sarama asks twice, and trusts
+ * both.
+ */
+export const RESUME_REPEATED_MS = 2000;
 
 /**
  * The longest time that an assignment is held for the catalog and the leaders, in ms. Clients wait 30 s for a reply. A
@@ -30,7 +37,7 @@ export const NOTES_PER_STATEMENT = 32;
 
 /**
  * The partitions whose notes wait in memory while the catalog is away, and the pause between two tries, in ms. Clients
- * ask again for offsets every 100 ms to 1 s, and another replica can give a hint only once it is written.
+ * ask again for offsets every 100 ms to 1 s, and another replica can give a resume offset only once it is written.
  */
 export const UNWRITTEN_NOTES_MAX = 100_000;
 export const UNWRITTEN_NOTES_PAUSE_MS = 100;

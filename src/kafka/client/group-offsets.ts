@@ -14,7 +14,7 @@ import { askGroups } from './group-members.js';
 import { type AskBroker, coordinatorOf, speak } from './questions.js';
 
 // Every broker that can have views speaks these versions.
-const COMMITS = speak(messages.COMMITS, 8, 8);
+const OFFSET_FETCH = speak(messages.OFFSET_FETCH_FULL, 8, 8);
 const COMMIT = speak(OFFSET_COMMIT, 8, 8);
 const DESCRIBE = speak(messages.DESCRIBE_GROUPS, 3, 5);
 
@@ -41,7 +41,10 @@ export class GroupOffsets {
 
   /** Returns what is stored for a topic, by partition. It waits for transactions that are about to change that. */
   read(topic: string): Promise<ReadonlyMap<number, StoredOffset>> {
-    const question = COMMITS.question({ groups: [{ group: this.#group }], isStable: true }, ({ groups }) => groups[0]);
+    const question = OFFSET_FETCH.question(
+      { groups: [{ group: this.#group }], isStable: true },
+      ({ groups }) => groups[0],
+    );
     return this.#atCoordinator(async (ask) => {
       const { error = KAFKA_ERRORS.unknownServerError, topics = [] } = (await ask(question)) ?? {};
       if (error !== KAFKA_ERRORS.groupNotFound) throwIf(error);

@@ -64,8 +64,8 @@ const FETCH = speak(messages.FETCH, 5, 13);
 /** From version 11 on, a leader may name a preferred replica in place of records, even for a client without a rack. */
 export const FETCH_FROM_LEADER = speak(messages.FETCH, 5, 10);
 const FIND_COORDINATOR = speak(groupMessages.FIND_COORDINATOR, 1, 2);
-const COMMITS = speak(groupMessages.COMMITS, 8, 8);
-const COMMITS_OF_ONE = speak(groupMessages.COMMITS, 3, 7);
+const OFFSET_FETCH = speak(groupMessages.OFFSET_FETCH_FULL, 8, 8);
+const OFFSET_FETCH_OF_ONE = speak(groupMessages.OFFSET_FETCH_FULL, 3, 7);
 const LIST_GROUPS = speak(groupMessages.LIST_GROUPS, 1, 4);
 export const SASL_HANDSHAKE = speak(messages.SASL_HANDSHAKE, 1, 1);
 export const SASL_AUTHENTICATE = speak(messages.SASL_AUTHENTICATE, 0, 1);
@@ -386,14 +386,18 @@ export interface GroupCommits {
  * Asks a coordinator. It leaves out the topics that the user may not describe. A group that it lacks has no commits.
  */
 export function commitsOf(groups: readonly string[]): BrokerQuestion<readonly GroupCommits[]> {
-  const one = (group: string) => COMMITS_OF_ONE.question({ group }, (reply) => groupCommits({ ...reply, group }));
+  const one = (group: string) => OFFSET_FETCH_OF_ONE.question({ group }, (reply) => groupCommits({ ...reply, group }));
   return {
-    ...COMMITS.question({ groups: groups.map((group) => ({ group })) }, (reply) => reply.groups.map(groupCommits)),
+    ...OFFSET_FETCH.question({ groups: groups.map((group) => ({ group })) }, (reply) => reply.groups.map(groupCommits)),
     otherwise: (ask) => Promise.all(groups.map((group) => ask(one(group)))),
   };
 }
 
-function groupCommits({ group, error, topics }: ValueOf<typeof groupMessages.COMMITS.reply>['groups'][number]) {
+function groupCommits({
+  group,
+  error,
+  topics,
+}: ValueOf<typeof groupMessages.OFFSET_FETCH_FULL.reply>['groups'][number]) {
   return {
     group,
     error: error === KAFKA_ERRORS.groupNotFound ? KAFKA_ERRORS.none : error,

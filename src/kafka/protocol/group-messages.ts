@@ -52,7 +52,7 @@ const TOPIC = { name: string('0-9'), id: uuid('10+') };
 const askedTopics = (versions: string) => list(struct({ ...TOPIC, partitions: list(int32()) }), versions, null);
 const committedTopics = (versions: string) => list(struct({ ...TOPIC, partitions: lazy(list(COMMIT)) }), versions);
 /** The whole of OffsetFetch. The listener reads only its start, above, because a client's request can be huge. */
-export const COMMITS = api('OffsetFetch', {
+export const OFFSET_FETCH_FULL = api('OffsetFetch', {
   request: {
     group: string('0-7'),
     topics: askedTopics('0-7'),

@@ -11,7 +11,7 @@ import { WINDOW_WORK_MAX } from '../../core/limits/expression-limits.js';
 import { DEADLINE_MS_DEFAULT } from '../../core/limits/limits.js';
 import { FetchedBatches, progressBatch } from '../../kafka/client/fetched-batches.js';
 import { type FetchJob, type FetchPassReply, MARK_FETCHED_AT, MARK_LAST_OFFSET } from '../../scan/fetch/fetch-task.js';
-import { type LeaderTerms, STEP_CELLS, STEP_LAST_KEPT } from '../../scan/fetch/fetch-task.js';
+import { type OwnerTerms, STEP_CELLS, STEP_LAST_KEPT } from '../../scan/fetch/fetch-task.js';
 import type { ResolvedEntry } from '../../scan/plan/plan-resolved.js';
 import type { LogChunk, RecordFault } from '../../source/remote/log-chunk.js';
 import type { FetchedSchemas, MetSchemas } from '../../run/fetched-schemas.js';
@@ -91,7 +91,7 @@ export class ViewFilter implements MatchFinder {
   async #pass(
     made: ViewBatches,
     partition: number,
-    leader: LeaderTerms,
+    owner: OwnerTerms,
     met: MetSchemas | undefined,
     signal: AbortSignal,
   ): Promise<void> {
@@ -104,8 +104,8 @@ export class ViewFilter implements MatchFinder {
     const job: FetchJob = {
       ...program,
       filters: [0],
-      leader: { ...leader, caution },
-      followersRoom: Infinity,
+      owner: { ...owner, caution },
+      sharersRoom: Infinity,
       answers: met?.answers,
       topic: this.#base,
       partition,

@@ -267,7 +267,7 @@ export class Fetches {
     return routes;
   }
 
-  /** The right on an ordinary view's base is asked for only if the login could serve it. */
+  /** The right on an ordinary view's base is asked for only if Winnow's client could serve it. */
   #mayShare(call: FetchCall, view: StoredView): boolean {
     return this.#options.settings.fetch_once && this.#viewLogs?.standingOf(call, view, false) === 'usable';
   }

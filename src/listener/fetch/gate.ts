@@ -14,7 +14,7 @@
  * A closed topic gets no records and no offsets. Unlisted means that the base isn't in `kafka.private_bases`.
  *
  * The broker's word on a right is at most a second old, unless the reply tells nothing new (silence.ts). It is asked about
- * an ordinary view's base only if the view `mayShare`: before the wait, if `kafka.fetch_once` is on and the login can
+ * an ordinary view's base only if the view `mayShare`: before the wait, if `kafka.fetch_once` is on and Winnow's client can
  * fetch the base; after it, if view logs were read for the view. The first pass has the views as the catalog last gave
  * them, and the second has them confirmed.
  */

@@ -51,7 +51,7 @@ export function needsOwnWatermark({ software, version }: FetchCall, { partitions
 }
 
 /** Nothing matched from `position` up to `next`. */
-interface Stretch {
+interface RejectedRange {
   readonly position: bigint;
   readonly next: bigint;
   /** The filter that said so, and the terms of the request. */
@@ -64,7 +64,7 @@ interface Stretch {
 /** Those of one connection. */
 export class RejectedStretches {
   /** Every partition of a request must fit, or none would get on. */
-  readonly #stretches = new RecentlyUsed<Stretch>(REQUEST_ITEMS_MAX, Infinity);
+  readonly #stretches = new RecentlyUsed<RejectedRange>(REQUEST_ITEMS_MAX, Infinity);
 
   /** Returns what to ask the broker for. */
   ahead(asked: AskedPartition, request: FetchRequest): AskedPartition {

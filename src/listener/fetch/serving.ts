@@ -166,7 +166,7 @@ export class FetchServing {
 
   /**
    * Withholds the views whose base is gone. An answer to the base's id, as a kept log's, is the base's own, unless it is
-   * an error. The reader of a private view can't ask for the base, but the login has done so just before any error.
+   * an error. The reader of a private view can't ask for the base, but Winnow's client has done so just before any error.
    */
   async #withoutReplaced(fetching: Fetching, chunks: readonly Chunk[]): Promise<Chunk[]> {
     const { call } = fetching;

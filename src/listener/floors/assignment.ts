@@ -4,7 +4,7 @@
  * | The partition has                        | It gets                                                 |
  * |------------------------------------------|---------------------------------------------------------|
  * | neither commit nor floor                 | a floor at its last stable offset                       |
- * | a floor, and its group starts at the end | a hint, or a commit at the log's start if that is later |
+ * | a floor, and its group starts at the end | a resume offset, or a commit at the log's start if that is later |
  * | a commit below the log's start           | with sarama, a commit at the log's start                |
  *
  * Invariants:
@@ -138,11 +138,11 @@ async function prepareTopic(
     if (range === undefined) return [];
     if (note === undefined) return isSarama ? raised(preparing, commit, range) : [];
     if ((floorOf(commit) ?? Infinity) > range.end) return [{ index, ...floorCommit(range.end) }];
-    return startsAtEnd(note.state) && !note.isHint ? [{ index, offset: BigInt(range.start), metadata: '' }] : [];
+    return startsAtEnd(note.state) && !note.resumes ? [{ index, offset: BigInt(range.start), metadata: '' }] : [];
   });
 }
 
-/** sarama compares its commit with the log's start itself, and never sends the Fetch that would make a hint. */
+/** sarama compares its commit with the log's start itself, and never sends the Fetch that would make a resume offset. */
 function raised(preparing: Preparing, { index, offset, metadata }: FoundCommit, { start }: Range): PartitionCommit[] {
   if (offset < 0n || offset >= start) return [];
   const fields = { ...fieldsOf(preparing), partition: index, committed: Number(offset), log_start: start };

@@ -42,7 +42,10 @@ export class Floors {
     this.notes = new StartNotes(options);
   }
 
-  /** Call it once for a connection. One whose principal isn't known is a client of its own, so no hint leaves it. */
+  /**
+   * Call it once for a connection. One whose principal isn't known is a client of its own, so no resume offset leaves
+   * it.
+   */
   noted({ clientId, software, principal = randomUUID() }: ClientOfConnection): NotedClient {
     return { client: this.digest(principal, clientId), software: software === undefined ? '' : this.digest(software) };
   }

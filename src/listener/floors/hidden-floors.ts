@@ -1,9 +1,9 @@
 /** Takes floors out of a reply to OffsetFetch. A program may parse the metadata of its commits, and must find none. */
 import { FLOOR_PREFIX, floorOf } from '../../kafka/floor.js';
 import type { ValueOf } from '../../kafka/protocol/fields.js';
-import { COMMITS } from '../../kafka/protocol/group-messages.js';
+import { OFFSET_FETCH_FULL } from '../../kafka/protocol/group-messages.js';
 
-type Topic = ValueOf<typeof COMMITS.reply>['topics'][number];
+type Topic = ValueOf<typeof OFFSET_FETCH_FULL.reply>['topics'][number];
 
 /** A version has either the topic's name or its id. */
 interface Floored extends Pick<Topic, 'name' | 'id'> {
@@ -22,9 +22,9 @@ export function withoutFloors(body: Buffer, version: number): { body: Buffer; fl
     const hidden = commits.map((one) => (floorOf(one) === undefined ? one : { ...one, metadata: '' }));
     return { ...topic, partitions: { decode: () => hidden } };
   };
-  const reply = COMMITS.reply.read(body, version);
+  const reply = OFFSET_FETCH_FULL.reply.read(body, version);
   const topics = reply.topics.map(hide);
   const groups = reply.groups.map((group) => ({ ...group, topics: group.topics.map(hide) }));
   if (floored.length === 0) return undefined;
-  return { body: Buffer.from(COMMITS.reply.write({ ...reply, topics, groups }, version)), floored };
+  return { body: Buffer.from(OFFSET_FETCH_FULL.reply.write({ ...reply, topics, groups }, version)), floored };
 }

@@ -1,6 +1,6 @@
 /**
- * Answers ListOffsets for the latest offset with a hint, so that a client which resets to the end goes on at its place
- * (docs/contract/kafka-progress.md).
+ * Answers ListOffsets for the latest offset with a resume offset, so that a client which resets to the end goes on at
+ * its place (docs/contract/kafka-progress.md).
  *
  * Invariant: an answer is only ever lowered, and never below the log's start.
  */
@@ -12,15 +12,15 @@ import { keyOf } from '../fetch-messages.js';
 import type { Request } from '../request.js';
 import { TRY_AGAIN } from '../views/bases.js';
 import { LOG_END, LOG_START } from '../views/offsets.js';
-import type { HintedReads } from './hinted-reads.js';
+import type { ResumedReads } from './resumed-reads.js';
 
 type Listed = ValueOf<typeof LIST_OFFSETS.reply>['topics'][number]['partitions'][number];
 
 export interface EndsCall {
   readonly request: Request;
-  readonly reads: HintedReads;
-  /** The client's hints by {@link keyOf}, or undefined if they can't be known now. */
-  hintsOf(topics: readonly string[]): Promise<ReadonlyMap<string, readonly StartNote[]> | undefined>;
+  readonly reads: ResumedReads;
+  /** The client's resume offsets by {@link keyOf}, or undefined if they can't be known now. */
+  resumeOffsetsOf(topics: readonly string[]): Promise<ReadonlyMap<string, readonly StartNote[]> | undefined>;
   /** Returns what the client would be told if its request had this body. */
   answer(body: Buffer): Promise<Buffer>;
 }
@@ -41,22 +41,22 @@ export async function lowerEnds({ request, reads, ...call }: EndsCall, body: Buf
     )
     .filter(({ key }) => ends.has(key));
   if (wanted.length === 0) return undefined;
-  const hints = await call.hintsOf([...new Set(wanted.map(({ name }) => name))]);
-  const hinted = wanted
+  const notes = await call.resumeOffsetsOf([...new Set(wanted.map(({ name }) => name))]);
+  const resumed = wanted
     .map((one) => ({
       ...one,
-      hints: reads.applying(one.name, one.index, ends.get(one.key)!, hints?.get(one.key) ?? []),
+      notes: reads.applying(one.name, one.index, ends.get(one.key)!, notes?.get(one.key) ?? []),
     }))
-    .filter((one) => hints === undefined || one.hints.length > 0);
-  if (hinted.length === 0) return undefined;
+    .filter((one) => notes === undefined || one.notes.length > 0);
+  if (resumed.length === 0) return undefined;
   const forStarts = topics.map((topic) => ({
     ...topic,
     partitions: topic.partitions.map((one) => ({ ...one, timeMs: LOG_START })),
   }));
   const question = Buffer.from(LIST_OFFSETS.request.write({ ...asked, topics: forStarts }, version));
-  const starts = hints && answersIn(LIST_OFFSETS.reply.read(await call.answer(question), version));
+  const starts = notes && answersIn(LIST_OFFSETS.reply.read(await call.answer(question), version));
   const changed = new Map<string, Partial<Listed>>();
-  for (const { name, index, key, hints: applying } of hinted) {
+  for (const { name, index, key, notes: applying } of resumed) {
     const [start, end] = [starts?.get(key), ends.get(key)!];
     if (start === undefined) {
       changed.set(key, { index, error: TRY_AGAIN });

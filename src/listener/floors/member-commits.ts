@@ -2,11 +2,11 @@
 import { type AskBroker, speak } from '../../kafka/client/questions.js';
 import { OFFSET_COMMIT } from '../../kafka/protocol/commit-messages.js';
 import { KAFKA_ERRORS } from '../../kafka/protocol/error-codes.js';
-import { COMMITS } from '../../kafka/protocol/group-messages.js';
+import { OFFSET_FETCH_FULL } from '../../kafka/protocol/group-messages.js';
 import type { Member } from './membership.js';
 
 /** Version 7 is the first that tells of pending transactions, and the last with one group. */
-const COMMITS_OF_ONE = speak(COMMITS, 1, 7);
+const OFFSET_FETCH_OF_ONE = speak(OFFSET_FETCH_FULL, 1, 7);
 /** KIP-848 needs version 9, and version 10 has ids in place of names. */
 const COMMIT = speak(OFFSET_COMMIT, 2, 9);
 
@@ -30,7 +30,7 @@ export async function readCommits(
   const topics = Array.from(partitions, ([name, indexes]) => ({ name, partitions: indexes }));
   const askFor = (isStable: boolean): Promise<Map<string, readonly (PartitionCommit & { error: number })[]>> =>
     ask(
-      COMMITS_OF_ONE.question({ group, topics, isStable }, (reply) => {
+      OFFSET_FETCH_OF_ONE.question({ group, topics, isStable }, (reply) => {
         const answered = reply.error === KAFKA_ERRORS.none ? reply.topics : [];
         return new Map(answered.map((topic) => [topic.name, topic.partitions.decode()]));
       }),

@@ -20,7 +20,7 @@ import type { ViewRequests } from '../views/view-requests.js';
 import { prepareAssignment } from './assignment.js';
 import type { ClientOfConnection, Floors } from './floors.js';
 import { withoutFloors } from './hidden-floors.js';
-import { HintedReads } from './hinted-reads.js';
+import { ResumedReads } from './resumed-reads.js';
 import { lowerEnds } from './lowered-ends.js';
 import { type Assigned, Membership, type ReadsAssignment } from './membership.js';
 
@@ -37,7 +37,7 @@ export interface KeeperOptions {
 }
 
 export class PlaceKeeper {
-  readonly reads: HintedReads;
+  readonly reads: ResumedReads;
   readonly #options: KeeperOptions;
   readonly #noted: NotedClient;
   /** Absent if the principal isn't known. A floor would be of no use then, and would end the status's warning. */
@@ -51,7 +51,7 @@ export class PlaceKeeper {
     this.#options = options;
     this.#noted = floors.noted(client);
     this.#membership = client.principal === undefined ? undefined : new Membership();
-    this.reads = new HintedReads({ ...options, client: this.#noted, clientId: client.clientId });
+    this.reads = new ResumedReads({ ...options, client: this.#noted, clientId: client.clientId });
   }
 
   /** Returns another body for the broker, or undefined if the client's is right. */
@@ -75,7 +75,7 @@ export class PlaceKeeper {
       const corrected = await this.#options.views.corrected({ ...call, request: { ...request, body } }, forwarded);
       return Buffer.from(corrected ?? forwarded);
     };
-    return lowerEnds({ request, reads, answer, hintsOf: (topics) => this.#hintsOf(topics) }, reply);
+    return lowerEnds({ request, reads, answer, resumeOffsetsOf: (topics) => this.#resumeOffsetsOf(topics) }, reply);
   }
 
   async #prepare(call: ViewCall, assigned: Assigned): Promise<void> {
@@ -123,26 +123,26 @@ export class PlaceKeeper {
     );
     if (!erased?.length) return undefined;
     await this.#options.confirmLogin();
-    const hints = await this.#hintsOf([...new Set(erased.map(({ name }) => name))]);
+    const notes = await this.#resumeOffsetsOf([...new Set(erased.map(({ name }) => name))]);
     const topics = commit!.topics.map((topic) => ({
       ...topic,
       partitions: topic.partitions.map((one) => {
-        const hint = hints
+        const note = notes
           ?.get(keyOf({ topic: topic.name, index: one.index }))
           ?.find(({ state }) => state === 'overtaken');
-        return hint !== undefined && erases(one) ? { ...one, ...floorCommit(hint.floor) } : one;
+        return note !== undefined && erases(one) ? { ...one, ...floorCommit(note.floor) } : one;
       }),
     }));
     return OFFSET_COMMIT.request.write({ ...commit, topics }, request.version);
   }
 
-  async #hintsOf(topics: readonly string[]): Promise<Map<string, StartNote[]> | undefined> {
-    const hints = await this.#options.floors.notes.hints(this.#noted, topics);
-    if (hints === undefined) return undefined;
+  async #resumeOffsetsOf(topics: readonly string[]): Promise<Map<string, StartNote[]> | undefined> {
+    const notes = await this.#options.floors.notes.resumeOffsets(this.#noted, topics);
+    if (notes === undefined) return undefined;
     const byPartition = new Map<string, StartNote[]>();
-    for (const hint of hints) {
-      const key = keyOf({ topic: hint.topic, index: hint.partition });
-      byPartition.set(key, [...(byPartition.get(key) ?? []), hint]);
+    for (const note of notes) {
+      const key = keyOf({ topic: note.topic, index: note.partition });
+      byPartition.set(key, [...(byPartition.get(key) ?? []), note]);
     }
     return byPartition;
   }

@@ -1,7 +1,7 @@
 /**
  * Writes the listener's notes to the catalog. While that is away, they wait in memory, and are written in their order.
  *
- * Invariant: a hint is never guessed. Only the catalog knows which groups are jobs that need the true end.
+ * Invariant: a resume offset is never guessed. Only the catalog knows which groups are jobs that need the true end.
  */
 import type { GroupStarts, NotedClient, StartNote } from '../../catalog/groups/start-note.js';
 import { asRefusal, Refusal } from '../../core/error-codes.js';
@@ -52,11 +52,11 @@ export class StartNotes {
   }
 
   /** Returns undefined if they can't be known now, so that the client must ask again. */
-  async hints(client: NotedClient, topics: readonly string[]): Promise<readonly StartNote[] | undefined> {
+  async resumeOffsets(client: NotedClient, topics: readonly string[]): Promise<readonly StartNote[] | undefined> {
     if (this.#unwritten.some((write) => write.client.client === client.client))
       await ifTold(AbortSignal.timeout(UNWRITTEN_NOTES_AWAITED_MS), () => this.#catchUp());
-    const hints = await this.#use((starts) => starts.hints(client, topics));
-    if (!(hints instanceof Refusal)) return hints;
+    const notes = await this.#use((starts) => starts.resumeOffsets(client, topics));
+    if (!(notes instanceof Refusal)) return notes;
     return this.#options.grace?.isServing === true ? [] : undefined;
   }
 

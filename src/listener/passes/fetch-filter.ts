@@ -2,8 +2,8 @@
  * Filters fetches for the Kafka listener (docs/contract/kafka-fetches.md).
  *
  * - A *run* (`filter-run.ts`) is the work on one partition of one fetch. It takes one or more passes.
- * - A *pass* is a worker's walk over a run's batches. That run is its *leader*. The filters of other readers may go
- *   along as *followers*, who then need no pass of their own (`shared-passes.ts`).
+ * - A *pass* is a worker's walk over a run's batches. That run is its *owner*. The filters of other readers may go
+ *   along as *sharers*, who then need no pass of their own (`shared-passes.ts`).
  * - A *turn* (`turns.ts`) is the use of a worker for one task, which holds the passes of one fetch.
  *
  * Invariants:
@@ -48,7 +48,7 @@ export interface FetchFilterOptions extends TurnOptions, Pick<Registry, 'fetched
 
 interface NextWork {
   /** The runs that need a pass of their own. */
-  readonly leaders: FilterRun[];
+  readonly owners: FilterRun[];
   /** Something that one of the other runs waits for: the registry's answer, or the end of a pass that it follows. */
   readonly awaited: Promise<void> | undefined;
 }
@@ -123,8 +123,8 @@ export class FetchFilter implements FiltersFetches {
   /** Goes on until `unfinished` is empty. Throws a `Refusal` if it gets no turn. */
   private async finishRuns(unfinished: Set<FilterRun>, endsAtMs: number, gone: AbortSignal): Promise<void> {
     while (unfinished.size > 0) {
-      const { leaders, awaited } = this.nextWork(unfinished, endsAtMs);
-      if (leaders.length === 0) {
+      const { owners, awaited } = this.nextWork(unfinished, endsAtMs);
+      if (owners.length === 0) {
         await this.waitFor(awaited, endsAtMs);
         continue;
       }
@@ -132,7 +132,7 @@ export class FetchFilter implements FiltersFetches {
         let endTurn!: () => void;
         const ended = new Promise<void>((resolve) => (endTurn = resolve));
         // Other fetches may have done the work during the wait for the turn.
-        return this.runLeaders(this.nextWork(unfinished, endsAtMs).leaders, unfinished, ended).finally(endTurn);
+        return this.runOwners(this.nextWork(unfinished, endsAtMs).owners, unfinished, ended).finally(endTurn);
       });
     }
   }
@@ -151,74 +151,73 @@ export class FetchFilter implements FiltersFetches {
   /** Removes the runs that are done. Says what the others need. */
   private nextWork(unfinished: Set<FilterRun>, endsAtMs: number): NextWork {
     const isLate = this.options.clock.nowMs() >= endsAtMs;
-    const leaders: FilterRun[] = [];
+    const owners: FilterRun[] = [];
     let awaited: Promise<void> | undefined;
     for (const run of unfinished) {
       if (run.state.is === 'asking') {
         awaited ??= run.state.over;
         continue;
       }
-      const followed = this.sharing.follow(run);
+      const shared = this.sharing.share(run);
       // Even a late run gets one pass, or a slow partition could stall the others for good.
       if (!run.isRunning || (isLate && run.hasMoved)) unfinished.delete(run);
-      else if (followed === undefined || isLate) leaders.push(run);
-      else awaited = followed.ended;
+      else if (shared === undefined || isLate) owners.push(run);
+      else awaited = shared.ended;
     }
-    return { leaders, awaited };
+    return { owners, awaited };
   }
 
-  private async runLeaders(
-    leaders: readonly FilterRun[],
+  private async runOwners(
+    owners: readonly FilterRun[],
     unfinished: Set<FilterRun>,
     ended: Promise<void>,
   ): Promise<void> {
-    if (leaders.length === 0) return;
+    if (owners.length === 0) return;
     const passes = new Map<PlannedPass, FilterRun>();
     try {
-      for (const run of leaders[0]!.isAlone ? leaders.slice(0, 1) : forOneTask(leaders)) {
+      for (const run of owners[0]!.isAlone ? owners.slice(0, 1) : forOneTask(owners)) {
         // A run that follows an earlier pass of this task needs none of its own, as with two views of one base.
-        const isFollowing = passes.size > 0 && this.sharing.follow(run) !== undefined;
-        if (!isFollowing && run.isRunning) passes.set(this.sharing.lead(run, ended), run);
+        const isSharing = passes.size > 0 && this.sharing.share(run) !== undefined;
+        if (!isSharing && run.isRunning) passes.set(this.sharing.own(run, ended), run);
       }
       const reply = await this.turns.run([...passes.keys()]);
-      for (const [index, [pass, leader]] of [...passes].entries()) {
+      for (const [index, [pass, owner]] of [...passes].entries()) {
         const answer = 'ok' in reply ? reply.ok.passes[index] : reply;
         // The turn was over before this pass.
         if (answer === undefined) continue;
-        if ('problem' in answer)
-          this.takeFailure(pass, leader, answer.problem, 'ok' in reply ? undefined : passes.size);
-        else this.takeResult(leader, this.sharing.finish(pass, answer), answer.end);
-        // The leader goes to the back, so that another partition comes first in the next task.
-        unfinished.delete(leader);
-        unfinished.add(leader);
+        if ('problem' in answer) this.takeFailure(pass, owner, answer.problem, 'ok' in reply ? undefined : passes.size);
+        else this.takeResult(owner, this.sharing.finish(pass, answer), answer.end);
+        // The owner goes to the back, so that another partition comes first in the next task.
+        unfinished.delete(owner);
+        unfinished.add(owner);
       }
     } finally {
       for (const pass of passes.keys()) this.sharing.release(pass);
     }
   }
 
-  private takeResult(leader: FilterRun, results: PassResults, end: FetchPassEnd | null): void {
-    leader.take(results, end);
+  private takeResult(owner: FilterRun, results: PassResults, end: FetchPassEnd | null): void {
+    owner.take(results, end);
     results.release();
-    this.stops.note(leader);
-    if (end?.wanted === undefined || !leader.isRunning) return;
+    this.stops.note(owner);
+    if (end?.wanted === undefined || !owner.isRunning) return;
     // Only a worker that knows of a registry wants schemas.
-    const met = leader.met ?? this.options.fetched!.metIn(leader.request.topic);
-    leader.waitFor(this.questions.ask(leader, end.wanted, met), (thrown) => this.problemOf(thrown));
+    const met = owner.met ?? this.options.fetched!.metIn(owner.request.topic);
+    owner.waitFor(this.questions.ask(owner, end.wanted, met), (thrown) => this.problemOf(thrown));
   }
 
   /**
-   * The worker refused this pass, or the whole task of `passCount` passes failed, as when its worker is lost. The leader
+   * The worker refused this pass, or the whole task of `passCount` passes failed, as when its worker is lost. The owner
    * is the cause only if nothing else ran with it. Otherwise it tries alone, with caution.
    */
-  private takeFailure(pass: PlannedPass, leader: FilterRun, problem: Problem, passCount: number | undefined): void {
+  private takeFailure(pass: PlannedPass, owner: FilterRun, problem: Problem, passCount: number | undefined): void {
     this.sharing.fail(pass);
-    const isGivenUp = this.costly.noteFailure(leader.place, pass.job.leader?.caution);
-    leader.heed(this.costly.cautionAt(leader.place));
+    const isGivenUp = this.costly.noteFailure(owner.place, pass.job.owner?.caution);
+    owner.heed(this.costly.cautionAt(owner.place));
     if (isGivenUp || pass.filters.length > 1 || (passCount ?? 1) > 1) return;
-    if (passCount === undefined) leader.filter.hasFailed = true;
-    else this.losses.note(leader, problem, this.options.clock.nowMs());
-    leader.fail(problem);
+    if (passCount === undefined) owner.filter.hasFailed = true;
+    else this.losses.note(owner, problem, this.options.clock.nowMs());
+    owner.fail(problem);
   }
 
   private problemOf(thrown: unknown): Problem {

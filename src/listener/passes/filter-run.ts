@@ -14,7 +14,7 @@
  */
 import { FetchedBatches, type Marker, PROGRESS_BATCH_BYTES } from '../../kafka/client/fetched-batches.js';
 import type { Problem } from '../../core/error-codes.js';
-import type { Caution, FetchPassEnd, LeaderTerms } from '../../scan/fetch/fetch-task.js';
+import type { Caution, FetchPassEnd, OwnerTerms } from '../../scan/fetch/fetch-task.js';
 import type { MetSchemas } from '../../run/fetched-schemas.js';
 import { sharedCopyOf } from '../../run/slice-driver.js';
 import type { FilterPlace } from './costly-records.js';
@@ -116,7 +116,7 @@ export class FilterRun {
   }
 
   /** For its next pass. */
-  terms(lastOffset: number): LeaderTerms {
+  terms(lastOffset: number): OwnerTerms {
     const { batches } = this.unjudged;
     const skips = this.request.skips?.filter((offset) => offset >= this.next && offset <= batches.lastOffset) ?? [];
     return { lastOffset, skips, room: this.#room, isFirst: this.#parts.length === 0, caution: this.#caution };

@@ -5,7 +5,7 @@ import type { PlannedFilter } from './planned-filters.js';
 import type { KeptResult } from './result-memory.js';
 
 /** One reader of one partition. */
-export class Follower {
+export class Sharer {
   readonly filter: PlannedFilter;
   /** The passes that run or ran its filter, and that it hasn't got past. Each has the filter's place in the job. */
   readonly passes = new Map<Pass, number>();
@@ -54,12 +54,12 @@ export class Follower {
 
   join(pass: Pass, index: number): void {
     this.passes.set(pass, index);
-    pass.followers.add(this);
+    pass.sharers.add(this);
   }
 
   leave(pass: Pass): void {
     this.passes.delete(pass);
-    pass.followers.delete(this);
+    pass.sharers.delete(this);
   }
 
   #isIn(pass: Pass, offset: number): boolean {
@@ -71,20 +71,20 @@ export class Follower {
 export type Reader = number | PlannedFilter;
 
 /** The readers of one partition that can take each other's results. */
-export type Followers = Map<Reader, Follower>;
+export type Sharers = Map<Reader, Sharer>;
 
 export interface Pass extends KeptResult {
   /** The offsets that it is to judge, or has judged. */
   readonly from: number;
   lastOffset: number;
-  readonly followers: Set<Follower>;
+  readonly sharers: Set<Sharer>;
   /** Resolves when a worker no longer runs it. */
   readonly ended: Promise<void>;
   /** Undefined while it runs. */
   results: PassResults | undefined;
   /** A copy of the batches that it read. */
   batches: FetchedBatches | undefined;
-  /** The memory that it keeps, and how many followers it had when that was last cut to what they need. */
+  /** The memory that it keeps, and how many sharers it had when that was last cut to what they need. */
   bytes: number;
   keptFor: number;
   keptAtMs: number;

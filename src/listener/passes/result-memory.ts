@@ -3,7 +3,7 @@
  * readers with their own connections. It is half of `kafka.cache_max`.
  *
  * A stretch (../view-logs/view-log.ts) is held by the view logs that have it, and counts once until the last lets go. A
- * kept pass (shared-passes.ts) is held for its followers. No reader can pin either: `shrink` drops them all the same.
+ * kept pass (shared-passes.ts) is held for its sharers. No reader can pin either: `shrink` drops them all the same.
  *
  * Invariants:
  * - The results never take more than that. The oldest go first, and their readers have them made again.

@@ -2,8 +2,8 @@
  * Lets readers that have fetched the same batches over their own connections share one pass
  * (docs/contract/kafka-fetches.md).
  *
- * No pass waits for readers to arrive. It runs the filters of those that are expected at its offsets, as followers, and
- * their results wait here. A pass begins because a reader needs it, who is then its leader.
+ * No pass waits for readers to arrive. It runs the filters of those that are expected at its offsets, as sharers, and
+ * their results wait here. A pass begins because a reader needs it, who is then its owner.
  *
  * Invariants:
  * - A result belongs to a filter's definition. A reader whose filter has changed leaves all its passes.
@@ -13,7 +13,7 @@
 import type { Clock } from '../../core/clock.js';
 import { RecentlyUsed } from '../../core/recently-used.js';
 import {
-  SHARED_FOLLOWER_BYTES,
+  SHARED_SHARER_BYTES,
   SHARED_LAG_BYTES_MAX,
   SHARED_LAG_MS_MAX,
   SHARED_PARTITIONS_MAX,
@@ -27,7 +27,7 @@ import type { FilterRun } from './filter-run.js';
 import { PassResults } from './pass-results.js';
 import type { PlannedFilter } from './planned-filters.js';
 import type { Unjudged } from './unjudged.js';
-import { Follower, type Followers, type Pass, type Reader } from './pass.js';
+import { Sharer, type Sharers, type Pass, type Reader } from './pass.js';
 import type { ResultMemory } from './result-memory.js';
 import type { ProgramPass, ProgramsByTopic, TopicPrograms } from './topic-programs.js';
 
@@ -37,7 +37,7 @@ export interface PlannedPass extends ProgramPass {
   readonly job: FetchJob;
   readonly compileMs: number;
   readonly programs: TopicPrograms;
-  /** Followers must compare their batches with these. */
+  /** Sharers must compare their batches with these. */
   readonly unjudged: Unjudged;
 }
 
@@ -45,9 +45,9 @@ export class SharedPasses {
   private readonly programs: ProgramsByTopic;
   private readonly memory: ResultMemory;
   private readonly clock: Clock;
-  /** A pass ends once its followers' results have this many bytes. */
+  /** A pass ends once its sharers' results have this many bytes. */
   private readonly room: number;
-  private readonly partitions = new RecentlyUsed<Followers>(SHARED_PARTITIONS_MAX, Infinity);
+  private readonly partitions = new RecentlyUsed<Sharers>(SHARED_PARTITIONS_MAX, Infinity);
   /** Oldest first. */
   private readonly kept = new Set<Pass>();
 
@@ -59,31 +59,31 @@ export class SharedPasses {
   }
 
   /** Gives the run what is kept for it, and notes where it is. Returns a running pass that will bring more. */
-  follow(run: FilterRun): Pass | undefined {
+  share(run: FilterRun): Pass | undefined {
     if (run.request.acquired !== undefined) return undefined;
-    const followers = this.followersOf(run.request);
-    const follower = this.followerOf(run, followers);
-    let pass = follower.passAt(run.next);
+    const sharers = this.sharersOf(run.request);
+    const sharer = this.sharerOf(run, sharers);
+    let pass = sharer.passAt(run.next);
     while (run.isRunning && pass?.results !== undefined) {
-      if (!run.takeShared(pass.results, follower.passes.get(pass)!, pass.batches!)) break;
-      pass = follower.passAt(run.next);
+      if (!run.takeShared(pass.results, sharer.passes.get(pass)!, pass.batches!)) break;
+      pass = sharer.passAt(run.next);
     }
-    for (const one of follower.passes.keys()) if (follower.lastOffsetIn(one) < run.next) this.leave(follower, one);
-    follower.noteAt(run.next, this.clock.nowMs());
-    if (run.state.is === 'stopped') this.forget(followers, readerOf(run));
+    for (const one of sharer.passes.keys()) if (sharer.lastOffsetIn(one) < run.next) this.leave(sharer, one);
+    sharer.noteAt(run.next, this.clock.nowMs());
+    if (run.state.is === 'stopped') this.forget(sharers, readerOf(run));
     return run.isRunning && !run.isAlone && pass?.results === undefined ? pass : undefined;
   }
 
   /** Plans the next pass of a run that hasn't ended. The caller must call `release` before `ended` resolves. */
-  lead(run: FilterRun, ended: Promise<void>): PlannedPass {
+  own(run: FilterRun, ended: Promise<void>): PlannedPass {
     const { request, unjudged, filter } = run;
-    const followers = this.followersOf(request);
-    const leader = run.terms(followers.get(readerOf(run))?.aloneUntil(run.next) ?? Infinity);
+    const sharers = this.sharersOf(request);
+    const owner = run.terms(sharers.get(readerOf(run))?.aloneUntil(run.next) ?? Infinity);
     // With skips or acquired ranges, even the same filter would keep other records.
-    const isSpecial = run.isAlone || run.hasDenials || request.acquired !== undefined || leader.skips.length > 0;
+    const isSpecial = run.isAlone || run.hasDenials || request.acquired !== undefined || owner.skips.length > 0;
     // Every turn would copy a huge batch again.
     const isHuge = unjudged.batches.endOf(unjudged.at) - unjudged.at > SHARED_LAG_BYTES_MAX;
-    const expected = isSpecial || isHuge ? [] : this.expected(followers, unjudged, readerOf(run));
+    const expected = isSpecial || isHuge ? [] : this.expected(sharers, unjudged, readerOf(run));
     const { stream, topic, partition, compression, acquired } = request;
     const { batches, at, next: from } = unjudged;
     const programs = this.programs.of(stream, topic);
@@ -94,8 +94,8 @@ export class SharedPasses {
       scanKey: program.scanKey,
       spec: program.spec,
       filters: numbers,
-      leader,
-      followersRoom: this.room,
+      owner,
+      sharersRoom: this.room,
       answers: run.met?.answers,
       topic,
       partition,
@@ -109,13 +109,13 @@ export class SharedPasses {
     return { pass, job, compileMs, filters, program: shared, programs, unjudged };
   }
 
-  /** Takes a worker's answer to a pass, before its leader takes it. Release the results when that is done. */
+  /** Takes a worker's answer to a pass, before its owner takes it. Release the results when that is done. */
   finish({ pass, filters, program, programs, unjudged }: PlannedPass, reply: FetchPassReply): PassResults {
     const results = new PassResults(reply, pass.from);
     const { end } = results;
     results.hold();
     programs.notePass({ program, filters }, reply.slow, this.clock.nowMs());
-    if (pass.followers.size === 0 || end === undefined) return results;
+    if (pass.sharers.size === 0 || end === undefined) return results;
     pass.lastOffset = end.lastOffset;
     pass.batches = unjudged.batches.copy(unjudged.at, unjudged.batches.endOf(unjudged.at + end.fetchedAt));
     pass.keptAtMs = this.clock.nowMs();
@@ -137,19 +137,19 @@ export class SharedPasses {
   }
 
   /** Frees what is kept for a reader. */
-  private forget(followers: Followers, reader: Reader): void {
-    const follower = followers.get(reader);
-    followers.delete(reader);
-    for (const pass of follower?.passes.keys() ?? []) this.leave(follower!, pass);
+  private forget(sharers: Sharers, reader: Reader): void {
+    const sharer = sharers.get(reader);
+    sharers.delete(reader);
+    for (const pass of sharer?.passes.keys() ?? []) this.leave(sharer!, pass);
   }
 
   private keep(pass: Pass, results: PassResults): void {
-    const { batches, followers } = pass;
+    const { batches, sharers } = pass;
     results.hold();
     pass.results?.release();
     pass.results = results;
-    pass.keptFor = followers.size;
-    const bytes = results.bytes + batches!.bytes.length + SHARED_PASS_BYTES + SHARED_FOLLOWER_BYTES * followers.size;
+    pass.keptFor = sharers.size;
+    const bytes = results.bytes + batches!.bytes.length + SHARED_PASS_BYTES + SHARED_SHARER_BYTES * sharers.size;
     this.memory.resize(bytes - pass.bytes);
     pass.bytes = bytes;
   }
@@ -158,8 +158,8 @@ export class SharedPasses {
   private compact(): void {
     for (const pass of this.kept) {
       if (this.memory.bytes <= this.memory.bytesMax) return;
-      if (pass.followers.size > pass.keptFor / 2) continue;
-      this.keep(pass, pass.results!.only(new Set([...pass.followers].map(({ passes }) => passes.get(pass)!))));
+      if (pass.sharers.size > pass.keptFor / 2) continue;
+      this.keep(pass, pass.results!.only(new Set([...pass.sharers].map(({ passes }) => passes.get(pass)!))));
     }
   }
 
@@ -167,7 +167,7 @@ export class SharedPasses {
     const pass: Pass = {
       from,
       lastOffset,
-      followers: new Set(),
+      sharers: new Set(),
       ended,
       results: undefined,
       batches: undefined,
@@ -179,61 +179,61 @@ export class SharedPasses {
     return pass;
   }
 
-  /** Lets those readers follow whose filters may run with the leader's. */
-  private join(pass: Pass, leader: PlannedFilter, expected: readonly Follower[], programs: TopicPrograms): ProgramPass {
+  /** Lets those readers share it whose filters may run with the owner's. */
+  private join(pass: Pass, owner: PlannedFilter, expected: readonly Sharer[], programs: TopicPrograms): ProgramPass {
     const nowMs = this.clock.nowMs();
-    const program = programs.programOf(leader, nowMs);
-    const places = new Map([[leader, 0]]);
-    for (const follower of expected) {
-      const { filter } = follower;
+    const program = programs.programOf(owner, nowMs);
+    const places = new Map([[owner, 0]]);
+    for (const sharer of expected) {
+      const { filter } = sharer;
       if (!places.has(filter)) {
         if (programs.programOf(filter, nowMs) !== program) continue;
         places.set(filter, places.size);
       }
-      follower.join(pass, places.get(filter)!);
+      sharer.join(pass, places.get(filter)!);
     }
     return { program, filters: [...places.keys()] };
   }
 
   /** Returns the readers that will probably ask for these batches, and that no other pass serves. */
-  private expected(followers: Followers, { batches, bytesLeft, next: from }: Unjudged, leader: Reader): Follower[] {
+  private expected(sharers: Sharers, { batches, bytesLeft, next: from }: Unjudged, owner: Reader): Sharer[] {
     const nowMs = this.clock.nowMs();
     const lagBytes = Math.min(Math.max(2 * batches.bytes.length, SHARED_LAG_BYTES_MAX), this.memory.bytesMax / 2);
     const bytesPerOffset = bytesLeft / (batches.lastOffset + 1 - from);
-    const expected: Follower[] = [];
-    for (const [reader, follower] of followers) {
-      const { next, seenAtMs } = follower;
-      if (reader === leader || next > from || (next < from && nowMs - seenAtMs > SHARED_LAG_MS_MAX)) continue;
+    const expected: Sharer[] = [];
+    for (const [reader, sharer] of sharers) {
+      const { next, seenAtMs } = sharer;
+      if (reader === owner || next > from || (next < from && nowMs - seenAtMs > SHARED_LAG_MS_MAX)) continue;
       const isNear = (from - next) * bytesPerOffset <= lagBytes;
-      if (isNear && follower.passAt(from) === undefined) expected.push(follower);
+      if (isNear && sharer.passAt(from) === undefined) expected.push(sharer);
     }
     return expected;
   }
 
-  private followerOf(run: FilterRun, followers: Followers): Follower {
+  private sharerOf(run: FilterRun, sharers: Sharers): Sharer {
     const reader = readerOf(run);
-    let follower = followers.get(reader);
-    if (follower?.filter === run.filter) return follower;
-    this.forget(followers, reader);
-    if (followers.size === SHARED_READERS_MAX) this.forget(followers, followers.keys().next().value!);
-    followers.set(reader, (follower = new Follower(run.filter)));
-    return follower;
+    let sharer = sharers.get(reader);
+    if (sharer?.filter === run.filter) return sharer;
+    this.forget(sharers, reader);
+    if (sharers.size === SHARED_READERS_MAX) this.forget(sharers, sharers.keys().next().value!);
+    sharers.set(reader, (sharer = new Sharer(run.filter)));
+    return sharer;
   }
 
-  private followersOf({ compression, partition, stream, topic }: FetchFilterRequest): Followers {
+  private sharersOf({ compression, partition, stream, topic }: FetchFilterRequest): Sharers {
     const key = `${compression} ${partition} ${stream} ${topic}`;
-    let followers = this.partitions.get(key);
-    if (followers === undefined) this.partitions.set(key, (followers = new Map()), 0);
-    return followers;
+    let sharers = this.partitions.get(key);
+    if (sharers === undefined) this.partitions.set(key, (sharers = new Map()), 0);
+    return sharers;
   }
 
-  private leave(follower: Follower, pass: Pass): void {
-    follower.leave(pass);
-    if (pass.followers.size === 0) this.drop(pass);
+  private leave(sharer: Sharer, pass: Pass): void {
+    sharer.leave(pass);
+    if (pass.sharers.size === 0) this.drop(pass);
   }
 
   private drop(pass: Pass): void {
-    for (const follower of pass.followers) follower.leave(pass);
+    for (const sharer of pass.sharers) sharer.leave(pass);
     if (!this.kept.delete(pass)) return;
     this.memory.remove(pass);
     pass.results!.release();

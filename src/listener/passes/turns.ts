@@ -58,7 +58,7 @@ export class Turns {
     }
   }
 
-  /** Runs the passes that readers lead. */
+  /** Runs the passes that readers own. */
   run(passes: readonly { job: FetchJob; compileMs: number }[]): Promise<WorkerReply<FetchTaskReply>> {
     const jobs = passes.map(({ job }) => job);
     return this.#run(passes, (control, bounds) => ({ kind: 'fetch', jobs, control, bounds }));

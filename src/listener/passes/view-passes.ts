@@ -1,5 +1,5 @@
 /**
- * Runs the passes that fill view logs. No reader leads such a pass, so it knows nothing of skips, limits or the schema
+ * Runs the passes that fill view logs. No reader owns such a pass, so it knows nothing of skips, limits or the schema
  * registry. A filter that meets anything unusual just ends there.
  */
 import { setMaxListeners } from 'node:events';

@@ -1,10 +1,10 @@
 /**
- * One base at one broker: its kept logs, and whether the login may be used for it.
+ * One base at one broker: its kept logs, and whether Winnow's client may be used for it.
  *
  * Invariants:
  * - A log begins with an answer of the broker for its epoch, and ends with any error or a newer epoch.
- * - A failure of the login ends all logs. Ordinary views then fall back to their clients' connections. Private ones have
- *   no other way, so they try the login again sooner.
+ * - A failure of Winnow's client ends all logs. Ordinary views then fall back to their clients' connections. Private
+ *   ones have no other way, so they try Winnow's client again sooner.
  */
 import type { Clock } from '../../core/clock.js';
 import { FetchedBatches } from '../../kafka/client/fetched-batches.js';
@@ -56,13 +56,16 @@ export class Base {
     this.#usedAtMs = options.clock.nowMs();
   }
 
-  /** Returns false while such a view must do without the login. */
+  /** Returns false while such a view must do without Winnow's client. */
   use(nowMs: number, isPrivate = false): boolean {
     this.#usedAtMs = nowMs;
     return nowMs >= (isPrivate ? this.#retryAtMs : this.#fallbackUntilMs);
   }
 
-  /** Asks whether the base's name still has its id. If not, or if the login fails, it falls back and returns undefined. */
+  /**
+   * Asks whether the base's name still has its id. If not, or if Winnow's client fails, it falls back and returns
+   * undefined.
+   */
   async confirm(): Promise<TopicOutline | undefined> {
     try {
       const outline = await this.brokerClient.topic(this.topic);
@@ -106,7 +109,7 @@ export class Base {
     if (bytes > 0) this.#options.onFetched(this.topic, bytes);
   }
 
-  /** The login has read the base. */
+  /** Winnow's client has read the base. */
   noteSuccess(): void {
     if (this.#fallbackMs === 0 || this.#options.clock.nowMs() < this.#retryAtMs) return;
     this.#fallbackMs = 0;
@@ -120,7 +123,10 @@ export class Base {
     log.close();
   }
 
-  /** For an error that the login got, and that the readers might not. Without an error, the base's name has another id. */
+  /**
+   * For an error that Winnow's client got, and that the readers might not. Without an error, the base's name has
+   * another id.
+   */
   failWith(error: number): void {
     if (error === KAFKA_ERRORS.topicForbidden) this.fallBack(FORBIDDEN, true);
     else this.fallBack(undefined, false);

@@ -1,8 +1,8 @@
 /**
- * The memory for the batches that the login fetches: one ring of shared memory, which sockets write to and workers read
- * from. A new reply takes the place of the oldest ones, so nothing is left to the garbage collector. It is half of
- * `kafka.cache_max`. The other half is for results (../passes/result-memory.ts), and the messages of clients' connections
- * have a bound of their own (../message-memory.ts).
+ * The memory for the batches that Winnow's client fetches: one ring of shared memory, which sockets write to and
+ * workers read from. A new reply takes the place of the oldest ones, so nothing is left to the garbage collector. It is
+ * half of `kafka.cache_max`. The other half is for results (../passes/result-memory.ts), and the messages of clients'
+ * connections have a bound of their own (../message-memory.ts).
  *
  * | A block is held by                                    | until                                 |
  * |-------------------------------------------------------|---------------------------------------|

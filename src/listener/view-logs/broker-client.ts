@@ -1,4 +1,4 @@
-/** Asks one broker with the login in `kafka.broker`, and obeys its throttle time on all connections. */
+/** Asks one broker with the principal in `kafka.broker`, and obeys its throttle time on all connections. */
 import { setTimeout as pause } from 'node:timers/promises';
 import type { BrokerAddress } from '../../config/broker-url.js';
 import type { Clock } from '../../core/clock.js';
@@ -12,7 +12,7 @@ import { FETCH, FETCH_TOPIC_IDS_FROM } from '../../kafka/protocol/messages.js';
 import type { ReplyMemory } from '../../source/remote/reply-socket.js';
 import { BrokerFault } from '../../source/remote/retries.js';
 import { type OwnFetch, readFetchReply, writeFetchRequest } from '../fetch-messages.js';
-import { EMPTY_PAUSE_MS, LOGIN_FETCH_BYTES, THROTTLED_BYTES_MIN } from './limits.js';
+import { EMPTY_PAUSE_MS, OWN_FETCH_BYTES, THROTTLED_BYTES_MIN } from './limits.js';
 
 export type FetchReply = ReturnType<typeof readFetchReply>;
 
@@ -27,7 +27,7 @@ export class BrokerClient {
   readonly #topics = new JointRequests<string, TopicOutline>((names) => names.length < JOINT_TOPICS_MAX);
   #throttledUntilMs = -Infinity;
   /** The most that a Fetch asks for. */
-  #bytesMax = LOGIN_FETCH_BYTES;
+  #bytesMax = OWN_FETCH_BYTES;
   #namesReplicas = false;
 
   constructor(cluster: Cluster, broker: BrokerAddress, clock: Clock, stopped: AbortSignal) {
@@ -93,6 +93,6 @@ export class BrokerClient {
   #resize({ throttleMs, partitions }: FetchReply): void {
     if (throttleMs > 0) this.#bytesMax = Math.max(this.#bytesMax / 4, THROTTLED_BYTES_MIN);
     else if (2 * partitions.reduce((sum, { records }) => sum + records.length, 0) >= this.#bytesMax)
-      this.#bytesMax = Math.min(2 * this.#bytesMax, LOGIN_FETCH_BYTES);
+      this.#bytesMax = Math.min(2 * this.#bytesMax, OWN_FETCH_BYTES);
   }
 }

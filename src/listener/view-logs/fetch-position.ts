@@ -3,7 +3,7 @@
  *
  *   a Fetch starts, seeks back ──► checking ──► reading ───► outdated    its log has ended, or it stayed away
  *   or names another epoch            ├───────► refused ───► outdated    the reader has got the broker's error
- *                                     └───────► outdated                 the login has failed
+ *                                     └───────► outdated                 Winnow's client has failed
  *
  * The next Fetch replaces a position that is outdated. For example, one that reads at 40 while the stretches 40 to 55
  * and 55 to 70 are ready has its reach at 70.
@@ -17,7 +17,7 @@ import type { ResultMemory } from '../passes/result-memory.js';
 import type { Base } from './base.js';
 import type { BrokerLogs } from './broker-logs.js';
 import type { KeptLog, LogReader, Sleeper } from './kept-log.js';
-import { FIRST_WINDOW_BYTES, LOG_TRUSTED_MS, LOGIN_FETCH_BYTES, READER_ACTIVE_MS, WINDOW_GROWTH } from './limits.js';
+import { FIRST_WINDOW_BYTES, LOG_TRUSTED_MS, OWN_FETCH_BYTES, READER_ACTIVE_MS, WINDOW_GROWTH } from './limits.js';
 import type { FetchReply } from './broker-client.js';
 import type { ViewLog, ViewLogReader } from './view-log.js';
 
@@ -297,6 +297,6 @@ export class FetchPosition implements LogReader, ViewLogReader {
 
   #noteMove(isSeek: boolean, nowMs: number): void {
     this.#movedAtMs = isSeek ? -Infinity : nowMs;
-    this.#windowBytes = isSeek ? FIRST_WINDOW_BYTES : Math.min(this.#windowBytes * WINDOW_GROWTH, LOGIN_FETCH_BYTES);
+    this.#windowBytes = isSeek ? FIRST_WINDOW_BYTES : Math.min(this.#windowBytes * WINDOW_GROWTH, OWN_FETCH_BYTES);
   }
 }

@@ -15,7 +15,7 @@ import { Unjudged } from '../passes/unjudged.js';
 import type { PassOutcome, ViewPass } from '../passes/view-passes.js';
 import type { BatchMemory } from './batch-memory.js';
 import { type KeptLog, type Piece, wake } from './kept-log.js';
-import { LOGIN_FETCH_BYTES, PART_BYTES, TASK_BYTES_MIN, TASK_PASSES_MAX } from './limits.js';
+import { OWN_FETCH_BYTES, PART_BYTES, TASK_BYTES_MIN, TASK_PASSES_MAX } from './limits.js';
 import { Stretch, type ViewLog } from './view-log.js';
 
 /** Which passes one loop of tasks is for. */
@@ -271,7 +271,7 @@ function nextTaskBytes(before: number, passes: readonly PlannedPass[], outcomes:
     if (outcomes[index]?.is === 'undone') return Math.max(bytes, TASK_BYTES_MIN);
     bytes += batches.bytes.length - at;
   }
-  return Math.min(Math.max(before, 1.5 * bytes), LOGIN_FETCH_BYTES);
+  return Math.min(Math.max(before, 1.5 * bytes), OWN_FETCH_BYTES);
 }
 
 /** PERF: most views keep nothing of a round's few records, and those share one stretch. */

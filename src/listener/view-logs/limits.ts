@@ -4,23 +4,29 @@ const KIB = 1024;
 const MIB = 1024 * KIB;
 
 /**
- * What the login asks for at once. The fixed cost of a fetch is then a few percent of the work. It is at most the given
- * share of the memory for batches, so that four replies fit with their headers.
+ * What Winnow's client asks for at once. The fixed cost of a fetch is then a few percent of the work. It is at most the
+ * given share of the memory for batches, so that four replies fit with their headers.
  */
-export const LOGIN_FETCH_BYTES = 8 * MIB;
-export const LOGIN_FETCH_SHARE = 0.24;
+export const OWN_FETCH_BYTES = 8 * MIB;
+export const OWN_FETCH_SHARE = 0.24;
 
 /**
  * Slow filters on a backlog can hold all the memory for batches, and one more reply, for seconds. Rounds may exceed it by this
  * share, so that they don't wait for them.
  */
-export const LOOP_EXTRA_SHARE = 2 * LOGIN_FETCH_SHARE;
+export const LOOP_EXTRA_SHARE = 2 * OWN_FETCH_SHARE;
 
-/** A throttled reply lowers what the login asks for, down to this. It is a few batches of a producer's default size. */
+/**
+ * A throttled reply lowers what Winnow's client asks for, down to this. It is a few batches of a producer's default
+ * size.
+ */
 export const THROTTLED_BYTES_MIN = 64 * KIB;
 
-/** The least that the login asks for from one partition, which is the clients' default. A broker cuts the last batch, and that part is wasted. */
-export const LOGIN_PARTITION_BYTES = MIB;
+/**
+ * The least that Winnow's client asks for from one partition, which is the clients' default. A broker cuts the last
+ * batch, and that part is wasted.
+ */
+export const OWN_PARTITION_BYTES = MIB;
 
 /**
  * The position checks of one step, for each version of Fetch and isolation level. Each Fetch can bring a batch, so a
@@ -154,5 +160,5 @@ export const EMPTY_PAUSE_MS = 50;
 export const FALLBACK_MS_MIN = 1000;
 export const FALLBACK_MS_MAX = 60_000;
 
-/** The readers of a private view wait meanwhile, so the login is tried again after this at the latest. */
+/** The readers of a private view wait meanwhile, so Winnow's client is tried again after this at the latest. */
 export const RETRY_MS_MAX = 2000;

@@ -11,7 +11,7 @@ import { firstMissed } from '../missed.js';
 import type { Base } from './base.js';
 import type { BatchMemory, Block } from './batch-memory.js';
 import { type KeptLog, NONE_ABORTED, type Piece } from './kept-log.js';
-import { GAP_MARGIN, LOGIN_FETCH_BYTES, LOGIN_FETCH_SHARE, LOGIN_PARTITION_BYTES, ROUND_WAIT } from './limits.js';
+import { GAP_MARGIN, OWN_FETCH_BYTES, OWN_FETCH_SHARE, OWN_PARTITION_BYTES, ROUND_WAIT } from './limits.js';
 import type { BrokerClient } from './broker-client.js';
 
 export interface WantedLog {
@@ -48,7 +48,7 @@ export class LogFetcher {
 
   constructor(brokerClient: BrokerClient, isCommitted: boolean, memory: BatchMemory, clock: Clock) {
     this.brokerClient = brokerClient;
-    this.bytesMax = Math.floor(Math.min(LOGIN_FETCH_BYTES, memory.bytesMax * LOGIN_FETCH_SHARE));
+    this.bytesMax = Math.floor(Math.min(OWN_FETCH_BYTES, memory.bytesMax * OWN_FETCH_SHARE));
     this.#isCommitted = isCommitted;
     this.#memory = memory;
     this.#clock = clock;
@@ -60,7 +60,7 @@ export class LogFetcher {
    */
   async fetch(wanted: readonly WantedLog[], connection: string, isRound: boolean): Promise<Landed> {
     const [bytesMax, isCommitted] = [this.bytesMax, this.#isCommitted];
-    const share = Math.min(Math.max(Math.floor(bytesMax / wanted.length), LOGIN_PARTITION_BYTES), bytesMax);
+    const share = Math.min(Math.max(Math.floor(bytesMax / wanted.length), OWN_PARTITION_BYTES), bytesMax);
     // A log is its leader's. The versions in which that can't name another replica have no topic ids.
     const isByName = this.brokerClient.namesReplicas;
     const partitions = wanted.map(({ base, log, from, windowBytes = Infinity }) => {

@@ -26,7 +26,10 @@ import type { BrokerClient } from './broker-client.js';
 /** The tagged field with which a broker says that the reader has records that its log has lost. */
 const DIVERGING_EPOCH_TAG = 0;
 
-/** A broker closes a connection for a broken tagged field, and all readers share the login's. So a reader's tags stay out. */
+/**
+ * A broker closes a connection for a broken tagged field, and all readers share Winnow's client's. So a reader's tags
+ * stay out.
+ */
 const AS_CHECK = { bytesMax: 1, tags: [] };
 
 interface Check {

@@ -18,7 +18,7 @@ import {
 export interface RoundSize {
   /** The connections that got matches. */
   readonly replies: number;
-  /** Those that the login's Fetch and these replies list, together. */
+  /** Those that Winnow's client's Fetch and these replies list, together. */
   readonly partitions: number;
   /** The readers in the crowds that have news. */
   readonly crowdReaders: number;

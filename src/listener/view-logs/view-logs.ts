@@ -1,5 +1,5 @@
 /**
- * Fetches the bases of views once for all their readers, with the login in `kafka.broker`
+ * Fetches the bases of views once for all their readers, with the principal in `kafka.broker`
  * (docs/contract/kafka-fetches.md).
  *
  * Invariant: it checks no right. Only `../fetch/gate.ts` lets a partition in here.
@@ -92,8 +92,8 @@ export class ViewLogs {
   }
 
   /**
-   * Says whether the login can serve a view's base at this client's broker. After a failure it isn't tried for a while.
-   * That is short if the readers have `noOtherWay`.
+   * Says whether Winnow's client can serve a view's base at this client's broker. After a failure it isn't tried for a
+   * while. That is short if the readers have `noOtherWay`.
    */
   standingOf(call: FetchCall, view: StoredView, noOtherWay: boolean): 'usable' | 'failing' | 'gone' {
     const base = this.#knownBase(call, view);

@@ -17,7 +17,7 @@
  * Otherwise it ends with the client's wait. That wait is for new records, so it doesn't cut off an answer that the
  * broker or a worker owes, for up to `OWED_MS_MAX` more. One is owed while a position is being *checked* (the broker has
  * yet to accept its offset and epoch, and a client that seeks without pause waits for its turn), or while a log has
- * records that aren't fetched or filtered yet, no position can move, and the login isn't throttled.
+ * records that aren't fetched or filtered yet, no position can move, and Winnow's client isn't throttled.
  *
  * A Fetch also waits outside this file: for the broker's word on its rights, for partitions on the client's own connection
  * (../fetch/gather.ts), and for the catalog and its own passes once it is due. One whose topics are all closed, or whose

@@ -1,8 +1,8 @@
 /**
  * Finds out from the broker whether views still have their bases.
  *
- * Invariant: the login is asked for the base of a private view only after the broker has described that view on the
- * client's own connection. The client never gets the login's error.
+ * Invariant: Winnow's client is asked for the base of a private view only after the broker has described that view on the
+ * client's own connection. The client never gets Winnow's client's error.
  */
 import type { StoredView } from '../../catalog/views/view.js';
 import { KAFKA_ERRORS } from '../../kafka/protocol/error-codes.js';
@@ -50,19 +50,19 @@ export async function findBases(
     ofClient.set(topic.name, topic);
   const isDescribed = ({ name }: StoredView): boolean => ofClient.get(name)?.error === KAFKA_ERRORS.none;
   const allowed = views.filter((view) => view.private && isDescribed(view)).map(({ topic }) => topic);
-  const ofLogin = allowed.length > 0 ? await call.privateBases.describe(call.broker(), allowed) : undefined;
+  const ofWinnow = allowed.length > 0 ? await call.privateBases.describe(call.broker(), allowed) : undefined;
   const bases = new Map<string, FoundBase>();
   for (const view of views) {
     const own = ofClient.get(view.name);
     if (view.state === 'deleted' && isDescribed(view) && own!.id !== view.topic_id) continue;
     if (!view.private) bases.set(view.name, ordinaryBase(call, view, ofClient.get(view.topic)));
-    else if (isDescribed(view)) bases.set(view.name, privateBase(call, view, ofLogin?.get(view.topic)));
+    else if (isDescribed(view)) bases.set(view.name, privateBase(call, view, ofWinnow?.get(view.topic)));
     else bases.set(view.name, { error: own?.error === KAFKA_ERRORS.topicForbidden ? own.error : TRY_AGAIN });
   }
   return bases;
 }
 
-/** Lets the readers of a private view wait, because the login lacks a right on its base. */
+/** Lets the readers of a private view wait, because Winnow's client lacks a right on its base. */
 export function forbiddenBase(call: ViewCall, view: StoredView): FoundBase {
   return waiting(call, view, `the principal in kafka.broker may not read the base of the private view ${view.name}`);
 }
@@ -79,7 +79,7 @@ function ordinaryBase(call: ViewCall, view: StoredView, base: Described | undefi
 function privateBase(call: ViewCall, view: StoredView, base: Described | undefined): FoundBase {
   if (!call.privateBases.isListed(view.topic))
     return waiting(call, view, `kafka.private_bases lacks the base of the private view ${view.name}`);
-  // The login has reported its failure.
+  // Winnow's client has reported its failure.
   if (base === undefined) return { error: TRY_AGAIN };
   if (base.error === KAFKA_ERRORS.topicForbidden) return forbiddenBase(call, view);
   return base.error === KAFKA_ERRORS.none && base.id === view.base_id ? base : goneBase(call, view);

@@ -4,7 +4,7 @@
  *
  * Invariants:
  * - It asks with Winnow's own login, because consumers may seldom read a topic's settings.
- * - A topic that the login can't check is an ordinary one. But a failure never undoes an earlier "lost".
+ * - A topic that Winnow's client can't check is an ordinary one. But a failure never undoes an earlier "lost".
  */
 import type { Clock } from '../../core/clock.js';
 import { Refusal } from '../../core/error-codes.js';
@@ -54,7 +54,7 @@ interface Finding {
 export class LostViews {
   readonly #options: LostViewOptions;
   readonly #findings = new RecentlyUsed<Finding>(TOPIC_NAMES_MAX, TOPIC_NAME_CHARACTERS_MAX);
-  /** True since retries were in vain, as they always are if `kafka.broker` lacks the login that its broker wants. */
+  /** True since retries were in vain, as they always are if `kafka.broker` lacks the credentials that its broker wants. */
   #isFailing = false;
 
   constructor(options: LostViewOptions) {

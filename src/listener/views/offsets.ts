@@ -65,7 +65,7 @@ export async function askBases(
   const ordinary = views.filter((view) => !view.private).map((view) => ({ view, partitions: Infinity }));
   const answers = new Map([
     ...(await answersFor(ordinary, request, askClient)),
-    ...(await answersFor(await allowedPrivate(call, views), request, loginAsker(call, messages, request))),
+    ...(await answersFor(await allowedPrivate(call, views), request, ownAsker(call, messages, request))),
   ]);
   // This comes last, so that no answer can be from a topic that has replaced the base.
   const bases = await findBases(call, views);
@@ -101,7 +101,7 @@ function messagesOf({ name }: Request): typeof LIST_OFFSETS {
 }
 
 /**
- * Returns the private views that the client may describe, and whose bases the login may read. All readers share the
+ * Returns the private views that the client may describe, and whose bases Winnow's client may read. All readers share the
  * login's connection, so it isn't asked for partitions that don't exist.
  */
 async function allowedPrivate(call: ViewCall, views: readonly StoredView[]): Promise<AskedView[]> {
@@ -118,7 +118,7 @@ async function allowedPrivate(call: ViewCall, views: readonly StoredView[]): Pro
 }
 
 /** Asks as a consumer, because a replica learns of records that aren't committed. No tagged field of the client's goes along. */
-function loginAsker(call: ViewCall, messages: typeof LIST_OFFSETS, request: OffsetRequest): AskOffsets {
+function ownAsker(call: ViewCall, messages: typeof LIST_OFFSETS, request: OffsetRequest): AskOffsets {
   const { version } = call.request;
   return async (bases) => {
     const topics = bases.map((base) => ({ ...base, partitions: base.partitions.map((one) => ({ ...one, tags: [] })) }));

@@ -1,10 +1,10 @@
 /**
- * Asks about the bases of private views with the login in `kafka.broker` (docs/contract/views.md, "Private views").
+ * Asks about the bases of private views with the principal in `kafka.broker` (docs/contract/views.md, "Private views").
  * `../view-logs/` fetches their records.
  *
  * Invariants:
  * - The caller has had the reader's right confirmed first.
- * - A failure of the login is an answer of undefined, so it never ends a reader's connection.
+ * - A failure of Winnow's client is an answer of undefined, so it never ends a reader's connection.
  */
 import { addressText, type BrokerAddress } from '../../config/broker-url.js';
 import type { ListenerSettings } from '../../config/listener-settings.js';
@@ -38,7 +38,10 @@ export class PrivateBases {
     return isListed(this.#settings.private_bases, topic);
   }
 
-  /** Returns the topics by name, each with the login's operations. Those that aren't listed or answered are missing. */
+  /**
+   * Returns the topics by name, each with Winnow's client's operations. Those that aren't listed or answered are
+   * missing.
+   */
   async describe(broker: BrokerAddress, names: readonly string[]): Promise<ReadonlyMap<string | null, TopicMetadata>> {
     const topics = [...new Set(names)].filter((name) => this.isListed(name)).map((name) => ({ name }));
     const asked = { topics, createsTopics: false, wantsTopicOperations: true };

@@ -21,7 +21,7 @@ import {
   type FetchPassEnd,
   type FetchPassReply,
   type FetchJob,
-  type LeaderTerms,
+  type OwnerTerms,
   NO_RECORD,
 } from './fetch-task.js';
 import { type PassJob, PassPlace } from './pass-place.js';
@@ -32,7 +32,7 @@ import type { ViewPassResult } from './view-task.js';
 export interface PassTurn {
   readonly control: SliceControl;
   readonly clock: Clock;
-  /** True once it has worked so long that followers are left behind even in the middle of a record. */
+  /** True once it has worked so long that sharers are left behind even in the middle of a record. */
   isOverdue(nowMs: number): boolean;
   /** The time in which the turn didn't run, as under a limit on CPU time or in a frozen machine. No filter is to blame. */
   idleMs(): number;
@@ -45,8 +45,8 @@ export class FetchPass {
   private readonly place: PassPlace;
   /** By the filter's number in the program. PERF: a filter gets one only when it first is a candidate. */
   private readonly batchers: (FilterBatcher | undefined)[] = [];
-  private readonly leader: FilterBatcher | undefined;
-  /** See `LeaderTerms.lastOffset`. */
+  private readonly owner: FilterBatcher | undefined;
+  /** See `OwnerTerms.lastOffset`. */
   private readonly lastOffset: number;
   /** How many filters haven't ended. */
   private running: number;
@@ -80,8 +80,8 @@ export class FetchPass {
     this.turn = turn;
     for (let filter = 0; filter < program.count; filter += 1) program.setActive(filter, false);
     for (const filter of job.filters) program.setActive(filter, true);
-    this.leader = job.leader && this.batcherOf(job.filters[0]!, job.leader);
-    this.lastOffset = job.leader?.lastOffset ?? Infinity;
+    this.owner = job.owner && this.batcherOf(job.filters[0]!, job.owner);
+    this.lastOffset = job.owner?.lastOffset ?? Infinity;
     this.running = job.filters.length;
   }
 
@@ -107,7 +107,7 @@ export class FetchPass {
     const { end, slow, work } = this;
     const results = this.job.filters.map((filter) => this.ended(this.batcherOf(filter)));
     const { bytes, cells, leftOut, starts } = packResults(this.place.marks, results);
-    return { bytes, cells, leftOut, starts, end: end && this.explained(end), faults: this.leader?.faults, slow, work };
+    return { bytes, cells, leftOut, starts, end: end && this.explained(end), faults: this.owner?.faults, slow, work };
   }
 
   viewResult(): ViewPassResult {
@@ -122,7 +122,7 @@ export class FetchPass {
     for (const batcher of this.batchers) batcher?.batches.release();
   }
 
-  private batcherOf(filter: number, terms?: LeaderTerms): FilterBatcher {
+  private batcherOf(filter: number, terms?: OwnerTerms): FilterBatcher {
     const known = this.batchers[filter];
     if (known !== undefined) return known;
     const { schemas, filters } = this.compiled;
@@ -137,8 +137,8 @@ export class FetchPass {
 
   /** Returns null if there is more to do in another turn. It always gets past one record or batch, or ends. */
   private walk(): FetchPassEnd | null {
-    const { cursor, control, leader, place } = this;
-    const caution = this.job.leader?.caution;
+    const { cursor, control, owner, place } = this;
+    const caution = this.job.owner?.caution;
     const isPlain = this.job.acquired === undefined && caution === undefined;
     this.open();
     if (caution !== undefined) cursor.prefilter = null;
@@ -151,14 +151,14 @@ export class FetchPass {
       if (status === CURSOR_FRAME) {
         if (caution === undefined) this.examine();
         else this.examineWith(caution);
-        if (leader !== undefined) end = leader.end;
+        if (owner !== undefined) end = owner.end;
         else if (this.running === 0) end = {};
       } else if (status === CURSOR_SKIPPED) {
         place.mark();
         control.skipped();
-      } else if (status === CURSOR_DAMAGED && cursor.fault === 'unpacked_size' && leader && !this.job.acquired) {
+      } else if (status === CURSOR_DAMAGED && cursor.fault === 'unpacked_size' && owner && !this.job.acquired) {
         place.mark();
-        return leader.takeOversized();
+        return owner.takeOversized();
       } else {
         end = status === CURSOR_DAMAGED ? { damage: cursor.fault } : {};
       }
@@ -171,27 +171,27 @@ export class FetchPass {
     return this.control.check() === CHECK_GO_ON || this.finishesBatch();
   }
 
-  /** Readers can join a pass without a leader only between two batches, so it ends there unless it is overdue. */
+  /** Readers can join a pass without an owner only between two batches, so it ends there unless it is overdue. */
   private finishesBatch(): boolean {
     const { turn, cursor } = this;
     // Outside a run of batches, `leftInBatch` is infinite, and only the mark shows that a batch has ended.
     const isInBatch = cursor.leftInBatch > 0 && cursor.reachedOffset > this.place.lastOffset;
-    return this.leader === undefined && isInBatch && !turn.isOverdue(turn.clock.nowMs());
+    return this.owner === undefined && isInBatch && !turn.isOverdue(turn.clock.nowMs());
   }
 
-  /** Adds what only the leader's end needs. The cursor is still at the record that ended it. */
+  /** Adds what only the owner's end needs. The cursor is still at the record that ended it. */
   private explained(end: FetchPassEnd): FetchPassEnd {
-    if (end.wanted !== undefined) return { wanted: this.wantedByLeader() };
+    if (end.wanted !== undefined) return { wanted: this.wantedByOwner() };
     if (end.fault === undefined || end.fault.detail !== undefined) return end;
-    return { fault: { ...end.fault, ...faultMembers(this.leader!.output.facts()) } };
+    return { fault: { ...end.fault, ...faultMembers(this.owner!.output.facts()) } };
   }
 
-  /** Judges the record again, because followers and shortcuts note names too, and the leader must not wait for those. */
-  private wantedByLeader(): SchemaName[] {
+  /** Judges the record again, because sharers and shortcuts note names too, and the owner must not wait for those. */
+  private wantedByOwner(): SchemaName[] {
     const { schemaCache } = this.compiler;
     schemaCache.takeWanted();
     this.begin();
-    this.leader!.output.take(this.program.evaluate(this.job.filters[0]!), this.cursor.bytes, this.cursor.frame);
+    this.owner!.output.take(this.program.evaluate(this.job.filters[0]!), this.cursor.bytes, this.cursor.frame);
     return schemaCache.takeWanted();
   }
 
@@ -236,7 +236,7 @@ export class FetchPass {
     const { offset } = this.cursor.frame;
     this.control.skipped();
     if (givenUp.includes(offset) && this.isWanted(offset)) {
-      this.leader!.giveUp();
+      this.owner!.giveUp();
       this.place.examined += 1;
       // The next record may cost the worker too, and this progress with it.
       return this.control.endSlice();
@@ -255,7 +255,7 @@ export class FetchPass {
     for (let at = 0; at < count; at += 1) {
       const filter = program.candidates[at]!;
       const batcher = this.batcherOf(filter);
-      if (control.isEnded && batcher !== this.leader && turn.isOverdue(beforeMs)) batcher.stop({});
+      if (control.isEnded && batcher !== this.owner && turn.isOverdue(beforeMs)) batcher.stop({});
       else batcher.take(program.evaluate(filter));
       if (batcher.end !== null) {
         program.setActive(filter, false);

@@ -21,12 +21,12 @@ export interface FetchJob {
   /** The filters to compile, and the key under which workers keep them. `spec` is a `FilterSetSpec` in MessagePack. */
   readonly scanKey: string;
   readonly spec: SharedArrayBuffer;
-  /** The filters to run. All but the leader's are followers, whose results are kept until their readers ask. */
+  /** The filters to run. All but the owner's are sharers, whose results are kept until their readers ask. */
   readonly filters: readonly number[];
   /** Present if the first filter's reader waits for this pass. The pass then ends where that filter stops. */
-  readonly leader: LeaderTerms | undefined;
-  /** The pass ends once the followers' batches have this many bytes. */
-  readonly followersRoom: number;
+  readonly owner: OwnerTerms | undefined;
+  /** The pass ends once the sharers' batches have this many bytes. */
+  readonly sharersRoom: number;
   /** The job's own, because the jobs of a task can be of several topics, and a flood concerns only one. */
   readonly answers: SchemaAnswers | undefined;
   /** The topic that has the records. For a view, that is its base. */
@@ -40,17 +40,17 @@ export interface FetchJob {
   readonly compression: Compression;
 }
 
-export interface LeaderTerms {
+export interface OwnerTerms {
   readonly skips: readonly number[];
-  /** The most bytes of the leader's batches. */
+  /** The most bytes of the owner's batches. */
   readonly room: number;
-  /** True if the leader's first record is kept even if it doesn't fit. */
+  /** True if the owner's first record is kept even if it doesn't fit. */
   readonly isFirst: boolean;
-  /** The pass ends once it has reached this offset, because another has the leader's results from there on. */
+  /** The pass ends once it has reached this offset, because another has the owner's results from there on. */
   readonly lastOffset?: number;
-  /** True if the leader goes on after any fault, whatever its policy. The reply then has each in `faults`. */
+  /** True if the owner goes on after any fault, whatever its policy. The reply then has each in `faults`. */
   readonly listsFaults?: true;
-  /** Set if the leader's filter has failed in these batches. The pass then has no followers. */
+  /** Set if the owner's filter has failed in these batches. The pass then has no sharers. */
   readonly caution?: Caution | undefined;
 }
 
@@ -116,11 +116,11 @@ export interface FetchPassReply {
   readonly leftOut: readonly number[];
   /** Where each filter's steps begin in `cells`, and where the last ones end. */
   readonly starts: readonly number[];
-  /** Why the pass goes no further, or null if only its turn or the followers' room was used up. */
+  /** Why the pass goes no further, or null if only its turn or the sharers' room was used up. */
   readonly end: FetchPassEnd | null;
   /** See `SliceControl.work`. Absent in results that were made on the main thread. */
   readonly work?: number;
-  /** See `LeaderTerms.listsFaults`. */
+  /** See `OwnerTerms.listsFaults`. */
   readonly faults?: readonly RecordFault[] | undefined;
   /** The filters that were slow (see SLOW_PASS_MS), by their places in the job. */
   readonly slow: readonly { readonly index: number; readonly tookMs: number }[];

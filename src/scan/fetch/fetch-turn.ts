@@ -42,8 +42,8 @@ export function runViewTask(runner: SliceRunner, task: ViewTask): ViewTaskReply 
         scanKey,
         spec,
         filters,
-        leader: undefined,
-        followersRoom: task.room - writer.bytes,
+        owner: undefined,
+        sharersRoom: task.room - writer.bytes,
         answers: undefined,
         topic,
         partition,
@@ -115,7 +115,7 @@ class Turn implements PassTurn {
 
   isOverdue(nowMs: number): boolean {
     if (nowMs <= this.#overdueAtMs) return false;
-    // Each follower that is left behind at a large record would decode it again.
+    // Each sharer that is left behind at a large record would decode it again.
     const decodingMs = this.control.largeRecordBytes / SLOW_PASS_BYTES_PER_MS;
     this.#overdueAtMs = this.#startedAtMs + this.#workMsMax + decodingMs + this.idleMs();
     return nowMs > this.#overdueAtMs;

@@ -27,7 +27,7 @@ import {
 import { FilteredBatches, recordsFrom } from '../../segment/kafka/filtered-batches.js';
 import type { RecordFault } from '../../source/remote/log-chunk.js';
 import type { Output } from '../output.js';
-import { type FetchPassEnd, type LeaderTerms, MARK_CELLS, MARK_LAST_OFFSET, MARK_STORED_BYTES } from './fetch-task.js';
+import { type FetchPassEnd, type OwnerTerms, MARK_CELLS, MARK_LAST_OFFSET, MARK_STORED_BYTES } from './fetch-task.js';
 import type { PassPlace } from './pass-place.js';
 import type { FilterResults } from './pass-reply.js';
 
@@ -38,15 +38,15 @@ export class FilterBatcher implements FilterResults {
   end: FetchPassEnd | null = null;
   /** The time that its evaluations took. Only a shared pass measures it. */
   tookMs = 0;
-  /** See `LeaderTerms.listsFaults`. */
+  /** See `OwnerTerms.listsFaults`. */
   faults: RecordFault[] | undefined;
   readonly output: Output;
   readonly batches: FilteredBatches;
   readonly steps: number[] = [];
   readonly leftOut: number[] = [];
   private readonly place: PassPlace;
-  /** Undefined for a follower. */
-  private readonly terms: LeaderTerms | undefined;
+  /** Undefined for a sharer. */
+  private readonly terms: OwnerTerms | undefined;
   /** Where the last step ended. */
   private lastOffset: number;
   private leftOutBefore = 0;
@@ -58,7 +58,7 @@ export class FilterBatcher implements FilterResults {
   private unevaluated = 0;
   private dropped = 0;
 
-  constructor(output: Output, place: PassPlace, terms: LeaderTerms | undefined) {
+  constructor(output: Output, place: PassPlace, terms: OwnerTerms | undefined) {
     this.output = output;
     this.place = place;
     this.terms = terms;
@@ -180,7 +180,7 @@ export class FilterBatcher implements FilterResults {
 
   private canJoin(): boolean {
     const { job, cursor, lastCut } = this.place;
-    const spanMax = job.leader === undefined ? Infinity : JOINED_SPAN_BYTES_MAX;
+    const spanMax = job.owner === undefined ? Infinity : JOINED_SPAN_BYTES_MAX;
     return lastCut <= this.from && this.batches.canJoin(cursor.framePosition, spanMax);
   }
 

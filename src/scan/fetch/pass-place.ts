@@ -25,7 +25,7 @@ export class PassPlace {
   lastOffset: number;
   lastCut = -1;
   private storedBytes = 0;
-  private followersBytes = 0;
+  private sharersBytes = 0;
   private cutsMarked = 0;
 
   constructor(job: PassJob, cursor: FrameCursor) {
@@ -37,13 +37,13 @@ export class PassPlace {
   }
 
   get isFull(): boolean {
-    return this.followersBytes >= this.job.followersRoom;
+    return this.sharersBytes >= this.job.sharersRoom;
   }
 
-  /** The record that fills the followers' room may match for many, so they may take as much again before they stop. */
+  /** The record that fills the sharers' room may match for many, so they may take as much again before they stop. */
   takeRoom(bytes: number): boolean {
-    this.followersBytes += bytes;
-    return this.followersBytes <= 2 * this.job.followersRoom;
+    this.sharersBytes += bytes;
+    return this.sharersBytes <= 2 * this.job.sharersRoom;
   }
 
   /** Sets a mark where the cursor is. */

@@ -14,7 +14,7 @@ import type { FetchJob, FetchPassReply } from './fetch-task.js';
 import type { PassJob } from './pass-place.js';
 import type { FilterResults } from './pass-reply.js';
 
-/** Passes without a leader, which run the same filters over several partitions of a topic. */
+/** Passes without an owner, which run the same filters over several partitions of a topic. */
 export interface ViewJob extends Pick<FetchJob, 'scanKey' | 'spec' | 'filters' | 'topic' | 'compression'> {
   /** `aborted` and `cuts` are left out if they are empty. */
   readonly parts: (Pick<FetchJob, 'partition' | 'records' | 'from'> & Partial<Pick<PassJob, 'aborted' | 'cuts'>>)[];

@@ -116,7 +116,7 @@ describe('a shared pass', () => {
     return { registry, filtering, read };
   }
 
-  it("doesn't make its leader wait for a follower's schema", async () => {
+  it("doesn't make its owner wait for a sharer's schema", async () => {
     const { registry, filtering, read } = await twoGroups('record.offset > 0', 'n == 1');
     expect(await offsetsIn(await read(0, 'x7x'))).toEqual([1, 2, 3]);
     expect([filtering.tasks.at(-1)!.jobs[0]!.filters.length, registry.asked]).toEqual([2, []]);

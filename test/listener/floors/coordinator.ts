@@ -1,7 +1,7 @@
 /** Gives a mock broker a group coordinator, which assigns each member what the test says. */
 import { OFFSET_COMMIT } from '../../../src/kafka/protocol/commit-messages.js';
 import { KAFKA_ERRORS } from '../../../src/kafka/protocol/error-codes.js';
-import { CLASSIC_ASSIGNMENT, COMMITS } from '../../../src/kafka/protocol/group-messages.js';
+import { CLASSIC_ASSIGNMENT, OFFSET_FETCH_FULL } from '../../../src/kafka/protocol/group-messages.js';
 import * as members from '../../../src/kafka/protocol/member-messages.js';
 import { SASL_AUTHENTICATE } from '../../../src/kafka/protocol/messages.js';
 
@@ -31,7 +31,7 @@ export class Coordinator {
       const rest = Buffer.concat([members.HEARTBEAT_ASSIGNMENT.write({ topics }, 0), Buffer.of(0)]);
       return { member: MEMBER, epoch: GENERATION, hasAssignment: 1, rest };
     });
-    broker.on(COMMITS, ({ group, topics, isStable }) => ({
+    broker.on(OFFSET_FETCH_FULL, ({ group, topics, isStable }) => ({
       topics: (topics ?? []).map(({ name, partitions }) => {
         const found = partitions.map((index) => {
           const key = `${group} ${name} ${index}`;

@@ -3,7 +3,7 @@ import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { EpochGuard } from '../../../src/catalog/epochs.js';
 import { WALL_CLOCK } from '../../../src/core/clock.js';
 import { Refusal } from '../../../src/core/error-codes.js';
-import { HINT_AFTER_START_MS, HINT_MS_MAX, HINT_REPEATED_MS } from '../../../src/core/limits/start-limits.js';
+import { RESUME_AFTER_START_MS, RESUME_MS_MAX, RESUME_REPEATED_MS } from '../../../src/core/limits/start-limits.js';
 import { KAFKA_ERRORS } from '../../../src/kafka/protocol/error-codes.js';
 import { serviceWith, stat } from '../../support/http-service.js';
 import { until } from '../relay/stage.js';
@@ -186,7 +186,7 @@ describe('at default settings', () => {
       }
     });
 
-    it('gets hints though it was reading before it had a floor', async () => {
+    it('gets resume offsets though it was reading before it had a floor', async () => {
       const member = await run().join([1]);
       await member.fetch(10);
       await member.join();
@@ -201,7 +201,7 @@ describe('at default settings', () => {
       await member.join();
       await run().fetch(0);
       await run().join();
-      skipTime(HINT_MS_MAX);
+      skipTime(RESUME_MS_MAX);
       await run().fetch(0);
       base.write('a');
       expect(await (await run().join()).resetToLatest()).toBe(10);
@@ -218,7 +218,7 @@ describe('at default settings', () => {
       const slow = await run().getAssigned();
       expect(await slow.end()).toBe(15);
       await run().resetToLatest();
-      skipTime(2 * HINT_MS_MAX);
+      skipTime(2 * RESUME_MS_MAX);
       await slow.committed();
       expect(await slow.resetToLatest()).toBe(10);
     });
@@ -249,21 +249,21 @@ describe('at default settings', () => {
       expect([await (await run().join()).resetToLatest(), commitOf()]).toEqual([15, floor(15)]);
     });
 
-    it('is reported if it asks after its hint has ended', async () => {
+    it('is reported if it asks after its resume offset has ended', async () => {
       await startAndStop();
       const [before, slow] = [await lost('started_at_end'), await run().join()];
-      skipTime(HINT_MS_MAX);
+      skipTime(RESUME_MS_MAX);
       expect([await slow.resetToLatest(), await lost('started_at_end')]).toEqual([15, before + 1]);
     });
 
-    it('gets the same answer twice, though its hint ends in between', async () => {
+    it('gets the same answer twice, though its resume offset ends in between', async () => {
       await startAndStop();
       const again = await run().join();
-      skipTime(HINT_MS_MAX - 1000);
+      skipTime(RESUME_MS_MAX - 1000);
       expect(await again.end()).toBe(10);
       skipTime(1000);
       expect(await again.end()).toBe(10);
-      skipTime(HINT_REPEATED_MS);
+      skipTime(RESUME_REPEATED_MS);
       expect(await again.end()).toBe(15);
     });
   });
@@ -315,7 +315,7 @@ describe('at default settings', () => {
       }
     });
 
-    it('is told the true end after another group with its client id has used its hint', async () => {
+    it('is told the true end after another group with its client id has used its resume offset', async () => {
       await startAndStop();
       await (await run().join()).resetToLatest();
       expect(await run().end()).toBe(15);
@@ -329,7 +329,7 @@ describe('at default settings', () => {
     });
   });
 
-  describe('a hint', () => {
+  describe('a resume offset', () => {
     it.each([
       ['user', plain('ann'), plain('bob')],
       ['user, or anybody', plain('ann'), {}],
@@ -370,7 +370,7 @@ describe('at default settings', () => {
       await sentBack.end();
       await sentBack.resetToLatest();
       expect(await slow.end()).toBe(10);
-      skipTime(HINT_AFTER_START_MS);
+      skipTime(RESUME_AFTER_START_MS);
       expect(await run().end()).toBe(15);
     });
 
@@ -407,14 +407,14 @@ describe('at default settings', () => {
       expect(commitOf()).toEqual({ offset: 2n, metadata: 'own' });
     });
 
-    it("makes a hint only for the same connection, if the login doesn't show its principal", async () => {
+    it("makes a resume offset only for the same connection, if the login doesn't show its principal", async () => {
       const member = await run(bearer('opaque')).join();
       await member.fetch(2);
       await member.resetToLatest();
       expect([await run(bearer('opaque')).end(), await member.end()]).toEqual([10, 5]);
     });
 
-    it('makes no hint for a reader without a filter', async () => {
+    it('makes no resume offset for a reader without a filter', async () => {
       await stage.winnow
         .stream('kafka')
         .topic(base.name)
@@ -455,7 +455,7 @@ describe('at default settings', () => {
       const mend = breakCatalog();
       const again = await run().join();
       expect(await again.end()).toBe(`error ${KAFKA_ERRORS.leaderNotAvailable}`);
-      skipTime(2 * HINT_MS_MAX);
+      skipTime(2 * RESUME_MS_MAX);
       mend();
       expect([await again.resetToLatest(), await lost('catalog_unavailable')]).toEqual([10, 1]);
     });

@@ -1,6 +1,6 @@
 /** One run of a consumer that a test steers request by request. It has one connection to each of two brokers' roles. */
 import { OFFSET_COMMIT } from '../../../src/kafka/protocol/commit-messages.js';
-import { COMMITS } from '../../../src/kafka/protocol/group-messages.js';
+import { OFFSET_FETCH_FULL } from '../../../src/kafka/protocol/group-messages.js';
 import * as members from '../../../src/kafka/protocol/member-messages.js';
 import * as messages from '../../../src/kafka/protocol/messages.js';
 import { portOf, RawClient } from '../relay/stage.js';
@@ -56,7 +56,9 @@ export class Program {
 
   async committed(partitions = [0]): Promise<object[]> {
     const topics = [{ name: this.#topic, partitions }];
-    return (await this.#ask('coordinator', COMMITS, 7, { group: this.#group, topics })).topics[0].partitions.decode();
+    return (
+      await this.#ask('coordinator', OFFSET_FETCH_FULL, 7, { group: this.#group, topics })
+    ).topics[0].partitions.decode();
   }
 
   async commit(offset: number): Promise<void> {

@@ -229,7 +229,7 @@ describe('sharing', () => {
     expect(new Set(passes())).toEqual(new Set([2]));
   });
 
-  test('a large result is still there for a follower after the leader has got its own', async () => {
+  test('a large result is still there for a sharer after the owner has got its own', async () => {
     const { read, passes } = await atTheEnd('n == 1', 'n == 1');
     const log = [
       kafkaBatch({ baseOffset: 1, records: [{ value: JSON.stringify({ n: 1, text: 'a'.repeat(99_000) }) }] }),
@@ -237,7 +237,7 @@ describe('sharing', () => {
     expect([await read(0, 1, log), await read(1, 1, log), passes()]).toEqual([[1], [1], [1]]);
   });
 
-  test("a reader gets nothing from other bytes, even with the same header and in the leader's reused memory", async () => {
+  test("a reader gets nothing from other bytes, even with the same header and in the owner's reused memory", async () => {
     const { stage, groups } = await atTheEnd('n == 1', 'n == 2');
     const records = new Uint8Array(new SharedArrayBuffer(batch(1, '12').length));
     records.set(batch(1, '12'));
@@ -319,7 +319,7 @@ describe('sharing', () => {
     expect(passes()).toEqual([3, 3]);
   });
 
-  test('followers that an overdue turn left in the middle of a record lose nothing', async () => {
+  test('sharers that an overdue turn left in the middle of a record lose nothing', async () => {
     const { stage, read, passes } = await atTheEnd('n > 0', 'n > 1', 'n > 2');
     const log = [kafkaBatch({ baseOffset: 1, records: [{ value: `{"n":3${' '.repeat(300_000)}}` }] })];
     stage.onTask = () => void (stage.clock.stepMs = WIDE_BOUNDS.timeMaxMs);
@@ -366,7 +366,7 @@ describe('sharing', () => {
   });
 });
 
-describe('a follower', () => {
+describe('a sharer', () => {
   const log = [1, 2, 3].map((offset) => batch(offset, '1'));
 
   test('takes results that were kept in falling order of offsets, and leaves no pass unfinished', async () => {
@@ -380,7 +380,7 @@ describe('a follower', () => {
     expect(stage.faults).toEqual([]);
   });
 
-  test.each(['terms', 'take'] as const)("gets its records although its leader's %s throws", async (method) => {
+  test.each(['terms', 'take'] as const)("gets its records although its owner's %s throws", async (method) => {
     const { stage, groups, read } = await atTheEnd('n == 1', 'n > 0');
     for (const entry of groups) await stage.filter({ entry, partition: 1, records: batch(0, '0') });
     const mistake = new Error('a mistake');
@@ -403,7 +403,7 @@ describe('a follower', () => {
     expect(stage.faults).toEqual([mistake]);
   });
 
-  test("runs a pass of its own once its time is up, if the leader's worker never answers", async () => {
+  test("runs a pass of its own once its time is up, if the owner's worker never answers", async () => {
     const { stage, read, passes } = await atTheEnd('n == 1', 'n > 0');
     vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
     onTestFinished(() => void vi.useRealTimers());

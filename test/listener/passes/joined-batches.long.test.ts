@@ -121,15 +121,15 @@ test('a reader whose fetches end inside joined batches needs no pass of its own'
   const records = Array.from({ length: 20 }, (_, share) => ({ value: valueOf(share) }));
   const log = Array.from({ length: 200 }, (_, at) => batchOf({ baseOffset: 20 * at, records }));
   const stage = new FilterStage();
-  const [leader, follower] = [readerOf(stage, 'share < 5', 0), readerOf(stage, 'share >= 10', 0)];
-  // The follower is left five batches behind the start of the long pass.
-  await follower.fetch(log, 1);
-  await leader.fetch(log, 7);
-  await follower.fetch(log, 1);
-  await leader.fetch(log, Infinity);
-  await follower.fetch(log, 37);
+  const [owner, sharer] = [readerOf(stage, 'share < 5', 0), readerOf(stage, 'share >= 10', 0)];
+  // The sharer is left five batches behind the start of the long pass.
+  await sharer.fetch(log, 1);
+  await owner.fetch(log, 7);
+  await sharer.fetch(log, 1);
+  await owner.fetch(log, Infinity);
+  await sharer.fetch(log, 37);
 
   const tasks = stage.tasks.length;
-  while (follower.next < leader.next) await follower.fetch(log, 37);
-  expect([stage.tasks.length, follower.counts.matched]).toEqual([tasks, 2000]);
+  while (sharer.next < owner.next) await sharer.fetch(log, 37);
+  expect([stage.tasks.length, sharer.counts.matched]).toEqual([tasks, 2000]);
 });

@@ -20,9 +20,9 @@ function batches(count: number, first: number, codec?: Codec): Buffer {
 /** Returns a task with two filters over 60 batches, from offset 97 on. */
 async function sharedTask(codec?: Codec) {
   const stage = new FilterStage();
-  const [leader, follower] = [stage.group('n > 1'), stage.group('n > 2')];
-  for (const entry of [leader, follower]) await stage.filter({ entry, records: batches(1, 0) });
-  await stage.filter({ entry: leader, from: BATCH_RECORDS, records: batches(60, 1, codec) });
+  const [owner, sharer] = [stage.group('n > 1'), stage.group('n > 2')];
+  for (const entry of [owner, sharer]) await stage.filter({ entry, records: batches(1, 0) });
+  await stage.filter({ entry: owner, from: BATCH_RECORDS, records: batches(60, 1, codec) });
   return stage.tasks.find(({ jobs }) => jobs[0]!.filters.length === 2)!;
 }
 

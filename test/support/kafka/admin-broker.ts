@@ -259,7 +259,7 @@ export class AdminBroker {
       groups: node === 0 ? [...this.commits.keys()].map((group) => ({ group })) : [],
     }));
     this.on(groups.FIND_COORDINATOR, () => ({ nodeId: 0, host: '127.0.0.1', port: this.ports[0]! }));
-    this.on(groups.COMMITS, (asked) => ({
+    this.on(groups.OFFSET_FETCH_FULL, (asked) => ({
       groups: asked.groups.map(({ group }) => ({ group, topics: commitsOf(group) })),
     }));
     this.on(groups.DESCRIBE_GROUPS, (asked) => ({ groups: asked.groups.map((group) => ({ group })) }));

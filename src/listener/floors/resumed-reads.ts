@@ -1,17 +1,18 @@
 /**
  * Follows one connection's reads of filtered partitions (docs/contract/kafka-progress.md). It tells the catalog where the
- * connection starts, makes a hint of a Fetch that is out of range, and knows which hints no longer apply.
+ * connection starts, makes a resume offset of a Fetch that is out of range, and knows which resume offsets no longer apply.
  *
  * After such a Fetch, ListOffsets may come from the client's reset, or from a job's `endOffsets`. So it first gets
- * the true end. If the client then fetches there, its policy is `latest`: it gets the error again, and its next answer is lowered.
+ * the true end. If the client then fetches there, its policy is `latest`: it gets the error again, and its next answer
+ * is lowered.
  *
- * Invariant: a connection that has fetched a partition under a hint is told that partition's true end.
+ * Invariant: a connection that has fetched a partition under a resume offset is told that partition's true end.
  */
 import { randomUUID } from 'node:crypto';
 import type { GroupStarts, NotedClient, Start, StartNote } from '../../catalog/groups/start-note.js';
 import { type Clock, WALL_CLOCK } from '../../core/clock.js';
 import { REQUEST_ITEMS_MAX } from '../../core/limits/broker-limits.js';
-import { HINT_MS_MAX, HINT_REPEATED_MS } from '../../core/limits/start-limits.js';
+import { RESUME_MS_MAX, RESUME_REPEATED_MS } from '../../core/limits/start-limits.js';
 import { KAFKA_ERRORS } from '../../kafka/protocol/error-codes.js';
 import { FETCH_TOPIC_IDS_FROM } from '../../kafka/protocol/messages.js';
 import type { FetchCall, FollowsFetches } from '../exchange.js';
@@ -21,7 +22,7 @@ import type { Floors } from './floors.js';
 /** What a connection has done in one partition. */
 interface Reading {
   hasFetched: boolean;
-  /** The ids of the hints that it has fetched under. */
+  /** The ids of the resume offsets that it has fetched under. */
   passed: readonly string[];
   /** Present from a lowered answer until the next Fetch. */
   told?: Told | undefined;
@@ -30,17 +31,17 @@ interface Reading {
 }
 
 interface Told {
-  readonly hints: readonly StartNote[];
+  readonly notes: readonly StartNote[];
   readonly offset: number;
-  /** Until then it gets the same answer, also if the hints have ended. */
+  /** Until then it gets the same answer, also if the resume offsets have ended. */
   readonly untilMs: number;
-  /** sarama asks again if a hint has sent it back from its commit. That was another group's hint. */
+  /** sarama asks again if a resume offset has sent it back from its commit. That was another group's resume offset. */
   readonly isOnlyAnswer: boolean;
 }
 
 interface Overtaken {
   /** For the client's other connections: kafkajs and franz-go fetch on one, and ask for the end on another. */
-  readonly hint: StartNote;
+  readonly note: StartNote;
   /** The true end, if it has asked for that since. */
   end?: number;
   stage: 'refused' | 'sent back' | 'refused again';
@@ -55,7 +56,7 @@ export interface ReadsOptions {
   confirmLogin(): Promise<void>;
 }
 
-export class HintedReads implements FollowsFetches {
+export class ResumedReads implements FollowsFetches {
   readonly #options: ReadsOptions;
   readonly #hasNamedFilter: boolean;
   readonly #owner = randomUUID();
@@ -88,8 +89,8 @@ export class HintedReads implements FollowsFetches {
         const isTold = told?.offset === offset;
         const isLed = isTold && told.isOnlyAnswer;
         if (!hasFetched || isTold) starts.push({ topic, partition: asked.index, offset, isLed });
-        if (overtaken !== undefined) ended.push(overtaken.hint);
-        if (told !== undefined) reading.passed = told.hints.map(({ id }) => id);
+        if (overtaken !== undefined) ended.push(overtaken.note);
+        if (told !== undefined) reading.passed = told.notes.map(({ id }) => id);
         reading.hasFetched = true;
         reading.told = reading.overtaken = undefined;
       }
@@ -108,22 +109,22 @@ export class HintedReads implements FollowsFetches {
     return this.#noteOvertaken(call, refused);
   }
 
-  /** The connection asks for the end. Returns those of its client's hints for the partition that apply to it. */
-  applying(topic: string, partition: number, end: number, hints: readonly StartNote[]): readonly StartNote[] {
+  /** The connection asks for the end. Returns those of its client's resume offsets for the partition that apply to it. */
+  applying(topic: string, partition: number, end: number, notes: readonly StartNote[]): readonly StartNote[] {
     const { passed = [], told, overtaken } = this.#readings.get(topic)?.get(partition) ?? {};
-    const applying = hints.filter(({ id, owner }) => owner !== this.#owner && !passed.includes(id));
+    const applying = notes.filter(({ id, owner }) => owner !== this.#owner && !passed.includes(id));
     if (overtaken !== undefined) overtaken.end = end;
-    if (overtaken?.stage === 'refused again') applying.push(overtaken.hint);
+    if (overtaken?.stage === 'refused again') applying.push(overtaken.note);
     const isRepeated = told !== undefined && this.#options.clock.nowMs() < told.untilMs;
-    return applying.length === 0 && isRepeated ? told.hints : applying;
+    return applying.length === 0 && isRepeated ? told.notes : applying;
   }
 
-  /** `hints` are from {@link applying}. */
-  noteTold(topic: string, partition: number, hints: readonly StartNote[], offset: number): void {
+  /** `notes` are from {@link applying}. */
+  noteTold(topic: string, partition: number, notes: readonly StartNote[], offset: number): void {
     const reading = this.#readingOf(topic, partition);
     const untilMs =
-      hints === reading.told?.hints ? reading.told.untilMs : this.#options.clock.nowMs() + HINT_REPEATED_MS;
-    reading.told = { hints, offset, untilMs, isOnlyAnswer: reading.told === undefined };
+      notes === reading.told?.notes ? reading.told.untilMs : this.#options.clock.nowMs() + RESUME_REPEATED_MS;
+    reading.told = { notes, offset, untilMs, isOnlyAnswer: reading.told === undefined };
   }
 
   async #write(starts: readonly Start[], ended: readonly StartNote[]): Promise<void> {
@@ -161,7 +162,7 @@ export class HintedReads implements FollowsFetches {
       owner: this.#owner,
       id: randomUUID(),
       state: 'overtaken',
-      isHint: true,
+      resumes: true,
       isAsked: true,
     } as const;
     const notes: StartNote[] = [];
@@ -172,10 +173,10 @@ export class HintedReads implements FollowsFetches {
         const { overtaken } = reading;
         if (overtaken?.stage === 'sent back') overtaken.stage = 'refused again';
         // A client that repeats its Fetch must not cost a write each time.
-        if (floor < 0 || !Number.isSafeInteger(floor) || nowMs < (overtaken?.hint.untilMs ?? 0)) continue;
-        const hint = { ...common, topic, partition, floor, end: floor, untilMs: nowMs + HINT_MS_MAX };
-        reading.overtaken = { hint, stage: 'refused' };
-        notes.push(hint);
+        if (floor < 0 || !Number.isSafeInteger(floor) || nowMs < (overtaken?.note.untilMs ?? 0)) continue;
+        const note = { ...common, topic, partition, floor, end: floor, untilMs: nowMs + RESUME_MS_MAX };
+        reading.overtaken = { note, stage: 'refused' };
+        notes.push(note);
       }
     }
     if (notes.length === 0) return;
@@ -200,13 +201,13 @@ export class HintedReads implements FollowsFetches {
 
 /** Sends a Fetch that has just jumped to the end back to its old offset, for which the broker gives the error again. */
 function staysOutOfRange(asked: { offset: bigint }, overtaken: Overtaken): boolean {
-  const { hint, end, stage } = overtaken;
-  const hasJumped = Number(asked.offset) === end && hint.floor < end;
-  if (hasJumped && stage !== 'refused again' && WALL_CLOCK.unixMs() < hint.untilMs) {
+  const { note, end, stage } = overtaken;
+  const hasJumped = Number(asked.offset) === end && note.floor < end;
+  if (hasJumped && stage !== 'refused again' && WALL_CLOCK.unixMs() < note.untilMs) {
     overtaken.stage = 'sent back';
-    asked.offset = BigInt(hint.floor);
+    asked.offset = BigInt(note.floor);
   }
-  return Number(asked.offset) === hint.floor;
+  return Number(asked.offset) === note.floor;
 }
 
 function nameOf(call: FetchCall, { name, id }: { readonly name: string; readonly id: string }): string {
