@@ -50,7 +50,8 @@ import type {
   ReplyTopic,
 } from '../fetch-messages.js';
 import { PartitionTurns } from './partition-turns.js';
-import { needsOwnWatermark, RejectedStretches } from './progress.js';
+import { needsOwnWatermark } from '../libraries.js';
+import { RejectedStretches } from './progress.js';
 import { hasNotice, ReadOn } from './read-on.js';
 import { routeOf } from './routes.js';
 import { type Chunk, type Fetching, FetchServing, type Served } from './serving.js';

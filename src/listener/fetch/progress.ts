@@ -10,45 +10,10 @@
  */
 import { REQUEST_ITEMS_MAX } from '../../core/limits/broker-limits.js';
 import { RecentlyUsed } from '../../core/recently-used.js';
-import { FetchedBatches, type Marker } from '../../kafka/client/fetched-batches.js';
-import type { FetchCall } from '../exchange.js';
+import { FetchedBatches } from '../../kafka/client/fetched-batches.js';
 import type { FilteredRecords } from '../passes/filter-request.js';
 import type { FilteredSelection, Selection } from './selections.js';
 import { type AskedPartition, type FetchedPartition, type FetchRequest, keyOf } from '../fetch-messages.js';
-
-/** Java, franz-go, sarama, kafka-python (2.0 gives no name) and `@platformatic/kafka`. */
-const HIDES_MARKERS = /^(?:apache-kafka-java|kgo|sarama|kafka-python|platformatic-kafka)$/;
-/**
- * When librdkafka closes, it discards the records in its queue, but can commit a control record behind them. Its group
- * would lose those matches. A control batch without a record moves its fetches, and never its commits or `position()`.
- *
- * A commit of the last match can't show that the queue is empty. A Fetch names no group, and behind a balancer the
- * commits that a replica sees may be those of another program with the same client id.
- */
-const LIBRDKAFKA = /rdkafka|^confluent-kafka-/;
-/**
- * With this `client.software.name`, a program says that it has set `enable.auto.offset.store=false`, so no control
- * record moves its commits. The name also fits `LIBRDKAFKA`, so a replica that doesn't know it stays on the safe side.
- */
-const MANUAL_STORE = 'librdkafka-manual-store';
-/** kafkajs, aiokafka and `@platformatic/kafka` fetch without a name. kafka-go's Reader stays below this version. */
-const NAMELESS_HIDES_FROM = 11;
-
-/** kafka-go's Client shows the session id −1. It hides a marker's offset too, so its program couldn't move on. */
-export function markerFor({ software, version }: FetchCall, { sessionId }: FetchRequest): Marker | null {
-  if (software === undefined) return version >= NAMELESS_HIDES_FROM && sessionId >= 0 ? 'commit' : null;
-  if (LIBRDKAFKA.test(software)) return software === MANUAL_STORE ? 'commit' : 'empty';
-  return HIDES_MARKERS.test(software) ? 'commit' : null;
-}
-
-/**
- * True for kafka-go's Reader, which takes a partition without batches for a broken reply unless the high watermark is
- * its own offset. librdkafka takes exactly that for the end of the partition, so nobody else may be told so.
- */
-export function needsOwnWatermark({ software, version }: FetchCall, { partitions, bytesMax }: FetchRequest): boolean {
-  const hasOneLimit = partitions.length === 1 && partitions[0]!.bytesMax === bytesMax;
-  return software === undefined && (version === 5 || version === 10) && hasOneLimit;
-}
 
 /** Nothing matched from `position` up to `next`. */
 interface RejectedRange {

@@ -33,7 +33,8 @@ import type { FetchWatch } from './fetch-watch.js';
 import type { AskedPartition, FetchedPartition, FetchRequest, PartitionToServe } from '../fetch-messages.js';
 import { noteDelivered, noteForbidden, recordsIn } from './audited.js';
 import type { PartitionTurns } from './partition-turns.js';
-import { markerFor, type RejectedStretches } from './progress.js';
+import { markerFor } from '../libraries.js';
+import type { RejectedStretches } from './progress.js';
 import type { ReadOn } from './read-on.js';
 import type { OpenRoute } from './gate.js';
 

@@ -22,6 +22,7 @@ import { floorCommit, floorOf, NO_OFFSET } from '../../kafka/floor.js';
 import { KAFKA_ERRORS } from '../../kafka/protocol/error-codes.js';
 import type { Range } from '../../source/remote/remote-log.js';
 import { ifTold } from '../../source/remote/retries.js';
+import { libraryOf } from '../libraries.js';
 import { findBases, type ViewCall } from '../views/bases.js';
 import type { ClientOfConnection, Floors } from './floors.js';
 import { type FoundCommit, type PartitionCommit, readCommits, replaceCommits } from './member-commits.js';
@@ -114,10 +115,10 @@ async function prepareTopic(
   commits: readonly FoundCommit[],
 ): Promise<PartitionCommit[]> {
   const { client } = preparing;
-  const isSarama = (client.software ?? client.clientId) === 'sarama';
+  const { checksCommit } = libraryOf(client.software ?? client.clientId);
   // Metadata that isn't a floor is the program's own.
   const lacking = commits.filter((one) => one.offset === NO_OFFSET && (!one.metadata || floorOf(one) !== undefined));
-  const ranges = base !== undefined && (lacking.length > 0 || isSarama) ? await rangesOf(preparing, base) : [];
+  const ranges = base !== undefined && (lacking.length > 0 || checksCommit) ? await rangesOf(preparing, base) : [];
   const uncommitted = lacking.flatMap((commit): Uncommitted[] => {
     const [partition, floor, range] = [commit.index, floorOf(commit), ranges[commit.index]];
     if (range === undefined) return floor === undefined ? [] : [{ partition, floor, start: -1, end: floor }];
@@ -136,7 +137,7 @@ async function prepareTopic(
     const { index } = commit;
     const [note, range] = [notes.get(index), ranges[index]];
     if (range === undefined) return [];
-    if (note === undefined) return isSarama ? raised(preparing, commit, range) : [];
+    if (note === undefined) return checksCommit ? raised(preparing, commit, range) : [];
     if ((floorOf(commit) ?? Infinity) > range.end) return [{ index, ...floorCommit(range.end) }];
     return startsAtEnd(note.state) && !note.resumes ? [{ index, offset: BigInt(range.start), metadata: '' }] : [];
   });
