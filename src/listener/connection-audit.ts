@@ -1,6 +1,8 @@
 /** Tells the audit what one connection has read, and what it was refused (docs/contract/audit.md). */
 import type { Audit } from '../audit/audit.js';
 import type { Read } from '../audit/read.js';
+import { KAFKA_ERRORS } from '../kafka/protocol/error-codes.js';
+import { METADATA } from '../kafka/protocol/messages.js';
 import type { ClientIdentity } from './client-identity.js';
 
 /** For a view, `topic` is its base. */
@@ -30,6 +32,15 @@ export class ConnectionAudit {
 
   noteForbidden(read: TopicRead): void {
     this.#audit.note(this.#whole(read, 'forbidden'), 0);
+  }
+
+  /** A client that may not see a topic learns that from Metadata, and never sends a Fetch. */
+  noteMetadata(reply: Buffer, version: number, baseOf: (view: string) => string | undefined): void {
+    for (const { name, error } of METADATA.reply.read(reply, version).topics) {
+      if (error !== KAFKA_ERRORS.topicForbidden || !name) continue;
+      const base = baseOf(name);
+      this.noteForbidden(base === undefined ? { topic: name } : { topic: base, view: name });
+    }
   }
 
   noteRefusedLogin(): void {

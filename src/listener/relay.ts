@@ -11,16 +11,11 @@
  */
 import type { Socket } from 'node:net';
 import type { Audit } from '../audit/audit.js';
-import { addressText } from '../config/broker-url.js';
-import type { ListenerSettings } from '../config/listener-settings.js';
 import type { LoginTable } from '../config/logins-file.js';
-import type { Clock } from '../core/clock.js';
 import { clientAddress } from '../core/dual-stack.js';
-import { BROKER_CONNECT_MS_MAX } from '../core/limits/broker-limits.js';
 import { LOGIN_APIS } from '../kafka/protocol/apis.js';
-import { METADATA, SASL_AUTHENTICATE, SASL_LIFE_FROM } from '../kafka/protocol/messages.js';
+import { SASL_AUTHENTICATE, SASL_LIFE_FROM } from '../kafka/protocol/messages.js';
 import {
-  GREETING_MS_MAX,
   KEEP_ALIVE_MS,
   ROOM_BYTES_MIN,
   ROOM_SHARE_MAX,
@@ -28,17 +23,17 @@ import {
   TRANSFER_STEP_BYTES,
   TRANSFER_STEP_MS_MAX,
 } from './limits.js';
-import { KAFKA_ERRORS } from '../kafka/protocol/error-codes.js';
 import type { Arrivals } from './arrivals.js';
-import { addressAdvice, failureOf } from './broker-failure.js';
-import { BrokerSocket } from './broker-socket.js';
+import { failureOf } from './broker-failure.js';
+import type { BrokerSocket } from './broker-socket.js';
 import { ClientIdentity } from './client-identity.js';
 import { ConnectionAudit } from './connection-audit.js';
 import { ConnectionFault } from './connection-fault.js';
 import { discard } from './discard.js';
-import type { BrokerAddress, FetchCall, FetchHandler } from './exchange.js';
+import type { FetchCall, FetchHandler } from './exchange.js';
 import type { Floors } from './floors/floors.js';
 import { PlaceKeeper } from './floors/place-keeper.js';
+import { groupsNamed, type HandledCall, HANDLING, rewriteReply } from './handling.js';
 import { ClientLogin, LoginRefusal } from './logins/client-login.js';
 import { refuseSasl } from './logins/refuse-sasl.js';
 import type { PooledBuffer, MessageMemory } from './message-memory.js';
@@ -46,23 +41,20 @@ import { MessageSocket, type Transfer } from './message-socket.js';
 import type { NamedPartition, Pace, PacedKind } from './pace.js';
 import type { PortRoute } from './ports.js';
 import { Link, type ClientProgram, type Readers } from './readers.js';
-import { askOlderVersion, type ClusterView, readTopics, rewriteReply } from './replies.js';
-import { groupsNamed, hasReply, questionAfter, readRequest, replyBody, replyHeader } from './request.js';
+import { askOlderVersion, type ClusterView, readTopics } from './replies.js';
+import { hasReply, questionAfter, readRequest, replyBody, replyHeader } from './request.js';
 import { forAnyBroker, type Request, softwareNamed, userNamed } from './request.js';
 import { Rights } from './rights.js';
 import { type AskTopics, type TopicIds, topicsQuestion } from './topic-ids.js';
-import { type Dial, reset } from './transport.js';
+import { reset } from './transport.js';
+import { Upstream, type UpstreamContext } from './upstream.js';
 import type { UserConnections } from './user-connections.js';
-import type { ViewCall } from './views/bases.js';
 import type { FindsLostViews } from './views/lost-views.js';
 import type { PrivateBases } from './views/private-bases.js';
-import { offsetsAskedFor } from './views/offsets.js';
-import { CORRECTIONS, type ViewRequests } from './views/view-requests.js';
+import type { ViewRequests } from './views/view-requests.js';
 
 /** What all connections share. */
-export interface RelayContext {
-  readonly settings: ListenerSettings;
-  readonly clock: Clock;
+export interface RelayContext extends UpstreamContext {
   /** Three bounds, because each is held while the next is waited for. */
   readonly requests: MessageMemory;
   readonly replies: MessageMemory;
@@ -79,7 +71,6 @@ export interface RelayContext {
   readonly floors: Floors | undefined;
   readonly lostViews: FindsLostViews;
   readonly privateBases: PrivateBases;
-  readonly dial: Dial;
   readonly handleFetch: FetchHandler;
   /** What `kafka.logins_file` says now, if it is set. */
   logins(): LoginTable | undefined;
@@ -102,8 +93,6 @@ interface Progress {
 const FIRST_REQUEST: Transfer = { length: 0, moved: 0 };
 const LAST_REPLIES: Transfer = { length: 0, moved: 0 };
 
-const NO_LOGIN_REPLY = "doesn't answer the authentication with the credentials from kafka.logins_file";
-
 export class Relay {
   private readonly context: RelayContext;
   private readonly route: PortRoute;
@@ -114,9 +103,7 @@ export class Relay {
   private readonly identity: ClientIdentity;
   private readonly audit: ConnectionAudit | undefined;
   private readonly subject: string | undefined;
-  private login: ClientLogin | undefined;
-  private broker: BrokerSocket | undefined;
-  private brokerAddress: BrokerAddress | undefined;
+  private readonly upstream: Upstream;
   private readonly program: ClientProgram = {};
   /** That of the last request. Java's admin client logs in under another id than it then uses. */
   private clientId: string | undefined;
@@ -146,6 +133,18 @@ export class Relay {
     this.subject = subject;
     this.identity = new ClientIdentity(this.address, subject);
     this.audit = context.audit && new ConnectionAudit(context.audit, context.settings.stream, this.identity);
+    this.upstream = new Upstream(context, {
+      addresses: route.addresses,
+      rights: this.rights,
+      gone: this.gone.signal,
+      // A reply that has arrived is still delivered, such as the refusal of a password.
+      onClose: () => this.request === undefined && this.end(),
+      onUnreachable: () => {
+        context.onUnreachable();
+        // A reset is the closest to the broker's own refusal. After an orderly close, franz-go blames TLS and doesn't retry.
+        reset(socket);
+      },
+    });
     socket.setNoDelay(true).setKeepAlive(true, KEEP_ALIVE_MS);
     this.client = new MessageSocket({ peer: 'client', memory: context.requests, open: () => socket });
     socket.on('close', () => this.endIfAbandoned());
@@ -156,14 +155,14 @@ export class Relay {
     try {
       this.takeLogin();
       this.countConnection();
-      while (!this.isDraining && this.broker?.socket.destroyed !== true) {
+      while (!this.isDraining && this.upstream.broker?.socket.destroyed !== true) {
         const message = await this.client.read();
         if (message === undefined) break;
         await this.serve(message);
       }
       this.end();
     } catch (thrown) {
-      if (thrown instanceof LoginRefusal || this.login?.isCertificateRefused(this.broker))
+      if (thrown instanceof LoginRefusal || this.upstream.login?.isCertificateRefused(this.upstream.broker))
         this.audit?.noteRefusedLogin();
       this.end(thrown);
     }
@@ -183,16 +182,16 @@ export class Relay {
     this.gone.abort();
     this.context.users.release(this);
     // The broker's last reply may say why it has closed, such as a wrong password.
-    if (fault === undefined && this.request === undefined && this.broker?.socket.destroyed)
+    if (fault === undefined && this.request === undefined && this.upstream.broker?.socket.destroyed)
       this.closing = this.client.close();
     else this.client.destroy();
-    this.broker?.destroy();
+    this.upstream.broker?.destroy();
     if (this.link !== undefined) this.context.readers.forget(this.link);
   }
 
   /** Ends the connection if the new table no longer gives it the same user. */
   followLogins(table: LoginTable): void {
-    if (this.login?.follow(table) === false)
+    if (this.upstream.login?.follow(table) === false)
       this.end(new ConnectionFault(`kafka.logins_file has removed ${this.subject}, or given it other credentials`));
   }
 
@@ -201,12 +200,12 @@ export class Relay {
     const { settings, requests, replies, filtered } = this.context;
     const wait = this.client.socket.destroyed ? LAST_REPLIES : undefined;
     const transfer =
-      this.broker?.transfer ?? this.client.transfer ?? (this.clientId === undefined ? FIRST_REQUEST : wait);
+      this.upstream.broker?.transfer ?? this.client.transfer ?? (this.clientId === undefined ? FIRST_REQUEST : wait);
     if (transfer === undefined) return;
     const step = { atMs: nowMs, moved: transfer.moved };
     if (this.progress?.transfer !== transfer) this.progress = { transfer, sinceMs: nowMs, step };
     if (step.moved - this.progress.step.moved >= TRANSFER_STEP_BYTES) this.progress.step = step;
-    const peer = transfer === this.broker?.transfer || transfer === LAST_REPLIES ? 'broker' : 'client';
+    const peer = transfer === this.upstream.broker?.transfer || transfer === LAST_REPLIES ? 'broker' : 'client';
     const isInTheWay =
       transfer.length > SMALL_MESSAGE_BYTES && (requests.isScarce || replies.isScarce || filtered.isScarce);
     if (nowMs - this.progress.sinceMs >= settings.transfer_timeout) {
@@ -219,9 +218,9 @@ export class Relay {
   private takeLogin(): void {
     const table = this.context.logins();
     if (table === undefined) return;
-    this.login = new ClientLogin(this.subject, table, this.context.clock);
+    this.upstream.login = new ClientLogin(this.subject, table, this.context.clock);
     // Two subjects are two clients, also if they share a login.
-    this.program.user = this.login.subject;
+    this.program.user = this.upstream.login.subject;
   }
 
   private async serve(message: PooledBuffer): Promise<void> {
@@ -267,7 +266,7 @@ export class Relay {
   private async answer(request: Request, message: PooledBuffer): Promise<readonly Uint8Array[] | undefined> {
     const { name } = request;
     if (request.isTooNew) return askOlderVersion();
-    const saslRefusal = this.login && refuseSasl(request);
+    const saslRefusal = this.upstream.login && refuseSasl(request);
     if (saslRefusal !== undefined) {
       this.context.onSaslRefused({ subject: this.subject, address: this.address });
       return [saslRefusal];
@@ -286,38 +285,51 @@ export class Relay {
     if (!LOGIN_APIS.has(name)) this.keeper ??= this.newKeeper();
     if (name === 'Fetch' && this.context.arrivals.pause !== undefined) await this.context.arrivals.pause;
     if (name === 'Fetch' || name === 'ShareFetch') return this.fetch(name, request);
-    if (name === 'ListOffsets' || name === 'OffsetForLeaderEpoch') {
-      await this.pace('offsets', offsetsAskedFor(request));
+    if (name === 'ApiVersions' && this.upstream.broker === undefined && this.route.addresses.length > 1)
+      return rewriteReply(request, await this.greetAny(request, body), this.context.cluster);
+    return this.handle(request, body, message);
+  }
+
+  /** Takes the steps of the request's row in {@link HANDLING}. */
+  private async handle(request: Request, body: Uint8Array, message: PooledBuffer): ReturnType<Relay['answer']> {
+    const { paced, refuse, before, keepsBody, after = [] } = HANDLING[request.name];
+    if (paced !== undefined) {
+      await this.pace('offsets', paced(request));
       this.gone.signal.throwIfAborted();
     }
     const [groups, isAnswered] = [groupsNamed(request), hasReply(request)];
     // The reply to a JoinGroup can take minutes, and the client's other connections may be fetching.
     if (this.link?.isAccepted) this.learn(request, groups);
-    const { views, lostViews, privateBases, cluster, topicIds, onViewTrouble } = this.context;
-    const call: ViewCall = {
+    const call = this.newCall(request);
+    const refused = await refuse?.(call);
+    if (refused !== undefined && refused.rest === undefined) return isAnswered ? [refused.complete()] : undefined;
+    const broker = await this.sendToBroker(request, refused?.rest ?? (await before?.(call)) ?? body, isAnswered);
+    if (!keepsBody) message.release();
+    if (!isAnswered) return undefined;
+    let reply = await this.receive(broker, request, groups);
+    if (refused !== undefined) reply = Buffer.from(refused.complete(reply));
+    for (const step of after) {
+      const changed = await step(call, reply);
+      if (changed !== undefined) reply = Buffer.from(changed);
+    }
+    return rewriteReply(request, reply, this.context.cluster);
+  }
+
+  private newCall(request: Request): HandledCall {
+    const { views, lostViews, privateBases, topicIds, onViewTrouble } = this.context;
+    return {
       request,
+      views,
       lostViews,
       privateBases,
-      broker: () => this.brokerAddress!,
+      keeper: this.keeper,
+      audit: this.audit,
+      broker: () => this.upstream.address!,
       ask: (...question) => this.askTopics(request, ...question),
       topicNamed: (id) => topicIds.nameOf(id),
       forward: (changed) => this.forward(request, changed),
       warn: (view, reason) => onViewTrouble(reason, { view: view.name, topic: view.topic, address: this.address }),
     };
-    const refused = await views?.refusalOf(call);
-    if (refused !== undefined && refused.rest === undefined) return isAnswered ? [refused.complete()] : undefined;
-    if (name === 'ApiVersions' && this.broker === undefined && this.route.addresses.length > 1)
-      return rewriteReply(request, await this.greetAny(request, body), cluster);
-    const sent = refused?.rest ?? (await this.keeper?.beforeRequest(call)) ?? body;
-    const broker = await this.sendToBroker(request, sent, isAnswered);
-    // Another connection may get this memory at once, so a request that is read again with its reply keeps it.
-    if (!CORRECTIONS.has(name) && !LOGIN_APIS.has(name)) message.release();
-    if (!isAnswered) return undefined;
-    const reply = await this.receive(broker, request, groups);
-    const changed = refused?.complete(reply) ?? (await views?.corrected(call, reply));
-    if (name === 'Metadata') this.noteForbiddenTopics(request, reply);
-    const corrected = changed === undefined ? reply : Buffer.from(changed);
-    return rewriteReply(request, (await this.keeper?.beforeReply(call, corrected)) ?? corrected, cluster);
   }
 
   private newKeeper(): PlaceKeeper | undefined {
@@ -333,16 +345,6 @@ export class Relay {
       confirmLogin: async () => void (link.isAccepted || (await this.askTopics(this.request!, [], 4))),
       ask: (name, version, body) => this.ask(questionAfter(this.request!, name, version, Buffer.from(body))),
     });
-  }
-
-  /** A client that may not see a topic learns that from Metadata, and never sends a Fetch. */
-  private noteForbiddenTopics({ version }: Request, reply: Buffer): void {
-    if (this.audit === undefined) return;
-    for (const { name, error } of METADATA.reply.read(reply, version).topics) {
-      if (error !== KAFKA_ERRORS.topicForbidden || !name) continue;
-      const base = this.context.views?.baseOf(name);
-      this.audit.noteForbidden(base === undefined ? { topic: name } : { topic: base, view: name });
-    }
   }
 
   private fetch(kind: 'Fetch' | 'ShareFetch', { version, body }: Request): Promise<readonly Uint8Array[]> {
@@ -373,12 +375,12 @@ export class Relay {
       knownRight: (name, trustedMs) => this.rights.known(name, trustedMs),
       hasLoginEnded: () => this.rights.hasLoginEnded,
       paceSeeks: (partitions) => this.pace('seek', partitions),
-      broker: () => this.brokerAddress,
+      broker: () => this.upstream.address,
       isBaseReplaced: (view) => topicIds.isReplaced(view, ask),
       lostViews: (names) => lostViews.withheld(names, clientId),
       // A share group loses a delivery of each acquired record that doesn't fit.
       room: (bytes) => this.reserve(kind === 'Fetch' ? Math.min(bytes, settings.buffer_max * ROOM_SHARE_MAX) : bytes),
-      isWaitingForMemory: () => this.broker?.isWaitingForMemory === true,
+      isWaitingForMemory: () => this.upstream.broker?.isWaitingForMemory === true,
       release: () => this.releaseReply(),
       spare: (bytes) => (this.spare = replies.expect(bytes)),
       advertised: cluster.advertised,
@@ -422,7 +424,7 @@ export class Relay {
 
   /** Sends a request of the listener's own. The reply to the client's request stays where it is. */
   private async ask(question: Request): Promise<Buffer> {
-    const broker = await this.brokerFor(question);
+    const broker = await this.upstream.brokerFor(question);
     await broker.write([question.header, question.body]);
     const reply = await this.readReply(broker, question);
     try {
@@ -439,7 +441,7 @@ export class Relay {
   private async sendToBroker(request: Request, body: Uint8Array, isAnswered = true): Promise<BrokerSocket> {
     this.reply?.release();
     this.reply = undefined;
-    const broker = await this.brokerFor(request);
+    const broker = await this.upstream.brokerFor(request);
     await (isAnswered ? broker.write([request.header, body]) : broker.writeUnanswered([request.header, body]));
     return broker;
   }
@@ -467,14 +469,14 @@ export class Relay {
     const reply = await broker.read(this.reply === undefined && this.room === undefined);
     if (reply !== undefined) return reply;
     throw new ConnectionFault(
-      `the broker ${failureOf(broker, this.login, `closed the connection instead of answering ${name}`)}`,
+      `the broker ${failureOf(broker, this.upstream.login, `closed the connection instead of answering ${name}`)}`,
     );
   }
 
   private learn({ name }: Request, groups: readonly string[]): void {
     if (LOGIN_APIS.has(name)) return;
     this.gone.signal.throwIfAborted();
-    this.context.readers.note(this.link!, groups, name === 'JoinGroup' || name === 'OffsetFetch');
+    this.context.readers.note(this.link!, groups, HANDLING[name].isStart === true);
   }
 
   private async reserve(wanted: number): Promise<number> {
@@ -513,83 +515,8 @@ export class Relay {
     if (this.isOnlyReplyLeft && this.client.socket.destroyed && !this.client.hasUnread) this.end();
   }
 
-  /** Returns the broker's connection, ready for this request. */
-  private async brokerFor(request: Request): Promise<BrokerSocket> {
-    const { broker } = this;
-    if (broker === undefined) return this.reach(request, async (reached) => reached);
-    if (this.login?.isDue !== true || (await this.logIn(broker, request, true))) return broker;
-    throw new ConnectionFault(`the broker ${failureOf(broker, this.login, NO_LOGIN_REPLY)}`);
-  }
-
-  /** Returns false if the broker doesn't answer. It gets little time unless it `isLast` among those that could. */
-  private async logIn(broker: BrokerSocket, next: Request, isLast: boolean): Promise<boolean> {
-    if (this.login === undefined) return true;
-    const { clock, settings } = this.context;
-    const startMs = clock.nowMs();
-    const lifeMs = await this.login.logIn(broker, next, isLast ? settings.transfer_timeout : GREETING_MS_MAX);
-    if (lifeMs !== undefined) this.rights.noteLogin(startMs, lifeMs);
-    return lifeMs !== undefined;
-  }
-
-  /** Passes a client's first question on. A broker that takes the connection but stays silent doesn't hide the next one. */
-  private greetAny(request: Request, body: Uint8Array): Promise<Buffer> {
-    return this.reach(request, async (broker, isLast) => {
-      const timer = isLast ? undefined : setTimeout(() => broker.destroy(), GREETING_MS_MAX);
-      await broker.write([request.header, body]);
-      this.reply = await broker.read().finally(() => clearTimeout(timer));
-      return this.reply && replyBody(request, this.reply.bytes);
-    });
-  }
-
-  /** Tries the route's addresses in turn, until one takes the connection and `begin` gets a result from it. */
-  private async reach<Result>(
-    request: Request,
-    begin: (broker: BrokerSocket, isLast: boolean) => Promise<Result | undefined>,
-  ): Promise<Result> {
-    const { addresses } = this.route;
-    const faults = new Set<string>();
-    for (const [at, address] of addresses.entries()) {
-      const broker = await this.dial(address);
-      const isConnected = !broker.socket.destroyed;
-      const isLast = at === addresses.length - 1;
-      const isReady = isConnected && (await this.logIn(broker, request, isLast));
-      const result = isReady ? await begin(broker, isLast) : undefined;
-      this.gone.signal.throwIfAborted();
-      if (result !== undefined) {
-        // A reply that has arrived is still delivered, such as the refusal of a password.
-        broker.socket.on('close', () => this.request === undefined && this.end());
-        this.brokerAddress = address;
-        return result;
-      }
-      const failure = isConnected
-        ? failureOf(broker, this.login, isReady ? "doesn't answer ApiVersions" : NO_LOGIN_REPLY)
-        : failureOf(broker, this.login, "can't be reached", 'ETIMEDOUT');
-      // A longer route begins with the configured addresses. If those fail too, an advertised one isn't the cause.
-      const advice =
-        isConnected || addresses.length > 1 ? '' : addressAdvice(broker, address, this.context.settings.broker);
-      faults.add(`the broker at ${addressText(address)} ${failure}${advice}`);
-    }
-    this.context.onUnreachable();
-    // A reset is the closest to the broker's own refusal. After an orderly close, franz-go blames TLS and doesn't retry.
-    reset(this.client.socket);
-    throw new ConnectionFault([...faults].join(', and '));
-  }
-
-  /** The socket is destroyed if the broker can't be reached. */
-  private async dial(address: BrokerAddress): Promise<BrokerSocket> {
-    const { dial, replies } = this.context;
-    this.gone.signal.throwIfAborted();
-    let settle: () => void;
-    const settled = new Promise<void>((resolve) => (settle = resolve));
-    const broker = new BrokerSocket({
-      peer: 'broker',
-      memory: replies,
-      open: (receiver) => dial(address, receiver, settle, this.login?.certificate).once('close', settle),
-    });
-    this.broker = broker;
-    const timer = setTimeout(() => broker.destroy(), BROKER_CONNECT_MS_MAX);
-    await settled;
-    clearTimeout(timer);
-    return broker;
+  private async greetAny(request: Request, body: Uint8Array): Promise<Buffer> {
+    this.reply = await this.upstream.greetAny(request, body);
+    return replyBody(request, this.reply.bytes);
   }
 }

@@ -21,7 +21,6 @@ import {
 import { ConnectionFault } from './connection-fault.js';
 import type { BrokerAddress, FetchCall } from './exchange.js';
 import { BROKER_PORTS_MAX } from './limits.js';
-import type { Request } from './request.js';
 import type { TopicMetadata } from './topic-ids.js';
 
 type Advertiser = Pick<FetchCall, 'advertised'>;
@@ -43,35 +42,36 @@ interface Broker extends BrokerAddress {
 }
 
 /** Returns the body for the client, in parts. */
-export async function rewriteReply(
-  { name, version }: Pick<Request, 'name' | 'version'>,
-  body: Buffer,
-  cluster: ClusterView,
-): Promise<readonly Uint8Array[]> {
-  if (name === 'ApiVersions') return capVersions(body, version);
-  if (name === 'Metadata' && version >= METADATA_IDS_FROM) readTopics(body, version, cluster);
-  if (name === 'Metadata') {
-    const reply = METADATA_START.reply.read(body, version);
-    return METADATA_START.reply.parts({ ...reply, brokers: await advertise(reply.brokers, cluster) }, version);
-  }
-  if (name === 'DescribeCluster') {
-    const reply = DESCRIBE_CLUSTER.reply.read(body, version);
-    return DESCRIBE_CLUSTER.reply.parts({ ...reply, brokers: await advertise(reply.brokers, cluster) }, version);
-  }
-  if (name === 'FindCoordinator') {
-    const reply = FIND_COORDINATOR.reply.read(body, version);
-    const coordinators = [];
-    for (const one of reply.coordinators) coordinators.push(await advertiseOne(one, cluster));
-    return FIND_COORDINATOR.reply.parts({ ...(await advertiseOne(reply, cluster)), coordinators }, version);
-  }
-  if (name === 'ShareAcknowledge') {
-    const reply = SHARE_ACKNOWLEDGE.reply.read(body, version);
-    return SHARE_ACKNOWLEDGE.reply.parts({ ...reply, endpoints: await advertise(reply.endpoints, cluster) }, version);
-  }
-  const reply = name === 'Produce' && version >= 10 ? PRODUCE.reply.read(body, version) : undefined;
+export type Rewrite = (body: Buffer, version: number, cluster: ClusterView) => Promise<Uint8Array[]> | Uint8Array[];
+
+export const rewriteMetadata: Rewrite = async (body, version, cluster) => {
+  if (version >= METADATA_IDS_FROM) readTopics(body, version, cluster);
+  const reply = METADATA_START.reply.read(body, version);
+  return METADATA_START.reply.parts({ ...reply, brokers: await advertise(reply.brokers, cluster) }, version);
+};
+
+export const rewriteCluster: Rewrite = async (body, version, cluster) => {
+  const reply = DESCRIBE_CLUSTER.reply.read(body, version);
+  return DESCRIBE_CLUSTER.reply.parts({ ...reply, brokers: await advertise(reply.brokers, cluster) }, version);
+};
+
+export const rewriteCoordinators: Rewrite = async (body, version, cluster) => {
+  const reply = FIND_COORDINATOR.reply.read(body, version);
+  const coordinators = [];
+  for (const one of reply.coordinators) coordinators.push(await advertiseOne(one, cluster));
+  return FIND_COORDINATOR.reply.parts({ ...(await advertiseOne(reply, cluster)), coordinators }, version);
+};
+
+export const rewriteShareAcknowledge: Rewrite = async (body, version, cluster) => {
+  const reply = SHARE_ACKNOWLEDGE.reply.read(body, version);
+  return SHARE_ACKNOWLEDGE.reply.parts({ ...reply, endpoints: await advertise(reply.endpoints, cluster) }, version);
+};
+
+export const rewriteProduce: Rewrite = async (body, version, cluster) => {
+  const reply = version >= 10 ? PRODUCE.reply.read(body, version) : undefined;
   if (reply?.endpoints === undefined) return [body];
   return PRODUCE.reply.parts({ ...reply, endpoints: await advertise(reply.endpoints, cluster) }, version);
-}
+};
 
 /** Returns the brokers with the addresses under which clients reach them through the listener. */
 export async function advertise<One extends Broker>(brokers: readonly One[], cluster: Advertiser): Promise<One[]> {
@@ -88,7 +88,7 @@ async function advertiseOne<One extends Broker>(broker: One, cluster: Advertiser
   return { ...broker, ...(await cluster.advertised(nodeId, { host, port })) };
 }
 
-function capVersions(body: Buffer, asked: number): Uint8Array[] {
+export function capVersions(body: Buffer, asked: number): Uint8Array[] {
   // A reply that begins with this error has the layout of version 0, whichever was asked for.
   const version = body.length >= 2 && body.readInt16BE() === KAFKA_ERRORS.unsupportedVersion ? 0 : asked;
   const reply = API_VERSIONS.reply.read(body, version);

@@ -26,9 +26,6 @@ export interface Request {
 /** The key type of FindCoordinator for groups. The others are transactions and share partitions. */
 const GROUP_KEY = 0;
 
-/** Kafka's limit on any string. */
-const STRING_LENGTH_MAX = 0x7fff;
-
 /** `n,as,[m=reserved,]n=user,r=nonce[,name=value…]` and `as NUL user NUL password`, where `as` is mostly empty. */
 const SCRAM_START = /^[ny],[^,]*,(?:m=[^,]*,)?n=([^,]+),r=/;
 const PLAIN_PARTS = 3;
@@ -128,23 +125,19 @@ function shortened(text: string): string {
   return Buffer.from(text.slice(0, SHOWN_BYTES_MAX)).toString();
 }
 
-/** The groups for which the sender of this request may be reading. */
-export function groupsNamed(request: Request): readonly string[] {
-  const groups = readGroups(request);
-  if (groups.some((group) => group.length > STRING_LENGTH_MAX)) throw new ConnectionFault("a group's name is too long");
-  return groups.filter((group) => group !== '');
+/** Of an OffsetFetch. Only tools ask for several groups at once, and they don't read for them. */
+export function fetchedGroups({ version, body }: Request): readonly string[] {
+  const { group, groups } = OFFSET_FETCH.request.read(body, version);
+  return groups.length === 1 ? groups.items.map((one) => one.group) : [group];
 }
 
-function readGroups({ name, version, body }: Request): readonly string[] {
-  if (name === 'OffsetFetch') {
-    const { group, groups } = OFFSET_FETCH.request.read(body, version);
-    // Only tools ask for several groups at once, and they don't read for them.
-    return [group, ...(groups.length === 1 ? groups.items.map((one) => one.group) : [])];
-  }
-  if (name === 'FindCoordinator') {
-    const { key, keyType, keys } = FIND_COORDINATOR.request.read(body, version);
-    return keyType === GROUP_KEY ? [key, ...keys.items] : [];
-  }
-  const message = MEMBER_APIS.get(name)?.request;
-  return message === undefined ? [] : [message.read(body, version).group];
+/** Of a FindCoordinator. */
+export function coordinatedGroups({ version, body }: Request): readonly string[] {
+  const { key, keyType, keys } = FIND_COORDINATOR.request.read(body, version);
+  return keyType === GROUP_KEY ? [key, ...keys.items] : [];
+}
+
+/** Of a request that begins with its sender's group. */
+export function memberGroup({ name, version, body }: Request): readonly string[] {
+  return [MEMBER_APIS.get(name)!.request.read(body, version).group];
 }

@@ -5,7 +5,8 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import type { ApiName } from '../../src/kafka/protocol/apis.js';
-import { type ClusterView, rewriteReply } from '../../src/listener/replies.js';
+import { rewriteReply } from '../../src/listener/handling.js';
+import type { ClusterView } from '../../src/listener/replies.js';
 import { fuzzScale, fuzzSeed } from '../support/fuzz-mode.js';
 import { Seeded } from '../support/random/seeded.js';
 import { REWRITES } from './fetch/rewrites.js';

@@ -35,6 +35,7 @@ export type ReadsAssignment = (reply: Buffer) => Assigned | undefined;
 
 const NONE: Partitions = new Map();
 
+/** Each method takes a request before its memory is given back. It and its result throw `BrokenMessage`. */
 export class Membership {
   /** Undefined for a classic group whose members are no consumers, such as Connect's workers. */
   #owned: Partitions | undefined = NONE;
@@ -42,15 +43,11 @@ export class Membership {
   /** The first group request tells. */
   #isNewcomer: boolean | undefined;
 
-  /** Call it before the request's memory is given back. It and its result throw `BrokenMessage`. */
-  follow({ name, version, body }: Request): ReadsAssignment | undefined {
-    if (name === 'Heartbeat') this.#isNewcomer ??= false;
-    else if (name === 'JoinGroup') this.#join(body, version);
-    else if (name === 'SyncGroup') return this.#sync(body, version);
-    return name === 'ConsumerGroupHeartbeat' ? this.#heartbeat(body, version) : undefined;
+  classicHeartbeat(): undefined {
+    this.#isNewcomer ??= false;
   }
 
-  #join(body: Buffer, version: number): void {
+  join({ body, version }: Request): undefined {
     const { sessionMs, member, protocolType, protocols } = messages.JOIN_GROUP.request.read(body, version);
     this.#isNewcomer ??= member === '';
     this.#heldMsMax = Math.min(Math.max(sessionMs >> 1, 0), ASSIGNMENT_HELD_MS_MAX);
@@ -63,7 +60,7 @@ export class Membership {
     this.#owned = new Map(owned.map(({ name, partitions }) => [name, partitions]));
   }
 
-  #sync(body: Buffer, version: number): ReadsAssignment {
+  sync({ body, version }: Request): ReadsAssignment {
     const { group, generation, member, instanceId } = messages.SYNC_GROUP.request.read(body, version);
     return (reply) => {
       const { error, assignment } = messages.SYNC_GROUP.reply.read(reply, version);
@@ -74,7 +71,7 @@ export class Membership {
     };
   }
 
-  #heartbeat(body: Buffer, version: number): ReadsAssignment {
+  heartbeat({ body, version }: Request): ReadsAssignment {
     const { group, member, epoch, instanceId, owned } = messages.CONSUMER_GROUP_HEARTBEAT.request.read(body, version);
     this.#isNewcomer ??= epoch === 0;
     if (epoch <= 0 || owned !== null) this.#owned = byId(epoch <= 0 ? [] : owned!);

@@ -12,7 +12,7 @@ import type { ApiName } from '../../kafka/protocol/apis.js';
 import { OFFSET_COMMIT } from '../../kafka/protocol/commit-messages.js';
 import { BrokenMessage } from '../../kafka/protocol/message-reader.js';
 import { keyOf } from '../fetch-messages.js';
-import { groupsNamed } from '../request.js';
+import { fetchedGroups } from '../request.js';
 import type { TopicIds } from '../topic-ids.js';
 import type { ViewCall } from '../views/bases.js';
 import { offsetsAskedFor } from '../views/offsets.js';
@@ -43,7 +43,6 @@ export class PlaceKeeper {
   /** Absent if the principal isn't known. A floor would be of no use then, and would end the status's warning. */
   readonly #membership: Membership | undefined;
   #readsAssignment: ReadsAssignment | undefined;
-  #askedGroup: string | undefined;
   #versions: Versions | undefined;
 
   constructor(options: KeeperOptions) {
@@ -54,25 +53,23 @@ export class PlaceKeeper {
     this.reads = new ResumedReads({ ...options, client: this.#noted, clientId: client.clientId });
   }
 
-  /** Returns another body for the broker, or undefined if the client's is right. */
-  async beforeRequest(call: ViewCall): Promise<Uint8Array | undefined> {
-    this.#readsAssignment = ifReadable(() => this.#membership?.follow(call.request));
-    if (call.request.name === 'OffsetFetch') this.#askedGroup = groupsNamed(call.request)[0];
-    return call.request.name === 'OffsetCommit' ? this.#keepFloors(call) : undefined;
+  follow(step: keyof Membership, { request }: ViewCall): void {
+    this.#readsAssignment = ifReadable(() => this.#membership?.[step](request));
   }
 
-  /** Returns another reply for the client, or undefined if this one is right. An assignment is held until then. */
-  async beforeReply(call: ViewCall, reply: Buffer): Promise<Buffer | undefined> {
-    const { request } = call;
-    const { reads } = this;
+  /** The reply is held until this is done. */
+  async prepareAssignment(call: ViewCall, reply: Buffer): Promise<void> {
     const assigned = ifReadable(() => this.#readsAssignment?.(reply));
     if (assigned !== undefined && assigned.partitions.size > 0) await this.#prepare(call, assigned);
-    if (request.name === 'OffsetFetch') return this.#hideFloors(call, reply);
-    if (request.name !== 'ListOffsets' || !offsetsAskedFor(request).some(({ topic }) => reads.mayBeFiltered(topic)))
-      return undefined;
+  }
+
+  async lowerEnds(call: ViewCall, reply: Buffer): Promise<Buffer | undefined> {
+    const { request } = call;
+    const { reads } = this;
+    if (!offsetsAskedFor(request).some(({ topic }) => reads.mayBeFiltered(topic))) return undefined;
     const answer = async (body: Buffer): Promise<Buffer> => {
       const forwarded = await call.forward(body);
-      const corrected = await this.#options.views.corrected({ ...call, request: { ...request, body } }, forwarded);
+      const corrected = await this.#options.views.offsetsOfBases({ ...call, request: { ...request, body } }, forwarded);
       return Buffer.from(corrected ?? forwarded);
     };
     return lowerEnds({ request, reads, answer, resumeOffsetsOf: (topics) => this.#resumeOffsetsOf(topics) }, reply);
@@ -91,11 +88,12 @@ export class PlaceKeeper {
   }
 
   /** A member that finds no commit applies its reset policy next, so its notes begin to count. */
-  async #hideFloors({ request, ask }: ViewCall, reply: Buffer): Promise<Buffer | undefined> {
+  async hideFloors({ request, ask }: ViewCall, reply: Buffer): Promise<Buffer | undefined> {
     const { floors, topicIds } = this.#options;
     const { body, floored = [] } = ifReadable(() => withoutFloors(reply, request.version)) ?? {};
-    if (this.#askedGroup === undefined) return body;
-    const [client, owner] = [this.#noted, floors.digest(this.#askedGroup)];
+    const [group] = fetchedGroups(request);
+    if (!group) return body;
+    const [client, owner] = [this.#noted, floors.digest(group)];
     await topicIds.learn(
       floored.map(({ id }) => id),
       ask,
@@ -114,7 +112,7 @@ export class PlaceKeeper {
   }
 
   /** kafkajs commits −1 when it is out of range. Without a floor in that commit, its next restart would skip matches. */
-  async #keepFloors({ request }: ViewCall): Promise<Uint8Array | undefined> {
+  async keepFloors({ request }: ViewCall): Promise<Uint8Array | undefined> {
     const commit = ifReadable(() => OFFSET_COMMIT.request.read(request.body, request.version));
     const erases = (one: { offset: bigint; metadata: string | null }): boolean =>
       one.offset === NO_OFFSET && !one.metadata;

@@ -9,33 +9,15 @@
  */
 import { indexTopics, type KafkaTopics } from '../../catalog/views/views.js';
 import { Refusal } from '../../core/error-codes.js';
-import type { ApiName } from '../../kafka/protocol/apis.js';
 import type { CatalogGrace } from '../../run/groups/catalog-grace.js';
 import type { Confirmation, Policies } from '../../run/groups/policies.js';
 import { VIEWS_CONFIRM_MS_MAX } from '../limits.js';
 import { findBases, type ViewCall } from './bases.js';
 import { askBases } from './offsets.js';
-import { showBases } from './partitions.js';
-import { showSettings } from './settings.js';
-import { type Refused, refuseAfter, refuseProduce, refuseTransaction, viewsWritten } from './refusals.js';
+import type { showBases } from './partitions.js';
+import { type Refused, type refuseProduce, viewsWritten } from './refusals.js';
 
 export type TopicSource = Pick<Policies, 'confirmation' | 'kafkaTopics' | 'lastKafkaTopics'>;
-
-const REFUSALS = new Map<ApiName, typeof refuseProduce>([
-  ['Produce', refuseProduce],
-  ['AddPartitionsToTxn', refuseTransaction],
-]);
-
-/** These read the request again after the broker's reply. */
-export const CORRECTIONS = new Map<ApiName, typeof showBases>([
-  ['Metadata', showBases],
-  ['DescribeTopicPartitions', showBases],
-  ['ListOffsets', askBases],
-  ['OffsetForLeaderEpoch', askBases],
-  ['DescribeConfigs', showSettings],
-  ['DeleteRecords', refuseAfter],
-  ['DescribeProducers', refuseAfter],
-]);
 
 /** Stands in for a catalog that has never answered. Its views then count as lost ones. */
 const NO_VIEWS = indexTopics({ views: [], filtered: new Set() });
@@ -52,9 +34,9 @@ export class ViewRequests {
   }
 
   /** Returns undefined unless the request writes to a view. Other writes never wait for the catalog. */
-  async refusalOf(call: ViewCall): Promise<Refused | undefined> {
-    const [refuse, last] = [REFUSALS.get(call.request.name), this.source.lastKafkaTopics(this.stream)];
-    if (refuse === undefined || !last?.views.length) return undefined;
+  async refusalOf(call: ViewCall, refuse: typeof refuseProduce): Promise<Refused | undefined> {
+    const last = this.source.lastKafkaTopics(this.stream);
+    if (!last?.views.length) return undefined;
     const named = viewsWritten(call, last);
     if (named.length === 0) return undefined;
     const bases = await findBases(call, named);
@@ -64,10 +46,12 @@ export class ViewRequests {
   }
 
   /** Returns the reply for the client, or undefined if the broker's is right. */
-  async corrected(call: ViewCall, reply: Buffer): Promise<Uint8Array | undefined> {
-    const correct = CORRECTIONS.get(call.request.name);
-    if (correct === undefined) return undefined;
-    if (correct !== askBases) return correct(call, reply, (await this.recent()) ?? NO_VIEWS);
+  async corrected(call: ViewCall, reply: Buffer, correct: typeof showBases): Promise<Uint8Array | undefined> {
+    return correct(call, reply, (await this.recent()) ?? NO_VIEWS);
+  }
+
+  /** The same for a request for offsets. */
+  async offsetsOfBases(call: ViewCall, reply: Buffer): Promise<Uint8Array | undefined> {
     const confirmed = this.grace && this.source.confirmation();
     const graced = confirmed && (await this.grace?.standIn(confirmed));
     return askBases(call, reply, graced === undefined ? await this.confirmed(confirmed) : undefined, graced);
