@@ -91,7 +91,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: The group {{ $labels.group }} may miss matches of {{ or $labels.view $labels.topic }} at its next restart or rebalance
-          description: Before you restart it, run "winnow group find {{ $labels.group }}", which says what to do. A group with auto.offset.reset=earliest loses nothing this way, so silence this for it.
+          description: Before you restart it, run "winnow group find {{ $labels.group }}", which says what to do. A group with auto.offset.reset=earliest skips nothing this way, but repeats matches if its offsets expire.
 
       - alert: WinnowPlaceLost
         expr: sum without (instance, pod) (increase(winnow_kafka_place_lost_total[15m])) > 0
@@ -100,17 +100,19 @@ groups:
           summary: The Kafka listener couldn't keep a group's place ({{ $labels.reason }})
           description: Unless it has auto.offset.reset=earliest, the group may have skipped matches, or may at its next restart. Look for "a group may skip matches" in the log. This ends 15 minutes after the last case.
 
+      # Lag counts rejected records too, so it grows for a healthy group whose matches are rare.
       - alert: WinnowLagGrows
         expr: |
           max without (instance, pod) (
             (winnow_view_lag > 100000 and deriv(winnow_view_lag[15m]) > 0)
             or (winnow_group_lag > 100000 and deriv(winnow_group_lag[15m]) > 0)
           )
+          unless ignoring (partition) max without (instance, pod) (winnow_view_match_lag or winnow_group_match_lag) == 0
         for: 15m
         labels: { severity: warning }
         annotations:
           summary: The group {{ $labels.group }} falls behind on {{ or $labels.view $labels.topic }}, partition {{ $labels.partition }}
-          description: Lag counts rejected records too. A client that commits only its matches has lag whenever they are rare.
+          description: Matches wait for it, or its match lag isn't measured. In that case, a client that commits only its matches has lag whenever they are rare.
 
       - alert: WinnowLagUnknown
         expr: min without (instance, pod) (winnow_views{state="unmeasured"}) > 0 or min without (instance, pod) (winnow_groups{state="unmeasured"}) > 0

@@ -17,6 +17,31 @@ tests:
     promql_expr_test:
       - { expr: 'count_over_time(ALERTS{alertstate="firing"}[70m])', eval_time: 100m, exp_samples: [] }
 
+  - name: a healthy group whose matches are rare raises nothing, although its lag grows
+    interval: 1m
+    input_series:
+      - { series: 'up{job="winnow", instance="a"}', values: 1x60 }
+      - { series: 'winnow_view_lag{instance="a", view="eu", group="audit", partition="0"}', values: 200000+1000x60 }
+      - { series: 'winnow_view_lag{instance="b", view="eu", group="audit", partition="0"}', values: 200000+1000x60 }
+      - { series: 'winnow_view_match_lag{instance="a", view="eu", group="audit"}', values: 0x20 7 _x8 0x30 }
+      - { series: 'winnow_view_partitions_at_risk{instance="a", view="eu", group="audit"}', values: 3 0x59 }
+      - { series: 'winnow_group_lag{instance="a", topic="orders", group="audit", partition="1"}', values: 200000+1000x60 }
+      - { series: 'winnow_group_match_lag{instance="a", topic="orders", group="audit"}', values: 0x60 }
+    promql_expr_test:
+      - { expr: 'count_over_time(ALERTS{alertstate="firing"}[60m])', eval_time: 60m, exp_samples: [] }
+
+  - name: a growing lag fires for the group whose matches wait, and not for another on its view
+    interval: 1m
+    input_series:
+      - { series: 'winnow_view_lag{instance="a", view="eu", group="audit", partition="0"}', values: 200000+1000x30 }
+      - { series: 'winnow_view_lag{instance="a", view="eu", group="billing", partition="0"}', values: 200000+1000x30 }
+      - { series: 'winnow_view_match_lag{instance="a", view="eu", group="audit"}', values: 0x30 }
+      - { series: 'winnow_view_match_lag{instance="a", view="eu", group="billing"}', values: 5+1000x30 }
+    promql_expr_test:
+      - expr: count by (group) (ALERTS{alertname="WinnowLagGrows", alertstate="firing"})
+        eval_time: 20m
+        exp_samples: [{ labels: '{group="billing"}', value: 1 }]
+
   - name: a service that Prometheus doesn't know counts as down
     interval: 1m
     promql_expr_test:
