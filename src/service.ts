@@ -446,7 +446,13 @@ async function openKafka(
     lostViews: new LostViews({ ...shared, ...broker, onWithheld }),
     topics: filtering.policies,
     grace: filtering.grace,
-    places: { policies: filtering.policies, rangesOf, onLost: (why) => filtering.metrics.fetches.recordLostPlace(why) },
+    places: {
+      policies: filtering.policies,
+      rangesOf,
+      commitsOf: async (...asked) =>
+        (await new KafkaOffsetLookup(broker.cluster, broker.stopped).places(...asked)).commits,
+      onLost: (why) => filtering.metrics.fetches.recordLostPlace(why),
+    },
     handleFetch: createFetchHandler({ ...filtering, ...shared, settings, rangesOf, log }),
   });
   for (const pool of ['requests', 'replies', 'filtered'] as const)

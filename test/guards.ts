@@ -12,6 +12,7 @@ const AGAINST_LOSS = [
   'listener/fetch/read-on.long',
   'listener/fetch/views.long',
   'listener/floors/floors.long',
+  'listener/floors/notes.long',
   'listener/passes/compression.long',
   'listener/passes/joined-batches.long',
   'listener/passes/joins.long',

@@ -119,7 +119,10 @@ export class GroupGauges {
     let paidMs = 0;
     try {
       await groupMonitor?.saved();
-      const lags = lagMeasurementOf(this.#options, { gone: stopped, groupMsMax: Infinity });
+      const lags = lagMeasurementOf(
+        { ...this.#options, catalog: () => this.#options.catalog! },
+        { gone: stopped, groupMsMax: Infinity },
+      );
       const figures = new GroupFigures();
       const filtered: FilteredTopic[] = [];
       for await (const { group } of progress.groups()) {
@@ -147,7 +150,7 @@ export class GroupGauges {
         const key = viewKey(stream, name);
         const status = await lags.ofView(ofView, view);
         figures.addView(shown, status);
-        const unread = await lags.unreadOf(stream, topic, status.groups);
+        const unread = await lags.unreadOf(stream, topic, status.groups, name);
         filtered.push({ key, view, generation: '', topic, hasFaults: ofView?.faults.size !== 0, unread });
         if (stopped.aborted) return;
       }

@@ -1,7 +1,10 @@
 /**
  * A *floor* says where a group began in a filtered partition for which it has no commit
- * (docs/contract/kafka-progress.md). Kafka keeps it as a commit of offset −1, which every client reads as "no commit",
- * with the metadata `winnow:OFFSET`. So a real commit, a reset or the group's deletion removes it.
+ * (docs/contract/kafka-progress.md). Kafka keeps it as a commit of the log's start, with the metadata
+ * `winnow:FLOOR@OFFSET`. So every tool can read it, and whoever ignores the metadata repeats records but skips none.
+ * `OFFSET` repeats the committed offset, because a client may commit another one with the metadata that it was told.
+ *
+ * Release 0.6.0 knows only a commit of −1 with the metadata `winnow:FLOOR`.
  */
 
 export const NO_OFFSET = -1n;
@@ -9,19 +12,35 @@ export const NO_OFFSET = -1n;
 export const FLOOR_PREFIX = 'winnow:';
 
 /** 15 digits are always a safe integer. */
-const FLOOR = new RegExp(`^${FLOOR_PREFIX}(\\d{1,15})$`);
+const FLOOR = new RegExp(`^${FLOOR_PREFIX}(\\d{1,15})(?:@(\\d{1,15}))?$`);
 
-interface Commit {
+export interface Commit {
   readonly offset: bigint;
   readonly metadata: string | null;
 }
 
 /** Returns undefined for a real commit, and for a partition that has neither. */
 export function floorOf({ offset, metadata }: Commit): number | undefined {
-  const digits = offset === NO_OFFSET ? FLOOR.exec(metadata ?? '')?.[1] : undefined;
-  return digits === undefined ? undefined : Number(digits);
+  const found = FLOOR.exec(metadata ?? '');
+  return found !== null && offset === BigInt(found[2] ?? NO_OFFSET) ? Number(found[1]) : undefined;
 }
 
-export function floorCommit(floor: number): Commit {
+/** Returns undefined for a floor, and for a partition that has neither. Kafka stores any number, however large. */
+export function commitOf(stored: Commit): number | undefined {
+  const isReal = stored.offset >= 0n && floorOf(stored) === undefined;
+  return isReal ? Math.min(Number(stored.offset), Number.MAX_SAFE_INTEGER) : undefined;
+}
+
+/** Returns a real commit's metadata, unless the client has only repeated that of a floor. */
+export function metadataOf({ metadata }: Commit): string | null {
+  return FLOOR.test(metadata ?? '') ? '' : metadata;
+}
+
+export function floorCommit(floor: number, logStart: number): Commit {
+  return { offset: BigInt(logStart), metadata: `${FLOOR_PREFIX}${floor}@${logStart}` };
+}
+
+/** For as long as a replica of 0.6.0 may serve. It would give a `latest` group all matches since the log's start. */
+export function earlierFloorCommit(floor: number): Commit {
   return { offset: NO_OFFSET, metadata: `${FLOOR_PREFIX}${floor}` };
 }

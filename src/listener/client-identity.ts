@@ -1,14 +1,14 @@
 /**
- * Who is on one connection, for the audit, for `kafka.user_connections_max` and for resume offsets (`floors/`).
+ * Who is on one connection. The audit, `kafka.user_connections_max`, `readers.ts` and `floors/` all ask here.
  *
  * Invariant: the name in a SASL request counts only once the broker has accepted every step of that login. Anyone can
  * claim a name, and a broker without SASL answers a login with an error but keeps the connection.
  */
 import type { Reader } from '../audit/read.js';
 import { KAFKA_ERRORS } from '../kafka/protocol/error-codes.js';
-import { SASL_HANDSHAKE } from '../kafka/protocol/messages.js';
-import { type Request, userNamed } from './request.js';
-import { tokenOwner } from './token-owner.js';
+import { SASL_AUTHENTICATE, SASL_HANDSHAKE } from '../kafka/protocol/messages.js';
+import { type Request, shortened, userNamed } from './request.js';
+import { type TokenOwner, tokenOwner } from './token-owner.js';
 
 /** A login that the broker has let begin. */
 interface Attempt {
@@ -23,8 +23,10 @@ export class ClientIdentity {
   #attempt: Attempt | undefined;
   #mechanism: string | undefined;
   readonly #subject: string | undefined;
-  /** The user of an accepted SASL login, or the owner of its token. */
-  #user: string | readonly string[] | undefined;
+  /** The user of an accepted SASL login with a password. */
+  #user: string | undefined;
+  /** The broker may yet refuse it, until `#reader` says `sasl`. */
+  #token: TokenOwner | undefined;
 
   /** `subject` is that of the client's certificate, if the listener has verified one. */
   constructor(address: string, subject: string | undefined) {
@@ -46,8 +48,28 @@ export class ClientIdentity {
    * is, as with Kerberos or an opaque token. Trust it only once the broker has answered a request after the login.
    */
   get principal(): string | undefined {
-    const isUntold = this.#mechanism !== undefined && this.#user === undefined;
-    return isUntold ? undefined : JSON.stringify([this.#subject, this.#user]);
+    const token = this.#token;
+    // Replicas compare digests of this text, so its form never changes.
+    const user = this.#user ?? (token && (token.issuer === undefined ? [token.name] : [token.issuer, token.name]));
+    const isUntold = this.#mechanism !== undefined && user === undefined;
+    return isUntold ? undefined : JSON.stringify([this.#subject, user]);
+  }
+
+  /** The SASL user, if a program keeps that for its whole life. An access key is replaced while the program runs. */
+  get lastingUser(): string | undefined {
+    return this.#user ?? (this.#token?.issuer === undefined ? undefined : shortened(this.#token.name));
+  }
+
+  /** True for the key of an IAM role. AWS's signers get another one for each connection. */
+  get hasTemporaryKey(): boolean {
+    return this.#token?.issuer === undefined && this.#token?.name.startsWith('ASIA') === true;
+  }
+
+  /** Call it when the broker has answered a request after the login. Returns true if the user is known only now. */
+  confirmToken(): boolean {
+    if (this.#token === undefined || this.#reader.login === 'sasl') return false;
+    this.#reader = { ...this.#reader, caller: shortened(this.#token.name), login: 'sasl' };
+    return true;
   }
 
   /** Follows a login by the broker's reply to one of its requests. Returns false if the broker has refused it. */
@@ -62,18 +84,22 @@ export class ClientIdentity {
         ? SASL_HANDSHAKE.request.read(request.body, request.version).mechanism
         : undefined;
     this.#mechanism = asked ?? this.#mechanism;
-    if (!isAccepted) this.#attempt = undefined;
+    if (!isAccepted) this.#attempt = this.#token = undefined;
     else if (asked !== undefined) this.#attempt = { mechanism: asked, steps: 0 };
-    else if (this.#attempt !== undefined) this.#noteStep(this.#attempt, request);
+    else if (this.#attempt !== undefined) this.#noteStep(this.#attempt, request, reply);
     return isAccepted;
   }
 
-  #noteStep(attempt: Attempt, request: Request): void {
+  #noteStep(attempt: Attempt, request: Request, reply: Buffer): void {
     attempt.steps += 1;
     if (attempt.steps === 1) attempt.user = userNamed(request, attempt.mechanism);
     // SCRAM names the user in its first step, and proves the password in its second.
     const isComplete = attempt.steps === (attempt.mechanism === 'PLAIN' ? 1 : 2);
-    if (attempt.steps === 1 && attempt.mechanism === 'OAUTHBEARER') this.#user ??= tokenOwner(request);
+    if (attempt.steps === 1 && attempt.mechanism === 'OAUTHBEARER') {
+      this.#token = tokenOwner(request);
+      // A broker refuses a token with a message, and gives the error only after the client's next step (RFC 7628).
+      if (SASL_AUTHENTICATE.reply.read(reply, request.version).bytes.length === 0) this.confirmToken();
+    }
     if (!isComplete || attempt.user === undefined) return;
     this.#reader = { ...this.#reader, caller: attempt.user, login: 'sasl' };
     this.#user = attempt.user;

@@ -33,7 +33,7 @@ export type Reader =
 export interface FollowsFetches {
   /** Call it before the Fetch is served. It may put a partition's offset back to one that was out of range. */
   noteFetch(call: FetchCall, request: FetchRequest): Promise<void> | undefined;
-  /** Call it before the reply is sent. That has the partitions in the order of the request. */
+  /** Call it before the reply is sent. That has the partitions in the order of the request, and they may be replaced. */
   noteReply(call: FetchCall, request: FetchRequest, reply: readonly ReplyTopic[]): Promise<void> | undefined;
 }
 

@@ -6,6 +6,7 @@
 import type { ApiName } from '../kafka/protocol/apis.js';
 import type { ConnectionAudit } from './connection-audit.js';
 import { ConnectionFault } from './connection-fault.js';
+import { hideFloors } from './floors/hidden-floors.js';
 import type { PlaceKeeper } from './floors/place-keeper.js';
 import type { NamedPartition } from './pace.js';
 import * as replies from './replies.js';
@@ -104,7 +105,7 @@ export const HANDLING: Readonly<Record<ApiName, Handling>> = {
     groups: fetchedGroups,
     isStart: true,
     keepsBody: true,
-    after: [(call, reply) => call.keeper?.hideFloors(call, reply)],
+    after: [(call, reply) => hideFloors(call, reply, call.keeper)],
   },
   ShareAcknowledge: { rewrite: replies.rewriteShareAcknowledge },
 

@@ -48,7 +48,7 @@ export interface ListenerOptions {
   readonly topics?: TopicSource;
   readonly grace?: CatalogGrace | undefined;
   /** What `kafka.keep_place` needs. Without it, that is off. */
-  readonly places?: Pick<FloorsOptions, 'policies' | 'rangesOf' | 'onLost'>;
+  readonly places?: Pick<FloorsOptions, 'policies' | 'rangesOf' | 'commitsOf' | 'isRejected' | 'onLost'>;
   readonly lostViews: FindsLostViews;
   readonly audit?: Pick<Audit, 'note'> | undefined;
   readonly renewals: Renewals;
@@ -139,6 +139,7 @@ export class KafkaListener {
   /** Refuses if a TLS file or a configured port can't be used. The brokers needn't be up. */
   static async open(options: ListenerOptions): Promise<KafkaListener> {
     const listener = new KafkaListener(options);
+    await listener.context.floors?.format.open();
     try {
       await listener.ports.open();
     } catch (thrown) {
@@ -190,7 +191,7 @@ export class KafkaListener {
     clearTimeout(timer);
     for (const relay of this.relays.keys()) relay.end();
     this.context.privateBases.close();
-    this.context.floors?.notes.close();
+    this.context.floors?.close();
     this.options.handleFetch.close?.();
   }
 

@@ -8,32 +8,56 @@ export interface Library {
   readonly marker: Marker | null;
   /** False if it needs a plug-in for all codecs but gzip. */
   readonly hasEveryCodec: boolean;
-  /** True if it compares its commit with the log's start itself, and so sends no Fetch that is out of range. */
-  readonly checksCommit: boolean;
+  /**
+   * What it does if retention has passed its commit. Most get `OFFSET_OUT_OF_RANGE`, and then ask for an offset on the
+   * same connection (`here`) or on another. One that `checks` compares its commit with the log's start before any Fetch.
+   */
+  readonly resets: 'here' | 'elsewhere' | 'checks' | 'unknown';
 }
 
 /** By `client.software.name`. The first row that fits counts. */
 const LIBRARIES: readonly (Library & { readonly software: RegExp })[] = [
-  { software: /^apache-kafka-java$/, marker: 'commit', hasEveryCodec: true, checksCommit: false },
+  { software: /^apache-kafka-java$/, marker: 'commit', hasEveryCodec: true, resets: 'here' },
   // With this name, a program says that it has set `enable.auto.offset.store=false`, so no control record moves its
   // commits. The name also fits the next row, so a replica that doesn't know it stays on the safe side.
-  { software: /^librdkafka-manual-store$/, marker: 'commit', hasEveryCodec: true, checksCommit: false },
+  { software: /^librdkafka-manual-store$/, marker: 'commit', hasEveryCodec: true, resets: 'here' },
   // When librdkafka closes, it discards the records in its queue, but can commit a control record behind them. Its
   // group would lose those matches. An empty batch moves its fetches, and never its commits or `position()`.
   //
   // A commit of the last match can't show that the queue is empty. A Fetch names no group, and behind a balancer the
   // commits that a replica sees may be those of another program with the same client id.
-  { software: /rdkafka|^confluent-kafka-/, marker: 'empty', hasEveryCodec: true, checksCommit: false },
+  { software: /rdkafka|^confluent-kafka-/, marker: 'empty', hasEveryCodec: true, resets: 'here' },
   // franz-go.
-  { software: /^kgo$/, marker: 'commit', hasEveryCodec: true, checksCommit: false },
-  { software: /^sarama$/, marker: 'commit', hasEveryCodec: true, checksCommit: true },
-  { software: /^kafka-python$/, marker: 'commit', hasEveryCodec: false, checksCommit: false },
-  { software: /^platformatic-kafka$/, marker: 'commit', hasEveryCodec: false, checksCommit: false },
+  { software: /^kgo$/, marker: 'commit', hasEveryCodec: true, resets: 'elsewhere' },
+  { software: /^sarama$/, marker: 'commit', hasEveryCodec: true, resets: 'checks' },
+  { software: /^kafka-python$/, marker: 'commit', hasEveryCodec: false, resets: 'here' },
+  { software: /^platformatic-kafka$/, marker: 'commit', hasEveryCodec: false, resets: 'unknown' },
 ];
 
 /** kafkajs, aiokafka, kafka-python 2.0, kafka-go, sarama before 1.46, and the fetches of `@platformatic/kafka`. */
-const UNNAMED: Library = { marker: 'commit', hasEveryCodec: false, checksCommit: false };
-const UNKNOWN: Library = { marker: null, hasEveryCodec: false, checksCommit: false };
+const UNNAMED: Library = { marker: 'commit', hasEveryCodec: false, resets: 'unknown' };
+const UNKNOWN: Library = { marker: null, hasEveryCodec: false, resets: 'unknown' };
+
+/** What a member without a name has shown by the time of its assignment. */
+export interface MemberSigns {
+  readonly clientId: string;
+  readonly hasAskedVersions: boolean;
+  /** The rest is of the first protocol in its JoinGroup. */
+  readonly assignor?: string;
+  readonly hasNullUserData?: boolean;
+  /** True if its subscription says version 1, but lacks the owned partitions. */
+  readonly isCutShort?: boolean;
+}
+
+const UNNAMED_MEMBERS: readonly (Pick<Library, 'resets'> & { fits(signs: MemberSigns): boolean | undefined })[] = [
+  // sarama before 1.46.
+  { resets: 'checks', fits: (one) => one.clientId === 'sarama' || (!one.hasAskedVersions && one.hasNullUserData) },
+  // kafka-go.
+  { resets: 'checks', fits: (one) => one.isCutShort && one.hasNullUserData },
+  // kafkajs, also within NestJS.
+  { resets: 'elsewhere', fits: ({ assignor = '' }) => /^(?:RoundRobin|NestReplyPartition)Assigner$/.test(assignor) },
+  { resets: 'here', fits: ({ clientId }) => /^(?:kafka-python|aiokafka)-\d/.test(clientId) },
+];
 
 /** Unnamed clients hide markers from this version of Fetch on. kafka-go's Reader stays below it. */
 const UNNAMED_HIDES_FROM = 11;
@@ -41,6 +65,11 @@ const UNNAMED_HIDES_FROM = 11;
 /** `software` is undefined if the connection has named none. */
 export function libraryOf(software: string | undefined): Library {
   return software === undefined ? UNNAMED : (LIBRARIES.find((row) => row.software.test(software)) ?? UNKNOWN);
+}
+
+export function resetsOfMember(software: string | undefined, signs: MemberSigns): Library['resets'] {
+  const recognised = software === undefined ? UNNAMED_MEMBERS.find(({ fits }) => fits(signs)) : undefined;
+  return (recognised ?? libraryOf(software)).resets;
 }
 
 /** kafka-go's Client shows the session id −1. It hides a marker's offset too, so its program couldn't move on. */

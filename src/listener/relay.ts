@@ -43,7 +43,7 @@ import type { PortRoute } from './ports.js';
 import { Link, type ClientProgram, type Readers } from './readers.js';
 import { askOlderVersion, type ClusterView, readTopics } from './replies.js';
 import { hasReply, questionAfter, readRequest, replyBody, replyHeader } from './request.js';
-import { forAnyBroker, type Request, softwareNamed, userNamed } from './request.js';
+import { forAnyBroker, type Request, softwareNamed } from './request.js';
 import { Rights } from './rights.js';
 import { type AskTopics, type TopicIds, topicsQuestion } from './topic-ids.js';
 import { reset } from './transport.js';
@@ -104,7 +104,8 @@ export class Relay {
   private readonly audit: ConnectionAudit | undefined;
   private readonly subject: string | undefined;
   private readonly upstream: Upstream;
-  private readonly program: ClientProgram = {};
+  private software: ClientProgram['software'];
+  private hasAskedVersions = false;
   /** That of the last request. Java's admin client logs in under another id than it then uses. */
   private clientId: string | undefined;
   /** Made at the first request after the login. */
@@ -121,6 +122,8 @@ export class Relay {
   private closing: Promise<void> | undefined;
   private isOnlyReplyLeft = false;
   private isLoggingIn = false;
+  /** True from the late acceptance of a token until the next request. */
+  private isUncounted = false;
   private isDraining = false;
   private isReplyLost = false;
 
@@ -159,6 +162,7 @@ export class Relay {
         const message = await this.client.read();
         if (message === undefined) break;
         await this.serve(message);
+        if (this.isUncounted) this.countConnection();
       }
       this.end();
     } catch (thrown) {
@@ -219,8 +223,6 @@ export class Relay {
     const table = this.context.logins();
     if (table === undefined) return;
     this.upstream.login = new ClientLogin(this.subject, table, this.context.clock);
-    // Two subjects are two clients, also if they share a login.
-    this.program.user = this.upstream.login.subject;
   }
 
   private async serve(message: PooledBuffer): Promise<void> {
@@ -247,18 +249,23 @@ export class Relay {
     this.clientId = request.clientId;
     if (this.audit !== undefined) this.audit.clientId = request.clientId;
     if (!LOGIN_APIS.has(request.name)) {
-      this.link ??= new Link(this.address, request.clientId, this.program);
+      this.link ??= new Link(this.address, request.clientId, {
+        software: this.software,
+        // Two subjects are two clients, also if they share a login.
+        user: this.upstream.login?.subject ?? this.identity.lastingUser,
+      });
       if (request.clientId !== this.link.clientId) throw new ConnectionFault('the client changed its client id');
     } else if (this.link === undefined && !request.isTooNew) {
-      this.program.software ??= softwareNamed(request);
-      this.program.user ??= userNamed(request);
+      this.software ??= softwareNamed(request);
+      this.hasAskedVersions ||= request.name === 'ApiVersions';
     }
   }
 
   /** Call it again when the connection's user becomes known. */
   private countConnection(): void {
     this.gone.signal.throwIfAborted();
-    const refusal = this.context.users.assign(this, this.identity.reader);
+    this.isUncounted = false;
+    const refusal = this.context.users.assign(this, this.identity.reader, this.identity.hasTemporaryKey);
     if (refusal !== undefined) throw new ConnectionFault(refusal);
   }
 
@@ -336,12 +343,19 @@ export class Relay {
     const { floors, views, topicIds, clock } = this.context;
     if (floors === undefined || views === undefined) return undefined;
     const link = this.link!;
+    const { principal, hasTemporaryKey } = this.identity;
     return new PlaceKeeper({
       floors,
       views,
       topicIds,
       clock,
-      client: { clientId: link.clientId, software: this.program.software?.name, principal: this.identity.principal },
+      client: {
+        clientId: link.clientId,
+        software: this.software?.name,
+        principal,
+        isSteady: principal !== undefined && !hasTemporaryKey,
+        hasAskedVersions: this.hasAskedVersions,
+      },
       confirmLogin: async () => void (link.isAccepted || (await this.askTopics(this.request!, [], 4))),
       ask: (name, version, body) => this.ask(questionAfter(this.request!, name, version, Buffer.from(body))),
     });
@@ -363,7 +377,7 @@ export class Relay {
       kind,
       version,
       clientId,
-      software: this.program.software?.name,
+      software: this.software?.name,
       body,
       gone: this.gone.signal,
       audit: this.audit,
@@ -467,7 +481,10 @@ export class Relay {
   private async readReply(broker: BrokerSocket, { name }: Request): Promise<PooledBuffer> {
     // Waiting for memory while holding some could block all connections for good.
     const reply = await broker.read(this.reply === undefined && this.room === undefined);
-    if (reply !== undefined) return reply;
+    if (reply !== undefined) {
+      if (!LOGIN_APIS.has(name) && this.identity.confirmToken()) this.isUncounted = true;
+      return reply;
+    }
     throw new ConnectionFault(
       `the broker ${failureOf(broker, this.upstream.login, `closed the connection instead of answering ${name}`)}`,
     );

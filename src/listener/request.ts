@@ -90,24 +90,19 @@ export function forAnyBroker({ version, body }: Request): Uint8Array {
 }
 
 /**
- * The user that the first message of a login claims to be. Only PLAIN and SCRAM name one: Kerberos and OAuth send
- * tokens. Without `mechanism`, the form of the message's start decides. Give it only for a message that the broker has
- * accepted, and so has bounded. That is read whole, or a client could pad it to hide its name.
+ * The user in the first message of a login. Only PLAIN and SCRAM name one. Call it only for a message that the broker
+ * has accepted, and so has bounded. That is read whole, or a client could pad it to hide its name.
  */
-export function userNamed({ name, version, body }: Request, mechanism?: string): string | undefined {
-  if (name !== 'SaslAuthenticate') return undefined;
-  const { bytes } = SASL_AUTHENTICATE.request.read(body, version);
-  const message = Buffer.from(mechanism === undefined ? bytes.subarray(0, SHOWN_BYTES_MAX) : bytes).toString();
-  const isPlain = mechanism === undefined ? message.includes('\0') : mechanism === 'PLAIN';
-  const isScram = mechanism?.startsWith('SCRAM-') ?? true;
-  const user = isPlain ? plainUser(message) : isScram ? scramUser(message) : undefined;
+export function userNamed({ version, body }: Request, mechanism: string): string | undefined {
+  const message = Buffer.from(SASL_AUTHENTICATE.request.read(body, version).bytes).toString();
+  const user =
+    mechanism === 'PLAIN' ? plainUser(message) : mechanism.startsWith('SCRAM-') ? scramUser(message) : undefined;
   return user ? shortened(user) : undefined;
 }
 
-/** A Kerberos token can have two zero bytes too, but it is no UTF-8. */
 function plainUser(message: string): string | undefined {
   const parts = message.split('\0');
-  return parts.length === PLAIN_PARTS && !parts[0]!.includes('\ufffd') ? parts[1] : undefined;
+  return parts.length === PLAIN_PARTS ? parts[1] : undefined;
 }
 
 /**
@@ -121,7 +116,7 @@ function scramUser(message: string): string | undefined {
 }
 
 /** Makes a copy, because a piece of a string keeps the whole alive, with any password in it. */
-function shortened(text: string): string {
+export function shortened(text: string): string {
   return Buffer.from(text.slice(0, SHOWN_BYTES_MAX)).toString();
 }
 

@@ -6,15 +6,25 @@ import type { Request } from './request.js';
 // oxlint-disable-next-line no-control-regex -- SOH separates the parts.
 const BEARER = /^n,[^,]*,\x01auth=Bearer +([\w-]+)(?:\.([\w-]+)\.)?/i;
 
-/** Returns a JWT's issuer and subject, or the id of an IAM token's access key. Returns undefined for any other token. */
-export function tokenOwner({ version, body }: Request): readonly string[] | undefined {
+export interface TokenOwner {
+  /** A JWT's subject, or the id of an IAM token's access key. */
+  readonly name: string;
+  /** Absent for IAM. */
+  readonly issuer?: string;
+}
+
+/** Returns undefined for any other token. */
+export function tokenOwner({ version, body }: Request): TokenOwner | undefined {
   const message = Buffer.from(SASL_AUTHENTICATE.request.read(body, version).bytes).toString();
   const [, first = '', claims] = BEARER.exec(message) ?? [];
   const text = Buffer.from(claims ?? first, 'base64url').toString();
   try {
-    if (claims === undefined) return new URL(text).searchParams.get('X-Amz-Credential')?.split('/', 1);
+    if (claims === undefined) {
+      const name = new URL(text).searchParams.get('X-Amz-Credential')?.split('/', 1)[0];
+      return name ? { name } : undefined;
+    }
     const { iss = '', sub } = JSON.parse(text);
-    return typeof sub === 'string' && typeof iss === 'string' ? [iss, sub] : undefined;
+    return typeof sub === 'string' && typeof iss === 'string' ? { name: sub, issuer: iss } : undefined;
   } catch {
     return undefined;
   }

@@ -10,31 +10,35 @@ export class UserConnections {
   readonly #max: number;
   /** `kafka.connections_max` bounds both tables. */
   readonly #counts = new Map<string, number>();
-  readonly #holders = new Map<object, string>();
+  readonly #holders = new Map<object, readonly string[]>();
 
   /** A `max` of 0 sets no limit. */
   constructor(max: number) {
     this.#max = max;
   }
 
-  /** Counts a connection for this user or address, in place of its earlier one. Returns the reason if it is refused. */
-  assign(connection: object, { caller, address }: Holder): string | undefined {
+  /**
+   * Counts a connection for this user or address, in place of its earlier one. Returns the reason if it is refused. A
+   * user that `mayChange` with each connection would never reach the limit, so its address counts too.
+   */
+  assign(connection: object, { caller, address }: Holder, mayChange = false): string | undefined {
     if (this.#max === 0) return undefined;
     this.release(connection);
-    const holder = caller === null ? `the address ${address}` : `the user ${caller}`;
-    const count = this.#counts.get(holder) ?? 0;
-    if (count === this.#max) return `${holder} has reached kafka.user_connections_max`;
-    this.#counts.set(holder, count + 1);
-    this.#holders.set(connection, holder);
+    const holders = caller === null ? [] : [`the user ${caller}`];
+    if (caller === null || mayChange) holders.push(`the address ${address}`);
+    const full = holders.find((holder) => this.#counts.get(holder) === this.#max);
+    if (full !== undefined) return `${full} has reached kafka.user_connections_max`;
+    for (const holder of holders) this.#counts.set(holder, (this.#counts.get(holder) ?? 0) + 1);
+    this.#holders.set(connection, holders);
     return undefined;
   }
 
   release(connection: object): void {
-    const holder = this.#holders.get(connection);
-    if (holder === undefined) return;
+    for (const holder of this.#holders.get(connection) ?? []) {
+      const left = this.#counts.get(holder)! - 1;
+      if (left === 0) this.#counts.delete(holder);
+      else this.#counts.set(holder, left);
+    }
     this.#holders.delete(connection);
-    const left = this.#counts.get(holder)! - 1;
-    if (left === 0) this.#counts.delete(holder);
-    else this.#counts.set(holder, left);
   }
 }

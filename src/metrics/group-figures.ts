@@ -150,8 +150,8 @@ export class GroupFigures {
 
   /** A partition that nobody is assigned doesn't count, or each abandoned group would alert until its offsets expire. */
   #addRisks(names: Labels, figures: Figures): void {
-    const risks = figures.may_miss?.filter(({ reason }) => reason !== 'no_commit_unassigned') ?? [];
-    const count = risks.reduce((sum, { partitions }) => sum + partitions.length, 0);
+    const risks = figures.may_miss?.filter(({ reason }) => !reason.endsWith('_unassigned')) ?? [];
+    const count = new Set(risks.flatMap(({ partitions }) => partitions)).size;
     if (count > 0 || isMeasuredHere(figures)) this.#atRisk.push([names, count]);
   }
 

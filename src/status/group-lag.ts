@@ -9,6 +9,7 @@
  * only `estimated_matches_left` needs a scan for each partition, and only it can be late.
  */
 import type { FaultState, LogPlace, Progress, StoredOffset, ViewProgress } from '../catalog/catalog.js';
+import type { GroupStarts } from '../catalog/groups/start-note.js';
 import type { StoredView } from '../catalog/views/view.js';
 import type { Clock } from '../core/clock.js';
 import { asRefusal, Refusal, refuse } from '../core/error-codes.js';
@@ -16,7 +17,7 @@ import { SAMPLE_BYTES, SAMPLE_RECORDS, SAMPLE_SCANS_MAX } from '../core/limits/s
 import { LoopShare } from '../core/loop-share.js';
 import { checkStoredOffset } from '../core/same-log.js';
 import type { Cluster } from '../kafka/client/cluster.js';
-import { type GroupPlaces, KafkaOffsetLookup, type TopicReaders } from '../kafka/client/offset-lookup.js';
+import { KafkaOffsetLookup, type TopicReaders } from '../kafka/client/offset-lookup.js';
 import type { FetchMetrics } from '../metrics/fetch-metrics.js';
 import type { ResolvedEntry } from '../scan/plan/plan-resolved.js';
 import { EVERY_RECORD, NO_GROUP, type PartitionPlace, type QueryFilter, type ScanQuery } from '../scan/plan/query.js';
@@ -29,6 +30,7 @@ import type { GroupTallies } from './group-tallies.js';
 import {
   committedFigures,
   type Figures,
+  type KnownPlaces,
   membershipOf,
   placeFactsOf,
   problemFor,
@@ -36,7 +38,8 @@ import {
   unreadRange,
 } from './kafka-lag.js';
 import { knownRanges, type KnownRanges } from './known-ranges.js';
-import { lacksPlace, risksOf } from './place-risks.js';
+import { KnownStarts } from './known-starts.js';
+import { lacksEvidence, lacksPlace, risksOf } from './place-risks.js';
 import { SharedRanges } from './shared-ranges.js';
 
 /** Lag measurements have their own shard, so they don't use up the slots of a consumer's. */
@@ -52,6 +55,7 @@ export interface LagOptions {
   readonly isEstimating?: boolean;
   /** The cluster behind this replica's Kafka listener, the stream of its groups, and `kafka.keep_place`. */
   readonly kafka: { readonly cluster: Cluster; readonly stream: string; readonly keepsPlace: boolean } | undefined;
+  starts(): Pick<GroupStarts, 'ofGroups'>;
   /** Tells the groups that read views. By default the measurement asks for them itself. */
   readonly kafkaGroups?: KafkaOffsetLookup | undefined;
   readonly tallies: GroupTallies | undefined;
@@ -80,6 +84,7 @@ type KafkaReader = Pick<ViewReader, 'group' | 'partitions'>;
 interface Listener {
   readonly lookup: KafkaOffsetLookup;
   readonly rangesOf: KnownRanges;
+  readonly starts: KnownStarts;
   readonly keepsPlace: boolean;
 }
 
@@ -142,17 +147,25 @@ export class LagMeasurement {
 
   /**
    * Returns, for each Kafka group that has just been measured on `topic`, the offsets of each partition that it has not
-   * committed. Without a commit they begin at the log's start. A group is left out if it has no commit at all, or if a
-   * partition is unknown.
+   * committed. Without a commit they begin at the log's start. A group is left out if it has no commit or floor at all,
+   * or if a partition is unknown.
    */
-  async unreadOf(stream: string, topic: string, readers: readonly KafkaReader[]): Promise<Map<string, Range[]>> {
+  async unreadOf(
+    stream: string,
+    topic: string,
+    readers: readonly KafkaReader[],
+    view?: string,
+  ): Promise<Map<string, Range[]>> {
     const unread = new Map<string, Range[]>();
     for (const { group, partitions } of readers) {
-      if (partitions.every(({ lag, floor }) => lag === undefined || floor !== undefined)) continue;
-      const { rangesOf } = this.#listenerOf(stream);
+      if (partitions.every(({ lag }) => lag === undefined)) continue;
+      const { rangesOf, starts } = this.#listenerOf(stream);
       const whole = await rangesOf({ stream, topic, isCommitted: false }, new Map()).catch(asRefusal);
       if (whole instanceof Refusal) break;
-      const ranges = partitions.map((one) => unreadRange(one, whole.partitions[one.partition_id]));
+      const notes = await starts.of(group, view ?? topic);
+      const ranges = partitions.map((one) =>
+        unreadRange(one, whole.partitions[one.partition_id], notes?.get(one.partition_id)),
+      );
       if (ranges.every((range) => range !== undefined)) unread.set(group, ranges);
     }
     return unread;
@@ -187,14 +200,20 @@ export class LagMeasurement {
     const floors = listener.keepsPlace ? readers.floors.get(view.name) : undefined;
     const assigned = running.assigned.get(view.name);
     const groups: ViewReader[] = [];
+    const allGroups = (): string[] => [...readers.commits.values()].flatMap((byGroup) => [...byGroup.keys()]);
     for (const group of [...new Set([...(commits?.keys() ?? []), ...(assigned?.keys() ?? [])])].toSorted()) {
       const places = { commits: commits?.get(group)?.() ?? NONE, floors: floors?.get(group)?.() ?? NONE };
       if (places.commits.size + places.floors.size === 0 && !assigned?.has(group)) continue;
-      const figures = await baseFigures(listener, view, places, assigned?.get(group)).catch((thrown: unknown) => ({
-        ...problemFor(thrown),
-        partitions: [],
-      }));
-      const readsBase = (readers.commits.get(view.topic)?.get(group)?.().size ?? 0) > 0;
+      const notes = await listener.starts.of(group, view.name, allGroups);
+      const baseCommits = readers.commits.get(view.topic)?.get(group)?.();
+      const known = { ...places, notes, baseCommits };
+      const figures = await baseFigures(listener, view, group, known, assigned?.get(group)).catch(
+        (thrown: unknown) => ({
+          ...problemFor(thrown),
+          partitions: [],
+        }),
+      );
+      const readsBase = (baseCommits?.size ?? 0) > 0;
       groups.push({ group, ...(readsBase && { reads_base: true }), ...figures });
     }
     const refusal = readers.refusal ?? running.refusal;
@@ -203,7 +222,7 @@ export class LagMeasurement {
 
   /** Like Kafka's own tools, this counts up to the high watermark: the broker doesn't know a group's isolation. */
   async #inKafka({ group: { stream, topic, group }, revision }: Progress): Promise<Measurable> {
-    const { lookup, rangesOf, keepsPlace } = this.#listenerOf(stream);
+    const { lookup, rangesOf, starts, keepsPlace } = this.#listenerOf(stream);
     const { commits, floors } = await lookup.places(group, topic);
     const places = { commits, floors: keepsPlace && revision !== null ? floors : NONE };
     const { partitions } = await rangesPast(rangesOf, stream, topic, places);
@@ -212,9 +231,10 @@ export class LagMeasurement {
       figuresOf: (id) => committedFigures(partitions[id], places, id),
     };
     if (revision === null) return measurable;
-    const hasGap = placeFactsOf(partitions, places, undefined).some(lacksPlace);
-    const assigned = hasGap ? (await lookup.assignments()).assigned.get(topic)?.get(group) : undefined;
-    return { ...measurable, risks: risksOf(placeFactsOf(partitions, places, assigned), keepsPlace) };
+    const known = { ...places, notes: await starts.of(group, topic) };
+    const isInDoubt = placeFactsOf(partitions, known, undefined).some((one) => lacksPlace(one) || lacksEvidence(one));
+    const assigned = isInDoubt ? (await lookup.assignments()).assigned.get(topic)?.get(group) : undefined;
+    return { ...measurable, risks: risksOf(placeFactsOf(partitions, known, assigned), keepsPlace, { group, topic }) };
   }
 
   async #inLog(progress: Progress): Promise<Measurable> {
@@ -262,7 +282,12 @@ export class LagMeasurement {
     if (kafka?.stream !== stream)
       refuse('unsupported', 'Kafka has these offsets. Ask a replica that runs the Kafka listener for this stream.');
     const lookup = this.#listener?.lookup ?? new KafkaOffsetLookup(kafka.cluster, gone);
-    return (this.#listener ??= { lookup, rangesOf: knownRanges(lookup), keepsPlace: kafka.keepsPlace });
+    return (this.#listener ??= {
+      lookup,
+      rangesOf: knownRanges(lookup),
+      starts: new KnownStarts(this.#options.starts(), stream),
+      keepsPlace: kafka.keepsPlace,
+    });
   }
 
   /** Runs the group's filter on its next records. The scan also checks that the stored offset fits the log. */
@@ -308,18 +333,23 @@ function entryOf({ revision: definition }: Progress, stored: StoredOffset | null
 async function baseFigures(
   { rangesOf, keepsPlace }: Listener,
   view: StoredView,
-  places: GroupPlaces,
+  group: string,
+  places: KnownPlaces,
   assigned: ReadonlySet<number> | undefined,
 ): Promise<Omit<ViewReader, 'group'>> {
   const { id, partitions: ranges } = await rangesPast(rangesOf, view.stream, view.topic, places);
   if (id !== view.base_id)
     refuse('source_changed', `A broker says that the topic ${view.topic} was deleted and created again.`);
   const partitions = ranges.map((range, at) => ({ partition_id: at, ...committedFigures(range, places, at) }));
-  return { ...totalsOf(partitions), partitions, ...risksOf(placeFactsOf(ranges, places, assigned), keepsPlace) };
+  return {
+    ...totalsOf(partitions),
+    partitions,
+    ...risksOf(placeFactsOf(ranges, places, assigned), keepsPlace, { group, topic: view.name }),
+  };
 }
 
 /** Returns ranges that are no older than the group's commits and floors. */
-function rangesPast(rangesOf: KnownRanges, stream: string, topic: string, places: GroupPlaces): Promise<TopicRanges> {
+function rangesPast(rangesOf: KnownRanges, stream: string, topic: string, places: KnownPlaces): Promise<TopicRanges> {
   return rangesOf({ stream, topic, isCommitted: false }, new Map([...places.floors, ...places.commits]));
 }
 

@@ -1,4 +1,6 @@
 /** Turns a Kafka group's commits and members, and the ranges of its topic, into its status (docs/contract/catalog.md §8). */
+import type { StartNote } from '../catalog/groups/start-note.js';
+import { beginsAtFloor } from '../catalog/groups/start-rules.js';
 import { Refusal } from '../core/error-codes.js';
 import type { KafkaGroup } from '../kafka/client/group-members.js';
 import type { GroupPlaces } from '../kafka/client/offset-lookup.js';
@@ -15,7 +17,7 @@ const NO_COMMIT: LagProblem = {
 };
 
 /** `range` is undefined if the topic lacks the partition. */
-export function committedFigures(range: Range | Refusal | undefined, places: GroupPlaces, partition: number): Figures {
+export function committedFigures(range: Range | Refusal | undefined, places: KnownPlaces, partition: number): Figures {
   const { commits } = places;
   const next = commits.get(partition);
   const stored = next === undefined || next === 0 ? {} : { stored_offset: next - 1 };
@@ -34,34 +36,46 @@ export function committedFigures(range: Range | Refusal | undefined, places: Gro
   return { ...known, problem: { code: 'source_changed', detail } };
 }
 
+/** A group's places on a topic, with what else is known of them, by partition. */
+export interface KnownPlaces extends Pick<GroupPlaces, 'commits' | 'floors'> {
+  readonly notes?: ReadonlyMap<number, StartNote> | undefined;
+  readonly baseCommits?: GroupPlaces['commits'] | undefined;
+}
+
 /** `ranges` has each partition of the topic, and `assigned` those that the group's members have. */
 export function placeFactsOf(
   ranges: readonly (Range | Refusal)[],
-  places: GroupPlaces,
+  places: KnownPlaces,
   assigned: ReadonlySet<number> | undefined,
 ): PlaceFacts[] {
   return ranges.map((found, id) => {
     const range = found instanceof Refusal ? undefined : found;
-    const hasFloor = floorIn(range, places, id) !== undefined;
-    return { id, range, commit: places.commits.get(id), hasFloor, isAssigned: assigned?.has(id) === true };
+    const known = {
+      floor: floorIn(range, places, id),
+      note: places.notes?.get(id),
+      baseCommit: places.baseCommits?.get(id),
+    };
+    return { id, range, commit: places.commits.get(id), ...known, isAssigned: assigned?.has(id) === true };
   });
 }
 
 /** A floor beyond the end is left from another log, and holds nobody back. */
-function floorIn(range: Range | undefined, { floors }: GroupPlaces, partition: number): number | undefined {
+function floorIn(range: Range | undefined, { floors }: KnownPlaces, partition: number): number | undefined {
   const floor = floors.get(partition);
   return floor !== undefined && floor <= (range?.end ?? Infinity) ? floor : undefined;
 }
 
 /**
  * Returns the offsets that a group has yet to commit, or undefined if they aren't known. `whole` is the log's range.
- * A floor doesn't count, because a group that resets to `earliest` has yet to read what lies below it.
+ * A floor counts only on evidence, because a group that resets to `earliest` has yet to read what lies below it.
  */
 export function unreadRange(
   { lag, floor, end_offset, problem }: Figures,
   whole: Range | Refusal | undefined,
+  note?: StartNote,
 ): Range | undefined {
-  if (problem === NO_COMMIT || floor !== undefined) return whole instanceof Refusal ? undefined : whole;
+  if (problem === NO_COMMIT || (floor !== undefined && !beginsAtFloor(note)))
+    return whole instanceof Refusal ? undefined : whole;
   return lag === undefined ? undefined : { start: end_offset! - lag, end: end_offset! };
 }
 

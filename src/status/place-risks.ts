@@ -2,7 +2,10 @@
  * Says where a Kafka group that reads through a filter could miss matches at its next start or rebalance
  * (docs/contract/lag.md). Kafka doesn't know a group's `auto.offset.reset`, so each warning says whom it concerns.
  */
+import type { StartNote } from '../catalog/groups/start-note.js';
+import { becomesCommit, unreadOf } from '../catalog/groups/start-rules.js';
 import { listedPartitions } from '../core/partition-list.js';
+import { commandText, shellWord } from '../core/shell-word.js';
 import type { PlaceRisk, PlaceRisks } from '../wire/group-status.js';
 
 export interface PlaceFacts {
@@ -10,9 +13,17 @@ export interface PlaceFacts {
   /** The log's range, or undefined if it isn't known. */
   readonly range: { readonly start: number; readonly end: number } | undefined;
   readonly commit: number | undefined;
-  /** True if the listener would send the group back to a floor. */
-  readonly hasFloor: boolean;
+  readonly floor: number | undefined;
+  /** What the listener saw at the last assignment. */
+  readonly note: StartNote | undefined;
+  readonly baseCommit: number | undefined;
   readonly isAssigned: boolean;
+}
+
+/** A Kafka group, and the view or topic that it reads. */
+export interface RiskNames {
+  readonly group: string;
+  readonly topic: string;
 }
 
 const LATEST = 'With auto.offset.reset=latest, the default of most clients,';
@@ -20,14 +31,13 @@ const ADVICE =
   'A group with auto.offset.reset=earliest loses nothing this way. To be safe, stop all its consumers and start them ' +
   'with that setting.';
 const OLDER = 'It then gets the older matches there too.';
-const UNKNOWN_LOGINS = 'unless it authenticates with Kerberos or an opaque token';
-const FLOORS_LATER = `A plain restart gives it floors, ${UNKNOWN_LOGINS}, but that one restart can still skip matches.`;
+const FLOORS_LATER = 'A plain restart gives it floors, but that one restart can still skip matches.';
 const PAGE = 'See docs/contract/kafka-progress.md.';
 const CHOICES = 'docs/operating/monitoring.md#a-group-that-may-miss-matches';
 const UNPROTECTED = `Winnow's protection against this is off, because kafka.keep_place is false. For the choices, see ${CHOICES}`;
 
 /** `keepsPlace` is the setting `kafka.keep_place`. */
-export function risksOf(places: readonly PlaceFacts[], keepsPlace: boolean): PlaceRisks {
+export function risksOf(places: readonly PlaceFacts[], keepsPlace: boolean, names: RiskNames): PlaceRisks {
   const bare = places.filter(lacksPlace);
   const overtaken = places.filter(({ commit, range }) => commit !== undefined && range && commit < range.start);
   const lacks = keepsPlace ? 'neither a commit nor a floor' : 'no commit';
@@ -53,18 +63,80 @@ export function risksOf(places: readonly PlaceFacts[], keepsPlace: boolean): Pla
       (where) => `Retention has passed its commit on ${where}. ${skipsAll} ${ADVICE}`,
     ),
   ].map((risk) => ({ ...risk, detail: `${risk.detail} ${keepsPlace ? PAGE : UNPROTECTED}` }));
-  const partitions = keepsPlace ? overtaken.map(({ id }) => id) : [];
+  const stranded = overtaken.filter(({ note }) => note?.recovery === 'unknown');
+  if (keepsPlace) for (const risk of risksWithoutEvidence(places, stranded, names)) risks.push(risk);
+  const partitions = keepsPlace ? overtaken.filter((one) => !stranded.includes(one)).map(({ id }) => id) : [];
   const detail =
     `Retention has passed its commit on ${listedPartitions(partitions)}, which is usual when matches are rare. It ` +
-    `goes on at the log's start, ${UNKNOWN_LOGINS}. Any match that retention removed unread is gone. ${PAGE}`;
+    `goes on at the log's start. Any match that retention removed unread is gone. ${PAGE}`;
   return {
     ...(risks.length > 0 && { may_miss: risks }),
     ...(partitions.length > 0 && { overtaken: { partitions, detail } }),
   };
 }
 
-export function lacksPlace({ commit, hasFloor }: PlaceFacts): boolean {
-  return commit === undefined && !hasFloor;
+/** Each text ends in its command. */
+function risksWithoutEvidence(
+  places: readonly PlaceFacts[],
+  stranded: readonly PlaceFacts[],
+  { group, topic }: RiskNames,
+): PlaceRisk[] {
+  const named = `--group=${shellWord(group)}`;
+  const commit = `winnow kafka commit-floors ${named} --topic=${shellWord(topic)} --auto-offset-reset latest`;
+  const unproven = places.filter(lacksEvidence);
+  const cause = unproven.some(({ note }) => note?.evidence === 'by time')
+    ? 'its client starts at a time, as with auto.offset.reset=by_duration'
+    : "its client wasn't seen to start at the log's start or end. That lasts a moment after an assignment, but for good " +
+      'with Kerberos, an opaque token, or an IAM key that changes with each connection';
+  const describe = (where: string): string =>
+    `It has only a floor on ${where}, and ${cause}. Unless it has auto.offset.reset=earliest, its next start can skip ` +
+    `the matches that arrive until then. ${PAGE} To give it commits, let it catch up, stop its consumers, and run: ${commit}`;
+  const switched = places.filter(mayHaveSkipped);
+  const first = switched[0]?.note?.unread;
+  return [
+    ...riskIn(
+      'start_unproven',
+      unproven.filter(({ isAssigned }) => isAssigned),
+      describe,
+    ),
+    ...riskIn(
+      'start_unproven_unassigned',
+      unproven.filter(({ isAssigned }) => !isAssigned),
+      describe,
+    ),
+    ...riskIn(
+      'commit_below_start',
+      stranded,
+      (where) =>
+        `Retention has passed its commit on ${where}, and Winnow can't be sure to lead its client to the log's start: ` +
+        `it doesn't know the library, or can't tell its principal. ${LATEST} its next start can skip matches. ` +
+        `auto.offset.reset=earliest ends that for good. ${PAGE} Or stop its consumers, and before each start run: ${commit}`,
+    ),
+    ...riskIn(
+      'skipped_at_switch',
+      switched,
+      (where) =>
+        `It has switched from the base without its offsets, and wasn't seen to go on there in ${where}. So it may have ` +
+        `skipped matches, such as those at offsets ${first!.from} to ${first!.to - 1} of partition ${switched[0]!.id}. ` +
+        "If it doesn't need them, delete its commits on the base. To read them, and the later matches again, stop its " +
+        `consumers and run: ${commandText('winnow view copy-offsets', [topic], named, '--overwrite')}`,
+    ),
+  ];
+}
+
+export function lacksPlace({ commit, floor }: PlaceFacts): boolean {
+  return commit === undefined && floor === undefined;
+}
+
+/** A floor holds only a client that resets to the end, and that the listener knows again on its next connection. */
+export function lacksEvidence({ floor, range, note }: PlaceFacts): boolean {
+  if (floor === undefined || (range !== undefined && becomesCommit(note, floor, range.start))) return false;
+  return note?.evidence !== 'end' && note?.evidence !== 'log start';
+}
+
+/** A group that reads the base too gets those records there. */
+function mayHaveSkipped({ note, commit, baseCommit = Infinity, range }: PlaceFacts): boolean {
+  return Math.max(baseCommit, range?.start ?? 0) < (unreadOf(note, commit)?.to ?? 0);
 }
 
 function hasRecords({ range }: PlaceFacts): boolean {

@@ -110,8 +110,16 @@ const PLACE_MEMBERS = { partitions: Type.Array(Uint53), detail: Type.String() } 
 
 const PlaceRiskSchema = Type.Object({
   reason: words(
-    ['no_commit', 'no_commit_unassigned', 'commit_below_start'],
-    '`no_commit`: a member has these partitions. `no_commit_unassigned`: none is known to have them.',
+    [
+      'no_commit',
+      'no_commit_unassigned',
+      'commit_below_start',
+      'start_unproven',
+      'start_unproven_unassigned',
+      'skipped_at_switch',
+      'may_expire',
+    ],
+    '`detail` explains each. With `_unassigned`, no member is known to have these partitions.',
   ),
   ...PLACE_MEMBERS,
 });

@@ -1,8 +1,15 @@
 /** The notes of where Kafka groups start, on both databases. `test/listener/floors/` tests what clients are told. */
-import { describe, expect, it, onTestFinished } from 'vitest';
-import { migrate } from '../../src/catalog/db/migrations.js';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { migrate, MIGRATIONS } from '../../src/catalog/db/migrations.js';
+import { findDamage } from '../../src/catalog/check.js';
+import { SqlGroupProgress } from '../../src/catalog/groups/group-progress.js';
 import { SqlGroupStarts } from '../../src/catalog/groups/group-starts.js';
-import { NOTES_PER_STATEMENT, START_NOTES_COUNTED_MS } from '../../src/core/limits/start-limits.js';
+import {
+  EARLIER_REPLICAS_QUIET_MS,
+  NOTE_STEPS_AT_ONCE,
+  NOTES_PER_STATEMENT,
+  START_NOTES_COUNTED_MS,
+} from '../../src/core/limits/start-limits.js';
 import { testDatabases } from '../support/catalog/databases.js';
 
 const CLIENT = { client: 'c', software: '' };
@@ -20,7 +27,7 @@ describe.each(testDatabases())('on %s', (_, databases) => {
         assignee: { ...CLIENT, owner, topic: 't', id: `${clock.ms++}` },
         isNewcomer: true,
         uncommitted,
-        committed,
+        committed: committed.map((partition) => ({ partition, offset: 1 })),
       });
       await starts.ask(CLIENT, owner, 't', [0]);
       return assigned;
@@ -28,7 +35,7 @@ describe.each(testDatabases())('on %s', (_, databases) => {
     const start = (offset: number) => starts.start(CLIENT, [{ topic: 't', partition: 0, offset, isLed: false }]);
     const owners = async () =>
       (await database.read((sql) => sql.rows('SELECT owner FROM group_starts ORDER BY owner'))).map((row) => row.owner);
-    return { starts, clock, assign, start, owners };
+    return { database, starts, clock, assign, start, owners };
   }
 
   it('a group that has started at the end gets a resume offset when it returns, until it has a commit', async () => {
@@ -59,6 +66,51 @@ describe.each(testDatabases())('on %s', (_, databases) => {
     const start = { topic: 't', partition: 0, offset: 7, isLed: true };
     await starts.start(CLIENT, [start, start]);
     expect(await starts.resumeOffsets(CLIENT, ['t'])).toHaveLength(NOTES_PER_STATEMENT);
+  });
+
+  it('groups that return together share their transactions, and asking again writes nothing', async () => {
+    const { database, starts, assign } = await open();
+    const write = vi.spyOn(database, 'write');
+    const groups = Array.from(Array(NOTE_STEPS_AT_ONCE + 1).keys(), String);
+    await Promise.all(groups.map((group) => assign(group, 7)));
+    await starts.ask(CLIENT, '0', 't', [0]);
+    expect(write).toHaveBeenCalledTimes(3);
+    expect(await starts.resumeOffsets(CLIENT, ['t'])).toHaveLength(groups.length);
+  });
+
+  it("neither a repeated assignment nor a withdrawn one ends the member's resume offset", async () => {
+    const { starts, assign } = await open();
+    const [note] = (await assign('g', 7)).notes;
+    const again = { assignee: note, isNewcomer: true, uncommitted: [note], committed: [] };
+    await starts.assign(again);
+    await starts.assign({ ...again, assignee: { ...note, id: 'late' } }, AbortSignal.abort());
+    expect(await starts.resumeOffsets(CLIENT, ['t'])).toMatchObject([{ id: note.id }]);
+  });
+
+  it('a start that only a replica of 0.6.0 has seen counts as evidence', async () => {
+    const { database, starts, assign } = await open();
+    await assign('g');
+    await database.write((sql) => sql.run("UPDATE group_starts SET state = 'at end'"));
+    expect(await starts.ofGroups(['g'])).toMatchObject([{ evidence: 'end' }]);
+  });
+
+  it('earlier replicas count as gone while none closes the probe, and a new catalog has none', async () => {
+    expect(await (await open()).starts.earlierReplicas()).toBe('none');
+    const database = databases.open(databases.create());
+    onTestFinished(() => database.close());
+    await migrate(database, MIGRATIONS.slice(0, 11));
+    await database.write((sql) => sql.run("UPDATE catalog_home SET home = 'used'"));
+    await migrate(database);
+    let micros = 0;
+    const starts = new SqlGroupStarts(database, () => micros);
+    for (let upgrades = 0; upgrades < 2; upgrades++) {
+      expect([await starts.earlierReplicas(), await starts.earlierReplicas()]).toEqual(['possible', 'possible']);
+      expect(await new SqlGroupProgress(database, () => micros).closePassed()).toEqual([]);
+      micros += EARLIER_REPLICAS_QUIET_MS * 1000;
+      expect(await starts.earlierReplicas()).toBe('gone');
+      await database.write((sql) => sql.run('UPDATE group_faults SET is_open = 0'));
+    }
+    expect(await database.read(findDamage)).toEqual([]);
   });
 
   it('one note more than the limit costs the oldest', async () => {

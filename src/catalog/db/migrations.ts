@@ -161,6 +161,15 @@ const VIEW_INDEXES: readonly string[] = [
 /** It is NULL without authentication, and for what an earlier release saves. */
 const REVISION_AUTHORS: readonly string[] = ['ALTER TABLE filter_revisions ADD COLUMN created_by TEXT'];
 
+/** Backups leave both out. */
+const START_FACTS: readonly string[] = [
+  // JSON: what a note knows beyond its state (`catalog/groups/note-table.ts`).
+  'ALTER TABLE group_starts ADD COLUMN facts TEXT',
+  // It has a row if an earlier release has used the catalog (`catalog/groups/earlier-replicas.ts`).
+  'CREATE TABLE catalog_upgrades (to_version BIGINT PRIMARY KEY)',
+  'INSERT INTO catalog_upgrades SELECT 12 FROM catalog_home WHERE home IS NOT NULL',
+];
+
 export interface Migration {
   /** They must work in both databases. */
   readonly statements: readonly string[];
@@ -181,6 +190,7 @@ export const MIGRATIONS: readonly Migration[] = [
   { statements: GROUP_STARTS, oldest: 5 },
   { statements: VIEW_INDEXES, oldest: 5 },
   { statements: REVISION_AUTHORS, oldest: 5 },
+  { statements: START_FACTS, oldest: 5 },
 ];
 
 /** The first schema that has epochs. */

@@ -1,31 +1,42 @@
 /**
  * Keeps the notes of `start-rules.ts`, so that one replica can answer for an assignment that passed another.
  *
- * Invariant: notes are no changes. They have no operation id, and don't move the catalog's position.
+ * Invariants:
+ * - Notes are no changes. They have no operation id, and don't move the catalog's position.
+ * - Changes take effect in the order of their calls. All that wait share one transaction, across topics and groups.
  */
-import { NOTES_PER_STATEMENT, START_NOTES_COUNTED_MS, START_NOTES_MAX } from '../../core/limits/start-limits.js';
-import type { Database, Sql, SqlRow, SqlValue } from '../db/database.js';
-import { integerOf, textOf } from '../rows.js';
-import { type GroupStarts, type NotedAssignment, type NotedClient, START_STATES } from './start-note.js';
-import type { MetNotes, Start, StartNote } from './start-note.js';
-import { afterAsking, afterStart, hasSkipped, isResuming, mayBeOf, notesOf, openUntilMs } from './start-rules.js';
+import { BatchQueue } from '../../core/batch-queue.js';
+import { NOTE_STEPS_AT_ONCE, START_NOTES_COUNTED_MS, START_NOTES_MAX } from '../../core/limits/start-limits.js';
+import type { Database, Sql } from '../db/database.js';
+import { probeEarlierReplicas } from './earlier-replicas.js';
+import { notesOfOwners, NoteTable, type WantedNotes } from './note-table.js';
+import type {
+  EarlierReplicas,
+  GroupStarts,
+  MetNotes,
+  NotedAssignment,
+  NotedClient,
+  Start,
+  StartNote,
+} from './start-note.js';
+import { afterAsking, afterStart, goesBack, hasSkipped, isResuming, notesOf, sentBack } from './start-rules.js';
 
-const COLUMNS =
-  'owner, topic, partition_id, id, client, software, state, floor_offset, end_offset, is_hint, is_asked, until_ms';
-const SELECT_OF_OWNER = `SELECT ${COLUMNS} FROM group_starts WHERE owner = ? AND topic = ?`;
-const SELECT_OPEN = `SELECT ${COLUMNS} FROM group_starts WHERE client = ? AND topic = ? AND open_ms > ?`;
-const SAVED_COLUMNS = `${COLUMNS}, open_ms`.split(', ');
-const SAVED_ROW = `(${SAVED_COLUMNS.map(() => '?').join(', ')})`;
-const OR_REPLACE = `ON CONFLICT (owner, topic, partition_id)
-  DO UPDATE SET ${SAVED_COLUMNS.map((name) => `${name} = excluded.${name}`).join(', ')}`;
-const REMOVE = 'DELETE FROM group_starts WHERE owner = ? AND topic = ? AND partition_id = ?';
 const REMOVE_OLDEST = `DELETE FROM group_starts
   WHERE until_ms < (SELECT until_ms FROM group_starts ORDER BY until_ms DESC LIMIT 1 OFFSET ?)`;
+
+interface Step {
+  readonly wanted: readonly WantedNotes[];
+  /** It may run more than once, so it changes nothing but the table. */
+  run(table: NoteTable): unknown;
+}
 
 export class SqlGroupStarts implements GroupStarts {
   readonly #database: Pick<Database, 'read' | 'write'>;
   readonly #nowMs: () => number;
   readonly #notesMax: number;
+  readonly #changes = new BatchQueue((steps: readonly Step[]) => this.#run(steps), NOTE_STEPS_AT_ONCE);
+  /** These go on while the catalog takes no writes. */
+  readonly #reads = new BatchQueue((steps: readonly Step[]) => this.#run(steps), NOTE_STEPS_AT_ONCE);
   #countedAtMs = -Infinity;
 
   constructor(database: Pick<Database, 'read' | 'write'>, nowMicros: () => number, notesMax = START_NOTES_MAX) {
@@ -34,151 +45,138 @@ export class SqlGroupStarts implements GroupStarts {
     this.#notesMax = notesMax;
   }
 
-  assign(assignment: NotedAssignment): Promise<{ notes: StartNote[]; isShared: boolean }> {
-    const { assignee, committed } = assignment;
-    const { owner, topic } = assignee;
-    return this.#database.write(async (sql) => {
-      const nowMs = this.#nowMs();
-      const before = (await sql.rows(SELECT_OF_OWNER, owner, topic)).map(noteOf);
-      const notes = notesOf(assignment, new Map(before.map((note) => [note.partition, note])), nowMs);
-      const ofClient = await notesByPartition(sql, assignee, topic, nowMs);
-      const isOthers = (note: StartNote): boolean => note.owner !== owner && isResuming(note, nowMs);
-      const assigned = [...committed, ...notes.map((note) => note.partition)];
-      const isShared = assigned.some((partition) => ofClient.get(partition)?.some(isOthers));
-      const needless = new Set(committed);
-      for (const { partition } of before) if (needless.has(partition)) await sql.run(REMOVE, owner, topic, partition);
-      await this.#add(sql, notes);
-      return { notes, isShared };
-    });
+  assign(assignment: NotedAssignment, withdrawn?: AbortSignal): Promise<{ notes: StartNote[]; isShared: boolean }> {
+    const { assignee, committed, uncommitted } = assignment;
+    const { owner, topic, client, id } = assignee;
+    const assigned = new Set([...committed, ...uncommitted].map(({ partition }) => partition));
+    return this.#change(
+      [
+        { owner, topic },
+        { client, topic },
+      ],
+      (table) => {
+        const before = table.ofOwner(owner, topic).filter(({ partition }) => assigned.has(partition));
+        // A try that timed out may still have been written.
+        if (withdrawn?.aborted || before.some((note) => note.id === id)) return { notes: before, isShared: false };
+        const open = table.openOf(assignee, topic);
+        const isOthers = (note: StartNote): boolean => note.owner !== owner && isResuming(note, table.nowMs);
+        const notes = notesOf(assignment, new Map(before.map((note) => [note.partition, note])), table.nowMs);
+        for (const note of before) table.remove(note);
+        for (const note of notes) table.put(note);
+        return { notes, isShared: [...assigned].some((partition) => open.get(partition)?.some(isOthers)) };
+      },
+    );
   }
 
-  async ask({ client }: NotedClient, owner: string, topic: string, partitions: readonly number[]): Promise<void> {
+  ask({ client }: NotedClient, owner: string, topic: string, partitions: readonly number[]): Promise<void> {
     const asked = new Set(partitions);
-    const waiting = async (sql: Sql): Promise<StartNote[]> =>
-      (await sql.rows(SELECT_OF_OWNER, owner, topic))
-        .map(noteOf)
-        .filter((note) => !note.isAsked && note.client === client && asked.has(note.partition));
-    // Tools that watch the lag ask all the time, and need no write.
-    if ((await this.#database.read(waiting)).length === 0) return;
-    await this.#database.write(async (sql) => {
-      const notes = (await waiting(sql)).map((note) => afterAsking(note, this.#nowMs()));
-      await save(sql, notes);
+    return this.#change([{ owner, topic }], (table) => {
+      for (const note of table.ofOwner(owner, topic))
+        if (!note.isAsked && note.client === client && asked.has(note.partition))
+          table.put(afterAsking(note, table.nowMs));
     });
   }
 
-  async start(client: NotedClient, starts: readonly Start[]): Promise<MetNotes> {
-    // Most readers have a commit or no group, and their starts need no write.
-    const found = await this.#database.read((sql) => meet(sql, client, starts, this.#nowMs()));
-    if (found.changed.length === 0) return found;
-    return this.#database.write(async (sql) => {
-      const latest = await meet(sql, client, starts, this.#nowMs());
-      await save(sql, latest.changed);
-      return latest;
+  askByTime(client: NotedClient, topic: string, partitions: readonly number[]): Promise<void> {
+    return this.#change(openOf(client, [topic]), (table) => {
+      const open = table.openOf(client, topic);
+      for (const note of partitions.flatMap((partition) => open.get(partition) ?? []))
+        if (note.evidence !== 'by time') table.put({ ...note, evidence: 'by time' });
     });
   }
 
-  resumeOffsets(client: NotedClient, topics: readonly string[]): Promise<StartNote[]> {
-    return this.#database.read(async (sql) => {
-      const nowMs = this.#nowMs();
-      const found = await Promise.all(topics.map((topic) => openNotes(sql, client, topic, nowMs)));
-      return found.flat().filter((note) => isResuming(note, nowMs));
+  start(client: NotedClient, starts: readonly Start[]): Promise<MetNotes> {
+    const topics = [...new Set(starts.map(({ topic }) => topic))];
+    return this.#change(openOf(client, topics), (table) => {
+      const open = new Map(topics.map((topic) => [topic, table.openOf(client, topic)]));
+      const found: MetNotes = { met: [], skipped: [], sentBack: [] };
+      for (const start of starts) meet(table, start, open.get(start.topic)!.get(start.partition) ?? [], found);
+      return found;
     });
   }
 
   add(notes: readonly StartNote[]): Promise<void> {
-    return this.#database.write((sql) => this.#add(sql, notes));
+    return this.#change([], (table) => notes.forEach((note) => table.put(note)));
   }
 
   remove(notes: readonly StartNote[]): Promise<void> {
-    return this.#database.write(async (sql) => {
-      for (const { owner, topic, partition } of notes) await sql.run(REMOVE, owner, topic, partition);
+    return this.#change([], (table) => notes.forEach((note) => table.remove(note)));
+  }
+
+  resumeOffsets(client: NotedClient, topics: readonly string[]): Promise<StartNote[]> {
+    return this.#read(openOf(client, topics), (table) => {
+      const open = topics.flatMap((topic) => [...table.openOf(client, topic).values()].flat());
+      return open.filter((note) => isResuming(note, table.nowMs));
     });
   }
 
-  async #add(sql: Sql, notes: readonly StartNote[]): Promise<void> {
-    await save(sql, notes);
+  ofGroup(owner: string, topic: string): Promise<StartNote[]> {
+    return this.#read([{ owner, topic }], (table) => table.ofOwner(owner, topic));
+  }
+
+  ofGroups(owners: readonly string[]): Promise<StartNote[]> {
+    return this.#database.read((sql) => notesOfOwners(sql, owners));
+  }
+
+  earlierReplicas(): Promise<EarlierReplicas> {
+    return probeEarlierReplicas(this.#database, this.#nowMs());
+  }
+
+  #change<Result>(wanted: Step['wanted'], run: (table: NoteTable) => Result): Promise<Result> {
+    return this.#changes.ask({ wanted, run }) as Promise<Result>;
+  }
+
+  #read<Result>(wanted: Step['wanted'], run: (table: NoteTable) => Result): Promise<Result> {
+    return this.#reads.ask({ wanted, run }) as Promise<Result>;
+  }
+
+  /** Most steps change nothing, as those of lag tools and of readers with commits. So a read comes first. */
+  async #run(steps: readonly Step[]): Promise<unknown[]> {
+    const wanted = steps.flatMap((step) => step.wanted);
+    const load = (sql: Sql): Promise<NoteTable> => NoteTable.load(sql, wanted, this.#nowMs());
+    const snapshot = await this.#database.read(load);
+    const found = steps.map((step) => (snapshot.isChanged ? undefined : step.run(snapshot)));
+    if (!snapshot.isChanged) return found;
+    return this.#database.write(async (sql) => {
+      const table = await load(sql);
+      const results = steps.map((step) => step.run(table));
+      await table.save(sql);
+      await this.#removeOldest(sql);
+      return results;
+    });
+  }
+
+  async #removeOldest(sql: Sql): Promise<void> {
     if (Math.abs(this.#nowMs() - this.#countedAtMs) < START_NOTES_COUNTED_MS) return;
     this.#countedAtMs = this.#nowMs();
     await sql.run(REMOVE_OLDEST, this.#notesMax - 1);
   }
 }
 
-async function meet(
-  sql: Sql,
-  client: NotedClient,
-  starts: readonly Start[],
-  nowMs: number,
-): Promise<MetNotes & { changed: StartNote[] }> {
-  const byTopic = new Map<string, ReadonlyMap<number, readonly StartNote[]>>();
-  const [met, skipped, changed]: [StartNote[], StartNote[], StartNote[]] = [[], [], []];
-  for (const start of starts) {
-    if (!byTopic.has(start.topic)) byTopic.set(start.topic, await notesByPartition(sql, client, start.topic, nowMs));
-    const notes = byTopic.get(start.topic)!.get(start.partition) ?? [];
-    const lowestResume = notes.reduce(
-      (low, note) => (isResuming(note, nowMs) ? Math.min(low, note.floor) : low),
-      Infinity,
-    );
-    for (const note of notes) {
-      const after = afterStart(note, start, { count: notes.length, lowestResume }, nowMs);
-      if (note.state !== 'overtaken') met.push(note);
-      // With several notes, the start may be another group's.
-      if (notes.length === 1 && hasSkipped(note, start)) skipped.push(note);
-      if (after.state !== note.state || after.untilMs !== note.untilMs) changed.push(after);
-    }
+function openOf({ client }: NotedClient, topics: readonly string[]): WantedNotes[] {
+  return topics.map((topic) => ({ client, topic }));
+}
+
+/** `notes` are the client's open ones for the partition. */
+function meet(table: NoteTable, start: Start, notes: readonly StartNote[], found: MetNotes): void {
+  const { nowMs } = table;
+  const switched = notes.filter((note) => goesBack(note, start, nowMs));
+  if (switched.length > 0) {
+    for (const note of switched) table.put(sentBack(note, nowMs));
+    found.sentBack.push(start);
+    return;
   }
-  return { met, skipped, changed };
-}
-
-async function openNotes(sql: Sql, client: NotedClient, topic: string, nowMs: number): Promise<StartNote[]> {
-  const rows = await sql.rows(SELECT_OPEN, client.client, topic, nowMs);
-  return rows.map(noteOf).filter((note) => mayBeOf(note, client.software));
-}
-
-async function notesByPartition(...asked: Parameters<typeof openNotes>): Promise<Map<number, StartNote[]>> {
-  const byPartition = new Map<number, StartNote[]>();
-  for (const note of await openNotes(...asked)) {
-    if (!byPartition.has(note.partition)) byPartition.set(note.partition, []);
-    byPartition.get(note.partition)!.push(note);
+  const lowestResume = notes.reduce(
+    (low, note) => (isResuming(note, nowMs) ? Math.min(low, note.floor) : low),
+    Infinity,
+  );
+  for (const note of notes) {
+    if (note.state === 'overtaken') continue;
+    found.met.push(note);
+    // With several notes, the start may be another group's.
+    if (notes.length === 1 && hasSkipped(note, start)) found.skipped.push(note);
+    const after = afterStart(note, start, { count: notes.length, lowestResume }, nowMs);
+    if ((['state', 'untilMs', 'evidence', 'unread'] as const).some((name) => after[name] !== note[name]))
+      table.put(after);
   }
-  return byPartition;
-}
-
-/** PERF: a statement for each note would hold PostgreSQL's only writer for a round trip each. */
-async function save(sql: Sql, notes: readonly StartNote[]): Promise<void> {
-  // PostgreSQL refuses a statement that has a key twice.
-  const rows = [
-    ...new Map(notes.map((note) => [`${note.owner} ${note.topic} ${note.partition}`, rowOf(note)])).values(),
-  ];
-  for (let at = 0; at < rows.length; at += NOTES_PER_STATEMENT) {
-    const some = rows.slice(at, at + NOTES_PER_STATEMENT);
-    const values = some.map(() => SAVED_ROW).join(', ');
-    await sql.run(
-      `INSERT INTO group_starts (${SAVED_COLUMNS.join(', ')}) VALUES ${values} ${OR_REPLACE}`,
-      ...some.flat(),
-    );
-  }
-}
-
-function rowOf(note: StartNote): SqlValue[] {
-  const { owner, topic, partition, id, client, software, state, floor, end, resumes, isAsked, untilMs } = note;
-  const flags = [Number(resumes), Number(isAsked)];
-  return [owner, topic, partition, id, client, software, state, floor, end, ...flags, untilMs, openUntilMs(note)];
-}
-
-function noteOf(row: SqlRow): StartNote {
-  return {
-    owner: textOf(row, 'owner'),
-    topic: textOf(row, 'topic'),
-    partition: integerOf(row, 'partition_id'),
-    id: textOf(row, 'id'),
-    client: textOf(row, 'client'),
-    software: textOf(row, 'software'),
-    // A refusal would hold up all notes behind this one.
-    state: START_STATES.find((known) => known === row['state']) ?? 'new',
-    floor: integerOf(row, 'floor_offset'),
-    end: integerOf(row, 'end_offset'),
-    resumes: integerOf(row, 'is_hint') === 1,
-    isAsked: integerOf(row, 'is_asked') === 1,
-    untilMs: integerOf(row, 'until_ms'),
-  };
 }

@@ -8,16 +8,19 @@
  * | State     | Since the assignment                                            | The next assignment gives |
  * |-----------|-----------------------------------------------------------------|---------------------------|
  * | `new`     | nothing was fetched, and nothing is known                       | `new`                     |
- * | `due`     | nothing was fetched, but the group starts at the end            | a resume offset                    |
- * | `running` | the same, for a member whose old connections may show no start  | a resume offset                    |
- * | `at end`  | a client began at the end, or at the floor                      | a resume offset                    |
+ * | `due`     | nothing was fetched, but the group starts at the end            | a resume offset           |
+ * | `running` | the same, for a member whose old connections may show no start  | a resume offset           |
+ * | `at end`  | a client began at the end, or at the floor                      | a resume offset           |
  * | `below`   | clients began only below that                                   | `earlier`                 |
  * | `earlier` | the group began below in an earlier run                         | `earlier`                 |
  *
  * `at end` wins over `below`, because two groups may share a client id, and a wrong resume offset loses no record.
+ *
+ * A note's `evidence` is for the status, and changes no resume offset. A partition with a commit has a note, `committed`,
+ * only if the status may have to warn of it.
  */
 import { RESUME_AFTER_START_MS, RESUME_MS_MAX } from '../../core/limits/start-limits.js';
-import type { NotedAssignment, Start, StartNote, Uncommitted } from './start-note.js';
+import { EVIDENCE, type NotedAssignment, type Start, type StartNote, type Uncommitted } from './start-note.js';
 
 /**
  * `before` has the group's notes on the topic, by partition. A floor without a note gets its resume offset, because the
@@ -25,7 +28,7 @@ import type { NotedAssignment, Start, StartNote, Uncommitted } from './start-not
  * every policy leads there.
  */
 export function notesOf(
-  { assignee, uncommitted, isNewcomer }: NotedAssignment,
+  { assignee, uncommitted, committed, isNewcomer }: NotedAssignment,
   before: ReadonlyMap<number, StartNote>,
   nowMs: number,
 ): StartNote[] {
@@ -33,19 +36,64 @@ export function notesOf(
     // Without a floor, an old note is from before the group was deleted or had a commit.
     if (floor === undefined) return isNewcomer ? 'new' : 'running';
     const known = before.get(partition)?.state;
-    if (known === 'below' || known === 'earlier') return 'earlier';
+    if (startsBelow(known)) return 'earlier';
     if (known === 'new') return 'new';
     return isNewcomer ? 'due' : 'running';
   };
   // A reset policy holds for all partitions, though an empty one can't show it.
   const isEarlier = uncommitted.some((one) => stateOf(one) === 'earlier');
-  return uncommitted.map((one) => {
-    const { partition, start, end } = one;
+  const common = { ...assignee, isAsked: false, untilMs: nowMs };
+  const notes = uncommitted.map((one): StartNote => {
+    const { partition, start, end, baseCommit } = one;
+    const known = one.floor === undefined ? undefined : before.get(partition);
     const state = isEarlier ? 'earlier' : stateOf(one);
     const floor = state === 'new' ? end : (one.floor ?? end);
     const resumes = startsAtEnd(state) && one.floor !== undefined && floor > start;
-    return { ...assignee, partition, state, floor, end, resumes, isAsked: false, untilMs: nowMs };
+    // A member that was reading may show no start. A new one may have other settings or credentials.
+    const isSame = !isNewcomer || (known?.client === assignee.client && known.evidence !== 'by time');
+    const evidence = isSame ? (known?.evidence ?? 'none') : 'none';
+    const unread = baseCommit === undefined ? unreadOf(known) : { from: baseCommit, to: end, isReached: false };
+    return { ...common, partition, state, floor, start, end, resumes, evidence, unread };
   });
+  for (const { partition, offset } of committed) {
+    const unread = unreadOf(before.get(partition), offset);
+    if (unread === undefined && assignee.recovery !== 'unknown') continue;
+    notes.push({
+      ...common,
+      partition,
+      state: 'committed',
+      floor: offset,
+      end: offset,
+      resumes: false,
+      evidence: 'none',
+      unread,
+    });
+  }
+  return notes;
+}
+
+/** Returns the offsets that a group may have passed when it switched from the base. `commit` is that on the view. */
+export function unreadOf(note: StartNote | undefined, commit = Infinity): StartNote['unread'] {
+  const unread = note?.unread;
+  return unread === undefined || unread.isReached || commit < unread.to ? undefined : unread;
+}
+
+/**
+ * True if the next assignment makes the floor a commit at the log's start. A group that was never seen to start may have
+ * `auto.offset.reset=error`, and keeps its error if records since its floor are gone.
+ */
+export function becomesCommit(note: StartNote | undefined, floor: number, logStart: number): boolean {
+  return logStart === floor || (logStart > floor && (note?.state !== 'new' || note.evidence !== 'none'));
+}
+
+/** True if the group is known to have nothing to read below its floor. */
+export function beginsAtFloor(note: StartNote | undefined): boolean {
+  return note?.evidence === 'end' && !startsBelow(note.state);
+}
+
+/** Such a group needs no resume offset. */
+export function startsBelow(state: StartNote['state'] | undefined): boolean {
+  return state === 'below' || state === 'earlier';
 }
 
 export function afterAsking(note: StartNote, nowMs: number): StartNote {
@@ -78,6 +126,22 @@ export function hasSkipped(note: StartNote, { offset }: Start): boolean {
   return isReturning && offset >= note.end && offset > note.floor;
 }
 
+/**
+ * True if a group that has switched from the base has jumped past what it hadn't read there. Only now does it get a
+ * resume offset: before that, its question for the end may have been that of a job.
+ */
+export function goesBack(note: StartNote, { offset, jump }: Start, nowMs: number): boolean {
+  const { state, unread, recovery, end, untilMs } = note;
+  if (unread === undefined || recovery !== 'reset' || state === 'earlier' || offset < end || nowMs >= untilMs)
+    return false;
+  return jump === 'seen' || (jump === 'likely' && (state === 'new' || startsAtEnd(state)));
+}
+
+export function sentBack(note: StartNote, nowMs: number): StartNote {
+  const unread = { ...note.unread!, isReached: false };
+  return { ...afterAsking(note, nowMs), state: 'due', floor: unread.from, resumes: true, unread };
+}
+
 interface OpenNotes {
   readonly count: number;
   /** A member that starts at the end was told this. */
@@ -86,9 +150,34 @@ interface OpenNotes {
 
 /** `open` are all the client's open notes for the partition. */
 export function afterStart(note: StartNote, start: Start, open: OpenNotes, nowMs: number): StartNote {
+  return {
+    ...withNextState(note, start, open, nowMs),
+    evidence: evidenceAfter(note, start, open),
+    unread: unreadAfter(note, start),
+  };
+}
+
+function evidenceAfter(note: StartNote, start: Start, open: OpenNotes): StartNote['evidence'] {
+  let seen: StartNote['evidence'] = 'none';
+  if (start.offset < Math.min(note.floor, open.lowestResume)) {
+    // Any other start, such as ten records before the end, moves with the log. It is no evidence.
+    if (start.offset <= (note.start ?? Infinity)) seen = 'log start';
+  } else if (!hasSkipped(note, start)) seen = start.offset === note.start ? 'log start' : 'end';
+  else if (open.count === 1 && note.evidence !== 'by time') return 'none';
+  return EVIDENCE.indexOf(seen) > EVIDENCE.indexOf(note.evidence) ? seen : note.evidence;
+}
+
+/** A start at the end wins, because the lower one may be another program's. */
+function unreadAfter({ unread, state, start = 0 }: StartNote, { offset, jump }: Start): StartNote['unread'] {
+  if (unread === undefined || state === 'at end') return unread;
+  if (offset <= Math.max(unread.from, start)) return { ...unread, isReached: true };
+  return jump === 'seen' ? { ...unread, isReached: false } : unread;
+}
+
+function withNextState(note: StartNote, start: Start, open: OpenNotes, nowMs: number): StartNote {
   const { state, resumes, untilMs } = note;
-  const soonMs = Math.min(untilMs, nowMs + RESUME_AFTER_START_MS);
-  if (state === 'overtaken') return note;
+  // The more groups share the client id, the longer the last of them may take.
+  const soonMs = Math.min(untilMs, nowMs + RESUME_AFTER_START_MS * Math.max(open.count - 1, 1));
   if (state === 'earlier') return { ...note, untilMs: nowMs };
   if (start.offset >= Math.min(note.floor, open.lowestResume)) {
     // The only group that waited for the resume offset has used it.

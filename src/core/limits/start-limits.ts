@@ -44,3 +44,16 @@ export const UNWRITTEN_NOTES_PAUSE_MS = 100;
 
 /** How long a question for the end waits for the client's unwritten notes, in ms. A job may give it only a few seconds. */
 export const UNWRITTEN_NOTES_AWAITED_MS = 1000;
+
+/** How long an OffsetFetch or a Fetch is held until its note is stored, in ms. kafka-go waits 5 s for a reply. */
+export const REPLY_HELD_MS_MAX = 2500;
+
+/** The assignments and starts that share a transaction. SQLite blocks the main thread for about 0.1 ms for each. */
+export const NOTE_STEPS_AT_ONCE = 256;
+
+/**
+ * How often a replica looks for those of an earlier release, and how long none must have shown itself, in ms. They do
+ * so every 2 s, and the rest is for one that restarts or stalls.
+ */
+export const EARLIER_REPLICAS_PROBE_MS = 5000;
+export const EARLIER_REPLICAS_QUIET_MS = 30_000;

@@ -69,6 +69,7 @@ export async function lastPlaceOf(
 
 export function lagMeasurementOf(
   options: Pick<AppOptions, 'runner' | 'clock' | 'config' | 'kafka' | 'groupMonitor' | 'metrics'> & {
+    catalog(): Catalog;
     trace?: RequestTrace;
   },
   more: Pick<LagOptions, 'gone' | 'groupMsMax' | 'isEstimating' | 'checkAccess' | 'kafkaGroups'>,
@@ -81,6 +82,7 @@ export function lagMeasurementOf(
     runner: runner(),
     clock,
     kafka: kafka && { cluster: kafka.cluster, stream: kafka.settings.stream, keepsPlace: kafka.settings.keep_place },
+    starts: () => options.catalog().starts,
     tallies: groupMonitor?.tallies,
     fetches: metrics.fetches,
     isInKafka: (progress) => isInKafka(progress, { config }),

@@ -4,7 +4,7 @@ import { TIME_LOOKUP_MS_MAX } from '../../core/limits/broker-limits.js';
 import type { EpochEnd } from '../../core/same-log.js';
 import type { ReplyMemory } from '../../source/remote/reply-socket.js';
 import { BrokerFault } from '../../source/remote/retries.js';
-import { floorOf } from '../floor.js';
+import { type Commit, commitOf, floorOf } from '../floor.js';
 import type { Api } from '../protocol/apis.js';
 import type { Messages } from '../protocol/declare.js';
 import { KAFKA_ERRORS } from '../protocol/error-codes.js';
@@ -401,22 +401,19 @@ function groupCommits({
   return {
     group,
     error: error === KAFKA_ERRORS.groupNotFound ? KAFKA_ERRORS.none : error,
-    topics: new Map(topics.map(({ name, partitions }) => [name, () => commitsIn(partitions.decode())])),
-    floors: new Map(topics.map(({ name, partitions }) => [name, () => floorsIn(partitions.decode())])),
+    topics: new Map(topics.map(({ name, partitions }) => [name, () => decoded(partitions.decode(), commitOf)])),
+    floors: new Map(topics.map(({ name, partitions }) => [name, () => decoded(partitions.decode(), floorOf)])),
   };
 }
 
-/** Kafka stores whatever number a client commits, so a huge one must not make the reply unreadable. */
-function commitsIn(partitions: readonly { index: number; offset: bigint }[]): Commits {
-  const valid = partitions.filter(({ offset }) => offset >= 0n);
-  return new Map(valid.map(({ index, offset }) => [index, Math.min(Number(offset), Number.MAX_SAFE_INTEGER)]));
-}
-
-function floorsIn(partitions: readonly { index: number; offset: bigint; metadata: string | null }[]): Floors {
-  const floors = new Map<number, number>();
-  for (const commit of partitions) {
-    const floor = floorOf(commit);
-    if (floor !== undefined) floors.set(commit.index, floor);
+function decoded(
+  partitions: readonly (Commit & { readonly index: number })[],
+  decode: typeof commitOf,
+): ReadonlyMap<number, number> {
+  const offsets = new Map<number, number>();
+  for (const stored of partitions) {
+    const offset = decode(stored);
+    if (offset !== undefined) offsets.set(stored.index, offset);
   }
-  return floors;
+  return offsets;
 }

@@ -7,6 +7,7 @@ export const KAFKA_ERRORS = {
   leaderNotAvailable: 5,
   notLeader: 6,
   timedOut: 7,
+  coordinatorLoading: 14,
   invalidTopic: 17,
   illegalGeneration: 22,
   /** No client expects this from a fetch, so each hands it to the application. */

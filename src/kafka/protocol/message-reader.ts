@@ -101,3 +101,13 @@ export class MessageReader {
     return position;
   }
 }
+
+/** Returns undefined if the message is broken. */
+export function ifReadable<Value>(read: () => Value): Value | undefined {
+  try {
+    return read();
+  } catch (thrown) {
+    if (thrown instanceof BrokenMessage) return undefined;
+    throw thrown;
+  }
+}

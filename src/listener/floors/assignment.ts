@@ -1,32 +1,35 @@
 /**
  * Prepares newly assigned filtered partitions, before their member hears of them (docs/contract/kafka-progress.md).
  *
- * | The partition has                        | It gets                                                 |
- * |------------------------------------------|---------------------------------------------------------|
- * | neither commit nor floor                 | a floor at its last stable offset                       |
- * | a floor, and its group starts at the end | a resume offset, or a commit at the log's start if that is later |
- * | a commit below the log's start           | with sarama, a commit at the log's start                |
+ * | The partition has                        | It gets                                                             |
+ * |------------------------------------------|---------------------------------------------------------------------|
+ * | neither commit nor floor                 | a floor at its last stable offset, or at a lower commit on the base |
+ * | a floor that the log's start has reached | a commit at the log's start                                         |
+ * | another floor                            | a resume offset, if its group starts at the end                     |
+ * | a commit below the log's start           | a commit at the log's start, if no Fetch would lead the client there |
  *
  * Invariants:
- * - A commit that is written here skips no record: it is a floor, or the log's start.
- * - If the catalog or a leader fails, the assignment still goes on, and the failure is reported.
+ * - A commit that is written here skips no record: it is a floor, the log's start, or the same commit again.
+ * - A returning member hears of its partitions only once its notes are stored, so any replica can answer it next.
+ * - After any other failure the assignment goes on, and the failure is reported.
  */
 import { randomUUID } from 'node:crypto';
 import { setMaxListeners } from 'node:events';
-import type { NotedClient, StartNote, Uncommitted } from '../../catalog/groups/start-note.js';
-import { notesOf, startsAtEnd } from '../../catalog/groups/start-rules.js';
+import type { GroupStarts, NotedClient, Recovery, StartNote, Uncommitted } from '../../catalog/groups/start-note.js';
+import { becomesCommit, notesOf, startsBelow } from '../../catalog/groups/start-rules.js';
 import { WALL_CLOCK } from '../../core/clock.js';
 import { asRefusal, Refusal } from '../../core/error-codes.js';
+import { REPLY_HELD_MS_MAX, UNWRITTEN_NOTES_AWAITED_MS } from '../../core/limits/start-limits.js';
 import type { AskBroker } from '../../kafka/client/questions.js';
-import { floorCommit, floorOf, NO_OFFSET } from '../../kafka/floor.js';
+import { type Commit, commitOf, floorOf, metadataOf, NO_OFFSET } from '../../kafka/floor.js';
 import { KAFKA_ERRORS } from '../../kafka/protocol/error-codes.js';
 import type { Range } from '../../source/remote/remote-log.js';
 import { ifTold } from '../../source/remote/retries.js';
-import { libraryOf } from '../libraries.js';
 import { findBases, type ViewCall } from '../views/bases.js';
 import type { ClientOfConnection, Floors } from './floors.js';
-import { type FoundCommit, type PartitionCommit, readCommits, replaceCommits } from './member-commits.js';
+import { type FoundCommit, type PartitionCommit, readCommits, renewed, replaceCommits } from './member-commits.js';
 import type { Assigned } from './membership.js';
+import { NOT_STORED } from './start-notes.js';
 
 /** The group has moved on, and the member's next assignment gets another try. */
 const SUPERSEDED: ReadonlySet<number> = new Set([
@@ -42,42 +45,69 @@ export interface Assigning {
   readonly ask: AskBroker;
   readonly client: ClientOfConnection;
   readonly noted: NotedClient;
+  readonly recovery: Recovery;
 }
 
 /** One topic of an assignment. */
-interface Preparing extends Pick<Assigning, 'floors' | 'client' | 'noted'>, Pick<Assigned, 'member' | 'isNewcomer'> {
+interface Preparing extends Assigning, Assigned {
   readonly topic: string;
   /** Aborts when the assignment can be held no longer. */
   readonly late: AbortSignal;
 }
 
-/** `assigned` has names, and only topics that may be filtered. */
-export async function prepareAssignment(assigning: Assigning, assigned: Assigned): Promise<void> {
-  const { floors, call, ask, client, noted } = assigning;
-  const { member, isNewcomer } = assigned;
+type Found = ReadonlyMap<string, readonly FoundCommit[]>;
+
+/** `assigned` has names, and only topics that may be filtered. Returns false if the member must join again. */
+export async function prepareAssignment(assigning: Assigning, assigned: Assigned): Promise<boolean> {
+  const { floors, call, ask, client } = assigning;
+  const { member } = assigned;
   const late = AbortSignal.timeout(assigned.heldMsMax);
   // Each topic's questions add a listener.
   setMaxListeners(0, late);
   const partitions = await filteredOf(floors, client, assigned, late);
-  if (partitions.size === 0) return;
+  if (partitions.size === 0) return true;
   const bases = await basesOf(floors, call, [...partitions.keys()]);
-  const found = await readCommits(ask, member, partitions);
+  const asked = new Map(partitions);
+  for (const [topic, base = topic] of bases) {
+    if (!isPrivate(floors, topic))
+      asked.set(base, [...new Set([...(asked.get(base) ?? []), ...partitions.get(topic)!])]);
+  }
+  const found = await readCommits(ask, member, asked);
+  const commits = new Map<string, PartitionCommit[]>();
   const prepared = Array.from(bases, async ([topic, base]) => {
-    const preparing = { floors, client, member, isNewcomer, noted, topic, late };
-    const commits = found.get(topic) ?? [];
-    if (commits.length < partitions.get(topic)!.length) reportNoFloor(preparing, "its commits couldn't be read");
-    return [topic, await prepareTopic(preparing, base, commits)] as const;
+    const changed = await prepareTopic({ ...assigning, ...assigned, topic, late }, base, found);
+    if (changed !== NOT_STORED) commits.set(topic, changed);
   });
-  for (const { topic, error } of await replaceCommits(ask, member, found, new Map(await Promise.all(prepared)))) {
+  await Promise.all(prepared);
+  for (const { topic, error } of await replaceCommits(ask, member, found, commits)) {
     if (SUPERSEDED.has(error)) continue;
     reportNoFloor({ floors, client, member, topic }, `the broker refused its floor (Kafka error ${error})`);
+  }
+  return commits.size === bases.size;
+}
+
+/** For a KIP-848 member that leaves. It has stopped reading, and still owns its partitions. */
+export async function renewCommits(
+  { floors, ask, client }: Pick<Assigning, 'floors' | 'ask' | 'client'>,
+  leaving: Pick<Assigned, 'member' | 'partitions'>,
+): Promise<void> {
+  const { member } = leaving;
+  const late = AbortSignal.timeout(REPLY_HELD_MS_MAX);
+  setMaxListeners(0, late);
+  const partitions = await filteredOf(floors, client, leaving, late);
+  if (partitions.size === 0) return;
+  const found = await readCommits(ask, member, partitions);
+  const commits = new Map(Array.from(found, ([topic, stored]) => [topic, stored.flatMap(renewed)]));
+  for (const { topic, error } of await replaceCommits(ask, member, found, commits)) {
+    const why = `the broker refused to renew them when a member left (Kafka error ${error})`;
+    floors.options.warn("a group's offsets may expire", why, fieldsOf({ floors, client, member, topic }));
   }
 }
 
 async function filteredOf(
   floors: Floors,
   { clientId }: ClientOfConnection,
-  { member, partitions }: Assigned,
+  { member, partitions }: Pick<Assigned, 'member' | 'partitions'>,
   late: AbortSignal,
 ): Promise<Assigned['partitions']> {
   const hasNamedFilter = floors.hasNamedFilter(clientId);
@@ -108,48 +138,105 @@ async function basesOf(
   return bases;
 }
 
+function isPrivate({ options: { policies, settings } }: Floors, topic: string): boolean {
+  return policies.lastKafkaTopics(settings.stream)?.viewNamed(topic)?.private === true;
+}
+
 /** Returns what is to be committed. */
 async function prepareTopic(
   preparing: Preparing,
   base: string | undefined,
-  commits: readonly FoundCommit[],
-): Promise<PartitionCommit[]> {
-  const { client } = preparing;
-  const { checksCommit } = libraryOf(client.software ?? client.clientId);
+  found: Found,
+): Promise<PartitionCommit[] | typeof NOT_STORED> {
+  const { topic, partitions, recovery, hasIds } = preparing;
+  const assigned = new Set(partitions.get(topic));
+  const commits = found.get(topic)?.filter(({ index }) => assigned.has(index)) ?? [];
+  if (commits.length < assigned.size) reportNoFloor(preparing, "its commits couldn't be read");
   // Metadata that isn't a floor is the program's own.
-  const lacking = commits.filter((one) => one.offset === NO_OFFSET && (!one.metadata || floorOf(one) !== undefined));
-  const ranges = base !== undefined && (lacking.length > 0 || checksCommit) ? await rangesOf(preparing, base) : [];
-  const uncommitted = lacking.flatMap((commit): Uncommitted[] => {
-    const [partition, floor, range] = [commit.index, floorOf(commit), ranges[commit.index]];
-    if (range === undefined) return floor === undefined ? [] : [{ partition, floor, start: -1, end: floor }];
-    // A floor beyond the end is from a log that was cut or replaced.
-    return [
-      { partition, floor: (floor ?? Infinity) > range.end ? undefined : floor, start: range.start, end: range.end },
-    ];
-  });
+  const bare = commits.filter(({ offset, metadata }) => offset === NO_OFFSET && !metadata);
+  const lacking = [...bare, ...commits.filter((one) => floorOf(one) !== undefined)];
+  const [ranges, onBase] = await Promise.all([
+    base !== undefined && (lacking.length > 0 || recovery !== 'reset') ? rangesOf(preparing, base) : [],
+    base !== undefined && base !== topic && bare.length > 0 ? commitsOnBase(preparing, base, found) : undefined,
+  ]);
+  const uncommitted = lacking.flatMap((one) => uncommittedOf(one, ranges[one.index], onBase?.get(one.index)));
   if (uncommitted.length < lacking.length)
     reportNoFloor(preparing, "the principal in kafka.broker wasn't told the log's end");
-  const committed = commits.filter(({ offset }) => offset >= 0n).map(({ index }) => index);
-  const notes = new Map(
-    (await noteAssignment(preparing, uncommitted, committed)).map((note) => [note.partition, note]),
-  );
-  return commits.flatMap((commit): PartitionCommit[] => {
-    const { index } = commit;
-    const [note, range] = [notes.get(index), ranges[index]];
-    if (range === undefined) return [];
-    if (note === undefined) return checksCommit ? raised(preparing, commit, range) : [];
-    if ((floorOf(commit) ?? Infinity) > range.end) return [{ index, ...floorCommit(range.end) }];
-    return startsAtEnd(note.state) && !note.resumes ? [{ index, offset: BigInt(range.start), metadata: '' }] : [];
+  const written = await noteAssignment(preparing, uncommitted, commits);
+  if (written === NOT_STORED) return written;
+  const notes = new Map(written.map((note) => [note.partition, note]));
+  const floored = new Map(uncommitted.map((one) => [one.partition, one]));
+  const changed = commits.map(async (stored): Promise<PartitionCommit[]> => {
+    const { index } = stored;
+    const [range, one] = [ranges[index], floored.get(index)];
+    const next =
+      range && (await (one ? forFloor(preparing, stored, one, notes.get(index)) : raised(preparing, stored, range)));
+    if (next !== undefined) return [{ ...next, index }];
+    return hasIds ? renewed(stored) : [];
   });
+  return (await Promise.all(changed)).flat();
 }
 
-/** sarama compares its commit with the log's start itself, and never sends the Fetch that would make a resume offset. */
-function raised(preparing: Preparing, { index, offset, metadata }: FoundCommit, { start }: Range): PartitionCommit[] {
-  if (offset < 0n || offset >= start) return [];
-  const fields = { ...fieldsOf(preparing), partition: index, committed: Number(offset), log_start: start };
-  const why = "retention has passed its commit. Any matches between the two that it hadn't read are gone";
-  preparing.floors.options.warn("a group goes on at the log's start", why, fields);
-  return [{ index, offset: BigInt(start), metadata }];
+function uncommittedOf(stored: FoundCommit, range: Range | undefined, baseCommit = Infinity): Uncommitted[] {
+  const [partition, floor] = [stored.index, floorOf(stored)];
+  if (range === undefined) return floor === undefined ? [] : [{ partition, floor, start: -1, end: floor }];
+  const { start, end } = range;
+  // A floor beyond the end is from a log that was cut or replaced.
+  if (floor !== undefined) return [{ partition, floor: floor > end ? undefined : floor, start, end }];
+  return [{ partition, floor, start, end, baseCommit: Math.max(baseCommit, start) < end ? baseCommit : undefined }];
+}
+
+/** Returns undefined if the stored floor stays as it is. */
+async function forFloor(
+  preparing: Preparing,
+  stored: FoundCommit,
+  { partition, floor, start, end, baseCommit }: Uncommitted,
+  note: StartNote | undefined,
+): Promise<Commit | undefined> {
+  const { format } = preparing.floors;
+  if (floor === undefined) return format.commit(baseCommit ?? end, start);
+  if (becomesCommit(note, floor, start) || (floor < start && (await isRejected(preparing, partition, floor, start))))
+    return { offset: BigInt(start), metadata: '' };
+  // It may have the other format, or name a start that retention has passed.
+  const current = format.commit(floor, start);
+  return current.offset === stored.offset ? undefined : current;
+}
+
+/**
+ * A client that compares its commit with the log's start itself never sends the Fetch that would lead it there. Any other
+ * may want an error, so its commit is raised only if no match is gone.
+ */
+async function raised(preparing: Preparing, stored: FoundCommit, { start }: Range): Promise<Commit | undefined> {
+  const [committed = Infinity, partition] = [commitOf(stored), stored.index];
+  if (committed >= start || preparing.recovery === 'reset') return undefined;
+  if (!(await isRejected(preparing, partition, committed, start))) {
+    if (preparing.recovery !== 'raise') return undefined;
+    const fields = { ...fieldsOf(preparing), partition, committed, log_start: start };
+    const why = "retention has passed its commit. Any matches between the two that it hadn't read are gone";
+    preparing.floors.options.warn("a group goes on at the log's start", why, fields);
+  }
+  return { offset: BigInt(start), metadata: metadataOf(stored) };
+}
+
+async function isRejected(preparing: Preparing, partition: number, from: number, to: number): Promise<boolean> {
+  const { floors, topic, member, client, late } = preparing;
+  const range = { topic, group: member.group, clientId: client.clientId, partition, from, to };
+  return (await ifTold(late, async () => floors.options.isRejected?.(range))) === true;
+}
+
+/** By partition. The member of a private view may not ask for them, so Winnow's own client does. */
+async function commitsOnBase(
+  preparing: Preparing,
+  base: string,
+  found: Found,
+): Promise<ReadonlyMap<number, number | undefined> | undefined> {
+  const { floors, topic, member, late } = preparing;
+  if (!isPrivate(floors, topic)) return new Map(found.get(base)?.map((one) => [one.index, commitOf(one)]));
+  const commits = await ifTold(late, () => floors.options.commitsOf(member.group, base).catch(asRefusal));
+  if (commits !== undefined && !(commits instanceof Refusal)) return commits;
+  const why = `if it has just switched from the base, run "winnow view copy-offsets". ${commits?.problem.detail ?? ''}`;
+  floors.options.warn("a new group's commits on the base couldn't be read", why.trim(), fieldsOf(preparing));
+  return undefined;
 }
 
 /** By partition. One whose leader doesn't answer in time has none. */
@@ -165,15 +252,37 @@ async function rangesOf({ floors, late }: Preparing, topic: string): Promise<rea
 async function noteAssignment(
   preparing: Preparing,
   uncommitted: readonly Uncommitted[],
-  committed: readonly number[],
-): Promise<readonly StartNote[]> {
-  const { floors, member, isNewcomer, noted, topic, late } = preparing;
-  const assignee = { ...noted, owner: floors.digest(member.group), topic, id: randomUUID() };
+  commits: readonly FoundCommit[],
+): Promise<readonly StartNote[] | typeof NOT_STORED> {
+  const { floors, member, isNewcomer, noted, recovery, topic, late } = preparing;
+  const assignee = { ...noted, owner: floors.digest(member.group), topic, recovery, id: randomUUID() };
+  const committed = commits.flatMap((one) =>
+    commitOf(one) === undefined ? [] : { partition: one.index, offset: commitOf(one)! },
+  );
   const assignment = { assignee, isNewcomer, uncommitted, committed };
-  const size = uncommitted.length + committed.length;
-  const writing = floors.notes.write({ client: noted, size, run: (starts) => starts.assign(assignment) });
-  const written = await ifTold(late, () => writing);
-  if (written === undefined && uncommitted.some(({ floor }) => floor !== undefined))
+  const withdrawal = new AbortController();
+  const write = {
+    client: noted,
+    size: commits.length,
+    run: (starts: GroupStarts) => starts.assign(assignment, withdrawal.signal),
+  };
+  const returning = new Set(
+    uncommitted.flatMap(({ partition, floor, start }) => ((floor ?? start) === start ? [] : partition)),
+  );
+  const mayStartAtEnd = async (starts: GroupStarts): Promise<boolean> =>
+    !(await starts.ofGroup(assignee.owner, topic)).some(
+      (note) => returning.has(note.partition) && startsBelow(note.state),
+    );
+  // A leader that is down may have used up the time, and must not keep the member from its other partitions.
+  const noteLate = late.aborted ? AbortSignal.timeout(UNWRITTEN_NOTES_AWAITED_MS) : late;
+  const writing = returning.size > 0 ? floors.notes.insist(write, noteLate, mayStartAtEnd) : floors.notes.write(write);
+  const written = await (returning.size > 0 ? writing : ifTold(late, () => writing));
+  if (written === NOT_STORED) {
+    withdrawal.abort();
+    floors.reportWaiting(fieldsOf(preparing));
+    return written;
+  }
+  if (written === undefined && returning.size > 0 && floors.options.grace?.isServing === true)
     floors.reportCatalogAway(fieldsOf(preparing));
   if (written?.isShared === true) {
     const why =

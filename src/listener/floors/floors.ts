@@ -2,22 +2,37 @@
  * Keeps a group's place in filtered partitions (docs/contract/kafka-progress.md). This file has what all connections
  * share, and `place-keeper.ts` what each does.
  */
-import { createHash, randomUUID } from 'node:crypto';
-import type { NotedClient } from '../../catalog/groups/start-note.js';
+import { randomUUID } from 'node:crypto';
+import { type NotedClient, noteDigest } from '../../catalog/groups/start-note.js';
 import type { ListenerSettings } from '../../config/listener-settings.js';
 import { clientEntry } from '../../config/name-patterns.js';
 import { asRefusal, Refusal } from '../../core/error-codes.js';
 import type { LostPlaceReason } from '../../metrics/table.js';
 import type { Policies } from '../../run/groups/policies.js';
 import type { FilteringOptions } from '../fetch-options.js';
+import { FloorFormat } from './floor-format.js';
 import { StartNotes, type StartNotesOptions } from './start-notes.js';
 
 export interface FloorsOptions extends StartNotesOptions, Pick<FilteringOptions, 'rangesOf'> {
   readonly settings: Pick<ListenerSettings, 'stream' | 'clients'>;
   readonly policies: Pick<Policies, 'withStarts' | 'lastKafkaTopics' | 'ofKafkaGroup'>;
+  /** Asks with the principal in `kafka.broker`. */
+  commitsOf(group: string, topic: string): Promise<ReadonlyMap<number, number>>;
+  /** True if it is known that nothing in the range was for this reader. */
+  isRejected?(range: ReaderRange): Promise<boolean>;
   onLost(reason: LostPlaceReason): void;
   /** The same reason is logged only now and then. */
   warn(message: string, reason: string, fields: object): void;
+}
+
+/** `topic` is the name that the client uses. */
+export interface ReaderRange {
+  readonly topic: string;
+  readonly group: string;
+  readonly clientId: string;
+  readonly partition: number;
+  readonly from: number;
+  readonly to: number;
 }
 
 /** A connection's client, as far as the listener knows it. */
@@ -26,6 +41,9 @@ export interface ClientOfConnection {
   readonly software: string | undefined;
   /** Undefined if its login doesn't show it. */
   readonly principal: string | undefined;
+  /** True if its other connections show the same principal. */
+  readonly isSteady: boolean;
+  readonly hasAskedVersions: boolean;
 }
 
 /** What a broker allows. A name goes into the catalog, which can't store every text. */
@@ -36,10 +54,12 @@ const ADVICE = 'With auto.offset.reset=earliest, a group skips nothing';
 export class Floors {
   readonly options: FloorsOptions;
   readonly notes: StartNotes;
+  readonly format: FloorFormat;
 
   constructor(options: FloorsOptions) {
     this.options = options;
     this.notes = new StartNotes(options);
+    this.format = new FloorFormat(options);
   }
 
   /**
@@ -50,10 +70,13 @@ export class Floors {
     return { client: this.digest(principal, clientId), software: software === undefined ? '' : this.digest(software) };
   }
 
-  /** Clients choose these texts, which can be longer than a database's keys. */
   digest(...texts: readonly string[]): string {
-    const hash = createHash('sha256').update(JSON.stringify([this.options.settings.stream, ...texts]));
-    return hash.digest('base64url').slice(0, 22);
+    return noteDigest(this.options.settings.stream, ...texts);
+  }
+
+  close(): void {
+    this.notes.close();
+    this.format.close();
   }
 
   /** True if `kafka.clients` gives the client a filter. */
@@ -78,6 +101,11 @@ export class Floors {
     if (grace?.isServing === true) return true;
     const found = await policies.ofKafkaGroup({ stream, topic, group }).catch(asRefusal);
     return found instanceof Refusal || (found !== undefined && found.entry.definition !== null);
+  }
+
+  reportWaiting(fields: object): void {
+    const why = "the catalog hasn't taken the note of where it should go on. Without that it could skip matches";
+    this.options.warn('a returning group waits for the catalog', why, fields);
   }
 
   reportCatalogAway(fields: object): void {

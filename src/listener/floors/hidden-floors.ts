@@ -1,30 +1,80 @@
-/** Takes floors out of a reply to OffsetFetch. A program may parse the metadata of its commits, and must find none. */
-import { FLOOR_PREFIX, floorOf } from '../../kafka/floor.js';
+/**
+ * Takes floors out of a reply to OffsetFetch. A program may parse the metadata of its commits, and must find none.
+ *
+ * A consumer names its partitions, and a floor is "no commit" to it. A tool asks for all of a group's commits, and gets
+ * a plain one. Left out, that partition would be missing from `--all-topics`, and `--to-current` would take its end.
+ */
+import { FLOOR_PREFIX, floorOf, NO_OFFSET } from '../../kafka/floor.js';
+import { KAFKA_ERRORS } from '../../kafka/protocol/error-codes.js';
 import type { ValueOf } from '../../kafka/protocol/fields.js';
 import { OFFSET_FETCH_FULL } from '../../kafka/protocol/group-messages.js';
+import { ifReadable } from '../../kafka/protocol/message-reader.js';
+import type { ViewCall } from '../views/bases.js';
 
-type Topic = ValueOf<typeof OFFSET_FETCH_FULL.reply>['topics'][number];
+type Reply = ValueOf<typeof OFFSET_FETCH_FULL.reply>;
+type Topic = Reply['topics'][number];
+type Stored = ReturnType<Topic['partitions']['decode']>[number];
 
-/** A version has either the topic's name or its id. */
-interface Floored extends Pick<Topic, 'name' | 'id'> {
+/** A group's partitions that have only a floor. A version has either the topic's name or its id. */
+export interface Floored extends Pick<Topic, 'name' | 'id'> {
+  readonly group: string;
   readonly partitions: readonly number[];
 }
 
-/** Returns the new reply, and the partitions that had a floor. Returns undefined if none had one. */
-export function withoutFloors(body: Buffer, version: number): { body: Buffer; floored: Floored[] } | undefined {
-  if (!body.includes(FLOOR_PREFIX)) return undefined;
-  const floored: Floored[] = [];
-  const hide = (topic: Topic): Topic => {
-    const commits = topic.partitions.decode();
-    const partitions = commits.filter((one) => floorOf(one) !== undefined).map(({ index }) => index);
-    if (partitions.length === 0) return topic;
-    floored.push({ name: topic.name, id: topic.id, partitions });
-    const hidden = commits.map((one) => (floorOf(one) === undefined ? one : { ...one, metadata: '' }));
-    return { ...topic, partitions: { decode: () => hidden } };
+export interface FloorReader {
+  /** Returns false if the member must ask again, because its resume offsets aren't stored yet. */
+  noteAsked(call: ViewCall, floored: readonly Floored[]): Promise<boolean>;
+  /** Returns, for each topic, the partitions in which the group has nothing to read below its floor. */
+  beginningAtFloors(call: ViewCall, floored: readonly Floored[]): Promise<ReadonlySet<number>[]>;
+}
+
+/** Returns undefined if the reply has no floor. Without `reader`, floors mean nothing, and lists leave them out. */
+export async function hideFloors(call: ViewCall, body: Buffer, reader?: FloorReader): Promise<Uint8Array | undefined> {
+  const { version } = call.request;
+  const reply = body.includes(FLOOR_PREFIX) ? ifReadable(() => OFFSET_FETCH_FULL.reply.read(body, version)) : undefined;
+  if (reply === undefined) return undefined;
+  const request = ifReadable(() => OFFSET_FETCH_FULL.request.read(call.request.body, version));
+  const asked = request === undefined ? [] : request.groups.length > 0 ? request.groups : [request];
+  const inFull = new Set(asked.filter(({ topics }) => topics === null).map(({ group }) => group));
+  const floored = [{ ...reply, group: request?.group ?? '' }, ...reply.groups].flatMap(({ group, topics }) =>
+    topics.flatMap((topic) => {
+      const partitions = topic.partitions.decode().flatMap((one) => (floorOf(one) === undefined ? [] : one.index));
+      return partitions.length === 0 ? [] : { ...topic, topic, group, partitions };
+    }),
+  );
+  // Only tools ask for several groups at once.
+  const mayBeMember = asked.length === 1 && inFull.size === 0;
+  if (mayBeMember && (await reader?.noteAsked(call, floored)) === false) return askAgain(reply, version);
+  const listed = floored.filter(({ group }) => inFull.has(group));
+  const found = await reader?.beginningAtFloors(call, listed);
+  const atFloors = new Map(listed.map(({ topic }, at) => [topic, found?.[at]]));
+  const hidden = withCommits(reply, (stored, topic) => {
+    const floor = floorOf(stored);
+    if (floor === undefined) return [stored];
+    if (!atFloors.has(topic)) return [plain(stored, NO_OFFSET)];
+    if (reader === undefined) return [];
+    return [plain(stored, BigInt(atFloors.get(topic)!.has(stored.index) ? floor : Math.max(Number(stored.offset), 0)))];
+  });
+  return OFFSET_FETCH_FULL.reply.write(hidden, version);
+}
+
+/** Versions 0 and 1 have only the partitions' errors, and some clients read only those in later ones too. */
+function askAgain(reply: Reply, version: number): Uint8Array {
+  const error = KAFKA_ERRORS.coordinatorLoading;
+  const failed = withCommits(reply, (stored) => [{ ...plain(stored, NO_OFFSET), error }]);
+  const groups = failed.groups.map((group) => ({ ...group, error }));
+  return OFFSET_FETCH_FULL.reply.write({ ...failed, error, groups }, version);
+}
+
+function plain(stored: Stored, offset: bigint): Stored {
+  return { ...stored, offset, leaderEpoch: -1, metadata: '' };
+}
+
+function withCommits(reply: Reply, change: (stored: Stored, topic: Topic) => Stored[]): Reply {
+  const changed = (topic: Topic): Topic[] => {
+    const commits = topic.partitions.decode().flatMap((stored) => change(stored, topic));
+    return commits.length === 0 ? [] : [{ ...topic, partitions: { decode: () => commits } }];
   };
-  const reply = OFFSET_FETCH_FULL.reply.read(body, version);
-  const topics = reply.topics.map(hide);
-  const groups = reply.groups.map((group) => ({ ...group, topics: group.topics.map(hide) }));
-  if (floored.length === 0) return undefined;
-  return { body: Buffer.from(OFFSET_FETCH_FULL.reply.write({ ...reply, topics, groups }, version)), floored };
+  const groups = reply.groups.map((group) => ({ ...group, topics: group.topics.flatMap(changed) }));
+  return { ...reply, topics: reply.topics.flatMap(changed), groups };
 }

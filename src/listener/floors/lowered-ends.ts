@@ -31,22 +31,29 @@ export async function lowerEnds({ request, reads, ...call }: EndsCall, body: Buf
   const asked = LIST_OFFSETS.request.read(request.body, version);
   const topics = asked.topics
     .filter(({ name }) => reads.mayBeFiltered(name))
-    .map((topic) => ({ ...topic, partitions: topic.partitions.filter(({ timeMs }) => timeMs === LOG_END) }))
+    .map((topic) => ({ ...topic, partitions: topic.partitions.filter(({ timeMs }) => timeMs >= LOG_END) }))
     .filter(({ partitions }) => partitions.length > 0);
   const reply = LIST_OFFSETS.reply.read(Buffer.from(body), version);
   const ends = answersIn(reply);
-  const wanted = topics
-    .flatMap(({ name, partitions }) =>
-      partitions.map(({ index }) => ({ name, index, key: keyOf({ topic: name, index }) })),
-    )
-    .filter(({ key }) => ends.has(key));
-  if (wanted.length === 0) return undefined;
-  const notes = await call.resumeOffsetsOf([...new Set(wanted.map(({ name }) => name))]);
+  const all = topics.flatMap(({ name, partitions }) =>
+    partitions.map(({ index, timeMs }) => ({
+      name,
+      index,
+      isByTime: timeMs > LOG_END,
+      key: keyOf({ topic: name, index }),
+    })),
+  );
+  await reads.noteAskedByTime(all.filter(({ isByTime }) => isByTime));
+  const wanted = all.filter(({ key }) => ends.has(key));
+  const names = [...new Set(wanted.flatMap(({ name, isByTime }) => (isByTime ? [] : name)))];
+  const notes = names.length > 0 ? await call.resumeOffsetsOf(names) : new Map<string, StartNote[]>();
   const resumed = wanted
-    .map((one) => ({
-      ...one,
-      notes: reads.applying(one.name, one.index, ends.get(one.key)!, notes?.get(one.key) ?? []),
-    }))
+    .map(({ name, index, isByTime, key }) => {
+      const applying = isByTime
+        ? reads.applyingToTime(name, index, ends.get(key)!)
+        : reads.applying(name, index, ends.get(key)!, notes?.get(key) ?? []);
+      return { name, index, key, notes: applying };
+    })
     .filter((one) => notes === undefined || one.notes.length > 0);
   if (resumed.length === 0) return undefined;
   const forStarts = topics.map((topic) => ({
@@ -69,7 +76,10 @@ export async function lowerEnds({ request, reads, ...call }: EndsCall, body: Buf
   }
   const lowered = reply.topics.map((topic) => ({
     ...topic,
-    partitions: topic.partitions.map((one) => changed.get(keyOf({ topic: topic.name, index: one.index })) ?? one),
+    partitions: topic.partitions.map((one) => {
+      const change = changed.get(keyOf({ topic: topic.name, index: one.index }));
+      return change === undefined ? one : { timeMs: one.timeMs, ...change };
+    }),
   }));
   return Buffer.from(LIST_OFFSETS.reply.write({ ...reply, topics: lowered }, version));
 }

@@ -1,5 +1,6 @@
 /** Reads and writes a group's commits on its member's own connection, and so with that member's rights. */
 import { type AskBroker, speak } from '../../kafka/client/questions.js';
+import { type Commit, commitOf, floorOf } from '../../kafka/floor.js';
 import { OFFSET_COMMIT } from '../../kafka/protocol/commit-messages.js';
 import { KAFKA_ERRORS } from '../../kafka/protocol/error-codes.js';
 import { OFFSET_FETCH_FULL } from '../../kafka/protocol/group-messages.js';
@@ -10,10 +11,9 @@ const OFFSET_FETCH_OF_ONE = speak(OFFSET_FETCH_FULL, 1, 7);
 /** KIP-848 needs version 9, and version 10 has ids in place of names. */
 const COMMIT = speak(OFFSET_COMMIT, 2, 9);
 
-export interface PartitionCommit {
+export interface PartitionCommit extends Commit {
   readonly index: number;
-  readonly offset: bigint;
-  readonly metadata: string | null;
+  readonly leaderEpoch?: number;
 }
 
 export interface FoundCommit extends PartitionCommit {
@@ -65,8 +65,13 @@ export async function replaceCommits(
   const indexes = new Map(wanted.map(([name, partitions]) => [name, partitions.map(({ index }) => index)]));
   const now = await readCommits(ask, member, indexes);
   const topics = wanted.map(([name, partitions]) => {
-    const offsets = new Map(before.get(name)!.map(({ index, offset }) => [index, offset]));
-    const same = now.get(name)?.filter(({ index, offset, isPending }) => !isPending && offset === offsets.get(index));
+    const known = new Map(before.get(name)!.map((one) => [one.index, one]));
+    const same = now
+      .get(name)
+      ?.filter(
+        ({ index, offset, metadata, isPending }) =>
+          !isPending && offset === known.get(index)?.offset && metadata === known.get(index)?.metadata,
+      );
     const unchanged = new Set(same?.map(({ index }) => index));
     return { name, partitions: partitions.filter(({ index }) => unchanged.has(index)) };
   });
@@ -78,4 +83,13 @@ export async function replaceCommits(
       }),
     ),
   );
+}
+
+/**
+ * Returns the same commit or floor, to be written again. With KIP-848, Kafka counts its age from then. An old one is
+ * removed as soon as the group is empty, and without matches no client renews it.
+ */
+export function renewed(stored: FoundCommit): PartitionCommit[] {
+  const { index, offset, metadata, leaderEpoch = -1 } = stored;
+  return (commitOf(stored) ?? floorOf(stored)) === undefined ? [] : [{ index, offset, metadata, leaderEpoch }];
 }

@@ -5,8 +5,9 @@
  */
 import { ASSIGNMENT_HELD_MS_MAX } from '../../core/limits/start-limits.js';
 import { KAFKA_ERRORS } from '../../kafka/protocol/error-codes.js';
-import { CLASSIC_ASSIGNMENT } from '../../kafka/protocol/group-messages.js';
+import { CLASSIC_ASSIGNMENT, CLASSIC_SUBSCRIPTION } from '../../kafka/protocol/group-messages.js';
 import * as messages from '../../kafka/protocol/member-messages.js';
+import type { MemberSigns } from '../libraries.js';
 import type { Request } from '../request.js';
 
 /** Who commits. With KIP-848, `generation` is the member's epoch. */
@@ -23,7 +24,7 @@ type Partitions = ReadonlyMap<string, readonly number[]>;
 export interface Assigned {
   readonly member: Member;
   readonly partitions: Partitions;
-  /** True if the topics are ids, and not names. */
+  /** True with KIP-848, where the topics are ids and not names. */
   readonly hasIds: boolean;
   readonly heldMsMax: number;
   /** True if the member has had no partitions yet. */
@@ -37,6 +38,11 @@ const NONE: Partitions = new Map();
 
 /** Each method takes a request before its memory is given back. It and its result throw `BrokenMessage`. */
 export class Membership {
+  signs: Partial<MemberSigns> = {};
+  /** Set by the heartbeat with which a KIP-848 member leaves: all that it still owns. */
+  leaving: Pick<Assigned, 'member' | 'partitions'> | undefined;
+  /** A KIP-848 member's last epoch, and the broker's last assignment. */
+  #last: Pick<Assigned, 'member' | 'partitions'> | undefined;
   /** Undefined for a classic group whose members are no consumers, such as Connect's workers. */
   #owned: Partitions | undefined = NONE;
   #heldMsMax = ASSIGNMENT_HELD_MS_MAX;
@@ -57,6 +63,9 @@ export class Membership {
     const subscription = Buffer.from(protocols[0]!.metadata);
     const [{ version: own }, rest] = messages.OWNING_SUBSCRIPTION.split(subscription, 0);
     const { owned } = messages.OWNING_SUBSCRIPTION.read(subscription, Number(own > 0 && rest.length > 0));
+    const [, userData] = CLASSIC_SUBSCRIPTION.split(subscription, 0);
+    const hasNullUserData = userData.readInt32BE() < 0;
+    this.signs = { assignor: protocols[0]!.name, hasNullUserData, isCutShort: own > 0 && rest.length === 0 };
     this.#owned = new Map(owned.map(({ name, partitions }) => [name, partitions]));
   }
 
@@ -74,13 +83,20 @@ export class Membership {
   heartbeat({ body, version }: Request): ReadsAssignment {
     const { group, member, epoch, instanceId, owned } = messages.CONSUMER_GROUP_HEARTBEAT.request.read(body, version);
     this.#isNewcomer ??= epoch === 0;
+    const last = this.#last?.member.member === member && this.#last.member.group === group ? this.#last : undefined;
+    this.leaving = epoch < 0 ? last : undefined;
+    if (epoch <= 0) this.#last = undefined;
     if (epoch <= 0 || owned !== null) this.#owned = byId(epoch <= 0 ? [] : owned!);
     return (reply) => {
       const answer = messages.CONSUMER_GROUP_HEARTBEAT.reply.read(reply, version);
-      if (answer.error !== KAFKA_ERRORS.none || answer.hasAssignment !== 1) return undefined;
-      const { topics } = messages.HEARTBEAT_ASSIGNMENT.read(Buffer.from(answer.rest), 0);
+      if (answer.error !== KAFKA_ERRORS.none || epoch < 0) return undefined;
+      const assigned =
+        answer.hasAssignment === 1
+          ? byId(messages.HEARTBEAT_ASSIGNMENT.read(Buffer.from(answer.rest), 0).topics)
+          : undefined;
       const named = { group, generation: answer.epoch, member: answer.member ?? member, instanceId };
-      return this.#take(named, byId(topics), true);
+      this.#last = { member: named, partitions: assigned ?? last?.partitions ?? this.#owned ?? NONE };
+      return assigned && this.#take(named, assigned, true);
     };
   }
 

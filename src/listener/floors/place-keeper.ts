@@ -4,25 +4,31 @@
  *
  * Invariant: a message that can't be read here passes unchanged. What is wrong with it is for the broker to say.
  */
-import type { NotedClient, StartNote } from '../../catalog/groups/start-note.js';
+import type { NotedClient, Recovery, StartNote } from '../../catalog/groups/start-note.js';
+import { beginsAtFloor } from '../../catalog/groups/start-rules.js';
 import type { Clock } from '../../core/clock.js';
+import { REPLY_HELD_MS_MAX } from '../../core/limits/start-limits.js';
 import { type AskBroker, VERSIONS, type Versions } from '../../kafka/client/questions.js';
-import { floorCommit, NO_OFFSET } from '../../kafka/floor.js';
+import { NO_OFFSET } from '../../kafka/floor.js';
 import type { ApiName } from '../../kafka/protocol/apis.js';
 import { OFFSET_COMMIT } from '../../kafka/protocol/commit-messages.js';
-import { BrokenMessage } from '../../kafka/protocol/message-reader.js';
+import { KAFKA_ERRORS } from '../../kafka/protocol/error-codes.js';
+import { SYNC_GROUP } from '../../kafka/protocol/member-messages.js';
+import { ifReadable } from '../../kafka/protocol/message-reader.js';
+import { ConnectionFault } from '../connection-fault.js';
 import { keyOf } from '../fetch-messages.js';
-import { fetchedGroups } from '../request.js';
+import { resetsOfMember } from '../libraries.js';
 import type { TopicIds } from '../topic-ids.js';
 import type { ViewCall } from '../views/bases.js';
 import { offsetsAskedFor } from '../views/offsets.js';
 import type { ViewRequests } from '../views/view-requests.js';
-import { prepareAssignment } from './assignment.js';
+import { prepareAssignment, renewCommits } from './assignment.js';
 import type { ClientOfConnection, Floors } from './floors.js';
-import { withoutFloors } from './hidden-floors.js';
+import type { Floored, FloorReader } from './hidden-floors.js';
 import { ResumedReads } from './resumed-reads.js';
 import { lowerEnds } from './lowered-ends.js';
 import { type Assigned, Membership, type ReadsAssignment } from './membership.js';
+import { NOT_STORED } from './start-notes.js';
 
 export interface KeeperOptions {
   readonly floors: Floors;
@@ -36,12 +42,11 @@ export interface KeeperOptions {
   ask(name: ApiName, version: number, body: Uint8Array): Promise<Buffer>;
 }
 
-export class PlaceKeeper {
+export class PlaceKeeper implements FloorReader {
   readonly reads: ResumedReads;
   readonly #options: KeeperOptions;
   readonly #noted: NotedClient;
-  /** Absent if the principal isn't known. A floor would be of no use then, and would end the status's warning. */
-  readonly #membership: Membership | undefined;
+  readonly #membership = new Membership();
   #readsAssignment: ReadsAssignment | undefined;
   #versions: Versions | undefined;
 
@@ -49,18 +54,29 @@ export class PlaceKeeper {
     const { floors, client } = options;
     this.#options = options;
     this.#noted = floors.noted(client);
-    this.#membership = client.principal === undefined ? undefined : new Membership();
     this.reads = new ResumedReads({ ...options, client: this.#noted, clientId: client.clientId });
   }
 
-  follow(step: keyof Membership, { request }: ViewCall): void {
-    this.#readsAssignment = ifReadable(() => this.#membership?.[step](request));
+  async follow(step: 'join' | 'sync' | 'classicHeartbeat' | 'heartbeat', call: ViewCall): Promise<void> {
+    this.#readsAssignment = ifReadable(() => this.#membership[step](call.request));
+    const { leaving } = this.#membership;
+    if (step !== 'heartbeat' || leaving === undefined) return;
+    const partitions = await this.#maybeFiltered(call, { ...leaving, hasIds: true });
+    await renewCommits({ ...this.#options, ask: this.#ask }, { ...leaving, partitions });
   }
 
-  /** The reply is held until this is done. */
-  async prepareAssignment(call: ViewCall, reply: Buffer): Promise<void> {
+  /** The reply is held until this is done. Returns another one if the member must join again. */
+  async prepareAssignment(call: ViewCall, reply: Buffer): Promise<Uint8Array | undefined> {
     const assigned = ifReadable(() => this.#readsAssignment?.(reply));
-    if (assigned !== undefined && assigned.partitions.size > 0) await this.#prepare(call, assigned);
+    if (assigned === undefined || assigned.partitions.size === 0) return undefined;
+    const { floors, views, client } = this.#options;
+    await views.recent();
+    const partitions = await this.#maybeFiltered(call, assigned);
+    const assigning = { floors, call, client, noted: this.#noted, recovery: this.#recovery, ask: this.#ask };
+    if (await prepareAssignment(assigning, { ...assigned, partitions })) return undefined;
+    // A KIP-848 member gets its assignment again after a lost reply, but not after every error.
+    if (assigned.hasIds) throw new ConnectionFault('its group waits for the catalog');
+    return SYNC_GROUP.reply.write({ error: KAFKA_ERRORS.rebalancing }, call.request.version);
   }
 
   async lowerEnds(call: ViewCall, reply: Buffer): Promise<Buffer | undefined> {
@@ -75,40 +91,31 @@ export class PlaceKeeper {
     return lowerEnds({ request, reads, answer, resumeOffsetsOf: (topics) => this.#resumeOffsetsOf(topics) }, reply);
   }
 
-  async #prepare(call: ViewCall, assigned: Assigned): Promise<void> {
-    const { floors, views, topicIds, client } = this.#options;
-    await views.recent();
-    if (assigned.hasIds) await topicIds.learn([...assigned.partitions.keys()], call.ask);
-    const partitions = new Map<string, readonly number[]>();
-    for (const [named, indexes] of assigned.partitions) {
-      const topic = assigned.hasIds ? topicIds.nameOf(named) : named;
-      if (topic !== undefined && this.reads.mayBeFiltered(topic)) partitions.set(topic, indexes);
-    }
-    await prepareAssignment({ floors, call, client, noted: this.#noted, ask: this.#ask }, { ...assigned, partitions });
+  /** A member that finds no commit applies its reset policy next, so its notes begin to count. */
+  async noteAsked(call: ViewCall, floored: readonly Floored[]): Promise<boolean> {
+    const { floors } = this.#options;
+    const client = this.#noted;
+    const writes = (await this.#named(call, floored)).map(async ({ group, name: topic, partitions }) => {
+      const owner = floors.digest(group);
+      const isDue = (note: StartNote): boolean => note.client === client.client && note.resumes && !note.isAsked;
+      const written = await floors.notes.insist(
+        { client, size: partitions.length, run: (starts) => starts.ask(client, owner, topic, partitions) },
+        AbortSignal.timeout(REPLY_HELD_MS_MAX),
+        async (starts) => (await starts.ofGroup(owner, topic)).some(isDue),
+      );
+      if (written === NOT_STORED) floors.reportWaiting({ group, topic, client_id: call.request.clientId });
+      return written;
+    });
+    return !(await Promise.all(writes)).includes(NOT_STORED);
   }
 
-  /** A member that finds no commit applies its reset policy next, so its notes begin to count. */
-  async hideFloors({ request, ask }: ViewCall, reply: Buffer): Promise<Buffer | undefined> {
-    const { floors, topicIds } = this.#options;
-    const { body, floored = [] } = ifReadable(() => withoutFloors(reply, request.version)) ?? {};
-    const [group] = fetchedGroups(request);
-    if (!group) return body;
-    const [client, owner] = [this.#noted, floors.digest(group)];
-    await topicIds.learn(
-      floored.map(({ id }) => id),
-      ask,
-    );
-    const writes = floored.map(async ({ name, id, partitions }) => {
-      const topic = name || (topicIds.nameOf(id) ?? '');
-      if (!this.reads.mayBeFiltered(topic)) return;
-      await floors.notes.write({
-        client,
-        size: partitions.length,
-        run: (notes) => notes.ask(client, owner, topic, partitions),
-      });
+  async beginningAtFloors(call: ViewCall, floored: readonly Floored[]): Promise<ReadonlySet<number>[]> {
+    const { floors } = this.#options;
+    const found = (await this.#named(call, floored)).map(async ({ group, name }) => {
+      const notes = await floors.notes.read((starts) => starts.ofGroup(floors.digest(group), name));
+      return new Set(notes?.filter(beginsAtFloor).map(({ partition }) => partition));
     });
-    await Promise.all(writes);
-    return body;
+    return Promise.all(found);
   }
 
   /** kafkajs commits −1 when it is out of range. Without a floor in that commit, its next restart would skip matches. */
@@ -122,16 +129,47 @@ export class PlaceKeeper {
     if (!erased?.length) return undefined;
     await this.#options.confirmLogin();
     const notes = await this.#resumeOffsetsOf([...new Set(erased.map(({ name }) => name))]);
+    const { floors } = this.#options;
+    const isOwn = ({ state, owner, unread }: StartNote): boolean =>
+      state === 'overtaken' || (unread !== undefined && owner === floors.digest(commit!.group));
     const topics = commit!.topics.map((topic) => ({
       ...topic,
       partitions: topic.partitions.map((one) => {
-        const note = notes
-          ?.get(keyOf({ topic: topic.name, index: one.index }))
-          ?.find(({ state }) => state === 'overtaken');
-        return note !== undefined && erases(one) ? { ...one, ...floorCommit(note.floor) } : one;
+        const note = notes?.get(keyOf({ topic: topic.name, index: one.index }))?.find(isOwn);
+        if (note === undefined || !erases(one)) return one;
+        return { ...one, ...floors.format.commit(note.floor, Math.max(note.start ?? note.floor, 0)) };
       }),
     }));
     return OFFSET_COMMIT.request.write({ ...commit, topics }, request.version);
+  }
+
+  get #recovery(): Recovery {
+    const { client } = this.#options;
+    const resets = resetsOfMember(client.software, { ...client, ...this.#membership.signs });
+    if (resets === 'checks') return 'raise';
+    return resets === 'here' || (resets === 'elsewhere' && client.isSteady) ? 'reset' : 'unknown';
+  }
+
+  /** Returns the partitions by the names of their topics. */
+  async #maybeFiltered(
+    { ask }: ViewCall,
+    { partitions, hasIds }: Pick<Assigned, 'partitions' | 'hasIds'>,
+  ): Promise<Assigned['partitions']> {
+    const { topicIds } = this.#options;
+    if (hasIds) await topicIds.learn([...partitions.keys()], ask);
+    const byName = new Map<string, readonly number[]>();
+    for (const [named, indexes] of partitions) {
+      const topic = hasIds ? topicIds.nameOf(named) : named;
+      if (topic !== undefined && this.reads.mayBeFiltered(topic)) byName.set(topic, indexes);
+    }
+    return byName;
+  }
+
+  async #named({ ask }: ViewCall, floored: readonly Floored[]): Promise<Floored[]> {
+    const { topicIds } = this.#options;
+    const ids = floored.map(({ id }) => id);
+    await topicIds.learn(ids, ask);
+    return floored.map((one) => ({ ...one, name: one.name || (topicIds.nameOf(one.id) ?? '') }));
   }
 
   async #resumeOffsetsOf(topics: readonly string[]): Promise<Map<string, StartNote[]> | undefined> {
@@ -152,13 +190,4 @@ export class PlaceKeeper {
     const version = Math.min(api.newest, this.#versions.get(api.key)?.newest ?? api.oldest);
     return read(await ask(api.name, version, write(version)), version);
   };
-}
-
-function ifReadable<Value>(read: () => Value): Value | undefined {
-  try {
-    return read();
-  } catch (thrown) {
-    if (thrown instanceof BrokenMessage) return undefined;
-    throw thrown;
-  }
 }

@@ -12,12 +12,14 @@ import { randomUUID } from 'node:crypto';
 import type { GroupStarts, NotedClient, Start, StartNote } from '../../catalog/groups/start-note.js';
 import { type Clock, WALL_CLOCK } from '../../core/clock.js';
 import { REQUEST_ITEMS_MAX } from '../../core/limits/broker-limits.js';
-import { RESUME_MS_MAX, RESUME_REPEATED_MS } from '../../core/limits/start-limits.js';
+import { REPLY_HELD_MS_MAX, RESUME_MS_MAX, RESUME_REPEATED_MS } from '../../core/limits/start-limits.js';
 import { KAFKA_ERRORS } from '../../kafka/protocol/error-codes.js';
 import { FETCH_TOPIC_IDS_FROM } from '../../kafka/protocol/messages.js';
 import type { FetchCall, FollowsFetches } from '../exchange.js';
 import type { FetchRequest, ReplyTopic } from '../fetch-messages.js';
+import { libraryOf } from '../libraries.js';
 import type { Floors } from './floors.js';
+import { NOT_STORED } from './start-notes.js';
 
 /** What a connection has done in one partition. */
 interface Reading {
@@ -28,6 +30,10 @@ interface Reading {
   told?: Told | undefined;
   /** Present from a Fetch that is out of range until one from elsewhere. */
   overtaken?: Overtaken | undefined;
+  /** The true end when it last asked for that. */
+  end?: number;
+  /** True once it has been sent back to its group's commit on the base. That happens only once. */
+  wasSentBack?: true;
 }
 
 interface Told {
@@ -42,7 +48,7 @@ interface Told {
 interface Overtaken {
   /** For the client's other connections: kafkajs and franz-go fetch on one, and ask for the end on another. */
   readonly note: StartNote;
-  /** The true end, if it has asked for that since. */
+  /** Where its reset leads, if it has asked for the end or for a time since. */
   end?: number;
   stage: 'refused' | 'sent back' | 'refused again';
 }
@@ -63,6 +69,8 @@ export class ResumedReads implements FollowsFetches {
   /** By topic and partition. */
   readonly #readings = new Map<string, Map<number, Reading>>();
   #count = 0;
+  /** The partitions that are out of range in the next reply, so that the client resets again. */
+  readonly #sentBack = new Set<Reading>();
 
   constructor(options: ReadsOptions) {
     this.#options = options;
@@ -88,7 +96,8 @@ export class ResumedReads implements FollowsFetches {
         if (overtaken !== undefined && staysOutOfRange(asked, overtaken)) continue;
         const isTold = told?.offset === offset;
         const isLed = isTold && told.isOnlyAnswer;
-        if (!hasFetched || isTold) starts.push({ topic, partition: asked.index, offset, isLed });
+        if (!hasFetched || isTold)
+          starts.push({ topic, partition: asked.index, offset, isLed, jump: jumpOf(call, reading, offset) });
         if (overtaken !== undefined) ended.push(overtaken.note);
         if (told !== undefined) reading.passed = told.notes.map(({ id }) => id);
         reading.hasFetched = true;
@@ -101,22 +110,55 @@ export class ResumedReads implements FollowsFetches {
   /** A client that is out of range asks for the end next, if that is its policy. */
   noteReply(call: FetchCall, request: FetchRequest, reply: readonly ReplyTopic[]): Promise<void> | undefined {
     const isOut = ({ error }: ReplyTopic['partitions'][number]): boolean => error === KAFKA_ERRORS.offsetOutOfRange;
-    if (!reply.some(({ partitions }) => partitions.some(isOut))) return undefined;
+    if (this.#sentBack.size === 0 && !reply.some(({ partitions }) => partitions.some(isOut))) return undefined;
     const refused = request.topics.map((named, at) => ({
       topic: nameOf(call, named),
       partitions: named.partitions.filter((_, index) => isOut(reply[at]!.partitions[index]!)),
     }));
-    return this.#noteOvertaken(call, refused);
+    this.#replace(call, reply, (reading) => {
+      if (!this.#sentBack.has(reading)) return undefined;
+      Object.assign(reading, { hasFetched: false, passed: [], wasSentBack: true });
+      return KAFKA_ERRORS.offsetOutOfRange;
+    });
+    this.#sentBack.clear();
+    return this.#noteOvertaken(call, refused, reply);
   }
 
   /** The connection asks for the end. Returns those of its client's resume offsets for the partition that apply to it. */
   applying(topic: string, partition: number, end: number, notes: readonly StartNote[]): readonly StartNote[] {
-    const { passed = [], told, overtaken } = this.#readings.get(topic)?.get(partition) ?? {};
+    const reading = this.#readingOf(topic, partition);
+    const { passed, told } = reading;
+    reading.end = end;
     const applying = notes.filter(({ id, owner }) => owner !== this.#owner && !passed.includes(id));
-    if (overtaken !== undefined) overtaken.end = end;
-    if (overtaken?.stage === 'refused again') applying.push(overtaken.note);
+    for (const note of this.applyingToTime(topic, partition, end)) applying.push(note);
     const isRepeated = told !== undefined && this.#options.clock.nowMs() < told.untilMs;
     return applying.length === 0 && isRepeated ? told.notes : applying;
+  }
+
+  /** A program's own search by time keeps its answer. Only a connection that was sent back is surely resetting. */
+  applyingToTime(topic: string, partition: number, answer: number): readonly StartNote[] {
+    const overtaken = this.#readings.get(topic)?.get(partition)?.overtaken;
+    if (overtaken !== undefined) overtaken.end = answer;
+    return overtaken?.stage === 'refused again' ? [overtaken.note] : [];
+  }
+
+  /** On a young log, a start by time looks like one at the log's start. But it moves on, and floors don't hold it. */
+  async noteAskedByTime(asked: readonly { readonly name: string; readonly index: number }[]): Promise<void> {
+    const { floors, client } = this.#options;
+    const unfetched = new Map<string, number[]>();
+    for (const { name, index } of asked) {
+      if (this.#readings.get(name)?.get(index)?.hasFetched === true) continue;
+      if (!unfetched.has(name)) unfetched.set(name, []);
+      unfetched.get(name)!.push(index);
+    }
+    const writes = Array.from(unfetched, ([topic, partitions]) =>
+      floors.notes.write({
+        client,
+        size: partitions.length,
+        run: (notes) => notes.askByTime(client, topic, partitions),
+      }),
+    );
+    await Promise.all(writes);
   }
 
   /** `notes` are from {@link applying}. */
@@ -136,7 +178,8 @@ export class ResumedReads implements FollowsFetches {
       client,
       size: starts.length,
       run: async (notes) => {
-        const { met, skipped } = await notes.start(client, starts);
+        const { met, skipped, sentBack } = await notes.start(client, starts);
+        for (const { topic, partition } of sentBack) this.#sentBack.add(this.#readingOf(topic, partition));
         for (const { topic, partition, id } of met) {
           const reading = this.#readingOf(topic, partition);
           if (!reading.passed.includes(id)) reading.passed = [...reading.passed, id];
@@ -153,6 +196,7 @@ export class ResumedReads implements FollowsFetches {
   async #noteOvertaken(
     call: FetchCall,
     refused: readonly { topic: string; partitions: FetchRequest['topics'][number]['partitions'] }[],
+    reply: readonly ReplyTopic[],
   ): Promise<void> {
     const { floors, client } = this.#options;
     const reader = call.reader();
@@ -164,6 +208,7 @@ export class ResumedReads implements FollowsFetches {
       state: 'overtaken',
       resumes: true,
       isAsked: true,
+      evidence: 'none',
     } as const;
     const notes: StartNote[] = [];
     for (const { topic, partitions } of refused) {
@@ -181,8 +226,32 @@ export class ResumedReads implements FollowsFetches {
     }
     if (notes.length === 0) return;
     const run = (starts: GroupStarts): Promise<true> => starts.add(notes).then(() => true);
-    if ((await floors.notes.write({ client, size: notes.length, run })) === undefined)
-      floors.reportCatalogAway({ topic: notes[0]!.topic, client_id: this.#options.clientId });
+    const asksElsewhere = async (): Promise<boolean> => libraryOf(call.software).resets !== 'here';
+    const late = AbortSignal.timeout(REPLY_HELD_MS_MAX);
+    const written = await floors.notes.insist({ client, size: notes.length, run }, late, asksElsewhere);
+    const fields = { topic: notes[0]!.topic, client_id: this.#options.clientId };
+    if (written === undefined && (await asksElsewhere())) floors.reportCatalogAway(fields);
+    if (written !== NOT_STORED) return;
+    floors.reportWaiting(fields);
+    // Without its error, the client fetches there again.
+    this.#replace(call, reply, (reading) => {
+      if (reading.overtaken?.note.id !== common.id) return undefined;
+      reading.overtaken = undefined;
+      return KAFKA_ERRORS.none;
+    });
+  }
+
+  /** Takes records and offsets from each partition for which `errorOf` returns a code. */
+  #replace(call: FetchCall, reply: readonly ReplyTopic[], errorOf: (reading: Reading) => number | undefined): void {
+    for (const topic of reply) {
+      const readings = this.#readings.get(nameOf(call, topic));
+      const partitions = topic.partitions.map((one) => {
+        const reading = readings?.get(one.index!);
+        const error = reading && errorOf(reading);
+        return error === undefined ? one : { index: one.index, error };
+      });
+      Object.assign(topic, { partitions });
+    }
   }
 
   #readingOf(topic: string, partition: number): Reading {
@@ -208,6 +277,13 @@ function staysOutOfRange(asked: { offset: bigint }, overtaken: Overtaken): boole
     asked.offset = BigInt(note.floor);
   }
   return Number(asked.offset) === note.floor;
+}
+
+/** Another group with the client's id may have a commit at the end, and must not be made to reset. */
+function jumpOf(call: FetchCall, { end, wasSentBack }: Reading, offset: number): Start['jump'] {
+  if (wasSentBack) return undefined;
+  if (offset === end) return 'seen';
+  return libraryOf(call.software).resets === 'here' || call.reader().is === 'unclear' ? undefined : 'likely';
 }
 
 function nameOf(call: FetchCall, { name, id }: { readonly name: string; readonly id: string }): string {

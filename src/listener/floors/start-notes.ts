@@ -3,9 +3,11 @@
  *
  * Invariant: a resume offset is never guessed. Only the catalog knows which groups are jobs that need the true end.
  */
+import { setTimeout as pause } from 'node:timers/promises';
 import type { GroupStarts, NotedClient, StartNote } from '../../catalog/groups/start-note.js';
 import { asRefusal, Refusal } from '../../core/error-codes.js';
 import {
+  NOTE_STEPS_AT_ONCE,
   UNWRITTEN_NOTES_AWAITED_MS,
   UNWRITTEN_NOTES_MAX,
   UNWRITTEN_NOTES_PAUSE_MS,
@@ -27,6 +29,8 @@ export interface NoteWrite<Result> {
   run(starts: GroupStarts): Promise<Result>;
 }
 
+export const NOT_STORED: unique symbol = Symbol('not stored');
+
 const AWAY = new Refusal(CATALOG_AWAY);
 
 export class StartNotes {
@@ -42,13 +46,34 @@ export class StartNotes {
 
   /** Returns undefined if the write has to wait. It is dropped if too many do. */
   async write<Result>(write: NoteWrite<Result>): Promise<Result | undefined> {
-    const result = this.#unwritten.length > 0 ? AWAY : await this.#use(write.run);
-    if (!(result instanceof Refusal)) return result;
-    if (this.#size + write.size > UNWRITTEN_NOTES_MAX) return undefined;
-    this.#unwritten.push(write);
-    this.#size += write.size;
-    this.#retries ??= setInterval(() => this.#catchUp().catch(this.#options.onFault), UNWRITTEN_NOTES_PAUSE_MS).unref();
-    return undefined;
+    const result = await this.#tryNow(write);
+    return result instanceof Refusal ? this.#keep(write) : result;
+  }
+
+  /**
+   * For a note without which the client could skip matches. It is tried until `late`, and then given up, so the client
+   * must ask again. During `catalog.grace`, or if `isNeeded` says no, this is a plain {@link write}.
+   */
+  async insist<Result>(
+    write: NoteWrite<Result>,
+    late: AbortSignal,
+    isNeeded: (starts: GroupStarts) => Promise<boolean>,
+  ): Promise<Result | undefined | typeof NOT_STORED> {
+    do {
+      const tried = await ifTold(late, async () => {
+        if (this.#unwritten.length > 0) await this.#catchUp();
+        return { result: await this.#tryNow(write) };
+      });
+      if (tried !== undefined && !(tried.result instanceof Refusal)) return tried.result;
+      if (this.#options.grace?.isServing === true || (await this.read(isNeeded)) === false) return this.#keep(write);
+    } while (await pause(UNWRITTEN_NOTES_PAUSE_MS, true, { signal: late, ref: false }).catch(() => false));
+    return NOT_STORED;
+  }
+
+  /** Returns undefined unless the catalog answers soon. */
+  async read<Result>(run: NoteWrite<Result>['run']): Promise<Result | undefined> {
+    const result = await ifTold(AbortSignal.timeout(UNWRITTEN_NOTES_AWAITED_MS), () => this.#use(run));
+    return result instanceof Refusal ? undefined : result;
   }
 
   /** Returns undefined if they can't be known now, so that the client must ask again. */
@@ -64,6 +89,17 @@ export class StartNotes {
     clearInterval(this.#retries);
   }
 
+  async #tryNow<Result>({ run }: NoteWrite<Result>): Promise<Result | Refusal> {
+    return this.#unwritten.length > 0 ? AWAY : this.#use(run);
+  }
+
+  #keep(write: NoteWrite<unknown>): undefined {
+    if (this.#size + write.size > UNWRITTEN_NOTES_MAX) return;
+    this.#unwritten.push(write);
+    this.#size += write.size;
+    this.#retries ??= setInterval(() => this.#catchUp().catch(this.#options.onFault), UNWRITTEN_NOTES_PAUSE_MS).unref();
+  }
+
   /** Doesn't wait for the timeout of a catalog that is known to be away. */
   async #use<Result>(run: NoteWrite<Result>['run']): Promise<Result | Refusal> {
     const { policies, grace } = this.#options;
@@ -76,8 +112,9 @@ export class StartNotes {
 
   async #writeUnwritten(): Promise<void> {
     while (this.#unwritten.length > 0) {
-      if ((await this.#use(this.#unwritten[0]!.run)) instanceof Refusal) return;
-      this.#size -= this.#unwritten.shift()!.size;
+      const some = this.#unwritten.slice(0, NOTE_STEPS_AT_ONCE);
+      if ((await this.#use((starts) => Promise.all(some.map(({ run }) => run(starts))))) instanceof Refusal) return;
+      for (const { size } of this.#unwritten.splice(0, some.length)) this.#size -= size;
     }
     clearInterval(this.#retries);
     this.#retries = undefined;

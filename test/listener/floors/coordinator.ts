@@ -32,7 +32,7 @@ export class Coordinator {
       return { member: MEMBER, epoch: GENERATION, hasAssignment: 1, rest };
     });
     broker.on(OFFSET_FETCH_FULL, ({ group, topics, isStable }) => ({
-      topics: (topics ?? []).map(({ name, partitions }) => {
+      topics: (topics ?? this.#topicsOf(group)).map(({ name, partitions }) => {
         const found = partitions.map((index) => {
           const key = `${group} ${name} ${index}`;
           if (isStable && this.pending.has(key)) return { index, offset: -1n, error: KAFKA_ERRORS.unstableCommit };
@@ -52,5 +52,10 @@ export class Coordinator {
         }),
       })),
     }));
+  }
+
+  #topicsOf(group: string) {
+    const keys = [...this.commits.keys()].map((key) => key.split(' ')).filter(([own]) => own === group);
+    return keys.map(([, name, index]) => ({ name, partitions: [Number(index)] }));
   }
 }

@@ -1,77 +1,30 @@
 /** What a returning group is told, request by request, through the whole service (docs/contract/kafka-progress.md). */
-import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { EpochGuard } from '../../../src/catalog/epochs.js';
-import { WALL_CLOCK } from '../../../src/core/clock.js';
-import { Refusal } from '../../../src/core/error-codes.js';
+import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { RESUME_AFTER_START_MS, RESUME_MS_MAX, RESUME_REPEATED_MS } from '../../../src/core/limits/start-limits.js';
 import { KAFKA_ERRORS } from '../../../src/kafka/protocol/error-codes.js';
-import { serviceWith, stat } from '../../support/http-service.js';
+import { stat } from '../../support/http-service.js';
 import { until } from '../relay/stage.js';
-import { type Base, only, Stage, type StageOptions } from '../view-logs/stage.js';
-import { Coordinator } from './coordinator.js';
-import { Program, type Who } from './program.js';
-
-let stage: Stage;
-let coordinator: Coordinator;
-let base: Base;
-let view: string;
-
-/** Each test gets a view of two partitions, with ten rejected records in the first. */
-function useStage(options: StageOptions): void {
-  const own = new Stage(options);
-  beforeEach(async () => {
-    stage = own;
-    coordinator = new Coordinator(stage.broker);
-    base = stage.base(2);
-    base.write('..........');
-    view = await base.view('a');
-  });
-}
-
-const run = (who: Who = {}, topic = view) => new Program(stage.service.kafkaAddress!, coordinator, topic, who);
-const commitOf = (partition = 0, topic = view, group = 'g') =>
-  coordinator.commits.get(`${group} ${topic} ${partition}`);
-const floor = (offset: number) => ({ offset: -1n, metadata: `winnow:${offset}` });
-const lost = (reason: string) => stage.metric('place_lost_total', { reason });
-const plain = (user: string): Who => ({ login: ['PLAIN', `\0${user}\0secret`] });
-const bearer = (token: string): Who => ({ login: ['OAUTHBEARER', `n,,\x01auth=Bearer ${token}\x01\x01`] });
-const jwt = (claims: object) => bearer(`e30.${Buffer.from(JSON.stringify(claims)).toString('base64url')}.c2ln`);
-
-const iam = (key: string, time = 1) =>
-  bearer(
-    Buffer.from(`https://kafka.example/?X-Amz-Date=${time}&X-Amz-Credential=${key}%2F${time}%2Feu`).toString(
-      'base64url',
-    ),
-  );
-
-/** A `latest` group starts at 10 and stops. The log then grows to 15. */
-async function startAndStop(who: Who = {}, topic = view): Promise<void> {
-  expect(await (await run(who, topic).join()).resetToLatest()).toBe(10);
-  base.write('..a..');
-}
-
-function skipTime(ms: number): void {
-  const atMs = WALL_CLOCK.unixMs() + ms;
-  const spy = vi.spyOn(WALL_CLOCK, 'unixMs').mockImplementation(() => atMs);
-  onTestFinished(() => spy.mockRestore());
-  stage.skipTime(ms);
-}
-
-/** Returns what ends the outage. */
-function breakCatalog(): () => void {
-  const down = () => Promise.reject(new Refusal({ code: 'catalog_unavailable', detail: 'It is down.' }));
-  const spies = (['run', 'position'] as const).map((name) => vi.spyOn(EpochGuard.prototype, name));
-  for (const spy of spies) spy.mockImplementation(down);
-  const mend = () => spies.forEach((spy) => spy.mockRestore());
-  onTestFinished(mend);
-  return mend;
-}
-
-async function secondReplica() {
-  const service = await serviceWith(stage.env);
-  onTestFinished(() => service.close());
-  return service.kafkaAddress!;
-}
+import { only } from '../view-logs/stage.js';
+import {
+  stage,
+  coordinator,
+  base,
+  view,
+  useStage,
+  run,
+  commitOf,
+  floor,
+  noteOf,
+  lost,
+  plain,
+  bearer,
+  jwt,
+  iam,
+  startAndStop,
+  skipTime,
+  breakCatalog,
+  secondReplica,
+} from './stage.js';
 
 describe('at default settings', () => {
   useStage({ isAnonymous: true });
@@ -108,6 +61,48 @@ describe('at default settings', () => {
         { offset: 3n, metadata: 'winnow:3' },
       ]);
     });
+
+    it("looks to a tool like a plain commit, which is at the log's start unless the group is known to begin later", async () => {
+      base.log().start = 2;
+      const member = await run().join();
+      expect(await run({ clientId: 'tool' }).listed()).toEqual([[2, '']]);
+      await member.resetToLatest();
+      expect(await run({ clientId: 'tool' }).listed()).toEqual([[10, '']]);
+      await run().fetch(2);
+      expect(await run({ clientId: 'tool' }).listed()).toEqual([[2, '']]);
+    });
+
+    it('ends with a commit elsewhere, even if that repeats its metadata', async () => {
+      coordinator.commits.set(`g ${view} 0`, { ...floor(3), offset: 7n });
+      expect(await (await run().join()).committed()).toMatchObject([{ offset: 7n }]);
+    });
+
+    it('of 0.6.0 is honoured and rewritten', async () => {
+      coordinator.commits.set(`g ${view} 0`, { offset: -1n, metadata: 'winnow:4' });
+      expect([await (await run().join()).resetToLatest(), commitOf()]).toEqual([4, floor(4)]);
+    });
+
+    it('that retention has passed stays "no commit" for a group that never started, and so may want its error', async () => {
+      await run().join();
+      base.write('a.');
+      base.log().start = 11;
+      expect(await (await run().join()).committed()).toMatchObject([{ offset: -1n }]);
+    });
+
+    it.each([-1, -2])(
+      'is renewed with the commits, but for pending ones, when a member leaves with the epoch %i',
+      async (epoch) => {
+        coordinator.commits.set(`g ${view} 1`, { offset: 0n, metadata: 'own' });
+        for (const isPending of [false, true]) {
+          const member = await run().heartbeat(0, [0, 1]);
+          const before = [commitOf(0), commitOf(1)];
+          if (isPending) coordinator.pending.add(`g ${view} 1`);
+          await member.heartbeat(epoch, []);
+          expect([commitOf(0), commitOf(1)]).toEqual(before);
+          expect(before.map((one, at) => one !== commitOf(at))).toEqual([true, !isPending]);
+        }
+      },
+    );
 
     it('never replaces a commit that comes while the assignment is held', async () => {
       const commit = { offset: 4n, metadata: '' };
@@ -357,7 +352,8 @@ describe('at default settings', () => {
       "isn't made for a login that doesn't show its principal (%j)",
       async (who) => {
         await startAndStop(who);
-        expect([commitOf(), await (await run(who).join()).end()]).toEqual([undefined, 15]);
+        expect([commitOf(), await (await run(who).join()).end()]).toEqual([floor(10), 15]);
+        expect(await noteOf()).toMatchObject({ evidence: 'none' });
       },
     );
 
@@ -430,7 +426,7 @@ describe('at default settings', () => {
       expect(commitOf()).toEqual({ offset: -1n, metadata: null });
       await member.fetch(2);
       await member.commit(-1);
-      expect(commitOf()).toEqual(floor(2));
+      expect(commitOf()).toEqual(floor(2, 2));
       await run().join();
       expect(commitOf()!.offset).toBe(5n);
     });
@@ -446,18 +442,19 @@ describe('at default settings', () => {
     it('an assignment goes on and gets its floor', async () => {
       await run().end();
       breakCatalog();
-      await run().join();
+      expect((await run().getAssigned()).syncError).toBe(0);
       expect(commitOf()).toEqual(floor(10));
     });
 
-    it('a returning member must ask again, and is told its floor once the catalog is back', async () => {
+    it('a returning member must join again, and is told its floor once the catalog is back', async () => {
       await startAndStop();
       const mend = breakCatalog();
-      const again = await run().join();
+      const again = await run({ sessionMs: 1000 }).getAssigned();
+      expect(again.syncError).toBe(KAFKA_ERRORS.rebalancing);
       expect(await again.end()).toBe(`error ${KAFKA_ERRORS.leaderNotAvailable}`);
       skipTime(2 * RESUME_MS_MAX);
       mend();
-      expect([await again.resetToLatest(), await lost('catalog_unavailable')]).toEqual([10, 1]);
+      expect([await (await run().join()).resetToLatest(), await lost('catalog_unavailable')]).toEqual([10, 0]);
     });
   });
 });
@@ -489,5 +486,6 @@ describe('with kafka.keep_place off', () => {
     base.log().start = 5;
     const again = await run().join();
     expect([await again.end(), await again.fetch(2), await again.end()]).toEqual([15, 1, 15]);
+    expect([await again.committed(), await again.listed()]).toMatchObject([[{ offset: -1n, metadata: '' }], []]);
   });
 });

@@ -10,6 +10,7 @@ export interface Who {
   readonly group?: string;
   readonly clientId?: string;
   readonly software?: string;
+  readonly sessionMs?: number;
   /** A mechanism and its first message. */
   readonly login?: readonly [string, string];
   /** The address of the replica for offsets and fetches, if it isn't the coordinator's. */
@@ -17,15 +18,18 @@ export interface Who {
 }
 
 export class Program {
+  syncError = 0;
   readonly #coordinator: Coordinator;
   readonly #topic: string;
   readonly #group: string;
+  readonly #sessionMs: number;
   readonly #connections: Record<'coordinator' | 'leader', Promise<RawClient>>;
 
   constructor(address: string, coordinator: Coordinator, topic: string, who: Who) {
     this.#coordinator = coordinator;
     this.#topic = topic;
     this.#group = who.group ?? 'g';
+    this.#sessionMs = who.sessionMs ?? 45_000;
     this.#connections = { coordinator: connect(address, who), leader: connect(who.leader ?? address, who) };
   }
 
@@ -41,16 +45,22 @@ export class Program {
     const subscription = { version: 1, topics: [this.#topic], owned: [{ name: this.#topic, partitions: owned }] };
     const protocols = [{ name: 'any', metadata: members.OWNING_SUBSCRIPTION.write(subscription, owned ? 1 : 0) }];
     const group = this.#group;
-    await this.#ask('coordinator', members.JOIN_GROUP, 5, { group, sessionMs: 45_000, protocolType, protocols });
+    await this.#ask('coordinator', members.JOIN_GROUP, 5, {
+      group,
+      sessionMs: this.#sessionMs,
+      protocolType,
+      protocols,
+    });
     this.#coordinator.assignment = { topic: this.#topic, partitions };
-    await this.#ask('coordinator', members.SYNC_GROUP, 3, { group, generation: GENERATION, member: MEMBER });
+    const sync = { group, generation: GENERATION, member: MEMBER };
+    this.syncError = (await this.#ask('coordinator', members.SYNC_GROUP, 3, sync)).error;
     return this;
   }
 
   /** With KIP-848. */
   async heartbeat(epoch: number, partitions: number[]): Promise<this> {
     this.#coordinator.assignment = { topic: this.#topic, partitions };
-    await this.#ask('coordinator', members.CONSUMER_GROUP_HEARTBEAT, 1, { group: this.#group, epoch });
+    await this.#ask('coordinator', members.CONSUMER_GROUP_HEARTBEAT, 1, { group: this.#group, member: MEMBER, epoch });
     return this;
   }
 
@@ -61,15 +71,21 @@ export class Program {
     ).topics[0].partitions.decode();
   }
 
+  /** Asks for all commits of the group, as a tool does. */
+  async listed(): Promise<[number, string][]> {
+    const { topics } = await this.#ask('coordinator', OFFSET_FETCH_FULL, 7, { group: this.#group, topics: null });
+    return topics.flatMap(({ partitions }) => partitions.decode()).map((one) => [Number(one.offset), one.metadata]);
+  }
+
   async commit(offset: number): Promise<void> {
     const topics = [{ name: this.#topic, partitions: [{ index: 0, offset: BigInt(offset) }] }];
     const member = { group: this.#group, generation: GENERATION, member: MEMBER };
     await this.#ask('coordinator', OFFSET_COMMIT, 5, { ...member, topics });
   }
 
-  /** Asks for the latest offset. Returns an error as a text. */
-  async end(index = 0): Promise<number | string> {
-    const topics = [{ name: this.#topic, partitions: [{ index, timeMs: -1n }] }];
+  /** Asks for the latest offset, or for that at a time. Returns an error as a text. */
+  async end(index = 0, timeMs = -1n): Promise<number | string> {
+    const topics = [{ name: this.#topic, partitions: [{ index, timeMs }] }];
     const { error, offset } = (await this.#ask('leader', messages.LIST_OFFSETS, 7, { topics })).topics[0].partitions[0];
     return error === 0 ? offset : `error ${error}`;
   }

@@ -23,6 +23,11 @@ async function open(settings: Record<string, string> = {}) {
   return { ...stage, broker, logIn, logInAs: (user: string) => logIn('PLAIN', [`\0${user}\0secret`]) };
 }
 
+const encoded = (content: string) => Buffer.from(content).toString('base64url');
+const bearer = (token: string) => `n,,\x01auth=Bearer ${token}\x01\x01`;
+const jwt = (sub: string) => bearer(`e30.${encoded(JSON.stringify({ sub }))}.c2ln`);
+const iam = (key: string) => bearer(encoded(`https://kafka.example/?X-Amz-Credential=${key}%2F1%2Feu`));
+
 const isOpen = async (client: RawClient) => (await client.ask('Fetch', 4)) !== undefined;
 
 describe("the audit's caller", () => {
@@ -45,6 +50,8 @@ describe("the audit's caller", () => {
     ['SCRAM with a wrong proof', 'SCRAM-SHA-256', ['n,,n=ann,r=1', 'wrong', 'proof'], null],
     ['a delegation token', 'SCRAM-SHA-256', ['n,,n=id,r=1,tokenauth=true', 'proof'], null],
     ['OAuth with an extension', 'OAUTHBEARER', ['n,,\x01auth=Bearer abc\x01cluster=1\x01\x01', '\x01'], null],
+    ['a JWT', 'OAUTHBEARER', [jwt('ann')], 'ann'],
+    ['an IAM token', 'OAUTHBEARER', [iam('AKIA1')], 'AKIA1'],
     ['another mechanism in the form of PLAIN', 'GSSAPI', ['\0ann\0secret', 'more'], null],
   ])('after %s', async (_, mechanism, messages, caller) => {
     const { logIn, reads } = await open();
@@ -58,6 +65,19 @@ describe("the audit's caller", () => {
     const users = Array.from({ length: 40 }, (_, at) => `user-${at + 10}`);
     for (const client of await Promise.all(users.map(logInAs))) await client.ask('Fetch', 4);
     expect(reads.map(({ caller }) => caller)).toEqual(users);
+  });
+
+  it("is a token's owner only once the broker has gone on, if that has answered the token with a message", async () => {
+    const { broker, logIn, reads } = await open();
+    broker.answers.SaslAuthenticate = ({ body, version }) =>
+      SASL_AUTHENTICATE.reply.write(
+        body.includes('Bearer') ? { bytes: Buffer.from('{}') } : { error: AUTHENTICATION_FAILED },
+        version,
+      );
+    await logIn('OAUTHBEARER', [jwt('ann'), '\x01']);
+    const accepted = await logIn('OAUTHBEARER', [jwt('bob')]);
+    for (let fetches = 0; fetches < 2; fetches++) await accepted.ask('Fetch', 4);
+    expect([reads[0], reads.at(-1)]).toMatchObject([{ caller: null, outcome: 'unauthenticated' }, { caller: 'bob' }]);
   });
 
   it('is nobody without a login', async () => {
@@ -107,6 +127,17 @@ describe('kafka.user_connections_max', () => {
     for (const user of ['ann', 'ann', 'ann', 'bob', 'bob']) clients.push(await logInAs(user));
     expect(await Promise.all(clients.map(isOpen))).toEqual([true, true, false, true, true]);
     expect(warnings).toEqual(['the user ann has reached kafka.user_connections_max']);
+  });
+
+  it.each([
+    ['OAuth users by name', ['ann', 'ann', 'ann', 'bob'].map(jwt), [true, true, false, true]],
+    ['IAM users by their keys', ['AKIA1', 'AKIA1', 'AKIA1', 'AKIA2'].map(iam), [true, true, false, true]],
+    ["a role's changing keys by address", ['ASIA1', 'ASIA2', 'ASIA3'].map(iam), [true, true, false]],
+  ])('counts %s', async (_, tokens, expected) => {
+    const { logIn } = await open({ user_connections_max: '2' });
+    const clients = [];
+    for (const token of tokens) clients.push(await logIn('OAUTHBEARER', [token]));
+    expect(await Promise.all(clients.map(isOpen))).toEqual(expected);
   });
 
   it('makes room when a connection ends, and counts a second login on one connection once', async () => {
