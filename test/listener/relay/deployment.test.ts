@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { describe, expect, it } from 'vitest';
 import { loadConfig } from '../../../src/config/load.js';
-import { API_VERSIONS } from '../../../src/kafka/protocol/messages.js';
+import { API_VERSIONS, SASL_AUTHENTICATE, SASL_HANDSHAKE } from '../../../src/kafka/protocol/messages.js';
 import { freePorts } from '../../support/free-ports.js';
 import { HOST, framed, listenTo, loginOf, MockBroker, portOf, RawClient, text, until } from './stage.js';
 
@@ -200,18 +200,26 @@ describe('SASL', () => {
 
   it.each([
     ['PLAIN', (user: string, salt: string) => loginOf(salt, user), 'unknown'],
-    ['SCRAM', (user: string, salt: string) => framed(Buffer.from(`n,,n=${user},r=${salt}`)), 'unknown'],
-    ['OAuth', (_: string, salt: string) => framed(Buffer.from(`n,,\x01auth=Bearer ${salt}\x01\x01`)), 'group'],
-    ['Kerberos', (_: string, salt: string) => framed(Buffer.from(`\x60\x82\0${salt}\0b`, 'latin1')), 'group'],
-  ])("with %s, a member's own user gets its group, and another user is taken for: $2", async (_, login, other) => {
-    const { port, readers } = await listenTo(await MockBroker.start());
-    for (const [index, user] of ['ann', 'ann', 'bob'].entries()) {
-      const client = new RawClient(port);
-      await client.ask('SaslAuthenticate', 1, login(user, `salt${index}`));
-      await (index === 0 ? client.ask('Heartbeat', 0, text('alerts')) : client.ask('Fetch', 4));
-    }
-    expect(readers.map(({ is }) => is)).toEqual(['group', other]);
-  });
+    ['SCRAM-SHA-256', (user: string, salt: string) => framed(Buffer.from(`n,,n=${user},r=${salt}`)), 'unknown'],
+    ['OAUTHBEARER', (_: string, salt: string) => framed(Buffer.from(`n,,\x01auth=Bearer ${salt}\x01\x01`)), 'group'],
+    ['GSSAPI', (_: string, salt: string) => framed(Buffer.from(`\x60\x82\0${salt}\0b`, 'latin1')), 'group'],
+  ])(
+    "with %s, a member's own user gets its group, and another user is taken for: $2",
+    async (mechanism, login, other) => {
+      const broker = await MockBroker.start();
+      broker.answers.SaslHandshake = () => SASL_HANDSHAKE.reply.write({}, 1);
+      broker.answers.SaslAuthenticate = () => SASL_AUTHENTICATE.reply.write({}, 1);
+      const { port, readers } = await listenTo(broker);
+      for (const [index, user] of ['ann', 'ann', 'bob'].entries()) {
+        const client = new RawClient(port);
+        await client.ask('SaslHandshake', 1, text(mechanism));
+        await client.ask('SaslAuthenticate', 1, login(user, `salt${index}`));
+        if (mechanism.startsWith('SCRAM')) await client.ask('SaslAuthenticate', 1, framed(Buffer.from('proof')));
+        await (index === 0 ? client.ask('Heartbeat', 0, text('alerts')) : client.ask('Fetch', 4));
+      }
+      expect(readers.map(({ is }) => is)).toEqual(['group', other]);
+    },
+  );
 
   it("doesn't reset a refused client that still sends, and waits only briefly for it to close", async () => {
     const broker = await MockBroker.start();
