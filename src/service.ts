@@ -66,6 +66,7 @@ import { Policies } from './run/groups/policies.js';
 import { type Runtime, type RuntimeOptions, startRuntime } from './runtime.js';
 import { optionMembers } from './scan/plan/plan-options.js';
 import { SocketThreads } from './source/remote/socket-threads.js';
+import { ExpiryWatch } from './views/expiry-watch.js';
 import { FilterProblems } from './views/filter-problems.js';
 import { PrivateProblems } from './views/private-problems.js';
 import { logProxyRights } from './views/proxy-rights.js';
@@ -357,18 +358,21 @@ function brokerSideOf(
   const admin = new TopicAdmin(cluster, settings.broker, stopped);
   const topics = () => policies.kafkaTopics(settings.stream);
   const privateProblems = new PrivateProblems(admin, settings.private_bases);
+  const warn = (fields: object, message: string): void => log.warn(fields, message);
+  const expiry = new ExpiryWatch({ admin, catalog, settings, unixMs: WALL_CLOCK.unixMs, warn });
   const reconciler = new ViewReconciler({
     admin,
+    expiry,
     privateProblems,
     filterProblems: new FilterProblems(catalog, hashSecret),
     catalog,
     views: async () => (await topics()).views,
     info: (fields, message) => log.info(fields, message),
-    warn: (fields, message) => log.warn(fields, message),
+    warn,
     onFault: (fault) => log.error({ fault: faultPlace(fault) }, 'fault in the check of views'),
   });
   const lastTopics = () => policies.lastKafkaTopics(settings.stream);
-  return { settings, cluster, admin, privateProblems, reconciler, topics, lastTopics };
+  return { settings, cluster, admin, privateProblems, reconciler, expiry, topics, lastTopics };
 }
 
 function graceOf(config: Config, catalog: Catalog, policies: Policies, log: Logger): CatalogGrace | undefined {

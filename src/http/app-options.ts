@@ -17,6 +17,7 @@ import type { GroupMonitor } from '../status/group-monitor.js';
 import type { MatchLag } from '../status/match-lag.js';
 import type { RemoteView } from '../run/logs/logs.js';
 import type { Runner } from '../run/runner.js';
+import type { ExpiryWatch } from '../views/expiry-watch.js';
 import type { PrivateProblems } from '../views/private-problems.js';
 import type { TopicAdmin } from '../views/topic-admin.js';
 import type { ViewReconciler } from '../views/view-reconciler.js';
@@ -64,6 +65,7 @@ export interface KafkaSide {
   readonly admin: TopicAdmin;
   readonly privateProblems: PrivateProblems;
   readonly reconciler: ViewReconciler;
+  readonly expiry: ExpiryWatch;
   /** Returns the `HOST:PORT` that clients are told. */
   address(): string;
   topics(): Promise<KafkaTopics>;

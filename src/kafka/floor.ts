@@ -36,6 +36,11 @@ export function metadataOf({ metadata }: Commit): string | null {
   return FLOOR.test(metadata ?? '') ? '' : metadata;
 }
 
+/** True for a floor in the format of 0.6.0. */
+export function isOldFloor(stored: Commit): boolean {
+  return stored.offset === NO_OFFSET && floorOf(stored) !== undefined;
+}
+
 export function floorCommit(floor: number, logStart: number): Commit {
   return { offset: BigInt(logStart), metadata: `${FLOOR_PREFIX}${floor}@${logStart}` };
 }

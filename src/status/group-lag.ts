@@ -58,6 +58,8 @@ export interface LagOptions {
   starts(): Pick<GroupStarts, 'ofGroups'>;
   /** Tells the groups that read views. By default the measurement asks for them itself. */
   readonly kafkaGroups?: KafkaOffsetLookup | undefined;
+  /** Adds the risk that a Kafka group's offsets expire. */
+  withExpiry<Status extends PlaceRisks>(status: Status, topic: string, group: string): Status;
   readonly tallies: GroupTallies | undefined;
   readonly fetches: Pick<FetchMetrics, 'ofGroup'>;
   isInKafka(progress: Progress): boolean;
@@ -126,7 +128,7 @@ export class LagMeasurement {
       ...('ids' in topic ? totalsOf(partitions) : topic),
       ...('place' in topic && { place: topic.place }),
       ...(isInKafka ? { offsets_in_kafka: true as const } : {}),
-      ...('risks' in topic && topic.risks),
+      ...('risks' in topic && this.#options.withExpiry(topic.risks, progress.group.topic, progress.group.group)),
       ...faultMembers(worstFault(progress)),
       partitions,
     });
@@ -214,7 +216,8 @@ export class LagMeasurement {
         }),
       );
       const readsBase = (baseCommits?.size ?? 0) > 0;
-      groups.push({ group, ...(readsBase && { reads_base: true }), ...figures });
+      const reader: ViewReader = { group, ...(readsBase && { reads_base: true }), ...figures };
+      groups.push(this.#options.withExpiry(reader, view.name, group));
     }
     const refusal = readers.refusal ?? running.refusal;
     return { groups, ...(refusal && { groups_problem: problemFor(refusal).problem }) };

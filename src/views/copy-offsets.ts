@@ -12,18 +12,15 @@ import { Refusal, refuse } from '../core/error-codes.js';
 import { listedPartitions } from '../core/partition-list.js';
 import { shellWord } from '../core/shell-word.js';
 import { KAFKA_ERRORS } from '../kafka/protocol/error-codes.js';
-import { groupRight, hasAcls } from '../kafka/rights-kind.js';
 import type { CopiedPartition, CopyOffsetsRequest, OffsetCopy } from '../wire/offset-copy.js';
 import type { Warning } from '../wire/warnings.js';
-import { grantOptions } from './acl-rules.js';
+import { causeOf, obstaclesToCommit } from './commit-obstacles.js';
 import { check } from './empty-topic.js';
 import { hasPlace, planOffset, type PlannedOffset } from './offset-plan.js';
-import { askOwnPrincipal } from './own-principal.js';
 import type { TopicAdmin } from './topic-admin.js';
 import { mismatchesOf } from './view-problems.js';
 
-/** What a tool's commit gets from a group with members: ILLEGAL_GENERATION, UNKNOWN_MEMBER_ID, REBALANCE_IN_PROGRESS. */
-const MEMBER_ERRORS: readonly number[] = [22, 25, 27];
+const OTHER_WAY = ', or copy to a new group id';
 
 type Side = OffsetCopy['to'];
 type Sides = Pick<OffsetCopy, 'from' | 'to'>;
@@ -100,13 +97,7 @@ async function obstaclesTo(
   changes: readonly Planned[],
   request: CopyOffsetsRequest,
 ): Promise<string[]> {
-  const offsets = admin.offsetsOf(to.group);
-  const [hasMembers, mayUseGroup, readable] = await Promise.all([
-    offsets.hasMembers(),
-    offsets.isWritable(),
-    admin.readable([to.topic]),
-  ]);
-  const obstacles = hasMembers ? [membersText(to)] : [];
+  const { ofMembers: obstacles, ofRights } = await obstaclesToCommit(admin, to, OTHER_WAY);
   const replaced = changes.filter(({ before }) => before !== undefined);
   if (replaced.length > 0 && request.overwrite !== true)
     obstacles.push(
@@ -116,9 +107,7 @@ async function obstaclesTo(
         'To replace the commits, add --overwrite, or "overwrite": true in the request.',
       ].join(' '),
     );
-  const lacks = { group: mayUseGroup === false, topic: readable.get(to.topic) === false };
-  if (lacks.group || lacks.topic) obstacles.push(await rightsText(admin, to, lacks));
-  return obstacles;
+  return [...obstacles, ...ofRights];
 }
 
 async function write(
@@ -142,36 +131,7 @@ async function write(
     written.length === 0
       ? 'Nothing was copied.'
       : `The copy failed for ${failed}. Don't start the consumers before a second run has copied the rest.`;
-  refuse('conflict', `${outcome} ${await causeOf(error, admin, to)}`);
-}
-
-async function causeOf(error: number, admin: TopicAdmin, to: Side): Promise<string> {
-  if (MEMBER_ERRORS.includes(error)) return membersText(to);
-  const lacks = { group: error === KAFKA_ERRORS.groupForbidden, topic: error === KAFKA_ERRORS.topicForbidden };
-  if (lacks.group || lacks.topic) return rightsText(admin, to, lacks);
-  if (error === KAFKA_ERRORS.groupNotFound) return `The group ${to.group} is no consumer group. Choose another id.`;
-  return `The broker refused the commit with Kafka error ${error}.`;
-}
-
-function membersText({ group }: Side): string {
-  return `The group ${group} has members. Stop its consumers, or copy to a new group id. A consumer that was killed stays a member until its session times out.`;
-}
-
-/** Names only what is missing: on a cluster that is open by default, a first ACL would lock the consumers out. */
-async function rightsText(
-  admin: TopicAdmin,
-  { topic, group }: Side,
-  lacks: { group: boolean; topic: boolean },
-): Promise<string> {
-  const { rightsKind } = admin;
-  const rights = [
-    ...(lacks.group ? [`${groupRight(rightsKind, 'Read')} on the group ${group}`] : []),
-    ...(lacks.topic ? [`${admin.right('Read')} on the topic ${topic}`] : []),
-  ];
-  const fact = `To commit, Winnow's principal in kafka.broker needs ${rights.join(' and ')}.`;
-  const onGroup = lacks.group ? `--group=${shellWord(group)} ` : '';
-  const grant = onGroup + grantOptions((await askOwnPrincipal(admin)).name, ['Read']);
-  return hasAcls(rightsKind) ? `${fact} ${admin.advice('acls', lacks.topic ? topic : undefined, grant)}` : fact;
+  refuse('conflict', `${outcome} ${await causeOf(error, admin, to, OTHER_WAY)}`);
 }
 
 /** Says that a copy would move the group back, if it would. Mostly its direction is then wrong. */

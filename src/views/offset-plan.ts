@@ -6,7 +6,7 @@
  * - The end is planned only where nothing is known of the group, so a second copy never moves it past records.
  */
 import type { StoredOffset } from '../kafka/client/group-offsets.js';
-import { floorOf, NO_OFFSET } from '../kafka/floor.js';
+import { commitOf, floorOf, metadataOf } from '../kafka/floor.js';
 import type { Range } from '../source/remote/remote-log.js';
 import type { CopiedPartition, CopyOffsetsRequest } from '../wire/offset-copy.js';
 
@@ -26,7 +26,7 @@ export interface PlannedOffset extends Omit<CopiedPartition, 'partition_id'> {
 type ResetPolicy = CopyOffsetsRequest['auto_offset_reset'];
 
 export function planOffset(facts: PartitionFacts, policy: ResetPolicy): PlannedOffset {
-  const before = commitIn(facts.destination);
+  const before = facts.destination && commitOf(facts.destination);
   const place = placeOf(facts, policy);
   const { start } = facts.range;
   const isRaised = place.offset !== undefined && place.offset < start;
@@ -38,28 +38,19 @@ export function planOffset(facts: PartitionFacts, policy: ResetPolicy): PlannedO
 
 /** True if the group has a commit or a floor there. */
 export function hasPlace(stored: StoredOffset): boolean {
-  return (commitIn(stored) ?? floorOf(stored)) !== undefined;
+  return (commitOf(stored) ?? floorOf(stored)) !== undefined;
 }
 
 function placeOf({ source, destination, range }: PartitionFacts, policy: ResetPolicy): PlannedOffset {
-  const commit = commitIn(source);
-  if (commit !== undefined) {
-    // A client may commit the metadata that it was told, which can be a floor's.
-    const isFloors = floorOf({ ...source!, offset: NO_OFFSET }) !== undefined;
-    return { offset: commit, basis: 'commit', metadata: isFloors ? '' : source!.metadata };
-  }
+  const commit = source && commitOf(source);
+  if (commit !== undefined) return { offset: commit, basis: 'commit', metadata: metadataOf(source!) };
   // An `earliest` group began below its floor, and may not have got there.
   const floor = policy === 'earliest' ? undefined : source && floorOf(source);
   if (floor !== undefined) return { offset: floor, basis: 'floor' };
-  const kept = commitIn(destination);
+  const kept = destination && commitOf(destination);
   if (kept !== undefined) return { offset: kept, basis: 'kept' };
   if (policy === undefined) return { basis: 'none' };
   if (policy === 'earliest') return { offset: range.start, basis: 'log_start' };
   const ownFloor = destination && floorOf(destination);
   return ownFloor === undefined ? { offset: range.end, basis: 'log_end' } : { offset: ownFloor, basis: 'floor' };
-}
-
-/** Kafka stores whatever number a client commits. */
-function commitIn(stored: StoredOffset | undefined): number | undefined {
-  return stored && stored.offset >= 0n ? Math.min(Number(stored.offset), Number.MAX_SAFE_INTEGER) : undefined;
 }

@@ -28,6 +28,7 @@ export const CREATE = speak(admin.CREATE_TOPICS, 7, 7);
 export const GROW = speak(admin.CREATE_PARTITIONS, 3, 3);
 const DELETE = speak(admin.DELETE_TOPICS, 6, 6);
 const ALTER = speak(admin.ALTER_CONFIGS, 1, 1);
+const SETTINGS = speak(admin.DESCRIBE_CONFIGS, 1, 4);
 const ACLS = speak(admin.DESCRIBE_ACLS, 1, 2);
 const METADATA_WITH_CLUSTER_OPERATIONS = speak(METADATA, 8, 10);
 
@@ -43,6 +44,9 @@ const ACL_SEARCHES_MAX = 16;
 // Kafka's numbers for two changes to a setting, and for three choices in a search of ACLs.
 const [SET, UNSET] = [0, 1];
 const [ANY, MATCHING, CLUSTER_RESOURCE] = [1, 2, 4];
+
+/** Kafka's number for a broker, as something that has settings. */
+const BROKER_RESOURCE = 4;
 
 /** Kafka's number for a pattern that is a prefix. */
 const PREFIXED = 4;
@@ -247,6 +251,21 @@ export class TopicAdmin {
     const [verdict] = await this.#change(ALTER.question({ resources, isTrial }, ({ results }) => results));
     if (!verdict!.error && !isTrial) await this.#spread(writeLimitsOf([name]), ([one]) => one!.limit === value);
     return verdict!;
+  }
+
+  /** Returns the shortest `offsets.retention.minutes` of the brokers that tell theirs. */
+  async offsetRetentionMinutes(): Promise<number | undefined> {
+    const { nodes } = await this.#ask(OUTLINE);
+    const key = 'offsets.retention.minutes';
+    const asked = Array.from(nodes, ([id, node]) => {
+      const question = SETTINGS.question(
+        { resources: [{ type: BROKER_RESOURCE, name: String(id), keys: [key] }] },
+        ({ results }) => Number(results[0]?.settings.find(({ name }) => name === key)?.value),
+      );
+      return this.#cluster.ask(node, question);
+    });
+    const told = (await answersOf(asked)).filter((minutes) => minutes > 0);
+    return told.toSorted((a, b) => a - b)[0];
   }
 
   /** Returns a new lookup, which knows nothing yet. */

@@ -5,11 +5,12 @@ import type { Commits } from '../kafka/client/questions.js';
 /** A message names this many groups, and counts the others. */
 const GROUPS_NAMED_MAX = 5;
 
-/** Returns the groups that have an offset above 0 on the topic, with those offsets. */
-export function groupsPastZeroIn({ commits }: TopicReaders, name: string): Map<string, Commits> {
+/** Returns the groups that have a commit or a floor above 0 on the topic, with those offsets. */
+export function groupsPastZeroIn({ commits, floors }: TopicReaders, name: string): Map<string, Commits> {
   const groups = new Map<string, Commits>();
   for (const [group, read] of commits.get(name) ?? []) {
-    const past = new Map([...read()].filter(([, offset]) => offset > 0));
+    const places = [...read(), ...(floors.get(name)?.get(group)?.() ?? [])];
+    const past = new Map(places.filter(([, offset]) => offset > 0));
     if (past.size > 0) groups.set(group, past);
   }
   return groups;

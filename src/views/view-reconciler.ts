@@ -17,6 +17,7 @@ import { Refusal } from '../core/error-codes.js';
 import { LoopShare } from '../core/loop-share.js';
 import type { TopicReaders } from '../kafka/client/offset-lookup.js';
 import type { ViewProblem } from '../wire/views.js';
+import type { ExpiryWatch } from './expiry-watch.js';
 import type { FilterProblems } from './filter-problems.js';
 import { watchOffsets } from './offset-watch.js';
 import type { PrivateProblems } from './private-problems.js';
@@ -40,6 +41,7 @@ export interface ReconcilerOptions {
   readonly admin: TopicAdmin;
   readonly privateProblems: PrivateProblems;
   readonly filterProblems: Pick<FilterProblems, 'of'>;
+  readonly expiry: Pick<ExpiryWatch, 'round' | 'restMs'>;
   readonly catalog: Pick<Catalog, 'apply' | 'topicNotes'>;
   /** Must be cheap while the catalog doesn't change. */
   views(): Promise<readonly StoredView[]>;
@@ -62,6 +64,7 @@ export class ViewReconciler {
 
   /** Runs until `stopped` aborts. */
   async run(stopped: AbortSignal): Promise<void> {
+    const { expiry } = this.#options;
     const watchRestMs = (tookMs: number): number =>
       Math.min(Math.max(tookMs * WATCH_REST_FACTOR, ROUND_MS), WATCH_REST_MS_MAX);
     await Promise.all([
@@ -71,6 +74,11 @@ export class ViewReconciler {
         () => ROUND_MS,
       ),
       this.#repeat(stopped, async () => this.follow(await this.#options.views()), watchRestMs),
+      this.#repeat(
+        stopped,
+        () => expiry.round(),
+        (tookMs) => Math.max(watchRestMs(tookMs), expiry.restMs),
+      ),
     ]);
   }
 

@@ -191,3 +191,24 @@ it("groups that can't be listed are a note too", async () => {
   const { findings } = await clientOf('owner').filters.check({ view: `${name}-new`, topic: base }, EU);
   expect(findings).toContainEqual(expect.objectContaining({ level: 'note', reason: 'groups_not_listed' }));
 });
+
+const renewAs = (token: keyof typeof KEYS, ...words: string[]) =>
+  runHere(['kafka', 'renew-offsets', '--address', service.address, '--token', token, ...words]);
+
+it('committing again needs offset:store for each group, and a refusal names none that the caller did not', async () => {
+  broker.stored.set(`billing ${name}`, [5, 6, 7]);
+  for (const key of ['view-only', 'no-store', 'not-billing'] as const)
+    expect(await renewAs(key, '--group', 'billing'), key).toMatchObject(refusal('offset:store'));
+  const denied = await renewAs('not-billing', '--all-groups', '--topic', name);
+  expect(denied).toMatchObject(refusal('offset:store'));
+  expect(denied.error).not.toContain('billing');
+  expect(await renewAs('view-only', '--all-groups', '--topic', name)).toMatchObject({ code: 0 });
+});
+
+it('committing again names the partition that failed', async () => {
+  broker.stored.set(`billing ${name}`, [5, 6, 7]);
+  broker.errors.write.push([0, METADATA_TOO_LARGE, 0]);
+  expect(await renewAs('owner', '--group', 'billing', '--topic', name)).toMatchObject(
+    refusal(/failed for partition 1\..*Kafka error 12/),
+  );
+});

@@ -5,7 +5,7 @@ import { planOffset } from '../../src/views/offset-plan.js';
 
 const range = { start: 10, end: 100 };
 const commit = (offset: number, metadata = ''): StoredOffset => ({ index: 0, offset: BigInt(offset), metadata });
-const floor = (offset: number): StoredOffset => commit(-1, `winnow:${offset}`);
+const floor = (offset: number): StoredOffset => commit(2, `winnow:${offset}@2`);
 const none = undefined;
 
 it.each([
@@ -13,6 +13,7 @@ it.each([
   ["a commit wins over the consumers' setting", commit(50), none, 'latest', 50, 'commit'],
   ['a commit below the log start becomes the start', commit(3), none, 'latest', 10, 'log_start'],
   ['a floor becomes a commit', floor(40), commit(20), none, 40, 'floor'],
+  ['so does a floor of 0.6.0', commit(-1, 'winnow:40'), none, none, 40, 'floor'],
   ['a floor below the log start becomes the start', floor(3), none, 'latest', 10, 'log_start'],
   ['an earliest group may not have reached its floor', floor(40), none, 'earliest', 10, 'log_start'],
   ["the destination's commit stays if the source has none", none, commit(20), 'latest', 20, 'kept'],

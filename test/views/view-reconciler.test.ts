@@ -34,6 +34,7 @@ beforeEach(async () => {
     admin,
     privateProblems: new PrivateProblems(admin, []),
     filterProblems: { of: async () => [] },
+    expiry: { round: async () => {}, restMs: 0 },
     catalog: {
       topicNotes: new FakeCatalog().topicNotes,
       apply: async ({ mutation, if_changed_at }) => {

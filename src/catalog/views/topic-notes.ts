@@ -1,16 +1,17 @@
 /**
  * Keeps what the broker forgets about the empty topics of views (docs/contract/catalog.md §9): who made a topic,
- * the limit that it had before a view took it over, and the offsets that groups had before they fell to 0.
+ * the limit that it had before a view took it over, and the offsets that groups had before they fell to 0. It also
+ * keeps the ages of filtered groups' offsets, on any topic.
  *
  * Invariants:
- * - A lasting note belongs to a topic's id, so it never applies to a later topic of that name.
+ * - Except for ages, a lasting note belongs to a topic's id, so it never applies to a later topic of that name.
  * - Notes are no changes: they have no operation id, and don't move the catalog's position.
- * - Of the three, backups have only the limit.
+ * - Backups have only the limit.
  */
 import type { Database, Sql, SqlRow } from '../db/database.js';
 import { rowsIn } from '../db/rows-in.js';
 import { textOf } from '../rows.js';
-import type { GroupChange, KnownGroup, KnownOffset, TopicNotes, TopicOrigin } from './view.js';
+import type { AgeChange, GroupChange, KnownGroup, KnownOffset, PlaceAge, TopicNotes, TopicOrigin } from './view.js';
 
 const SAVE_TAKE_OVER = `INSERT INTO taken_topics (topic_id, former_limit) VALUES (?, ?)
   ON CONFLICT (topic_id) DO UPDATE SET former_limit = excluded.former_limit`;
@@ -24,6 +25,7 @@ const AS_BEFORE = 'WHERE topic_id = ? AND kafka_group = ? AND offsets = ?';
 const SELECT_GROUPS = 'SELECT topic_id, kafka_group, offsets FROM view_commits WHERE topic_id IN';
 const ADD_NOTE = 'INSERT INTO view_commits (topic_id, kafka_group, offsets) VALUES (?, ?, ?)';
 const DROP_NOTE = `DELETE FROM view_commits ${AS_BEFORE}`;
+const DROP_AGES = 'DELETE FROM view_commits WHERE topic_id = ? AND kafka_group = ?';
 
 /** A broker creates a topic within seconds. An older note is from a replica that died, and must not hide a warning. */
 const CREATION_MICROS_MAX = 120_000_000;
@@ -72,6 +74,19 @@ export function sqlTopicNotes(database: Pick<Database, 'read' | 'write'>, nowMic
         for (const change of changes) if ((await saveGroup(sql, change)) > 0) made.push(change);
         return made;
       }),
+    async agesOf(stream) {
+      const rows = await database.read((sql) => rowsIn(sql, SELECT_GROUPS, [agesKey(stream)]));
+      return new Map(rows.map((row) => [textOf(row, 'kafka_group'), JSON.parse(textOf(row, 'offsets')) as PlaceAge[]]));
+    },
+    noteAges: (stream, changes) =>
+      database.write(async (sql) => {
+        const made = [];
+        for (const change of changes) if ((await saveAges(sql, agesKey(stream), change)) > 0) made.push(change);
+        return made;
+      }),
+    async dropAges(stream, key) {
+      await database.write((sql) => sql.run(DROP_AGES, agesKey(stream), key));
+    },
   };
 }
 
@@ -88,6 +103,11 @@ function creationKey(name: string): string {
   return `creation ${name}`;
 }
 
+/** Like an origin, with a row for each group and topic. Earlier releases would strip the ages from a group's own row. */
+function agesKey(stream: string): string {
+  return `ages ${stream}`;
+}
+
 export async function dropTopicNotes(sql: Sql, topicId: string): Promise<void> {
   await sql.run('DELETE FROM taken_topics WHERE topic_id = ?', topicId);
   await sql.run('DELETE FROM view_commits WHERE topic_id IN (?, ?)', topicId, originKey(topicId));
@@ -95,10 +115,26 @@ export async function dropTopicNotes(sql: Sql, topicId: string): Promise<void> {
 
 /** The name is JSON, because Kafka allows characters that the databases can't store. */
 function saveGroup(sql: Sql, { topicId, group, before, offsets }: GroupChange): Promise<number> {
-  const [name, old, text] = [JSON.stringify(group), JSON.stringify(before), JSON.stringify(offsets)];
-  if (before.length === 0) return sql.run(ADD_GROUP, topicId, name, text, topicId);
-  if (offsets.length === 0) return sql.run(DROP_NOTE, topicId, name, old);
-  return sql.run(`UPDATE view_commits SET offsets = ? ${AS_BEFORE}`, text, topicId, name, old);
+  const name = JSON.stringify(group);
+  if (before.length > 0) return replaceList(sql, topicId, name, before, offsets);
+  return sql.run(ADD_GROUP, topicId, name, JSON.stringify(offsets), topicId);
+}
+
+function saveAges(sql: Sql, id: string, { key, before, ages }: AgeChange): Promise<number> {
+  if (before.length > 0) return replaceList(sql, id, key, before, ages);
+  return sql.run(`${ADD_NOTE} ON CONFLICT (topic_id, kafka_group) DO NOTHING`, id, key, JSON.stringify(ages));
+}
+
+function replaceList<Item>(
+  sql: Sql,
+  id: string,
+  name: string,
+  before: readonly Item[],
+  after: readonly Item[],
+): Promise<number> {
+  const row = [id, name, JSON.stringify(before)];
+  if (after.length === 0) return sql.run(DROP_NOTE, ...row);
+  return sql.run(`UPDATE view_commits SET offsets = ? ${AS_BEFORE}`, JSON.stringify(after), ...row);
 }
 
 function knownGroupOf(row: SqlRow): KnownGroup {

@@ -63,6 +63,25 @@ export interface GroupChange extends KnownGroup {
   readonly before: readonly KnownOffset[];
 }
 
+/** Since when a group's commit or floor has been the same. `end` is where the log ended then. */
+export interface PlaceAge {
+  readonly partition: number;
+  readonly offset: number;
+  readonly sinceMs: number;
+  readonly end: number;
+  /** The member for which the listener last committed it again. */
+  readonly member?: string | undefined;
+  /** The group's epoch, while it has no members. */
+  readonly emptyEpoch?: number | undefined;
+}
+
+/** `key` names a group and a topic. */
+export interface AgeChange {
+  readonly key: string;
+  readonly before: readonly PlaceAge[];
+  readonly ages: readonly PlaceAge[];
+}
+
 /** What the broker forgets about the empty topics of views (`topic-notes.ts`). */
 export interface TopicNotes {
   /** Returns undefined if no view has taken the topic over. */
@@ -83,4 +102,8 @@ export interface TopicNotes {
    * offsets `before`, because another replica has seen it since. Returns the changes that it has made.
    */
   noteGroups<Change extends GroupChange>(changes: readonly Change[]): Promise<Change[]>;
+  agesOf(stream: string): Promise<ReadonlyMap<string, readonly PlaceAge[]>>;
+  /** Works like {@link noteGroups}. */
+  noteAges(stream: string, changes: readonly AgeChange[]): Promise<AgeChange[]>;
+  dropAges(stream: string, key: string): Promise<void>;
 }

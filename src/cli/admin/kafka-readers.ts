@@ -17,6 +17,7 @@ import type { ListenerSettings } from '../../config/listener-settings.js';
 import { hidesFields } from '../../core/options/filter-options.js';
 import { shellWord } from '../../core/shell-word.js';
 import { BASE_POINTER } from '../../views/base-acls.js';
+import { listed } from '../../views/topic-groups.js';
 import type { KafkaSummary } from '../../wire/capabilities.js';
 import type { GroupStatus } from '../../wire/group-status.js';
 import { groupSubject, readerProblems, riskWarnings } from './group-status.js';
@@ -61,7 +62,7 @@ export async function checkReaders(
   try {
     // A service from before views, or without a listener, has none.
     const { readers: ofViews = [], isAnyHiding = false } =
-      (await unless(viewReaders(winnow, findings), 'not_found', 'unsupported')) ?? {};
+      (await unless(viewReaders(winnow, inKafka, findings), 'not_found', 'unsupported')) ?? {};
     const ofGroups = await groupReaders(stream, inKafka, ofViews, access, findings, rightsKind);
     const readers = [...ofViews, ...ofGroups];
     // A view is the same for every client, so the client ids of a group that reads only views don't matter.
@@ -70,6 +71,7 @@ export async function checkReaders(
     for (const warning of [...sharedClientIds(guessed, clients), ...memberWarnings(guessed, ofGroups, clients)])
       findings.warnings.push(warning);
     const summary = await summaryOf(access);
+    for (const warning of await oldFloorWarnings(access)) findings.warnings.push(warning);
     // An older service lacks the setting, and doesn't say `is_strict`.
     if (summary?.is_strict === false && (summary.has_private_bases === true || isAnyHiding))
       findings.warnings.push(STRICT_ADVICE);
@@ -96,6 +98,18 @@ export async function checkReaders(
   }
 }
 
+async function oldFloorWarnings({ connection }: ServiceAccess): Promise<string[]> {
+  const summary = await unless(connection.askAgain<KafkaSummary>({ path: '/v1/kafka?old_floors=true' }));
+  const { groups = [], problem } = summary?.old_floors ?? {};
+  const warnings = problem === undefined ? [] : [`Couldn't look at all groups for floors of 0.6.0. ${problem}`];
+  if (groups.length > 0)
+    warnings.push(
+      `Floors of 0.6.0 are left in ${listed(groups)}. Kafka's tools can fail on their offset of -1. Once all replicas ` +
+        'are upgraded, restart the groups that run. For the stopped ones, run: winnow kafka upgrade-floors --all-groups',
+    );
+  return warnings;
+}
+
 function waitingIfUnfiltered(reader: ReaderDelivery): ReaderDelivery {
   return reader.kind === 'group' && reader.receives === 'everything' ? { ...reader, receives: 'nothing' } : reader;
 }
@@ -103,10 +117,12 @@ function waitingIfUnfiltered(reader: ReaderDelivery): ReaderDelivery {
 /** Returns each view, followed by the groups that read it. A deleted view counts while it has groups. */
 async function viewReaders(
   winnow: Winnow,
+  inKafka: readonly KafkaGroup[],
   { problems, warnings }: KafkaFindings,
 ): Promise<{ readers: ReaderDelivery[]; isAnyHiding: boolean }> {
   const readers: ReaderDelivery[] = [];
   const told = new Set<string>();
+  const running = new Set(inKafka.flatMap(({ group, members }) => (members.length > 0 ? group : [])));
   let isAnyHiding = false;
   for await (const status of winnow.views()) {
     const { name: view, topic, state, revision, groups } = status;
@@ -136,19 +152,23 @@ async function viewReaders(
       const { group: name, reads_base, partitions, fell_to_zero: fall } = reader;
       for (const warning of riskWarnings(reader, `the view ${view}`)) warnings.push(warning);
       readers.push({ kind: 'group', name, topic, view, ...delivery, ...(reads_base && { reads_base }) });
-      if (reads_base)
+      // After a skip, the commits on the base are the only record of what the group has missed.
+      if (reads_base && !reader.may_miss?.some(({ reason }) => reason === 'skipped_at_switch'))
         warnings.push(
           `Group ${name} has commits on both ${topic} and its view ${view}. If it reads both, as a pattern of topics may, it gets each match twice. ` +
             `If it has moved to the view for good, delete its old commits: kafka-consumer-groups --bootstrap-server BROKER --group=${shellWord(name)} --delete-offsets --topic ${shellWord(topic)}`,
         );
+      // A commit of 0 alone proves nothing, because a floor on a young topic becomes one.
       const isAtZero =
+        running.has(name) &&
+        status.listener === undefined &&
         partitions.every(({ stored_offset }) => stored_offset === undefined) &&
         partitions.some(({ lag = 0, floor }) => lag > 0 && floor === undefined);
       if (fall !== undefined)
         warnings.push(`Group ${name} on the view ${view}: ${fall.detail} The command: ${fall.command}`);
       else if (isAtZero && delivery.receives === 'matches' && !status.stuck)
         warnings.push(
-          `Group ${name} has committed only offset 0 on the view ${view}. Check its bootstrap.servers: at the broker, a view is an empty topic.`,
+          `Group ${name} has committed only offset 0 on the view ${view}, and runs without fetching from this replica. Unless it reads through another, check its bootstrap.servers: at the broker, a view is an empty topic.`,
         );
     }
   }
@@ -168,8 +188,8 @@ async function groupReaders(
   const otherStreams = new Map<string, string>();
   const { everyGroup } = await import('../apply/read-catalog.js');
   // An older service lacks this list, and a narrow key may not read it. Then each revision takes a request.
-  const listed = (await unless(everyGroup(access), 'not_found', 'forbidden')) ?? [];
-  const revisions = new Map(listed.flatMap(({ revision }) => (revision ? [[keyOf(revision), revision]] : [])));
+  const bound = (await unless(everyGroup(access), 'not_found', 'forbidden')) ?? [];
+  const revisions = new Map(bound.flatMap(({ revision }) => (revision ? [[keyOf(revision), revision]] : [])));
   const revisionOf: RevisionOf = async (wanted) => revisions.get(keyOf(wanted)) ?? askRevision(winnow.filters, wanted);
   for await (const status of winnow.groups()) {
     const { group: name, topic } = status;

@@ -8,6 +8,7 @@ import type { Command } from 'commander';
 import { refuse } from '../../core/error-codes.js';
 import type { ClusterArguments } from '../input/cluster-option.js';
 import { configFileOf, configOption, kafkaOption, readConfig } from './config-options.js';
+import { addRecommitCommands } from './kafka-recommit.js';
 import { reportLines } from './kafka-report.js';
 import { EXIT_DONE, type ServiceArguments, serviceCommand, withService } from './service-command.js';
 
@@ -17,7 +18,7 @@ type CheckArguments = ServiceArguments & ClusterArguments;
 
 /** Adds the command to the program. */
 export function register(program: Command): void {
-  const kafka = program.command('kafka').description('check the listener that filters for ordinary Kafka consumers');
+  const kafka = program.command('kafka').description("check the Kafka listener, and look after its groups' offsets");
   serviceCommand(
     kafka,
     'check',
@@ -31,6 +32,7 @@ export function register(program: Command): void {
     .addOption(kafkaOption())
     .option('--command-config <file>', 'connect to the listener as this client.properties or kcat file says')
     .action(check);
+  addRecommitCommands(kafka);
 }
 
 function check(listener: string | undefined, options: CheckArguments): Promise<void> {

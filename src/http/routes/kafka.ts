@@ -1,8 +1,10 @@
 /** The route that tells `winnow kafka check` about the listener (docs/contract/kafka-listener.md). */
-import { refuse } from '../../core/error-codes.js';
+import { asRefusal, Refusal, refuse } from '../../core/error-codes.js';
 import { certificateRights } from '../../views/proxy-rights.js';
+import type { TopicAdmin } from '../../views/topic-admin.js';
 import { type KafkaSummary, KafkaSummarySchema } from '../../wire/capabilities.js';
 import { route } from '../route.js';
+import { flagOf } from './catalog-request.js';
 
 /** Enough to show where the broker could be spared. */
 const CLIENT_READS_MAX = 64;
@@ -14,6 +16,7 @@ export const KAFKA_ROUTE = route({
   label: 'kafka',
   access: ['filter:read'],
   summary: "Get the Kafka listener's address, how it fetches, and the clients that wait for their group or view",
+  query: { old_floors: { type: 'boolean', description: 'If true, asks the brokers for floors of 0.6.0.' } },
   reply: {
     description: 'The listener of the replica that answers.',
     schema: KafkaSummarySchema,
@@ -32,7 +35,7 @@ export const KAFKA_ROUTE = route({
       client_reads: [],
     },
   },
-  handle: ({ kafka, config, groupMonitor, trace }): KafkaSummary => {
+  handle: async ({ kafka, config, groupMonitor, trace, query }): Promise<KafkaSummary> => {
     // The reply names clients of any topic.
     trace.permit(['filter:read'], undefined);
     if (kafka === undefined)
@@ -58,6 +61,14 @@ export const KAFKA_ROUTE = route({
         .flatMap(({ topic, clientReaders }) => (clientReaders.length > 0 ? { topic, readers: [...clientReaders] } : []))
         .sort((a, b) => b.readers.length - a.readers.length || (a.topic < b.topic ? -1 : 1))
         .slice(0, CLIENT_READS_MAX),
+      ...(flagOf('old_floors', query.old_floors) && { old_floors: await oldFloorsOf(kafka.admin) }),
     };
   },
 });
+
+async function oldFloorsOf(admin: TopicAdmin): Promise<NonNullable<KafkaSummary['old_floors']>> {
+  const readers = await admin.offsetLookup().readers().catch(asRefusal);
+  if (readers instanceof Refusal) return { groups: [], problem: readers.problem.detail };
+  const groups = [...readers.hasOldFloor].flatMap(([group, has]) => (has() ? group : [])).toSorted();
+  return { groups, ...(readers.refusal && { problem: readers.refusal.problem.detail }) };
+}

@@ -14,6 +14,7 @@ import { flagOf, listQueryOf } from './catalog-request.js';
 import { copyViewOffsets } from './copy-offsets.js';
 import { deleteView, fateOf } from './delete-view.js';
 import { KAFKA_ROUTE } from './kafka.js';
+import { RECOMMIT_ROUTE } from './recommit.js';
 import { SATELLITES } from './openapi-examples.js';
 import { putView } from './put-view.js';
 import { ADMIN, changeView, DELETE, kafkaOf, MOVE, permit, storedView, viewOf } from './view-call.js';
@@ -154,5 +155,6 @@ export const VIEWS: RouteGroup = {
         ),
     }),
     KAFKA_ROUTE,
+    RECOMMIT_ROUTE,
   ],
 };

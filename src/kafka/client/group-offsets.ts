@@ -21,7 +21,7 @@ const DESCRIBE = speak(messages.DESCRIBE_GROUPS, 3, 5);
 /** A transaction has committed an offset for the partition, and hasn't ended yet. */
 const UNSTABLE_COMMIT = 88;
 
-/** What Kafka stores for a group's partition. A negative offset is no commit. */
+/** What Kafka stores for a group's partition. `../floor.ts` tells a commit from a floor. */
 export interface StoredOffset {
   readonly index: number;
   readonly offset: bigint;

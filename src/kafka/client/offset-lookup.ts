@@ -71,6 +71,8 @@ export interface TopicReaders {
   readonly commits: Map<string, Map<string, () => Commits>>;
   /** In the same way. */
   readonly floors: Map<string, Map<string, () => Floors>>;
+  /** By group: whether it has a floor of 0.6.0 on any topic. */
+  readonly hasOldFloor: Map<string, () => boolean>;
   /** Why some groups may be missing. */
   refusal?: Refusal;
 }
@@ -291,10 +293,11 @@ export class KafkaOffsetLookup implements OffsetLookup {
   }
 
   async #findReaders(): Promise<TopicReaders> {
-    const readers: TopicReaders = { commits: new Map(), floors: new Map() };
+    const readers: TopicReaders = { commits: new Map(), floors: new Map(), hasOldFloor: new Map() };
     const askFor = async (node: BrokerAddress, names: readonly string[]): Promise<void> => {
-      for (const { group, error, topics, floors } of await this.#ask(node, commitsOf(names))) {
+      for (const { group, error, topics, floors, hasOldFloor } of await this.#ask(node, commitsOf(names))) {
         if (error !== KAFKA_ERRORS.none) readers.refusal ??= this.#refusal(error);
+        readers.hasOldFloor.set(group, hasOldFloor);
         for (const [topic, read] of topics) groupsOn(readers.commits, topic).set(group, read);
         for (const [topic, read] of floors) groupsOn(readers.floors, topic).set(group, read);
       }

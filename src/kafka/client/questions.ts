@@ -4,7 +4,7 @@ import { TIME_LOOKUP_MS_MAX } from '../../core/limits/broker-limits.js';
 import type { EpochEnd } from '../../core/same-log.js';
 import type { ReplyMemory } from '../../source/remote/reply-socket.js';
 import { BrokerFault } from '../../source/remote/retries.js';
-import { type Commit, commitOf, floorOf } from '../floor.js';
+import { type Commit, commitOf, floorOf, isOldFloor } from '../floor.js';
 import type { Api } from '../protocol/apis.js';
 import type { Messages } from '../protocol/declare.js';
 import { KAFKA_ERRORS } from '../protocol/error-codes.js';
@@ -380,6 +380,7 @@ export interface GroupCommits {
   readonly topics: ReadonlyMap<string, () => Commits>;
   /** For the same topics. A floor is never among the commits. */
   readonly floors: ReadonlyMap<string, () => Floors>;
+  readonly hasOldFloor: () => boolean;
 }
 
 /**
@@ -402,6 +403,7 @@ function groupCommits({
     group,
     error: error === KAFKA_ERRORS.groupNotFound ? KAFKA_ERRORS.none : error,
     topics: new Map(topics.map(({ name, partitions }) => [name, () => decoded(partitions.decode(), commitOf)])),
+    hasOldFloor: () => topics.some(({ partitions }) => partitions.decode().some(isOldFloor)),
     floors: new Map(topics.map(({ name, partitions }) => [name, () => decoded(partitions.decode(), floorOf)])),
   };
 }

@@ -115,13 +115,13 @@ describe.each([
     role: 'owner',
     anywhere: `${BROWSING} listFilters`,
     inside: `${SEARCHING} ${WATCHING} ${CHANGING}`,
-    withAll: 'createFilter listGroupFilters getKafkaListener',
+    withAll: 'createFilter listGroupFilters getKafkaListener recommitKafkaOffsets',
   },
   {
     role: 'operator',
     anywhere: `${TRIALS} listFilters`,
     inside: WATCHING,
-    withAll: 'listGroupFilters getKafkaListener getMetrics getStats getIndex dropIndex',
+    withAll: 'listGroupFilters getKafkaListener recommitKafkaOffsets getMetrics getStats getIndex dropIndex',
   },
 ])('the role $role', ({ role, anywhere, inside, withAll }) => {
   it('opens its routes inside its pattern, and outside only those that name no topic', async () => {

@@ -120,7 +120,7 @@ it('every route answers its first example request with its example reply', async
   broker.nextId = PAST_VIEW.topic_id;
   await saveView(service, PAST_VIEW);
   broker.commits.set('billing', VIEW.topic);
-  await check('copyViewOffsets', 'skipViewRecord', 'deleteView');
+  await check('copyViewOffsets', 'recommitKafkaOffsets', 'skipViewRecord', 'deleteView');
 
   // These replies are too long to show, so their examples are excerpts. A search has only frames.
   expect([...unchecked.keys()]).toEqual(['search', 'getMetrics', 'getStats', 'getOpenApi']);

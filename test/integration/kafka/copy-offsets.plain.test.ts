@@ -1,4 +1,7 @@
-/** A group moves from a base to a view and back, on a real broker. Its consumers start at `latest`, as by default. */
+/**
+ * A group moves from a base to a view and back, and gets its floors committed, on a real broker. Its consumers start at
+ * `latest`, as by default.
+ */
 import { randomUUID } from 'node:crypto';
 import { join } from 'node:path';
 import kafkajs, { type Admin, type Producer } from 'kafkajs';
@@ -150,4 +153,76 @@ it('a view whose matches are all in one partition gets a note on watermarks, whi
   await write(0, '.'.repeat(60));
   await write(1, 'x.'.repeat(30));
   expect(await create()).toMatchObject(ended(0, /idle_partitions\. None of the 30 .* partition 0\..*withIdleness/));
+});
+
+const kafkaCommand = (...words: string[]) => runHere(['kafka', ...words, '--address', service.address]);
+const commitFloors = (policy: string, ...words: string[]) =>
+  kafkaCommand('commit-floors', '--auto-offset-reset', policy, ...words);
+
+/** Gives the group a floor of each format on the view, at offset 2 of 3. */
+async function makeFloors(): Promise<void> {
+  await Promise.all([write(0, 'x.x'), write(1, 'x.x'), create()]);
+  await commit(view, [-1, 'winnow:2'], [0, 'winnow:2@0']);
+}
+
+it.each([
+  ['latest', '2'],
+  ['earliest', '0'],
+])('commit-floors turns floors of both formats into plain commits for %s', async (policy, offset) => {
+  await makeFloors();
+  expect(await commitFloors(policy, '--group', group, '--dry-run')).toMatchObject({ code: 0 });
+  expect(await storedOn(view)).toEqual(['-1 winnow:2', '0 winnow:2@0']);
+  expect(await commitFloors(policy, '--group', group)).toMatchObject({ code: 0 });
+  expect(await storedOn(view)).toEqual([offset, offset]);
+  expect((await commitFloors(policy, '--group', group)).out).toContain('nothing to change');
+});
+
+it('commit-floors raises a commit that retention has passed, but only where the group has a filter', async () => {
+  await Promise.all([write(0, '...'), write(1, '...')]);
+  await commit(base, [1], [1, 'mine']);
+  await admin.deleteTopicRecords({ topic: base, partitions: [{ partition: 0, offset: '2' }] });
+  expect(await commitFloors('latest', '--group', group)).toMatchObject(ended(2, 'has no offsets'));
+  await runHere(['group', 'create', 'kafka', base, group, '--where', 'region == "eu"', '--address', service.address]);
+  expect((await commitFloors('latest', '--group', group)).out).toMatch(/0 +1 +2 .*retention has deleted/);
+  expect(await storedOn(base)).toEqual(['2', '1 mine']);
+});
+
+it('commit-floors refuses a running group and a floor of another log by name, and does the others', async () => {
+  await makeFloors();
+  const stopped = group;
+  group = `a-stray-${stopped}`;
+  await commit(view, [0, 'winnow:99@0']);
+  group = `a-running-${stopped}`;
+  await commit(view, [0, 'winnow:2@0']);
+  await startConsumer(broker.address, base);
+  expect(await commitFloors('latest', '--all-groups', '--topic', view)).toMatchObject(
+    ended(2, /a-running.*has members.*\n.*a-stray.*doesn't fit the log/),
+  );
+  expect(await storedOn(view, stopped)).toEqual(['2', '2']);
+});
+
+it('upgrade-floors keeps the meaning of the old floors that are listed, also on a deleted view', async () => {
+  const listed = async () => (await (await fetch(`${service.address}/v1/kafka?old_floors=true`)).json()).old_floors;
+  await makeFloors();
+  await admin.deleteTopicRecords({ topic: base, partitions: [{ partition: 0, offset: '1' }] });
+  await command('delete', view);
+  expect((await listed()).groups).toContain(group);
+  expect((await kafkaCommand('check')).out).toContain('winnow kafka upgrade-floors --all-groups');
+  expect(await kafkaCommand('upgrade-floors', '--all-groups', '--topic', view)).toMatchObject({ code: 0 });
+  expect(await storedOn(view)).toEqual(['1 winnow:2@1', '0 winnow:2@0']);
+  expect((await listed()).groups).not.toContain(group);
+});
+
+it('renew-offsets writes commits and floors as they are', async () => {
+  await makeFloors();
+  await commit(view, [1, 'mine']);
+  expect((await kafkaCommand('renew-offsets', '--group', group)).out).toMatch(/0 +1 +1 .*\n.*1 +2 +2 /);
+  expect(await storedOn(view)).toEqual(['1 mine', '0 winnow:2@0']);
+});
+
+it("a topic that is given back keeps no floor, whose commit counts the base's records", async () => {
+  await makeFloors();
+  await commit(view, [1, 'winnow:2@1']);
+  expect(await command('delete', view, '--give-back')).toMatchObject({ code: 0 });
+  expect(await storedOn(view)).toEqual(['0', '0']);
 });

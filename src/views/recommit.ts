@@ -1,0 +1,95 @@
+/**
+ * Commits a stopped group's own places again, with Winnow's login (docs/contract/views.md "Committing for a stopped
+ * group"): floors as plain commits, floors in the current format, or all unchanged so that they don't expire.
+ *
+ * Invariants:
+ * - A commit moves only past records that no longer exist, and a partition without a place gets none.
+ * - The same request finishes what a failure has left.
+ */
+import { asRefusal, Refusal, refuse } from '../core/error-codes.js';
+import { listedPartitions } from '../core/partition-list.js';
+import { shellWord } from '../core/shell-word.js';
+import type { StoredOffset } from '../kafka/client/group-offsets.js';
+import { commitOf, floorCommit, floorOf, isOldFloor } from '../kafka/floor.js';
+import type { Range } from '../source/remote/remote-log.js';
+import type { RecommitRequest, RecommittedGroup } from '../wire/recommit.js';
+import { causeOf, obstaclesToCommit } from './commit-obstacles.js';
+import type { FilteredGroup } from './filtered-groups.js';
+import { hasPlace, planOffset } from './offset-plan.js';
+import type { TopicAdmin } from './topic-admin.js';
+
+export interface Recommitting extends RecommitRequest {
+  /** False while a replica may run that knows only the old format of floors. */
+  readonly mayUpgrade: boolean;
+}
+
+type Change = Omit<RecommittedGroup['partitions'][number], 'partition_id'> & { readonly commit: StoredOffset };
+
+/** A refusal becomes the `obstacle`, so that other groups are still done. */
+export async function recommit(
+  admin: TopicAdmin,
+  target: FilteredGroup,
+  request: Recommitting,
+): Promise<RecommittedGroup> {
+  const { group, topic } = target;
+  try {
+    const changes = await changesOf(admin, target, request);
+    if (changes.length === 0) return { group, topic, partitions: [] };
+    const { ofMembers, ofRights } = await obstaclesToCommit(admin, target);
+    const obstacles = [...ofMembers, ...ofRights];
+    if (obstacles.length > 0) refuse('conflict', obstacles.join(' '));
+    const commits = changes.map(({ commit }) => commit);
+    const errors = request.dry_run ? new Map<number, number>() : await admin.offsetsOf(group).write(topic, commits);
+    const partitions = changes.flatMap(({ commit: { index }, ...change }) =>
+      errors.has(index) ? [] : { partition_id: index, ...change },
+    );
+    const [error] = errors.values();
+    if (error === undefined) return { group, topic, partitions };
+    const obstacle = `The commit failed for ${listedPartitions([...errors.keys()])}. ${await causeOf(error, admin, target)}`;
+    return { group, topic, partitions, obstacle };
+  } catch (thrown) {
+    return { group, topic, partitions: [], obstacle: asRefusal(thrown).problem.detail };
+  }
+}
+
+async function changesOf(admin: TopicAdmin, target: FilteredGroup, request: Recommitting): Promise<Change[]> {
+  const stored = [...(await admin.offsetsOf(target.group).read(target.topic)).values()].filter(hasPlace);
+  // The ranges are asked for second, so that no floor is newer than they are.
+  const ranges = await rangesOf(admin, target);
+  const changes: Change[] = [];
+  for (const source of stored.toSorted((a, b) => a.index - b.index)) {
+    const [{ index }, floor] = [source, floorOf(source)];
+    const [before, range] = [floor ?? commitOf(source)!, ranges[index]];
+    if (range instanceof Refusal) throw range;
+    if (request.action !== 'commit_floors') {
+      const isUpgraded = request.mayUpgrade && isOldFloor(source);
+      const commit = isUpgraded ? { index, ...floorCommit(before, range?.start ?? 0) } : source;
+      if (isUpgraded || request.action === 'renew_offsets')
+        changes.push({ before, offset: before, basis: 'kept', commit });
+    } else if (floor !== undefined || before < (range?.start ?? 0)) {
+      if (range === undefined || before > range.end) refuseStrayFloor(admin, target, index);
+      const { offset, isRaised } = planOffset({ source, destination: undefined, range }, request.auto_offset_reset);
+      const basis = isRaised ? 'raised' : offset === floor ? 'floor' : 'log_start';
+      changes.push({ before, offset: offset!, basis, commit: { index, offset: BigInt(offset!), metadata: '' } });
+    }
+  }
+  return changes;
+}
+
+/** Returns none if the log that the group's offsets count is gone. */
+async function rangesOf(admin: TopicAdmin, { topic, view }: FilteredGroup): Promise<readonly (Range | Refusal)[]> {
+  const log = { topic: view?.topic ?? topic, isCommitted: false };
+  const found = await admin.offsetLookup().ranges(log, {}).catch(asRefusal);
+  if (!(found instanceof Refusal)) return view === undefined || found.id === view.base_id ? found.partitions : [];
+  if (found.code === 'not_found') return [];
+  throw found;
+}
+
+function refuseStrayFloor(admin: TopicAdmin, { group, topic }: FilteredGroup, partition: number): never {
+  const advice = admin.advice('consumer-groups', topic, `--group=${shellWord(group)} --delete-offsets`);
+  refuse(
+    'conflict',
+    `Its floor in partition ${partition} doesn't fit the log. If ${topic} is a view that the catalog has lost, create ` +
+      `it again. If the log was deleted or replaced, delete the group's offsets. ${advice}`,
+  );
+}
