@@ -46,6 +46,7 @@ import { ROUTE_LABELS } from './http/routes/resources.js';
 import { ColumnIndex } from './column-cache/column-index.js';
 import { ColumnCache } from './column-cache/column-cache.js';
 import { Cluster } from './kafka/client/cluster.js';
+import { LeaderLookup } from './kafka/client/leader-lookup.js';
 import { KafkaOffsetLookup } from './kafka/client/offset-lookup.js';
 import { PartitionLog } from './kafka/client/partition-log.js';
 import type { FilteringOptions } from './listener/fetch-options.js';
@@ -184,12 +185,12 @@ async function startWithCatalog(config: Config, options: ServiceOptions, renewal
     options.audit ?? openAudit(config.audit, log, { onFailed: (output) => metrics.recordAuditFailure(output) });
   const keys = new KeyRing(config.auth.keys);
   const policies = options.catalog && policiesOf(options.catalog, config, metrics, log);
-  const groupMonitor = options.catalog && groupMonitorOf(options.catalog, policies!, log);
   const cache = new ColumnCache({ config, metrics, warn: (fields, message) => log.warn(fields, message) });
   const stopping = new AbortController();
   const brokerSide =
     config.kafka &&
     brokerSideOf(config.kafka, config.views.hash_secret, options.catalog!, policies!, log, stopping.signal);
+  const groupMonitor = options.catalog && groupMonitorOf(options.catalog, policies!, brokerSide?.cluster, log);
   const kafkaSide = brokerSide && {
     ...brokerSide,
     matchLag: matchLagOf(brokerSide, options.catalog!, groupMonitor!, () => runtime!, metrics, log),
@@ -392,7 +393,7 @@ function graceOf(config: Config, catalog: Catalog, policies: Policies, log: Logg
 function matchLagOf(
   { settings, cluster }: Pick<KafkaSide, 'settings' | 'cluster'>,
   catalog: Catalog,
-  { rejectedRuns }: GroupMonitor,
+  { gaps }: GroupMonitor,
   running: () => Runtime,
   metrics: Metrics,
   log: Logger,
@@ -402,7 +403,7 @@ function matchLagOf(
   const runPass = passes.run.bind(passes);
   return new MatchLag({
     catalog,
-    rejectedRuns,
+    gaps,
     open: (name, signal) => PartitionLog.open(cluster, name, signal, true),
     clock: PROCESS_CLOCK,
     bytesPerSecond: settings.match_lag_rate,
@@ -501,7 +502,12 @@ function policiesOf(catalog: Catalog, config: Config, metrics: Metrics, log: Log
   return new Policies({ catalog, metrics, clock: PROCESS_CLOCK, cache: config.policies, onFault });
 }
 
-function groupMonitorOf({ progress }: Catalog, policies: Policies, log: Logger): GroupMonitor {
+function groupMonitorOf(
+  { progress }: Catalog,
+  policies: Policies,
+  cluster: Cluster | undefined,
+  log: Logger,
+): GroupMonitor {
   const faults = new FaultLog({
     log,
     clock: PROCESS_CLOCK,
@@ -509,6 +515,7 @@ function groupMonitorOf({ progress }: Catalog, policies: Policies, log: Logger):
   });
   return new GroupMonitor({
     progress,
+    leaders: cluster && new LeaderLookup(cluster, PROCESS_CLOCK),
     clock: PROCESS_CLOCK,
     onEvent: (event) => faults.write(event),
     warn: (fields, message) => log.warn(fields, message),

@@ -43,6 +43,17 @@ export interface EpochEnd {
   readonly end: number;
 }
 
+/** A Kafka partition as its leader has it now. */
+export interface LeadersLog {
+  /** The topic's id, as 32 hex digits. */
+  readonly id: string;
+  readonly leaderEpoch: number;
+  readonly start: number;
+  readonly end: number;
+  /** The offset after the epoch that was asked about, or −1 if the log doesn't have that. */
+  readonly epochEnd: number;
+}
+
 /** Returns the offset from which the log differs from the one that had `run`. It is past the run if that holds. */
 export function cutOf(run: EpochRun, { epoch, end }: EpochEnd): number {
   return epoch === run.epoch ? end : Math.min(end, run.first);

@@ -17,13 +17,13 @@ import type { PageOut } from '../scan/task.js';
 import type { ScanQuery, TopicPlace } from '../scan/plan/query.js';
 import type { PreparedScan, Rights } from '../run/run-request.js';
 import { BaseReads } from './base-reads.js';
+import { Gaps, type GapsOptions } from './gaps.js';
 import { GroupTallies, type Warn } from './group-tallies.js';
 import { NamedReads } from './named-reads.js';
-import { RejectedRuns } from './rejected-runs.js';
 import { SentIdentities } from './sent-identities.js';
 import { WaitingClients } from './waiting-clients.js';
 
-export interface GroupMonitorOptions {
+export interface GroupMonitorOptions extends Pick<GapsOptions, 'leaders'> {
   readonly progress: GroupProgress;
   readonly clock: Clock;
   onEvent(event: FaultEvent): void;
@@ -42,7 +42,7 @@ export const keyOfReader = onceForEach((reader: NotedReader) => JSON.stringify(r
 export class GroupMonitor {
   readonly sent = new SentIdentities();
   readonly namedReads = new NamedReads();
-  readonly rejectedRuns = new RejectedRuns();
+  readonly gaps: Gaps;
   readonly tallies: GroupTallies;
   readonly baseReads: BaseReads;
   /** The listener's clients that wait because their group is unknown. */
@@ -59,6 +59,7 @@ export class GroupMonitor {
 
   constructor(options: GroupMonitorOptions) {
     this.#options = options;
+    this.gaps = new Gaps(options);
     this.tallies = new GroupTallies(options.clock, options.warn ?? (() => undefined));
     this.baseReads = new BaseReads(options.clock);
     this.unknownReaders = new WaitingClients(options.clock);

@@ -10,14 +10,17 @@ import type { Refusal } from '../core/error-codes.js';
 import { MATCH_RECHECK_MS } from '../core/limits/status-limits.js';
 import { identityOfTopic } from '../core/log-identity.js';
 import { changeOf, kafkaIdentityAt, type LogState } from '../core/same-log.js';
+import type { ResolvedEntry } from '../scan/plan/plan-resolved.js';
 import type { LogChunk } from '../source/remote/log-chunk.js';
 import type { Range } from '../source/remote/remote-log.js';
-import type { RejectedRun } from './rejected-runs.js';
+import type { Gap } from './gaps.js';
 
 /** Nothing before `next` is delivered. With `isWaiting` the record there is, or stops its reader. */
 export interface FirstMatch {
   readonly next: number;
   readonly isWaiting: boolean;
+  /** True if the filter couldn't evaluate some of those before it. */
+  readonly hasLeftOut: boolean;
 }
 
 /** Judges records as the Kafka listener does for one view or group. */
@@ -34,6 +37,7 @@ export interface MatchFinder {
 
 export class MatchCursor {
   readonly finder: MatchFinder;
+  readonly entry: ResolvedEntry;
   skips: readonly number[] = [];
   /** The number of the fetch that last served it. The lowest goes first. */
   turn = 0;
@@ -42,12 +46,14 @@ export class MatchCursor {
   #from = 0;
   #next = 0;
   #identity: string | undefined;
-  #run: Readonly<RejectedRun> | undefined;
+  /** Ascending. */
+  #gaps: readonly Readonly<Gap>[] = [];
   #state: 'unread' | 'searching' | 'waiting' = 'unread';
   #foundAtMs = -Infinity;
   #failure: { readonly refusal: Refusal; readonly atMs: number } | undefined;
 
-  constructor(finder: MatchFinder) {
+  constructor(finder: MatchFinder, entry: ResolvedEntry) {
+    this.entry = entry;
     this.finder = finder;
   }
 
@@ -57,7 +63,7 @@ export class MatchCursor {
 
   /** What {@link check} must know about. */
   get identities(): (string | undefined)[] {
-    return [this.#identity, this.#run && identityOf(this.#run)];
+    return [this.#identity, ...this.#gaps.map((gap) => identityOf(gap))];
   }
 
   /** True if the commit alone says that nothing waits. */
@@ -85,29 +91,33 @@ export class MatchCursor {
   }
 
   /** Begins a measurement. `unread` goes from the group's commit, or else the log's start, to the log's end. */
-  moveTo(unread: Range, nowMs: number, run: Readonly<RejectedRun> | undefined): void {
+  moveTo(unread: Range, nowMs: number): void {
     this.#unread = unread;
-    this.#run = run;
     if (unread.start < this.#from || unread.start > this.#next || unread.end < this.#next) this.#forget();
     // A match can go without a commit: it is compacted away, its transaction is aborted, or a fault is skipped.
     if (this.#state === 'waiting' && nowMs - this.#foundAtMs >= MATCH_RECHECK_MS) this.#state = 'unread';
     if (this.#failure !== undefined && nowMs - this.#failure.atMs >= MATCH_RECHECK_MS) this.#failure = undefined;
   }
 
+  /** Takes the gaps that it may pass over in this measurement. */
+  follow(gaps: readonly Readonly<Gap>[]): void {
+    this.#gaps = gaps.filter(({ next }) => next >= this.#next).sort((a, b) => a.from - b.from);
+  }
+
   /** Forgets what was judged if a new leader has cut it off, or the topic was created again. */
   check(log: LogState): void {
     if (changeOf(log, { offset: this.#next - 1, log_identity: this.#identity ?? null }) !== undefined) this.#forget();
-    const run = this.#run;
-    if (run && changeOf(log, { offset: run.next - 1, log_identity: identityOf(run) })) this.#run = undefined;
+    this.#gaps = this.#gaps.filter((gap) => !changeOf(log, { offset: gap.next - 1, log_identity: identityOf(gap) }));
   }
 
-  /** Passes over what the listener has rejected, if that begins no later than `next`. Call {@link check} first. */
+  /** Passes over the gaps that begin no later than `next`. Call {@link check} first. */
   catchUp(topicId: string | undefined): void {
-    const run = this.#run;
-    if (run === undefined || this.#next < run.from || this.#next >= run.next) return;
-    this.#next = run.next;
-    this.#identity = identityOf(run, topicId);
-    this.#state = 'searching';
+    for (const gap of this.#gaps) {
+      if (this.#next < gap.from || this.#next >= gap.next) continue;
+      this.#next = gap.next;
+      this.#identity = identityOf(gap, topicId);
+      this.#state = 'searching';
+    }
   }
 
   noteJudged({ next, isWaiting }: FirstMatch, log: LogState, nowMs: number): void {
@@ -128,6 +138,6 @@ export class MatchCursor {
   }
 }
 
-function identityOf({ epoch, next }: RejectedRun, topicId = ''): string {
+function identityOf({ epoch, next }: Gap, topicId = ''): string {
   return identityOfTopic(topicId, { epoch, first: next - 1, last: next - 1 });
 }

@@ -2,8 +2,8 @@
  * Measures the lag of Kafka groups from their first waiting match on (docs/contract/lag.md). Some clients commit
  * only behind a match, so their plain lag never returns to 0.
  *
- * It reads the log from each commit to the first match, and remembers how far nothing matched. It passes over what this
- * replica's listener has rejected, but needs no listener: it works without consumers, and knows all partitions.
+ * It reads the log from each commit to the first match, and remembers how far nothing matched. It passes over this
+ * replica's gaps and adds to them, but needs no listener: it works without consumers, and knows all partitions.
  *
  * Invariants:
  * - A group has one figure for all its partitions, or none. A sum over some of them could be 0 while a match waits.
@@ -31,13 +31,12 @@ import { abortedBy } from '../run/abort.js';
 import { MatchCursor, type MatchFinder } from './match-cursor.js';
 import { MatchWalk, type WalkDeps } from './match-walk.js';
 import { entryOfPolicy } from '../run/groups/policies.js';
-import { type RejectedRuns, versionOf } from './rejected-runs.js';
+import { versionOf } from './gaps.js';
 
 const TOO_MANY = `Only ${MATCH_GROUPS_MAX} groups with ${MATCH_PARTITIONS_MAX} partitions in all are measured.`;
 
-export interface MatchLagOptions extends Pick<WalkDeps, 'open' | 'clock'> {
+export interface MatchLagOptions extends Pick<WalkDeps, 'open' | 'clock' | 'gaps'> {
   readonly catalog: Pick<Catalog, 'policy' | 'progress'>;
-  readonly rejectedRuns: Pick<RejectedRuns, 'of'>;
   readonly bytesPerSecond: number;
   finderOf(entry: ResolvedEntry, topic: string): Promise<MatchFinder>;
   onFetch(bytes: number): void;
@@ -110,7 +109,7 @@ export class MatchLag {
   /** Moves the cursors to the commits of now. Another filter has other cursors, which begin at the commits. */
   async #readersOf({ key, view, generation, topic, hasFaults, unread }: FilteredTopic): Promise<Reader[]> {
     if (unread.size === 0) return [];
-    const { catalog, rejectedRuns, clock } = this.#options;
+    const { catalog, clock } = this.#options;
     const entry = (view && this.#entries.get(view)) ?? entryOfPolicy(key, await catalog.policy(key, generation), '');
     if (view !== undefined) this.#entries.set(view, entry);
     const skips = hasFaults ? (await catalog.progress.listenerStops(key)).skips : undefined;
@@ -120,9 +119,9 @@ export class MatchLag {
     return [...unread].map(([group, ranges]) => {
       const known = this.#cursors.get(version + group);
       const cursors = ranges.map((range, partition) => {
-        const cursor = known?.[partition] ?? new MatchCursor(finder);
+        const cursor = known?.[partition] ?? new MatchCursor(finder, entry);
         cursor.skips = skips?.get(partition) ?? [];
-        cursor.moveTo(range, clock.nowMs(), rejectedRuns.of(entry, topic, partition));
+        cursor.moveTo(range, clock.nowMs());
         return cursor;
       });
       this.#cursors.set(version + group, cursors, cursors.length);
@@ -132,11 +131,18 @@ export class MatchLag {
 
   /** Partitions take turns, one fetch each, so one with a long way to go doesn't keep the others from their ends. */
   async #search(readers: readonly Reader[], gone: AbortSignal): Promise<void> {
-    const { open, clock } = this.#options;
+    const { open, clock, gaps } = this.#options;
     const searchMs = this.#allow();
     const endsAtMs = clock.nowMs() + searchMs;
     const ending = abortedBy([gone], searchMs + LOOKUP_ANSWER_MS_MAX);
-    const deps = { open, clock, endsAtMs, signal: ending.signal, noteFetch: (bytes: number) => this.#noteFetch(bytes) };
+    const deps = {
+      open,
+      clock,
+      gaps,
+      endsAtMs,
+      signal: ending.signal,
+      noteFetch: (bytes: number) => this.#noteFetch(bytes),
+    };
     try {
       const walks = walksOf(readers, deps);
       await Promise.all(walks.map((walk) => walk.open()));

@@ -10,9 +10,11 @@ import type { Clock } from '../core/clock.js';
 import { Refusal } from '../core/error-codes.js';
 import { BROKER_CHUNK_GROWTH, VIEW_FETCH_BYTES } from '../core/limits/broker-limits.js';
 import { MATCH_FIRST_FETCH_BYTES, MATCH_PASSES_PER_TURN } from '../core/limits/status-limits.js';
+import type { LogChunk } from '../source/remote/log-chunk.js';
 import type { RemotePartition } from '../source/remote/remote-log.js';
 import { reuseReplyMemory } from '../source/remote/reply-memory.js';
-import type { MatchCursor } from './match-cursor.js';
+import type { FilteredPartition, Gaps } from './gaps.js';
+import type { FirstMatch, MatchCursor } from './match-cursor.js';
 
 const TOO_LATE = new Refusal({ code: 'unavailable', detail: "The broker or the workers didn't answer in time." });
 
@@ -26,6 +28,7 @@ interface PartitionName {
 export interface WalkDeps {
   readonly open: (name: PartitionName, signal: AbortSignal) => Promise<RemotePartition>;
   readonly clock: Clock;
+  readonly gaps: Pick<Gaps, 'of' | 'note'>;
   /** When the measurement should end. `signal` aborts some seconds later. */
   readonly endsAtMs: number;
   readonly signal: AbortSignal;
@@ -39,6 +42,8 @@ export class MatchWalk {
   #cursors: readonly MatchCursor[];
   #log: RemotePartition | undefined;
   #topicId: string | undefined;
+  /** The same in hex. */
+  #id = '';
   #bytesMax = MATCH_FIRST_FETCH_BYTES;
 
   constructor(name: PartitionName, cursors: readonly MatchCursor[], deps: WalkDeps) {
@@ -54,14 +59,16 @@ export class MatchWalk {
 
   /** Checks what the cursors remember against the log. That costs a request only after a change of leader. */
   async open(): Promise<void> {
-    const { open, signal } = this.#deps;
+    const { open, signal, gaps } = this.#deps;
     try {
       const log = await open(this.#name, signal);
+      this.#topicId = (await log.stateFor([], [], signal)).topicId;
+      this.#id = Buffer.from(this.#topicId ?? '', 'base64url').toString('hex');
+      for (const cursor of this.#cursors) cursor.follow(gaps.of(this.#placeOf(cursor), true));
       const identities = this.#cursors.flatMap((cursor) => cursor.identities);
       const state = await log.stateFor([], identities, signal);
       for (const cursor of this.#cursors) cursor.check(state);
       this.#log = log;
-      this.#topicId = state.topicId;
       this.catchUp();
     } catch (thrown) {
       this.#fail(this.#cursors, thrown);
@@ -91,8 +98,12 @@ export class MatchWalk {
     const judge = (cursor: MatchCursor): Promise<void> => {
       const { next, finder, skips } = cursor;
       cursor.turn = turn;
-      return finder.firstMatch(chunk, this.#name.partition, Math.max(next, chunk.logStart), skips, signal).then(
-        (found) => cursor.noteJudged(found, log, clock.nowMs()),
+      const start = Math.max(next, chunk.logStart);
+      return finder.firstMatch(chunk, this.#name.partition, start, skips, signal).then(
+        (found) => {
+          cursor.noteJudged(found, log, clock.nowMs());
+          this.#noteGap(cursor, chunk, start, found);
+        },
         (thrown) => this.#fail([cursor], thrown),
       );
     };
@@ -102,6 +113,23 @@ export class MatchWalk {
     reuseReplyMemory(chunk.bytes);
     if (due.wantsMore) this.#bytesMax = Math.min(this.#bytesMax * BROKER_CHUNK_GROWTH, VIEW_FETCH_BYTES);
     return undefined;
+  }
+
+  /** Records that are left out make no gap here, because only a reader counts and reports them. */
+  #noteGap(
+    cursor: MatchCursor,
+    { epochs = [], aborted, logStart }: LogChunk,
+    from: number,
+    { next, hasLeftOut }: FirstMatch,
+  ): void {
+    const epoch = epochs.find(({ first, last }) => first < next && next - 1 <= last)?.epoch;
+    if (hasLeftOut || epoch === undefined || this.#id === '') return;
+    const abortedIn = aborted.length > 0 ? epoch : Infinity;
+    this.#deps.gaps.note(this.#placeOf(cursor), { from, next, epoch, epochFrom: next - 1, abortedIn }, logStart);
+  }
+
+  #placeOf({ entry }: MatchCursor): FilteredPartition {
+    return { entry, topic: this.#name.topic, id: this.#id, partition: this.#name.partition };
   }
 
   /** Gives up the cursors at `end` or beyond, for which the broker has nothing at this isolation level. */

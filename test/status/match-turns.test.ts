@@ -15,7 +15,7 @@ it('4,097 views all have a figure, take turns, and look their policy up once', a
   };
   const lag = new MatchLag({
     catalog: { policy },
-    rejectedRuns: { of: () => undefined },
+    gaps: { of: () => [] },
     bytesPerSecond: 1000,
     clock: { nowMs: () => nowMs },
     open: async () => ({ stateFor: async () => ({}), read: async () => chunk }),

@@ -85,7 +85,7 @@ export class ViewFilter implements MatchFinder {
       throw thrown;
     }
     const { next, bytesLeft } = made.unjudged;
-    return { next, isWaiting: bytesLeft > 0 };
+    return { next, isWaiting: bytesLeft > 0, hasLeftOut: made.hasLeftOut };
   }
 
   async #pass(
@@ -131,6 +131,7 @@ class ViewBatches {
   readonly faults: RecordFault[] = [];
   length = 0;
   work = 0;
+  hasLeftOut = false;
   readonly #parts: Uint8Array[] = [];
   #lastKept = -1;
   #end: FetchPassReply['end'] = null;
@@ -148,8 +149,9 @@ class ViewBatches {
     return goesOn && this.damage === undefined && this.unjudged.bytesLeft > 0 && this.faults.length < VIEW_FAULTS_MAX;
   }
 
-  add({ bytes, cells, starts, end, faults = [], work = 0 }: FetchPassReply): void {
+  add({ bytes, cells, starts, end, leftOut, faults = [], work = 0 }: FetchPassReply): void {
     this.work += work;
+    this.hasLeftOut ||= leftOut.length > 0;
     this.#end = end;
     if (starts[0] === starts[1]) return;
     const step = cells.subarray(starts[1]! - STEP_CELLS);

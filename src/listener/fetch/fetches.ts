@@ -39,6 +39,7 @@ import {
   viewOf,
 } from './gate.js';
 import { type ClientAnswer, type ClientPartition, gather, type Gathered, type Sources } from './gather.js';
+import { type Chunk, type FetchStep, GapReader } from './gap-reader.js';
 import { LastGate } from './last-gate.js';
 import { LogEnds } from './log-ends.js';
 import { keyOf, readFetchRequest, writeFetchReply } from '../fetch-messages.js';
@@ -54,11 +55,11 @@ import { needsOwnWatermark } from '../libraries.js';
 import { RejectedStretches } from './progress.js';
 import { hasNotice, ReadOn } from './read-on.js';
 import { routeOf } from './routes.js';
-import { type Chunk, type Fetching, FetchServing, type Served } from './serving.js';
+import { type Fetching, FetchServing, type Served } from './serving.js';
 import { Silence } from './silence.js';
 import type { TimedCall } from './timed-call.js';
 
-interface Connection extends Omit<Fetching, 'call' | 'request' | 'confirmed' | 'watch' | 'readOn'> {
+interface Connection extends Omit<Fetching, keyof FetchStep | 'confirmed' | 'watch' | 'readOn'> {
   readonly silence: Silence;
   readonly lastGate: LastGate;
 }
@@ -202,13 +203,14 @@ export class Fetches {
   ): Promise<Outcome | undefined> {
     const { policies, settings, metrics, clock } = this.#options;
     const { request } = readOn;
-    const { turns, stretches, sizes, filled, silence, lastGate } = this.#connectionOf(call);
+    const { turns, stretches, gaps, sizes, filled, silence, lastGate } = this.#connectionOf(call);
     // The catalog isn't asked yet, because the client may not even have logged in.
     const guessed = this.#route(call, names);
     const awake = opened?.awake ?? this.#awakeOf(call, request);
     const watch = new FetchWatch(this.#watching, call, request, awake, guessed, opened && timed.endOf(0));
     const confirmed = policies.confirmation();
-    const fetching = { call, request, confirmed, watch, readOn, turns, stretches, sizes, filled };
+    const startedAtMs = clock.nowMs();
+    const fetching = { call, request, startedAtMs, confirmed, watch, readOn, turns, stretches, gaps, sizes, filled };
     let sources = opened?.sources;
     let served: Served | undefined;
     let gathered: Gathered;
@@ -396,6 +398,7 @@ export class Fetches {
     const connection: Connection = {
       turns: new PartitionTurns(),
       stretches: new RejectedStretches(),
+      gaps: new GapReader(this.#options.groupMonitor.gaps),
       sizes: new FetchSizes(),
       filled: new Set(),
       silence: new Silence(),

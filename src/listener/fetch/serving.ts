@@ -12,25 +12,25 @@ import type { Problem } from '../../core/error-codes.js';
 import { FILTERED_BYTES_MAX, PAUSE_MS, PAUSE_NAME_CHARS_KEPT, PAUSES_KEPT } from '../../core/limits/fetch-limits.js';
 import { RecentlyUsed } from '../../core/recently-used.js';
 import { isBlank, readableEnd } from '../../kafka/client/fetch-ends.js';
-import { FetchedBatches, type Marker } from '../../kafka/client/fetched-batches.js';
+import { FetchedBatches } from '../../kafka/client/fetched-batches.js';
 import { KAFKA_ERRORS } from '../../kafka/protocol/error-codes.js';
 import { NO_BYTES } from '../../kafka/protocol/fields.js';
 import { FETCH_TOPIC_IDS_FROM } from '../../kafka/protocol/messages.js';
 import type { GraceViews } from '../../run/groups/catalog-grace.js';
 import type { Confirmation } from '../../run/groups/policies.js';
-import type { FetchCall } from '../exchange.js';
 import type { FetchFilterRequest, FilteredRecords, FiltersFetches } from '../passes/filter-request.js';
 import { problemWait, schemaWait, stopOf, stopWait } from './group-stops.js';
 import type { FilteringOptions } from '../fetch-options.js';
 import type { FilteredSelection, ReaderOfTopic, Selection, Selections } from './selections.js';
 import type { Warnings } from './warnings.js';
 import { NONE_ABORTED } from '../view-logs/kept-log.js';
-import type { ReadyRecords } from '../view-logs/view-read.js';
 import { mayMislead } from '../views/lost-views.js';
 import { compressionFor } from './compression.js';
+import { Departures } from './departures.js';
+import type { Chunk, FetchStep, GapReader, Jump } from './gap-reader.js';
 import type { FetchSizes } from './fetch-sizes.js';
 import type { FetchWatch } from './fetch-watch.js';
-import type { AskedPartition, FetchedPartition, FetchRequest, PartitionToServe } from '../fetch-messages.js';
+import type { AskedPartition, FetchedPartition, PartitionToServe } from '../fetch-messages.js';
 import { noteDelivered, noteForbidden, recordsIn } from './audited.js';
 import type { PartitionTurns } from './partition-turns.js';
 import { markerFor } from '../libraries.js';
@@ -39,31 +39,21 @@ import type { ReadOn } from './read-on.js';
 import type { OpenRoute } from './gate.js';
 
 /** One Fetch, with what its connection keeps from one to the next. */
-export interface Fetching {
-  readonly call: FetchCall;
-  readonly request: FetchRequest;
+export interface Fetching extends FetchStep {
   /** Routes and filters share it, so it must not be called before the broker has answered. */
   readonly confirmed: Confirmation;
   readonly watch: FetchWatch;
   readonly readOn: ReadOn;
   readonly turns: PartitionTurns;
   readonly stretches: RejectedStretches;
+  readonly gaps: GapReader;
   readonly sizes: FetchSizes;
   /** The topics that have been seen to hold records. */
   readonly filled: Set<string>;
 }
 
-/** A partition that the broker has answered. */
-export interface Chunk extends PartitionToServe {
-  readonly route: OpenRoute;
-  readonly fetched: FetchedPartition;
-  /** Both are undefined unless the answer is that of a view log. */
-  readonly leaderEpoch: number | undefined;
-  readonly ready: ReadyRecords | undefined;
-}
-
 export type Served = Map<AskedPartition, FetchedPartition>;
-type Selected = readonly [Chunk, Selection];
+type Selected = readonly [Chunk, Selection, Jump?];
 
 const NO_TAGS: readonly never[] = [];
 
@@ -71,6 +61,7 @@ export class FetchServing {
   readonly #options: FilteringOptions;
   readonly #selections: Selections;
   readonly #warnings: Warnings;
+  readonly #departures: Departures;
   /** By reader, then by partition and offset: when the pause ends. A client that seeks elsewhere is served at once. */
   readonly #pauses = new RecentlyUsed<Map<string, number>>(PAUSES_KEPT, PAUSE_NAME_CHARS_KEPT);
 
@@ -78,6 +69,7 @@ export class FetchServing {
     this.#options = options;
     this.#selections = selections;
     this.#warnings = warnings;
+    this.#departures = new Departures(options.clock, warnings);
   }
 
   /**
@@ -103,9 +95,9 @@ export class FetchServing {
       if (hasFailed) stretches.forget(asked);
       if (fetched.error === KAFKA_ERRORS.topicForbidden) noteForbidden(fetching.call, chunk.route);
       // The client's own offset may well be in range.
-      if (isAhead(chunk) && fetched.error === KAFKA_ERRORS.offsetOutOfRange) continue;
+      if (isAhead(chunk) && isOutOfRange(chunk)) continue;
       served.set(asked, withRecords(fetched, NO_BYTES));
-      if (!hasFailed && (hasRecords(chunk) || isAhead(chunk))) chunks.push(chunk);
+      if (hasFailed ? isOutOfRange(chunk) : hasRecords(chunk) || isAhead(chunk)) chunks.push(chunk);
     }
     const routes = chunks.map(({ route }) => route);
     watch.noteStep('catalog');
@@ -113,12 +105,13 @@ export class FetchServing {
     watch.noteStep('filtering');
     const filters = await this.#filtersOf(fetching, chunks, selections);
     const nowMs = this.#options.clock.nowMs();
-    const selected: Selected[] = [];
+    let selected: Selected[] = [];
     for (const chunk of chunks) {
       const { asked, sent, route, fetched } = chunk;
       const selection = selections.get(route)!;
       const filter = chunk.ready && filters.get(route);
-      if (selection.is === 'problem') this.#withhold(fetching, chunk, selection.problem);
+      if (isOutOfRange(chunk)) selected.push([chunk, selection]);
+      else if (selection.is === 'problem') this.#withhold(fetching, chunk, selection.problem);
       else if (filter !== undefined && 'problem' in filter) this.#withhold(fetching, chunk, filter.problem);
       else if (isAhead(chunk) && !stretches.confirm(asked, selection, fetched, chunk.leaderEpoch)) continue;
       else if (chunk.ready !== undefined && !(filter !== undefined && chunk.ready.confirm(filter, nowMs))) continue;
@@ -128,6 +121,7 @@ export class FetchServing {
         served.set(asked, { ...served.get(asked)!, highWatermark: asked.offset, lastStableOffset: asked.offset });
       }
     }
+    selected = await withJumps(fetching, selected, served);
     if (selected.length === 0) return served;
     for (const [route, records] of await this.#fill(fetching, selected, served))
       noteDelivered(fetching.call, route, selections.get(route)!, records);
@@ -212,8 +206,8 @@ export class FetchServing {
     const shareOf = (chunk: Chunk): number =>
       Math.max(Math.min(Math.floor(room * (weightOf(chunk) / weights)), chunk.asked.bytesMax), 0);
     const filterRequests: FetchFilterRequest[] = [];
-    for (const [chunk, selection] of selected) {
-      if (selection.is === 'filtered' && chunk.ready === undefined)
+    for (const [chunk, selection, jump] of selected) {
+      if (selection.is === 'filtered' && chunk.ready === undefined && jump === undefined)
         filterRequests.push(filterRequestOf(fetching, chunk, selection, shareOf(chunk), compression));
     }
     const marker = markerFor(call, request);
@@ -233,13 +227,18 @@ export class FetchServing {
       served.set(asked, partition);
       return true;
     };
-    for (const [chunk, selection] of selected) {
+    for (const [chunk, selection, jump] of selected) {
       const { key, asked, fetched } = chunk;
       if (selection.is !== 'filtered') {
         const records = cutTo(Math.min(asked.bytesMax, request.bytesMax), fetched.records);
         if (!add(chunk, { ...fetched, records })) continue;
         metrics.fetches.recordUnfiltered(records.length);
         count(chunk, recordsIn(records));
+        continue;
+      }
+      if (jump !== undefined) {
+        if (add(chunk, withRecords(fetched, jump.filtered.records)))
+          this.#noteMove(fetching, chunk, selection, jump.filtered, jump.leaderEpoch);
         continue;
       }
       const roomLeft = Math.min(asked.bytesMax, room - bytesServed);
@@ -250,41 +249,44 @@ export class FetchServing {
       if ('problem' in filtered) this.#withhold(fetching, chunk, filtered.problem);
       else if (add(chunk, withRecords(fetched, filtered.records))) {
         if (chunk.leaderEpoch === undefined) sizes.note(key, filtered, shareOf(chunk), tookMs);
-        this.#note(fetching, chunk, selection, filtered, marker);
+        this.#noteMove(fetching, chunk, selection, filtered, chunk.leaderEpoch);
+        this.#notePass(fetching, chunk, selection, filtered);
         count(chunk, filtered.counts.matched);
       }
     }
     return delivered;
   }
 
-  #note(
+  /** For a pass and a jump alike. */
+  #noteMove(
     fetching: Fetching,
     chunk: Chunk,
     selection: FilteredSelection,
     filtered: FilteredRecords,
-    marker: Marker | null,
+    logEpoch: number | undefined,
   ): void {
-    const { call, request, stretches, watch } = fetching;
+    const { call, request, stretches, readOn } = fetching;
+    const { asked, sent } = chunk;
+    const [from, { lastKept, lastOffset }] = [Number(sent.offset), filtered];
+    if (markerFor(call, request) === null) stretches.note(asked, request, selection, filtered, logEpoch);
+    if (lastKept < 0 && lastOffset >= from) readOn.notePassed(asked, filtered);
+    this.#options.metrics.fetches.recordFiltered(selection.stops?.reader.group, asked.index, filtered);
+    selection.stops?.noteProgress(asked.index, lastOffset, from);
+    this.#departures.note(fetching, chunk, selection, filtered);
+  }
+
+  #notePass(fetching: Fetching, chunk: Chunk, selection: FilteredSelection, filtered: FilteredRecords): void {
+    const { call, gaps, watch } = fetching;
     const { reader, topic } = chunk.route;
     const { index } = chunk.asked;
     const { stops } = selection;
-    if (marker === null) stretches.note(chunk.asked, request, selection, filtered, chunk.leaderEpoch);
-    const { baseReads, rejectedRuns } = this.#options.groupMonitor;
+    const { baseReads } = this.#options.groupMonitor;
     if (chunk.leaderEpoch !== undefined) baseReads.noteServed(topic, filtered.counts.bytesExamined);
     else if (reader.is === 'view') baseReads.noteClientRead(topic, `view ${reader.view.name}`);
     else if (reader.is === 'group') baseReads.noteClientRead(topic, `group ${reader.group}`);
-    this.#options.metrics.fetches.recordFiltered(stops?.reader.group, index, filtered);
-    const from = Number(chunk.sent.offset);
-    const { lastKept, lastOffset, leaderEpoch: epoch } = filtered;
-    if (lastKept < 0 && lastOffset >= from) fetching.readOn.notePassed(chunk.asked, filtered);
-    // Only a view log is sure of its topic. Files from another cluster may have epochs that no leader can vouch for.
-    if (chunk.leaderEpoch !== undefined && epoch >= 0 && epoch <= chunk.leaderEpoch && lastOffset >= from) {
-      const run = { from: Math.max(from, lastKept + 1), next: lastOffset + 1, epoch };
-      rejectedRuns.note(selection.common.entry, topic, index, run);
-    }
+    gaps.note(fetching, chunk, selection, filtered);
     const wait = filtered.unanswered && schemaWait(index, filtered.question!, filtered.unanswered);
     stops?.noteServed(filtered);
-    stops?.noteProgress(index, lastOffset, from);
     if (stops === undefined) this.#warnings.leftOut(call, reader, topic, filtered.counts.leftOut);
     const stop = stopOf(filtered);
     if (stop !== undefined) {
@@ -297,7 +299,7 @@ export class FetchServing {
     } else {
       return;
     }
-    this.pause(fetching, chunk, lastOffset + 1);
+    this.pause(fetching, chunk, filtered.lastOffset + 1);
   }
 
   #withhold(fetching: Fetching, chunk: Chunk, problem: Problem): void {
@@ -308,6 +310,23 @@ export class FetchServing {
     this.#warnings.problem(fetching.call, route.reader, route.topic, problem);
     this.pause(fetching, chunk);
   }
+}
+
+/** Adds the jumps over known gaps, and leaves out the partitions that stay out of range. */
+async function withJumps(fetching: Fetching, selected: Selected[], served: Served): Promise<Selected[]> {
+  const { gaps } = fetching;
+  const asked = selected.map(([chunk, selection]) =>
+    isOutOfRange(chunk) ? gaps.jumpIntoLog(fetching, chunk, selection) : gaps.jumpAhead(fetching, chunk, selection),
+  );
+  if (asked.every((jump) => jump === undefined)) return selected;
+  const jumps = await Promise.all(asked.map(async (jump) => jump));
+  return selected.flatMap(([chunk, selection], at): Selected[] => {
+    const jump = jumps[at];
+    if (jump === undefined) return isOutOfRange(chunk) ? [] : [[chunk, selection]];
+    const fetched = withRecords(jump.fetched, NO_BYTES);
+    served.set(chunk.asked, fetched);
+    return [[{ ...chunk, fetched }, selection, jump]];
+  });
 }
 
 /** Returns how many bytes of records the reply may have. Filtered ones need memory of their own, and wait for it. */
@@ -364,6 +383,10 @@ function filterRequestOf(
 /** Readers with one key share their pauses. An aborted record stops only those that read uncommitted ones. */
 function readerKeyOf({ call, request }: Pick<Fetching, 'call' | 'request'>): string {
   return JSON.stringify([call.reader(), request.isCommitted]);
+}
+
+function isOutOfRange({ fetched }: Chunk): boolean {
+  return fetched.error === KAFKA_ERRORS.offsetOutOfRange;
 }
 
 function hasRecords({ fetched, ready }: Chunk): boolean {

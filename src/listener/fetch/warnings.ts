@@ -10,7 +10,7 @@ import type { LeftOut } from '../../wire/page.js';
 import type { FetchCall } from '../exchange.js';
 import type { Stop } from './group-stops.js';
 import type { FilteringOptions } from '../fetch-options.js';
-import type { KnownReader } from './selections.js';
+import type { KnownReader, ReaderOfTopic } from './selections.js';
 
 const NOT_SERVED = {
   group_unknown:
@@ -83,6 +83,14 @@ export class Warnings {
     this.#log(call, { ...nameOf(reader), topic }, 'records of a Kafka client are left out', more);
   }
 
+  leftInGap(clientId: string, { reader, topic }: ReaderOfTopic, where: object): void {
+    const advice =
+      'An empty poll is not the end. Let the program poll for longer, or until its position is at the end offset. ' +
+      'With librdkafka, set enable.partition.eof=true and wait for that event.';
+    const message = 'Kafka clients keep leaving among rejected records, before the end of the log';
+    this.#log({ clientId }, { ...nameOf(reader), topic }, message, { ...where, advice });
+  }
+
   stuck(call: FetchCall, reader: KnownReader, topic: string, partition_id: number, stop: Stop): void {
     // A group's fault is logged once for all replicas, when the catalog takes note of it. That line lacks the damage.
     if (reader.is !== 'named' && stop.damage === undefined) this.#options.metrics.fetches.recordWithheld('stuck');
@@ -99,7 +107,7 @@ export class Warnings {
   }
 
   /** A line that differs from a recent one only in `more` is left out. */
-  #log({ clientId }: FetchCall, fields: object, message: string, more: object): void {
+  #log({ clientId }: Pick<FetchCall, 'clientId'>, fields: object, message: string, more: object): void {
     const { clock, log } = this.#options;
     const key = JSON.stringify([clientId, message, fields]);
     if (clock.nowMs() < (this.#dueAtMs.get(key) ?? -Infinity)) return;

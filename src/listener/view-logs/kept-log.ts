@@ -86,6 +86,7 @@ export class KeptLog {
   #offsets!: FetchedPartition;
   #start = -1;
   #end = 0;
+  #abortedEnd = 0;
   #answeredAtMs = -Infinity;
   #turnAtMs = -Infinity;
   #tail: Tail | undefined;
@@ -120,6 +121,11 @@ export class KeptLog {
   /** The first offset that can't be read yet. */
   get end(): number {
     return this.#end;
+  }
+
+  /** No piece has had an aborted transaction from this offset on. */
+  get abortedEnd(): number {
+    return this.#abortedEnd;
   }
 
   /** When the broker last answered for it. */
@@ -234,6 +240,8 @@ export class KeptLog {
   }
 
   add(piece: Piece): void {
+    if (piece.aborted.length > 0)
+      this.#abortedEnd = Math.max(this.#abortedEnd, piece.batches.lastOffset + 1, piece.next);
     const index = this.#indexAfter(piece.from);
     if (index === this.#pieces.length) this.#pieces.push(piece);
     else this.#pieces.splice(index, 0, piece);

@@ -87,19 +87,23 @@ interface Member {
 export class ReadyRecords {
   /** What they take in a reply, at most. */
   readonly bytes: number;
+  /** The offset behind them. */
+  readonly reach: number;
+  /** From this offset on, no aborted record was passed over. */
+  readonly abortedEnd: number;
   readonly #read: ViewRead;
   readonly #member: Member;
   readonly #filter: PlannedFilter | undefined;
-  readonly #reach: number;
   /** The view as it was before the filter was looked up. */
   readonly #view: StoredView | undefined;
 
-  constructor(read: ViewRead, member: Member, view: StoredView | undefined) {
+  constructor(read: ViewRead, member: Member, log: KeptLog, view: StoredView | undefined) {
     this.bytes = member.position.matchBytes + PROGRESS_BATCH_BYTES;
     this.#read = read;
     this.#member = member;
     this.#filter = member.position.view?.filter;
-    this.#reach = member.position.reach;
+    this.reach = member.position.reach;
+    this.abortedEnd = log.abortedEnd;
     this.#view = view;
   }
 
@@ -113,7 +117,7 @@ export class ReadyRecords {
 
   /** Call `confirm` first. `isWholeRoom` is true if no later Fetch would have more room for them. */
   take(room: number, isWholeRoom: boolean, marker: Marker | null): FilteredRecords | undefined {
-    const taken = this.#member.position.take(this.#reach, room, isWholeRoom, marker);
+    const taken = this.#member.position.take(this.reach, room, isWholeRoom, marker);
     if (taken !== 'unfit') return taken;
     this.#read.noteOutdated();
     return undefined;
@@ -329,7 +333,7 @@ export class ViewRead implements PositionFetch {
       const mayMove =
         ownPassAt === undefined && (reach > offset || (member.position.view === undefined && offset < log.end));
       if (mayMove) rounds ??= state.source.rounds;
-      const ready = mayMove ? new ReadyRecords(this, member, catalog?.viewNamed(view.name)) : undefined;
+      const ready = mayMove ? new ReadyRecords(this, member, log, catalog?.viewNamed(view.name)) : undefined;
       answers.push({ key, asked, sent, view, fetched, leaderEpoch, answeredAtMs, ready });
     }
     if (hasMatches) rounds?.noteReply(this.#call.gone, this.#members.length);
