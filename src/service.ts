@@ -427,6 +427,7 @@ async function openKafka(
 ): Promise<KafkaListener> {
   const { KafkaListener } = await import('./listener/kafka-listener.js');
   const { createFetchHandler } = await import('./listener/fetch/handler.js');
+  const { rejectedRangeTest } = await import('./listener/fetch/rejected-ranges.js');
   const { LostViews } = await import('./listener/views/lost-views.js');
   if (settings.isOpen) {
     log.warn({ host: settings.listen.host }, 'anyone who can reach the Kafka listener can reach the broker behind it');
@@ -444,6 +445,7 @@ async function openKafka(
   // A lookup remembers the brokers that have failed, so each question gets its own.
   const rangesOf: FilteringOptions['rangesOf'] = (...asked) =>
     new KafkaOffsetLookup(broker.cluster, broker.stopped).ranges(...asked);
+  const fetching = { ...filtering, ...shared, settings, rangesOf, log };
   const listener = await KafkaListener.open({
     ...shared,
     ...parts,
@@ -456,9 +458,10 @@ async function openKafka(
       rangesOf,
       commitsOf: async (...asked) =>
         (await new KafkaOffsetLookup(broker.cluster, broker.stopped).places(...asked)).commits,
+      isRejected: rejectedRangeTest(fetching, settings.clients),
       onLost: (why) => filtering.metrics.fetches.recordLostPlace(why),
     },
-    handleFetch: createFetchHandler({ ...filtering, ...shared, settings, rangesOf, log }),
+    handleFetch: createFetchHandler(fetching),
   });
   for (const pool of ['requests', 'replies', 'filtered'] as const)
     filtering.metrics.fetches.watchPool(pool, listener.pools[pool]);

@@ -8,6 +8,7 @@
 const AGAINST_LOSS = [
   // The listener, in front of a mock cluster
   'listener/fetch/fetches.long',
+  'listener/fetch/gaps.long',
   'listener/fetch/progress.long',
   'listener/fetch/read-on.long',
   'listener/fetch/views.long',

@@ -49,7 +49,9 @@ export interface LeadersLog {
   readonly id: string;
   readonly leaderEpoch: number;
   readonly start: number;
+  /** The high watermark, and the last stable offset. */
   readonly end: number;
+  readonly stableEnd: number;
   /** The offset after the epoch that was asked about, or −1 if the log doesn't have that. */
   readonly epochEnd: number;
 }

@@ -45,10 +45,7 @@ export interface GapsOptions {
   readonly leaders?:
     | {
         idOf(topic: string): Promise<string | undefined>;
-        logOf(
-          name: { topic: string; partition: number; isCommitted: boolean },
-          epoch: number,
-        ): Promise<LeadersLog | undefined>;
+        logOf(topic: string, partition: number, epoch: number): Promise<LeadersLog | undefined>;
       }
     | undefined;
   onFault(fault: unknown): void;
@@ -109,7 +106,7 @@ export class Gaps {
     let known = this.at(place, isCommitted, offset);
     while (known !== undefined && known.epoch > (found?.gap.epoch ?? -1)) {
       const gap = { ...known };
-      const log = await this.#options.leaders?.logOf({ topic, partition, isCommitted }, gap.epoch);
+      const log = await this.#options.leaders?.logOf(topic, partition, gap.epoch);
       if (log === undefined || log.leaderEpoch !== (found?.log ?? log).leaderEpoch) break;
       if (log.id !== place.id) this.#ids.delete(topic);
       if (log.id !== place.id || !holdsIn(log, gap)) {
@@ -161,7 +158,7 @@ export class Gaps {
     const earlier = gaps.find((one) => one.epoch < gap.epoch && one.from < gap.from && gap.from <= one.next);
     remove(gaps, (one) => covers(joined, one) || one.next < logStart);
     if (gaps.length === GAPS_PER_PARTITION) {
-      const front = Math.max(joined.next, ...gaps.map(({ next }) => next));
+      const front = gaps.reduce((most, { next }) => Math.max(most, next), joined.next);
       const worth = (one: Gap): number => (one.next === front || one === earlier ? Infinity : one.next - one.from);
       const least = gaps.reduce((a, b) => (worth(b) < worth(a) ? b : a));
       remove(gaps, (one) => one === least);

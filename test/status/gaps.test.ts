@@ -5,7 +5,7 @@ import { type FilteredPartition, Gaps } from '../../src/status/gaps.js';
 const PLACE = { entry: {}, topic: 'orders', id: 'ab', partition: 0 } as FilteredPartition;
 
 function open() {
-  const log = { id: PLACE.id, leaderEpoch: 0, start: 0, end: 1000, epochEnd: 1000 };
+  const log = { id: PLACE.id, leaderEpoch: 0, start: 0, end: 1000, stableEnd: 1000, epochEnd: 1000 };
   const leaders = { idOf: async () => log.id, logOf: async () => log };
   const gaps = new Gaps({ clock: { nowMs: () => 5 }, leaders, onFault: () => expect.unreachable() });
   const note = (from: number, next: number, abortedIn = Infinity): void =>

@@ -6,9 +6,6 @@ export const GAPS_PER_PARTITION = 4;
 /** Far more topics than one replica filters. */
 export const GAP_TOPICS_MAX = 4096;
 
-/** A jump costs a step of its own and some small requests, so fewer offsets than this are simply read. */
-export const GAP_JUMP_OFFSETS_MIN = 1;
-
 /** How long a Fetch or an assignment waits for the leader to confirm a gap. That allows for a new connection with TLS. */
 export const GAP_CHECK_MS_MAX = 2000;
 

@@ -13,7 +13,7 @@ import { KAFKA_ERRORS } from '../protocol/error-codes.js';
 import { NO_UUID } from '../protocol/fields.js';
 import { faultOf } from './broker-fault.js';
 import type { Cluster } from './cluster.js';
-import { epochEnd, type KafkaPartition, LOG_END, LOG_START, offsetsAt } from './questions.js';
+import { epochEnd, LOG_END, LOG_START, offsetsAt } from './questions.js';
 
 export class LeaderLookup {
   readonly #cluster: Cluster;
@@ -33,24 +33,28 @@ export class LeaderLookup {
     });
   }
 
-  logOf(name: KafkaPartition, epoch: number): Promise<LeadersLog | undefined> {
-    const { topic, partition, isCommitted } = name;
-    return this.#shared(`${topic} ${partition} ${isCommitted} ${epoch}`, async () => {
+  logOf(topic: string, partition: number, epoch: number): Promise<LeadersLog | undefined> {
+    return this.#shared(`${topic} ${partition} ${epoch}`, async () => {
       const { id, leaders, leaderEpochs } = await this.#cluster.jointTopic(topic);
       const [leader, leaderEpoch = -1] = [leaders[partition], leaderEpochs?.[partition]];
       if (leader === undefined || leaderEpoch < 0) throw new BrokerFault('names no leader with an epoch');
       // The leader refuses this if the metadata was out of date.
-      const found = await this.#cluster.ask(leader, epochEnd(name, leaderEpoch, epoch));
-      const offsetAt = async (time: number): Promise<number> => {
-        const listed = await this.#cluster.askForOffsets(leader, offsetsAt(name, [partition], time));
+      const found = await this.#cluster.ask(
+        leader,
+        epochEnd({ topic, partition, isCommitted: false }, leaderEpoch, epoch),
+      );
+      const offsetAt = async (time: number, isCommitted = false): Promise<number> => {
+        const listed = await this.#cluster.askForOffsets(leader, offsetsAt({ topic, isCommitted }, [partition], time));
         const { error, offset } = listed(partition);
         if (error !== KAFKA_ERRORS.none) throw faultOf(error);
         return offset;
       };
-      const [start, end] = await Promise.all([offsetAt(LOG_START), offsetAt(LOG_END)]);
+      const [start, stableEnd] = await Promise.all([offsetAt(LOG_START), offsetAt(LOG_END, true)]);
+      // Asked last, so that it isn't below the others.
+      const end = await offsetAt(LOG_END);
       // For an epoch that retention has deleted, a broker answers with the log's start, wherever it really ended.
       const isKnown = found?.epoch === epoch && found.end > start;
-      return { id, leaderEpoch, start, end, epochEnd: isKnown ? found.end : -1 };
+      return { id, leaderEpoch, start, end, stableEnd, epochEnd: isKnown ? found.end : -1 };
     });
   }
 

@@ -23,6 +23,11 @@ const GROWTH = 4;
 const FILL = 3 / 4;
 /** Filtering is meant to take no longer, because all partitions wait for it. It is half of a client's default wait. */
 const FILTER_MS = 250;
+/**
+ * Nor should fetching and filtering together, on a slow link. A short job loses the fetch that is under way when it
+ * ends.
+ */
+const STEP_MS = 1000;
 /** The fetches that keep the client's limits after the broker has missed one. A larger one that fails costs as much as one. */
 const NARROW_FETCHES = 32;
 
@@ -36,9 +41,18 @@ export class FetchSizes {
     this.#narrowFetches = NARROW_FETCHES;
   }
 
-  /** `room` is what the partition's matches were allowed, and `tookMs` the time for filtering the whole fetch. */
-  note(key: string, { counts, records, lastOffset }: FilteredRecords, room: number, tookMs: number): void {
-    const factor = Math.min(GROWTH, (FILL * room) / (records.length + 1), FILTER_MS / tookMs);
+  /**
+   * `room` is what the partition's matches were allowed, and `tookMs` the time for filtering the whole fetch. `stepMs`
+   * includes the broker's time.
+   */
+  note(
+    key: string,
+    { counts, records, lastOffset }: FilteredRecords,
+    room: number,
+    tookMs: number,
+    stepMs: number,
+  ): void {
+    const factor = Math.min(GROWTH, (FILL * room) / (records.length + 1), FILTER_MS / tookMs, STEP_MS / stepMs);
     this.#sizes.set(key, { offset: lastOffset + 1, bytes: counts.bytesExamined * factor }, 0);
   }
 

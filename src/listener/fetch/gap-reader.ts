@@ -6,7 +6,6 @@
  * rights and its filter. The only error that it replaces is that of an offset below the log's start.
  */
 import { REQUEST_ITEMS_MAX } from '../../core/limits/broker-limits.js';
-import { GAP_JUMP_OFFSETS_MIN } from '../../core/limits/gap-limits.js';
 import { RecentlyUsed } from '../../core/recently-used.js';
 import { readableEnd } from '../../kafka/client/fetch-ends.js';
 import { FetchedBatches, progressBatch } from '../../kafka/client/fetched-batches.js';
@@ -68,7 +67,7 @@ export class GapReader {
     this.#gaps.note(place, gap, Number(chunk.fetched.logStart));
   }
 
-  /** For a chunk with records. PERF: it returns no promise unless a gap reaches well beyond them. */
+  /** For a chunk with records. PERF: it returns no promise unless a gap reaches beyond them. */
   jumpAhead(step: FetchStep, chunk: Chunk, selection: Selection): Promise<Jump | undefined> | undefined {
     const { isCommitted } = step.request;
     const { sent, fetched, ready } = chunk;
@@ -76,8 +75,7 @@ export class GapReader {
     const known = place && this.#gaps.at(place, isCommitted, Number(sent.offset));
     if (place === undefined || known === undefined) return undefined;
     const reach = ready?.reach ?? new FetchedBatches(fetched.records, []).lastOffset + 1;
-    if (Math.min(known.next, Number(readableEnd(fetched, isCommitted))) < reach + GAP_JUMP_OFFSETS_MIN)
-      return undefined;
+    if (Math.min(known.next, Number(readableEnd(fetched, isCommitted))) <= reach) return undefined;
     const leaderEpoch = leaderEpochOf(chunk);
     if (sureIdOf(step, chunk) !== undefined && holdsIn({ leaderEpoch, epochEnd: -1 }, known))
       return Promise.resolve(jumpOver(known, step, fetched, leaderEpoch));
@@ -96,10 +94,12 @@ export class GapReader {
     const place = this.#refused.get(key) === sent.offset ? undefined : this.#placeOf(step, chunk, selection);
     const found = place && (await this.#gaps.confirm(place, step.request.isCommitted, Number(sent.offset)));
     if (found !== undefined && sent.offset < found.log.start && isOfLeader(chunk, found.log.leaderEpoch)) {
-      const { start, end, leaderEpoch } = found.log;
-      const offsets = { logStart: BigInt(start), highWatermark: BigInt(end), lastStableOffset: BigInt(end) };
+      const { start, end, stableEnd, leaderEpoch } = found.log;
+      const offsets = { logStart: BigInt(start), highWatermark: BigInt(end), lastStableOffset: BigInt(stableEnd) };
       const jump = jumpOver(found.gap, step, { ...chunk.fetched, ...offsets, error: KAFKA_ERRORS.none }, leaderEpoch);
-      if (jump !== undefined && jump.filtered.lastOffset + 1 >= start) return jump;
+      // The broker hasn't checked the client's last epoch for a diverged log.
+      const mayHaveDiverged = sent.lastFetchedEpoch >= 0 && sent.lastFetchedEpoch !== found.gap.epoch;
+      if (jump !== undefined && !mayHaveDiverged && jump.filtered.lastOffset + 1 >= start) return jump;
     }
     this.#refused.set(key, sent.offset, 0);
     return undefined;

@@ -2,26 +2,17 @@
 import { clientEntry, isPattern } from '../../config/name-patterns.js';
 import { Refusal } from '../../core/error-codes.js';
 import type { FilteringOptions } from '../fetch-options.js';
+import type { ReaderRange } from '../floors/floors.js';
 import { type KnownReader, Selections } from './selections.js';
-
-/** The offsets from `from` up to `to`, for one member. `topic` is a view or a topic, as the client names it. */
-export interface MembersRange {
-  readonly topic: string;
-  readonly group: string;
-  readonly clientId: string;
-  readonly partition: number;
-  readonly from: number;
-  readonly to: number;
-}
 
 /** The test is true only if a confirmed gap has the whole range, at both isolation levels. It never rejects. */
 export function rejectedRangeTest(
   options: FilteringOptions,
   clients: ReadonlyMap<string, string | null>,
-): (range: MembersRange) => Promise<boolean> {
+): (range: ReaderRange) => Promise<boolean> {
   const { policies, settings, grace, groupMonitor } = options;
   const selections = new Selections(options);
-  const readerOf = ({ group, clientId }: MembersRange): KnownReader => {
+  const readerOf = ({ group, clientId }: ReaderRange): KnownReader => {
     const [name, filter = null] = clientEntry(clients, clientId) ?? [];
     if (name === undefined) return { is: 'group', group };
     return isPattern(name) ? { is: 'group', group, otherwise: filter } : { is: 'named', filter };

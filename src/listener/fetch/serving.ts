@@ -214,6 +214,7 @@ export class FetchServing {
     const startedAtMs = clock.nowMs();
     const results = (filterRequests.length === 0 ? [] : await fetchFilter.filter(filterRequests, call.gone)).values();
     const tookMs = clock.nowMs() - startedAtMs;
+    const stepMs = clock.nowMs() - fetching.startedAtMs;
     let bytesServed = 0;
     const delivered = new Map<OpenRoute, number>();
     const count = ({ route }: Chunk, records: number): void =>
@@ -248,7 +249,7 @@ export class FetchServing {
       if (filtered === undefined) continue;
       if ('problem' in filtered) this.#withhold(fetching, chunk, filtered.problem);
       else if (add(chunk, withRecords(fetched, filtered.records))) {
-        if (chunk.leaderEpoch === undefined) sizes.note(key, filtered, shareOf(chunk), tookMs);
+        if (chunk.leaderEpoch === undefined) sizes.note(key, filtered, shareOf(chunk), tookMs, stepMs);
         this.#noteMove(fetching, chunk, selection, filtered, chunk.leaderEpoch);
         this.#notePass(fetching, chunk, selection, filtered);
         count(chunk, filtered.counts.matched);

@@ -1,6 +1,7 @@
 /** What one reader has found to be without matches serves the next (docs/contract/kafka-fetches.md, "Gaps"). */
-import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { beforeAll, describe, expect, it, onTestFinished, vi, type MockInstance } from 'vitest';
 import { KAFKA_ERRORS } from '../../../src/kafka/protocol/error-codes.js';
+import { KafkaListener } from '../../../src/listener/kafka-listener.js';
 import { Gaps } from '../../../src/status/gaps.js';
 import { ask } from '../../support/http-service.js';
 import { until } from '../relay/stage.js';
@@ -31,20 +32,23 @@ describe.each(['true', 'false'])('with fetch_once %s', (fetch_once) => {
     return view;
   }
 
-  it.each(['librdkafka', 'checking', 'old'] as const)('a short job gets across a gap in a few runs (%s)', async (name) => {
-    const base = stage.base();
-    reject(base, 2000, true);
-    base.write('a');
-    const view = await base.view('a');
-    const runs: number[][] = [];
-    while (runs.flat().length === 0 && runs.length < 20) {
-      const job = await stage.open({ [view]: 0 }, { library: LIBRARIES[name], ...ONE_STEP });
-      for (let poll = 0; poll < 2; poll++) await job.poll();
-      runs.push(job.got);
-      await job.disconnect();
-    }
-    expect([runs[0], runs.at(-1)]).toEqual([[], [2000]]);
-  });
+  it.each(['librdkafka', 'checking', 'old'] as const)(
+    'a short job gets across a gap in a few runs (%s)',
+    async (name) => {
+      const base = stage.base();
+      reject(base, 2000, true);
+      base.write('a');
+      const view = await base.view('a');
+      const runs: number[][] = [];
+      while (runs.flat().length === 0 && runs.length < 20) {
+        const job = await stage.open({ [view]: 0 }, { library: LIBRARIES[name], ...ONE_STEP });
+        for (let poll = 0; poll < 2; poll++) await job.poll();
+        runs.push(job.got);
+        await job.disconnect();
+      }
+      expect([runs[0], runs.at(-1)]).toEqual([[], [2000]]);
+    },
+  );
 
   it('a gap outlasts a clean election, but not a cut', async () => {
     const base = stage.base();
@@ -162,25 +166,32 @@ describe.each(['true', 'false'])('with fetch_once %s', (fetch_once) => {
 describe('other sources of gaps', () => {
   const stage = new Stage();
 
-  it.each(['java', 'kcat'] as const)("a group's filter has gaps until its topic is created again (%s)", async (name) => {
-    const base = stage.base();
-    await stage.winnow.stream('kafka').topic(base.name).consumerGroup('billing').create({ filter: only('a') });
-    const open = async (): Promise<Consumer> => {
-      const reader = await stage.open({ [base.name]: 0 }, { library: LIBRARIES[name], ...ONE_STEP });
-      await reader.nameGroup('billing');
-      return reader;
-    };
-    reject(base, 1000, true);
-    await until(async () => {
-      await readToEnd(await open(), base);
-      expect(await (await open()).poll()).toMatchObject([{ next: 1000 }]);
-    });
-    stage.broker.add(base.name, { partitions: 1 });
-    reject(base, 900, true);
-    base.write('a');
-    reject(base, 200);
-    expect(await (await open()).read(1)).toEqual([900]);
-  });
+  it.each(['java', 'kcat'] as const)(
+    "a group's filter has gaps until its topic is created again (%s)",
+    async (name) => {
+      const base = stage.base();
+      await stage.winnow
+        .stream('kafka')
+        .topic(base.name)
+        .consumerGroup('billing')
+        .create({ filter: only('a') });
+      const open = async (): Promise<Consumer> => {
+        const reader = await stage.open({ [base.name]: 0 }, { library: LIBRARIES[name], ...ONE_STEP });
+        await reader.nameGroup('billing');
+        return reader;
+      };
+      reject(base, 1000, true);
+      await until(async () => {
+        await readToEnd(await open(), base);
+        expect(await (await open()).poll()).toMatchObject([{ next: 1000 }]);
+      });
+      stage.broker.add(base.name, { partitions: 1 });
+      reject(base, 900, true);
+      base.write('a');
+      reject(base, 200);
+      expect(await (await open()).read(1)).toEqual([900]);
+    },
+  );
 
   it("the match lag's search finds gaps, but leaves it to readers to count what is left out", async () => {
     const base = stage.base(2);
@@ -196,5 +207,52 @@ describe('other sources of gaps', () => {
     base.log().start = base.log(1).start = 3;
     expect(await (await stage.open({ [view]: 0 })).read(1)).toEqual([3]);
     expect(await (await stage.open({ [`${view}/1`]: 0 })).poll()).toMatchObject(OUT_OF_RANGE);
+  });
+});
+
+describe('an assignment that asks about deleted offsets', () => {
+  let opening: MockInstance<typeof KafkaListener.open>;
+  beforeAll(() => void (opening = vi.spyOn(KafkaListener, 'open')));
+  const stage = new Stage({ kafka: { clients: 'whole=*' } });
+
+  it("learns only of a gap that has all of them, under its member's filter and at both isolation levels", async () => {
+    const base = stage.base();
+    await stage.winnow
+      .stream('kafka')
+      .topic(base.name)
+      .consumerGroup('billing')
+      .create({ filter: only('a') });
+    const view = await base.view('a');
+    const isRejected = (topic: string, from: number, to: number, more = {}) =>
+      opening.mock.calls[0]![0].places!.isRejected!({
+        topic,
+        from,
+        to,
+        partition: 0,
+        group: 'billing',
+        clientId: 'till',
+        ...more,
+      });
+    const read = async (): Promise<void> => {
+      for (const topic of [view, base.name]) {
+        const reader = await stage.open({ [topic]: 0 }, { isCommitted: true });
+        await reader.nameGroup('billing');
+        await readToEnd(reader, base);
+      }
+    };
+    base.write('a...');
+    expect(await isRejected(view, 1, 4)).toBe(false);
+    await read();
+    base.write('a', { producer: 1 });
+    base.log().endTransaction(1, 'abort');
+    await read();
+    for (const topic of [view, base.name]) {
+      const answers = [isRejected(topic, 1, 4), isRejected(topic, 0, 4), isRejected(topic, 1, 5)];
+      expect(await Promise.all(answers), topic).toEqual([true, false, false]);
+    }
+    for (const other of [{ group: 'unfiltered' }, { clientId: 'whole' }, { partition: 1 }])
+      expect(await isRejected(base.name, 1, 4, other)).toBe(false);
+    await stage.winnow.view(view).change(only('.'));
+    expect(await isRejected(view, 1, 4)).toBe(false);
   });
 });

@@ -61,6 +61,12 @@ describe('the broker is asked', () => {
     },
   );
 
+  it('for no more than a slow link brings in a second', async () => {
+    const { stage, polls } = await open({ ones: 0 }, [times(42, NONE)]);
+    stage.whileBrokerWaits = () => stage.passTime(500);
+    expect(await polls(2)).toEqual([1, 2]);
+  });
+
   it('for what fills most of a reply, so nothing is fetched twice at a steady share', async () => {
     const { consumer, polls } = await open({ ones: 0 }, [times(60, `x${'.'.repeat(39)}`)]);
     consumer.partition = { bytesMax: 2 * LIMIT };

@@ -76,7 +76,8 @@ export function objectionTo(answer: Answer, terms: Terms, source: Source, sent: 
   if (source.isView && answer.aborted.length > 0) return 'it lists aborted transactions';
   if (source.isView && !terms.library.hidesMarkers && batches.some(({ isControl }) => isControl))
     return 'it has a marker';
-  if (batches.length > 0 && asked.offset < first.start && log.now.epoch === first.epoch)
+  // A reader may be moved past deleted records. The model still has them, so a match among them is found below.
+  if (batches.length > 0 && (answer.records[0]?.offset ?? answer.next) < first.start && log.now.epoch === first.epoch)
     return 'retention had deleted that offset';
   const epochs = log.epochs.filter(
     ({ epoch, leader }) => epoch >= first.epoch && leader === asked.node && [-1, epoch].includes(asked.leaderEpoch),
