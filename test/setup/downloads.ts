@@ -25,6 +25,7 @@ export function downloads(): Download[] {
     })),
     ...new Set([...CLIENTS, ...MIRRORS].flatMap(({ download }) => download ?? [])),
     INSTALLS.deserializing.download,
+    KAFKA_TOOLS,
     PYTHON_TOOLS,
     ...Object.values(IGGY_CLIENTS)
       .flat()
@@ -40,7 +41,7 @@ export function downloads(): Download[] {
       ],
     },
     ...(testSuite === 'release' ? RELEASE_NODES : NEWEST_NODES).map(nodeDownload),
-    ...(testSuite === 'release' ? [KAFKA_TOOLS, DUCKDB, KUBERNETES, INSTALLS.iam.download!, ...GLUE_DOWNLOADS] : []),
+    ...(testSuite === 'release' ? [DUCKDB, KUBERNETES, INSTALLS.iam.download!, ...GLUE_DOWNLOADS] : []),
     ...(findOnPath('helm') === undefined ? [HELM] : []),
   ];
 }

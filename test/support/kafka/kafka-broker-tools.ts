@@ -1,4 +1,4 @@
-/** Kafka's own commands, for tests that follow a guide or printed advice. Only the release suite downloads them. */
+/** Kafka's own commands, for tests that follow a guide or printed advice. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Download } from '../../setup/download.js';
