@@ -1,7 +1,8 @@
 /** Who may copy a group's offsets or hear of the group, and what a failing broker leaves, against a mock cluster. */
 import { createHash } from 'node:crypto';
 import { join } from 'node:path';
-import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
+import { afterAll, beforeAll, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
+import { SqlGroupStarts } from '../../src/catalog/groups/group-starts.js';
 import { cel, Winnow } from '../../src/client/client.js';
 import { OFFSET_COMMIT } from '../../src/kafka/protocol/commit-messages.js';
 import { OFFSET_FETCH_FULL } from '../../src/kafka/protocol/group-messages.js';
@@ -211,4 +212,14 @@ it('committing again names the partition that failed', async () => {
   expect(await renewAs('owner', '--group', 'billing', '--topic', name)).toMatchObject(
     refusal(/failed for partition 1\..*Kafka error 12/),
   );
+});
+
+it('floors are not upgraded while a replica of an earlier release may run', async () => {
+  const probe = vi.spyOn(SqlGroupStarts.prototype, 'earlierReplicas').mockResolvedValue('possible');
+  onTestFinished(() => probe.mockRestore());
+  const upgrade = () =>
+    runHere(['kafka', 'upgrade-floors', '--all-groups', '--address', service.address, '--token', 'owner']);
+  expect(await upgrade()).toMatchObject(refusal('may still run'));
+  probe.mockResolvedValue('gone');
+  expect(await upgrade()).toMatchObject({ code: 0 });
 });

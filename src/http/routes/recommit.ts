@@ -61,7 +61,7 @@ async function targetsOf(call: RouteCall, { group, topic }: wire.RecommitRequest
   const { admin, settings } = kafkaOf(call);
   const { stream } = settings;
   if (topic !== undefined) checkTopicName(topic, 'topic');
-  call.trace.permit(MOVE, topic === undefined ? undefined : { stream, topic, group: group ?? '' });
+  call.trace.permit(MOVE, { stream, topic: topic ?? '*', group: group ?? '' });
   const readers = await admin.offsetLookup().readers();
   const all = filteredGroupsIn(readers, await filtersOf(call.catalog(), stream));
   const targets = all.filter((one) => one.group === (group ?? one.group) && one.topic === (topic ?? one.topic));
