@@ -456,8 +456,7 @@ async function openKafka(
     places: {
       policies: filtering.policies,
       rangesOf,
-      commitsOf: async (...asked) =>
-        (await new KafkaOffsetLookup(broker.cluster, broker.stopped).places(...asked)).commits,
+      placesOf: (...asked) => new KafkaOffsetLookup(broker.cluster, broker.stopped).places(...asked),
       isRejected: rejectedRangeTest(fetching, settings.clients),
       onLost: (why) => filtering.metrics.fetches.recordLostPlace(why),
     },

@@ -48,7 +48,7 @@ export interface ListenerOptions {
   readonly topics?: TopicSource;
   readonly grace?: CatalogGrace | undefined;
   /** What `kafka.keep_place` needs. Without it, that is off. */
-  readonly places?: Pick<FloorsOptions, 'policies' | 'rangesOf' | 'commitsOf' | 'isRejected' | 'onLost'>;
+  readonly places?: Pick<FloorsOptions, 'policies' | 'rangesOf' | 'placesOf' | 'isRejected' | 'onLost'>;
   readonly lostViews: FindsLostViews;
   readonly audit?: Pick<Audit, 'note'> | undefined;
   readonly renewals: Renewals;

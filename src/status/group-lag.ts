@@ -208,7 +208,8 @@ export class LagMeasurement {
       if (places.commits.size + places.floors.size === 0 && !assigned?.has(group)) continue;
       const notes = await listener.starts.of(group, view.name, allGroups);
       const baseCommits = readers.commits.get(view.topic)?.get(group)?.();
-      const known = { ...places, notes, baseCommits };
+      const baseFloors = readers.floors.get(view.topic)?.get(group)?.() ?? NONE;
+      const known = { ...places, notes, baseCommits: new Map([...baseFloors, ...(baseCommits ?? NONE)]) };
       const figures = await baseFigures(listener, view, group, known, assigned?.get(group)).catch(
         (thrown: unknown) => ({
           ...problemFor(thrown),

@@ -86,11 +86,12 @@ function risksWithoutEvidence(
   const unproven = places.filter(lacksEvidence);
   const cause = unproven.some(({ note }) => note?.evidence === 'by time')
     ? 'its client starts at a time, as with auto.offset.reset=by_duration'
-    : "its client wasn't seen to start at the log's start or end. That lasts a moment after an assignment, but for good " +
+    : "its client wasn't seen to start at the log's start or end. That lasts a moment after an assignment, or until its next " +
+      'restart if it was reading before it got the floor. It lasts for good ' +
       'with Kerberos, an opaque token, or an IAM key that changes with each connection';
   const describe = (where: string): string =>
-    `It has only a floor on ${where}, and ${cause}. Unless it has auto.offset.reset=earliest, its next start can skip ` +
-    `the matches that arrive until then. ${PAGE} To give it commits, let it catch up, stop its consumers, and run: ${commit}`;
+    `It has only a floor on ${where}, and ${cause}. Without auto.offset.reset=earliest, its next start can skip ` +
+    `the matches that arrive until then. ${PAGE} Unless it has that setting, let it catch up, stop its consumers, and run: ${commit}`;
   const switched = places.filter(mayHaveSkipped);
   const first = switched[0]?.note?.unread;
   return [

@@ -5,6 +5,7 @@ import { findDamage } from '../../src/catalog/check.js';
 import { SqlGroupProgress } from '../../src/catalog/groups/group-progress.js';
 import { SqlGroupStarts } from '../../src/catalog/groups/group-starts.js';
 import {
+  EARLIER_REPLICAS_PROBE_MS,
   EARLIER_REPLICAS_QUIET_MS,
   NOTE_STEPS_AT_ONCE,
   NOTES_PER_STATEMENT,
@@ -107,6 +108,11 @@ describe.each(testDatabases())('on %s', (_, databases) => {
       expect([await starts.earlierReplicas(), await starts.earlierReplicas()]).toEqual(['possible', 'possible']);
       expect(await new SqlGroupProgress(database, () => micros).closePassed()).toEqual([]);
       micros += EARLIER_REPLICAS_QUIET_MS * 1000;
+      // That was an outage, in which no replica could have shown itself.
+      for (let quietMs = 0; quietMs < EARLIER_REPLICAS_QUIET_MS; quietMs += EARLIER_REPLICAS_PROBE_MS) {
+        expect(await starts.earlierReplicas()).toBe('possible');
+        micros += EARLIER_REPLICAS_PROBE_MS * 1000;
+      }
       expect(await starts.earlierReplicas()).toBe('gone');
       await database.write((sql) => sql.run('UPDATE group_faults SET is_open = 0'));
     }

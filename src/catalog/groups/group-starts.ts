@@ -160,9 +160,8 @@ function openOf({ client }: NotedClient, topics: readonly string[]): WantedNotes
 /** `notes` are the client's open ones for the partition. */
 function meet(table: NoteTable, start: Start, notes: readonly StartNote[], found: MetNotes): void {
   const { nowMs } = table;
-  const switched = notes.filter((note) => goesBack(note, start, nowMs));
-  if (switched.length > 0) {
-    for (const note of switched) table.put(sentBack(note, nowMs));
+  if (notes.length > 0 && notes.every((note) => goesBack(note, start, nowMs))) {
+    for (const note of notes) table.put(sentBack(note, nowMs));
     found.sentBack.push(start);
     return;
   }

@@ -7,7 +7,7 @@ import type { Sql, SqlRow, SqlValue } from '../db/database.js';
 import { rowsIn } from '../db/rows-in.js';
 import { integerOf, textOf } from '../rows.js';
 import { type NotedClient, START_STATES, type StartNote } from './start-note.js';
-import { mayBeOf, openUntilMs } from './start-rules.js';
+import { mayBeOf, openUntilMs, startsBelow } from './start-rules.js';
 
 const COLUMNS = `owner, topic, partition_id, id, client, software, state, floor_offset, end_offset, is_hint, is_asked,
   until_ms, open_ms, facts`.split(/,\s+/);
@@ -114,10 +114,11 @@ function noteOf(row: SqlRow): StartNote {
   const state = START_STATES.find((known) => known === row['state']) ?? 'new';
   const { noted, ...facts } = JSON.parse(String(row['facts'] ?? '{}')) as Partial<StartNote> & { noted?: string };
   const isOurs = noted === `${row['id']} ${state}` || facts.evidence === 'by time';
-  const inferred = state === 'new' ? 'none' : state === 'below' || state === 'earlier' ? 'log start' : 'end';
+  const inferred = state === 'new' ? 'none' : startsBelow(state) ? 'log start' : 'end';
   return {
     ...facts,
     evidence: isOurs ? facts.evidence! : inferred,
+    unread: !isOurs && startsBelow(state) ? undefined : facts.unread,
     owner: textOf(row, 'owner'),
     topic: textOf(row, 'topic'),
     partition: integerOf(row, 'partition_id'),

@@ -48,7 +48,7 @@ export interface Uncommitted {
   readonly floor: number | undefined;
   readonly start: number;
   readonly end: number;
-  /** Only with the first floor on a view: the group's commit on the base, if records follow that. */
+  /** Only with the first floor on a view: the group's commit or floor on the base. */
   readonly baseCommit?: number | undefined;
 }
 
@@ -60,10 +60,11 @@ export interface Start {
   /** True if the connection was told this very offset in place of the end, at its only question. */
   readonly isLed: boolean;
   /**
-   * Present if the client may have got here by a reset to the end, and can be sent back. It is `seen` if the connection
-   * was just told this end, and `likely` if its library asks on another.
+   * Present if the client may have got here by a reset to the end. It is `seen` if the connection
+   * was just told this end, and `likely` if its library asks on another. It is only `possible` if the client has
+   * several groups, or has been sent back once.
    */
-  readonly jump?: 'seen' | 'likely' | undefined;
+  readonly jump?: 'seen' | 'likely' | 'possible' | undefined;
 }
 
 export type NotedClient = Pick<StartNote, 'client' | 'software'>;

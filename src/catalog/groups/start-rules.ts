@@ -79,11 +79,12 @@ export function unreadOf(note: StartNote | undefined, commit = Infinity): StartN
 }
 
 /**
- * True if the next assignment makes the floor a commit at the log's start. A group that was never seen to start may have
+ * True if the next assignment makes the floor a commit at the log's start. A group that wasn't seen to start late may have
  * `auto.offset.reset=error`, and keeps its error if records since its floor are gone.
  */
 export function becomesCommit(note: StartNote | undefined, floor: number, logStart: number): boolean {
-  return logStart === floor || (logStart > floor && (note?.state !== 'new' || note.evidence !== 'none'));
+  const wouldSkip = note?.evidence === 'by time' || (note?.state !== 'new' && !startsBelow(note?.state));
+  return logStart === floor || (logStart > floor && wouldSkip);
 }
 
 /** True if the group is known to have nothing to read below its floor. */
@@ -131,9 +132,11 @@ export function hasSkipped(note: StartNote, { offset }: Start): boolean {
  * resume offset: before that, its question for the end may have been that of a job.
  */
 export function goesBack(note: StartNote, { offset, jump }: Start, nowMs: number): boolean {
-  const { state, unread, recovery, end, untilMs } = note;
-  if (unread === undefined || recovery !== 'reset' || state === 'earlier' || offset < end || nowMs >= untilMs)
-    return false;
+  const { state, unread, recovery, evidence, start = 0, end, untilMs } = note;
+  if (unread === undefined || recovery !== 'reset' || nowMs >= untilMs) return false;
+  if (offset < end || offset <= Math.max(unread.from, start)) return false;
+  // The group may be a job that reads from the log's start, and this jump another program's.
+  if (state === 'earlier' || evidence === 'log start') return false;
   return jump === 'seen' || (jump === 'likely' && (state === 'new' || startsAtEnd(state)));
 }
 
@@ -158,6 +161,9 @@ export function afterStart(note: StartNote, start: Start, open: OpenNotes, nowMs
 }
 
 function evidenceAfter(note: StartNote, start: Start, open: OpenNotes): StartNote['evidence'] {
+  // This start is surely the member's own, so it overrules those of other programs.
+  if (start.isLed && open.count === 1 && note.resumes && note.state === 'due' && note.evidence !== 'by time')
+    return 'end';
   let seen: StartNote['evidence'] = 'none';
   if (start.offset < Math.min(note.floor, open.lowestResume)) {
     // Any other start, such as ten records before the end, moves with the log. It is no evidence.
@@ -171,7 +177,7 @@ function evidenceAfter(note: StartNote, start: Start, open: OpenNotes): StartNot
 function unreadAfter({ unread, state, start = 0 }: StartNote, { offset, jump }: Start): StartNote['unread'] {
   if (unread === undefined || state === 'at end') return unread;
   if (offset <= Math.max(unread.from, start)) return { ...unread, isReached: true };
-  return jump === 'seen' ? { ...unread, isReached: false } : unread;
+  return jump !== undefined && offset >= unread.to ? { ...unread, to: offset, isReached: false } : unread;
 }
 
 function withNextState(note: StartNote, start: Start, open: OpenNotes, nowMs: number): StartNote {

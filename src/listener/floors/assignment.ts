@@ -177,13 +177,13 @@ async function prepareTopic(
   return (await Promise.all(changed)).flat();
 }
 
-function uncommittedOf(stored: FoundCommit, range: Range | undefined, baseCommit = Infinity): Uncommitted[] {
+function uncommittedOf(stored: FoundCommit, range: Range | undefined, baseCommit: number | undefined): Uncommitted[] {
   const [partition, floor] = [stored.index, floorOf(stored)];
   if (range === undefined) return floor === undefined ? [] : [{ partition, floor, start: -1, end: floor }];
   const { start, end } = range;
   // A floor beyond the end is from a log that was cut or replaced.
   if (floor !== undefined) return [{ partition, floor: floor > end ? undefined : floor, start, end }];
-  return [{ partition, floor, start, end, baseCommit: Math.max(baseCommit, start) < end ? baseCommit : undefined }];
+  return [{ partition, floor, start, end, baseCommit: baseCommit && Math.min(baseCommit, end) }];
 }
 
 /** Returns undefined if the stored floor stays as it is. */
@@ -221,7 +221,7 @@ async function raised(preparing: Preparing, stored: FoundCommit, { start }: Rang
 async function isRejected(preparing: Preparing, partition: number, from: number, to: number): Promise<boolean> {
   const { floors, topic, member, client, late } = preparing;
   const range = { topic, group: member.group, clientId: client.clientId, partition, from, to };
-  return (await ifTold(late, async () => floors.options.isRejected?.(range))) === true;
+  return (await ifTold(late, () => floors.options.isRejected(range))) === true;
 }
 
 /** By partition. The member of a private view may not ask for them, so Winnow's own client does. */
@@ -231,10 +231,11 @@ async function commitsOnBase(
   found: Found,
 ): Promise<ReadonlyMap<number, number | undefined> | undefined> {
   const { floors, topic, member, late } = preparing;
-  if (!isPrivate(floors, topic)) return new Map(found.get(base)?.map((one) => [one.index, commitOf(one)]));
-  const commits = await ifTold(late, () => floors.options.commitsOf(member.group, base).catch(asRefusal));
-  if (commits !== undefined && !(commits instanceof Refusal)) return commits;
-  const why = `if it has just switched from the base, run "winnow view copy-offsets". ${commits?.problem.detail ?? ''}`;
+  if (!isPrivate(floors, topic))
+    return new Map(found.get(base)?.map((one) => [one.index, commitOf(one) ?? floorOf(one)]));
+  const places = await ifTold(late, () => floors.options.placesOf(member.group, base).catch(asRefusal));
+  if (places !== undefined && !(places instanceof Refusal)) return new Map([...places.floors, ...places.commits]);
+  const why = `if it has just switched from the base, run "winnow view copy-offsets". ${places?.problem.detail ?? ''}`;
   floors.options.warn("a new group's commits on the base couldn't be read", why.trim(), fieldsOf(preparing));
   return undefined;
 }

@@ -7,6 +7,7 @@ import { type NotedClient, noteDigest } from '../../catalog/groups/start-note.js
 import type { ListenerSettings } from '../../config/listener-settings.js';
 import { clientEntry } from '../../config/name-patterns.js';
 import { asRefusal, Refusal } from '../../core/error-codes.js';
+import type { GroupPlaces } from '../../kafka/client/offset-lookup.js';
 import type { LostPlaceReason } from '../../metrics/table.js';
 import type { Policies } from '../../run/groups/policies.js';
 import type { FilteringOptions } from '../fetch-options.js';
@@ -17,9 +18,9 @@ export interface FloorsOptions extends StartNotesOptions, Pick<FilteringOptions,
   readonly settings: Pick<ListenerSettings, 'stream' | 'clients'>;
   readonly policies: Pick<Policies, 'withStarts' | 'lastKafkaTopics' | 'ofKafkaGroup'>;
   /** Asks with the principal in `kafka.broker`. */
-  commitsOf(group: string, topic: string): Promise<ReadonlyMap<number, number>>;
+  placesOf(group: string, topic: string): Promise<GroupPlaces>;
   /** True if it is known that nothing in the range was for this reader. */
-  isRejected?(range: ReaderRange): Promise<boolean>;
+  isRejected(range: ReaderRange): Promise<boolean>;
   onLost(reason: LostPlaceReason): void;
   /** The same reason is logged only now and then. */
   warn(message: string, reason: string, fields: object): void;

@@ -19,6 +19,8 @@ type Listed = ValueOf<typeof LIST_OFFSETS.reply>['topics'][number]['partitions']
 export interface EndsCall {
   readonly request: Request;
   readonly reads: ResumedReads;
+  /** True if the client's library is out of range on one connection, and resets on another. */
+  readonly resetsElsewhere: boolean;
   /** The client's resume offsets by {@link keyOf}, or undefined if they can't be known now. */
   resumeOffsetsOf(topics: readonly string[]): Promise<ReadonlyMap<string, readonly StartNote[]> | undefined>;
   /** Returns what the client would be told if its request had this body. */
@@ -45,13 +47,15 @@ export async function lowerEnds({ request, reads, ...call }: EndsCall, body: Buf
   );
   await reads.noteAskedByTime(all.filter(({ isByTime }) => isByTime));
   const wanted = all.filter(({ key }) => ends.has(key));
-  const names = [...new Set(wanted.flatMap(({ name, isByTime }) => (isByTime ? [] : name)))];
+  const names = [...new Set(wanted.flatMap(({ name, isByTime }) => (isByTime && !call.resetsElsewhere ? [] : name)))];
   const notes = names.length > 0 ? await call.resumeOffsetsOf(names) : new Map<string, StartNote[]>();
   const resumed = wanted
     .map(({ name, index, isByTime, key }) => {
-      const applying = isByTime
-        ? reads.applyingToTime(name, index, ends.get(key)!)
-        : reads.applying(name, index, ends.get(key)!, notes?.get(key) ?? []);
+      const ofClient = notes?.get(key)?.filter(({ state }) => !isByTime || state === 'overtaken') ?? [];
+      const applying =
+        isByTime && !call.resetsElsewhere
+          ? reads.applyingToTime(name, index, ends.get(key)!)
+          : reads.applying(name, index, ends.get(key)!, ofClient);
       return { name, index, key, notes: applying };
     })
     .filter((one) => notes === undefined || one.notes.length > 0);

@@ -36,7 +36,7 @@ export type ReadsAssignment = (reply: Buffer) => Assigned | undefined;
 
 const NONE: Partitions = new Map();
 
-/** Each method takes a request before its memory is given back. It and its result throw `BrokenMessage`. */
+/** Give a method its request before its memory is given back. It and its result throw `BrokenMessage`. */
 export class Membership {
   signs: Partial<MemberSigns> = {};
   /** Set by the heartbeat with which a KIP-848 member leaves: all that it still owns. */
@@ -98,6 +98,11 @@ export class Membership {
       this.#last = { member: named, partitions: assigned ?? last?.partitions ?? this.#owned ?? NONE };
       return assigned && this.#take(named, assigned, true);
     };
+  }
+
+  /** The member won't hear of this assignment. */
+  withdraw({ isNewcomer }: Assigned): void {
+    this.#isNewcomer = isNewcomer;
   }
 
   /** Leaves out the partitions that the member owns. */

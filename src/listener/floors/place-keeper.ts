@@ -17,7 +17,7 @@ import { SYNC_GROUP } from '../../kafka/protocol/member-messages.js';
 import { ifReadable } from '../../kafka/protocol/message-reader.js';
 import { ConnectionFault } from '../connection-fault.js';
 import { keyOf } from '../fetch-messages.js';
-import { resetsOfMember } from '../libraries.js';
+import { libraryOf, resetsOfMember } from '../libraries.js';
 import type { TopicIds } from '../topic-ids.js';
 import type { ViewCall } from '../views/bases.js';
 import { offsetsAskedFor } from '../views/offsets.js';
@@ -74,6 +74,7 @@ export class PlaceKeeper implements FloorReader {
     const partitions = await this.#maybeFiltered(call, assigned);
     const assigning = { floors, call, client, noted: this.#noted, recovery: this.#recovery, ask: this.#ask };
     if (await prepareAssignment(assigning, { ...assigned, partitions })) return undefined;
+    this.#membership.withdraw(assigned);
     // A KIP-848 member gets its assignment again after a lost reply, but not after every error.
     if (assigned.hasIds) throw new ConnectionFault('its group waits for the catalog');
     return SYNC_GROUP.reply.write({ error: KAFKA_ERRORS.rebalancing }, call.request.version);
@@ -88,7 +89,16 @@ export class PlaceKeeper implements FloorReader {
       const corrected = await this.#options.views.offsetsOfBases({ ...call, request: { ...request, body } }, forwarded);
       return Buffer.from(corrected ?? forwarded);
     };
-    return lowerEnds({ request, reads, answer, resumeOffsetsOf: (topics) => this.#resumeOffsetsOf(topics) }, reply);
+    return lowerEnds(
+      {
+        request,
+        reads,
+        resetsElsewhere: libraryOf(this.#options.client.software).resets === 'elsewhere',
+        answer,
+        resumeOffsetsOf: (topics) => this.#resumeOffsetsOf(topics),
+      },
+      reply,
+    );
   }
 
   /** A member that finds no commit applies its reset policy next, so its notes begin to count. */

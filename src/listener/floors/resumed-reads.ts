@@ -281,9 +281,9 @@ function staysOutOfRange(asked: { offset: bigint }, overtaken: Overtaken): boole
 
 /** Another group with the client's id may have a commit at the end, and must not be made to reset. */
 function jumpOf(call: FetchCall, { end, wasSentBack }: Reading, offset: number): Start['jump'] {
-  if (wasSentBack) return undefined;
-  if (offset === end) return 'seen';
-  return libraryOf(call.software).resets === 'here' || call.reader().is === 'unclear' ? undefined : 'likely';
+  if (offset === end) return wasSentBack ? 'possible' : 'seen';
+  if (libraryOf(call.software).resets === 'here') return undefined;
+  return wasSentBack || call.reader().is === 'unclear' ? 'possible' : 'likely';
 }
 
 function nameOf(call: FetchCall, { name, id }: { readonly name: string; readonly id: string }): string {

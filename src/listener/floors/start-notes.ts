@@ -37,6 +37,8 @@ export class StartNotes {
   readonly #options: StartNotesOptions;
   readonly #unwritten: NoteWrite<unknown>[] = [];
   #size = 0;
+  /** True once the catalog takes the unwritten notes. New ones then wait for them, or the queue might never end. */
+  #isBack = false;
   #catchingUp: Promise<void> | undefined;
   #retries: NodeJS.Timeout | undefined;
 
@@ -90,6 +92,7 @@ export class StartNotes {
   }
 
   async #tryNow<Result>({ run }: NoteWrite<Result>): Promise<Result | Refusal> {
+    if (this.#isBack) await this.#catchingUp;
     return this.#unwritten.length > 0 ? AWAY : this.#use(run);
   }
 
@@ -107,13 +110,17 @@ export class StartNotes {
   }
 
   #catchUp(): Promise<void> {
-    return (this.#catchingUp ??= this.#writeUnwritten().finally(() => (this.#catchingUp = undefined)));
+    return (this.#catchingUp ??= this.#writeUnwritten().finally(() => {
+      this.#catchingUp = undefined;
+      this.#isBack = false;
+    }));
   }
 
   async #writeUnwritten(): Promise<void> {
     while (this.#unwritten.length > 0) {
       const some = this.#unwritten.slice(0, NOTE_STEPS_AT_ONCE);
       if ((await this.#use((starts) => Promise.all(some.map(({ run }) => run(starts))))) instanceof Refusal) return;
+      this.#isBack = true;
       for (const { size } of this.#unwritten.splice(0, some.length)) this.#size -= size;
     }
     clearInterval(this.#retries);

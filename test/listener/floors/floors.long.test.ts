@@ -84,6 +84,7 @@ describe('at default settings', () => {
 
     it('that retention has passed stays "no commit" for a group that never started, and so may want its error', async () => {
       await run().join();
+      await run().fetch(0);
       base.write('a.');
       base.log().start = 11;
       expect(await (await run().join()).committed()).toMatchObject([{ offset: -1n }]);

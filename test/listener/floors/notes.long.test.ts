@@ -58,6 +58,32 @@ describe('a group that switches from the base', () => {
     expect(await noteOf()).toMatchObject({ evidence: 'end', unread: { isReached: true } });
   });
 
+  it('gets what arrives during its start, though it had caught up', async () => {
+    coordinator.commits.set(`g ${base.name} 0`, { offset: 10n, metadata: '' });
+    const member = await run().join();
+    base.write('a.');
+    expect([await member.resetToLatest(), await member.resetToLatest()]).toEqual([12, 10]);
+  });
+
+  it('takes its floor along, if it had a filter there', async () => {
+    coordinator.commits.set(`g ${base.name} 0`, floor(3));
+    await run().join();
+    expect(commitOf()).toEqual(floor(3));
+  });
+
+  it("doesn't send back a new group with its client id", async () => {
+    const [job, other] = [await run().join(), await run({ group: 'new' }).join()];
+    expect([await other.end(), await other.fetch(10), await job.end()]).toEqual([10, 0, 10]);
+  });
+
+  it.each(['librdkafka', 'kgo'])('is only warned of if one program of %s starts at each end', async (software) => {
+    const member = await run({ software }).join();
+    await run({ software }).fetch(0);
+    await (software === 'kgo' ? run({ software }) : member).end();
+    expect(await member.fetch(10)).toBe(0);
+    expect(await noteOf()).toMatchObject({ unread: { isReached: false } });
+  });
+
   it('is told the true end as a job, and reads from the start', async () => {
     const job = await run().join();
     expect([await job.end(), await job.fetch(0), await job.end(), await job.fetch(10)]).toEqual([10, 0, 10, 0]);
@@ -106,6 +132,15 @@ describe('while the catalog takes no writes', () => {
       const member = await run({ group }).getAssigned();
       expect([member.syncError, await member.committed()]).toMatchObject([0, [{ error: 0 }]]);
     }
+  });
+
+  it("a member whose assignment was withheld doesn't inherit the evidence of another", async () => {
+    await startAndStop(iam('ASIA0'));
+    const mend = breakWrites();
+    const member = await run({ ...iam('ASIA1'), sessionMs: 1000 }).getAssigned();
+    mend();
+    while (member.syncError !== 0) await member.getAssigned();
+    expect(await noteOf()).toMatchObject({ state: 'due', evidence: 'none' });
   });
 
   it('a client that resets on another connection is out of range only once that is noted', async () => {
