@@ -39,6 +39,7 @@ const AGAINST_LOSS = [
   'integration/listener/restart.long',
   'integration/listener/tenant-groups.long',
   'integration/progress/differential.long',
+  'integration/progress/return-together.long',
   'integration/tools/differential.long',
   // Searches and scans
   'cli/documents.long',

@@ -26,6 +26,7 @@ export function downloads(): Download[] {
     ...new Set([...CLIENTS, ...MIRRORS].flatMap(({ download }) => download ?? [])),
     INSTALLS.deserializing.download,
     KAFKA_TOOLS,
+    INSTALLS.olderSarama.download,
     PYTHON_TOOLS,
     ...Object.values(IGGY_CLIENTS)
       .flat()

@@ -1,7 +1,7 @@
 /** How `npm run test:setup` installs the readers in `programs/`, and the command that starts each one afterwards. */
 import { dirname } from 'node:path';
 import { type Download, pipDownload } from '../../setup/download.js';
-import { CONFLUENT_VERSION, GO_PROGRAM } from '../../support/consumers/libraries.js';
+import { CONFLUENT_VERSION, GO_PROGRAM, OLDER_GO_PROGRAM } from '../../support/consumers/libraries.js';
 import { cacheFolder } from '../../support/installed.js';
 import { JAVA_OPTIONS } from '../../support/kafka/java.js';
 import { KAFKA_VERSION } from '../../support/kafka/kafka-broker.js';
@@ -46,15 +46,21 @@ const SERIALIZERS: Download = {
   sources: [REQUIREMENTS],
 };
 
-/** One program has all of Go's libraries. `go.mod` has their versions. */
-const GO: Download = {
-  what: 'franz-go, sarama and kafka-go',
-  tool: 'Go',
-  folder: dirname(GO_PROGRAM),
-  sources: ['go.mod', 'go.sum', 'driver.go', 'reader.go', 'security.go'].map((file) => `${PROGRAMS}/${file}`),
+/** One program has all of Go's libraries. The file `VERSIONS.mod` has their versions. */
+function goBuild(what: string, program: string, versions: string): Download {
+  const files = [`${versions}.mod`, `${versions}.sum`, 'driver.go', 'reader.go', 'security.go'];
   // Without optimisation, the first build takes much less time.
-  commands: [['go', '-C', PROGRAMS, 'build', '-buildvcs=false', '-gcflags=all=-N -l', '-o', GO_PROGRAM]],
-};
+  const flags = [`-modfile=${versions}.mod`, '-buildvcs=false', '-gcflags=all=-N -l'];
+  return {
+    what,
+    tool: 'Go',
+    folder: dirname(program),
+    sources: files.map((file) => `${PROGRAMS}/${file}`),
+    commands: [['go', '-C', PROGRAMS, 'build', ...flags, '-o', program]],
+  };
+}
+
+const GO = goBuild('franz-go, sarama and kafka-go', GO_PROGRAM, 'go');
 
 export function go(library: string): Install {
   return { download: GO, command: () => [GO_PROGRAM, library] };
@@ -88,5 +94,9 @@ export const INSTALLS = {
   // The last version that shows control records to its program. Earlier ones don't run on Python 3.12.
   oldKafkaPython: python('kafka-python', '2.0.3'),
   aiokafka: python('aiokafka', '0.15.0', 'async-timeout==5.0.1', 'packaging==25.0', 'typing_extensions==4.16.0'),
+  olderSarama: {
+    download: goBuild('sarama 1.45', OLDER_GO_PROGRAM, 'older'),
+    command: () => [OLDER_GO_PROGRAM, 'sarama'],
+  },
   kcat: { command: () => ['sh', `${PROGRAMS}/kcat.sh`] },
 } satisfies Record<string, Install>;

@@ -3,7 +3,8 @@
  *
  * A program in `programs/` takes ADDRESS TOPICS GROUP [NAME=VALUE …], with commas between topics. It reads from the
  * beginning, prints "TOPIC PARTITION OFFSET VALUE" for each record, and closes its consumer on SIGTERM. Anything else
- * that it prints is an error, from the program or from the library's log.
+ * that it prints is an error, from the program or from the library's log. A plain consumer of a group also takes
+ * `auto.offset.reset=latest`, whatever its library calls that.
  *
  * With READER_MECHANISM in its environment, it logs in as READER_USER with READER_SECRET. With READER_CA, it uses TLS.
  * READER_OFFSET says that GROUP has committed this offset in each partition. Programs that join no group then start there.

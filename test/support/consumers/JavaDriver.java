@@ -27,6 +27,7 @@ import org.apache.kafka.common.serialization.StringDeserializer;
 public final class JavaDriver extends Thread {
   private static final ObjectMapper JSON = new ObjectMapper();
   private static final PrintStream OUT = new PrintStream(System.out, true, UTF_8);
+  private static final Map<String, String> RESETS = Map.of("error", "none", "by_duration", "by_duration:PT5S");
 
   private final JsonNode options;
   /** While a join is slow, each poll that ends sends another FindCoordinator. So a slow consumer polls for longer. */
@@ -78,7 +79,7 @@ public final class JavaDriver extends Thread {
     Map<String, Object> settings = commonSettings();
     settings.put("group.protocol", option("protocol"));
     settings.put("isolation.level", option("isolation"));
-    settings.put("auto.offset.reset", option("start"));
+    settings.put("auto.offset.reset", RESETS.getOrDefault(option("start"), option("start")));
     boolean commitsRecords = option("commits").equals("records");
     if (commitsRecords) settings.put("enable.auto.commit", false);
     settings.put("auto.commit.interval.ms", option("commitMs"));

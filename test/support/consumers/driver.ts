@@ -6,12 +6,12 @@ import { createInterface } from 'node:readline';
 import { endingWithUs } from '../installed.js';
 import { spawnJavaProgram } from '../kafka/java.js';
 import { KAFKA_VERSION, type KafkaVersion, kafkaJars } from '../kafka/kafka-broker.js';
-import { confluentFolder, GO_PROGRAM } from './libraries.js';
+import { confluentFolder, GO_PROGRAM, OLDER_GO_PROGRAM } from './libraries.js';
 import type { Command, ConsumedRecord, ConsumerOptions, Line, Report } from './protocol.js';
 
 export const LIBRARIES = ['java', 'librdkafka', 'kafkajs', 'platformatic'] as const;
 /** Their driver only runs members of groups, and reports a record's place and value. */
-const GO_LIBRARIES = ['franz-go', 'sarama', 'kafka-go'] as const;
+const GO_LIBRARIES = ['franz-go', 'sarama', 'older-sarama', 'kafka-go'] as const;
 export type Library = (typeof LIBRARIES | typeof GO_LIBRARIES)[number];
 
 export interface Consumer {
@@ -140,6 +140,7 @@ function spawnDriver(library: Library, version: KafkaVersion): ChildProcess {
     const env = { ...process.env, PYTHONPATH: confluentFolder() };
     return spawn(...endingWithUs('KILL', 'python3', [`${folder}/librdkafka_driver.py`]), { env });
   }
+  if (library === 'older-sarama') return spawn(...endingWithUs('KILL', OLDER_GO_PROGRAM, ['driver', 'sarama']));
   if (GO_LIBRARIES.some((name) => name === library))
     return spawn(...endingWithUs('KILL', GO_PROGRAM, ['driver', library]));
   return spawn(...endingWithUs('KILL', process.execPath, [`dist/${folder}/node-driver.js`, library]));

@@ -10,6 +10,8 @@ export const PLATFORMATIC_FOLDER = cacheFolder('platformatic-kafka-1.35.0');
 
 /** It is built from `test/integration/clients/programs/`. */
 export const GO_PROGRAM = join(cacheFolder('reader-go'), 'reader');
+/** The same with sarama 1.45, which doesn't tell the broker its name. */
+export const OLDER_GO_PROGRAM = join(cacheFolder('reader-go-older'), 'reader');
 
 /** The library is outside the checkout, so untyped. */
 export function loadPlatformatic() {

@@ -7,7 +7,7 @@ import sys
 import threading
 import time
 
-from confluent_kafka import Consumer, KafkaError, TopicPartition
+from confluent_kafka import OFFSET_STORED, Consumer, KafkaError, TopicPartition
 
 output = threading.Lock()
 
@@ -72,7 +72,8 @@ def consume(options, commands):
     topic = options["topic"]
     consumer = Consumer({**settings_of(options), "error_cb": lambda error: report(error=str(error))})
     if "assign" in options:
-        consumer.assign([TopicPartition(topic, partition, 0) for partition in options["assign"]])
+        offset = OFFSET_STORED if "group" in options else 0
+        consumer.assign([TopicPartition(topic, partition, offset) for partition in options["assign"]])
     else:
         consumer.subscribe([topic])
     assigned, asks_at = [], 0

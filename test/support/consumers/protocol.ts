@@ -11,12 +11,15 @@ export interface ConsumerOptions extends Partial<Times> {
   readonly topic: string;
   readonly clientId: string;
   readonly group?: string;
-  /** Partitions to read without a group. Only Java and librdkafka can do that. */
+  /** Partitions to read without joining a group. Only Java and librdkafka can do that. */
   readonly assign?: readonly number[];
   /** `classic` by default. The drivers for Java and librdkafka have `consumer`, and the one for Java has `share`. */
   readonly protocol?: 'classic' | 'consumer' | 'share';
-  /** Where a partition without a commit starts. `earliest` by default, and always for `@platformatic/kafka`. */
-  readonly start?: 'earliest' | 'latest';
+  /**
+   * Where a partition without a commit starts. `earliest` by default, and always for `@platformatic/kafka`. Java and
+   * librdkafka have `error`. Java has `by_duration`, which goes back five seconds.
+   */
+  readonly start?: 'earliest' | 'latest' | 'error' | 'by_duration';
   /**
    * By default, a consumer is set up to commit its `position`, also past rejected records. With `records`, Java commits
    * the offset after each record, and librdkafka and kafkajs keep their own defaults. Go's libraries always do.

@@ -34,10 +34,11 @@ record Program(String address, List<String> topics, String group, Map<String, Ob
         + module.formatted(System.getenv("READER_USER"), System.getenv("READER_SECRET"));
   }
 
-  /** The settings of a consumer in the group that starts at the beginning. */
+  /** The settings of a consumer in the group. By default, it starts at the beginning. */
   Map<String, Object> consumerSettings() {
     Map<String, Object> all = new HashMap<>(settings);
-    all.putAll(Map.of("group.id", group, "auto.offset.reset", "earliest"));
+    all.put("group.id", group);
+    all.putIfAbsent("auto.offset.reset", "earliest");
     return all;
   }
 

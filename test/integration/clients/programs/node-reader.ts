@@ -6,6 +6,7 @@ import { PLATFORMATIC_FOLDER } from '../../../support/consumers/libraries.js';
 
 const [library, address, names, groupId] = process.argv.slice(2) as [string, string, string, string];
 const topics = names.split(',');
+const start = process.argv.includes('auto.offset.reset=latest') ? 'latest' : 'earliest';
 const { READER_MECHANISM: mechanism, READER_USER: username = '', READER_SECRET: secret = '' } = process.env;
 
 function show(topic: string, partition: number, offset: string | bigint, value: Buffer | null): void {
@@ -23,7 +24,7 @@ async function readKafkajs(): Promise<() => Promise<void>> {
   const { Kafka, logLevel } = (await import('kafkajs')).default;
   const login = mechanism === undefined ? {} : { sasl: kafkajsLogin() };
   const consumer = new Kafka({ brokers: [address], logLevel: logLevel.ERROR, ...login }).consumer({ groupId });
-  await consumer.subscribe({ topics, fromBeginning: true });
+  await consumer.subscribe({ topics, fromBeginning: start === 'earliest' });
   await consumer.run({
     eachMessage: async ({ topic, partition, message }) => show(topic, partition, message.offset, message.value),
   });
@@ -37,7 +38,7 @@ async function readPlatformatic(more: object): Promise<() => Promise<void>> {
   const proof = mechanism === 'OAUTHBEARER' ? { token: secret } : { username, password: secret };
   const login = mechanism === undefined ? {} : { sasl: { mechanism, ...proof } };
   const consumer = new Consumer({ bootstrapBrokers: [address], clientId: 'platformatic', groupId, ...login, ...more });
-  const stream = await consumer.consume({ topics, mode: 'committed', fallbackMode: 'earliest' });
+  const stream = await consumer.consume({ topics, mode: 'committed', fallbackMode: start });
   stream.on('data', (message: { topic: string; partition: number; offset: bigint; value: Buffer }) =>
     show(message.topic, message.partition, message.offset, message.value),
   );

@@ -8,6 +8,7 @@ import (
 	"log"
 	"os"
 	"os/signal"
+	"slices"
 	"strings"
 	"syscall"
 
@@ -15,6 +16,8 @@ import (
 	kafka "github.com/segmentio/kafka-go"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
+
+var startsAtEnd = slices.Contains(os.Args, "auto.offset.reset=latest")
 
 func main() {
 	if os.Args[1] == "driver" {
@@ -52,6 +55,9 @@ func report(running context.Context, err error) {
 func readFranz(running context.Context, address string, topics []string, group string, more ...kgo.Opt) {
 	logger := kgo.WithLogger(kgo.BasicLogger(os.Stderr, kgo.LogLevelError, nil))
 	options := append(more, kgo.SeedBrokers(address), kgo.ConsumeTopics(topics...), kgo.ConsumerGroup(group), logger)
+	if startsAtEnd {
+		options = append(options, kgo.ConsumeResetOffset(kgo.NewOffset().AtEnd()))
+	}
 	client, err := kgo.NewClient(append(options, franzSecurity()...)...)
 	if err != nil {
 		log.Fatal(err)
@@ -89,7 +95,9 @@ func (handler) ConsumeClaim(session sarama.ConsumerGroupSession, claim sarama.Co
 func readSarama(running context.Context, address string, topics []string, group string) {
 	sarama.Logger = log.New(errorLines{}, "", 0)
 	config := sarama.NewConfig()
-	config.Consumer.Offsets.Initial = sarama.OffsetOldest
+	if !startsAtEnd {
+		config.Consumer.Offsets.Initial = sarama.OffsetOldest
+	}
 	setSaramaLogin(config)
 	consumer, err := sarama.NewConsumerGroup([]string{address}, group, config)
 	if err != nil {
@@ -102,10 +110,15 @@ func readSarama(running context.Context, address string, topics []string, group 
 }
 
 func readKafkaGo(running context.Context, address string, topics []string, group string) {
+	start := kafka.FirstOffset
+	if startsAtEnd {
+		start = kafka.LastOffset
+	}
 	reader := kafka.NewReader(kafka.ReaderConfig{
 		Brokers:     []string{address},
 		GroupTopics: topics,
 		GroupID:     group,
+		StartOffset: start,
 		Dialer:      kafkaGoDialer(),
 		ErrorLogger: log.Default(),
 	})

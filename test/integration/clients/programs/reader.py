@@ -90,7 +90,8 @@ def show_batches(batches):
 
 def python_options(make_token_provider):
     """kafka-python and aiokafka have the same options, but each has its own class for tokens."""
-    options = {"bootstrap_servers": address, "group_id": group, "auto_offset_reset": "earliest"}
+    start = "latest" if "auto.offset.reset=latest" in settings else "earliest"
+    options = {"bootstrap_servers": address, "group_id": group, "auto_offset_reset": start}
     if mechanism:
         options |= {"security_protocol": "SASL_PLAINTEXT", "sasl_mechanism": mechanism}
     if mechanism == "OAUTHBEARER":
