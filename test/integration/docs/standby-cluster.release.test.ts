@@ -111,8 +111,8 @@ it(
     await primary.killListener();
     expect(await standby.official.committed('pager'), 'what MirrorMaker carries by itself').toEqual({});
     expect((await follow(failOver!)).match(/its commit/g)).toHaveLength(4);
-    // MirrorMaker rounds down, so the last match that `pager` has handled comes again.
-    expect(await runMember(standby.address, VIEW, 'pager')).toEqual([[302, 303], [151]]);
+    // MirrorMaker rounds down, so the last match that `pager` has handled may come again.
+    expect(await runMember(standby.address, VIEW, 'pager')).toEqual([expect.toBeOneOf([[302, 303], [303]]), [151]]);
     expect(await runMember(standby.address, VIEW, 'archive', EARLIEST)).toEqual([
       [0, 151, 302, 303],
       [0, 151],

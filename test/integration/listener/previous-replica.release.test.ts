@@ -1,19 +1,32 @@
-/** A replica of 0.5.0, built from git's history, shares a catalog with today's. It knows neither floors nor hints. */
+/**
+ * A replica of 0.6.0, built from git's history, shares a catalog with today's. Its floors are commits of -1, and it takes
+ * today's for commits at the log's start. The tests follow an upgrade and a rollback, so they depend on their order.
+ */
 import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { type ServiceProcess, startService } from '../../../bench/service-process.js';
 import { Winnow } from '../../../src/client/client.js';
-import { buildRelease } from '../../support/build-release.js';
+import { cachedRelease } from '../../support/build-release.js';
 import { MAIN } from '../../support/command.js';
 import { freePorts } from '../../support/free-ports.js';
-import { newFolder, removeFolders } from '../../support/scan/column-store.js';
 import { TEST_SETTINGS } from '../../support/test-settings.js';
 import { Connection } from '../private-views/connection.js';
-import { FILTER, isWanted, Scene, type Topic } from './scene.js';
+import { runMember } from '../tools/run-member.js';
+import { eventually, FILTER, isWanted, Scene, type Topic } from './scene.js';
 
-const RELEASE = '5ee4879b';
+const RELEASE = '2df398ad';
+const OLD_FLOOR = [-1, 'winnow:3'];
+const NEW_FLOOR = [0, 'winnow:3@0'];
+/** An old replica counts as gone if it hasn't shown itself for this long. */
+const OLD_REPLICA_GONE_MS = 30_000;
+
+/** The group has its view's name. */
+interface Group {
+  readonly base: Topic;
+  readonly view: Topic;
+}
 
 const run = promisify(execFile);
 let scene: Scene;
@@ -23,7 +36,7 @@ let oldAddress: string;
 let oldSettings: Record<string, string>;
 
 beforeAll(async () => {
-  oldCommand = await buildRelease(RELEASE, newFolder());
+  oldCommand = await cachedRelease(RELEASE);
   scene = await Scene.start({});
   const [port, nodePort] = await freePorts(2);
   oldAddress = `127.0.0.1:${port}`;
@@ -41,19 +54,11 @@ beforeAll(async () => {
 afterAll(async () => {
   await old.stop();
   await scene.stop();
-  removeFolders();
 });
 
 /** Returns what a command prints. It rejects unless the exit code is 0. */
 async function say(command: string, env: Record<string, string>, ...words: string[]): Promise<string> {
   return (await run(process.execPath, [command, ...words], { env })).stdout;
-}
-
-/** Runs a member of a group until it has reached the end, and returns the offsets that it got. */
-async function readToEnd(address: string, { name }: Topic, group: string, start: string): Promise<number[]> {
-  const settings = ['-X', `auto.offset.reset=${start}`, '-X', `client.id=${group}`];
-  const { stdout } = await run('kcat', ['-b', address, '-G', group, ...settings, '-e', '-f', '%o\n', name]);
-  return stdout.match(/\d+/g)?.map(Number) ?? [];
 }
 
 /** Returns the offset and the metadata that Kafka has for a group's only partition. */
@@ -63,6 +68,36 @@ async function commitOf(group: string): Promise<[number, string]> {
   const { message } = await connection.ask('OffsetFetch', { GroupId: group, Topics: null }, 7);
   const { CommittedOffset, Metadata } = message['Topics'][0].Partitions[0];
   return [CommittedOffset, Metadata];
+}
+
+async function read(address: string, view: Topic, ...settings: string[]): Promise<number[]> {
+  return (await runMember(address, view, view.name, ...settings)).flat();
+}
+
+/** Returns a stopped `latest` group with a floor at 3. The match at 0 is from before its time. */
+async function groupAway(address: string): Promise<Group> {
+  const base = await scene.topic();
+  const view = await scene.view(base);
+  await scene.write(base, 'x..');
+  expect(await read(address, view)).toEqual([]);
+  return { base, view };
+}
+
+async function expectSoundCatalog(name: string): Promise<void> {
+  const catalog = join(scene.folder, 'catalog.db');
+  const [backup, restored] = [join(scene.folder, `${name}.backup`), join(scene.folder, `${name}.db`)];
+  await say(MAIN, {}, 'catalog', 'backup', backup, '--catalog', catalog);
+  await say(MAIN, {}, 'catalog', 'restore', backup, '--catalog', restored, '--replaces', catalog);
+  for (const command of [oldCommand, MAIN])
+    for (const file of [catalog, restored]) await say(command, {}, 'catalog', 'check', '--catalog', file);
+  const service = await scene.serve({
+    WINNOW_CATALOG_FILE: restored,
+    WINNOW_KAFKA_LISTEN: '127.0.0.1:0',
+    WINNOW_KAFKA_PORTS: `1=${(await freePorts(1))[0]}`,
+  });
+  onTestFinished(() => service.stop());
+  const exportOf = (address: string): Promise<string> => say(MAIN, { WINNOW_ADDRESS: address }, 'export');
+  expect(await exportOf(service.address)).toBe(await exportOf(scene.httpAddress));
 }
 
 it('the old replica goes on serving a view while the new one migrates the catalog and serves it too', async () => {
@@ -88,50 +123,116 @@ it('the old replica goes on serving a view while the new one migrates the catalo
   expect((await fetch(`${old.address}/readyz`)).status).toBe(200);
 });
 
-it('the old release checks the migrated catalog and restarts on it, but refuses to back it up', async () => {
-  await say(oldCommand, oldSettings, 'catalog', 'check');
-  const backup = say(oldCommand, oldSettings, 'catalog', 'backup', join(scene.folder, 'backup'));
-  await expect(backup).rejects.toThrow('supports only up to 8');
-  await old.stop();
-  old = await startService(oldSettings, [], oldCommand);
-  expect((await fetch(`${old.address}/readyz`)).status).toBe(200);
-});
+describe('while both serve', () => {
+  it.each([
+    ['old', 'new'],
+    ['new', 'old'],
+  ] as const)('a `latest` group that moves from the %s to the %s one gets only its new matches', async (from, to) => {
+    const addresses = { old: oldAddress, new: scene.address };
+    const { base, view } = await groupAway(addresses[from]);
+    expect(await commitOf(view.name)).toEqual(OLD_FLOOR);
+    expect(await read(addresses[to], view)).toEqual([]);
+    expect(await commitOf(view.name)).toEqual(OLD_FLOOR);
+    await scene.write(base, '.x.');
+    expect(await read(addresses[to], view)).toEqual([4]);
+    await scene.write(base, 'x');
+    expect(await read(addresses[from], view)).toEqual([6]);
+  });
 
-describe('a group with a floor from the new replica, and a match that came while it was away', () => {
-  async function groupAway(group: string, start: string): Promise<{ base: Topic; view: Topic }> {
+  it('an `earliest` group that stopped before its first commit gets all matches on either', async () => {
     const base = await scene.topic();
     const view = await scene.view(base);
-    await scene.write(base, '...');
-    expect(await readToEnd(scene.address, view, group, start)).toEqual([]);
-    expect(await commitOf(group)).toEqual([-1, 'winnow:3']);
-    await scene.write(base, '.x.');
-    return { base, view };
-  }
-
-  it('gets the match through the old replica with `earliest`, and its commit holds on the new one', async () => {
-    const { base, view } = await groupAway('early', 'earliest');
-    expect(await readToEnd(oldAddress, view, 'early', 'earliest')).toEqual([4]);
-    expect(await commitOf('early')).toEqual([5, '']);
-    await scene.write(base, 'x');
-    expect(await readToEnd(scene.address, view, 'early', 'earliest')).toEqual([6]);
+    await scene.write(base, 'x..');
+    for (const address of [scene.address, oldAddress, scene.address])
+      expect(await read(address, view, 'auto.offset.reset=earliest', 'enable.auto.offset.store=false')).toEqual([0]);
   });
 
-  it('starts at the end on the old replica with `latest`, and keeps its floor for the new one', async () => {
-    const { view } = await groupAway('late', 'latest');
-    expect(await readToEnd(oldAddress, view, 'late', 'latest')).toEqual([]);
-    expect(await commitOf('late')).toEqual([-1, 'winnow:3']);
-    expect(await readToEnd(scene.address, view, 'late', 'latest')).toEqual([4]);
-  });
-
-  it('is missing from the status of the old replica, and either command shows the view on either replica', async () => {
-    const { view } = await groupAway('shown', 'latest');
-    const statusOn = (address: string) => new Winnow({ address }).view(view.name).status();
-    expect(await statusOn(old.address)).toMatchObject({ stuck: false, problems: [], groups: [] });
-    expect((await statusOn(scene.httpAddress)).groups).toMatchObject([{ group: 'shown', partitions: [{ floor: 3 }] }]);
-    for (const command of [oldCommand, MAIN]) {
-      const show = (address: string) => say(command, { WINNOW_ADDRESS: address }, 'view', 'show', view.name);
-      expect(await show(old.address)).toMatch(/^state +ok$[^]*^groups +none/m);
-      expect(await show(scene.httpAddress)).toMatch(/^group +shown, lag 3/m);
+  it('floors keep the old form, however long the old replica has had no client', async () => {
+    const { base, view } = await groupAway(scene.address);
+    const until = performance.now() + 1.5 * OLD_REPLICA_GONE_MS;
+    while (performance.now() < until) {
+      expect(await read(scene.address, view, 'fetch.wait.max.ms=2000')).toEqual([]);
+      expect(await commitOf(view.name)).toEqual(OLD_FLOOR);
     }
+    await scene.write(base, '.x.');
+    expect(await read(oldAddress, view)).toEqual([4]);
+  });
+
+  it('either command shows a group with a floor on either replica', async () => {
+    const { base, view } = await groupAway(scene.address);
+    await scene.write(base, '.x.');
+    for (const command of [oldCommand, MAIN])
+      for (const address of [old.address, scene.httpAddress])
+        await eventually(async () => {
+          const shown = await say(command, { WINNOW_ADDRESS: address }, 'view', 'show', view.name);
+          expect(shown).toMatch(new RegExp(`^group +${view.name}, lag 3`, 'm'));
+        });
+  });
+
+  it('neither replica lists the probe for old replicas as a group, or has a metric for it', async () => {
+    for (const address of [old.address, scene.httpAddress]) {
+      for (const words of [['export'], ['group', 'list']])
+        expect(await say(MAIN, { WINNOW_ADDRESS: address }, ...words)).not.toContain('upgrade-probe');
+      expect(await (await fetch(`${address}/metrics`)).text()).not.toContain('upgrade-probe');
+    }
+  });
+
+  it('the old release refuses to back up the migrated catalog', async () => {
+    const backup = say(oldCommand, oldSettings, 'catalog', 'backup', join(scene.folder, 'backup'));
+    await expect(backup).rejects.toThrow('supports only up to 11');
+  });
+
+  it('both releases check the catalog, and the new one backs it up and restores it', () => expectSoundCatalog('mixed'));
+});
+
+describe('after the old replica has gone', () => {
+  let returning: Group;
+  let dormant: Group;
+  let oldFloor: Group;
+
+  beforeAll(async () => {
+    returning = await groupAway(oldAddress);
+    dormant = await groupAway(oldAddress);
+    oldFloor = await groupAway(oldAddress);
+    await old.stop();
+  });
+
+  it('an assignment rewrites an old floor, and keeps its place', async () => {
+    const { base, view } = returning;
+    await scene.write(base, '..');
+    const received: number[] = [];
+    await eventually(async () => {
+      received.push(...(await read(scene.address, view, 'fetch.wait.max.ms=1000')));
+      expect(await commitOf(view.name)).toEqual(NEW_FLOOR);
+    });
+    await scene.write(base, 'x.');
+    expect([...received, ...(await read(scene.address, view))]).toEqual([5]);
+  });
+
+  it('a group that was away during the whole upgrade gets the match after its old floor', async () => {
+    await scene.write(dormant.base, '.x.');
+    expect(await commitOf(dormant.view.name)).toEqual(OLD_FLOOR);
+    expect(await read(scene.address, dormant.view)).toEqual([4]);
+  });
+
+  it('both releases check the catalog, and the new one backs it up and restores it', () => expectSoundCatalog('new'));
+
+  it('a rollback skips no match, and after commit-floors it brings no history either', async () => {
+    const [newFloor, forgotten] = [await groupAway(scene.address), await groupAway(scene.address)];
+    expect(await commitOf(newFloor.view.name)).toEqual(NEW_FLOOR);
+    for (const { base } of [oldFloor, newFloor, forgotten]) await scene.write(base, '.x.');
+    for (const { name } of [oldFloor.view, newFloor.view]) {
+      const options = [`--group=${name}`, '--topic', name, '--auto-offset-reset', 'latest'];
+      await say(MAIN, { WINNOW_ADDRESS: scene.httpAddress }, 'kafka', 'commit-floors', ...options);
+      expect(await commitOf(name)).toEqual([3, '']);
+    }
+
+    old = await startService(oldSettings, [], oldCommand);
+    expect(await read(oldAddress, oldFloor.view)).toEqual([4]);
+    expect(await read(oldAddress, newFloor.view)).toEqual([4]);
+    expect(await read(oldAddress, forgotten.view)).toEqual([0, 4]);
+    // The commit that the old replica passed on is no floor to the new one.
+    await scene.write(forgotten.base, 'x');
+    expect(await read(scene.address, forgotten.view)).toEqual([6]);
   });
 });
