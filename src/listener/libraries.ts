@@ -13,6 +13,8 @@ export interface Library {
    * same connection (`here`) or on another. One that `checks` compares its commit with the log's start before any Fetch.
    */
   readonly resets: 'here' | 'elsewhere' | 'checks' | 'unknown';
+  /** True if it asks for the end before it asks for its commits, and not only if it has none. */
+  readonly asksEndFirst?: true;
 }
 
 /** By `client.software.name`. The first row that fits counts. */
@@ -31,7 +33,7 @@ const LIBRARIES: readonly (Library & { readonly software: RegExp })[] = [
   { software: /^kgo$/, marker: 'commit', hasEveryCodec: true, resets: 'elsewhere' },
   { software: /^sarama$/, marker: 'commit', hasEveryCodec: true, resets: 'checks' },
   { software: /^kafka-python$/, marker: 'commit', hasEveryCodec: false, resets: 'here' },
-  { software: /^platformatic-kafka$/, marker: 'commit', hasEveryCodec: false, resets: 'unknown' },
+  { software: /^platformatic-kafka$/, marker: 'commit', hasEveryCodec: false, resets: 'unknown', asksEndFirst: true },
 ];
 
 /** kafkajs, aiokafka, kafka-python 2.0, kafka-go, sarama before 1.46, and the fetches of `@platformatic/kafka`. */
@@ -42,6 +44,7 @@ const UNKNOWN: Library = { marker: null, hasEveryCodec: false, resets: 'unknown'
 export interface MemberSigns {
   readonly clientId: string;
   readonly hasAskedVersions: boolean;
+  readonly usesKip848?: boolean;
   /** The rest is of the first protocol in its JoinGroup. */
   readonly assignor?: string;
   readonly hasNullUserData?: boolean;
@@ -49,7 +52,15 @@ export interface MemberSigns {
   readonly isCutShort?: boolean;
 }
 
-const UNNAMED_MEMBERS: readonly (Pick<Library, 'resets'> & { fits(signs: MemberSigns): boolean | undefined })[] = [
+export type MemberHabits = Pick<Library, 'resets' | 'asksEndFirst'>;
+
+const UNNAMED_MEMBERS: readonly (MemberHabits & { fits(signs: MemberSigns): boolean | undefined })[] = [
+  // `@platformatic/kafka`. All others that speak KIP-848 name themselves.
+  {
+    resets: 'unknown',
+    asksEndFirst: true,
+    fits: (one) => one.usesKip848 || (one.isCutShort && one.assignor === 'roundrobin'),
+  },
   // sarama before 1.46.
   { resets: 'checks', fits: (one) => one.clientId === 'sarama' || (!one.hasAskedVersions && one.hasNullUserData) },
   // kafka-go.
@@ -67,9 +78,9 @@ export function libraryOf(software: string | undefined): Library {
   return software === undefined ? UNNAMED : (LIBRARIES.find((row) => row.software.test(software)) ?? UNKNOWN);
 }
 
-export function resetsOfMember(software: string | undefined, signs: MemberSigns): Library['resets'] {
+export function habitsOf(software: string | undefined, signs: MemberSigns): MemberHabits {
   const recognised = software === undefined ? UNNAMED_MEMBERS.find(({ fits }) => fits(signs)) : undefined;
-  return (recognised ?? libraryOf(software)).resets;
+  return recognised ?? libraryOf(software);
 }
 
 /** kafka-go's Client shows the session id −1. It hides a marker's offset too, so its program couldn't move on. */

@@ -3,7 +3,7 @@
  * group"): floors as plain commits, floors in the current format, or all unchanged so that they don't expire.
  *
  * Invariants:
- * - A commit moves only past records that no longer exist, and a partition without a place gets none.
+ * - A real commit moves only past records that no longer exist, and a partition without a place gets none.
  * - The same request finishes what a failure has left.
  */
 import { asRefusal, Refusal, refuse } from '../core/error-codes.js';
@@ -21,6 +21,8 @@ import type { TopicAdmin } from './topic-admin.js';
 export interface Recommitting extends RecommitRequest {
   /** False while a replica may run that knows only the old format of floors. */
   readonly mayUpgrade: boolean;
+  /** True if the group was seen to start at the log's start, so that it may have yet to read below its floors. */
+  readonly startsEarlier: boolean;
 }
 
 type Change = Omit<RecommittedGroup['partitions'][number], 'partition_id'> & { readonly commit: StoredOffset };
@@ -68,6 +70,16 @@ async function changesOf(admin: TopicAdmin, target: FilteredGroup, request: Reco
         changes.push({ before, offset: before, basis: 'kept', commit });
     } else if (floor !== undefined || before < (range?.start ?? 0)) {
       if (range === undefined || before > range.end) refuseStrayFloor(admin, target, index);
+      if (
+        floor !== undefined &&
+        request.startsEarlier &&
+        request.auto_offset_reset === 'latest' &&
+        request.group === undefined
+      )
+        refuse(
+          'conflict',
+          "It was seen to start at the log's start, so latest could skip matches. Name it with --group, and give its own policy.",
+        );
       const { offset, isRaised } = planOffset({ source, destination: undefined, range }, request.auto_offset_reset);
       const basis = isRaised ? 'raised' : offset === floor ? 'floor' : 'log_start';
       changes.push({ before, offset: offset!, basis, commit: { index, offset: BigInt(offset!), metadata: '' } });

@@ -102,8 +102,8 @@ function keyOf({ owner, topic, partition }: StartNote): string {
 
 function rowOf(note: StartNote): SqlValue[] {
   const { owner, topic, partition, id, client, software, state, floor, end, resumes, isAsked, untilMs } = note;
-  const { start, evidence, recovery, unread } = note;
-  const facts = JSON.stringify({ start, evidence, recovery, unread, noted: `${id} ${state}` });
+  const { start, evidence, recovery, asksForEnd, unread } = note;
+  const facts = JSON.stringify({ start, evidence, recovery, asksForEnd, unread, noted: `${id} ${state}` });
   const timing = [Number(resumes), Number(isAsked), untilMs, openUntilMs(note)];
   return [owner, topic, partition, id, client, software, state, floor, end, ...timing, facts];
 }

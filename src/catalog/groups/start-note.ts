@@ -38,6 +38,8 @@ export interface StartNote {
   /** Where the log began at the assignment. Like the rest, it is absent from the notes of 0.6.0. */
   readonly start?: number;
   readonly recovery?: Recovery;
+  /** Whether its library asks for the end before or after it asks for its commits. */
+  readonly asksForEnd?: 'first' | 'second' | 'unknown';
   /** The group has switched from the base, where it had yet to read these offsets. */
   readonly unread?: { readonly from: number; readonly to: number; readonly isReached: boolean } | undefined;
 }
@@ -59,6 +61,8 @@ export interface Start {
   readonly offset: number;
   /** True if the connection was told this very offset in place of the end, at its only question. */
   readonly isLed: boolean;
+  /** When the connection last asked for the end, by the wall clock. */
+  readonly askedAtMs?: number | undefined;
   /**
    * Present if the client may have got here by a reset to the end. It is `seen` if the connection
    * was just told this end, and `likely` if its library asks on another. It is only `possible` if the client has
@@ -71,7 +75,7 @@ export type NotedClient = Pick<StartNote, 'client' | 'software'>;
 
 /** The newly assigned partitions of one topic. */
 export interface NotedAssignment {
-  readonly assignee: NotedClient & Pick<StartNote, 'owner' | 'topic' | 'id' | 'recovery'>;
+  readonly assignee: NotedClient & Pick<StartNote, 'owner' | 'topic' | 'id' | 'recovery' | 'asksForEnd'>;
   /** True if the member has had no partitions yet. */
   readonly isNewcomer: boolean;
   readonly uncommitted: readonly Uncommitted[];

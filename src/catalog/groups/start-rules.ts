@@ -53,7 +53,8 @@ export function notesOf(
     const isSame = !isNewcomer || (known?.client === assignee.client && known.evidence !== 'by time');
     const evidence = isSame ? (known?.evidence ?? 'none') : 'none';
     const unread = baseCommit === undefined ? unreadOf(known) : { from: baseCommit, to: end, isReached: false };
-    return { ...common, partition, state, floor, start, end, resumes, evidence, unread };
+    const note = { ...common, partition, state, floor, start, end, resumes, evidence, unread };
+    return resumes && assignee.asksForEnd === 'first' ? afterAsking(note, nowMs) : note;
   });
   for (const { partition, offset } of committed) {
     const unread = unreadOf(before.get(partition), offset);
@@ -168,9 +169,15 @@ function evidenceAfter(note: StartNote, start: Start, open: OpenNotes): StartNot
   if (start.offset < Math.min(note.floor, open.lowestResume)) {
     // Any other start, such as ten records before the end, moves with the log. It is no evidence.
     if (start.offset <= (note.start ?? Infinity)) seen = 'log start';
-  } else if (!hasSkipped(note, start)) seen = start.offset === note.start ? 'log start' : 'end';
+  } else if (!hasSkipped(note, start))
+    seen = start.offset === note.start ? 'log start' : asksInTime(note, start) ? 'end' : 'none';
   else if (open.count === 1 && note.evidence !== 'by time') return 'none';
   return EVIDENCE.indexOf(seen) > EVIDENCE.indexOf(note.evidence) ? seen : note.evidence;
+}
+
+/** A resume offset begins with the OffsetFetch. So a library that we don't know must be seen to ask after that. */
+function asksInTime({ asksForEnd, resumes, end, untilMs }: StartNote, { offset, askedAtMs = 0 }: Start): boolean {
+  return asksForEnd !== 'unknown' || (resumes && offset < end) || askedAtMs >= untilMs - RESUME_MS_MAX;
 }
 
 /** A start at the end wins, because the lower one may be another program's. */

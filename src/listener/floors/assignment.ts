@@ -15,7 +15,7 @@
  */
 import { randomUUID } from 'node:crypto';
 import { setMaxListeners } from 'node:events';
-import type { GroupStarts, NotedClient, Recovery, StartNote, Uncommitted } from '../../catalog/groups/start-note.js';
+import type { GroupStarts, NotedClient, StartNote, Uncommitted } from '../../catalog/groups/start-note.js';
 import { becomesCommit, notesOf, startsBelow } from '../../catalog/groups/start-rules.js';
 import { WALL_CLOCK } from '../../core/clock.js';
 import { asRefusal, Refusal } from '../../core/error-codes.js';
@@ -39,13 +39,12 @@ const SUPERSEDED: ReadonlySet<number> = new Set([
   KAFKA_ERRORS.staleMemberEpoch,
 ]);
 
-export interface Assigning {
+export interface Assigning extends Required<Pick<StartNote, 'recovery' | 'asksForEnd'>> {
   readonly floors: Floors;
   readonly call: ViewCall;
   readonly ask: AskBroker;
   readonly client: ClientOfConnection;
   readonly noted: NotedClient;
-  readonly recovery: Recovery;
 }
 
 /** One topic of an assignment. */
@@ -255,8 +254,8 @@ async function noteAssignment(
   uncommitted: readonly Uncommitted[],
   commits: readonly FoundCommit[],
 ): Promise<readonly StartNote[] | typeof NOT_STORED> {
-  const { floors, member, isNewcomer, noted, recovery, topic, late } = preparing;
-  const assignee = { ...noted, owner: floors.digest(member.group), topic, recovery, id: randomUUID() };
+  const { floors, member, isNewcomer, noted, recovery, asksForEnd, topic, late } = preparing;
+  const assignee = { ...noted, owner: floors.digest(member.group), topic, recovery, asksForEnd, id: randomUUID() };
   const committed = commits.flatMap((one) =>
     commitOf(one) === undefined ? [] : { partition: one.index, offset: commitOf(one)! },
   );

@@ -83,6 +83,7 @@ export class Membership {
   heartbeat({ body, version }: Request): ReadsAssignment {
     const { group, member, epoch, instanceId, owned } = messages.CONSUMER_GROUP_HEARTBEAT.request.read(body, version);
     this.#isNewcomer ??= epoch === 0;
+    this.signs = { usesKip848: true };
     const last = this.#last?.member.member === member && this.#last.member.group === group ? this.#last : undefined;
     this.leaving = epoch < 0 ? last : undefined;
     if (epoch <= 0) this.#last = undefined;

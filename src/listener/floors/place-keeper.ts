@@ -4,7 +4,7 @@
  *
  * Invariant: a message that can't be read here passes unchanged. What is wrong with it is for the broker to say.
  */
-import type { NotedClient, Recovery, StartNote } from '../../catalog/groups/start-note.js';
+import type { NotedClient, StartNote } from '../../catalog/groups/start-note.js';
 import { beginsAtFloor } from '../../catalog/groups/start-rules.js';
 import type { Clock } from '../../core/clock.js';
 import { REPLY_HELD_MS_MAX } from '../../core/limits/start-limits.js';
@@ -17,12 +17,12 @@ import { SYNC_GROUP } from '../../kafka/protocol/member-messages.js';
 import { ifReadable } from '../../kafka/protocol/message-reader.js';
 import { ConnectionFault } from '../connection-fault.js';
 import { keyOf } from '../fetch-messages.js';
-import { libraryOf, resetsOfMember } from '../libraries.js';
+import { habitsOf, libraryOf } from '../libraries.js';
 import type { TopicIds } from '../topic-ids.js';
 import type { ViewCall } from '../views/bases.js';
 import { offsetsAskedFor } from '../views/offsets.js';
 import type { ViewRequests } from '../views/view-requests.js';
-import { prepareAssignment, renewCommits } from './assignment.js';
+import { type Assigning, prepareAssignment, renewCommits } from './assignment.js';
 import type { ClientOfConnection, Floors } from './floors.js';
 import type { Floored, FloorReader } from './hidden-floors.js';
 import { ResumedReads } from './resumed-reads.js';
@@ -72,7 +72,7 @@ export class PlaceKeeper implements FloorReader {
     const { floors, views, client } = this.#options;
     await views.recent();
     const partitions = await this.#maybeFiltered(call, assigned);
-    const assigning = { floors, call, client, noted: this.#noted, recovery: this.#recovery, ask: this.#ask };
+    const assigning = { floors, call, client, noted: this.#noted, ...this.#habits, ask: this.#ask };
     if (await prepareAssignment(assigning, { ...assigned, partitions })) return undefined;
     this.#membership.withdraw(assigned);
     // A KIP-848 member gets its assignment again after a lost reply, but not after every error.
@@ -153,11 +153,14 @@ export class PlaceKeeper implements FloorReader {
     return OFFSET_COMMIT.request.write({ ...commit, topics }, request.version);
   }
 
-  get #recovery(): Recovery {
+  get #habits(): Pick<Assigning, 'recovery' | 'asksForEnd'> {
     const { client } = this.#options;
-    const resets = resetsOfMember(client.software, { ...client, ...this.#membership.signs });
-    if (resets === 'checks') return 'raise';
-    return resets === 'here' || (resets === 'elsewhere' && client.isSteady) ? 'reset' : 'unknown';
+    const { resets, asksEndFirst } = habitsOf(client.software, { ...client, ...this.#membership.signs });
+    const isReached = resets === 'here' || (resets === 'elsewhere' && client.isSteady);
+    return {
+      recovery: resets === 'checks' ? 'raise' : isReached ? 'reset' : 'unknown',
+      asksForEnd: asksEndFirst ? 'first' : resets === 'unknown' ? 'unknown' : 'second',
+    };
   }
 
   /** Returns the partitions by the names of their topics. */

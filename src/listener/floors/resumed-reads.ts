@@ -32,6 +32,7 @@ interface Reading {
   overtaken?: Overtaken | undefined;
   /** The true end when it last asked for that. */
   end?: number;
+  askedAtMs?: number;
   /** True once it has been sent back to its group's commit on the base. That happens only once. */
   wasSentBack?: true;
 }
@@ -90,14 +91,14 @@ export class ResumedReads implements FollowsFetches {
       if (!this.mayBeFiltered(topic)) continue;
       for (const asked of named.partitions) {
         const reading = this.#readingOf(topic, asked.index);
-        const { hasFetched, told, overtaken } = reading;
+        const { hasFetched, told, overtaken, askedAtMs } = reading;
         if (hasFetched && told === undefined && overtaken === undefined) continue;
         const offset = Number(asked.offset);
         if (overtaken !== undefined && staysOutOfRange(asked, overtaken)) continue;
         const isTold = told?.offset === offset;
         const isLed = isTold && told.isOnlyAnswer;
         if (!hasFetched || isTold)
-          starts.push({ topic, partition: asked.index, offset, isLed, jump: jumpOf(call, reading, offset) });
+          starts.push({ topic, partition: asked.index, offset, isLed, askedAtMs, jump: jumpOf(call, reading, offset) });
         if (overtaken !== undefined) ended.push(overtaken.note);
         if (told !== undefined) reading.passed = told.notes.map(({ id }) => id);
         reading.hasFetched = true;
@@ -129,6 +130,7 @@ export class ResumedReads implements FollowsFetches {
     const reading = this.#readingOf(topic, partition);
     const { passed, told } = reading;
     reading.end = end;
+    reading.askedAtMs = WALL_CLOCK.unixMs();
     const applying = notes.filter(({ id, owner }) => owner !== this.#owner && !passed.includes(id));
     for (const note of this.applyingToTime(topic, partition, end)) applying.push(note);
     const isRepeated = told !== undefined && this.#options.clock.nowMs() < told.untilMs;

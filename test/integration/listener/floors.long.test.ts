@@ -53,11 +53,14 @@ describe.concurrent('librdkafka', { timeout: 300_000 }, () => {
     expect(await group.run()).toEqual([first + 5]);
   });
 
-  it('still gives the error of auto.offset.reset=error, without a commit and behind retention', async () => {
+  it('still gives the error of auto.offset.reset=error, without a commit and if retention took a match', async () => {
     const group = await groupOn('x....', 'plain', { 'auto.offset.reset': 'error' });
     expect([await group.run(), await group.run()]).toEqual([['_AUTO_OFFSET_RESET'], ['_AUTO_OFFSET_RESET']]);
     expect(await group.run({ 'auto.offset.reset': 'earliest' })).toEqual([0]);
     await group.passRetention(3);
+    expect(await group.run()).toEqual([]);
+    await group.write('x.');
+    await group.passRetention(6);
     expect(await group.run()).toEqual(['_AUTO_OFFSET_RESET']);
   });
 

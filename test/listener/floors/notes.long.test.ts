@@ -15,6 +15,7 @@ import {
   startAndStop,
   breakWrites,
   secondReplica,
+  skipTime,
 } from './stage.js';
 
 useStage({ isAnonymous: true });
@@ -26,6 +27,19 @@ describe('the evidence of a start', () => {
     [7, 'none'],
   ])('at %i is "%s"', async (offset, evidence) => {
     await (await run().join()).fetch(offset);
+    expect(await noteOf()).toMatchObject({ evidence });
+  });
+
+  it.each([
+    ['before', 'none'],
+    ['after', 'end'],
+  ])('of an unknown library that asks for the end %s its commits is "%s"', async (when, evidence) => {
+    const member = await run({ software: 'novel' }).getAssigned();
+    if (when === 'after') await member.committed();
+    await member.end();
+    skipTime(1000);
+    await member.committed();
+    await member.fetch(10);
     expect(await noteOf()).toMatchObject({ evidence });
   });
 
