@@ -2,6 +2,8 @@
  * A group moves from a base to a view and back, and gets its floors committed, on a real broker. Its consumers start at
  * `latest`, as by default.
  */
+import { execFile } from 'node:child_process';
+import { promisify } from 'node:util';
 import { randomUUID } from 'node:crypto';
 import { join } from 'node:path';
 import kafkajs, { type Admin, type Producer } from 'kafkajs';
@@ -199,6 +201,22 @@ it('commit-floors refuses a running group and a floor of another log by name, an
     ended(2, /a-running.*has members.*\n.*a-stray.*doesn't fit the log/),
   );
   expect(await storedOn(view, stopped)).toEqual(['2', '2']);
+});
+
+it("commit-floors for all groups doesn't move one to its floors that starts at the log's start", async () => {
+  await Promise.all([write(0, '...'), write(1, '...'), create()]);
+  await promisify(execFile)('kcat', [
+    '-b',
+    service.kafkaAddress,
+    '-G',
+    group,
+    '-X',
+    'auto.offset.reset=earliest',
+    '-e',
+    view,
+  ]);
+  expect(await commitFloors('latest', '--all-groups', '--topic', view)).toMatchObject(ended(2, 'Name it with --group'));
+  expect(await storedOn(view)).toEqual(['0 winnow:3@0', '0 winnow:3@0']);
 });
 
 it('upgrade-floors keeps the meaning of the old floors that are listed, also on a deleted view', async () => {

@@ -73,7 +73,7 @@ describe.concurrent('librdkafka', { timeout: 300_000 }, () => {
   });
 });
 
-releaseTest('kafka-consumer-groups takes a floor for no commit, and its resets and deletion remove it', async () => {
+releaseTest('kafka-consumer-groups shows the lag from a floor, and its resets and deletion remove it', async () => {
   writeKafkaTools(scene.folder);
   const group = await groupOn('x....', 'plain', {});
   const tool = async (...words: string[]) => {
@@ -82,7 +82,7 @@ releaseTest('kafka-consumer-groups takes a floor for no commit, and its resets a
   };
   expect(await group.run()).toEqual([]);
   await group.write('x.');
-  expect(await tool('--describe')).toMatch(new RegExp(`${group.name} +0 +- +7 +-`));
+  expect(await tool('--describe')).toMatch(new RegExp(`${group.name} +0 +5 +7 +2`));
   await tool('--reset-offsets', '--topic', group.name, '--to-latest', '--execute');
   expect(await tool('--describe')).toMatch(new RegExp(`${group.name} +0 +7 +7 +0`));
   await tool('--delete');
