@@ -90,8 +90,8 @@ function risksWithoutEvidence(
       'restart if it was reading before it got the floor. It lasts for good ' +
       'with Kerberos, an opaque token, or an IAM key that changes with each connection';
   const describe = (where: string): string =>
-    `It has only a floor on ${where}, and ${cause}. Without auto.offset.reset=earliest, its next start can skip ` +
-    `the matches that arrive until then. ${PAGE} Unless it has that setting, let it catch up, stop its consumers, and run: ${commit}`;
+    `It has no commit on ${where}, and ${cause}. Without auto.offset.reset=earliest, its next start can skip ` +
+    `the matches that arrive until then. ${PAGE} To prevent that, let it catch up, stop its consumers, keep their settings, and run: ${commit}`;
   const switched = places.filter(mayHaveSkipped);
   const first = switched[0]?.note?.unread;
   return [
@@ -117,9 +117,9 @@ function risksWithoutEvidence(
       'skipped_at_switch',
       switched,
       (where) =>
-        `It has switched from the base without its offsets, and wasn't seen to go on there in ${where}. So it may have ` +
-        `skipped matches, such as those at offsets ${first!.from} to ${first!.to - 1} of partition ${switched[0]!.id}. ` +
-        "If it doesn't need them, delete its commits on the base. To read them, and the later matches again, stop its " +
+        `It has moved from the base without its offsets, and may have skipped matches in ${where}, such as those from ` +
+        `offset ${first!.from} on in partition ${switched[0]!.id}, up to ${first!.to}. Only if it doesn't need them, delete its ` +
+        'commits on the base. To read them, and the later matches again, stop its ' +
         `consumers and run: ${commandText('winnow view copy-offsets', [topic], named, '--overwrite')}`,
     ),
   ];

@@ -9,6 +9,8 @@ export interface FilteredGroup extends GroupPlaces {
   readonly topic: string;
   /** The view of that name, which may be deleted. */
   readonly view: StoredView | undefined;
+  /** False if the catalog has neither that view nor a filter for the group. Another Winnow may serve it. */
+  readonly isInCatalog: boolean;
 }
 
 /** The views of a stream, and the {@link placeKey} of each group that has a filter. */
@@ -32,9 +34,10 @@ export function filteredGroupsIn(readers: TopicReaders, { views, bound }: Filter
     const view = byName.get(topic);
     for (const [group, readFloors] of groups) {
       const floors = readFloors();
-      if (view === undefined && floors.size === 0 && !bound.has(placeKey({ topic, group }))) continue;
+      const isInCatalog = view !== undefined || bound.has(placeKey({ topic, group }));
+      if (!isInCatalog && floors.size === 0) continue;
       const commits = readers.commits.get(topic)!.get(group)!();
-      if (commits.size + floors.size > 0) found.push({ group, topic, view, commits, floors });
+      if (commits.size + floors.size > 0) found.push({ group, topic, view, isInCatalog, commits, floors });
     }
   }
   return found;

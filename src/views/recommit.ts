@@ -37,6 +37,12 @@ export async function recommit(
   try {
     const changes = await changesOf(admin, target, request);
     if (changes.length === 0) return { group, topic, partitions: [] };
+    if (!target.isInCatalog && request.topic === undefined)
+      refuse(
+        'conflict',
+        `This catalog has no such view, and no filter for the group. If another Winnow serves ${topic}, upgrade that one ` +
+          `and run the command there. Otherwise add --topic=${shellWord(topic)}`,
+      );
     const { ofMembers, ofRights } = await obstaclesToCommit(admin, target);
     const obstacles = [...ofMembers, ...ofRights];
     if (obstacles.length > 0) refuse('conflict', obstacles.join(' '));
@@ -101,7 +107,8 @@ function refuseStrayFloor(admin: TopicAdmin, { group, topic }: FilteredGroup, pa
   const advice = admin.advice('consumer-groups', topic, `--group=${shellWord(group)} --delete-offsets`);
   refuse(
     'conflict',
-    `Its floor in partition ${partition} doesn't fit the log. If ${topic} is a view that the catalog has lost, create ` +
-      `it again. If the log was deleted or replaced, delete the group's offsets. ${advice}`,
+    `Its floor in partition ${partition} doesn't fit the log. If another Winnow serves ${topic}, run the command ` +
+      'there. If it is a view that the catalog has lost, create it again. ' +
+      `Only if the log was deleted or replaced, delete the group's offsets. ${advice}`,
   );
 }

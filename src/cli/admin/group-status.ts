@@ -131,7 +131,10 @@ export function lagText(reader: Omit<ViewReader, 'group'>): string {
 /** The lines that follow a Kafka group's lag. */
 export function riskLines({ may_miss = [], overtaken }: PlaceRisks): PrintedMember[] {
   return [
-    ...may_miss.map(({ detail }): PrintedMember => ['warning', `The group may miss matches. ${detail}`]),
+    ...may_miss.map(({ reason, detail }): PrintedMember => [
+      'warning',
+      `The group may miss matches (${reason}). ${detail}`,
+    ]),
     ['note', overtaken?.detail],
   ];
 }

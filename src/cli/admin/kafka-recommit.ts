@@ -33,7 +33,8 @@ export function addRecommitCommands(kafka: Command): void {
       .option('--topic <name>', 'only this view or topic')
       .option('--dry-run', 'print the offsets and what would be refused, and change nothing')
       .action((options: RecommitArguments) => recommit(`kafka ${name}`, action, options));
-  const reset = "the consumers' setting: latest commits the floor, and earliest the log start";
+  const reset =
+    "the consumers' setting: latest commits the floor, and earliest the log start; for by_duration, give latest";
   add('commit-floors', 'commit_floors', "turn a stopped group's floors into plain commits").addOption(
     new Option('--auto-offset-reset <policy>', reset).choices(['earliest', 'latest']).makeOptionMandatory(),
   );

@@ -231,6 +231,14 @@ it('upgrade-floors keeps the meaning of the old floors that are listed, also on 
   expect((await listed()).groups).not.toContain(group);
 });
 
+it("upgrade-floors changes floors that may be another Winnow's only if their topic is named", async () => {
+  await commit(base, [-1, 'winnow:0']);
+  expect(await kafkaCommand('upgrade-floors', '--group', group)).toMatchObject(ended(2, `add --topic=${base}`));
+  expect(await storedOn(base)).toContain('-1 winnow:0');
+  await kafkaCommand('upgrade-floors', '--group', group, `--topic=${base}`);
+  expect(await storedOn(base)).toContain('0 winnow:0@0');
+});
+
 it('renew-offsets writes commits and floors as they are', async () => {
   await makeFloors();
   await commit(view, [1, 'mine']);
