@@ -130,7 +130,7 @@ export const LEFT_TO_RELEASE: Readonly<Record<string, readonly string[]>> = {
   // view-logs/simulation has cut logs.
   'integration/listener/cluster.long': ["a view's readers go back"],
   // listener/floors has a deleted group. This needs Kafka's commands.
-  'integration/listener/floors.long': ['kafka-consumer-groups takes a floor'],
+  'integration/listener/floors.long': ['kafka-consumer-groups shows the lag'],
   // These repeat a rule with another client, or with real ones where view-logs/private-views has a mock.
   'integration/private-views/hidden-fields.long': ["Connect's JsonConverter"],
   'integration/private-views/logins.long': [
