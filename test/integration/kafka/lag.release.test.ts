@@ -279,7 +279,9 @@ it('a running group without any commit is named wherever its view or its filter 
   });
   const run = (command: string) => runHere([...command.split(' '), '--address', service.address]);
   for (const command of ['view show sparse', 'group show kafka orders runs', 'group find runs'])
-    expect((await run(command)).out).toMatch(/^warning +The group may miss matches\. It reads partitions 0, 1, 2/m);
+    expect((await run(command)).out).toMatch(
+      /^warning +The group may miss matches \(no_commit\)\. It reads partitions 0, 1, 2/m,
+    );
   for (const command of ['view list', 'group list']) expect((await run(command)).out).toContain('may miss matches');
   const { code, out } = await run('kafka check');
   expect(code, out).toBe(0);
