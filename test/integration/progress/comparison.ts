@@ -217,7 +217,10 @@ class Comparison {
     const fromStart = this.#groups.filter(({ start }) => start === 'earliest');
     await this.#until(fromStart, 'get the old match', (group) => offsetsOf(group, 0).has(0));
     const ofBase = this.#groups.filter((group) => readsBase(group, 0));
-    await this.#until(ofBase, 'commit the traffic', async ({ name, base }) => {
+    // `error` is spared only for records that Winnow has rejected by then. Java's automatic commits show when it has.
+    const strictTopics = new Set(this.#groups.filter(({ start }) => start === 'error').map(({ topic }) => topic));
+    const witnesses = this.#viaWinnow().filter(({ program, topic }) => program === 'java' && strictTopics.has(topic));
+    await this.#until([...ofBase, ...witnesses], 'commit the traffic', async ({ name, base }) => {
       const commits = await this.#scene.official.committed(name);
       return base.partitions.every((partition) => commits[partition] === this.#log.length);
     });

@@ -59,7 +59,8 @@ describe('with one broker', { timeout: TIMEOUT_MS }, () => {
   it('a group that switches from the base goes on at its commit, or is warned at once', async ({ annotate }) => {
     await scene.listen();
     const choices = { interruptions: ['switch'], ids: ['own-id', 'default-id'] } as const;
-    const rows = rowsOf({ ...choices, starts: ['latest', 'earliest'] });
+    // If an `earliest` and a `latest` group switch together with one client id, either may get the warning.
+    const rows = [...rowsOf(choices), ...rowsOf({ ...choices, starts: ['earliest'], ids: ['own-id'] })];
     const warnings = warningsOf('skipped_at_switch', { ...choices, programs: ['sarama', 'older-sarama', 'kafka-go'] });
     await annotate(await expectSameOrWarned(scene, { rows, warnings }));
   });
