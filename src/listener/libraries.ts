@@ -6,8 +6,8 @@ import type { FetchRequest } from './fetch-messages.js';
 export interface Library {
   /** The batch that moves it past rejected records. Null if its program might see that. */
   readonly marker: Marker | null;
-  /** False if it needs a plug-in for all codecs but gzip. */
-  readonly hasEveryCodec: boolean;
+  /** The codecs that it surely has. Some need a plug-in for all but gzip. librdkafka can be built without gzip or zstd. */
+  readonly codecs: 'all' | 'gzip' | 'lz4';
   /**
    * What it does if retention has passed its commit. Most get `OFFSET_OUT_OF_RANGE`, and then ask for an offset on the
    * same connection (`here`) or on another. One that `checks` compares its commit with the log's start before any Fetch.
@@ -19,26 +19,26 @@ export interface Library {
 
 /** By `client.software.name`. The first row that fits counts. */
 const LIBRARIES: readonly (Library & { readonly software: RegExp })[] = [
-  { software: /^apache-kafka-java$/, marker: 'commit', hasEveryCodec: true, resets: 'here' },
+  { software: /^apache-kafka-java$/, marker: 'commit', codecs: 'all', resets: 'here' },
   // With this name, a program says that it has set `enable.auto.offset.store=false`, so no control record moves its
   // commits. The name also fits the next row, so a replica that doesn't know it stays on the safe side.
-  { software: /^librdkafka-manual-store$/, marker: 'commit', hasEveryCodec: true, resets: 'here' },
+  { software: /^librdkafka-manual-store$/, marker: 'commit', codecs: 'lz4', resets: 'here' },
   // When librdkafka closes, it discards the records in its queue, but can commit a control record behind them. Its
   // group would lose those matches. An empty batch moves its fetches, and never its commits or `position()`.
   //
   // A commit of the last match can't show that the queue is empty. A Fetch names no group, and behind a balancer the
   // commits that a replica sees may be those of another program with the same client id.
-  { software: /rdkafka|^confluent-kafka-/, marker: 'empty', hasEveryCodec: true, resets: 'here' },
+  { software: /rdkafka|^confluent-kafka-/, marker: 'empty', codecs: 'lz4', resets: 'here' },
   // franz-go.
-  { software: /^kgo$/, marker: 'commit', hasEveryCodec: true, resets: 'elsewhere' },
-  { software: /^sarama$/, marker: 'commit', hasEveryCodec: true, resets: 'checks' },
-  { software: /^kafka-python$/, marker: 'commit', hasEveryCodec: false, resets: 'here' },
-  { software: /^platformatic-kafka$/, marker: 'commit', hasEveryCodec: false, resets: 'unknown', asksEndFirst: true },
+  { software: /^kgo$/, marker: 'commit', codecs: 'all', resets: 'elsewhere' },
+  { software: /^sarama$/, marker: 'commit', codecs: 'all', resets: 'checks' },
+  { software: /^kafka-python$/, marker: 'commit', codecs: 'gzip', resets: 'here' },
+  { software: /^platformatic-kafka$/, marker: 'commit', codecs: 'gzip', resets: 'unknown', asksEndFirst: true },
 ];
 
 /** kafkajs, aiokafka, kafka-python 2.0, kafka-go, sarama before 1.46, and the fetches of `@platformatic/kafka`. */
-const UNNAMED: Library = { marker: 'commit', hasEveryCodec: false, resets: 'unknown' };
-const UNKNOWN: Library = { marker: null, hasEveryCodec: false, resets: 'unknown' };
+const UNNAMED: Library = { marker: 'commit', codecs: 'gzip', resets: 'unknown' };
+const UNKNOWN: Library = { marker: null, codecs: 'gzip', resets: 'unknown' };
 
 /** What a member without a name has shown by the time of its assignment. */
 export interface MemberSigns {

@@ -4,10 +4,12 @@ import type { Compression } from '../../scan/fetch/fetch-task.js';
 import type { FetchCall } from '../exchange.js';
 import { libraryOf } from '../libraries.js';
 
-/** A program that reads only plain batches of a view must not fail once more records match. */
+const AUTO = { all: 'auto', gzip: 'auto_gzip', lz4: 'auto_lz4' } as const;
+
+/** A program that reads a view may lack its topic's codec. */
 export function compressionFor(
   { software }: FetchCall,
   { compression }: Pick<ListenerSettings, 'compression'>,
 ): Compression {
-  return compression === 'auto' && !libraryOf(software).hasEveryCodec ? 'auto_gzip' : compression;
+  return compression === 'auto' ? AUTO[libraryOf(software).codecs] : compression;
 }

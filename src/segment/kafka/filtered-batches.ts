@@ -38,7 +38,7 @@ import {
   TRANSACTIONAL_BIT,
   writeLong,
 } from './layout.js';
-import { GZIP, type Packed, packWithin } from './pack.js';
+import { GZIP, LZ4, type Packed, packRecords, packWithin, SNAPPY } from './pack.js';
 
 /**
  * | value       | a batch whose records were stored compressed is                                             |
@@ -47,8 +47,9 @@ import { GZIP, type Packed, packWithin } from './pack.js';
  * | `keep`      | in the same codec                                                                           |
  * | `auto`      | in the same codec, unless it is small and the batches so far are smaller than those stored  |
  * | `auto_gzip` | the same, for a client that may lack every other codec than gzip                            |
+ * | `auto_lz4`  | the same, but LZ4 stands in for gzip and zstd while that is smaller than what is stored     |
  */
-export type Compression = 'none' | 'keep' | 'auto' | 'auto_gzip';
+export type Compression = 'none' | 'keep' | 'auto' | 'auto_gzip' | 'auto_lz4';
 
 /**
  * Batches whose timestamps are further apart aren't joined. Some clients read a record's delta as 32 bits, or add it to
@@ -177,9 +178,18 @@ export class FilteredBatches {
     // With `auto`, a view is no larger than its topic. A marker may follow.
     const bytesMax = isKept ? Infinity : storedBytes - PROGRESS_BATCH_BYTES - start;
     if (plainBytes < (isKept ? PACKED_BYTES_MIN : AUTO_PACKED_BYTES_MIN) && plainBytes <= bytesMax) return undefined;
-    const stored = this.#storedRecords();
-    if (stored !== undefined) return stored.length < plainBytes ? { codec, bytes: stored } : undefined;
     const records = this.#bytes.subarray(start, this.length);
+    const stored = this.#storedRecords();
+    if (this.#compression === 'auto_lz4') {
+      const builtIn = codec === SNAPPY ? SNAPPY : LZ4;
+      if (builtIn !== codec || stored === undefined) {
+        const bytes = packRecords(builtIn, records);
+        // At the log's end, even a sparse view has small batches that match whole.
+        const isSmallEnough = (bytes ?? records).length <= Math.max(bytesMax, AUTO_PACKED_BYTES_MIN);
+        if (isSmallEnough || builtIn === codec) return bytes && { codec: builtIn, bytes };
+      }
+    }
+    if (stored !== undefined) return stored.length < plainBytes ? { codec, bytes: stored } : undefined;
     return packWithin(this.#compression === 'auto_gzip' ? GZIP : codec, records, bytesMax);
   }
 

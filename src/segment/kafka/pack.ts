@@ -4,6 +4,8 @@ import { packGzip } from './gzip.js';
 import { packZstd } from './zstd.js';
 
 export const GZIP = 1;
+export const SNAPPY = 2;
+export const LZ4 = 3;
 const ZSTD = 4;
 
 /** Producers' defaults are 6 for gzip and 3 for zstd. Higher levels gain little, and take several times as long. */

@@ -17,6 +17,8 @@ export interface Client extends Install {
   readonly endsInOutage?: boolean;
   /** True if the listener sends it gzip in place of the other codecs. */
   readonly getsGzip?: boolean;
+  /** True if it gets LZ4 in place of gzip and zstd, unless that is too large. */
+  readonly getsLz4?: boolean;
   /** How it can log in through Winnow. All `MECHANISMS` by default. */
   readonly mechanisms?: readonly Mechanism[];
 }
@@ -28,12 +30,13 @@ const KIP_848 = ['group.protocol=consumer'];
 
 export const JAVA: Client = { name: 'Java', ...INSTALLS.consumer, commits: 'end' };
 export const JAVA_848: Client = { ...JAVA, name: 'Java with KIP-848', settings: KIP_848 };
-export const LIBRDKAFKA: Client = { name: 'librdkafka', ...INSTALLS.confluent, commits: 'match' };
+export const LIBRDKAFKA: Client = { name: 'librdkafka', ...INSTALLS.confluent, getsLz4: true, commits: 'match' };
 export const LIBRDKAFKA_848: Client = { ...LIBRDKAFKA, name: 'librdkafka with KIP-848', settings: KIP_848 };
 export const FRANZ: Client = { name: 'franz-go', ...go('franz-go'), commits: 'match' };
 export const FRANZ_848: Client = { name: 'franz-go with KIP-848', ...go('franz-go-848'), commits: 'match' };
 export const KCAT: Client = {
   name: 'kcat -C',
+  getsLz4: true,
   ...INSTALLS.kcat,
   commits: 'nothing',
   endsInOutage: true,

@@ -12,13 +12,13 @@ import type { ConsumedRecord } from '../../support/consumers/protocol.js';
 import { readBatches, type SeenBatch } from '../../support/kafka/kafkajs-batches.js';
 import { startBalancer } from '../listener/balancer.js';
 import { eventually, isWanted, Scene, type Topic } from '../listener/scene.js';
-import { DECODERS, USUAL_HEARTBEAT } from './clients.js';
+import { type Client, DECODERS, USUAL_HEARTBEAT } from './clients.js';
 import { tapFetches, type TappedFetch } from './fetch-tap.js';
 import { linesOf, Reader } from './reader.js';
 
 /** By partition. Kafka numbers them from 1 on. */
 const CODECS = ['gzip', 'snappy', 'lz4', 'zstd'];
-const GZIP = 1;
+const [GZIP, SNAPPY, LZ4] = [1, 2, 3];
 const LISTENER_HOST = '127.0.0.2';
 
 const SPARSE = '.x..x...'.repeat(12);
@@ -107,12 +107,13 @@ async function fetchesOf({ name }: Topic): Promise<TappedFetch[]> {
  * Expects compressed batches with records of several stored ones, in each partition and under both leaders. Every batch
  * must have the leader epoch and the timestamp type of all that it was made from.
  */
-async function expectJoined(view: Topic, getsGzip = false): Promise<void> {
+async function expectJoined(view: Topic, { getsGzip, getsLz4 }: Partial<Client> = {}): Promise<void> {
   const tapped = await fetchesOf(view);
   const kindOf = ({ leaderEpoch, attributes }: SeenBatch) => [leaderEpoch, attributes & LOG_APPEND_TIME_BIT];
   for (const partition of view.partitions) {
     const sent = Buffer.concat(tapped.filter((one) => one.partition === partition).map(({ records }) => records));
     const codec = getsGzip ? GZIP : partition + 1;
+    const codecs = getsLz4 && codec !== SNAPPY ? [LZ4, codec] : [codec];
     const epochs = new Set<number>();
     for (const batch of await readBatches(sent)) {
       if (batch.isControl) continue;
@@ -120,8 +121,8 @@ async function expectJoined(view: Topic, getsGzip = false): Promise<void> {
         batch.records.map(({ offset }) => stored[partition]!.find(({ lastOffset }) => lastOffset >= offset)!),
       );
       for (const source of sources) expect(kindOf(batch)).toEqual(kindOf(source));
-      expect(batch.attributes & CODEC_BITS).toBeOneOf([0, GZIP, codec]);
-      if (sources.size > 1 && (batch.attributes & CODEC_BITS) === codec) epochs.add(batch.leaderEpoch);
+      expect(batch.attributes & CODEC_BITS).toBeOneOf([0, ...codecs, ...(getsLz4 ? [] : [GZIP])]);
+      if (sources.size > 1 && codecs.includes(batch.attributes & CODEC_BITS)) epochs.add(batch.leaderEpoch);
     }
     expect(epochs.size, `the epochs with joined batches for ${CODECS[partition]}`).toBeGreaterThanOrEqual(2);
   }
@@ -143,7 +144,7 @@ describe('with default settings', { timeout: 240_000 }, () => {
     // The libraries differ in their default isolation level.
     const [first] = await fetchesOf(view);
     await reader.expectLines(linesOf(view.name, from(IN_GAP, first?.isCommitted ? matches.committed : matches.all)));
-    await expectJoined(view, client.getsGzip);
+    await expectJoined(view, client);
   });
 
   it('the base has come over the connections that kafka.fetch_once chooses', () => scene.expectFetchMode());

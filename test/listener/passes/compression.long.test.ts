@@ -73,6 +73,20 @@ describe.each(Object.entries(CODECS))('a topic in %s', (_, codec) => {
   test('arrives in gzip for a client that may lack its codec', async () => {
     expect((await read(logOf(codec, 2000), 100, 'auto_gzip')).codecs).toEqual([1]);
   });
+
+  test.each([3, 10, 30])('needs neither gzip nor zstd of librdkafka if a view keeps %i percent', async (percent) => {
+    const { ratio, codecs } = await read(logOf(codec, 25, 200), percent, 'auto_lz4');
+    expect(codecs.filter((one) => one !== 0)).toEqual([codec[0] === 2 ? 2 : 3]);
+    expect(100 * ratio).toBeLessThan(2 * percent);
+  });
+
+  test('needs neither of librdkafka for a small batch that matches whole', async () => {
+    expect((await read(logOf(codec, 5), 100, 'auto_lz4')).codecs).toEqual([codec[0] === 2 ? 2 : 3]);
+  });
+
+  test('reaches librdkafka in its own codec and size if a view keeps all', async () => {
+    expect(await read(logOf(codec, 2000), 100, 'auto_lz4')).toMatchObject({ codecs: [codec[0]], ratio: 1 });
+  });
 });
 
 test('a batch that matches whole keeps its compressed records, but not its producer or transaction', async () => {
@@ -96,6 +110,21 @@ test.each([
   stage.logs = logOf(CODECS.lz4, 500);
   const [batch] = await readBatches(partitionsOf(await stage.fetch([0]))[0]!['records']);
   expect([batch!.attributes, batch!.records.length]).toEqual([codec, 500]);
+});
+
+test.each([
+  ['apache-kafka-java', 4],
+  ['librdkafka', 3],
+  ['librdkafka-manual-store', 3],
+  ['confluent-kafka-python', 3],
+])('the client %s gets a few records of a topic in zstd with codec %i', async (software, codec) => {
+  const stage = await FetchStage.open();
+  stage.compression = 'auto';
+  stage.restart();
+  stage.software = software;
+  stage.logs = logOf(CODECS.zstd, 30);
+  const [batch] = await readBatches(partitionsOf(await stage.fetch([0]))[0]!['records']);
+  expect([batch!.attributes, batch!.records.length]).toEqual([codec, 30]);
 });
 
 test('a batch that takes many fetches counts as examined once', async () => {

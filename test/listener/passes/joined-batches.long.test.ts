@@ -94,28 +94,31 @@ function randomLog(random: Seeded) {
   return { log, shares, end: next };
 }
 
-test.each(['auto', 'auto_gzip', 'keep'])('with %s, any start and any fetch sizes give exact records', async (mode) => {
-  const stage = new FilterStage();
-  for (let seed = 1; seed <= 25; seed++) {
-    const random = new Seeded(seed);
-    const { log, shares, end } = randomLog(random);
-    const readers = [2, 10, 10, 50, 100].map((percent) => {
-      const from = random.pick([0, 0, random.below(end)]);
-      return Object.assign(readerOf(stage, `share < ${percent}`, from, mode), { percent, from });
-    });
-    for (let left = readers; left.length > 0; left = readers.filter(({ next }) => next < end))
-      await random.pick(left).fetch(log, 1 + random.below(15), random.pick([1, 3000, 2 ** 20, 2 ** 20]));
+test.each(['auto', 'auto_gzip', 'auto_lz4', 'keep'])(
+  'with %s, any start and any fetch sizes give exact records',
+  async (mode) => {
+    const stage = new FilterStage();
+    for (let seed = 1; seed <= 25; seed++) {
+      const random = new Seeded(seed);
+      const { log, shares, end } = randomLog(random);
+      const readers = [2, 10, 10, 50, 100].map((percent) => {
+        const from = random.pick([0, 0, random.below(end)]);
+        return Object.assign(readerOf(stage, `share < ${percent}`, from, mode), { percent, from });
+      });
+      for (let left = readers; left.length > 0; left = readers.filter(({ next }) => next < end))
+        await random.pick(left).fetch(log, 1 + random.below(15), random.pick([1, 3000, 2 ** 20, 2 ** 20]));
 
-    const stored = await recordsIn(Buffer.concat(log));
-    for (const { percent, from, replies, counts } of readers) {
-      const examined = stored.filter(({ offset }) => offset >= from);
-      const wanted = examined.filter(({ offset }) => shares.get(offset) < percent);
-      const dropped = examined.filter(({ offset }) => Number.isNaN(shares.get(offset))).length;
-      expect(await recordsIn(Buffer.concat(replies)), `seed ${seed}`).toEqual(wanted);
-      expect(counts, `seed ${seed}`).toEqual({ examined: examined.length, matched: wanted.length, dropped });
+      const stored = await recordsIn(Buffer.concat(log));
+      for (const { percent, from, replies, counts } of readers) {
+        const examined = stored.filter(({ offset }) => offset >= from);
+        const wanted = examined.filter(({ offset }) => shares.get(offset) < percent);
+        const dropped = examined.filter(({ offset }) => Number.isNaN(shares.get(offset))).length;
+        expect(await recordsIn(Buffer.concat(replies)), `seed ${seed}`).toEqual(wanted);
+        expect(counts, `seed ${seed}`).toEqual({ examined: examined.length, matched: wanted.length, dropped });
+      }
     }
-  }
-});
+  },
+);
 
 test('a reader whose fetches end inside joined batches needs no pass of its own', async () => {
   const records = Array.from({ length: 20 }, (_, share) => ({ value: valueOf(share) }));
