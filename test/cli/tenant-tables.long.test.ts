@@ -67,6 +67,7 @@ describe('a table with tenants', () => {
     [{ tenants: 2n ** 60n }, /tenants must be/],
     [{ tenants: Array.from({ length: 16_385 }, (_, at) => at) }, /may have 16,384 tenants/],
     ...['', 1.5, 1e30, true, ['a'], 2n ** 64n].map((one): [object, RegExp] => [{ tenants: [1, one] }, /Item 2 of/]),
+    [{ tenants: ['a', 'x'.repeat(1e6)] }, /^.{0,200}Item 2 of tenants has 1,000,000 characters.{0,100}$/],
     [{ tenants: ['7', 7] }, /mixes strings and integers, such as "7" and 7/],
     [{ tenants: ['a', 'b', 'a'] }, /orders-a is in the file twice/],
     [{ tenants: ['a.b', 'a_b'] }, /orders-a_b collides with orders-a\.b/],

@@ -7,6 +7,7 @@
 import { checkTopicName } from '../../catalog/naming.js';
 import { tomlValue } from '../../config/toml.js';
 import { refuse } from '../../core/error-codes.js';
+import { TOPIC_NAME_CHARS_MAX } from '../../core/limits/fetch-limits.js';
 import type { TenantFilter, TenantValue } from '../../filter/dialect/compiled-filter.js';
 import { EXPRESSIONS } from '../../filter/dialect/dialects.js';
 import { INT_MIN, UINT_MAX } from '../../filter/term-values.js';
@@ -116,6 +117,11 @@ function valuesOf(tenants: readonly unknown[]): TenantValue[] {
 }
 
 function valueOf(given: unknown, at: number): TenantValue {
+  if (typeof given === 'string' && given.length > TOPIC_NAME_CHARS_MAX)
+    refuse(
+      'invalid_request',
+      `Item ${at + 1} of tenants has ${figure(given.length)} characters, but a view's name may have ${TOPIC_NAME_CHARS_MAX}.`,
+    );
   if (typeof given === 'string' && given !== '') return given;
   const value = Number.isSafeInteger(given) ? BigInt(given as number) : given;
   if (typeof value === 'bigint' && value >= INT_MIN && value <= UINT_MAX) return value;
