@@ -1,8 +1,8 @@
 /**
  * Notices a broker that may list ACLs without enforcing them (docs/contract/views.md, "Its ACLs").
  *
- * The sign is a login that may do everything, although the ACLs give it less. A super user shows the same sign, and no
- * request tells the two apart. So this is a check that couldn't be made, and an ordinary login settles it.
+ * The sign is a login that may do everything, although the ACLs give it less. A super user shows the same sign. Apache
+ * Kafka's settings tell the two apart. Elsewhere this is a check that couldn't be made, and an ordinary login settles it.
  */
 import { isAuthorized, type Operation } from '../kafka/protocol/operations.js';
 import type { ViewAcl } from '../wire/views.js';
@@ -37,6 +37,12 @@ export async function isAboveAcls(
   // A login may well have All on its topics, but only brokers need ClusterAction.
   if (!isAuthorized(await admin.clusterOperations(), 'ClusterAction')) return false;
   return isWithheld(aclsIn(await admin.clusterAcls()), own, 'ClusterAction');
+}
+
+/** A broker that names an authorizer asks it about every request. A super user may always read that setting. */
+export async function isKnownToEnforce(admin: TopicAdmin): Promise<boolean> {
+  const authorizers = await admin.brokerSettings('authorizer.class.name');
+  return authorizers.length > 0 && !authorizers.includes('');
 }
 
 /** False without ACLs, because such a resource may be open by default. The login may be in any group or role. */

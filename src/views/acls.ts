@@ -5,7 +5,7 @@ import { isAuthorized } from '../kafka/protocol/operations.js';
 import { hasAcls } from '../kafka/rights-kind.js';
 import type { ViewAccess, ViewAcl } from '../wire/views.js';
 import type { Warning } from '../wire/warnings.js';
-import { isAboveAcls, NOT_ENFORCED } from './acl-enforcement.js';
+import { isAboveAcls, isKnownToEnforce, NOT_ENFORCED } from './acl-enforcement.js';
 import { aclsIn, allowing, EVERYONE, grantOptions, isGranted, someOf } from './acl-rules.js';
 import { baseWarnings, type GuardedBase, type GuardedTopic } from './base-acls.js';
 import { loginPolicy, readingPolicy } from './iam-policy.js';
@@ -17,7 +17,7 @@ import type { AclAnswer, TopicAdmin } from './topic-admin.js';
 /** What one request has asked about bases, by name. With it, a thousand views of one base ask about that once. */
 export type AskedBases = Map<string, Promise<BaseAnswer>>;
 
-type BaseAnswer = GuardedBase & Pick<AclAnswer, 'error'>;
+type BaseAnswer = GuardedBase & Pick<AclAnswer, 'error'> & { isEnforced(): Promise<boolean> };
 
 /** Pass the view's `base` only for a caller who may learn of its ACLs. */
 export async function accessOf(
@@ -39,8 +39,9 @@ export async function accessOf(
     // A base without ACLs may be open by default, so it shows nothing.
     const isAbove =
       ofBase?.isAbove || (!ofBase?.acls.length && (await isAboveAcls(admin, own, acls, await admin.operations(name))));
+    const isInDoubt = isAbove && !(await (ofBase?.isEnforced() ?? isKnownToEnforce(admin)));
     const warnings = [
-      ...(isAbove ? [NOT_ENFORCED] : []),
+      ...(isInDoubt ? [NOT_ENFORCED] : []),
       ...warningsOf(admin, own, name, acls),
       ...(ofBase ? warningsOfBase(admin, { name, acls }, { ...ofBase, own, isAbove }) : []),
     ];
@@ -56,7 +57,10 @@ async function askAboutBase(admin: TopicAdmin, name: string): Promise<BaseAnswer
   const acls = aclsIn(answer);
   const own = await ownPrincipal(admin.broker, acls);
   const isAbove = await isAboveAcls(admin, own, acls, operations);
-  return { name, acls, own, isAbove, isReadable: isAuthorized(operations, 'Read') === true, error: answer.error };
+  const isReadable = isAuthorized(operations, 'Read') === true;
+  let enforcement: Promise<boolean> | undefined;
+  const isEnforced = (): Promise<boolean> => (enforcement ??= isKnownToEnforce(admin));
+  return { name, acls, own, isAbove, isReadable, isEnforced, error: answer.error };
 }
 
 function accessByRoles({ broker, rightsKind }: TopicAdmin, name: string, base = 'BASE'): ViewAccess {

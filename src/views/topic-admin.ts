@@ -255,17 +255,21 @@ export class TopicAdmin {
 
   /** Returns the shortest `offsets.retention.minutes` of the brokers that tell theirs. */
   async offsetRetentionMinutes(): Promise<number | undefined> {
+    const told = (await this.brokerSettings('offsets.retention.minutes')).map(Number).filter((minutes) => minutes > 0);
+    return told.toSorted((a, b) => a - b)[0];
+  }
+
+  /** Returns a setting's value on each broker that answers. It is empty if that broker doesn't tell. */
+  async brokerSettings(key: string): Promise<string[]> {
     const { nodes } = await this.#ask(OUTLINE);
-    const key = 'offsets.retention.minutes';
     const asked = Array.from(nodes, ([id, node]) => {
       const question = SETTINGS.question(
         { resources: [{ type: BROKER_RESOURCE, name: String(id), keys: [key] }] },
-        ({ results }) => Number(results[0]?.settings.find(({ name }) => name === key)?.value),
+        ({ results }) => results[0]?.settings.find(({ name }) => name === key)?.value ?? '',
       );
       return this.#cluster.ask(node, question);
     });
-    const told = (await answersOf(asked)).filter((minutes) => minutes > 0);
-    return told.toSorted((a, b) => a - b)[0];
+    return answersOf(asked);
   }
 
   /** Returns a new lookup, which knows nothing yet. */

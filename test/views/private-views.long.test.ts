@@ -1,6 +1,6 @@
 /** Who may make a private view, and what routes, client and commands say about it (docs/contract/views.md). */
 import { createHash } from 'node:crypto';
-import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, vi, onTestFinished } from 'vitest';
 import { cel, Winnow } from '../../src/client/client.js';
 import { loadConfig } from '../../src/config/load.js';
 import { ACTIONS } from '../../src/core/access/permission.js';
@@ -224,6 +224,16 @@ describe('the commands', () => {
     expect(await create(' --strict')).toMatchObject({ code: 2, error });
     expect(await create()).toMatchObject({ code: 0, error });
     expect(await run('kafka check')).toMatchObject({ code: 0, out: expect.stringContaining('may not enforce') });
+  });
+
+  it('pass --strict with a super user only if the broker names its authorizer', async () => {
+    onTestFinished(() => void (stage.broker.authorizer = undefined));
+    stage.broker.aclReply = { resources: [{ name, patternType: 3, acls: readBy('User:billing') }] };
+    stage.broker.ignoresAcls = true;
+    stage.broker.authorizer = '';
+    expect(await create(' --strict')).toMatchObject({ code: 2, error: expect.stringContaining('acls_not_enforced') });
+    stage.broker.authorizer = 'org.apache.kafka.metadata.authorizer.StandardAuthorizer';
+    expect(await create(' --strict')).toMatchObject({ code: 0 });
   });
 
   it('name all missing rights in one refusal, each with its command', async () => {

@@ -260,16 +260,15 @@ describe('where the login has no right yet', () => {
 describe('where the login is a super user', () => {
   withBroker('super.users=User:ANONYMOUS;User:admin;User:winnow');
 
-  it("--strict refuses, because that login can't show whether the broker enforces ACLs", async () => {
+  it('--strict passes, because the broker names its authorizer', async () => {
     await stage.grant('reader', ['Read', 'topic', 'above']);
-    expect(await create('above', '--strict')).toEqual(said(2, 'acls_not_enforced'));
-    expect(await create('above')).toEqual(said(0, 'as a super user has'));
+    expect(await create('above', '--strict')).toEqual(said(0, 'as a super user has'));
     await expectClosed('reader', BASE);
   });
 
-  it('its rights on the cluster give it away, if an ACL allows it everything on topics', async () => {
+  it('--strict also passes if an ACL allows it everything on topics', async () => {
     await stage.grant('winnow', ['All', 'topic', '*'], ['Describe', 'cluster', 'kafka-cluster']);
-    expect(await create('explained', '--strict')).toEqual(said(2, 'acls_not_enforced'));
+    expect(await create('explained', '--strict')).toEqual(said(0, 'private'));
   });
 });
 

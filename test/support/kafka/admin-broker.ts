@@ -14,6 +14,8 @@ import type { ValueOf, Writable } from '../../../src/kafka/protocol/fields.js';
 import * as groups from '../../../src/kafka/protocol/group-messages.js';
 import * as messages from '../../../src/kafka/protocol/messages.js';
 
+const BROKER_RESOURCE = 4;
+
 const [LITERAL, PREFIXED] = [3, 4];
 const WRITE = 1 << 4;
 /** Allows Write. */
@@ -56,6 +58,8 @@ const [OUT_OF_RANGE, GROUP_FORBIDDEN] = [1, 30];
 const INVALID_SETTING = 40;
 
 export class AdminBroker {
+  /** Its `authorizer.class.name`, if it tells that. */
+  authorizer: string | undefined;
   clusterId: string | null = null;
   readonly topics = new Map<string, MockTopic>();
   /** For each group, the topic on all of whose partitions it has committed offset 1. */
@@ -229,8 +233,10 @@ export class AdminBroker {
       return { ...this.aclReply, resources: hasProducer ? [...matching, { name, ...PRODUCER_ACL }] : matching };
     });
     this.on(admin.DESCRIBE_CONFIGS, ({ resources }) => ({
-      results: resources.map(({ name, keys }) => {
+      results: resources.map(({ type, name, keys }) => {
         if (this.denied.has('DescribeConfigs')) return { name, error: FORBIDDEN };
+        if (type === BROKER_RESOURCE && this.authorizer !== undefined)
+          return { name, settings: [{ name: 'authorizer.class.name', value: this.authorizer, source: 4 }] };
         if (!this.topics.has(name)) return { name, error: NO_TOPIC };
         const { limit, cleanup = 'delete', settings: others = {} } = this.topics.get(name)!;
         const settings = [
