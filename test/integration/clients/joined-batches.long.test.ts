@@ -107,7 +107,7 @@ async function fetchesOf({ name }: Topic): Promise<TappedFetch[]> {
  * Expects compressed batches with records of several stored ones, in each partition and under both leaders. Every batch
  * must have the leader epoch and the timestamp type of all that it was made from.
  */
-async function expectJoined(view: Topic, { getsGzip, getsLz4 }: Partial<Client> = {}): Promise<void> {
+async function expectJoined(view: Topic, { getsGzip, getsLz4 }: Partial<Client>): Promise<void> {
   const tapped = await fetchesOf(view);
   const kindOf = ({ leaderEpoch, attributes }: SeenBatch) => [leaderEpoch, attributes & LOG_APPEND_TIME_BIT];
   for (const partition of view.partitions) {
@@ -157,7 +157,7 @@ describe.each(LIBRARIES)('%s gets exact keys, headers and timestamps', { timeout
     const view = await scene.view(base);
     const consumer = scene.open(library, view, { group: view.name, commits: 'records', isolation: 'read_committed' });
     await scene.expectReceived([consumer], matches.committed);
-    await expectJoined(view, getsGzip);
+    await expectJoined(view, { getsGzip, getsLz4: library === 'librdkafka' });
     const partition = CODECS.indexOf('zstd');
     const isHere = (record: ConsumedRecord): boolean => record.partition === partition;
     for (const offset of [AT_MATCH, IN_GAP]) {
