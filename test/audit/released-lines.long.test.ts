@@ -6,7 +6,7 @@ import type { AuditLine } from '../../src/audit/audit.js';
 import { openLog } from '../../src/http/log.js';
 import { winnow } from '../support/command.js';
 import { newFolder, removeFolders } from '../support/scan/column-store.js';
-import { ALL, AuditStage, inStore, LARGE, onBroker, reading } from './stage.js';
+import { ALL, AuditStage, inStore, LARGE, onBroker, reading, START } from './stage.js';
 
 const RELEASED = join(import.meta.dirname, '../fixtures/release-0.5.0/audit.log');
 const released = readFileSync(RELEASED, 'utf8');
@@ -21,6 +21,7 @@ beforeAll(async () => {
   await stage.send('owner', '/v1/search', { ...LARGE, ...inStore('orders') }, 'POST', {
     'x-forwarded-for': '192.0.2.7',
   });
+  await stage.send('owner', '/v1/search', { ...LARGE, ...inStore('orders'), invert: true });
   await stage.send('owner', '/v1/fields', inStore('invoices'));
   for (const topic of ['large', 'invoices']) await stage.send('partner', '/v1/search', { ...ALL, ...onBroker(topic) });
   await stage.send('stranger', '/v1/search', { ...ALL, ...onBroker('orders') });
@@ -47,4 +48,9 @@ it('the file of release 0.5.0 keeps its lines', () => {
 
 it.each(readsIn(released))('a read of $caller via $via with the outcome $outcome has the same members', (read) => {
   expect(readsIn(written.slice(released.length))).toContainEqual(expect.objectContaining(read));
+});
+
+it('an inverted search has the members that release 0.6.0 gave it', () => {
+  const [read] = readsIn(readFileSync(join(RELEASED, '../../release-0.6.0/audit.log'), 'utf8'));
+  expect(readsIn(written)).toContainEqual(expect.objectContaining({ ...read, time: START, since: START }));
 });

@@ -11,8 +11,10 @@ import { describe, expect, it } from 'vitest';
 import { backupCatalog, checkCatalog, restoreCatalog } from '../../src/catalog/backup.js';
 import type { SqlValue } from '../../src/catalog/db/database.js';
 import { migrate, MIGRATIONS } from '../../src/catalog/db/migrations.js';
+import { noteDigest } from '../../src/catalog/groups/start-note.js';
 import { type CatalogPlace, openCatalog, openDatabase } from '../../src/catalog/open-catalog.js';
 import { DEFAULT_SETTINGS } from '../../src/catalog/settings.js';
+import { commitOf, floorOf } from '../../src/kafka/floor.js';
 import { CatalogScene, PAID } from '../support/catalog/catalog-scene.js';
 import { sqliteDatabases, testDatabases } from '../support/catalog/databases.js';
 
@@ -143,7 +145,7 @@ it(`a backup of release 0.2.0 is restored into ${kind} whole`, async () => {
   await catalog.close();
 });
 
-it.each(['0.3.0', '0.4.0', '0.5.0'])('a catalog of release %s is backed up as it is', async (release) => {
+it.each(['0.3.0', '0.4.0', '0.5.0', '0.6.0'])('a catalog of release %s is backed up as it is', async (release) => {
   const [folder, place, file] = [resolve(RELEASE, `../release-${release}`), inFile(), newFile()];
   copyFileSync(join(folder, 'catalog.db'), place.file);
   expect(await checkCatalog(place)).toEqual([]);
@@ -190,6 +192,7 @@ const VIEWS = [
   ['team', 'active', true, undefined],
   ['unfit', 'active', undefined, 'analytics'],
 ];
+const LATER_VIEWS = [...VIEWS, ['gone', 'deleted', true, undefined], ['partner', 'active', true, undefined]];
 
 /** Backups leave these out. */
 const NO_NOTES = { groups: [], origin: undefined, onceKept: undefined };
@@ -199,10 +202,16 @@ describe.each([
   { release: '0.4.0', views: VIEWS, notes: { ...NO_NOTES, groups: COMMITS } },
   {
     release: '0.5.0',
-    views: [...VIEWS, ['gone', 'deleted', true, undefined], ['partner', 'active', true, undefined]].toSorted(),
+    views: LATER_VIEWS.toSorted(),
     notes: { groups: COMMITS, origin: 'made', onceKept: ['region'] },
   },
-])('release $release, with every kind of view, a group and notes of topics', ({ release, views, notes }) => {
+  {
+    release: '0.6.0',
+    stored: { offset: 56, log_identity: 'iggy@199=00000000-0/10078' },
+    views: [...LATER_VIEWS, ...['orders-eu', 'orders-us'].map((name) => [name, 'active', true, undefined])].toSorted(),
+    notes: { groups: COMMITS, origin: 'made', onceKept: ['region'] },
+  },
+])('release $release, with every kind of view, a group and notes of topics', ({ release, views, notes, stored }) => {
   const backup = resolve(RELEASE, `../release-${release}/catalog-backup.jsonl`);
 
   it.each([
@@ -226,7 +235,21 @@ describe.each([
     expect(await catalog.topicNotes.originOf(topic_id)).toBe(origin);
     expect((await catalog.lastDelivery('kafka', 'gone')).delivery?.definition.beside.keep).toEqual(onceKept);
     expect(await catalog.policy(BILLING, '')).toMatchObject({ revision: { filter_text: 'kind == 7' } });
-    expect(await catalog.offset(BILLING, 0)).toEqual({ offset: 7, log_identity: 'iggy@7=00000000-0/693' });
+    expect(await catalog.offset(BILLING, 0)).toEqual(stored ?? { offset: 7, log_identity: 'iggy@7=00000000-0/693' });
     await catalog.close();
   });
+});
+
+it('a group that started at the end under release 0.6.0 keeps its start note and its floor', async () => {
+  const [folder, place] = [resolve(RELEASE, '../release-0.6.0'), inFile()];
+  copyFileSync(join(folder, 'catalog.db'), place.file);
+  const catalog = (await openCatalog({ ...place, ...DEFAULT_SETTINGS }))!;
+  const notes = await catalog.starts.ofGroup(noteDigest('kafka', 'alerts'), 'team');
+  await catalog.close();
+  expect(notes).toMatchObject([
+    { partition: 0, state: 'at end', floor: 4, software: noteDigest('kafka', 'librdkafka'), evidence: 'end' },
+  ]);
+  const { offset, metadata } = JSON.parse(readFileSync(join(folder, 'floor.json'), 'utf8'));
+  const stored = { offset: BigInt(offset), metadata };
+  expect([floorOf(stored), commitOf(stored)]).toEqual([4, undefined]);
 });

@@ -31,7 +31,7 @@ function recordOf({ key, header, payload }: Parts): KafkaRecordInput {
   };
 }
 
-describe.each(['0.4.0', '0.5.0'])('release %s', (release) => {
+describe.each(['0.4.0', '0.5.0', '0.6.0'])('release %s', (release) => {
   const { secret, hash, context, schemas, records }: Recorded = JSON.parse(
     readFileSync(join(import.meta.dirname, `../fixtures/release-${release}/hashes.json`), 'utf8'),
   );

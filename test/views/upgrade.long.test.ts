@@ -27,16 +27,27 @@ const VIEWS: [kind: string, name: string, payloads: object[]][] = [
   ['a view that hides and hashes', 'analytics', HASHED],
   ['a view of faults', 'unfit', [ORDERS[2]!]],
 ];
-const RELEASES: { release: string; key: string; views: typeof VIEWS }[] = [
+const RELEASES: { release: string; key: string; views: typeof VIEWS; applied?: string[] }[] = [
   { release: '0.4.0', key: 'a key of the fourth release', views: VIEWS },
   {
     release: '0.5.0',
     key: 'a key of the fifth release',
     views: [...VIEWS, ['a view with a hash context', 'partner', HASHED_IN_CONTEXT]],
   },
+  {
+    release: '0.6.0',
+    key: 'a key of the sixth release',
+    views: [
+      ...VIEWS,
+      ['a view with a hash context', 'partner', HASHED_IN_CONTEXT],
+      ["a tenant's view", 'orders-eu', [{ region: 'eu', email: '36bcff93-602d-80b2-8a55-554fa2d25b36' }]],
+      ["another tenant's view", 'orders-us', [{ region: 'us', email: 'b8232191-3d88-8179-a579-ffee8aec55cc' }]],
+    ],
+    applied: ['tenants.toml'],
+  },
 ];
 
-describe.each(RELEASES)('release $release', ({ release, key, views }) => {
+describe.each(RELEASES)('release $release', ({ release, key, views, applied = [] }) => {
   const folder = join(import.meta.dirname, `../fixtures/release-${release}`);
   let broker: LogBroker;
   let service: TestService;
@@ -86,6 +97,11 @@ describe.each(RELEASES)('release $release', ({ release, key, views }) => {
   it('a search of a view goes on after its first match', async () => {
     const { view } = JSON.parse(textOf('search-continuations.json'));
     expect(await payloadsOf('analytics', view)).toEqual([HASHED[1]]);
+  });
+
+  it.each(applied)('%s, which it applied, shows no difference', async (name) => {
+    const apply = ['apply', join(folder, name), '--dry-run', '--exit-code', '--address', service.address];
+    expect(await runHere(apply)).toMatchObject({ code: 0 });
   });
 
   it('the exported file shows no difference, and is exported again', async () => {

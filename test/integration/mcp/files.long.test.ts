@@ -51,22 +51,25 @@ describe('the tools', () => {
     for (const { annotations } of host.tools) expect(annotations?.readOnlyHint).toBe(true);
   });
 
-  it.each(['0.4.0', '0.5.0'])('publish every argument of %s with its type, and require no other', (release) => {
-    const file = new URL(`../../fixtures/release-${release}/mcp-tools.json`, import.meta.url);
-    const before = JSON.parse(readFileSync(file, 'utf8'));
-    if (release === '0.4.0') {
-      // These lists may be empty now, for a host that must send every argument.
-      for (const list of [
-        before.search.properties.select,
-        before.search.properties.count_by,
-        before.record.properties.select,
-      ])
-        delete list.minItems;
-      before.search.properties.latest = { type: 'boolean' };
-    }
-    const now = JSON.stringify(Object.fromEntries(host.tools.map(({ name, inputSchema }) => [name, inputSchema])));
-    expect(JSON.parse(now, (name, value) => (name === 'description' ? undefined : value))).toEqual(before);
-  });
+  it.each(['0.4.0', '0.5.0', '0.6.0'])(
+    'publish every argument of %s with its type, and require no other',
+    (release) => {
+      const file = new URL(`../../fixtures/release-${release}/mcp-tools.json`, import.meta.url);
+      const before = JSON.parse(readFileSync(file, 'utf8'));
+      if (release === '0.4.0') {
+        // These lists may be empty now, for a host that must send every argument.
+        for (const list of [
+          before.search.properties.select,
+          before.search.properties.count_by,
+          before.record.properties.select,
+        ])
+          delete list.minItems;
+        before.search.properties.latest = { type: 'boolean' };
+      }
+      const now = JSON.stringify(Object.fromEntries(host.tools.map(({ name, inputSchema }) => [name, inputSchema])));
+      expect(JSON.parse(now, (name, value) => (name === 'description' ? undefined : value))).toEqual(before);
+    },
+  );
 
   it.each([
     ['topics', {}],
