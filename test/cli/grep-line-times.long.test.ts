@@ -36,10 +36,31 @@ it.each([
   ['true --since 2030-01-01 --hide time', DAYS, 2, 'line 1: no time in `time`'],
   ['true --every 1d', `${DAYS}{"day":5}\n`, 0, 'records without a time are counted last'],
   ['true --since 1d', '{"ts":1893456000}\n', 2, '--time-field ts'],
+  ['true --since 1d', '> start\n{"ts":1893456000}\n', 2, '--time-field ts'],
+  ['true --since 1d', 'plain\ntext\n', 2, 'the first lines are no JSON objects'],
+  ['true --since 1d', '{"time":"2030-01-01 08:00:00 CST"}\n', 2, 'but "2030-01-01 08:00:00 CST". A time is like'],
+  ['true --since 1d', `${DAYS}{"time":"30/Feb/2030:08:00:00 +0000"}\n`, 2, 'line 5: no time in `time`, but "30/Feb'],
   ['true --time-field ts', DAYS, 2, '--time-field needs --since'],
   ['true --every 1d --time-field ts', kafkaBatch({ records: [{ value: '{}' }] }), 2, '--time-field is for lines'],
 ])('%s says why records are missing (%#)', async (words, input, code, message) => {
   expect(await grep(words, input)).toMatchObject({ code, error: expect.stringContaining(message) });
+});
+
+it('reads the times of Python, PostgreSQL and nginx', async () => {
+  const ends = ['08:00:00,123', '08:00:00.123 UTC', '09:00:00.123456+01', '13:30:00 +0530', '05:00:00 -03', '08:00:00'];
+  const ofNginx = ['31/Jan/2026:08:00:00 +0000', '[30/Jan/2026:23:00:00 -0900]', '2026/01/31 08:00:00'];
+  const times = [...ends.map((end) => `2026-01-31 ${end}`), ...ofNginx];
+  const lines = times.map((time) => `{"@timestamp":"${time}"}\n`).join('');
+  const words = 'true --time-field @timestamp --since 2026-01-31T08:00Z --until 2026-01-31T08:00:01Z';
+  expect(await grep(words, lines)).toMatchObject({ code: 0, out: lines });
+});
+
+it.each([
+  ['text', '> shop@1.0.0 start\n\n'],
+  ['JSON', '{"version":1}\n'],
+  ['more than a pipe holds', `${'='.repeat(999)}\n`.repeat(900)],
+])('finds the times behind a banner of %s', async (_, banner) => {
+  expect(await grep('-cF 2030 --since 2030-01-03', banner + DAYS)).toMatchObject({ code: 0, out: '2\n' });
 });
 
 it('keeps to the range in a file that is large enough for workers to count', async () => {

@@ -16,7 +16,7 @@ import { otherTextKind } from '../../input/text-kind.js';
 import { troubleText } from '../../input/trouble.js';
 import { EncodingWatch } from './encoding.js';
 import type { InputReports } from './input-reports.js';
-import { DEFAULT_TIME_FIELD, timeAdvice, timeUsAt } from './line-times.js';
+import { noTimeText, timeAdvice, timeUsAt } from './line-times.js';
 import { sampleLines } from './sampling.js';
 import type { Selection } from './selection.js';
 import type { GrepRun } from './shared.js';
@@ -27,6 +27,9 @@ const NO_WAY_BACK =
   'For its last matches, leave out --newest and -m, and add | tail -n 20.';
 
 const NO_KEYS = '--latest needs the keys of a Kafka log, and this input has none.';
+
+/** So many lines, or bytes, may be held while the first time is looked for. A banner has some dozen lines. */
+const BANNER_MAX = { lines: 1000, bytes: 1024 * 1024 };
 
 export class LineReading {
   private readonly run: GrepRun;
@@ -55,8 +58,8 @@ export class LineReading {
     const hasSpans = file !== undefined && run.timePath === undefined && mayReadSpans(question, columns?.names);
     let isFirst = true;
     try {
-      for await (const chunk of hasSpans ? this.withSpans(chunks, file) : chunks) {
-        if (isFirst) await this.lookAtFirst(chunk);
+      for await (const chunk of hasSpans ? this.withSpans(chunks, file) : this.withTimes(chunks)) {
+        if (isFirst) this.noteKind(chunk);
         isFirst = false;
         if (!sample.isFull) await sampleLines(run, chunk);
         turns.push(this.judge(chunk, turns.at(-1)));
@@ -121,24 +124,60 @@ export class LineReading {
     return schemas === undefined || rows.fields.every(({ root }) => root === 'payload') ? rows : undefined;
   }
 
-  /** The first chunk shows whether the text is of another kind, such as CSV, and whether its records have times. */
-  private async lookAtFirst(chunk: LineChunk): Promise<void> {
-    const { options, question, payloads, printer, timePath } = this.run;
-    const report = this.reports.whole;
-    const isHiding = hidesFields(question.filter);
+  /** The first chunk shows whether the text is of another kind, such as CSV. */
+  private noteKind(chunk: LineChunk): void {
+    const { options, question } = this.run;
     if (chunk.next !== undefined && options.codec !== 'text')
-      report.otherKind = otherTextKind(chunk.bytes, isHiding ? HIDING_CODECS : undefined);
-    if (timePath === undefined || this.selection.timePath !== undefined) return;
-    const { json } = await payloads.readable(chunk.record(0));
-    if (options.timeField !== undefined || timeUsAt(json, timePath) !== undefined) {
-      this.selection.timePath = timePath;
-      return;
+      this.reports.whole.otherKind = otherTextKind(
+        chunk.bytes,
+        hidesFields(question.filter) ? HIDING_CODECS : undefined,
+      );
+  }
+
+  /**
+   * Yields the chunks once the first records have shown whether they have times. A pipe may bring a banner in chunks of
+   * its own, so those are held. `--until` alone holds none, because it also prints lines without times.
+   */
+  private async *withTimes(chunks: AsyncIterable<LineChunk>): LineChunks {
+    const { selection } = this;
+    const { options, payloads, timePath } = this.run;
+    if (options.timeField !== undefined) selection.timePath = timePath;
+    let isKnown = timePath === undefined || selection.timePath !== undefined;
+    const held: LineChunk[] = [];
+    const left = { ...BANNER_MAX };
+    for await (const chunk of chunks) {
+      held.push(chunk);
+      let example: string | undefined;
+      for (let at = 0; !isKnown && at < chunk.lines.length && left.lines > 0; at++, left.lines--) {
+        const { json } = await payloads.readable(chunk.record(at));
+        if (json?.trimStart().startsWith('{')) example ??= json;
+        isKnown = timeUsAt(json, timePath!) !== undefined;
+        if (isKnown) selection.timePath = timePath;
+      }
+      if (!isKnown) {
+        left.bytes -= chunk.bytes.length;
+        const mayBeBanner = example === undefined && left.lines > 0 && left.bytes > 0;
+        if (mayBeBanner && (options.since ?? options.every) !== undefined) continue;
+        await this.reportNoTimes(example);
+        isKnown = true;
+      }
+      yield* held.splice(0);
     }
-    const lack = `the first record has none in \`${DEFAULT_TIME_FIELD}\`. ${timeAdvice(isHiding ? undefined : json)}`;
+    if (held.length > 0) await this.reportNoTimes(undefined);
+  }
+
+  /** Refuses `--since` and `--every`, and warns of `--until`. `example` is the first JSON object, if there is one. */
+  private async reportNoTimes(example: string | undefined): Promise<void> {
+    const { options, question, printer, timePath } = this.run;
+    const json = hidesFields(question.filter) ? undefined : example;
+    const lack =
+      example === undefined
+        ? 'the first lines are no JSON objects.'
+        : `the first records have ${noTimeText(json, timePath!)}. ${timeAdvice(json)}`;
     if ((options.since ?? options.every) !== undefined) {
       this.reports.dropCount();
       refuse('invalid_request', `${options.since ? '--since' : '--every'} needs the times of the records, and ${lack}`);
     }
-    await printer.message(`${report.origin.name}: --until has no effect without times, and ${lack}`);
+    await printer.message(`${this.reports.whole.origin.name}: --until has no effect without times, and ${lack}`);
   }
 }

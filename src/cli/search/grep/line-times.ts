@@ -4,6 +4,7 @@ import { stringOf, textAt } from '../../../core/json/text-at.js';
 import type { Path } from '../../../core/record/path.js';
 import { shellWord } from '../../../core/shell-word.js';
 import { EXPRESSIONS } from '../../../filter/dialect/dialects.js';
+import { shown } from '../../../filter/dialect/filter-reader.js';
 import { type Nanos, parseTime, timeOfCount } from '../../../filter/term-times.js';
 import { rowFieldOf } from '../../../scan/count/fields.js';
 import type { GrepArguments } from './arguments.js';
@@ -14,12 +15,22 @@ export const DEFAULT_TIME_FIELD = 'time';
 /** By the digits that a count has from 2001 to 2286. */
 const UNITS: Readonly<Record<number, string>> = { 10: 's', 13: 'ms', 16: 'us', 19: 'ns' };
 
+/** Python has a comma, PostgreSQL ` UTC` or `+01`, and nginx's error log slashes. Names such as `CST` are ambiguous. */
+const LOG_TIME = /^(\d{4})[-/](\d\d)[-/](\d\d)[T ]([\d:]{8})(?:[.,](\d+))? ?(?:Z|UTC|GMT|([-+]\d\d)(?::?(\d\d))?)?$/i;
+
+/** An access log of nginx or Apache has `31/Jan/2026:08:00:00 +0000`. */
+const ACCESS_TIME = /^\[?(\d\d)\/(\w{3})\/(\d{4}):([^\]]+)\]?$/;
+const MONTHS = ['Jan', 'Feb', 'Mar', 'Apr', 'May', 'Jun', 'Jul', 'Aug', 'Sep', 'Oct', 'Nov', 'Dec'];
+
+const FORMS = '2026-01-31 08:00:00.123 (also with UTC or +01:00), 31/Jan/2026:08:00:00 +0000, or a count since 1970';
+
 /** Returns undefined if no option asks for times. */
 export function timePathOf({ since, until, every, timeField }: GrepArguments): Path | undefined {
   if ((since ?? until ?? every) === undefined) {
     if (timeField !== undefined) refuse('invalid_request', '--time-field needs --since, --until or --every.');
     return undefined;
   }
+  if (timeField !== undefined && /^@\w+$/.test(timeField)) return [timeField];
   const { root, path, inner } = rowFieldOf(timeField ?? DEFAULT_TIME_FIELD, '--time-field');
   if (root === 'payload' && inner === undefined) return path;
   return refuse('invalid_request', `--time-field takes one field of the payload, such as meta.ts, not "${timeField}".`);
@@ -36,8 +47,24 @@ export function timeUsAt(json: string | undefined, path: Path): number | undefin
 function timeOf(text: string): Nanos | undefined {
   const [, whole = '', fraction] = /^(\d+)(\.\d+)?$/.exec(text) ?? [];
   const unit = UNITS[whole.length];
-  if (unit === undefined) return parseTime(text) ?? parseTime(`${text}Z`);
+  if (unit === undefined) return parseTime(text) ?? logTimeOf(text);
   return timeOfCount(fraction === undefined ? BigInt(whole) : Number(text), unit);
+}
+
+function logTimeOf(text: string): Nanos | undefined {
+  const yearFirst = text.replace(
+    ACCESS_TIME,
+    (_, day: string, month: string, year: string, rest: string) =>
+      `${year}-${String(MONTHS.indexOf(month) + 1).padStart(2, '0')}-${day} ${rest}`,
+  );
+  const [, year, month, day, clock, fraction = '0', hours = '+00', minutes = '00'] = LOG_TIME.exec(yearFirst) ?? [];
+  return year === undefined ? undefined : parseTime(`${year}-${month}-${day}T${clock}.${fraction}${hours}:${minutes}`);
+}
+
+/** Says what a payload has in place of a time. */
+export function noTimeText(json: string | undefined, path: Path, field: string = DEFAULT_TIME_FIELD): string {
+  const value = textAt(json, path);
+  return `no time in \`${field}\`${value === undefined ? '' : `, but ${shown(value)}. A time is like ${FORMS}`}`;
 }
 
 /** Offers a field of this payload for `--time-field`. A number may be an id, so its name must fit too. */

@@ -12,7 +12,7 @@ import { TOO_LARGE_DECODED } from '../../faults.js';
 import { troubleText } from '../../input/trouble.js';
 import { isTooLarge } from '../payloads.js';
 import type { InputReports } from './input-reports.js';
-import { DEFAULT_TIME_FIELD, timeUsAt } from './line-times.js';
+import { noTimeText, timeUsAt } from './line-times.js';
 import { faultOf, noteMissingSchema } from './record-faults.js';
 import type { GrepMatch, GrepResult } from './search.js';
 import type { GrepRun } from './shared.js';
@@ -155,11 +155,12 @@ export class Selection {
 
   /** A line without a time may belong to the range, so it is reported as a bad record. */
   private async isInRange(found: GrepMatch, timeUs: number | undefined): Promise<boolean> {
-    const { options, question, outcome } = this.run;
+    const { options, question, payloads, outcome } = this.run;
     const { sinceUs, untilUs } = question;
     if ((sinceUs ?? untilUs) === undefined) return true;
     if (timeUs === undefined) {
-      const fault = { reason: 'no_time', detail: `no time in \`${options.timeField ?? DEFAULT_TIME_FIELD}\`` };
+      const { json } = await payloads.readable(found);
+      const fault = { reason: 'no_time', detail: noTimeText(json, this.timePath!, options.timeField) };
       await this.reports.whole.skip(found, fault.reason, async () => fault);
     } else if (timeUs >= (sinceUs ?? -Infinity) && timeUs < (untilUs ?? Infinity)) {
       return true;
