@@ -44,6 +44,7 @@ const AGAINST_LOSS = [
   // Searches and scans
   'cli/documents.long',
   'cli/glue-registry.long',
+  'cli/grep-lists.long',
   'cli/grep-options.long',
   'cli/grep-remote.long',
   'cli/large-lines.long',

@@ -3,7 +3,7 @@
  *
  * ClickHouse (`chdb`) and DuckDB take part if `--python` can import them, and ripgrep and jq if they are on the PATH.
  * To add another checkout, pass the path of its `dist/src/cli/main.js`. The sides take turns, and must print the same
- * count. Needs bash, for its `time`.
+ * count. The last table is that of `id-list.ts`, and `--only-ids` prints it alone. Needs bash, for its `time`.
  */
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -16,6 +16,7 @@ import { webhooksDataset } from '../datasets/webhooks.js';
 import { writeSegmentFile } from '../datasets/write.js';
 import { spreadOf } from '../harness.js';
 import { cell, timeCommand } from '../time-command.js';
+import { compareIdList } from './id-list.js';
 
 interface Case {
   readonly dataset: Dataset;
@@ -30,6 +31,7 @@ interface Case {
   };
 }
 
+const OWN_MAIN = join(import.meta.dirname, '../../src/cli/main.js');
 const ORBIT = { dataset: orbitDataset(), recordsPerMb: 1660 };
 const CASES: readonly Case[] = [
   {
@@ -62,6 +64,7 @@ const { values, positionals } = parseArgs({
   options: {
     mb: { type: 'string', default: '600' },
     rounds: { type: 'string', default: '3' },
+    'only-ids': { type: 'boolean', default: false },
     python: { type: 'string', default: 'python3' },
   },
   allowPositionals: true,
@@ -75,6 +78,7 @@ function countOf(option: 'mb' | 'rounds'): number {
 
 /** Returns the version that the command prints, or undefined if the tool is missing. */
 function versionOf(name: string, program: string, ...words: string[]): string | undefined {
+  if (values['only-ids']) return undefined;
   const { status, stdout } = spawnSync(program, words, { encoding: 'utf8' });
   if (status === 0) return /\d[\d.]*/.exec(stdout)?.[0];
   console.error(`${name} is not installed, so it is left out.`);
@@ -96,8 +100,7 @@ function sidesOf({ expression, peers }: Case): Side[] {
     name,
     commandFor: (file) => [process.execPath, resolve(main), 'grep', '-c', expression, file, ...options],
   });
-  const own = join(import.meta.dirname, '../../src/cli/main.js');
-  const sides = [grep('`winnow grep -c --fast`', own, '--fast'), grep('`winnow grep -c`', own)];
+  const sides = [grep('`winnow grep -c --fast`', OWN_MAIN, '--fast'), grep('`winnow grep -c`', OWN_MAIN)];
   sides.push(...positionals.map((main) => grep(main, main)));
   if (peers === undefined) return sides;
   const { path, text } = peers;
@@ -159,11 +162,12 @@ const [mb, rounds] = [countOf('mb'), countOf('rounds')];
 const folder = mkdtempSync(join(tmpdir(), 'winnow-grep-'));
 try {
   writeFileSync(join(folder, 'one.ndjson'), '{"before":{"mode":"safe"},"source":{"slot":1},"action":"edited"}\n');
-  for (const [at, one] of CASES.entries()) {
+  for (const [at, one] of values['only-ids'] ? [] : CASES.entries()) {
     if (one.dataset !== CASES[at - 1]?.dataset)
       writeSegmentFile(one.dataset, 'ndjson', mb * one.recordsPerMb, join(folder, 'all.ndjson'));
     await compare(one, 'all.ndjson', folder);
   }
+  await compareIdList(OWN_MAIN, mb, rounds, folder);
 } finally {
   rmSync(folder, { recursive: true });
 }

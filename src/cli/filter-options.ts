@@ -27,7 +27,7 @@ export interface FilterArguments extends SchemasArgument, OptionFlags {
 /** A filter and its options, as members of a filter entry. */
 export type GivenFilter = GivenOptions &
   Pick<FilterEntryInput, 'dialect'> &
-  Pick<FilterTextSpec, 'passesToReport' | 'deliversFaults'> & { readonly filter_text: string };
+  Pick<FilterTextSpec, 'passesToReport' | 'takesTextList' | 'deliversFaults'> & { readonly filter_text: string };
 
 /** The text of a filter that exists already. */
 export type ExistingFilterText = Required<Pick<GivenFilter, 'filter_text' | 'dialect'>>;

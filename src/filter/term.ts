@@ -51,12 +51,13 @@ export type TermInput =
   | SearchInput;
 
 /**
- * `search("…")`: whether the headers, the payload or the key have a text, which is not empty. It is the only input that
+ * `search("…")`: whether the headers, the payload or the key have one of the texts. It is the only input that
  * takes a payload that doesn't decode.
  */
 export interface SearchInput {
   readonly from: 'search';
-  readonly text: string;
+  /** At least one, and none is empty. */
+  readonly texts: readonly string[];
   readonly ignoresCase: boolean;
   /** It needs the whole payload. */
   readonly path: readonly [];

@@ -11,5 +11,5 @@ it('the benchmark gets the same count from Winnow and its peers', () => {
 it('the benchmark of grep gets the same count with --fast, without it and from other tools', () => {
   const words = ['dist/bench/grep/main.js', '--mb=3', '--rounds=1'];
   const out = execFileSync(process.execPath, words, { encoding: 'utf8', stdio: 'pipe' });
-  expect(out.match(/ [1-9]\d* matches/g)).toHaveLength(3);
+  expect(out.match(/ [1-9]\d* matches/g)).toHaveLength(4);
 });

@@ -26,6 +26,8 @@ const folder = newFolder();
 const auditFile = join(folder, 'audit.log');
 const states = Array.from('abbcdd', (key, at) => ({ key, value: at === 3 ? null : `${at}`, timestamp: START_MS + at }));
 writeUnder(folder, 'kafka/states-0/00000000000000000000.log', kafkaBatch({ records: states }));
+const ids = Array.from({ length: 10_000 }, (_, at) => `${at}`.padStart(36, 'x'));
+writeUnder(folder, 'ids', Buffer.from([...ids, 'paid', '499-'].join('\n')));
 const IGGY = join(import.meta.dirname, '../fixtures/iggy/iggy-0.8.0');
 
 const registry = new MockRegistry();
@@ -99,6 +101,8 @@ const SEARCHES: [string, number, boolean][] = [
   ['true @/orders @/ticks --count-by tags[],at --every 1h --csv', 0, true],
   ['note=="none" @/ticks --codec avro --schema-ref 1 --reader-schema 2', 0, true],
   ['-i -F cut @/broken,orders -l', 0, true],
+  [`-f ${folder}/ids @/orders,many`, 0, true],
+  [`-v -f ${folder}/ids @/orders`, 0, true],
   ['has(id) @/broken @/broken,orders -c --validate all', 2, true],
   ['has(id) @/broken -c --strict', 2, true],
   ['status=="lost" @/broken,orders --fast', 1, false],

@@ -81,9 +81,20 @@ it('is the last member of the hashed text, and absent if it is null', async () =
   expect((await client().filters.validate({ filter: textOf(null), registry: 'dev' })).digest).toBe(digestOf(textOf()));
 });
 
-it.each([textOf('a/b'), textOf(7), textOf('é'.repeat(128))])('is refused if it is no name (%#)', (filter) =>
-  expect(client().filters.validate({ filter })).rejects.toThrow('`schema_stream`'),
-);
+it.each(['a/b', 7, {}, '\ud800', 'é'.repeat(128)])('is ignored with a warning if it is no name (%#)', async (name) => {
+  const { digest, warnings } = await client('prod').filters.validate({ filter: textOf(name), registry: 'prod' });
+  expect(digest).toBe(digestOf(textOf()));
+  expect(warnings).toContainEqual(expect.objectContaining({ reason: 'unknown_member', pointer: '/schema_stream' }));
+  expect(await scan(PROD, { filter_text: textOf(name) }, 'prod')).toEqual([0]);
+  expect(await scan(PROD, { filter_text: textOf(name), strict: true })).toBe('invalid_request');
+});
+
+it('still fits the `expect_digest` that 0.5.0 gave, but not that of another stream', async () => {
+  const expecting = (text: string) => scan(PROD, { filter_text: textOf('prod'), expect_digest: digestOf(text) });
+  expect(await expecting(textOf('prod'))).toEqual([0]);
+  expect(await expecting(textOf())).toEqual([0]);
+  expect(await expecting(textOf('dev'))).toBe('conflict');
+});
 
 it.each([
   ['', {}],

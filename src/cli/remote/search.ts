@@ -66,7 +66,7 @@ export class RemoteSearch {
   private request(): SearchOptions {
     const { question, columns } = this.run;
     const { sinceUs, untilUs } = question;
-    const { filter_text: text, passesToReport: _passes, ...options } = question.filter;
+    const { filter_text: text, passesToReport: _passes, takesTextList: _takes, ...options } = question.filter;
     const { topics, order, follow, latest, limit } = this.query;
     const { source, broker, store, partitions } = this.log;
     return {

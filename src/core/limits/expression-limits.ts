@@ -116,6 +116,9 @@ export const CEL_LIMITS = {
   loops_max: 16,
 } as const;
 
+/** The texts in the list of a search. So many UUIDs fill `FILTER_TEXT_BYTES_MAX`. */
+export const SEARCH_TEXTS_MAX = 25_000;
+
 /** The time that a scan gets for parsing each KiB of its expressions, in ms: twice what the slowest text needs. */
 export const CEL_COMPILE_MS_PER_KIB = 40;
 

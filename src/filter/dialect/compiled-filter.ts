@@ -101,6 +101,8 @@ export interface Tenancy {
 }
 
 export interface CompileOptions {
+  /** True if the whole expression may be `search([…])`. Such a list is too large to save, or to run beside others. */
+  readonly takesTextList?: boolean;
   /**
    * Also warn about things that are legal but probably mistakes. Off by default: it takes about as long as compiling,
    * and a scan, which may have thousands of filters, never shows the warnings.
@@ -132,6 +134,8 @@ export interface CompiledFilter {
   readonly canonical: string;
   /** Lower-case hex. */
   readonly digest: string;
+  /** Set if an older release gave the same text another digest, which `expect_digest` may still have. */
+  readonly formerDigest?: string | undefined;
   /** Warnings about ignored members and, with `seeksMistakes`, about probable mistakes. */
   readonly warnings: readonly FilterWarning[];
   readonly summary: FilterSummary;

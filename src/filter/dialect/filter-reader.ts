@@ -93,7 +93,13 @@ export class FilterReader {
 
   private meetUnknown(key: JsonString, pointer: string, what: string, known: readonly string[]): void {
     const hint = `Known members of ${what}: ${known.join(', ')}.`;
-    if (this.strict) this.refuse({ json: key, pointer }, `Unknown member \`${shown(key.value)}\`. ${hint}`);
+    this.ignore({ json: key, pointer }, `Unknown member \`${shown(key.value)}\`. ${hint}`, hint);
+  }
+
+  /** Warns of a member that has no effect, or refuses it under `strict`. */
+  ignore(spot: Spot, refusal: string, hint: string): void {
+    const { pointer } = spot;
+    if (this.strict) this.refuse(spot, refusal);
     if (this.warnings.length < FILTER_WARNINGS_MAX) this.warnings.push({ pointer, reason: 'unknown_member', hint });
     else this.unreported += 1;
   }

@@ -40,7 +40,7 @@ export function searchRecord(
   payload: Uint8Array | null,
   key?: Uint8Array | null,
 ): boolean | string {
-  const sought = new SoughtText(input);
+  const sought = SoughtText.of(input);
   const compressed: Uint8Array[] = [];
   const has = (text: string | Uint8Array): boolean => sought.isIn(Buffer.from(text));
   const hasInBytes = (bytes: string | Uint8Array): boolean => sought.isInBytes(Buffer.from(bytes));

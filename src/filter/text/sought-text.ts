@@ -1,5 +1,5 @@
 /**
- * The text that `search("…")` looks for (docs/contract/expressions.md). Both evaluators use it.
+ * The texts that `search("…")` looks for (docs/contract/expressions.md). Both evaluators use it.
  *
  * Case is ignored one code point at a time, so whatever is found with case is found without it too. Lowercasing whole
  * texts doesn't give that: `Σ` becomes `ς` at the end of a word, and `σ` inside one.
@@ -9,41 +9,57 @@
 import { TERM_MEMORY_BYTES_KEPT } from '../../core/limits/expression-limits.js';
 import { uuidBytes } from '../../core/record/uuid.js';
 import { utf8Length, writeUtf8 } from '../../core/utf8.js';
+import { LiteralSet } from './literal-set.js';
 import { LiteralSearch, LOWER_ASCII, SAME_BYTES } from './text-search.js';
 
+type Search = LiteralSearch | LiteralSet;
+
+interface Sought {
+  /** At least one, and none is empty. A subject needs only one of them. */
+  readonly texts: readonly string[];
+  readonly ignoresCase: boolean;
+}
+
+const PREPARED = new WeakMap<Sought, SoughtText>();
+
 export class SoughtText {
-  /** False if no number, time or duration contains the text, so that they needn't be printed. */
+  /** False if no number, time or duration contains a text, so that they needn't be printed. */
   readonly mayBeInNumber: boolean;
   readonly #ignoresCase: boolean;
-  readonly #search: LiteralSearch;
-  /** No shorter subject has the text. Most values are short, so this spares most searches. */
+  readonly #search: Search;
+  /** No shorter subject has a text. Most values are short, so this spares most searches. */
   readonly #bytesMin: number;
-  /** Set if the text is a whole UUID: the searches for its 16 bytes, and for its text in lower case. */
-  readonly #uuid: { readonly asBytes: LiteralSearch; readonly asText: LiteralSearch } | undefined;
+  /** For the texts that are whole UUIDs: their 16 bytes, and their lower case if they are written in another. */
+  readonly #uuidBytes: Search | undefined;
+  readonly #loweredUuids: Search | undefined;
 
-  constructor({ text, ignoresCase }: { readonly text: string; readonly ignoresCase: boolean }) {
-    const given = Buffer.from(text);
-    const length = ignoresCase ? fold(given, 0, given.length) : 0;
-    const literal = ignoresCase ? Buffer.from(folded.subarray(0, length)) : given;
+  /** Prepares each input once, because a long list takes a tenth of a second. */
+  static of(input: Sought): SoughtText {
+    if (!PREPARED.has(input)) PREPARED.set(input, new SoughtText(input));
+    return PREPARED.get(input)!;
+  }
+
+  private constructor({ texts, ignoresCase }: Sought) {
+    const literals = texts.map((text) => (ignoresCase ? withoutCase(text) : Buffer.from(text)));
+    const lengths = texts.map((text) => (ignoresCase ? Array.from(text).length : Buffer.byteLength(text)));
     this.#ignoresCase = ignoresCase;
-    this.#bytesMin = ignoresCase ? Array.from(text).length : given.length;
-    this.#search = new LiteralSearch(literal, ignoresCase ? LOWER_ASCII : SAME_BYTES);
-    this.mayBeInNumber = /^[-+.:\det]*[sz]?$/i.test(literal.toString()) || this.isIn(Buffer.from('NaN -Infinity'));
-    const uuid = uuidBytes(text);
-    this.#uuid = uuid && {
-      asBytes: new LiteralSearch(uuid, SAME_BYTES),
-      asText: new LiteralSearch(Buffer.from(text.toLowerCase()), SAME_BYTES),
-    };
+    this.#bytesMin = lengths.reduce((least, length) => Math.min(least, length));
+    this.#search = searchOf(literals, ignoresCase ? LOWER_ASCII : SAME_BYTES)!;
+    this.mayBeInNumber =
+      literals.some((literal) => /^[-+.:\det]*[sz]?$/i.test(literal.toString())) ||
+      this.isIn(Buffer.from('NaN -Infinity'));
+    this.#uuidBytes = searchOf(texts.flatMap((text) => uuidBytes(text) ?? []));
+    this.#loweredUuids = searchOf(texts.filter((text) => /[A-F]/.test(text) && uuidBytes(text)).map(withoutCase));
   }
 
   /** For a subject that needn't be a text, and may hold a UUID in 16 bytes. */
   isInBytes(bytes: Uint8Array, start: number = 0, end: number = bytes.length): boolean {
-    return this.isIn(bytes, start, end) || this.#uuid?.asBytes.test(bytes, start, end) === true;
+    return this.isIn(bytes, start, end) || this.#uuidBytes?.test(bytes, start, end) === true;
   }
 
   /** For the text that 16 bytes are printed as. The bytes have no case, so a whole UUID is found in either. */
   isInUuid(bytes: Uint8Array, start: number = 0, end: number = bytes.length): boolean {
-    return this.#uuid?.asText.test(bytes, start, end) ?? this.isIn(bytes, start, end);
+    return this.isIn(bytes, start, end) || this.#loweredUuids?.test(bytes, start, end) === true;
   }
 
   isIn(bytes: Uint8Array, start: number = 0, end: number = bytes.length): boolean {
@@ -54,6 +70,16 @@ export class SoughtText {
     const length = fold(bytes, start, end);
     return this.#search.test(folded, 0, length);
   }
+}
+
+function searchOf(literals: readonly Uint8Array[], table: Uint8Array = SAME_BYTES): Search | undefined {
+  return literals.length > 1 ? new LiteralSet(literals, table) : literals[0] && new LiteralSearch(literals[0], table);
+}
+
+function withoutCase(text: string): Buffer {
+  const given = Buffer.from(text);
+  const length = fold(given, 0, given.length);
+  return Buffer.from(folded.subarray(0, length));
 }
 
 let folded = new Uint8Array(0);

@@ -28,7 +28,7 @@ export async function queryOf(call: RouteCall, request: SearchRequest, views: Se
     ...(topics === undefined ? await oneTopic(call, request, views) : severalTopics(call, request, topics, views)),
     filter: {
       // A saved filter runs as it was saved.
-      ...((request.group ?? request.revision) === undefined && { validate: 'candidates' }),
+      ...((request.group ?? request.revision) === undefined && { validate: 'candidates', takesTextList: true }),
       ...Object.fromEntries(Object.entries(request).filter(([name]) => FILTER_NAMES.has(name))),
       // A search only reports what this policy passes, so it can still skip the records that can't match.
       ...(request.validate === 'candidates' && request.foreign_policy === 'pass' && { passesToReport: true }),

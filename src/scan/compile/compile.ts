@@ -107,7 +107,7 @@ export interface CompiledScan extends CompiledFilterSet {
 }
 
 /** The parts of a compiled filter that are needed to run it. */
-interface RunnableFilter extends OutputRules, Pick<CompiledFilter, 'digest'> {
+interface RunnableFilter extends OutputRules, Pick<CompiledFilter, 'digest' | 'formerDigest'> {
   /** See `optionsOf`. Empty for no filter. */
   readonly options: string;
 }
@@ -239,6 +239,7 @@ export class ScanCompiler {
         strict: filter.strict,
         regex: this.patterns,
         seeksMistakes,
+        takesTextList: filter.takesTextList === true,
         schemas: known,
         ...(filterOptions === undefined ? {} : { filterOptions }),
       });
@@ -260,10 +261,11 @@ export class ScanCompiler {
 
   /** Compiles a filter with all that its `Output` needs. Throws like `compiled`. */
   compileRunnable(filter: FilterTextSpec, schemas: SeenSchemas): RunnableFilter & Pick<CompiledFilter, 'canonical'> {
-    const { lowered, digest, canonical } = this.compileText(filter, schemas);
+    const { lowered, digest, formerDigest, canonical } = this.compileText(filter, schemas);
     return {
       lowered: withValidation(filter, lowered),
       digest,
+      formerDigest,
       canonical,
       options: JSON.stringify([...optionsOf(filter, lowered, schemas), ...this.hiding.secretOptions(filter)]),
       rewriter: this.hiding.rewriterOf(filter, lowered, schemas),
@@ -372,7 +374,17 @@ function filterSetKey({ filters, countBy }: FilterSetSpec, schemas: SeenSchemas)
     const { dialect, strict, filterOptions, passesToReport, isOfView, deliversFaults, text, resolved } = filter;
     if (isUnfiltered(resolved)) return 'unfiltered';
     const outside = OUTSIDE_OPTIONS.map(({ key }) => filter[key as keyof OutsideOptions]);
-    return [dialect, strict, filterOptions, outside, passesToReport, isOfView, deliversFaults, text];
+    return [
+      dialect,
+      strict,
+      filterOptions,
+      outside,
+      passesToReport,
+      isOfView,
+      deliversFaults,
+      filter.takesTextList,
+      text,
+    ];
   });
   return domainDigest('winnow.filter-set', `${schemas.key}\n${JSON.stringify(countBy ? [texts, countBy] : texts)}`);
 }
@@ -395,9 +407,13 @@ function isUnfiltered(resolved: ResolvedPolicy | undefined): boolean {
 }
 
 /** Throws `conflict` if the filter's digest isn't the one that the caller expects. */
-function checkDigest(filter: FilterTextSpec, { digest }: Pick<CompiledFilter, 'digest'>): void {
+function checkDigest(
+  filter: FilterTextSpec,
+  { digest, formerDigest }: Pick<CompiledFilter, 'digest' | 'formerDigest'>,
+): void {
   if (filter.expectDigest === undefined || filter.expectDigest === digest) return;
   if (filter.savedOptions !== undefined) refuseSaved(filter);
+  if (filter.expectDigest === formerDigest) return;
   refuse(
     'conflict',
     `The filter's digest is ${digest}, but \`expect_digest\` is ${filter.expectDigest}. Check the filter, or update \`expect_digest\`.`,

@@ -9,6 +9,7 @@ import { takesSchemas } from '../../core/codecs.js';
 import { refuse } from '../../core/error-codes.js';
 import { SCHEMA_ID_MAX } from '../../core/record/header-value.js';
 import { FILTER_TEXT_BYTES_MAX } from '../../core/limits/limits.js';
+import { isSchemaStream } from '../../core/schema-stream.js';
 import type { GivenOptions, ReadingOptions } from '../../core/options/filter-options.js';
 import { takesOption } from '../../core/options/option-scopes.js';
 import { DEFAULT_DIALECT, dialectNamed, EXPRESSIONS } from '../../filter/dialect/dialects.js';
@@ -31,7 +32,7 @@ export type DefineRequest = FilterMembers & Pick<ValidateRequest, 'schemas'>;
 
 type FilterMembers = Omit<FilterEntryInput, 'id' | 'start' | 'revision' | 'group'> &
   GivenOptions &
-  Pick<FilterTextSpec, 'passesToReport' | 'deliversFaults'>;
+  Pick<FilterTextSpec, 'passesToReport' | 'takesTextList' | 'deliversFaults'>;
 
 /** Plans the filter of the entry at `field`, which is empty for `validate` and `test`. Throws a `Refusal`. */
 export function planFilterText(entry: FilterMembers, field: string): FilterTextSpec {
@@ -63,6 +64,7 @@ export function planFilterText(entry: FilterMembers, field: string): FilterTextS
     ...(filterOptions === undefined ? {} : { filterOptions }),
     ...outsideOptionsOf(entry),
     ...(entry.passesToReport && { passesToReport: true }),
+    ...(entry.takesTextList && { takesTextList: true }),
     ...(entry.deliversFaults && { deliversFaults: true }),
     pointer,
     asText,
@@ -121,7 +123,7 @@ export function namedSchemaStream({ filterOptions, text }: FilterTextSpec): stri
   if (filterOptions !== undefined || !/"schema_stream"|\\u00/.test(text)) return undefined;
   try {
     const { schema_stream: name, schema_refs: ids } = JSON.parse(text);
-    return typeof name === 'string' && name !== '' && ids?.length > 0 ? name : undefined;
+    return isSchemaStream(name) && ids?.length > 0 ? name : undefined;
   } catch {
     return undefined;
   }

@@ -54,6 +54,8 @@ export interface FilterSpec extends OutsideOptions {
   readonly filterOptions?: FilterOptions;
   /** True if a `pass` policy only brings broken records to a command that reports them. It doesn't imply `all` then. */
   readonly passesToReport?: true;
+  /** As in `CompileOptions`. Only a search sets it. */
+  readonly takesTextList?: true;
   /** True if it runs as the filter of its saved view, on that view's base. Only then does `hash` use the real secret. */
   readonly isOfView?: true;
   /** True if its faults are delivered as they are stored, in place of its matches. */

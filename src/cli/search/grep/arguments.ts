@@ -6,6 +6,8 @@ import type { UntilArgument } from '../time-options.js';
 
 export interface GrepArguments extends InputArguments, ClusterArguments, FilterArguments, UntilArgument {
   readonly fixedStrings?: boolean;
+  /** The files of `-f`. */
+  readonly file?: readonly string[];
   readonly ignoreCase?: boolean;
   readonly since?: string;
   readonly timeField?: string;

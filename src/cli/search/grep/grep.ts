@@ -15,7 +15,7 @@ const PREFIXES = ['withFilename', 'lineNumber'];
 
 /** The flags that work with `--address`. */
 const REMOTE_FLAGS = [
-  ['--fixed-strings', '--ignore-case', '--invert-match', '--max-count', '--count', '--follow'],
+  ['--fixed-strings', '--file', '--ignore-case', '--invert-match', '--max-count', '--count', '--follow'],
   ['--select', '--count-by', '--every', '--csv', '--verbatim', '--json', '--raw'],
   ['--files-with-matches', '--with-filename', '--line-number', '--quiet', '--color'],
   ['--latest', '--newest', '--since', '--until', '--read-to-end'],
@@ -29,6 +29,7 @@ Examples with files and pipes:
   winnow grep -c 'has(refund) && items.exists(i, i.qty > 10)' orders/*.gz
   winnow grep --fast 'user.id == 42' big.ndjson   # parse only the lines that may match
   winnow grep -iF timeout app.log           # text anywhere in a record
+  winnow grep -f ids.txt orders.ndjson      # any of the texts in a file
   winnow grep 'labels["app-name"] == "web"' app.ndjson   # a name with odd characters
   winnow grep 'level == "error"' logs/ --select ts,user.id,msg --csv
   winnow grep 'eventName == "ConsoleLogin"' trail.json.gz --each Records   # records inside a document
@@ -64,13 +65,24 @@ export function register(program: Command): void {
     .command('grep')
     .summary('print the records that match an expression')
     .description('print the records that match an expression, from files, folders, pipes, and Kafka and Iggy topics')
-    .argument('<expression>', `a condition in CEL, such as 'mode == "safe" && severity >= 2'; true selects all`)
+    .argument(
+      '[expression]',
+      `a condition in CEL, such as 'mode == "safe" && severity >= 2'; true selects all; required unless you give -f`,
+    )
     .argument(
       '[files...]',
       'JSON in any layout, text, Avro, Kafka or Iggy files (also gzip, zstd), folders, CLUSTER/TOPIC, kafka://HOST:PORT/TOPIC[/PARTITION] (kafkas:// for TLS), iggy://USER:PASSWORD@HOST:PORT/STREAM/TOPIC[/PARTITION]; TOPIC may be a list such as a,b*, or be left out for all; default: standard input',
     )
-    .option('-F, --fixed-strings', 'the first argument is text, to find in any value, key or header')
-    .option('-i, --ignore-case', 'with -F: ignore letter case')
+    .option(
+      '-F, --fixed-strings',
+      'the first argument is text, to find in any value, key or header; each line is one text',
+    )
+    .option(
+      '-f, --file <file>',
+      'like -F, with the lines of this file in place of the first argument; - is standard input; may be repeated',
+      (path: string, paths: string[] = []) => [...paths, path],
+    )
+    .option('-i, --ignore-case', 'with -F or -f: ignore letter case')
     .option('-v, --invert-match', "select the records that don't match, also those that lack the field")
     .option('-m, --max-count <count>', 'stop reading a file or address after this many matches')
     .addOption(
@@ -142,7 +154,10 @@ export function register(program: Command): void {
   ]);
   inputOptions(segmentOptions(validateOptions(codecOptions(remoteOptions(clusterOption(command))))))
     .addHelpText('after', EXAMPLES)
-    .action(async (expression: string, files: string[], options: GrepArguments) => {
+    .action(async (first: string | undefined, rest: string[], options: GrepArguments) => {
+      if ((first ?? options.file) === undefined)
+        command.error("error: missing required argument 'expression'", { code: 'commander.missingArgument' });
+      const [expression, files] = options.file === undefined ? [first!, rest] : ['', command.args];
       const { runGrep } = await import('./run.js');
       await runDirectOrRemote(command, REMOTE_FLAGS, (winnow) => runGrep(expression, files, options, winnow));
     });

@@ -23,7 +23,7 @@ import { LineReading } from './line-reading.js';
 import { LogReading } from './log-reading.js';
 import { Selection } from './selection.js';
 import type { GrepRun } from './shared.js';
-import { missingComma } from './slips.js';
+import { missingAddress, missingComma } from './slips.js';
 
 export class InputGrep implements InputReader {
   readonly question: InputReader['question'];
@@ -66,7 +66,10 @@ export class InputGrep implements InputReader {
       await selection.fail(thrown);
     }
     selection.stop();
-    const slip = input.kind === 'unreadable' ? missingComma(input.name, options) : undefined;
+    const mayBeSlip = input.kind === 'unreadable';
+    const slip = mayBeSlip
+      ? (missingComma(input.name, options) ?? (this.run.remote ? undefined : missingAddress(input.name)))
+      : undefined;
     if (slip !== undefined) await this.note(`  ${slip}`);
     await reports.sumUp();
     if (options.quiet !== true) await reports.printTotals(selection.namesAtOnce);

@@ -74,9 +74,11 @@ async function hintsOf(
   notes: readonly Note[],
 ): Promise<Note[]> {
   const hasSelected = selected > 0 || question.isInverted;
-  const offer = question.isText
-    ? sample.storedTextHint(payloads, examined, hidesFields(question.filter))
-    : (missingExpression(question.filter.filter_text, options) ?? textOffer(question));
+  const offer = hasSelected
+    ? undefined
+    : question.isText
+      ? sample.storedTextHint(payloads, examined, hidesFields(question.filter))
+      : (missingExpression(question.filter.filter_text, options) ?? textOffer(question));
   const hints: Note[] = await sample.hints(payloads, examined, hasSelected);
   const otherCase = question.isText && !hasSelected ? await sample.letterCaseHint(payloads) : undefined;
   const undecoded =
@@ -90,5 +92,5 @@ async function hintsOf(
       (hasSelected ? undefined : await sample.innerMatchHint(payloads));
     if (each !== undefined) hints.push(each);
   }
-  return hasSelected || offer === undefined ? hints : [...hints, offer];
+  return offer === undefined ? hints : [...hints, offer];
 }

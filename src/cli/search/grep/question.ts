@@ -10,6 +10,7 @@ import { filterOf, type GivenFilter } from '../../filter-options.js';
 import type { GrepArguments } from './arguments.js';
 import { wordsBeyondAscii } from './encoding.js';
 import { missingExpression } from './slips.js';
+import { searchFor, textsOfArgument } from './texts.js';
 import { microsOf } from '../time-options.js';
 
 export interface GrepQuestion {
@@ -26,10 +27,13 @@ export interface GrepQuestion {
 
 const { literalText } = EXPRESSIONS.writing!;
 
+const LIST_OFFER = 'To find many ids, in any field, put one on each line of a file and give -f FILE.';
+
 /** A call of any function but these few, which cost little beside validation. */
 const COSTLY_CALL = /\b(?!(has|contains|startsWith|endsWith|size)\()\w+\(/;
 
-export function questionOf(argument: string, options: GrepArguments): GrepQuestion {
+/** `listed` are the texts of `-f`, which take the place of the argument. */
+export function questionOf(argument: string, options: GrepArguments, listed?: readonly string[]): GrepQuestion {
   const { fixedStrings = false, ignoreCase = false, since, until } = options;
   if (ignoreCase && !fixedStrings && CEL_MARK.test(argument))
     refuse('invalid_request', '-i is for text. Add -F, or in an expression write name.matches("(?i)text").');
@@ -42,8 +46,9 @@ export function questionOf(argument: string, options: GrepArguments): GrepQuesti
     );
   if (options.raw === true && options.json !== true)
     refuse('invalid_request', '--raw adds the bytes of each record to what --json prints. Add --json.');
-  const isText = fixedStrings || ignoreCase;
-  const where = isText ? `search(${literalText(argument)}${ignoreCase ? ', "i"' : ''})` : argument;
+  const texts = listed ?? (fixedStrings || ignoreCase ? textsOfArgument(argument) : undefined);
+  const isText = texts !== undefined;
+  const where = isText ? searchFor(texts, ignoreCase) : argument;
   const sinceUs = since === undefined ? undefined : Number(microsOf(since, '--since'));
   const untilUs = until === undefined ? undefined : Number(microsOf(until, '--until'));
   if ((sinceUs ?? -1) >= (untilUs ?? Infinity))
@@ -52,9 +57,14 @@ export function questionOf(argument: string, options: GrepArguments): GrepQuesti
   const validate = isInverted ? 'all' : (options.validate ?? (isText ? 'candidates' : 'all'));
   const given = filterOf(undefined, { ...options, where, validate, faultPolicy: 'pass', foreignPolicy: 'pass' });
   return {
-    filter: { ...given, passesToReport: true, ...(options.faults === true && { deliversFaults: true }) },
+    filter: {
+      ...given,
+      passesToReport: true,
+      takesTextList: true,
+      ...(options.faults === true && { deliversFaults: true }),
+    },
     isText,
-    wideWords: wordsBeyondAscii(argument),
+    wideWords: wordsBeyondAscii(texts?.join('\n') ?? argument),
     isInverted,
     sinceUs,
     untilUs,
@@ -97,6 +107,10 @@ export function refuseExpression(
   if (slip !== undefined) refuse('invalid_request', slip);
   const lines = thrown.problem.detail.split('\n');
   const text = filter.filter_text;
+  if (thrown.problem.limit !== undefined) {
+    if (/\bin\s*\[|\|\|/.test(text)) lines.splice(1, 0, LIST_OFFER);
+    throw new Refusal({ ...thrown.problem, detail: lines.join('\n') });
+  }
   // What has no mark of a condition is most likely text, unless it is a condition of another tool.
   const suggestion = suggestionIn(lines[0]!);
   const meant = suggestion?.isSentence ? suggestion.meant : '';

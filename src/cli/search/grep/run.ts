@@ -27,6 +27,7 @@ import type { GrepRun } from './shared.js';
 import { missingExpression, swappedAdvice } from './slips.js';
 import { GrepStatus } from './status.js';
 import { Tally } from './tally.js';
+import { textsOfFiles } from './texts.js';
 import { WhySample } from './why.js';
 import { Payloads } from '../payloads.js';
 import { timeNotes } from '../time-options.js';
@@ -42,7 +43,9 @@ export async function runGrep(
   winnow?: Winnow,
 ): Promise<number> {
   const { quiet = false, filesWithMatches = false } = options;
-  const question = questionOf(argument, options);
+  const listed = options.file && (await textsOfFiles(options.file, files));
+  if (listed?.length === 0) WARNINGS_OUTPUT.error('the list of -f has no text, so no record matches it');
+  const question = questionOf(argument, options, listed);
   const swapped = question.isText ? undefined : swappedAdvice(argument, files, options);
   if (swapped !== undefined && options.messages) WARNINGS_OUTPUT.error(swapped);
   const { filter } = question;

@@ -52,6 +52,13 @@ export function missingComma(name: string, options: GrepArguments): string | und
   return `If this is a field, join the paths with a comma and no space: ${flag} ${paths.join(',')}`;
 }
 
+/** Returns advice if the input `name` doesn't exist, and may be a topic of the service that the user works with. */
+export function missingAddress(name: string): string | undefined {
+  const [, source] = /^([\w-]+)\/./.exec(name) ?? [];
+  if (!process.env['WINNOW_ADDRESS'] || source === undefined || existsSync(source)) return undefined;
+  return 'If this is a topic of the service, add --address "$WINNOW_ADDRESS". The variable alone is not used here.';
+}
+
 function flagOf({ countBy, select }: GrepArguments): string | undefined {
   if (countBy !== undefined) return '--count-by';
   return select === undefined ? undefined : '--select';

@@ -64,12 +64,12 @@ export class WhySample {
   /** For a `-F` that found nothing. A text with quotes is likely stored so, even if the sample doesn't show it. */
   storedTextHint({ sources: [source], filter }: Payloads, examined: number, hidesFields: boolean): string | undefined {
     if (source?.from !== 'search' || filter.codec === 'text') return undefined;
-    const sought = new SoughtText(source);
-    const mayBeLater = this.records.length < examined && /["\\]/.test(source.text);
+    const sought = SoughtText.of(source);
+    const mayBeLater = this.records.length < examined && source.texts.some((text) => /["\\]/.test(text));
     if (mayBeLater || this.records.some(({ payload }) => payload !== null && sought.isIn(payload)))
       return `-F skips names, quotes, escapes and bytes. To search the stored text, add --codec text${hidesFields ? ' and hide no fields' : ''}.`;
     // Kibana's `level:ERROR`, or logfmt's `level=ERROR`.
-    const [, name, value] = /^([\w@-]+)\s*[:=]\s*([\w.-]+)$/.exec(source.text) ?? [];
+    const [, name, value] = /^([\w@-]+)\s*[:=]\s*([\w.-]+)$/.exec(source.texts[0]!) ?? [];
     if (name === undefined || !this.records.some(({ payload }) => payload?.includes(`"${name}"`))) return undefined;
     const { fieldText, literalText } = EXPRESSIONS.writing!;
     const test = `string(${fieldText([name])}) == ${literalText(value!)}`;
@@ -81,7 +81,7 @@ export class WhySample {
     const [source] = payloads.sources;
     if (source?.from !== 'search' || source.ignoresCase) return undefined;
     const anyCase = { ...source, ignoresCase: true };
-    const sought = new SoughtText(anyCase);
+    const sought = SoughtText.of(anyCase);
     // A record in which only a field's name has the text passes this test too, so each is then searched in full.
     const mayHaveIt = ({ payload }: GrepMatch): boolean => payload !== null && sought.isIn(payload);
     for await (const { reading } of this.readings(payloads, mayHaveIt)) {

@@ -21,6 +21,7 @@ import { withHabitsAdvice } from './hints/habits.js';
 import { lowerCel } from './lower.js';
 import { parseCel } from './parse.js';
 import { Patterns } from './patterns.js';
+import { parseTextList } from './text-list.js';
 import { type TextSpan, refuseOver } from './tree.js';
 import { findMistakes, warningsOf } from './warn.js';
 
@@ -45,10 +46,18 @@ export function compileCel(text: string, options: CompileOptions): CompiledFilte
   const refuseAt: RefuseAt = (index, detail, more) => refuseIn(text)(index, detail, { field: '', ...more });
   const refuseWithAdvice: RefuseAt = (index, detail, more) =>
     refuseAt(index, withHabitsAdvice(detail, text, index, codec), more);
-  const tree = parseCel(text, refuseWithAdvice);
-  checkCel(tree, codec, refuseWithAdvice);
+  const list = options.takesTextList === true && codec !== 'headers_only' ? parseTextList(text, refuseAt) : undefined;
+  const tree = list ?? parseCel(text, refuseWithAdvice);
+  if (list === undefined) checkCel(tree, codec, refuseWithAdvice);
   const canonical = canonicalText(tree);
-  refuseOver(refuseAt, 0, Buffer.byteLength(canonical), CEL_LIMITS.canonical_bytes_max, 'bytes in its canonical text');
+  if (list === undefined)
+    refuseOver(
+      refuseAt,
+      0,
+      Buffer.byteLength(canonical),
+      CEL_LIMITS.canonical_bytes_max,
+      'bytes in its canonical text',
+    );
   const digest = domainDigest(DIGEST_DOMAIN, canonical);
   const { root, origins } = lowerCel(tree, new Patterns(text, options.regex, refuseAt));
   const entryLists = takesSchemas(codec) ? entryListsOf(tree) : [];

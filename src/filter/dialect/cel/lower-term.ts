@@ -163,7 +163,7 @@ class TermLowering {
     if (name === 'has' && first.kind === 'member')
       return { term: 'has', of: this.term(first.of), key: textOf(first.key)! };
     if (name === 'matches') return this.matches(first, second);
-    if (name === 'search') return this.search(textOf(first)!, args.length > 1);
+    if (name === 'search') return this.search(first, args.length > 1);
     if (name === 'decoded') return this.container(first);
     if (name in RELATIONS) return this.relation(node);
     if (name === 'in') return this.membership(first, second);
@@ -208,9 +208,11 @@ class TermLowering {
   }
 
   /** As in grep, every record has the empty text. */
-  private search(text: string, ignoresCase: boolean): Term {
-    const input: TermInput = { from: 'search', text, ignoresCase, path: [], workMax: EXPRESSION_WORK_MAX };
-    return text === '' ? { term: 'constant', value: true } : { term: 'input', index: this.indexOf(input) };
+  private search(sought: CelNode, ignoresCase: boolean): Term {
+    const texts = (sought.kind === 'list' ? sought.items : [sought]).map((item) => textOf(item)!);
+    if (texts.length === 0 || texts.includes('')) return { term: 'constant', value: texts.length > 0 };
+    const input: TermInput = { from: 'search', texts, ignoresCase, path: [], workMax: EXPRESSION_WORK_MAX };
+    return { term: 'input', index: this.indexOf(input) };
   }
 
   private indexOf(input: TermInput): number {

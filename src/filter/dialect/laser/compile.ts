@@ -6,6 +6,7 @@
  * only reach the regex engine once the rest of the filter is valid.
  */
 import { domainDigest } from '../../../core/digest.js';
+import { withoutSchemaStream } from '../../../core/schema-stream.js';
 import { Refusal, refuse } from '../../../core/error-codes.js';
 import { readJson } from '../../../core/json/exact-json.js';
 import { FILTER_CANONICAL_BYTES_MAX } from '../../../core/limits/limits.js';
@@ -59,7 +60,10 @@ export function compileLaser(text: string, options: CompileOptions): CompiledFil
   const lowered = lowerLaser(filter, digest);
   const mistakes = warns ? warnLaser(filter, options.regex) : [];
   const warnings = [...reader.finishedWarnings(), ...mistakes, ...ofSchemas];
-  return { lowered, canonical, digest, warnings, summary: summarize(lowered.root) };
+  const former = filter.schemaStream !== undefined && {
+    formerDigest: domainDigest(DIGEST_DOMAIN, withoutSchemaStream(canonical)),
+  };
+  return { lowered, canonical, digest, ...former, warnings, summary: summarize(lowered.root) };
 }
 
 function checkRegexes(reader: FilterReader, node: ParsedLaserNode, engine: RegexEngine): void {

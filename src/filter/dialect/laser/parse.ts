@@ -10,6 +10,7 @@
  */
 import { COMMON_CODECS, needsSchema } from '../../../core/codecs.js';
 import { FILTER_HEADER_KEY_BYTES_MAX, LITERAL_BYTES_MAX, SOURCE_NAME_BYTES_MAX } from '../../../core/limits/limits.js';
+import { isSchemaStream } from '../../../core/schema-stream.js';
 import { parsePath } from '../../paths.js';
 import type { Coercion, CompareOp, FaultPolicy, RecordPolicy, TextKind, TimestampFormat } from '../../ir.js';
 import { nameOfKind, shown, textAt, type FilterReader, type Members, type Spot } from '../filter-reader.js';
@@ -97,14 +98,12 @@ function readVersion(reader: FilterReader, members: Members, name: string, suppo
 /** Serializers write null or "" for an absent value, and both have always been accepted here. */
 function readSchemaStream(reader: FilterReader, spot: Spot | undefined): string | undefined {
   if (spot === undefined || spot.json.kind === 'null') return undefined;
-  const name = textAt(reader, spot, '`schema_stream`');
+  const name = spot.json.kind === 'string' ? spot.json.value : undefined;
   if (name === '') return undefined;
-  if (name.includes('/') || Buffer.byteLength(name) > SOURCE_NAME_BYTES_MAX)
-    reader.refuse(
-      spot,
-      `\`schema_stream\` must be a stream's name of 1 to ${SOURCE_NAME_BYTES_MAX} bytes, without a /.`,
-    );
-  return name;
+  if (isSchemaStream(name)) return name;
+  const rule = `\`schema_stream\` must be a stream's name of 1 to ${SOURCE_NAME_BYTES_MAX} bytes, without a /.`;
+  reader.ignore(spot, rule, `${rule} It is ignored.`);
+  return undefined;
 }
 
 function readSchemaRefs(reader: FilterReader, spot: Spot): number[] {

@@ -67,7 +67,7 @@ export class RecordSearch {
 
   /** The two terms give the whole payload and the whole decoded key. */
   constructor(filter: LoweredFilter, input: SearchInput, parts: SearchParts, payload: CompiledTerm, key: CompiledTerm) {
-    this.sought = new SoughtText(input);
+    this.sought = SoughtText.of(input);
     this.workMax = input.workMax;
     this.parts = parts;
     this.record = parts.record;

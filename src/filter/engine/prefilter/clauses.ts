@@ -105,7 +105,10 @@ function textClauseOf(leaf: Leaf): Clause[] {
     ];
   }
   const search = loneSearchOf(leaf);
-  if (search) return [[{ kind: 'text', text: search.text, isStart: false, isEnd: false, path: [], reads, search }]];
+  if (search)
+    return [
+      search.texts.map((text) => ({ kind: 'text', text, isStart: false, isEnd: false, path: [], reads, search })),
+    ];
   // A linear term reads no JSON in a text, so each text that it finds is a string of the payload.
   const paths = leaf.inputs.flatMap((input) => (input.from === 'payload' ? [input.path] : []));
   if (paths.length < leaf.inputs.length || !isLinear(leaf.term)) return [];

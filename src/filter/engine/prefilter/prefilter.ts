@@ -199,13 +199,15 @@ function headOf(filters: readonly FilterProbes[], validates: boolean): Prefilter
   const leastOf = (member: 'depthMax' | 'payloadBytesMax' | 'headerBytesMax'): number =>
     Math.min(...filters.map((filter) => filter[member]));
   const searches = filters.flatMap((filter) => filter.searches);
-  const numbers = searches.filter((search) => new SoughtText(search).mayBeInNumber);
+  const numbers = searches.filter((search) => SoughtText.of(search).mayBeInNumber);
   const inHeaders = distinct(filters.flatMap((filter) => filter.inHeaders));
   return {
     depthMax: validates ? leastOf('depthMax') : 0,
     payloadBytesMax: leastOf('payloadBytesMax'),
     headerBytesMax: leastOf('headerBytesMax'),
     headerClause: searches.length === 0 ? undefined : clauseImage(inHeaders, 'json', new Uint8Array(0)),
-    numberLengthMin: Math.min(2 ** 30, ...numbers.map(({ text }) => text.length)),
+    numberLengthMin: numbers
+      .flatMap(({ texts }) => texts)
+      .reduce((least, { length }) => Math.min(least, length), 2 ** 30),
   };
 }

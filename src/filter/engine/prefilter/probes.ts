@@ -111,7 +111,7 @@ function binaryProbeOf(wanted: WantedText, encoding: Exclude<Encoding, 'json'>):
 /** True if a filter may see the text where the payload has a number. */
 function mayBeMadeUp({ text, search }: WantedText, encoding: Exclude<Encoding, 'json'>): boolean {
   if (encoding === 'text') return false;
-  if (search && new SoughtText(search).mayBeInNumber) return true;
+  if (search && SoughtText.of(search).mayBeInNumber) return true;
   // Integer keys become texts. So do MessagePack's times, and its other extensions become `{"type": …, "data": …}`.
   if (encoding === 'cbor') return /^-?\d*$/.test(text);
   return encoding === 'msgpack' && (/^[-:.\dT]*Z?$/.test(text) || 'type data'.includes(text));

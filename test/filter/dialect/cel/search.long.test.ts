@@ -3,6 +3,7 @@ import { isUtf8 } from 'node:buffer';
 import { describe, expect, it } from 'vitest';
 import type { SchemaSource } from '../../../../src/codec/schema-source.js';
 import type { CodecName } from '../../../../src/core/codecs.js';
+import { compileCel } from '../../../../src/filter/dialect/cel/compile.js';
 import { conversionBetween } from '../../../../src/filter/dialect/convert.js';
 import { SoughtText } from '../../../../src/filter/text/sought-text.js';
 import { readableJson } from '../../../../src/filter/typed-values.js';
@@ -48,6 +49,52 @@ describe('the corpus', () => {
   });
 });
 
+describe('a list of texts', FUZZ_SUITE, () => {
+  const listOf = (text: string) => compileCel(text, { strict: false, regex, takesTextList: true }).lowered;
+  const UUID = '0a1b2c3d-0000-4000-8000-00000000beef';
+
+  it.each([2, 200])('of %i gives the verdicts of the corpus for its one text that may occur', (count) => {
+    const absent = Array.from({ length: count - 1 }, (_, at) => `"absent-${at}"`).join();
+    const lone = /^search\(("[^"\\]*")(, "i")?\)$/;
+    const cases = corpus<Case>('cel-text').filter(({ filter }) => lone.test(filter));
+    expect(cases.length).toBeGreaterThan(20);
+    for (const { id, filter, codec = 'auto', schemas, record, expect: wanted } of cases) {
+      const list = { ...listOf(filter.replace(lone, `search([${absent},$1]$2)`)), codec };
+      expect([id, agreedIn(schemas ? { registry: SHOP } : {}, [list], [record]).verdicts]).toEqual([id, [[wanted]]]);
+    }
+  });
+
+  it('is found exactly where one of its texts is', () => {
+    const random = new Seeded(fuzzSeed(92));
+    const word = (length: number, letters: string) => Array.from({ length }, () => random.pick([...letters])).join('');
+    for (let round = 0; round < fuzzScale(100_000); round++) {
+      const texts = Array.from({ length: 2 + (round % 7) }, () => word(random.pick([1, 3, 3, 4, 4, 5, 7]), 'aabBé'));
+      const subject = word(round % 23, 'aaabbBéÉ ');
+      const ignoresCase = round % 2 === 0;
+      const seen = (text: string): string => (ignoresCase ? text.toLowerCase() : text);
+      const bytes = Buffer.from(`a${subject}a`);
+      const isFound = SoughtText.of({ texts, ignoresCase }).isIn(bytes, 1, bytes.length - 1);
+      expect([texts, subject, isFound]).toEqual([
+        texts,
+        subject,
+        texts.some((text) => seen(subject).includes(seen(text))),
+      ]);
+    }
+  });
+
+  it('finds each UUID as 16 bytes, in whichever case it is listed', () => {
+    const sought = SoughtText.of({ texts: ['x', UUID.replace('0a', 'FF'), UUID.toUpperCase()], ignoresCase: false });
+    expect(sought.isInBytes(Buffer.from(UUID.replaceAll('-', ''), 'hex'))).toBe(true);
+    expect([sought.isInUuid(Buffer.from(UUID)), sought.isIn(Buffer.from(UUID))]).toEqual([true, false]);
+  });
+
+  it('is refused outside a search, and as a part of an expression', () => {
+    expect(() => loweredIn('cel', 'search(["a","b"])')).toThrow('takes a string');
+    for (const text of ['search(["a"]) && search(["b"])', 'search(["a",1])'])
+      expect(() => listOf(text)).toThrow('takes a string');
+  });
+});
+
 describe('random records', FUZZ_SUITE, () => {
   it.each([
     ['Avro', TYPED_AVRO, randomTypedAvro],
@@ -86,7 +133,7 @@ it('ignoring case finds each letter in both its cases', () => {
     const letter = String.fromCodePoint(point);
     for (const other of [letter.toUpperCase(), letter.toLowerCase()]) {
       if (other === letter || other.length !== letter.length) continue;
-      if (!new SoughtText({ text: letter, ignoresCase: true }).isIn(Buffer.from(other))) missed.push(letter);
+      if (!SoughtText.of({ texts: [letter], ignoresCase: true }).isIn(Buffer.from(other))) missed.push(letter);
     }
   }
   expect(missed).toEqual([]);

@@ -18,6 +18,7 @@ import { canonicalText, fieldText, literalText } from '../canonical.js';
 import { expressionLeaf } from '../lower-term.js';
 import { lowerCel } from '../lower.js';
 import { parseCel } from '../parse.js';
+import { parseTextList } from '../text-list.js';
 import { Patterns } from '../patterns.js';
 import { type CelNode, childrenOf, isRecordKey, isRoot, type NodeOf, pathOf, textOf } from '../tree.js';
 import {
@@ -68,6 +69,7 @@ function suspectsIn(
   regex: RegexEngine,
   guards: Set<string>,
 ): Suspect[] {
+  if (parseTextList(span.text, refuseIn(span.text)) !== undefined) return [];
   // Fixes are made in the written text, because only that tells `a-b` from `a - b`. But they must fit on one line.
   const oneLine = /[\t\n\f\r]/.test(span.text) ? canonicalText(parsed(span.text)) : span.text;
   const text = oneLine.replace(/^("[^"\\]*"|'[^'\\]*')\s*in\s+headers$/, 'has(headers[$1])');

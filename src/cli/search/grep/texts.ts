@@ -1,0 +1,77 @@
+/** The texts of `-F` and `-f`, one on each line. A blank line is left out, because every record would have it. */
+import { isUtf8 } from 'node:buffer';
+import { existsSync } from 'node:fs';
+import { refuse } from '../../../core/error-codes.js';
+import { CEL_LIMITS, SEARCH_TEXTS_MAX } from '../../../core/limits/expression-limits.js';
+import { FILTER_TEXT_BYTES_MAX } from '../../../core/limits/limits.js';
+import { bytesOf, peek } from '../../input/bytes.js';
+import { troubleText } from '../../input/trouble.js';
+import { fromUtf16 } from '../../input/utf16.js';
+import { figure } from '../../terminal-text.js';
+
+/** Leaves room for many repeated lines, and ends the reading of a log that was named by mistake. */
+const FILE_BYTES_MAX = 16 * FILTER_TEXT_BYTES_MAX;
+
+const NOT_FOLLOW = '-f takes a file of texts. To wait for new records, give --follow.';
+const SPLIT_ADVICE = 'Split the list, and search for each part.';
+
+/** An argument of one line, or of only white space, is itself the text. */
+export function textsOfArgument(argument: string): string[] {
+  return argument.includes('\n') && argument.trim() !== '' ? linesOf(argument) : [argument];
+}
+
+/** `inputs` are those that will be searched. */
+export async function textsOfFiles(paths: readonly string[], inputs: readonly string[]): Promise<string[]> {
+  const isStandardInput = (path: string): boolean => path === '-' || path === '/dev/stdin';
+  if (paths.some(isStandardInput) && (inputs.length === 0 || inputs.some(isStandardInput)))
+    refuse('invalid_request', "Standard input can't have both the list of -f and the records. Name a file or topic.");
+  const contents: string[] = [];
+  for (const path of new Set(paths)) {
+    try {
+      contents.push(await textOf(path));
+    } catch (thrown) {
+      const advice = path === '-' || existsSync(path) ? '' : `. ${NOT_FOLLOW}`;
+      refuse('invalid_request', `-f ${path}: ${troubleText(thrown)}${advice}`);
+    }
+  }
+  return linesOf(contents.join('\n'));
+}
+
+/** Returns the expression that finds any of the texts. If it fits, a single one gets the form that older services know. */
+export function searchFor(texts: readonly string[], ignoresCase: boolean): string {
+  const call = (sought: unknown): string => `search(${JSON.stringify(sought)}${ignoresCase ? ', "i"' : ''})`;
+  if (texts.length === 1 && Buffer.byteLength(call(texts[0])) <= CEL_LIMITS.canonical_bytes_max) return call(texts[0]);
+  const expression = call(texts);
+  refuseOver(texts.length, SEARCH_TEXTS_MAX, 'different texts');
+  refuseOver(Buffer.byteLength(expression), FILTER_TEXT_BYTES_MAX, 'bytes as an expression');
+  return expression;
+}
+
+function refuseOver(given: number, limit: number, what: string): void {
+  if (given > limit)
+    refuse(
+      'invalid_request',
+      `The list has ${figure(given)} ${what}, but the limit is ${figure(limit)}. ${SPLIT_ADVICE}`,
+    );
+}
+
+/** Files that were joined have a byte order mark each. */
+function linesOf(text: string): string[] {
+  return [...new Set(text.split(/[\r\n\ufeff]+/))].filter((line) => line.trim() !== '');
+}
+
+async function textOf(path: string): Promise<string> {
+  const [head, all] = await peek(bytesOf(path, new AbortController().signal), ({ length }) => length >= 2);
+  const mark = head.toString('hex', 0, 2);
+  const chunks: Buffer[] = [];
+  let length = 0;
+  for await (const chunk of mark === 'fffe' || mark === 'feff' ? fromUtf16(all, mark === 'feff', true) : all) {
+    length += chunk.length;
+    if (length > FILE_BYTES_MAX) refuse('too_large', `It has over ${figure(FILE_BYTES_MAX)} bytes. ${SPLIT_ADVICE}`);
+    chunks.push(chunk);
+  }
+  const bytes = Buffer.concat(chunks);
+  if (!isUtf8(bytes) || bytes.includes(0))
+    refuse('invalid_request', 'It is neither UTF-8 nor UTF-16 with a byte order mark. Save it as UTF-8 text.');
+  return bytes.toString();
+}
