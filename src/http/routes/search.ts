@@ -225,7 +225,8 @@ class SearchReply {
     if ((request.group ?? request.revision ?? request.continuation) !== undefined) return frame;
     // Among several topics, a field that one schema lacks is no mistake.
     const source = { ...request.source, ...(topics?.length === 1 && { topic: topics[0]!.topic }) };
-    return withWarnings(call, frame, request, source);
+    const filter = { ...request, takesTextList: true };
+    return withWarnings(call, frame, filter, source);
   }
 
   /** Has workers write or count the records, in their order. */
