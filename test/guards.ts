@@ -69,6 +69,7 @@ const AGAINST_LOSS = [
   // Our own consumers, and the catalog with their offsets
   'catalog/model',
   'client/abandoned-reads',
+  'client/mixed-reads.property',
   'integration/client/scenarios/all-clients.long',
   'integration/client/under-fire.long',
   'integration/cli/login.long',

@@ -8,8 +8,21 @@
 export { Winnow, Stream, Topic, type TopicOptions } from './winnow.js';
 export type { LeftOutRecords, SkippedOffsets, WinnowOptions } from './connection.js';
 export type { Timer } from './timer.js';
-export { ConsumerGroup, ConsumerGroupSetupError, type CreateGroupOptions, type ResetTo } from './group.js';
-export { GroupFilter, type BoundFilter, type ConfigureOptions, type GroupPreview } from './group-filter.js';
+export {
+  ConsumerGroup,
+  ConsumerGroupSetupError,
+  type CreateGroupOptions,
+  type GroupInfo,
+  type ResetTo,
+} from './group.js';
+export {
+  GroupFilter,
+  type BoundFilter,
+  type ConfigureOptions,
+  type GroupDefinition,
+  type GroupPreview,
+  type PartitionPreview,
+} from './group-filter.js';
 export {
   SavedFilters,
   type CheckTarget,

@@ -23,7 +23,7 @@ import {
 } from './reader-builder.js';
 import type { GroupReader } from './reader.js';
 import type { WinnowRecord } from './record.js';
-import { withRepeatedReads } from './repeated-reads.js';
+import { type CountOnTheirWay, withRepeatedReads } from './repeated-reads.js';
 import { type PartitionErrorHandler, StuckPartitions, warningFor } from './stuck-partitions.js';
 import type { Timer } from './timer.js';
 import { type OptionNames, warnOfUnknownOptions } from './unknown-options.js';
@@ -101,6 +101,7 @@ const OPTIONS: OptionNames<ConsumerOptions> = {
 interface Yielded {
   readonly record: WinnowRecord;
   readonly endsBatch: boolean;
+  readonly onTheirWay: CountOnTheirWay;
 }
 
 const BATCH_LENGTH_DEFAULT = 100;
@@ -160,6 +161,7 @@ export class Consumer implements AsyncIterable<WinnowRecord> {
   private left: (readonly WinnowRecord[])[] = [];
   private unstored = 0;
   private isClosed = false;
+  private hasWarnedOfOverlap = false;
   /** The pending commit of the `interval` policy. If it fails, the next read throws the error. */
   private interval: Promise<void> | undefined;
   private failure: unknown;
@@ -192,7 +194,9 @@ export class Consumer implements AsyncIterable<WinnowRecord> {
       for (const name of ['leaseMs', 'maxPollIntervalMs'] as const) {
         if (options[name] !== undefined) refuseOption(name, 'left out when partitions are given', options[name]);
       }
-      for (const partitionId of partitions) reading.partition(partitionId);
+      const named = [...partitions];
+      if (named.length === 0) refuseOption('partitions', 'at least one partition, or left out', named);
+      for (const partitionId of named) reading.partition(partitionId);
       this.reader = reading.build();
     }
     this.timer = timer;
@@ -206,7 +210,12 @@ export class Consumer implements AsyncIterable<WinnowRecord> {
    */
   [Symbol.asyncIterator](): AsyncGenerator<WinnowRecord, void, void> {
     const ending = new AbortController();
-    return withRepeatedReads(this.loop(ending.signal), { ending });
+    return withRepeatedReads(this.loop(ending.signal), this.timer, {
+      ending,
+      // A wrong guess would store a record that nobody has handled.
+      hasTasks: () => false,
+      onReceived: (_, isOvertaken) => isOvertaken && this.warnOfOverlap(),
+    });
   }
 
   /**
@@ -257,11 +266,16 @@ export class Consumer implements AsyncIterable<WinnowRecord> {
     await this.reader.close().finally(() => this.leave());
   }
 
+  /** {@link close}, by its name in LaserData's SDK. */
+  shutdown(): Promise<void> {
+    return this.close();
+  }
+
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }
 
-  private async *loop(ending: AbortSignal): AsyncGenerator<WinnowRecord, void, number> {
+  private async *loop(ending: AbortSignal): AsyncGenerator<WinnowRecord, void, CountOnTheirWay> {
     if (this.isClosed) return;
     this.loops++;
     let stay = this.enter();
@@ -271,6 +285,7 @@ export class Consumer implements AsyncIterable<WinnowRecord> {
       while (!this.isClosed) {
         if (stay?.givingUp === undefined) yield* this.handOut(await this.nextBatch(over.signal), yielded);
         else stay = await this.comeBack(stay);
+        await this.noteHandled(yielded);
         if (ending.aborted) return;
       }
     } finally {
@@ -307,7 +322,7 @@ export class Consumer implements AsyncIterable<WinnowRecord> {
   private async *handOut(
     batch: readonly WinnowRecord[],
     yielded: Yielded[],
-  ): AsyncGenerator<WinnowRecord, void, number> {
+  ): AsyncGenerator<WinnowRecord, void, CountOnTheirWay> {
     const { reader, membership } = this;
     let passed = 0;
     try {
@@ -319,9 +334,8 @@ export class Consumer implements AsyncIterable<WinnowRecord> {
         try {
           const onTheirWay = yield record;
           membership?.noteReturn(record);
-          yielded.push({ record, endsBatch: ++passed === batch.length });
-          // A program that asks for several records at once has handled none of them when its second call arrives.
-          while (yielded.length > onTheirWay) await this.handled(yielded.shift()!);
+          yielded.push({ record, endsBatch: ++passed === batch.length, onTheirWay });
+          await this.noteHandled(yielded);
         } finally {
           membership?.end(record);
         }
@@ -357,6 +371,20 @@ export class Consumer implements AsyncIterable<WinnowRecord> {
       if (!stuck.isOutdated) await this.stuck.note(stuck, error, partitions);
       return [];
     }
+  }
+
+  /** A program that asks for several records at once has handled none of them when its second call arrives. */
+  private async noteHandled(yielded: Yielded[]): Promise<void> {
+    while (yielded.length > (yielded[0]?.onTheirWay() ?? 0)) await this.handled(yielded.shift()!);
+  }
+
+  private warnOfOverlap(): void {
+    if (this.hasWarnedOfOverlap || this.policy.when === 'disabled') return;
+    this.hasWarnedOfOverlap = true;
+    console.warn(
+      "winnow: A consumer's reads overlap, so it may store a record as done before you have handled it. " +
+        'For several tasks, use a reader and ack(). For a timeout, race the promise of next() itself.',
+    );
   }
 
   private async handled({ record, endsBatch }: Yielded): Promise<void> {

@@ -12,6 +12,8 @@ const OMITTED_TYPES = new Set(['undefined', 'function', 'symbol']);
  * Like the rest of a request, it has bytes as base64 and a `bigint` as a decimal string. Digests depend on that.
  * Refuses (`invalid_request`) a value that JSON turns into `null` or `{}`, and a condition that it omits. Only `iii`
  * has conditions as members. The other languages refuse a filter that lacks a needed member.
+ *
+ * An `undefined` condition beside others, such as an optional bound, is left out with a warning.
  */
 export function documentText(filter: string | object, dialect: string | undefined): string {
   if (typeof filter === 'string') return filter;
@@ -26,6 +28,10 @@ export function documentText(filter: string | object, dialect: string | undefine
     const type = given instanceof Date && value === null ? 'an invalid Date' : typeNameOf(value);
     if (KEPT_TYPES.has(type) || (isOptional && OMITTED_TYPES.has(typeof value))) return value;
     const place = given === filter ? 'The filter' : `In the filter, ${JSON.stringify(key)}`;
+    if (given === undefined && !Array.isArray(this) && Object.values(this).some((other) => other !== undefined)) {
+      console.warn(`winnow: ${place} is undefined, so it is left out and more may match. Omit it if you mean that.`);
+      return undefined;
+    }
     return refuse('invalid_request', `${place} is ${type}, which JSON would drop or change. Give it a JSON value.`);
   });
 }

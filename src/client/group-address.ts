@@ -2,7 +2,9 @@
  * Addresses a consumer group by its source, its name or id, and the store or broker that has its partitions
  * (docs/contract/catalog.md §1, §3).
  */
+import type { SourceList } from '../wire/browse/topics.js';
 import type { Connection } from './connection.js';
+import { WinnowError } from './errors.js';
 
 export interface TopicAddress {
   readonly stream: string;
@@ -19,6 +21,24 @@ export interface TopicAddress {
 export interface GroupAddress extends TopicAddress {
   /** The group's name, or its numeric id. A recreated group has a new id. */
   readonly group: string | number;
+}
+
+type LogName = Partial<Pick<TopicAddress, 'store' | 'broker'>>;
+
+const foundLogs = new WeakMap<TopicAddress, LogName>();
+
+/** Returns a topic's store or broker. If the program has named neither, that is the caller's only source. */
+export async function logOf(connection: Connection, address: TopicAddress, signal?: AbortSignal): Promise<LogName> {
+  const { store, broker } = foundLogs.get(address) ?? address;
+  if (store !== undefined || broker !== undefined) return { store, broker };
+  const { sources } = await connection.ask<SourceList>({ path: '/v1/sources', signal });
+  if (sources.length !== 1) {
+    const advice = 'Give topic() a broker or a store. sources() lists them.';
+    throw new WinnowError('invalid_request', `You may read ${sources.length} sources. ${advice}`);
+  }
+  const found = { [sources[0]!.kind]: sources[0]!.name };
+  foundLogs.set(address, found);
+  return found;
 }
 
 /**

@@ -4,6 +4,7 @@
  * A group that has used a filter takes a different one only with `replace`, so that no stored offset comes to cover two
  * selections of records by accident.
  */
+import { type LaserDocument, laserText } from '../filter/dialect/laser/build.js';
 import type { PreviewReply } from '../wire/preview.js';
 import type { TestReply, TestRequest } from '../wire/filter-request.js';
 import {
@@ -17,8 +18,23 @@ import {
   type Warned,
 } from './change.js';
 import type { Connection } from './connection.js';
+import { WinnowError } from './errors.js';
 import { type ListOptions, SavedFilters, type PreviewRange, type TestRecord } from './filters.js';
-import { type GroupAddress, groupPath } from './group-address.js';
+import { type GroupAddress, groupPath, logOf } from './group-address.js';
+
+/** A filter with its settings, or just a `laser` document: as JSON, as its text, or as the builder takes it. */
+export type GroupDefinition =
+  | CheckedDefinition
+  | LaserDocument
+  | { readonly v: number; readonly expr: object }
+  | string;
+
+function bodyOf(given: GroupDefinition): object {
+  if (typeof given === 'object' && 'expr' in given && !('filter' in given))
+    return definitionBody({ filter: 'node' in given.expr ? laserText(given as LaserDocument) : given });
+  const isDocumentText = typeof given === 'string' && given.trimStart().startsWith('{');
+  return definitionBody(isDocumentText ? { filter: given } : (given as CheckedDefinition));
+}
 
 /** A group's filter. Without a `binding`, the group has released its own filter and reads unfiltered. */
 export interface BoundFilter {
@@ -51,8 +67,8 @@ export class GroupFilter {
    * Saves a filter as the group's own and binds it, in one step. The same filter again changes nothing. With more
    * `schema_refs`, or none, it takes the place of the earlier one, and the offsets stay.
    */
-  configure(definition: CheckedDefinition, options: ConfigureOptions = {}): Promise<Warned<GroupObject>> {
-    return this.put(definitionBody(definition), options);
+  configure(definition: GroupDefinition, options: ConfigureOptions = {}): Promise<Warned<GroupObject>> {
+    return this.put(bodyOf(definition), options);
   }
 
   /** Binds a revision of a saved filter, which other groups may run too. */
@@ -69,7 +85,7 @@ export class GroupFilter {
   }
 
   /** Like {@link configure}, with an operation id that the caller saved to retry after a crash. */
-  configureAs(operationId: string, definition: CheckedDefinition): Promise<Warned<GroupObject>> {
+  configureAs(operationId: string, definition: GroupDefinition): Promise<Warned<GroupObject>> {
     return this.configure(definition, { operationId });
   }
 
@@ -78,17 +94,29 @@ export class GroupFilter {
     return this.connection.askAgain({ path: await this.path() });
   }
 
-  async revisions(options?: ListOptions): Promise<readonly Revision[]> {
-    return this.saved.revisions((await this.get()).filter.id, options);
+  /** Returns one page, newest first. `page` counts from 0, and takes a request for each earlier page. */
+  async revisions(
+    options: ListOptions & { readonly page?: number; readonly pageSize?: number } = {},
+  ): Promise<readonly Revision[]> {
+    const { page = 0, pageSize, ...others } = options;
+    if (!Number.isSafeInteger(page) || page < 0)
+      throw new WinnowError('invalid_request', `page must be an integer from 0 on, not ${page}.`);
+    const list = pageSize === undefined ? others : { page_size: pageSize, ...others };
+    const { id } = (await this.get()).filter;
+    let revisions = await this.saved.revisions(id, list);
+    for (let left = page; left > 0 && revisions.length > 0; left--)
+      revisions = await this.saved.revisions(id, { ...list, before_id: revisions.at(-1)!.revision });
+    return revisions;
   }
 
   /** Adds a draft revision to the group's filter. The group keeps its current revision. */
   async revise(
-    expectedRevision: number,
-    definition: CheckedDefinition,
+    expectedRevision: number | Revision,
+    definition: GroupDefinition,
     options?: ChangeOptions,
   ): Promise<Warned<Revision>> {
-    const body = { expected_revision: expectedRevision, ...definitionBody(definition) };
+    const expected_revision = typeof expectedRevision === 'object' ? expectedRevision.revision : expectedRevision;
+    const body = { expected_revision, ...bodyOf(definition) };
     return change(this.connection, { method: 'POST', path: await this.path('/revise'), body }, options);
   }
 
@@ -107,13 +135,29 @@ export class GroupFilter {
     return change(this.connection, { method: 'DELETE', path: await this.path() }, options);
   }
 
-  /** Runs the group's filter on one record, even while the filter is paused. */
-  async test(record: TestRecord, limits?: TestRequest['limits']): Promise<TestReply> {
+  /** Runs the group's filter on one record or payload, even while the filter is paused. */
+  async test(given: TestRecord | string | Uint8Array, limits?: TestRequest['limits']): Promise<TestReply> {
+    const record =
+      typeof given === 'string' ? { payload_text: given } : given instanceof Uint8Array ? { payload: given } : given;
     return this.connection.askAgain({ method: 'POST', path: await this.path('/test'), body: { record, limits } });
   }
 
   /** What the group's filter does with a range or a sample of records, with the funnel of its expression. */
-  async preview(range: GroupPreview = {}): Promise<PreviewReply> {
+  preview(partitionId: number, options?: PartitionPreview): Promise<PreviewReply>;
+  preview(range?: GroupPreview): Promise<PreviewReply>;
+  async preview(range: GroupPreview | number = {}, options: PartitionPreview = {}): Promise<PreviewReply> {
+    if (typeof range === 'number') {
+      const { maxRecords: max_records, maxExamined: max_examined, fromOffset: from_offset, ...others } = options;
+      const log = await this.connection.retried(() => logOf(this.connection, this.group), undefined);
+      return this.preview({
+        ...log,
+        partition_id: range,
+        max_records,
+        max_examined,
+        from_offset,
+        ...others,
+      } as GroupPreview);
+    }
     return this.connection.askAgain({ method: 'POST', path: await this.path('/preview'), body: range });
   }
 
@@ -130,6 +174,13 @@ export class GroupFilter {
     const query = [...(replace ? ['replace=true'] : []), ...(create ? ['create=true'] : [])].join('&');
     return change(this.connection, { method: 'PUT', path: await this.path(query && `?${query}`), body }, options);
   }
+}
+
+/** The options of a preview, by their names in LaserData's SDK. */
+export interface PartitionPreview extends Pick<GroupPreview, 'explain'> {
+  readonly maxRecords?: number;
+  readonly maxExamined?: number;
+  readonly fromOffset?: number | bigint;
 }
 
 /** The records to preview. Without `segments`, `store` and `broker`, they come from where the group reads. */

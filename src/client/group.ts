@@ -5,7 +5,6 @@
 import {
   change,
   type ChangeOptions,
-  type CheckedDefinition,
   followingId,
   type GroupObject,
   newOperationId,
@@ -16,7 +15,7 @@ import type { Connection } from './connection.js';
 import { Consumer, type ConsumerOptions } from './consumer.js';
 import { ServiceError, WinnowError } from './errors.js';
 import { type GroupAddress, groupPath, type StoredOffsets } from './group-address.js';
-import { GroupFilter } from './group-filter.js';
+import { type GroupDefinition, GroupFilter } from './group-filter.js';
 import { ReaderBuilder } from './reader-builder.js';
 import { type OptionNames, warnOfUnknownOptions } from './unknown-options.js';
 
@@ -40,8 +39,15 @@ export type ResetTo = 'earliest' | 'latest' | number | Date;
 
 export interface CreateGroupOptions extends Pick<ChangeOptions, 'operationId'> {
   /** The group has this filter from its first moment. */
-  readonly filter?: CheckedDefinition;
+  readonly filter?: GroupDefinition;
 }
+
+/** A group, also with the names of LaserData's SDK. They aren't enumerable, so its JSON stays the service's. */
+export type GroupInfo = GroupObject & {
+  readonly id?: number;
+  readonly name?: string;
+  readonly filter?: GroupObject['binding'];
+};
 
 const CREATE_OPTIONS: OptionNames<CreateGroupOptions> = { filter: true, operationId: true };
 
@@ -59,13 +65,13 @@ export class ConsumerGroup {
    * filter creates no group. Repeating the call has no effect. Throws `ConsumerGroupSetupError` if the group was there
    * already and the filter is refused.
    */
-  async create(options: CreateGroupOptions = {}): Promise<Warned<GroupObject>> {
+  async create(options: CreateGroupOptions = {}): Promise<Warned<GroupInfo>> {
     warnOfUnknownOptions("A group's create()", options, CREATE_OPTIONS);
     const { filter, operationId = newOperationId() } = options;
     if (filter === undefined) {
       const body = { source_generation: this.address.generation };
       const path = await groupPath(this.connection, this.address);
-      return change(this.connection, { method: 'PUT', path, body }, { operationId });
+      return infoOf(await change(this.connection, { method: 'PUT', path, body }, { operationId }));
     }
     try {
       return await this.filter()
@@ -76,7 +82,8 @@ export class ConsumerGroup {
           if (!/^\d+$/.test(operationId)) throw error;
           const { identity } = await this.create({ operationId });
           return this.filter().configure(filter, { operationId: followingId(operationId), expectedIdentity: identity });
-        });
+        })
+        .then(infoOf);
     } catch (error) {
       if (!(error instanceof ServiceError) || error.retryable) throw error;
       const group = await this.info().catch(() => undefined);
@@ -84,8 +91,8 @@ export class ConsumerGroup {
     }
   }
 
-  async info(): Promise<GroupObject> {
-    return this.connection.askAgain({ path: await groupPath(this.connection, this.address) });
+  async info(): Promise<GroupInfo> {
+    return infoOf(await this.connection.askAgain({ path: await groupPath(this.connection, this.address) }));
   }
 
   /** Deletes the group and its offsets. A later group with the same name inherits nothing. */
@@ -144,6 +151,16 @@ export class ConsumerGroup {
   consumer(options: ConsumerOptions = {}): Consumer {
     return new Consumer(this.reader(), this.connection.timer, options);
   }
+}
+
+function infoOf(group: GroupObject): GroupInfo {
+  for (const [name, value] of Object.entries({
+    id: group.identity?.group_id,
+    name: group.group,
+    filter: group.binding,
+  }))
+    Object.defineProperty(group, name, { value, writable: true, configurable: true });
+  return group;
 }
 
 /** Returns microseconds since 1970. Earlier times become 0, since no record is older. */

@@ -14,7 +14,7 @@ import type { Assignment } from '../wire/members.js';
 import { newOperationId } from './change.js';
 import { backOffMs, type Connection, isRetryable } from './connection.js';
 import { PartitionLostError, type WinnowError } from './errors.js';
-import { type GroupAddress, groupPath } from './group-address.js';
+import { type GroupAddress, groupPath, logOf } from './group-address.js';
 import type { PartitionReading } from './partition-reading.js';
 import type { GiveUpHandler, PollLimit } from './poll-limit.js';
 import type { WinnowRecord } from './record.js';
@@ -156,15 +156,17 @@ export class Membership {
 
   private async beat(): Promise<void> {
     const { timer } = this.connection;
-    const { generation, store, broker } = this.group;
+    const { generation } = this.group;
     let failures = 0;
     for (let sequence = 0; this.leaving === undefined; sequence++) {
       this.waking = new AbortController();
       const sentAtMs = timer.nowMs();
-      const body = { sequence, held: [...this.held.keys()], lease_ms: this.leaseMs, generation, store, broker };
+      const body = { sequence, held: [...this.held.keys()], lease_ms: this.leaseMs, generation };
       let waitMs: number;
       try {
-        const assignment = await this.send<Assignment>('heartbeat', body);
+        const log = await logOf(this.connection, this.group);
+        if (this.leaving !== undefined) return;
+        const assignment = await this.send<Assignment>('heartbeat', { ...body, ...log });
         if (this.leaving !== undefined) return;
         this.follow(assignment);
         this.leaseEndsAtMs = sentAtMs + this.leaseMs;

@@ -20,7 +20,7 @@ import {
   ServiceError,
   WinnowError,
 } from './errors.js';
-import { type GroupAddress, groupName, pathNamed, type StoredOffsets } from './group-address.js';
+import { type GroupAddress, groupName, logOf, pathNamed, type StoredOffsets } from './group-address.js';
 import { guardPage, type Judging, type LocalGuard } from './local-guard.js';
 import { pageOf, type PagePolicy, type ScanPage } from './page.js';
 import { checkReadMark, type ReadMark, readMarkOf } from './read-mark.js';
@@ -271,7 +271,8 @@ export class PartitionReading {
   }
 
   private async scanFrom(start: GroupStart, signal: AbortSignal, more?: object): Promise<Page> {
-    const { stream, topic, generation, store, broker, isolation } = this.group;
+    const { stream, topic, generation, isolation } = this.group;
+    const { store, broker } = await logOf(this.connection, this.group, signal);
     const group = await this.name();
     const { count, maxExamined, maxReplyBytes, largeRecords } = this.budgets;
     const body = {

@@ -65,7 +65,7 @@ export class ReaderBuilder {
     return this.with({ start: wireStart(typeof start === 'string' ? { kind: start } : start) });
   }
 
-  /** Reads this partition too. Name at least one, or call {@link join}. */
+  /** Reads this partition too. Without any, the reader joins its group, as with {@link join}. */
   partition(partitionId: number): this {
     this.partitions.add(integer('partition', partitionId, 0, 0xffff_ffff));
     return this;
@@ -135,11 +135,10 @@ export class ReaderBuilder {
 
   /** Creates the reader. It doesn't call the service until the first read. */
   build(): GroupReader {
-    const { connection, group, plan } = this;
+    const { connection, group } = this;
     const partitions = [...this.partitions];
-    if (partitions.length === 0 && plan.joining === undefined) {
-      throw new WinnowError('invalid_request', 'A reader needs at least one partition: call partition(n) or join().');
-    }
+    const plan =
+      partitions.length > 0 ? this.plan : { joining: { leaseMs: LEASE_MS_DEFAULT, limit: undefined }, ...this.plan };
     if (partitions.length > 0 && plan.joining !== undefined) {
       throw new WinnowError(
         'invalid_request',

@@ -9,7 +9,7 @@
  * acknowledging an earlier record does nothing.
  *
  * A read that still waits when a later one is made may have lost a race with a timeout. So it leaves its records for
- * the later one too, unless the program is known to read in several tasks.
+ * the later one too, unless the program is known to read in several tasks, or a loop has looked at the record.
  */
 import { AutoRejoin, type PolicyChangeHandler } from './auto-rejoin.js';
 import type { Connection } from './connection.js';
@@ -20,7 +20,7 @@ import type { ScanPage } from './page.js';
 import { type GroupStart, type JoinedPolicy, type PageBudgets, PartitionReading } from './partition-reading.js';
 import type { PollLimit } from './poll-limit.js';
 import type { WinnowRecord } from './record.js';
-import { CallRounds, withRepeatedReads } from './repeated-reads.js';
+import { awaitLook, CallRounds, withRepeatedReads } from './repeated-reads.js';
 import { type OptionNames, warnOfUnknownOptions } from './unknown-options.js';
 
 interface Joining {
@@ -130,8 +130,9 @@ export class GroupReader implements AsyncIterable<WinnowRecord> {
   [Symbol.asyncIterator](): AsyncGenerator<WinnowRecord, void, void> {
     const ending = new AbortController();
     const loop: Loop = { ending: ending.signal, pages: new WeakMap() };
-    return withRepeatedReads(this.records(loop), {
-      mayRepeat: () => this.tasks !== 'several',
+    return withRepeatedReads(this.records(loop), this.connection.timer, {
+      hasTasks: () => this.tasks === 'several',
+      onReceived: (record) => this.noteReceived(record),
       ending,
       giveBack: (record) => this.giveBack(record, loop),
     });
@@ -343,6 +344,12 @@ export class GroupReader implements AsyncIterable<WinnowRecord> {
     }
   }
 
+  /** A loop that has got its record wasn't abandoned, so the record isn't kept for a later read. */
+  private noteReceived(record: WinnowRecord): void {
+    const { begun } = this;
+    if (begun?.page.records[begun.next] === record) this.keepRest(begun.page, begun.next + 1);
+  }
+
   /** Makes a record that a loop didn't deliver the next one to be read. */
   private giveBack(record: WinnowRecord, { pages }: Loop): void {
     const page = pages.get(record);
@@ -369,7 +376,7 @@ export class GroupReader implements AsyncIterable<WinnowRecord> {
 
   private readRecord(endAtMs: number, loop?: Loop): Promise<WinnowRecord | undefined> {
     const mayBeAbandoned = this.noteRead();
-    return this.inTurn(async () => {
+    const read = this.inTurn(async () => {
       if (loop?.ending.aborted) return undefined;
       const { page, next } = this.begun ?? { page: await this.awaitPage(endAtMs, loop?.ending), next: 0 };
       if (page === undefined) return undefined;
@@ -379,6 +386,8 @@ export class GroupReader implements AsyncIterable<WinnowRecord> {
       if (!isKept) loop?.pages.set(record, page);
       return record;
     });
+    if (loop !== undefined) this.lastRead = this.lastRead.then(() => awaitLook(() => !mayBeAbandoned()));
+    return read;
   }
 
   private readPage(endAtMs: number, mayBeAbandoned: () => boolean): Promise<ScanPage | undefined> {

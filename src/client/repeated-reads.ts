@@ -1,9 +1,11 @@
 /**
- * Keeps a read that the program has abandoned from taking a record with it (docs/reference/client.md "Timeouts").
+ * Gives each value of an iterator to one read, and keeps a read that the program has abandoned from taking a value with
+ * it (docs/reference/client.md "Timeouts").
  *
- * A promise can't tell that it has lost a `Promise.race`. So a result that may have reached nobody also goes to the
- * next call. If the program did get it, that is a repeat, which is better than a loss.
+ * A promise can't tell that it has lost a `Promise.race`. So a value is offered to the waiting reads one at a time,
+ * oldest first, until the program looks at it. In doubt it is offered again, since a repeat is better than a loss.
  */
+import type { Timer } from './timer.js';
 
 /**
  * Tells calls that were made together, with no `await` between them, from calls that were made later. Only a later call
@@ -27,101 +29,208 @@ export class CallRounds {
 /** A program that awaits a result is back within so many microtasks, even through a few async functions of its own. */
 const MICROTASKS_TO_RETURN = 32;
 
-/** One step of a generator, and what is known about who got its result. */
-class Step<T, R> {
-  readonly result: Promise<IteratorResult<T, R>>;
-  /** `missed`: the result arrived, and the program has neither looked at it nor come back for more. */
-  private state: 'pending' | 'arrived' | 'missed' | 'taken' = 'pending';
-  /** What the step has yielded. Reading it here doesn't take it. */
-  yielded: T | undefined;
+/** `Promise.all` shows no result before it has all. A round keeps its results this long, enough to fetch another page. */
+const ROUND_WAIT_MS = 500;
 
-  constructor(step: Promise<IteratorResult<T, R>>) {
-    this.result = step.finally(() => void this.arrive()).then((result) => this.watched(result));
+/** Gives the program time to look at a result that it awaits. */
+export async function awaitLook(hasLooked: () => boolean): Promise<void> {
+  for (let waited = 0; waited < MICROTASKS_TO_RETURN && !hasLooked(); waited++) await Promise.resolve();
+}
+
+/** Notices when it is first awaited. Until then, the program only keeps it for later, and it can't have lost a race. */
+class WatchedPromise<T> extends Promise<T> {
+  static override readonly [Symbol.species] = Promise;
+  onAwaited: (() => void) | undefined;
+
+  // oxlint-disable-next-line unicorn/no-thenable -- It is a promise.
+  override then<A = T, B = never>(
+    onValue?: ((value: T) => A | PromiseLike<A>) | null,
+    onError?: ((error: unknown) => B | PromiseLike<B>) | null,
+  ): Promise<A | B> {
+    this.onAwaited?.();
+    this.onAwaited = undefined;
+    return super.then(onValue, onError);
+  }
+}
+
+/** One outcome of the generator. */
+interface Step<T, R> {
+  readonly outcome: PromiseSettledResult<IteratorResult<T, R>>;
+  /** The latest round when it arrived. */
+  readonly arrivedIn: number;
+  /** The last round that it was offered to, or 0. */
+  offeredTo: number;
+  isTaken: boolean;
+}
+
+/** A call of `next()` that is awaited. */
+interface Read<T, R> {
+  readonly round: number;
+  readonly resolve: (result: IteratorResult<T, R>) => void;
+  readonly reject: (error: unknown) => void;
+}
+
+interface ReadHooks<T> {
+  /** Whether several tasks are known to read. By default, reads that were made together show that. */
+  readonly hasTasks?: () => boolean;
+  /** Is aborted by `return()`, which a generator would otherwise queue behind a `next()` that still waits. */
+  readonly ending?: AbortController;
+  /** After `return()`, gets each value that the program hasn't looked at, the latest first. */
+  readonly giveBack?: (value: T) => void;
+  /** Hears that a loop has got a value, and whether a later read was waiting by then. */
+  readonly onReceived?: (value: T, isOvertaken: boolean) => void;
+}
+
+/** Returns how many of a generator's latest values the program may not have had when it last asked for more. */
+export type CountOnTheirWay = () => number;
+
+class Reads<T, R> {
+  private readonly generator: Pick<AsyncGenerator<T, R, CountOnTheirWay>, 'next' | 'return'>;
+  private readonly timer: Timer;
+  private readonly hooks: ReadHooks<T>;
+  private readonly rounds = new CallRounds();
+  /** From the first one that wasn't taken at the latest call. */
+  private readonly steps: Step<T, R>[] = [];
+  private readonly waiting: Read<T, R>[] = [];
+  private advancing: Promise<void> | undefined;
+  private serving: Promise<void> | undefined;
+  private wake: (() => void) | undefined;
+  private hasReadTogether = false;
+  /** The latest round began while no read waited, and nothing was looked at since. So no other task is at work. */
+  private isAlone = false;
+  private isOffering = false;
+
+  constructor(generator: AsyncGenerator<T, R, CountOnTheirWay>, timer: Timer, hooks: ReadHooks<T>) {
+    this.generator = { next: generator.next.bind(generator), return: generator.return.bind(generator) };
+    this.timer = timer;
+    this.hooks = hooks;
   }
 
-  get isTaken(): boolean {
-    return this.state === 'taken';
+  next(): Promise<IteratorResult<T, R>> {
+    if (this.isOffering) this.takeLoneRound();
+    while (this.steps[0]?.isTaken === true) this.steps.shift();
+    if (this.steps.length === 0) void this.advance();
+    let begin: (() => void) | undefined;
+    const result = new WatchedPromise<IteratorResult<T, R>>((resolve, reject) => {
+      begin = () => {
+        if (this.rounds.noteCall() > 0) this.hasReadTogether = true;
+        else this.isAlone = this.waiting.length === 0;
+        this.waiting.push({ round: this.rounds.latest, resolve, reject });
+        this.wake?.();
+        this.serving ??= this.serve();
+      };
+    });
+    result.onAwaited = begin;
+    return result;
   }
 
-  /** Notes that the program asks for more. If this step's result has only just arrived, it was waiting for it. */
-  noteReturn(): void {
-    if (this.state === 'arrived') this.state = 'taken';
+  async end(value: R | PromiseLike<R>): Promise<IteratorResult<T, R>> {
+    const { ending, giveBack } = this.hooks;
+    if (this.isOffering) this.takeLoneRound();
+    ending?.abort();
+    // As in any generator, earlier calls get their results first.
+    await this.advancing;
+    await this.serving;
+    const result = await this.generator.return(value);
+    if (giveBack !== undefined)
+      for (const { isTaken, outcome } of this.steps.splice(0).toReversed())
+        if (!isTaken && 'value' in outcome && outcome.value.done !== true) giveBack(outcome.value.value);
+    return result;
   }
 
-  /** Returns the result for another call. A missed one is given only once more, so that every loop gets on. */
-  again(): Promise<IteratorResult<T, R>> {
-    if (this.state === 'missed') this.state = 'taken';
-    return this.result;
+  /** Counts the latest round's results as taken without a look, so that a loop that never looks gets on. */
+  private takeLoneRound(): void {
+    if (!this.isAlone || this.waiting.length > 0) return;
+    for (const step of this.steps) step.isTaken ||= step.offeredTo === this.rounds.latest;
   }
 
-  private async arrive(): Promise<void> {
-    this.state = 'arrived';
-    for (let waited = 0; waited < MICROTASKS_TO_RETURN && !this.isTaken; waited++) await Promise.resolve();
-    if (!this.isTaken) this.state = 'missed';
+  private advance(): Promise<void> {
+    return (this.advancing ??= Promise.allSettled([this.generator.next(() => this.steps.length)]).then(([outcome]) => {
+      this.steps.push({ outcome, arrivedIn: this.rounds.latest, offeredTo: 0, isTaken: false });
+      this.advancing = undefined;
+      this.wake?.();
+    }));
   }
 
-  private watched(result: IteratorResult<T, R>): IteratorResult<T, R> {
-    if (result.done !== true) this.yielded = result.value;
-    const take = (): IteratorResult<T, R> => {
-      this.state = 'taken';
+  private stepFor({ round }: Read<T, R>): Step<T, R> | undefined {
+    return this.steps.find(({ isTaken, offeredTo }) => !isTaken && offeredTo < round);
+  }
+
+  private async serve(): Promise<void> {
+    // The rest of the round begins first.
+    await Promise.resolve();
+    let overdue: Read<T, R> | undefined;
+    while (this.waiting.length > 0) {
+      const at = this.waiting.findIndex((read) => this.stepFor(read) !== undefined);
+      if (at < 0) {
+        void this.advance();
+        await new Promise<void>((resolve) => (this.wake = resolve));
+      } else if (at > 0 && overdue !== this.waiting[0]) {
+        overdue = this.waiting[0];
+        const arrived = new AbortController();
+        await Promise.race([this.advance(), this.timer.sleep(ROUND_WAIT_MS, arrived.signal)]);
+        arrived.abort();
+      } else await this.offer(this.waiting.splice(at, 1)[0]!);
+    }
+    this.serving = undefined;
+  }
+
+  private async offer(read: Read<T, R>): Promise<void> {
+    const step = this.stepFor(read)!;
+    const { outcome } = step;
+    const wasMissed = step.offeredTo > 0 && step.arrivedIn < read.round;
+    step.offeredTo = read.round;
+    if (wasMissed) this.takeLoneRound();
+    if ('reason' in outcome) {
+      // No look shows that an error was caught, so it goes to all who wait, and to one more read.
+      step.isTaken ||= wasMissed;
+      read.reject(outcome.reason);
+    } else read.resolve(this.watched(step, { ...outcome.value }));
+    this.isOffering = true;
+    await awaitLook(() => step.isTaken);
+    this.isOffering = false;
+  }
+
+  /**
+   * Loops and libraries look at `done`. A look at `value` alone, while a later read waits, may come from the loser of a
+   * race, as in `next().then(({ value }) => value)`.
+   */
+  private watched(step: Step<T, R>, result: IteratorResult<T, R>): IteratorResult<T, R> {
+    const { hasTasks, onReceived } = this.hooks;
+    const isOvertaken = step.offeredTo < this.rounds.latest;
+    const mayBeUnwrapped = isOvertaken && !(hasTasks?.() ?? this.hasReadTogether);
+    const look = (isProof: boolean): IteratorResult<T, R> => {
+      step.isTaken ||= isProof;
+      this.isAlone = false;
       return result;
     };
     return {
       get value() {
-        return take().value;
+        return look(!mayBeUnwrapped).value;
+      },
+      set value(value) {
+        result.value = value;
       },
       get done() {
-        return take().done;
+        if (result.done !== true) onReceived?.(result.value, isOvertaken);
+        return look(true).done;
+      },
+      set done(done) {
+        Object.assign(result, { done });
       },
     } as IteratorResult<T, R>;
   }
 }
 
-interface ReadHooks<T> {
-  readonly mayRepeat?: () => boolean;
-  /** Is aborted by `return()`, which a generator would otherwise queue behind a `next()` that still waits. */
-  readonly ending?: AbortController;
-  /** After `return()`, gets each value that the program hasn't looked at, the latest first. */
-  readonly giveBack?: (value: T) => void;
-}
-
-/**
- * Changes a generator's `next()` so that it first returns what earlier calls still wait for, or what they got while
- * nobody looked. Calls that are made together get different results, and so do all calls while `mayRepeat` is false.
- *
- * Each `yield` of the generator returns how many of its latest values the program may not have yet.
- */
+/** Changes a generator's `next()` so that it first returns what earlier calls got while nobody looked. */
 export function withRepeatedReads<T, R>(
-  generator: AsyncGenerator<T, R, number>,
-  { mayRepeat = () => true, ending, giveBack }: ReadHooks<T> = {},
+  generator: AsyncGenerator<T, R, CountOnTheirWay>,
+  timer: Timer,
+  hooks: ReadHooks<T> = {},
 ): AsyncGenerator<T, R, void> {
-  const advance = generator.next.bind(generator);
-  const finish = generator.return.bind(generator);
-  const rounds = new CallRounds();
-  /** The steps from the first one that isn't taken, and those of them that this round's calls have yet to get. */
-  const steps: Step<T, R>[] = [];
-  let owed: Step<T, R>[] = [];
-  const next = (): Promise<IteratorResult<T, R>> => {
-    if (rounds.noteCall() === 0) {
-      for (const step of steps) step.noteReturn();
-      while (steps[0]?.isTaken === true || (steps.length > 0 && !mayRepeat())) steps.shift();
-      owed = steps.filter(({ isTaken }) => !isTaken);
-    }
-    const earlier = owed.shift();
-    if (earlier !== undefined) return earlier.again();
-    const step = new Step(advance(steps.length));
-    steps.push(step);
-    return step.result;
-  };
-  const end = async (value: R | PromiseLike<R>): Promise<IteratorResult<T, R>> => {
-    for (const step of steps) step.noteReturn();
-    ending?.abort();
-    const result = await finish(value);
-    await Promise.allSettled(steps.map((step) => step.result));
-    if (giveBack !== undefined)
-      for (const { isTaken, yielded } of steps.splice(0).toReversed())
-        if (!isTaken && yielded !== undefined) giveBack(yielded);
-    return result;
-  };
-  return Object.assign(generator as AsyncGenerator<T, R, unknown>, { next, return: end });
+  const reads = new Reads(generator, timer, hooks);
+  return Object.assign(generator as AsyncGenerator<T, R, unknown>, {
+    next: reads.next.bind(reads),
+    return: reads.end.bind(reads),
+  });
 }

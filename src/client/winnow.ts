@@ -71,7 +71,7 @@ export class Winnow {
    * ended. A broken scan throws and isn't retried, because the application already has some of its pages.
    */
   scan(request: ScanRequest, signal?: AbortSignal): AsyncGenerator<ScanPage, ScanEnd, void> {
-    return withRepeatedReads(scanPages(this.connection, request, signal));
+    return withRepeatedReads(scanPages(this.connection, request, signal), this.connection.timer);
   }
 
   /** Returns the brokers and stores that this caller may read. */
@@ -85,7 +85,7 @@ export class Winnow {
     options: { stream?: string; topic?: string; offsets?: boolean; internal?: boolean } = {},
   ): AsyncGenerator<TopicEntry> {
     const named = typeof source === 'string' ? { source } : { source: source.name, kind: source.kind };
-    return listed(async (after?: string) => {
+    return listed(this.connection, async (after?: string) => {
       const path = `/v1/topics${queryText({ ...named, ...options, after })}`;
       const page = await this.connection.askAgain<TopicList>({ path });
       return [page.topics, page.next_after];
@@ -115,7 +115,7 @@ export class Winnow {
       estimate?: boolean;
     } = {},
   ): AsyncGenerator<GroupStatus> {
-    return listed(async (before_id?: number) => {
+    return listed(this.connection, async (before_id?: number) => {
       const page = await this.connection.askAgain<GroupList>({
         path: `/v1/groups${queryText({ ...only, before_id })}`,
       });
@@ -125,7 +125,7 @@ export class Winnow {
 
   /** Yields the views that this caller may see, by name. A deleted view is listed while its empty topic exists. */
   views(): AsyncGenerator<ViewStatus> {
-    return listed(async (after?: string) => {
+    return listed(this.connection, async (after?: string) => {
       const path = `/v1/views${queryText({ page_size: LIST_PAGE_MAX, after })}`;
       const page = await this.connection.askAgain<ViewList>({ path });
       return [page.views, page.next_after];
@@ -143,6 +143,7 @@ export class Winnow {
 
 /** Yields the entries of a list. `pageAt` returns one page of them, and the cursor of the next if there is one. */
 function listed<T, Cursor>(
+  { timer }: Connection,
   pageAt: (cursor?: Cursor) => Promise<[readonly T[], Cursor | undefined]>,
 ): AsyncGenerator<T> {
   async function* entries(): AsyncGenerator<T> {
@@ -153,13 +154,13 @@ function listed<T, Cursor>(
       cursor = next;
     } while (cursor !== undefined);
   }
-  return withRepeatedReads(entries());
+  return withRepeatedReads(entries(), timer);
 }
 
 export interface TopicOptions {
   /** The source's identity, chosen by its writer. It changes when the source is purged or recreated. */
   readonly generation?: string | undefined;
-  /** Store root of the service that holds the topic's partitions. A group needs this or `broker` to read. */
+  /** Store root of the service that holds the topic's partitions. With several sources, give this or `broker`. */
   readonly store?: string | undefined;
   /** A Kafka cluster of the service's configuration. The stream has the same name. */
   readonly broker?: string | undefined;

@@ -92,14 +92,13 @@ describe("a consumer's next()", () => {
     expect(offsetsOf(await timer.until(three()))).toEqual([0, 1, 2]);
   });
 
-  it('repeats a record rather than lose it, if the program awaits a call that it seemed to have abandoned', async () => {
+  it('gives a record of its own to a call that the program awaits only later', async () => {
     const { service, timer, group } = stagedGroup('');
     const records = iteratorOf(group.consumer({ partitions }));
     const early = records.next();
     await timer.until(timer.sleep(1000));
     service.logs.set(0, logOf('mm'));
-    expect(offsetsOf(await timer.until(Promise.all([early, records.next()])))).toEqual([0, 0]);
-    expect((await timer.until(records.next())).value?.offset).toBe(1);
+    expect(offsetsOf(await timer.until(Promise.all([early, records.next()])))).toEqual([0, 1]);
   });
 });
 
@@ -135,9 +134,9 @@ describe('a reader', () => {
   });
 
   it.each([
-    ['together', 0, ALL],
-    ['one by one, after repeating the first', 10, [0, 0, ...ALL]],
-  ])('shares a slow topic among three tasks that start %s', async (_, gapMs, expected) => {
+    ['together', 0],
+    ['one by one', 10],
+  ])('shares a slow topic among three tasks that start %s', async (_, gapMs) => {
     const { service, timer, reading } = stagedGroup('');
     const reader = reading().build();
     const got: number[] = [];
@@ -155,7 +154,7 @@ describe('a reader', () => {
       await timer.until(timer.sleep(1000));
     }
     await timer.until(Promise.all([reader.close(), ...tasks]));
-    expect([got, service.stored.get(0)]).toEqual([expected, 5]);
+    expect([got, service.stored.get(0)]).toEqual([ALL, 5]);
   });
 });
 

@@ -59,7 +59,9 @@ describe('a consumer', () => {
       const page = JSON.parse(await reply.text()) as object;
       return { ...reply, text: async () => JSON.stringify({ ...page, stop: 'corrupt', fault }) };
     };
-    const topic = new Winnow({ address: 'http://simulated', fetch: damaged, timer }).stream('s').topic('t');
+    const topic = new Winnow({ address: 'http://simulated', fetch: damaged, timer })
+      .stream('s')
+      .topic('t', { store: 'data' });
     const reading = topic
       .consumerGroup('g')
       .consumer({ partitions })

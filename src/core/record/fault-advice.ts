@@ -23,7 +23,7 @@ export interface NamedFault {
 export const PREVIEW_HINT = '"winnow preview" shows which one differs.';
 
 /** The usual cause of a `type_mismatch`. A filter that calls a function has a second one. */
-export const OTHER_TYPE_ADVICE = `A field probably has another type than its test needs, such as a number that is stored as a string. ${PREVIEW_HINT}`;
+export const OTHER_TYPE_ADVICE = `A field probably has another type than its test needs, such as a number that is stored as a string. Kafka's headers are strings, so compare them with "2", not 2. ${PREVIEW_HINT}`;
 
 /** A group or a view. Without `names`, its commands have placeholders. */
 export interface Advised {

@@ -123,11 +123,11 @@ export class Members {
     return this.found.get(name);
   }
 
-  required(name: string): Spot {
+  required(name: string, advice: string = ''): Spot {
     const member = this.found.get(name);
     if (member !== undefined) return member;
     const spot = { json: this.spot.json, pointer: `${this.spot.pointer}/${name}` };
-    return this.reader.refuse(spot, `The required member \`${name}\` of ${this.what} is missing.`);
+    return this.reader.refuse(spot, `The required member \`${name}\` of ${this.what} is missing.${advice}`);
   }
 
   /** Returns a required member that must be text that UTF-8 can encode. */

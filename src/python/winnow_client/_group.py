@@ -14,6 +14,7 @@ from ._consumer import Consumer
 from ._fence import Fence, RejoinHandler
 from ._filter import Filter, members_of
 from ._membership import GiveUpHandler, Membership, PollLimit
+from ._notices import logger
 from ._partition import PageBudgets, stored_offsets
 from ._reader import Reader
 from ._rotation import Rotation
@@ -75,11 +76,11 @@ class Group:
             if len(page) < _REVISIONS_PER_PAGE:
                 return revisions
 
-    def pause(self, revision: int, *, operation_id: OperationId | None = None) -> Json:
-        """Make reads fail with `revision_disabled`, in every group that runs this revision."""
+    def pause(self, revision: int | None = None, *, operation_id: OperationId | None = None) -> Json:
+        """Make reads fail with `revision_disabled`, in every group that runs this revision: by default, the group's."""
         return self._set_enabled(revision, False, operation_id)
 
-    def resume(self, revision: int, *, operation_id: OperationId | None = None) -> Json:
+    def resume(self, revision: int | None = None, *, operation_id: OperationId | None = None) -> Json:
         return self._set_enabled(revision, True, operation_id)
 
     def release(self, *, operation_id: OperationId | None = None) -> Json:
@@ -260,9 +261,17 @@ class Group:
     def _revisions_path(self) -> str:
         return path_of("filters", str(self.filter()["filter"]["id"]), "revisions")
 
-    def _set_enabled(self, revision: int, enabled: bool, operation_id: OperationId | None) -> Json:
-        path = f"{self._revisions_path()}/{operator.index(revision)}/state"
-        return self._connection.change("PUT", path, {"enabled": enabled}, operation_id)
+    def _set_enabled(self, revision: int | None, enabled: bool, operation_id: OperationId | None) -> Json:
+        bound = self.filter()
+        running = bound["binding"]["revision"] if "binding" in bound else None
+        chosen = running if revision is None else operator.index(revision)
+        if chosen is None:
+            raise ValueError("The group has released its filter, so it runs no revision. Give it one with change().")
+        path = path_of("filters", str(bound["filter"]["id"]), "revisions", str(chosen), "state")
+        changed = self._connection.change("PUT", path, {"enabled": enabled}, operation_id)
+        if chosen != running and not enabled:
+            logger.warning("The group doesn't run revision %d, so this doesn't pause it. Omit the revision.", chosen)
+        return changed
 
     def _ask(self, method: str, route: str, body: Json | None = None) -> Json:
         return self._connection.ask(method, self._address().path + route, body)

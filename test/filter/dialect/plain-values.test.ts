@@ -1,6 +1,6 @@
 /** Builders and filter documents take plain values, and refuse what they can't write exactly. */
 import { readFileSync } from 'node:fs';
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { definitionBody } from '../../../src/client/change.js';
 import { iii, laser, net, Winnow } from '../../../src/client/client.js';
 import { compileLaser } from '../../../src/filter/dialect/laser/compile.js';
@@ -91,13 +91,24 @@ it('a document is refused if JSON would change one of its values', () => {
 it.each([
   { 'input.tenant': undefined },
   { 'input.tenant': () => ({ $eq: 'a' }) },
-  { 'input.tenant': { $exists: true, $eq: undefined } },
+  { 'input.tenant': { $eq: undefined } },
   { $or: [{ $not: undefined }] },
-  { 'input.items': { $any: { '@.qty': { $gt: 1 }, '@.sku': undefined } } },
+  { 'input.items': { $any: { '@.sku': undefined } } },
+  { $and: [{ 'input.n': { $gt: 1 } }, undefined] },
   Promise.resolve({}),
 ])('the iii document %o is refused, because it would lose a condition', async (filter) => {
   const definition = { dialect: 'iii', filter };
   expectRefusal(() => definitionBody(definition));
   const winnow = new Winnow({ address: 'http://127.0.0.1', fetch: () => expect.unreachable() });
   await expect(winnow.scan({ source: {}, filters: [definition] } as never).next()).rejects.toThrow('JSON would drop');
+});
+
+it.each([
+  ['$lte', { 'input.n': { $gte: 5, $lte: undefined } }],
+  ['input.region', { 'input.n': { $gte: 5 }, 'input.region': undefined }],
+])('an undefined %s beside another condition is left out with a warning', (name, filter) => {
+  const warn = vi.spyOn(console, 'warn').mockReturnValue();
+  onTestFinished(() => warn.mockRestore());
+  expect(definitionBody({ dialect: 'iii', filter })).toMatchObject({ filter_text: '{"input.n":{"$gte":5}}' });
+  expect(warn).toHaveBeenCalledExactlyOnceWith(expect.stringContaining(`"${name}" is undefined`));
 });

@@ -425,6 +425,20 @@ def test_a_revision_is_a_draft_until_the_group_changes_to_it(group, monkeypatch)
     assert group.filter()["revision"]["revision"] == 2
 
 
+def test_pause_takes_the_running_revision_and_warns_of_a_draft(group, caplog):
+    group.revise(1, cel("n == 1"))
+    group.pause()
+    assert [one["enabled"] for one in group.revisions()] == [True, False]
+    assert "doesn't pause it" not in caplog.text
+    group.resume()
+    group.pause(2)
+    assert [one["enabled"] for one in group.revisions()] == [False, True]
+    assert "doesn't run revision 2" in caplog.text
+    group.release()
+    with pytest.raises(ValueError, match="runs no revision"):
+        group.pause()
+
+
 def test_a_paused_filter_is_not_taken_for_no_match(group):
     group.pause(1)
     with pytest.raises(ServiceError) as refusal:

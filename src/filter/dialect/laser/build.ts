@@ -85,13 +85,13 @@ export function list(...items: readonly LaserValue[]): WrittenList {
 }
 
 /** Every child has to match. Refuses an empty group. */
-export function all(...children: readonly LaserNode[]): LaserNode {
-  return { node: 'all', children: writableChildren('all', children) };
+export function all(...children: readonly LaserNode[] | [readonly LaserNode[]]): LaserNode {
+  return { node: 'all', children: writableChildren('all', childrenOf(children)) };
 }
 
 /** Some child has to match. Refuses an empty group. */
-export function any(...children: readonly LaserNode[]): LaserNode {
-  return { node: 'any', children: writableChildren('any', children) };
+export function any(...children: readonly LaserNode[] | [readonly LaserNode[]]): LaserNode {
+  return { node: 'any', children: writableChildren('any', childrenOf(children)) };
 }
 
 export function not(child: LaserNode): LaserNode {
@@ -159,6 +159,11 @@ export function laserText({ expr, codec, schemaRefs = [], schemaStream, ...polic
   const { faultPolicy = 'stop', foreignPolicy = 'reject', mismatchPolicy = 'reject' } = policies;
   const refs = [...new Set(schemaRefs.map((id) => Number(writableInteger(id))))].toSorted((a, b) => a - b);
   return canonicalText({ expr, codec, faultPolicy, foreignPolicy, mismatchPolicy, schemaRefs: refs, schemaStream });
+}
+
+/** Takes one array in place of several arguments. Beside other arguments, an empty one would vanish unnoticed. */
+function childrenOf(given: readonly unknown[]): LaserNode[] {
+  return [...(given.length === 1 && Array.isArray(given[0]) ? given[0] : given)];
 }
 
 function path(field: string): WrittenPath {

@@ -59,6 +59,8 @@ const INTEGER_RANGES = {
 export function parseLaser(reader: FilterReader): LaserFilter {
   const spot = { json: reader.document.root, pointer: '' };
   const members = reader.members(spot, 'the filter', DOCUMENT_MEMBERS);
+  if (members.optional('expr') === undefined)
+    members.required('v', ' It was read as `laser`. If it is in `net` or `iii`, give that as its dialect.');
   readVersion(reader, members, 'v', LASER_VERSION);
   readVersion(reader, members, 'evaluator_version', LASER_EVALUATOR_VERSION);
   const expr = readNode(reader, members.required('expr'));
