@@ -70,6 +70,8 @@ interface TokenRequest {
   readonly url: string;
   readonly tls?: BrokerSettings['tls'];
   readonly client: string;
+  /** The id and the secret have characters that RFC 6749 would encode, and Kafka's clients send as they are. */
+  readonly isVerbatim?: boolean;
   /** The scope and the audience, if they are given. */
   readonly form: Readonly<Record<string, string>>;
 }

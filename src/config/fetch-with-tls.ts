@@ -28,12 +28,14 @@ export async function fetchWithTls(
   const { POOLED_AGENT, ProxyAgent } = await import('./proxy-agent.js');
   // The pool doesn't tell connections apart by this check, so one that skips it stays out.
   const anyHost = tls?.acceptsAnyHost && { checkServerIdentity: () => undefined, agent: new ProxyAgent() };
+  // Nor by this rule, but it does by the name of their sessions.
+  const partial = tls?.allowPartialTrustChain && { sessionIdContext: 'partial chain' };
   // Node would send the body of a DELETE without its length, so the server would take it for the next request.
   const length = body && { 'content-length': Buffer.byteLength(body) };
   // `fetch` sends this too, and web firewalls refuse a request without one.
   const sent = { ...options, headers: { 'user-agent': 'node', ...length, ...options.headers } };
   const reply = await new Promise<IncomingMessage>((resolve, reject) => {
-    request(url, { agent: POOLED_AGENT, ...tls, ...anyHost, ...sent }, resolve)
+    request(url, { agent: POOLED_AGENT, ...tls, ...anyHost, ...partial, ...sent }, resolve)
       .on('error', reject)
       .end(body);
   });

@@ -16,7 +16,7 @@ import { WALL_CLOCK } from '../core/clock.js';
 import { refuse } from '../core/error-codes.js';
 import { type PemFile, renewalFault } from './certificates.js';
 import { plainContent, type ReadFile, readLoginFile } from './tls-files.js';
-import type { TlsUse } from './tls-settings.js';
+import { LOGIN_FILE_BYTES_MAX, type TlsUse } from './tls-settings.js';
 
 /** Makes the value, or throws. It must read every file with `read`, and may learn paths from the files that it reads. */
 export type Load<Value> = (read: ReadFile) => Value;
@@ -149,10 +149,12 @@ function isSpecial(path: string): boolean {
   }
 }
 
-/** Returns a text that a write or a swap changes, or undefined unless the path leads to a regular file. */
+/** Returns a text that a write or a swap changes, or undefined unless it is a regular file within the limit. */
 async function stampOf(path: string): Promise<string | undefined> {
   const stats = await stat(path).catch(() => undefined);
-  return stats?.isFile() ? `${stats.ino} ${stats.size} ${stats.mtimeMs} ${stats.ctimeMs}` : undefined;
+  return stats?.isFile() && stats.size <= LOGIN_FILE_BYTES_MAX
+    ? `${stats.ino} ${stats.size} ${stats.mtimeMs} ${stats.ctimeMs}`
+    : undefined;
 }
 
 async function contentOf(path: string): Promise<Buffer | undefined> {

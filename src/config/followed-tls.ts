@@ -3,6 +3,7 @@ import { WALL_CLOCK } from '../core/clock.js';
 import type { TlsOptions } from '../core/tls/options.js';
 import type { TokenLogin } from './broker-url.js';
 import { warningsOf } from './certificates.js';
+import type { ClientFile } from './client-file/client-file.js';
 import { FollowedFiles } from './followed-files.js';
 import type { Config } from './load.js';
 import type { Renewals } from './renewals.js';
@@ -37,6 +38,8 @@ export async function currentTls(files: FollowedTls | undefined): Promise<TlsOpt
 
 /** Has a service check and report the files of all its brokers. Refuses if one can't be used. */
 export function followBrokers({ kafka, brokers }: Config, renewals: Renewals): void {
+  for (const [name, broker] of Object.entries(brokers))
+    for (const warning of (broker as ClientFile).warnings ?? []) renewals.warn(`brokers.${name}`, warning);
   const all = Object.entries(brokers)
     .filter(([, { tls }]) => tls === undefined || tls !== kafka?.broker.tls)
     .map(([name, broker]) => ({ name, broker, setting: `brokers.${name}` }));

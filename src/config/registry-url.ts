@@ -22,6 +22,8 @@ import { TLS_USES } from './tls-settings.js';
 export interface RegistrySettings {
   /** Without credentials, options and a slash at the end. */
   readonly url: string;
+  /** Those of all its nodes, if there are several. The first is that of `url`. */
+  readonly origins?: readonly string[];
   readonly tls?: BrokerSettings['tls'];
   /** The value of the `Authorization` header. */
   readonly authorization?: string;

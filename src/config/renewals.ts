@@ -32,6 +32,11 @@ export class Renewals {
     return files;
   }
 
+  /** For a file that is read only once. */
+  warn(setting: string, fault: string): void {
+    this.#log.warn({ setting, fault }, "a part of a client file isn't used");
+  }
+
   /** Replaces the files that were followed for `setting`. */
   add(setting: string, files: Followed): void {
     this.#followed.set(setting, files);

@@ -3,7 +3,6 @@
  * certificate's. Both would fail much later, and look like the other side's fault.
  */
 import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
-import { readFileSync } from 'node:fs';
 import { createSecureContext } from 'node:tls';
 import { refuse } from '../core/error-codes.js';
 import { savedText } from '../core/saved-text.js';
@@ -13,7 +12,9 @@ import { type PemFile, shownSubject } from './certificates.js';
 import { pemOf } from './client-file/key-stores.js';
 import { formatFault } from './pem-advice.js';
 import { blockName, isCertificate, isPrivateKey, type PemBlock, pemBlocks } from './pem.js';
-import { type KeySource, TLS_USES, type TlsSettings, type TlsUse } from './tls-settings.js';
+import { readBounded } from './read-bounded.js';
+import { hashedFilesIn, systemAuthorities } from './system-authorities.js';
+import { type KeySource, LOGIN_FILE_BYTES_MAX, TLS_USES, type TlsSettings, type TlsUse } from './tls-settings.js';
 
 export interface ReadFile {
   /** Returns a file's content, or refuses. `owner` starts the message of a refusal, and names the setting. */
@@ -38,7 +39,7 @@ export function readTlsFiles(owner: string, settings: TlsSettings, read: ReadFil
       refuse('invalid_request', `${owner}: ${certName} and ${keyName} can't be used (${(thrown as Error).message}).`);
     }
   }
-  return { ...files, ...settings.rules };
+  return { ...files, ...(settings.trustsSystem && !files.ca && { ca: systemAuthorities() }), ...settings.rules };
 }
 
 /** Returns the blocks that `use` needs, and reports the others. A damaged authority costs only the trust in itself. */
@@ -77,7 +78,17 @@ function readPem(owner: string, settings: TlsSettings, use: TlsUse, read: ReadFi
 
 function contentOf(owner: string, source: string | KeySource, use: TlsUse, read: ReadFile): Buffer {
   if (typeof source === 'string') return read(owner, source, use);
-  if ('path' in source) return read(`${owner}: ${source.setting}`, source.path, use);
+  if ('path' in source) {
+    const title = `${owner}: ${source.setting}`;
+    const files = source.setting.endsWith('.ca.location') ? hashedFilesIn(source.path) : undefined;
+    if (files === undefined) return read(title, source.path, use);
+    if (files.length === 0)
+      refuse(
+        'invalid_request',
+        `${title} is a folder without hashed names. Run: openssl rehash ${shellWord(source.path)}`,
+      );
+    return Buffer.from(files.map((file) => read(title, file, use).toString()).join('\n'));
+  }
   // A value that goes on over several lines has lost its line ends, also those after its remarks.
   return Buffer.from(source.text.replaceAll(/(?<=[^#\s] *)-----BEGIN/g, '\n$&'));
 }
@@ -106,11 +117,13 @@ function nameOf(source: string | KeySource): string {
 
 export function readLoginFile(owner: string, path: string): Buffer {
   try {
-    return plainContent(readFileSync(path));
+    const content = readBounded(path, LOGIN_FILE_BYTES_MAX);
+    if (content !== undefined) return plainContent(content);
   } catch (thrown) {
     const { code } = thrown as NodeJS.ErrnoException;
     return refuse('invalid_request', `${owner}: the file ${path} can't be read (${code}). Check its path and mode.`);
   }
+  return refuse('invalid_request', `${owner}: the file ${path} has more than ${LOGIN_FILE_BYTES_MAX} bytes.`);
 }
 
 /** Returns text as plain UTF-8. Other bytes stay as they are: they may be a keystore, or PEM with remarks in Latin-1. */

@@ -5,12 +5,17 @@ import type { TlsOptions } from '../core/tls/options.js';
 export const TLS_USES = ['ca', 'cert', 'key'] as const;
 export type TlsUse = (typeof TLS_USES)[number];
 
+/** For a store, a key or a logins file. A bundle of all public CAs has under 1 MiB. */
+export const LOGIN_FILE_BYTES_MAX = 32 * 1024 * 1024;
+
 /** A text is the path of a PEM file. */
 export interface TlsSettings extends Readonly<Partial<Record<TlsUse, string | KeySource>>> {
   readonly rules?: TlsRules;
+  /** Without `ca`, the machine's CAs count beside Node's own. */
+  readonly trustsSystem?: true;
 }
 
-/** What a Kafka client's file gives: a JKS, PKCS#12 or PEM file, or PEM itself. */
+/** What a Kafka client's file gives: a JKS, PKCS#12 or PEM file, a folder of CAs, or PEM itself. */
 export type KeySource = ({ readonly path: string } | { readonly text: string }) & {
   /** Its key in that file, for messages. */
   readonly setting: string;
@@ -18,4 +23,4 @@ export type KeySource = ({ readonly path: string } | { readonly text: string }) 
   readonly keyPassword?: string | undefined;
 };
 
-export type TlsRules = Pick<TlsOptions, 'minVersion' | 'maxVersion' | 'acceptsAnyHost'>;
+export type TlsRules = Pick<TlsOptions, 'minVersion' | 'maxVersion' | 'acceptsAnyHost' | 'allowPartialTrustChain'>;

@@ -1,7 +1,7 @@
 /**
  * Sends one request to a schema registry, and retries it as Confluent's clients do.
  *
- * Invariant: the credentials go to the configured address only, so redirects aren't followed. Messages reach callers,
+ * Invariant: the credentials go to the configured addresses only, so redirects aren't followed. Messages reach callers,
  * so they repeat neither the address nor a reply.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -35,6 +35,9 @@ const TLS_ADVICE: TlsAdvice = {
   trust: "Name its issuer's PEM file with ca=FILE in its URL",
   identify: 'Give one with cert=FILE&key=FILE in its URL',
 };
+
+/** Of a registry's nodes, the one that answered last. */
+const PREFERRED = new WeakMap<readonly string[], string>();
 
 export interface RegistryConnection extends RegistrySettings {
   /** Ends all requests and waits. */
@@ -114,7 +117,7 @@ function exchangeOf(connection: RegistryConnection, path: string): Exchange {
 export async function lastAttempt(connection: RegistryConnection, exchange: Exchange): Promise<Attempt> {
   const { closed, retriesMax = REGISTRY_RETRIES, wait = (ms) => sleep(ms, undefined, { signal: closed }) } = connection;
   for (let retries = 0; ; retries++) {
-    const attempt = await send(connection, exchange);
+    const attempt = await sendToAny(connection, exchange);
     if ('text' in attempt || attempt.retryAfterMs > REGISTRY_WAIT_MS_MAX) return attempt;
     if (retries >= (attempt.isThrottled ? REGISTRY_RETRIES : retriesMax)) return attempt;
     await wait(Math.max(attempt.retryAfterMs, Math.random() * REGISTRY_WAIT_MS * 2 ** retries));
@@ -129,6 +132,21 @@ export async function getJson(...request: Parameters<typeof getText>): Promise<R
 
 export function refuseUnavailable(failure: string): never {
   refuse('unavailable', `The schema registry ${failure}.`, { retry_after_s: 1 });
+}
+
+/** Tries each node until one answers. If none does, a failure that may pass counts before one that is final. */
+async function sendToAny(connection: RegistryConnection, exchange: Exchange): Promise<Attempt> {
+  const { origins } = connection;
+  if (origins === undefined) return send(connection, exchange);
+  const path = exchange.url.slice(origins[0]!.length);
+  const failures: Failure[] = [];
+  for (const origin of new Set([PREFERRED.get(origins) ?? origins[0]!, ...origins])) {
+    const attempt = await send(connection, { ...exchange, url: origin + path });
+    if ('text' in attempt) PREFERRED.set(origins, origin);
+    if ('text' in attempt || attempt.status !== undefined) return attempt;
+    failures.push(attempt);
+  }
+  return failures.find(({ retryAfterMs }) => retryAfterMs < Infinity) ?? failures[0]!;
 }
 
 async function send(connection: RegistryConnection, exchange: Exchange): Promise<Attempt> {

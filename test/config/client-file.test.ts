@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, describe, expect, it, vi } from 'vitest';
-import { readBrokerUrl } from '../../src/config/broker-url.js';
+import { type BrokerSettings, readBrokerUrl } from '../../src/config/broker-url.js';
 import { readClientFile } from '../../src/config/client-file/client-file.js';
 import { configFrom, givenIn } from '../../src/config/load.js';
 import { publicBrokerUrl } from '../../src/config/public-url.js';
@@ -57,6 +57,8 @@ describe("a client's file", () => {
       `${START}sasl.mechanisms=PLAIN\nsasl.password=ä\\t\\=\\\nsasl.username=me`,
       'kafkas://me:ä\\t=\\@one:9093?sasl=plain',
     ],
+    ['equal copies behind a prefix', SCRAM + SCRAM.replaceAll(/^s/gm, 'producer.s'), SCRAM_URL],
+    ["a broker's settings", `${SCRAM}ssl.client.auth=none\nsasl.enabled.mechanisms=PLAIN`, SCRAM_URL],
     ["Kafka's OAuth", OAUTH, OAUTH_URL],
     [
       "Strimzi's OAuth",
@@ -104,9 +106,12 @@ describe("a client's file", () => {
     ['a byte order mark and CRLF', `\uFEFF${SCRAM.replaceAll('\n', '\r\n')}`, SCRAM_URL],
     ['UTF-16', Buffer.from(`\uFEFF${SCRAM}`, 'utf16le'), SCRAM_URL],
     ['Latin-1 and spaces', Buffer.from(`# für alle\n${SCRAM}sasl.mechanism = SCRAM-SHA-512 \t`, 'latin1'), SCRAM_URL],
-  ])('may have %s', (_, content, url) => {
+  ])('may have %s', (name, content, url) => {
     vi.stubEnv('KAFKA_SECRET', 'hunter2').stubEnv('AWS_REGION', 'us-east-2');
-    expect(readClientFile(saved(content))).toEqual(readBrokerUrl(url));
+    const read = readClientFile(saved(content));
+    const meant = readBrokerUrl(url) as BrokerSettings;
+    if (/kcat|librdkafka/.test(name)) expect(read).toMatchObject({ ...meant, tls: { trustsSystem: true } });
+    else expect(read).toEqual(meant);
   });
 
   it.each([
@@ -124,7 +129,7 @@ describe("a client's file", () => {
   ])('gives a registry only the credentials that are meant for it (%#)', (content, url) => {
     expect(readClientFile(saved(`schema.registry.url=https://sr/,https://other\n${content}`))).toHaveProperty(
       'registry',
-      readRegistry(url, ''),
+      { ...readRegistry(url, ''), origins: ['https://sr', 'https://other'] },
     );
   });
 
@@ -135,25 +140,20 @@ describe("a client's file", () => {
       'ssl.engine.factory.class=hunter2',
       'ssl.keystore.type=PKCS11',
       'ssl.enabled.protocols=TLSv1',
-      'ssl.trustore.location=hunter2',
-      'truststore.location=hunter2',
-      'SslCaLocation=hunter2',
       'ssl.keystore.key=hunter2',
       'enable.ssl.certificate.verification=false',
       'security.providers=hunter2',
       'security.protocol=',
-      'consumer.security.protocol=SSL',
       'sasl.mechanism=GSSAPI',
       'sasl.mechanism=',
       'sasl.mechanisms=PLAIN',
       'sasl.login.callback.handler.class=hunter2',
       'sasl.jaas.config=own.Module required password=hunter2;',
-      'basic.auth.user.info=me:hunter2',
-      'schema.registry.url=https://{{ SR_ENDPOINT }}',
       'bootstrap.servers=me:hunter2@one',
       'bootstrap.servers=',
     ].map((line) => [line.split('=')[0]!, SCRAM + line]),
     ['security.protocol is missing', 'bootstrap.servers=SSL://one:9093'],
+    ['without a prefix', 'bootstrap.servers=one\nconsumer.security.protocol=SSL'],
     ['backslash', SCRAM.replace('\\', '\\ ')],
     ['line 6', `${SCRAM}ssl.truststore.location=C:\\users`],
     ['tokenauth', scram('username=me password=hunter2 tokenauth=true')],
@@ -173,6 +173,51 @@ describe("a client's file", () => {
     const read = readClientFile(saved(content));
     expect(read).toEqual({ fault: expect.stringContaining(words) });
     expect(JSON.stringify(read)).not.toContain('hunter2');
+  });
+
+  it.each([
+    ...[
+      'ssl.trustore.location=hunter2',
+      'truststore.location=hunter2',
+      'consumer.security.protocol=SSL',
+      'basic.auth.user.info=me:hunter2',
+      'schema.registry.url=https://{{ SR_ENDPOINT }}',
+      'schema.registry.ssl.cipher.suites=hunter2\nschema.registry.url=https://sr',
+    ].map((line) => [line.split('=')[0]!, SCRAM + line]),
+    ['part of a secret', `${SCRAM}hunter2sslx=y`],
+    ['part of a secret', scram('username=me password="hunter2"hunter2="x"')],
+  ])('is used with a warning of "%s", without its secret', (words, content) => {
+    const read = readClientFile(saved(content));
+    expect(read).toEqual({ ...readBrokerUrl(SCRAM_URL), warnings: [expect.stringContaining(words)] });
+    expect(read).toHaveProperty('warnings', [expect.not.stringContaining('hunter2')]);
+  });
+
+  it('is refused for all its faults at once', () => {
+    const lines = [
+      'ssl.keystore.type=PKCS11',
+      'ssl.cipher.suites=a',
+      'ssl.crl.location=b',
+      'sasl.mechanism=GSSAPI',
+      'bootstrap.servers=',
+    ];
+    const keys = lines.map((line) => line.split('=')[0]).join('.*');
+    expect(readClientFile(saved(SCRAM + lines.join('\n')))).toEqual({ fault: expect.stringMatching(new RegExp(keys)) });
+  });
+
+  it('takes the KafkaClient of the JAAS file in KAFKA_OPTS, unless it has a user of its own', () => {
+    const entry = (name: string, user: string): string =>
+      `${name} {\n  // not; this\n  ${KAFKA}.security.scram.ScramLoginModule required\n  username="${user}" password="hunter2";\n};\n`;
+    const path = saved(entry('KafkaServer', 'admin') + entry('KafkaClient', 'a;b'), 'jaas.conf');
+    vi.stubEnv('KAFKA_OPTS', `-Djava.security.auth.login.config=${path} -Xmx1g`);
+    expect(readClientFile(saved(`${START}sasl.mechanism=SCRAM-SHA-512`))).toHaveProperty('login.user', 'a;b');
+    expect(readClientFile(saved(SCRAM))).toHaveProperty('login.user', 'me');
+  });
+
+  it("sends a registry's credentials to no node without TLS", () => {
+    expect(readClientFile(saved(`${SCRAM}schema.registry.url=https://a,http://b,https://c`))).toMatchObject({
+      registry: { origins: ['https://a', 'https://c'] },
+      warnings: [expect.stringContaining('scheme')],
+    });
   });
 
   it("keeps the options of a registry's URL beside its other settings", () => {

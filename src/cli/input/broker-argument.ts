@@ -12,12 +12,13 @@ import { existsSync, statSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { unescape } from 'node:querystring';
 import { addressText, anchorBrokerUrl, ENCODING_ADVICE, readBrokerUrl } from '../../config/broker-url.js';
-import { readClientFile } from '../../config/client-file/client-file.js';
+import { type ClientFile, readClientFile } from '../../config/client-file/client-file.js';
 import type { RegistrySettings } from '../../config/registry-url.js';
 import { hasStreams, readRemoteUrl, type RemoteSettings, schemeOf } from '../../config/remote-url.js';
 import { absolutePath } from '../../config/setting.js';
 import { refuse } from '../../core/error-codes.js';
 import { onceForEach } from '../../core/once-for-each.js';
+import { STANDARD_OUTPUT } from '../command-output.js';
 import type { ClusterArguments } from './cluster-option.js';
 import { type ClusterSettings, leadingName, namedClusters } from './named-clusters.js';
 
@@ -77,8 +78,14 @@ export function wholeCluster(name: string, options: ClusterArguments): BrokerArg
   return argumentOf({ ...namedClusters(options).get(name), givenAs: 'name', url: name, name, path: '' }, name, options);
 }
 
+const toldWarnings = onceForEach((_options: ClusterArguments) => new Set<string>());
+
 function argumentOf(address: Address, broker: string, options: ClusterArguments): BrokerArgument {
   const { settings, registry, givenAs, url, name, path } = address;
+  for (const warning of (settings as ClientFile).warnings ?? []) {
+    if (!toldWarnings(options).has(warning)) STANDARD_OUTPUT.error(`warning: ${warning}`);
+    toldWarnings(options).add(warning);
+  }
   // A client's file brings its registry along, but --schema-registry must override that too.
   const { registry: _registry, ...connection } = { registry, ...settings };
   const [stream, topic, partition] = [

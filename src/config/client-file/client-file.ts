@@ -2,30 +2,38 @@
  * Reads a cluster's settings from the file of another Kafka client: Java's `client.properties`, or kcat's. They are
  * translated into a broker's URL, so that all its rules hold.
  *
- * Invariants: a security setting is honoured, or refused by name. No message repeats a secret.
+ * Invariants: a security setting that those clients read is honoured, or refused by name. An unknown one gets a warning.
+ * No message repeats a secret.
  */
-import { existsSync, readFileSync, statSync } from 'node:fs';
+import { existsSync, statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { refuse } from '../../core/error-codes.js';
 import { regionOfMskHost } from '../aws-region.js';
 import { anchorBrokerUrl, type BrokerSettings, readAddress, readBrokerUrl } from '../broker-url.js';
+import { readBounded } from '../read-bounded.js';
 import type { RegistrySettings } from '../registry-url.js';
 import type { SettingFault } from '../setting.js';
-import { Entries, refuseKey } from './entries.js';
-import { parseClientFile } from './formats.js';
+import { Entries, Findings, refuseKey } from './entries.js';
+import { isKcatFile, parseClientFile } from './formats.js';
 import { withProvided } from './providers.js';
 import { registryOf } from './registry.js';
-import { saslOf, type UrlLogin, urlWith } from './sasl.js';
-import { tlsOf } from './tls.js';
+import { saslOf, tokenSourceWith, type UrlLogin, urlWith } from './sasl.js';
+import { overridden, tlsOf } from './tls.js';
 
 export interface ClientFile extends BrokerSettings {
   readonly registry?: RegistrySettings;
+  /** Whole messages about what is left out. */
+  readonly warnings?: readonly string[];
 }
 
 /** The most that a Kubernetes Secret holds. */
 const FILE_BYTES_MAX = 1024 * 1024;
 const HOST_KEYS = ['bootstrap.servers', 'metadata.broker.list'];
 const SECURITY_KEY = /(^|[^a-z])(security|ssl|sasl|(trust|key)store|(tls|https|o?auth|proxy)[._-])/i;
+/** What only a broker reads, and where a client gets its algorithms and random numbers. */
+const UNUSED_KEY =
+  /^(listener\.|security\.inter\.|ssl\.(client\.auth|principal\.|allow\.|secure\.random\.|providers)|sasl\.(enabled\.|mechanism\.|server\.))/;
+const UNHONOURED_TLS_KEY = /^(ssl\.((cipher|curves|sigalgs|named|crl|engine)\.|provider$)|security\.providers$)/;
 
 /**
  * `options` are those of a broker's URL, and `bootstrap` for the addresses. They override the file. A relative path in
@@ -40,9 +48,19 @@ export function readClientFile(
   const locate = (named: string): string =>
     resolve(workFolder !== undefined && existsSync(resolve(workFolder, named)) ? workFolder : dirname(file), named);
   try {
-    const values = parseClientFile(contentOf(file, workFolder !== undefined), file);
-    const entries: Entries = new Entries(values, locate, (value, key) => trimmed(withProvided(entries, value, key)));
-    return clusterOf(entries, new URLSearchParams(options), workFolder ?? dirname(file));
+    const content = contentOf(file, workFolder !== undefined);
+    const [values, findings] = [parseClientFile(content, file), new Findings()];
+    const entries: Entries = new Entries(values, { locate, findings }, (value, key) =>
+      trimmed(withProvided(entries, value, key)),
+    );
+    const cluster = clusterOf(
+      entries,
+      isKcatFile(content, file),
+      new URLSearchParams(options),
+      workFolder ?? dirname(file),
+    );
+    const warnings = findings.warnings.map((warning) => `${path}: ${warning}.`);
+    return { ...cluster, ...(warnings.length > 0 && { warnings }) };
   } catch (thrown) {
     const { code, message, syscall } = thrown as NodeJS.ErrnoException;
     if (syscall !== undefined) return { fault: `${path}: the file can't be read (${code}). Check its path and mode` };
@@ -55,9 +73,9 @@ export function readClientFile(
 function contentOf(file: string, mayBePipe: boolean): Buffer {
   const stats = statSync(file);
   if (!stats.isFile() && !(mayBePipe && stats.isFIFO())) refuse('invalid_request', 'this is not a regular file');
-  const content = stats.size > FILE_BYTES_MAX ? undefined : readFileSync(file);
-  if (content !== undefined && content.length <= FILE_BYTES_MAX) return content;
-  return refuse('invalid_request', `the file has more than ${FILE_BYTES_MAX} bytes`);
+  return (
+    readBounded(file, FILE_BYTES_MAX) ?? refuse('invalid_request', `the file has more than ${FILE_BYTES_MAX} bytes`)
+  );
 }
 
 /** Kafka and kcat trim every value, but not of a no-break space. */
@@ -65,22 +83,30 @@ function trimmed(value: string): string {
   return /[!-\uFFFF](.*[!-\uFFFF])?/s.exec(value)?.[0] ?? '';
 }
 
-function clusterOf(entries: Entries, options: URLSearchParams, folder: string): ClientFile {
-  const protocol = protocolOf(entries);
-  const tls = protocol.endsWith('SSL') ? tlsOf(entries, 'ssl') : void entries.ignore(/^(enable\.)?ssl\./);
-  if (tls)
-    entries.choice(['enable.ssl.certificate.verification'], ['true'], ", and name the brokers' CA in ssl.ca.location");
+function clusterOf(entries: Entries, isKcat: boolean, options: URLSearchParams, folder: string): ClientFile {
+  const { findings } = entries;
+  entries.ignore(UNUSED_KEY);
+  const protocol = findings.attempt(() => protocolOf(entries)) ?? 'PLAINTEXT';
+  const tls = protocol.endsWith('SSL') ? findings.attempt(() => tlsOf(entries, 'ssl', isKcat)) : undefined;
+  if (tls) {
+    if (!/^(true|t|1)$/i.test(entries.text('enable.ssl.certificate.verification') ?? 'true'))
+      findings.add('enable.ssl.certificate.verification', "must be true. Name the brokers' CA in ssl.ca.location");
+    entries.refuseUnread(UNHONOURED_TLS_KEY);
+  } else entries.ignore(/^(enable\.)?ssl\./);
   let sasl: UrlLogin = { options: {} };
-  if (protocol.startsWith('SASL')) sasl = saslOf(entries);
+  if (protocol.startsWith('SASL')) sasl = findings.attempt(() => saslOf(entries, isKcat)) ?? sasl;
   else entries.ignore(/^sasl\./);
   const registry = registryOf(entries, sasl);
   entries.ignore(/^config\.providers/);
-  entries.refuseUnread(SECURITY_KEY);
+  entries.warnOfUnread(SECURITY_KEY);
+  const hosts = findings.attempt(() => hostsOf(entries, options.get('bootstrap')));
+  const clientId = findings.attempt(() => entries.text('client.id'));
+  if (hosts === undefined || findings.faults.size > 0)
+    refuse('invalid_request', [...findings.faults.values()].join('. '));
 
-  const hosts = hostsOf(entries, options.get('bootstrap'));
   options.delete('bootstrap');
   const needsRegion = sasl.options['sasl'] === 'aws-iam' && !regionOfMskHost(readAddress(hosts[0]!)!.host);
-  const own = { client_id: entries.text('client.id'), region: needsRegion ? process.env['AWS_REGION'] : undefined };
+  const own = { client_id: clientId, region: needsRegion ? process.env['AWS_REGION'] : undefined };
   const url = urlWith(
     `${tls ? 'kafkas' : 'kafka'}://${hosts.join()}`,
     { ...sasl, options: { ...sasl.options, ...own } },
@@ -91,9 +117,8 @@ function clusterOf(entries: Entries, options: URLSearchParams, folder: string): 
   const { login } = broker;
   return {
     ...broker,
-    ...(tls && { tls: { ...tls, ...broker.tls } }),
-    ...(sasl.tls &&
-      login?.mechanism === 'oauthbearer' && { login: { ...login, source: { ...login.source, tls: sasl.tls } } }),
+    ...(tls && { tls: overridden(tls, broker.tls) }),
+    ...(login?.mechanism === 'oauthbearer' && { login: { ...login, source: tokenSourceWith(login.source, sasl) } }),
     ...(registry && { registry }),
   };
 }
@@ -101,10 +126,10 @@ function clusterOf(entries: Entries, options: URLSearchParams, folder: string): 
 /** As in Kafka, the protocol turns the other settings on. One that is left out mustn't turn them off unnoticed. */
 function protocolOf(entries: Entries): string {
   const protocol = entries.choice(['security.protocol'], ['PLAINTEXT', 'SSL', 'SASL_PLAINTEXT', 'SASL_SSL']);
-  if (protocol === undefined && entries.unread(/^(ssl|sasl)\./).length > 0)
+  if (protocol === undefined && entries.unread(/^(ssl|sasl|security)|security.protocol$/i).length > 0)
     refuseKey(
       'security.protocol',
-      'is missing, so the settings for TLS and SASL would have no effect. Set it to SSL, SASL_SSL or SASL_PLAINTEXT',
+      'is missing, so the settings for TLS and SASL would have no effect. Set it to SSL, SASL_SSL or SASL_PLAINTEXT, and write the keys without a prefix',
     );
   if (protocol === undefined && entries.list(...HOST_KEYS).some((host) => /^(ssl|sasl_\w+|kafkas):\/\//i.test(host)))
     refuseKey('security.protocol', "is missing, and an address's prefix doesn't turn on TLS or SASL. Add it");

@@ -1,14 +1,13 @@
 /**
- * The entries of a client's file, or the options of its JAAS line. It notes which were read, so that a security setting
- * that nothing honours is refused, even one that Kafka adds later.
+ * The entries of a client's file, or the options of its JAAS line. It notes which were read, so that no security setting
+ * is left out in silence, even one that Kafka adds later.
  *
- * Invariant: a refusal names the key, and never its value.
+ * Invariant: a message never has a value, nor a key that may be the rest of a secret whose line or quotes are broken.
  */
 import { refuse } from '../../core/error-codes.js';
 
 /** What to do instead, by the key that is refused. The first that fits counts. */
 const ADVICE: readonly (readonly [RegExp, string])[] = [
-  [/^(consumer|producer|admin|spring|kafka)\./, 'Write the key without its prefix, as for --command-config'],
   [/cipher|curves|sigalgs|named\.groups/, "Remove it to use Node's defaults for TLS 1.2 and 1.3"],
   [/^aws/, "Remove it, and set AWS_PROFILE to a profile in AWS's config file, with role_arn if you need a role"],
   [/^oauth\.(access\.token|client\.assertion)$/, 'Put it in a file, and name that with .location after this key'],
@@ -20,7 +19,34 @@ const ADVICE: readonly (readonly [RegExp, string])[] = [
   [/(basic|bearer)\.auth\./, 'It needs schema.registry.url, and a credentials.source that uses it'],
 ];
 
+const PRINTABLE_KEY =
+  /^(?=.{1,100}$)(([a-z]+\.)*(security|ssl|sasl|(trust|key)store|tls|https|o?auth|proxy)(\.[a-z]+)+|(aws(Role|Sts|Add)|unsecuredLogin)\w+)$/;
+
+/** What is wrong with a file. Reading goes on after a fault, so that all can be listed at once. */
+export class Findings {
+  /** By key. A key's later faults follow from its first. */
+  readonly faults = new Map<string, string>();
+  readonly warnings: string[] = [];
+
+  add(key: string, why: string): void {
+    if (!this.faults.has(key)) this.faults.set(key, `${key} ${why}`);
+  }
+
+  /** Returns undefined if `read` refuses. */
+  attempt<Value>(read: () => Value): Value | undefined {
+    try {
+      return read();
+    } catch (thrown) {
+      const { code, message } = thrown as NodeJS.ErrnoException;
+      if (code !== 'invalid_request') throw thrown;
+      const [key, why] = message.split(/ (.*)/s);
+      return void this.add(key!, why!);
+    }
+  }
+}
+
 export class Entries {
+  readonly findings: Findings;
   /** Makes a path absolute. */
   readonly locate: (path: string) => string;
   readonly #values: ReadonlyMap<string, string>;
@@ -30,13 +56,21 @@ export class Entries {
   /** `resolve` sees only the values that are read. */
   constructor(
     values: ReadonlyMap<string, string>,
-    locate: (path: string) => string,
+    { locate, findings }: Pick<Entries, 'locate' | 'findings'>,
     resolve = (value: string, _key: string): string => value,
   ) {
     this.locate = locate;
+    this.findings = findings;
     this.#values = values;
     this.#resolve = resolve;
     this.#unread = new Set(values.keys());
+  }
+
+  /** Moves some keys to entries of their own, whose faults don't count for the file. */
+  split(pattern: RegExp): Entries {
+    this.ignore(pattern);
+    const values = new Map([...this.#values].filter(([key]) => pattern.test(key)));
+    return new Entries(values, { locate: this.locate, findings: new Findings() }, this.#resolve);
   }
 
   has(key: string): boolean {
@@ -49,12 +83,12 @@ export class Entries {
     for (const key of keys) {
       this.#unread.delete(key);
       const value = this.#resolve(this.#values.get(key) ?? '', key);
-      if (/\{\{ ?[A-Z_]+ ?\}\}/.test(value))
-        refuseKey(key, 'still has a {{ PLACEHOLDER }}. Fill it in, or remove the line');
+      if (/\{\{ ?[A-Z_]+ ?\}\}/.test(value)) this.findings.add(key, 'still has a {{ PLACEHOLDER }}. Fill it in');
       if (/\p{Surrogate}/u.test(value)) refuseKey(key, 'has half of a character. Check its \\u escapes');
       if (value !== '') values.add(value);
     }
-    if (values.size > 1) refuseKey(keys.filter((key) => this.has(key)).join(' and '), 'differ. Remove one of them');
+    if (values.size > 1)
+      this.findings.add(keys.filter((key) => this.has(key)).join(' and '), 'differ. Remove one of them');
     return [...values][0];
   }
 
@@ -71,13 +105,13 @@ export class Entries {
     return (this.text(...keys) ?? '').split(',').flatMap((item) => item.trim() || []);
   }
 
-  /** Upper and lower case are the same. */
+  /** Upper and lower case are the same. Any other value is a fault, and counts as none. */
   choice<const Word extends string>(keys: readonly string[], words: readonly Word[], advice = ''): Word | undefined {
     const given = this.text(...keys)?.toLowerCase();
     const word = words.find((one) => one.toLowerCase() === given);
     if (given === undefined || word !== undefined) return word;
     const key = keys.find((one) => this.has(one))!;
-    return refuseKey(key, `has a value that Winnow can't honour. Use ${words.join(' or ')}${advice}`);
+    return void this.findings.add(key, `has a value that Winnow can't honour. Use ${words.join(' or ')}${advice}`);
   }
 
   /** Those that have a value. */
@@ -90,14 +124,26 @@ export class Entries {
   }
 
   refuseUnread(pattern: RegExp, place = ''): void {
-    const [key] = this.unread(pattern);
-    if (key === undefined) return;
-    const advice =
-      ADVICE.find(([keys]) => keys.test(key))?.[1] ?? 'Check its spelling, or use a copy of the file without it';
-    // Any other key may be the rest of a secret whose line or quotes are broken.
-    const name = /^[\w.-]{1,100}$/.test(key) ? key : 'a key with unusual characters';
-    refuseKey(name + place, `is a security setting that Winnow can't honour. ${advice}`);
+    for (const key of this.unread(pattern)) {
+      const advice = ADVICE.find(([keys]) => keys.test(key))?.[1] ?? 'Use a copy of the file without it';
+      this.findings.add(shownKey(key) + place, `is a security setting that Winnow can't honour. ${advice}`);
+    }
+    this.ignore(pattern);
   }
+
+  /** An equal copy behind a prefix, as a Connect worker has for its producers, needs no warning. */
+  warnOfUnread(pattern: RegExp, place = ''): void {
+    const isCopy = (key: string): boolean => {
+      const [, plain] = /\.((?:security|ssl|sasl)\..*)/.exec(key) ?? [];
+      return plain !== undefined && this.#values.get(plain) === this.#values.get(key);
+    };
+    const names = new Set(this.unread(pattern).flatMap((key) => (isCopy(key) ? [] : shownKey(key))));
+    if (names.size > 0) this.findings.warnings.push(`ignored as unknown or unused${place}: ${[...names].join(', ')}`);
+  }
+}
+
+function shownKey(key: string): string {
+  return PRINTABLE_KEY.test(key) ? key : 'a key that may be part of a secret';
 }
 
 export function refuseKey(key: string, why: string): never {

@@ -13,17 +13,25 @@ const JAVA_KEYS = /^[ \t]*(sasl\.jaas\.config|ssl\.truststore|ssl\.keystore\.(ty
 const JAVA_ESCAPES: Readonly<Record<string, string>> = { t: '\t', n: '\n', f: '\f', r: '\r' };
 
 /** The keys tell the format. If both clients know all of them, the file's name does. */
+export function isKcatFile(bytes: Buffer, path: string): boolean {
+  const text = javaText(bytes);
+  return !JAVA_KEYS.test(text) && (KCAT_KEYS.test(text) || path.endsWith('.conf'));
+}
+
 export function parseClientFile(bytes: Buffer, path: string): Map<string, string> {
   const text = javaText(bytes);
-  const isKcat = !JAVA_KEYS.test(text) && (KCAT_KEYS.test(text) || path.endsWith('.conf'));
-  return isKcat ? parseKcat(unicodeText(bytes)) : parseProperties(text);
+  if (!isKcatFile(bytes, path)) return parseProperties(text);
+  // A comment may be in any encoding.
+  return parseKcat(isMarked(bytes) ? text : unicodeText(Buffer.from(text.replaceAll(/^[ \t]*#.*/gm, ''), 'latin1')));
 }
 
 /** Kafka's tools read Latin-1, so a password has the same characters here as there. They know no byte order mark. */
 export function javaText(bytes: Buffer): string {
-  return /^(efbbbf|fffe|feff|00|..00)/.test(bytes.toString('hex', 0, 3))
-    ? unicodeText(bytes)
-    : bytes.toString('latin1');
+  return isMarked(bytes) ? unicodeText(bytes) : bytes.toString('latin1');
+}
+
+function isMarked(bytes: Buffer): boolean {
+  return /^(efbbbf|fffe|feff|00|..00)/.test(bytes.toString('hex', 0, 3));
 }
 
 export function unicodeText(bytes: Buffer): string {

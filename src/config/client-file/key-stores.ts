@@ -2,24 +2,26 @@
  * Turns the stores and keys of a Kafka client into plain PEM, in memory only. Node's own `pfx` won't do: it takes no
  * store without a key, nor the RC2 of older Java, and it trusts the issuers in a keystore.
  */
-import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
-import type Forge from 'node-forge';
-import { lazyModule } from '../../core/lazy-module.js';
+import { createPrivateKey, type KeyObject } from 'node:crypto';
+import { statSync } from 'node:fs';
 import { onceForEach } from '../../core/once-for-each.js';
 import { shellWord } from '../../core/shell-word.js';
 import { isPrivateKey, pemBlocks } from '../pem.js';
+import { readBounded } from '../read-bounded.js';
 import type { SettingFault } from '../setting.js';
-import type { KeySource, TlsUse } from '../tls-settings.js';
+import { type KeySource, LOGIN_FILE_BYTES_MAX, type TlsUse } from '../tls-settings.js';
 import { type KeyStore, readJks } from './jks.js';
+import { readPkcs12 } from './pkcs12.js';
 
-const forge = lazyModule<typeof Forge>('node-forge');
+/** The OID of a bag with an encrypted key. Tools leave it readable, which saves opening the store to look for one. */
+const KEY_BAG = Buffer.from('2a864886f70d010c0a0102', 'hex');
 const openedByPassword = onceForEach((_content: Buffer) => new Map<string, KeyStore>());
 
 export function storeKindOf(content: Buffer): 'JKS' | 'PKCS#12' | undefined {
   const start = content.toString('hex', 0, 8);
   if (start.startsWith('feedfeed')) return 'JKS';
-  // A long ASN.1 sequence whose first member is the version 3.
-  return /^30(80|82.{4}|83.{6})020103/.test(start) ? 'PKCS#12' : undefined;
+  // An ASN.1 sequence whose first member is the version 3.
+  return /^30([0-7].|80|81..|82.{4}|83.{6})020103/.test(start) ? 'PKCS#12' : undefined;
 }
 
 /** Returns the part of `content` that `use` needs. A fault reads on from the source's name. */
@@ -74,35 +76,16 @@ function openPkcs12(content: Buffer, password: string): KeyStore {
   return opened.get(password)!;
 }
 
-/** The library parses RSA keys and certificates, and leaves the others as ASN.1. */
-function readPkcs12(content: Buffer, password: string): KeyStore {
-  const { asn1, pkcs12, pki } = forge();
-  const der = (value: Forge.asn1.Asn1): Buffer => Buffer.from(asn1.toDer(value).getBytes(), 'latin1');
-  const { safeContents } = pkcs12.pkcs12FromAsn1(asn1.fromDer(content.toString('latin1')), password);
-  const certificates: X509Certificate[] = [];
-  const keys: KeyObject[] = [];
-  for (const bag of safeContents.flatMap(({ safeBags }) => safeBags)) {
-    if (bag.type === pki.oids['certBag']) {
-      certificates.push(new X509Certificate(der(bag.cert ? pki.certificateToAsn1(bag.cert) : bag.asn1)));
-    } else {
-      const key = der(bag.key ? pki.wrapRsaPrivateKey(pki.privateKeyToAsn1(bag.key)) : bag.asn1);
-      keys.push(createPrivateKey({ key, format: 'der', type: 'pkcs8' }));
-    }
+/** Java takes such a keystore, and shows no certificate. */
+export function isStoreWithoutKey(path: string, password: string | undefined): boolean {
+  try {
+    const content = statSync(path).isFile() ? readBounded(path, LOGIN_FILE_BYTES_MAX) : undefined;
+    const kind = content && storeKindOf(content);
+    if (!content || !kind || content.includes(KEY_BAG)) return false;
+    const store = kind === 'JKS' ? readJks(content, password, '') : readPkcs12(content, password ?? '');
+    return store.identities.length === 0;
+  } catch {
+    // Its fault is reported when the store is needed.
+    return false;
   }
-  return {
-    trusted: certificates,
-    identities: keys.map((key) => ({ chain: chainOf(key, certificates), openKey: () => key })),
-  };
-}
-
-/** A PKCS#12 store keeps its certificates in any order, and may have unrelated ones. */
-function chainOf(key: KeyObject, certificates: readonly X509Certificate[]): X509Certificate[] {
-  const chain: X509Certificate[] = [];
-  const isNew = (one: X509Certificate): boolean => !chain.some(({ raw }) => raw.equals(one.raw));
-  let next = certificates.find((one) => one.checkPrivateKey(key));
-  while (next !== undefined) {
-    chain.push(next);
-    next = certificates.find((one) => chain.at(-1)!.checkIssued(one) && isNew(one));
-  }
-  return chain;
 }

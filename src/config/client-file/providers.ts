@@ -24,6 +24,7 @@ export function withProvided(entries: Entries, value: string, key: string): stri
     const prefix = `config.providers.${provider}`;
     entries.required(`${prefix}.class`);
     const kind = entries.choice([`${prefix}.class`], [FILE, DIRECTORY, ENV, STRIMZI_ENV]);
+    if (kind === undefined) return reference;
     let provided: string | undefined;
     if (kind === FILE) provided = parseProperties(fileText(entries, prefix, path ?? '')).get(name);
     else if (kind === DIRECTORY) provided = fileText(entries, prefix, join(path ?? '', basename(name)));

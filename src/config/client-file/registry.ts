@@ -1,15 +1,31 @@
 /** Translates the settings of Confluent's client for the schema registry. */
 import { readRegistry, type RegistrySettings } from '../registry-url.js';
 import { type Entries, refuseKey } from './entries.js';
-import { type UrlLogin, urlWith } from './sasl.js';
-import { tlsOf } from './tls.js';
+import { tokenSourceWith, type UrlLogin, urlWith } from './sasl.js';
+import { overridden, tlsOf } from './tls.js';
 
 const URL_KEY = 'schema.registry.url';
+const REGISTRY_KEY = /^(schema\.registry|(basic|bearer)\.auth|apicurio|proxy)\./;
+/** Each node that hangs delays a request by some seconds. Registries have two or three. */
+const NODES_MAX = 8;
+
+/** Kafka's own clients read none of these keys, so a fault in them costs only the registry. */
+export function registryOf(file: Entries, sasl: UrlLogin): RegistrySettings | undefined {
+  const entries = file.split(REGISTRY_KEY);
+  const registry = entries.findings.attempt(() => {
+    const settings = settingsOf(entries, sasl);
+    entries.refuseUnread(/\b(ssl|tls|auth|proxy)\./);
+    return settings;
+  });
+  const { faults, warnings } = entries.findings;
+  if (faults.size > 0) warnings.push(`its schema registry isn't used: ${[...faults.values()].join('. ')}`);
+  file.findings.warnings.push(...warnings);
+  return faults.size > 0 ? undefined : registry;
+}
 
 /** `sasl` is the brokers' login. The registry gets it only if the file says so. */
-export function registryOf(entries: Entries, sasl: UrlLogin): RegistrySettings | undefined {
-  // Any others are replicas of the first.
-  const [url] = entries.list(URL_KEY);
+function settingsOf(entries: Entries, sasl: UrlLogin): RegistrySettings | undefined {
+  const [url, ...others] = entries.list(URL_KEY);
   if (url === undefined) return undefined;
   const [basic, bearer] = [basicLogin(entries, sasl), bearerLogin(entries, sasl)];
   if (basic && bearer)
@@ -20,9 +36,22 @@ export function registryOf(entries: Entries, sasl: UrlLogin): RegistrySettings |
   const { tokenSource } = registry;
   return {
     ...registry,
-    ...(Object.keys(tls).length > 0 && url.startsWith('https:') && { tls: { ...tls, ...registry.tls } }),
-    ...(bearer?.tls && tokenSource && { tokenSource: { ...tokenSource, tls: bearer.tls } }),
+    ...(Object.keys(tls).length > 0 && url.startsWith('https:') && { tls: overridden(tls, registry.tls) }),
+    ...(bearer && tokenSource && { tokenSource: tokenSourceWith(tokenSource, bearer) }),
+    ...(others.length > 0 && !registry.glue && { origins: originsOf(entries, [url, ...others]) }),
   };
+}
+
+/** All nodes get the credentials of the first, so none may go without its TLS. */
+function originsOf(entries: Entries, urls: readonly string[]): string[] {
+  const nodes = urls.slice(0, NODES_MAX).flatMap((url) => (URL.canParse(url) ? new URL(url) : []));
+  const formOf = ({ protocol, pathname }: URL): string => protocol + pathname.replace(/\/$/, '');
+  const alike = nodes.filter((node) => formOf(node) === formOf(nodes[0]!));
+  if (alike.length < urls.length)
+    entries.findings.warnings.push(
+      `of ${URL_KEY}, only up to ${NODES_MAX} URLs with the scheme and path of the first are used`,
+    );
+  return alike.map(({ origin }) => origin);
 }
 
 function basicLogin(entries: Entries, sasl: UrlLogin): UrlLogin | undefined {
@@ -53,6 +82,7 @@ function bearerLogin(entries: Entries, sasl: UrlLogin): UrlLogin | undefined {
   target.identity_pool ??= /(?:^|,)identityPoolId=([^,]+)/.exec(from?.options['extensions'] ?? '')?.[1];
   return {
     ...(from?.tls && { tls: from.tls }),
+    encodesSecret: sasl.encodesSecret ?? false,
     user: text('client.id') ?? from?.user ?? required('client.id'),
     password: text('client.secret') ?? from?.password ?? required('client.secret'),
     options: {

@@ -1,7 +1,8 @@
 /** Translates the `sasl.` settings of Java, librdkafka, Strimzi's OAuth client and MSK's IAM library. */
+import type { TokenLogin } from '../broker-url.js';
 import type { TlsSettings } from '../tls-settings.js';
 import { Entries, refuseKey } from './entries.js';
-import { parseJaas } from './jaas.js';
+import { jaasFileEntry, parseJaas } from './jaas.js';
 import { tlsOf } from './tls.js';
 
 /** A login in the terms of a broker's or a registry's URL. */
@@ -11,6 +12,8 @@ export interface UrlLogin {
   readonly options: Readonly<Record<string, string | undefined>>;
   /** For the token endpoint. */
   readonly tls?: TlsSettings;
+  /** Whether the client percent-encodes its id and secret for the token endpoint. */
+  readonly encodesSecret?: boolean;
 }
 
 const KAFKA = 'org.apache.kafka.common.security';
@@ -34,12 +37,11 @@ const TOKEN_HANDLERS = [
 const RETRIEVERS = ['Default', 'ClientCredentials', 'File'].map((kind) => `${KAFKA}.oauthbearer.${kind}JwtRetriever`);
 
 /** Timing, what only Kerberos reads, and how a client looks into its own token. */
-const TUNING =
-  /^sasl\.(login\.(refresh|retry|connect|read)\.|kerberos\.|oauthbearer\.(\w+\.claim\.name|header\.urlencode)$)/;
+const TUNING = /^sasl\.(login\.(refresh|retry|connect|read)\.|kerberos\.|oauthbearer\.\w+\.claim\.name$)/;
 const JAAS_TUNING =
   /^(serviceName|debug|user_.*|aws(DebugCreds|Max\w+)|oauth\.(.*\.seconds|http\..*|.*username\.(claim|prefix)|access\.token\.is\.jwt|enable\.metrics|config\.id|include\.accept\.header))$/;
 
-export function saslOf(entries: Entries): UrlLogin {
+export function saslOf(entries: Entries, isKcat: boolean): UrlLogin {
   const noKerberos = '. Winnow has no Kerberos';
   const mechanism =
     entries.choice(['sasl.mechanism', 'sasl.mechanisms'], Object.keys(MODULES), noKerberos) ??
@@ -48,22 +50,30 @@ export function saslOf(entries: Entries): UrlLogin {
       `is missing, which means GSSAPI${noKerberos}. Set it to ${Object.keys(MODULES).join(' or ')}`,
     );
   const line = entries.text('sasl.jaas.config');
-  const entry = line === undefined ? undefined : parseJaas(line);
+  const hasPassword = MODULES[mechanism] === PASSWORD_MODULES;
+  let entry = line === undefined ? undefined : parseJaas(line);
+  if (hasPassword && !entries.has('sasl.username')) entry ??= jaasFileEntry(entries.locate);
+  const place = line === undefined ? 'the JAAS file of KAFKA_OPTS' : 'sasl.jaas.config';
   // Flink and Spark put a prefix before the names of Kafka's classes.
   if (entry && !MODULES[mechanism]!.some((module) => entry.module.endsWith(module)))
     refuseKey(
-      'sasl.jaas.config',
+      place,
       `has a login module that Winnow can't honour. For ${mechanism}, use ${MODULES[mechanism]!.join(' or ')}`,
     );
-  const jaas = new Entries(entry?.options ?? new Map(), entries.locate);
-  const login = loginOf(mechanism, entries, jaas);
+  const jaas = new Entries(entry?.options ?? new Map(), entries);
+  const login = loginOf(mechanism, entries, jaas, isKcat);
   entries.ignore(TUNING);
   jaas.ignore(JAAS_TUNING);
-  jaas.refuseUnread(/^/, ' in sasl.jaas.config');
+  entries.refuseUnread(/^sasl\.(login|(login|client)\.callback\.handler)\.class$/);
+  if (!hasPassword) {
+    entries.refuseUnread(/^sasl\.oauthbearer\.(assertion|config|jwt\.)/);
+    jaas.refuseUnread(/^(aws|oauth\.|ssl\.|unsecured)/, ` in ${place}`);
+  }
+  jaas.warnOfUnread(/^/, ` in ${place}`);
   return login;
 }
 
-function loginOf(mechanism: string, entries: Entries, jaas: Entries): UrlLogin {
+function loginOf(mechanism: string, entries: Entries, jaas: Entries, isKcat: boolean): UrlLogin {
   if (mechanism === 'AWS_MSK_IAM') return iamLogin(entries, jaas);
   if (mechanism === 'OAUTHBEARER') {
     const handler = entries.choice(
@@ -71,7 +81,7 @@ function loginOf(mechanism: string, entries: Entries, jaas: Entries): UrlLogin {
       TOKEN_HANDLERS,
       ', since it runs no Java classes',
     );
-    return handler === IAM_HANDLER ? iamLogin(entries, jaas) : tokenLogin(entries, jaas);
+    return handler === IAM_HANDLER ? iamLogin(entries, jaas) : tokenLogin(entries, jaas, isKcat);
   }
   if (jaas.text('tokenauth')?.toLowerCase() === 'true')
     refuseKey(
@@ -94,11 +104,12 @@ function iamLogin(entries: Entries, jaas: Entries): UrlLogin {
   return { options: { sasl: 'aws-iam' } };
 }
 
-function tokenLogin(entries: Entries, jaas: Entries): UrlLogin {
+function tokenLogin(entries: Entries, jaas: Entries, isKcat: boolean): UrlLogin {
   const oauth = 'sasl.oauthbearer';
   entries.choice([`${oauth}.method`], ['oidc']);
   entries.choice([`${oauth}.grant.type`], ['client_credentials']);
   entries.choice([`${oauth}.jwt.retriever.class`], RETRIEVERS);
+  const encodesSecret = entries.text(`${oauth}.header.urlencode`)?.toLowerCase() === 'true';
   const prefix = /^(extension_|oauth\.sasl\.extension\.)/;
   const extensions = [
     ...entries.list(`${oauth}.extensions`),
@@ -120,9 +131,9 @@ function tokenLogin(entries: Entries, jaas: Entries): UrlLogin {
     audience: jaas.text('oauth.audience'),
     assertion_file: jaas.path('oauth.client.assertion.location'),
   };
-  const tls = { ...tlsOf(entries, 'https'), ...tlsOf(jaas, 'ssl'), ...tlsOf(jaas, 'oauth.ssl') };
+  const tls = { ...tlsOf(entries, 'https', isKcat), ...tlsOf(jaas, 'ssl'), ...tlsOf(jaas, 'oauth.ssl') };
   if (url !== undefined && user !== undefined && (password ?? options.assertion_file) !== undefined)
-    return { user, password, options, ...(Object.keys(tls).length > 0 && { tls }) };
+    return { user, password, options, encodesSecret, ...(Object.keys(tls).length > 0 && { tls }) };
   // Another way to get a token is the likelier cause.
   jaas.refuseUnread(/token$|refresh|grant|assertion|unsecured/, ' in sasl.jaas.config');
   entries.refuseUnread(/^sasl\.oauthbearer\.(assertion|config)/);
@@ -135,6 +146,13 @@ function tokenLogin(entries: Entries, jaas: Entries): UrlLogin {
 /** Unlike `??`, it has both settings read, so the one that loses isn't refused. */
 function either(first: string | undefined, second: string | undefined): string | undefined {
   return first ?? second;
+}
+
+/** Adds what a URL can't say about a token endpoint. */
+export function tokenSourceWith(source: TokenLogin['source'], { tls, encodesSecret }: UrlLogin): TokenLogin['source'] {
+  const text = 'secret' in source ? source.client + source.secret : '';
+  const isVerbatim = !encodesSecret && encodeURIComponent(text) !== text;
+  return { ...source, ...(tls && { tls }), ...(isVerbatim && { isVerbatim }) };
 }
 
 export function urlWith(address: string, { user, password, options }: UrlLogin, more = new URLSearchParams()): string {

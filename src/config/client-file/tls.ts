@@ -1,17 +1,20 @@
-/** Translates the `ssl.` settings of Java and librdkafka. No file is read yet. */
-import { existsSync, statSync } from 'node:fs';
+/** Translates the `ssl.` settings of Java and librdkafka. */
 import { shellWord } from '../../core/shell-word.js';
 import type { KeySource, TlsRules, TlsSettings } from '../tls-settings.js';
-import { type Entries, refuseKey } from './entries.js';
+import type { Entries } from './entries.js';
+import { isStoreWithoutKey } from './key-stores.js';
 
 const VERSIONS = ['TLSv1.2', 'TLSv1.3'] as const;
 
 /** `ssl` starts each key. A registry and a token endpoint have the same settings under a longer one. */
-export function tlsOf(entries: Entries, ssl: string): TlsSettings {
+export function tlsOf(entries: Entries, ssl: string, isKcat = false): TlsSettings {
   const source = (files: readonly string[], texts: readonly string[]): KeySource | undefined => {
-    const [setting, other] = [...files, ...texts].map((key) => `${ssl}.${key}`).filter((key) => entries.text(key));
+    const given = [...files, ...texts].map((key) => `${ssl}.${key}`).filter((key) => entries.text(key));
+    // Java reads only its stores, whatever the file has for librdkafka.
+    const stores = given.filter((key) => key.includes('store.'));
+    const [setting, other] = stores.length > 0 ? stores : given;
     if (setting === undefined) return undefined;
-    if (other !== undefined) refuseKey(setting, `can't be combined with ${other}. Remove one of them`);
+    if (other !== undefined) entries.findings.add(setting, `can't be combined with ${other}. Remove one of them`);
     return setting.endsWith('.location')
       ? { setting, path: entries.path(setting)! }
       : { setting, text: entries.text(setting)! };
@@ -30,24 +33,36 @@ export function tlsOf(entries: Entries, ssl: string): TlsSettings {
     ['truststore.location', ...(isDefault ? [] : ['ca.location'])],
     ['truststore.certificates', 'ca.pem'],
   );
-  if (ca && 'path' in ca && existsSync(ca.path) && statSync(ca.path).isDirectory())
-    refuseKey(ca.setting, `is a folder. Name the file from: cat ${shellWord(ca.path)}/*.[0-9] > ca.pem`);
   const cert = source(['keystore.location', 'certificate.location'], ['keystore.certificate.chain', 'certificate.pem']);
   const key = source(['keystore.location', 'key.location'], ['keystore.key', 'key.pem']);
-  if (cert && !key) refuseKey(cert.setting, `needs its key, in ${ssl}.keystore.key or ${ssl}.key.location`);
+  if (cert && !key) entries.findings.add(cert.setting, `needs its key, in ${ssl}.keystore.key or ${ssl}.key.location`);
   if (key && !cert)
-    refuseKey(
+    entries.findings.add(
       key.setting,
       `needs its certificate, in ${ssl}.keystore.certificate.chain or ${ssl}.certificate.location`,
     );
   const trust = { password: entries.text(`${ssl}.truststore.password`) };
   const own = { password: entries.text(`${ssl}.keystore.password`), keyPassword: entries.text(`${ssl}.key.password`) };
-  const rules = rulesOf(entries, ssl);
+  const hasNoKey = key !== undefined && 'path' in key && isStoreWithoutKey(key.path, own.password);
+  if (hasNoKey) entries.findings.warnings.push(`${key.setting} has no private key, so Winnow shows no certificate`);
+  // Java trusts each certificate of a truststore. OpenSSL wants a chain up to a root.
+  const rules = {
+    ...rulesOf(entries, ssl),
+    ...(ca?.setting.includes('truststore') && { allowPartialTrustChain: true }),
+  };
   return {
+    ...(!ca && (isKcat || isDefault) && { trustsSystem: true }),
     ...(ca && { ca: { ...ca, ...trust } }),
-    ...(cert && key && { cert: { ...cert, ...own }, key: { ...key, ...own } }),
+    ...(cert && key && !hasNoKey && { cert: { ...cert, ...own }, key: { ...key, ...own } }),
     ...(Object.keys(rules).length > 0 && { rules }),
   };
+}
+
+/** A URL's `ca` replaces the truststore, and Java's rule for it. */
+export function overridden({ rules: given, ...files }: TlsSettings, ofUrl: TlsSettings = {}): TlsSettings {
+  const rules = { ...given };
+  if (ofUrl.ca !== undefined) delete rules.allowPartialTrustChain;
+  return { ...files, ...ofUrl, ...(Object.keys(rules).length > 0 && { rules }) };
 }
 
 function rulesOf(entries: Entries, ssl: string): TlsRules {
@@ -56,7 +71,7 @@ function rulesOf(entries: Entries, ssl: string): TlsRules {
   const versions = VERSIONS.filter((version) =>
     listed.length > 0 ? listed.includes(version) : newest !== 'TLSv1.2' || version === newest,
   );
-  if (versions.length === 0) refuseKey(`${ssl}.enabled.protocols`, `must list ${VERSIONS.join(' or ')}`);
+  if (versions.length === 0) entries.findings.add(`${ssl}.enabled.protocols`, `must list ${VERSIONS.join(' or ')}`);
   // Java turns the check off with an empty value, and librdkafka with `none`.
   const check = `${ssl}.endpoint.identification.algorithm`;
   const acceptsAnyHost = entries.has(check) && entries.choice([check], ['https', 'none']) !== 'https';

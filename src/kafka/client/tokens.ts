@@ -53,6 +53,9 @@ interface Issued {
 /** All connections with the same settings share one token, and one request for the next. */
 const SHARED = new WeakMap<TokenEndpoint, { issued?: Issued | undefined; next?: Promise<Issued> | undefined }>();
 
+/** The endpoints that have refused a verbatim secret, and taken it encoded. */
+const DECODING = new WeakSet<TokenEndpoint>();
+
 /** Throws a {@link BrokerFault}. */
 export async function tokenFor({ source }: Pick<TokenLogin, 'source'>): Promise<BearerToken> {
   if ('file' in source) return { text: await tokenIn(source.file, 'token_file'), drop: () => false };
@@ -101,7 +104,7 @@ async function tokenIn(file: string, option: string): Promise<string> {
 
 async function request(endpoint: TokenEndpoint): Promise<Issued> {
   const askedAtMs = PROCESS_CLOCK.nowMs();
-  const [status, { access_token: text, expires_in: lifeS, error }] = await post(endpoint);
+  const [status, { access_token: text, expires_in: lifeS, error }] = await postEitherWay(endpoint);
   if (status === 200 && typeof text === 'string' && TOKEN_PATTERN.test(text)) {
     const lifeMs = 1000 * (Number(lifeS) > 0 ? Number(lifeS) : TOKEN_LIFE_S);
     return { text, renewAtMs: askedAtMs + lifeMs * RENEWAL_SHARE, endsAtMs: askedAtMs + lifeMs };
@@ -118,14 +121,26 @@ async function request(endpoint: TokenEndpoint): Promise<Issued> {
   throw endpointFault(`answers with status ${status} and no token. Check token_url, scope and audience`, true);
 }
 
+/** A client's file may have been written for Winnow, and for an endpoint that decodes the secret. */
+async function postEitherWay(endpoint: TokenEndpoint): ReturnType<typeof post> {
+  const encoded = { ...endpoint, isVerbatim: false };
+  if (!endpoint.isVerbatim || DECODING.has(endpoint)) return post(encoded);
+  const first = await post(endpoint);
+  // A stray % makes some decoders fail with 500.
+  if (![400, 401, 403, 500].includes(first[0])) return first;
+  const second = await post(encoded);
+  if (second[0] !== 200) return first;
+  DECODING.add(endpoint);
+  return second;
+}
+
 /** Returns the headers and the form's members that prove who the client is. */
 async function proofOf(endpoint: TokenEndpoint): Promise<[Record<string, string>, Record<string, string>]> {
   const { client } = endpoint;
-  if ('secret' in endpoint)
-    return [
-      { authorization: `Basic ${btoa(`${encodeURIComponent(client)}:${encodeURIComponent(endpoint.secret)}`)}` },
-      {},
-    ];
+  if ('secret' in endpoint) {
+    const pair = [client, endpoint.secret].map((text) => (endpoint.isVerbatim ? text : encodeURIComponent(text)));
+    return [{ authorization: `Basic ${Buffer.from(pair.join(':')).toString('base64')}` }, {}];
+  }
   const assertion = await tokenIn(endpoint.assertionFile, 'assertion_file');
   return [{}, { client_id: client, client_assertion_type: ASSERTION_TYPE, client_assertion: assertion }];
 }
@@ -150,7 +165,7 @@ async function post(endpoint: TokenEndpoint): Promise<[number, Record<string, un
   } catch (thrown) {
     if (thrown instanceof SyntaxError) return [status, {}];
     if (signal.aborted) throw endpointFault(`doesn't answer within ${TOKEN_ANSWER_MS_MAX} ms`, false);
-    const trouble = tlsTrouble(thrown, tls ? OWN_TLS_ADVICE : HTTPS_ADVICE);
+    const trouble = tlsTrouble(thrown, tls && !endpoint.tls?.trustsSystem ? OWN_TLS_ADVICE : HTTPS_ADVICE);
     const { code = 'network error' } = ((thrown as Error).cause ?? thrown) as NodeJS.ErrnoException;
     throw endpointFault(trouble?.text ?? `can't be reached (${code})`, trouble?.isFinal ?? false);
   }

@@ -123,7 +123,7 @@ it.each([
   ['ssl.truststore.location: the file', ['ssl.truststore.location=none.jks']],
   ['Check ssl.key.password', keystore('me.jks')],
   ['Check ssl.key.password', ['ssl.keystore.location=locked.pem']],
-  ['has no private key', keystore('ca.p12')],
+  ['has more than', keystore('/dev/zero')],
 ])('says "%s" for %j', async (message, lines) => {
   const fault = await visit(lines).catch(String);
   expect(fault).toContain(message);
@@ -165,6 +165,25 @@ it('gives a registry its own stores, and lends no unchecked connection to anothe
   };
   expect(await ask('ssl.endpoint.identification.algorithm=')).toContain('me/');
   await expect(ask()).rejects.toMatchObject({ code: 'ERR_TLS_CERT_ALTNAME_INVALID' });
+});
+
+it("trusts a registry's own certificate only in a truststore, also after a connection by that rule", async () => {
+  const ask = async (trust: string): Promise<string> => {
+    const lines = [`url=https://localhost:${port}`, `ssl.${trust}.location=server.crt`, ...OWN];
+    const { url, tls } = read(lines.map((line) => `schema.registry.${line}`)).registry!;
+    const request = { headers: {}, signal: new AbortController().signal };
+    return text((await fetchWithTls(url, request, readTlsFiles('prod', tls!))).body!);
+  };
+  expect(await ask('truststore')).toContain('me/');
+  await expect(ask('ca')).rejects.toMatchObject({ code: 'SELF_SIGNED_CERT_IN_CHAIN' });
+});
+
+it('finds the certificate of an RSA-PSS key', async () => {
+  run(
+    'openssl req -x509 -nodes -newkey rsa-pss -subj /CN=pss -CA root.crt -CAkey root.key -keyout pss.key -out pss.crt',
+  );
+  run('openssl pkcs12 -export -passout pass:hunter2 -in pss.crt -inkey pss.key -out pss.p12');
+  expect(await visit([TRUST, ...keystore('pss.p12')])).toContain('pss/');
 });
 
 it('gives a token endpoint the stores of the JAAS line', async () => {

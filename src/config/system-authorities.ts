@@ -1,0 +1,45 @@
+/** Finds the CAs that OpenSSL, and so librdkafka, trusts on this machine. Node brings its own list instead. */
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { delimiter, join } from 'node:path';
+import tls from 'node:tls';
+import { isCertificate, pemBlocks } from './pem.js';
+
+/** Those of Debian and Alpine, Red Hat, SUSE, Homebrew (twice), and macOS itself. */
+const BUNDLES = [
+  '/etc/ssl/certs/ca-certificates.crt',
+  '/etc/pki/tls/certs/ca-bundle.crt',
+  '/etc/ssl/ca-bundle.pem',
+  '/opt/homebrew/etc/openssl@3/cert.pem',
+  '/usr/local/etc/openssl@3/cert.pem',
+  '/etc/ssl/cert.pem',
+];
+
+/** Returns them as PEM, together with Node's own, which an explicit list would turn off. */
+export function systemAuthorities(): string[] {
+  const { SSL_CERT_FILE, SSL_CERT_DIR = '/etc/ssl/certs', NODE_EXTRA_CA_CERTS } = process.env;
+  const inFolders = SSL_CERT_DIR.split(delimiter).flatMap((folder) => hashedFilesIn(folder) ?? []);
+  const files = [SSL_CERT_FILE ?? BUNDLES.find(existsSync), NODE_EXTRA_CA_CERTS, ...inFolders];
+  // Node 20 lacks this function.
+  const ofNode = (tls as { getCACertificates?: () => string[] }).getCACertificates?.() ?? tls.rootCertificates;
+  const blocks = [...ofNode, ...files.map((file) => textOf(file))].flatMap(pemBlocks).filter(isCertificate);
+  return [...new Set(blocks.map(({ text }) => text))];
+}
+
+/** In a folder, OpenSSL sees only the names that `openssl rehash` gives. Undefined if `path` can't be listed. */
+export function hashedFilesIn(path: string): string[] | undefined {
+  try {
+    const names = readdirSync(path).filter((name) => /^[\da-f]{8}\.\d+$/.test(name));
+    return names.map((name) => join(path, name)).filter(existsSync);
+  } catch {
+    return undefined;
+  }
+}
+
+function textOf(path = ''): string {
+  try {
+    return readFileSync(path, 'latin1');
+  } catch {
+    // OpenSSL also goes on without a default file that it can't read.
+    return '';
+  }
+}
