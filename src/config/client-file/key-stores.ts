@@ -15,6 +15,8 @@ import { readPkcs12 } from './pkcs12.js';
 
 /** The OID of a bag with an encrypted key. Tools leave it readable, which saves opening the store to look for one. */
 const KEY_BAG = Buffer.from('2a864886f70d010c0a0102', 'hex');
+/** That of a bag with a secret key, which has the other inside it. */
+const SECRET_BAG = Buffer.from('2a864886f70d010c0a0105', 'hex');
 const openedByPassword = onceForEach((_content: Buffer) => new Map<string, KeyStore>());
 
 export function storeKindOf(content: Buffer): 'JKS' | 'PKCS#12' | undefined {
@@ -81,7 +83,7 @@ export function isStoreWithoutKey(path: string, password: string | undefined): b
   try {
     const content = statSync(path).isFile() ? readBounded(path, LOGIN_FILE_BYTES_MAX) : undefined;
     const kind = content && storeKindOf(content);
-    if (!content || !kind || content.includes(KEY_BAG)) return false;
+    if (!content || !kind || (content.includes(KEY_BAG) && !content.includes(SECRET_BAG))) return false;
     const store = kind === 'JKS' ? readJks(content, password, '') : readPkcs12(content, password ?? '');
     return store.identities.length === 0;
   } catch {

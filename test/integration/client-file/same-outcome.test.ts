@@ -10,6 +10,7 @@ import { readClientFile } from '../../../src/config/client-file/client-file.js';
 import { Cluster } from '../../../src/kafka/client/cluster.js';
 import { OUTLINE } from '../../../src/kafka/client/questions.js';
 import { issueIdentity } from '../../support/certificates.js';
+import { winnow } from '../../support/command.js';
 import { freePorts } from '../../support/free-ports.js';
 import { FUZZ_SUITE, fuzzScale, fuzzSeed } from '../../support/fuzz-mode.js';
 import { spawnJavaProgram } from '../../support/kafka/java.js';
@@ -183,6 +184,13 @@ it.each([
 ])("trusts the system's CAs in %s, as kcat does", async (variable, name) => {
   vi.stubEnv(variable, at(name));
   expect(await outcomes('kcat', [PARTS.kcat.logins[0]!])).toEqual(['connects', 'connects']);
+});
+
+it('runs a command without a registry whose lines are unfinished, and says so once', async () => {
+  const lines = [JAAS, store('truststore', 'issuing.jks'), 'schema.registry.url=https://{{ SR_ENDPOINT }}'];
+  writeFileSync(at('template.properties'), lines.join('\n'));
+  const { code, error } = await winnow(['topics', '--command-config', 'template.properties'], '', folder);
+  expect([code, error.match(/schema registry isn't used/g)?.length], error).toEqual([0, 1]);
 });
 
 it.each<[string, Client, string]>([
