@@ -1,7 +1,6 @@
 /** Finds the CAs that OpenSSL, and so librdkafka, trusts on this machine. Node brings its own list instead. */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
-import tls from 'node:tls';
 import { isCertificate, pemBlocks } from './pem.js';
 
 /** Those of Debian and Alpine, Red Hat, SUSE, Homebrew (twice), and macOS itself. */
@@ -19,7 +18,8 @@ export function systemAuthorities(): string[] {
   const { SSL_CERT_FILE, SSL_CERT_DIR = '/etc/ssl/certs', NODE_EXTRA_CA_CERTS } = process.env;
   const inFolders = SSL_CERT_DIR.split(delimiter).flatMap((folder) => hashedFilesIn(folder) ?? []);
   const files = [SSL_CERT_FILE ?? BUNDLES.find(existsSync), NODE_EXTRA_CA_CERTS, ...inFolders];
-  // Node 20 lacks this function.
+  // Node 20 lacks this function, so it can't be imported by name.
+  const tls = process.getBuiltinModule('node:tls');
   const ofNode = (tls as { getCACertificates?: () => string[] }).getCACertificates?.() ?? tls.rootCertificates;
   const blocks = [...ofNode, ...files.map((file) => textOf(file))].flatMap(pemBlocks).filter(isCertificate);
   return [...new Set(blocks.map(({ text }) => text))];
