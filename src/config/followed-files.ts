@@ -10,7 +10,7 @@
  * - Checks run one after another, so an older content can't replace a newer one.
  */
 import type { X509Certificate } from 'node:crypto';
-import { statSync } from 'node:fs';
+import { type Stats, statSync } from 'node:fs';
 import { readFile, stat } from 'node:fs/promises';
 import { WALL_CLOCK } from '../core/clock.js';
 import { refuse } from '../core/error-codes.js';
@@ -36,6 +36,8 @@ export class FollowedFiles<Value> {
   pemFiles: readonly PemFile[];
   /** Why the files as they are now can't be used. */
   fault: string | undefined;
+  /** True if the last change put another file in place of one, as a rename or a swapped link does. */
+  wasSwapped = false;
   /** Called after each attempt to load changed files. */
   onAttempt: (() => void) | undefined;
   readonly #load: Load<Value>;
@@ -49,6 +51,8 @@ export class FollowedFiles<Value> {
   #seen: Contents = new Map();
   /** By path, each from just before its content in `#seen` was read. */
   #stamps = new Map<string, string | undefined>();
+  /** By path, as of the last check. */
+  #inodes = new Map<string, number | undefined>();
   #turn = 0;
   #checks: Promise<void> = Promise.resolve();
 
@@ -59,6 +63,7 @@ export class FollowedFiles<Value> {
     const read: ReadFile = (owner, path) => {
       const content = this.#piped.get(path) ?? this.#tried.get(path) ?? readLoginFile(owner, path);
       (isSpecial(path) ? this.#piped : this.#tried).set(path, content);
+      this.#inodes.set(path, statsOf(path)?.ino);
       return content;
     };
     const pemFiles: PemFile[] = (this.pemFiles = []);
@@ -80,7 +85,8 @@ export class FollowedFiles<Value> {
 
   async #look(trustsStamps: boolean): Promise<Contents> {
     const paths = [...this.#tried.keys()];
-    const stamps = await Promise.all(paths.map(stampOf));
+    const stats = await Promise.all(paths.map((path) => stat(path).catch(() => undefined)));
+    const stamps = stats.map(stampOf);
     const turn = this.#turn++ % Math.ceil(paths.length / READS_IN_TURN);
     const now: Contents = new Map();
     for (const [at, path] of paths.entries()) {
@@ -88,7 +94,10 @@ export class FollowedFiles<Value> {
       const isSettled = stamp === this.#stamps.get(path) && isSame(seen, this.#tried.get(path));
       const known = trustsStamps && isSettled && Math.floor(at / READS_IN_TURN) !== turn ? seen : undefined;
       now.set(path, stamp === undefined ? undefined : (known ?? (await contentOf(path))));
+      const inode = this.#inodes.get(path);
+      if (!isSame(now.get(path), seen)) this.wasSwapped = inode !== undefined && inode !== stats[at]?.ino;
     }
+    this.#inodes = new Map(paths.map((path, at) => [path, stats[at]?.ino]));
     this.#stamps = new Map(paths.map((path, at) => [path, stamps[at]]));
     return now;
   }
@@ -142,16 +151,19 @@ export class FollowedFiles<Value> {
 
 /** True for a pipe, a device or a folder. Reading a pipe could stall the process. */
 function isSpecial(path: string): boolean {
+  return statsOf(path)?.isFile() === false;
+}
+
+function statsOf(path: string): Stats | undefined {
   try {
-    return !statSync(path).isFile();
+    return statSync(path);
   } catch {
-    return false;
+    return undefined;
   }
 }
 
 /** Returns a text that a write or a swap changes, or undefined unless it is a regular file within the limit. */
-async function stampOf(path: string): Promise<string | undefined> {
-  const stats = await stat(path).catch(() => undefined);
+function stampOf(stats: Stats | undefined): string | undefined {
   return stats?.isFile() && stats.size <= LOGIN_FILE_BYTES_MAX
     ? `${stats.ino} ${stats.size} ${stats.mtimeMs} ${stats.ctimeMs}`
     : undefined;

@@ -13,6 +13,8 @@ import { isFault, type SettingFault } from './setting.js';
 export interface ApiKey extends Caller {
   /** SHA-256 of the key's UTF-8 bytes. */
   readonly sha256: Uint8Array;
+  /** Its roles and grants as they were written. */
+  readonly words?: readonly string[];
 }
 
 /** The most API keys in a configuration. Every request compares all of them, at about a microsecond each. */
@@ -62,6 +64,26 @@ export function keyLines(text: string): (string | undefined)[] {
   return text.split('\n').map((line) => line.replace(/(^|\s)#.*/s, '').trim() || undefined);
 }
 
+/**
+ * For a last entry that may be cut off. Returns it with no more rights than the key that it replaces: the one with its
+ * name, or the only one. Returns undefined if it replaces none.
+ */
+export function narrowedLastEntry(
+  entries: readonly (string | undefined)[],
+  inUse: readonly ApiKey[],
+): string | undefined {
+  const entry = entries.at(-1);
+  if (entry === undefined || isFault(readApiKey(entry))) return entry;
+  const [name, hash, ...words] = entry.split(/\s+/);
+  const isOnlyKey = inUse.length === 1 && entries.slice(0, -1).every((other) => other === undefined);
+  const before = inUse.find((key) => isOnlyKey || key.name === name)?.words;
+  if (before === undefined) return undefined;
+  const kept = words.filter((word) => word.startsWith('deny:') || before.includes(word));
+  const lostDenials = before.filter((word) => word.startsWith('deny:') && !words.includes(word));
+  if (kept.length === words.length && lostDenials.length === 0) return entry;
+  return [name, hash, ...kept, ...lostDenials].join(' ');
+}
+
 function readApiKey(entry: string): ApiKey | SettingFault {
   const [name = '', hash = '', ...words] = entry.trim().split(/\s+/);
   const hex = HASH_PATTERN.exec(hash)?.[1];
@@ -76,7 +98,7 @@ function readApiKey(entry: string): ApiKey | SettingFault {
   if (allowsNothing(grant)) {
     return { fault: 'the key allows nothing: add a role, a scope (scan, admin, index) or an action' };
   }
-  return { name, identity: `key:${name}`, sha256: Buffer.from(hex, 'hex'), grant };
+  return { name, identity: `key:${name}`, sha256: Buffer.from(hex, 'hex'), grant, words };
 }
 
 /** Each role stands alone, and the other words work together. Messages give the first word the number `firstPlace`. */

@@ -4,15 +4,14 @@
  *
  * Invariants:
  * - A fault in one of them doesn't hold back the others, and a faulty key doesn't keep a removed key alive.
- * - A file that is still being written never widens rights.
+ * - A file that is still being overwritten never widens rights.
  * - A table of rights is never used with another provider or claim than it was meant for.
  * - A key is never used with another algorithm than it was meant for. As an HS256 secret, a public key would let
  *   anybody sign tokens.
  */
-import { isDeepStrictEqual } from 'node:util';
 import { FollowedFiles } from '../../config/followed-files.js';
 import type { GivenSettings } from '../../config/given.js';
-import { type ApiKey, keyLines, usableApiKeys } from '../../config/grant.js';
+import { type ApiKey, keyLines, narrowedLastEntry, usableApiKeys } from '../../config/grant.js';
 import { type Config, HS256_BYTES_MIN } from '../../config/load.js';
 import type { Renewals } from '../../config/renewals.js';
 import { hasOnlyComments, readSecretFile, secretIn } from '../../config/secret-file.js';
@@ -130,10 +129,10 @@ export class RenewedAccess {
       name === 'keys'
         ? this.#useKeysFile(content, file, mayBeCut)
         : this.#useTokenKey(accepted(name, secretIn(content, file)), file);
-    const files = new FollowedFiles(
+    const files: FollowedFiles<Buffer> = new FollowedFiles(
       (read) => read(`auth.${name}`, file),
       async (content) => {
-        const fault = await use(content, true);
+        const fault = await use(content, !files.wasSwapped);
         if (fault !== undefined) refuse('invalid_request', fault);
       },
     );
@@ -154,14 +153,14 @@ export class RenewedAccess {
     if (text.trim() === '')
       refuse('invalid_request', `auth.keys: the file ${file} is empty. To revoke every key, write a comment in it.`);
     const lines = keyLines(text);
-    const { keys, faults } = usableApiKeys(lines, (place) => `line ${place + 1} of ${file}`);
+    const last = lines.at(-1);
     // A key's denials are on its own line. So only a last line without a line end can give more than was meant.
-    const [last] = usableApiKeys(lines.slice(-1), String).keys;
-    const isLast = (key: ApiKey | undefined): boolean => last !== undefined && isDeepStrictEqual(key, last);
-    if (mayBeCut && isLast(keys.at(-1)) && !this.#apiKeys.some(isLast)) {
-      keys.pop();
-      faults.push(
-        `the file ${file} has no line end after its last key, so that may be cut off. Add one, or send SIGUSR2`,
+    if (mayBeCut) lines[lines.length - 1] = narrowedLastEntry(lines, this.#apiKeys);
+    const { keys, faults } = usableApiKeys(lines, (place) => `line ${place + 1} of ${file}`);
+    if (lines.at(-1) !== last) {
+      faults.unshift(
+        `the file ${file} has no line end after its last key, which may be cut off and so gets no new permissions. ` +
+          'Add one, or send SIGUSR2',
       );
     }
     const decoded = secretIn(content, file);
@@ -177,7 +176,7 @@ export class RenewedAccess {
     this.#deps.keys.replace((this.#apiKeys = keys));
     if (faults.length === 0) return undefined;
     const more = faults.length === 1 ? '' : ` (and ${faults.length - 1} more)`;
-    return `auth.keys: ${faults[0]}${more}. Only the other keys work.`;
+    return `auth.keys: ${faults[0]}${more}. The other keys work.`;
   }
 
   async #useTokenKey(key: string, keyFile?: string): Promise<string | undefined> {

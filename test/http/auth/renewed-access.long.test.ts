@@ -1,9 +1,10 @@
 /** A running service whose keys, groups, token key and certificates change. */
 import { createHash, generateKeyPairSync, X509Certificate } from 'node:crypto';
-import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
+import { copyFileSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { SignJWT } from 'jose';
 import { afterAll, afterEach, expect, it } from 'vitest';
+import { narrowedLastEntry, usableApiKeys } from '../../../src/config/grant.js';
 import { givenIn, loadConfig } from '../../../src/config/load.js';
 import { Renewals } from '../../../src/config/renewals.js';
 import { WALL_CLOCK } from '../../../src/core/clock.js';
@@ -55,7 +56,8 @@ it('follows the files of keys and of the token key, but takes no cut line and no
   expect(await admits(...callers)).toEqual([false, true, false, true]);
 
   const publicKey = `-----BEGIN PUBLIC KEY-----\n${OLD}\n-----END PUBLIC KEY-----`;
-  publish(folder, { keys: `${entry('new')}\n${entry('old')}`, jwt: publicKey });
+  writeFileSync(join(folder, 'keys'), `${entry('new')}\n${entry('old')}`);
+  writeFileSync(join(folder, 'jwt'), publicKey);
   await service.renewFiles();
   expect(await admits(...callers, await tokenOf(publicKey))).toEqual([false, true, false, true, false]);
   expect(faults().sort()).toEqual([expect.stringContaining('no secret'), expect.stringContaining('no line end')]);
@@ -68,6 +70,46 @@ it('follows the files of keys and of the token key, but takes no cut line and no
   await service.renewFiles();
   expect(await admits(...callers)).toEqual([true, true, false, true]);
   expect(await metrics('old', 'renewal_failing')).toContain('winnow_renewal_failing{setting="auth.keys"} 0');
+});
+
+it('takes a file without a last line end whole if it was swapped in, and otherwise gives no new rights', async () => {
+  const folder = newFolder();
+  const file = join(folder, 'keys');
+  publish(folder, { keys: entry('a', 'index') });
+  const { service, admits, faults } = await started({ WINNOW_AUTH_KEYS_FILE: file });
+  const link = (keys: string): void => publish(folder, { keys });
+  const overwrite = (text: string): void => writeFileSync(file, text);
+  const rename = (text: string): void => {
+    writeFileSync(`${file}.new`, text);
+    renameSync(`${file}.new`, file);
+  };
+  for (const [write, text, admitted, faultCount] of [
+    [link, entry('b'), [false, true], 0],
+    [overwrite, entry('a'), [true, false], 0],
+    [overwrite, entry('a', 'admin index'), [true, false], 1],
+    [rename, `${entry('a')}\n${entry('b')}`, [true, true], 0],
+    [rename, entry('a', 'index'), [false, false], 0],
+    [rename, entry('a', 'index'), [false, false], 0],
+    [overwrite, entry('a', 'index admin'), [false, false], 1],
+  ] as const) {
+    write(text);
+    await service.renewFiles();
+    expect([await admits('a', 'b'), faults().length], text).toEqual([admitted, faultCount]);
+  }
+});
+
+it('keeps the denial and the patterns of a rotated key, wherever its line is cut', () => {
+  const words = ['searcher:shop/*-public', 'filter:read:*/*/*', 'deny:filter:read:shop/cards/*'];
+  const { keys } = usableApiKeys([entry('old', words.join(' '))], String);
+  const line = entry('new', words.join(' '));
+  const taken = [...line].flatMap(
+    (_, at) => usableApiKeys([narrowedLastEntry([line.slice(0, at + 1)], keys)], String).keys,
+  );
+  expect(taken.at(-1)!.words).toEqual(words);
+  for (const key of taken) {
+    expect(key.words).toContain(words[2]);
+    expect(words).toEqual(expect.arrayContaining([...key.words!]));
+  }
 });
 
 it('revokes a key whatever else is wrong with its file, by itself and at the signal', async () => {
