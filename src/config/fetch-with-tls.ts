@@ -33,7 +33,11 @@ export async function fetchWithTls(
   // Node would send the body of a DELETE without its length, so the server would take it for the next request.
   const length = body && { 'content-length': Buffer.byteLength(body) };
   // `fetch` sends this too, and web firewalls refuse a request without one.
-  const sent = { ...options, headers: { 'user-agent': 'node', ...length, ...options.headers } };
+  const sent = {
+    ...options,
+    connectSignal: options.signal,
+    headers: { 'user-agent': 'node', ...length, ...options.headers },
+  };
   const reply = await new Promise<IncomingMessage>((resolve, reject) => {
     request(url, { agent: POOLED_AGENT, ...tls, ...anyHost, ...partial, ...sent }, resolve)
       .on('error', reject)

@@ -3,6 +3,7 @@
  *
  * A direct connection comes first, because `HTTPS_PROXY` is often set for other programs, and its proxy may not reach an
  * internal server, or be refused by it. Node's own switch, `NODE_USE_ENV_PROXY=1`, leaves that attempt out.
+ * A route counts once its TLS handshake is done, because a firewall that filters by server name accepts TCP first.
  *
  * Invariants: TLS runs to the server itself on either route, so the proxy learns only its host and port. A request is
  * sent once. Messages reach callers, so they repeat no address.
@@ -10,36 +11,37 @@
 import { once } from 'node:events';
 import { type IncomingMessage, request as requestPlain } from 'node:http';
 import { Agent, globalAgent, request as requestSecure, type RequestOptions } from 'node:https';
-import { connect, isIP, isIPv6, type Socket } from 'node:net';
+import { isIP, isIPv6, type Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { urlToHttpOptions } from 'node:url';
-import { NO_TUNNEL } from '../core/tls/diagnosis.js';
+import { HTTPS_ADVICE, NO_TUNNEL, tlsTrouble } from '../core/tls/diagnosis.js';
 import { proxyFor } from './proxy-variables.js';
 
-/** A firewall may drop packets silently. This is enough for a lookup and a round trip to anywhere. */
+/** A firewall may drop packets silently. This is enough for a lookup and a round trip to anywhere, or for a handshake. */
 const HEAD_START_MS = 1000;
 
-/** Less than the shortest time for a request, which is discovery's, so that the message can name the proxy's fault. */
-const CONNECT_MS_MAX = 3500;
+/** Enough for a lookup whose first name server is down (5 s), and just less than the time for most requests. */
+const CONNECT_MS_MAX = 9500;
 
 /** Many servers close an idle connection after 5 s. */
 const IDLE_MS_MAX = 4000;
 
+interface RouteOptions extends RequestOptions {
+  /** The request's signal, which Node keeps from an agent. */
+  readonly connectSignal?: AbortSignal;
+}
+
 export class ProxyAgent extends Agent {
   override createConnection(
-    options: RequestOptions,
+    options: RouteOptions,
     done?: (error: Error | null, socket: Duplex) => void,
   ): Duplex | null | undefined {
-    const [host, port] = [options.host!, Number(options.port)];
-    const proxy = proxyFor(host, port);
+    const proxy = proxyFor(options.host!, Number(options.port));
     if (proxy === undefined) return this.secure(options);
-    reach(host, port, proxy)
-      .then((socket) => this.secure({ ...options, socket: heldBack(socket) } as RequestOptions))
-      .then(
-        (secured) => done!(null, secured),
-        (error: Error) => done!(error, undefined!),
-      );
+    reach(options, proxy, (socket) => this.secure({ ...options, ...(socket && { socket }) })).then(
+      (secured) => done!(null, secured),
+      (error: Error) => done!(error, undefined!),
+    );
     return undefined;
   }
 
@@ -54,43 +56,56 @@ export class ProxyAgent extends Agent {
 
 export const POOLED_AGENT = new ProxyAgent({ keepAlive: true, timeout: IDLE_MS_MAX });
 
-/**
- * Delays the TLS handshake until the request has its socket, as for any new connection. Node 26 drops a connected socket
- * that has unread bytes at that moment, even if they are the server's greeting.
- */
-function heldBack(socket: Socket): Socket {
-  setImmediate(() => Object.assign(socket, { connecting: false }).emit('connect'));
-  return Object.assign(socket.setNoDelay(), { connecting: true });
-}
-
-/** Returns the first connection that opens, and closes the other. */
-async function reach(host: string, port: number, proxy: string): Promise<Socket> {
-  const [direct, proxied] = [new AbortController(), new AbortController()];
-  const timer = setTimeout(() => [direct, proxied].forEach((attempt) => attempt.abort()), CONNECT_MS_MAX);
-  const throughProxy = async (): Promise<Socket> => {
-    const socket = await openTunnel(`${isIPv6(host) ? `[${host}]` : host}:${port}`, proxy, proxied.signal);
-    direct.abort();
+/** Returns the first connection that is secured, and closes the other. `secure` connects directly without a tunnel. */
+async function reach(options: RouteOptions, proxy: string, secure: (tunnel?: Socket) => Duplex): Promise<Duplex> {
+  const { host, port, connectSignal } = options;
+  const ended = new AbortController();
+  const end = (): void => ended.abort();
+  const timer = setTimeout(end, CONNECT_MS_MAX);
+  connectSignal?.addEventListener('abort', end);
+  const sockets: Duplex[] = [];
+  const handshake = async (socket: Duplex): Promise<Duplex> => {
+    sockets.push(socket);
+    await once(socket, 'secureConnect', { signal: ended.signal });
     return socket;
   };
-  const directly = async (): Promise<Socket> => {
-    const socket = connect({ host, port, signal: direct.signal });
-    await once(socket, 'connect');
-    proxied.abort();
-    return socket;
+  const throughProxy = async (): Promise<Duplex> => {
+    if (ended.signal.aborted) throw new Error("wasn't tried");
+    return handshake(secure(await openTunnel(`${isIPv6(host!) ? `[${host}]` : host}:${port}`, proxy, ended.signal)));
   };
+  const race = (socket: Duplex): Promise<Duplex> => {
+    const direct = handshake(socket);
+    const fallback = new Promise((resolve, reject) => {
+      const headStart = setTimeout(resolve, HEAD_START_MS).unref();
+      socket.once('connect', () => headStart.refresh());
+      direct.catch((thrown) => (isTlsRefusal(thrown) ? reject(thrown) : resolve(undefined)));
+    });
+    return Promise.any([direct, fallback.then(throughProxy)]);
+  };
+  let winner: Duplex | undefined;
   try {
-    if (isProxyRequired()) return await throughProxy();
-    const first = directly();
-    const headStart = Promise.race([first, sleep(HEAD_START_MS, undefined, { ref: false })]);
-    return await Promise.any([first, headStart.then((socket) => socket ?? throughProxy(), throughProxy)]);
+    return (winner = await (isProxyRequired() ? throughProxy() : race(secure())));
   } catch (thrown) {
-    const [directFault, proxyFault] = thrown instanceof AggregateError ? thrown.errors : [undefined, thrown];
-    const tried = directFault ? `directly (${codeOf(directFault)}), and` : 'because';
-    const message = `can't be reached ${tried} the proxy in HTTPS_PROXY ${proxyFault.message}`;
-    throw Object.assign(new Error(message), { code: NO_TUNNEL });
+    throw routeError(thrown instanceof AggregateError ? thrown.errors : [undefined, thrown]);
   } finally {
     clearTimeout(timer);
+    connectSignal?.removeEventListener('abort', end);
+    end();
+    for (const socket of sockets) if (socket !== winner) socket.destroy();
   }
+}
+
+/** The server has answered, for example with a certificate that isn't trusted. */
+function isTlsRefusal(thrown: unknown): boolean {
+  return tlsTrouble(thrown, HTTPS_ADVICE)?.isFinal === true;
+}
+
+function routeError(faults: readonly NodeJS.ErrnoException[]): Error {
+  const [direct, proxied] = faults;
+  const tried = direct ? `directly (${codeOf(direct)}), and` : 'because';
+  const why = proxied!.code === undefined ? proxied!.message : `failed (${codeOf(proxied!)})`;
+  const message = `can't be reached ${tried} the proxy in HTTPS_PROXY ${why}`;
+  return faults.find(isTlsRefusal) ?? Object.assign(new Error(message), { code: NO_TUNNEL });
 }
 
 /** `--use-env-proxy` shows only in the global agent. */
@@ -110,11 +125,12 @@ async function openTunnel(path: string, proxy: string, signal: AbortSignal): Pro
   // Node would check the proxy's certificate against the Host header.
   const servername = isIP(hostname!) ? '' : hostname!;
   const send = protocol === 'https:' ? requestSecure : requestPlain;
-  const request = send({ method: 'CONNECT', hostname, port, servername, path, headers, signal, agent: false }).end();
-  const [{ statusCode }, socket] = (await once(request, 'connect').catch((thrown) => {
+  const request = send({ method: 'CONNECT', hostname, port, servername, path, headers, agent: false }).end();
+  const [{ statusCode }, socket] = (await once(request, 'connect', { signal }).catch((thrown) => {
+    request.on('error', () => {}).destroy();
     throw new Error(`failed (${codeOf(thrown)})`);
   })) as [IncomingMessage, Socket];
-  if (statusCode === 200) return socket;
+  if (statusCode === 200) return socket.setNoDelay();
   socket.destroy();
   const advice = statusCode === 407 ? 'Check USER:PASSWORD@ in its URL' : 'Check that it allows this host and port';
   throw new Error(`answered with status ${statusCode}. ${advice}`);

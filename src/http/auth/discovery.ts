@@ -95,9 +95,10 @@ async function getObject(url: string, closed: AbortSignal): Promise<Record<strin
   } catch (thrown) {
     if (thrown instanceof ProviderFault) throw thrown;
     if (thrown instanceof SyntaxError) throw new ProviderFault(`answers ${url} with no JSON object`);
-    if (ended.signal.aborted) throw new ProviderFault(`doesn't answer ${url} within ${ANSWER_MS_MAX} ms`);
+    const trouble = tlsTrouble(thrown, HTTPS_ADVICE);
+    if (ended.signal.aborted && !trouble) throw new ProviderFault(`doesn't answer ${url} within ${ANSWER_MS_MAX} ms`);
     const { code = 'network error' } = ((thrown as Error).cause ?? thrown) as NodeJS.ErrnoException;
-    throw new ProviderFault(tlsTrouble(thrown, HTTPS_ADVICE)?.text ?? `can't be reached at ${url} (${code})`);
+    throw new ProviderFault(trouble?.text ?? `can't be reached at ${url} (${code})`);
   } finally {
     clearTimeout(timer);
     closed.removeEventListener('abort', end);

@@ -164,8 +164,8 @@ async function post(endpoint: TokenEndpoint): Promise<[number, Record<string, un
     return [status, JSON.parse(text) ?? {}];
   } catch (thrown) {
     if (thrown instanceof SyntaxError) return [status, {}];
-    if (signal.aborted) throw endpointFault(`doesn't answer within ${TOKEN_ANSWER_MS_MAX} ms`, false);
     const trouble = tlsTrouble(thrown, tls && !endpoint.tls?.trustsSystem ? OWN_TLS_ADVICE : HTTPS_ADVICE);
+    if (signal.aborted && !trouble) throw endpointFault(`doesn't answer within ${TOKEN_ANSWER_MS_MAX} ms`, false);
     const { code = 'network error' } = ((thrown as Error).cause ?? thrown) as NodeJS.ErrnoException;
     throw endpointFault(trouble?.text ?? `can't be reached (${code})`, trouble?.isFinal ?? false);
   }

@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { createServer as createHttpsServer } from 'node:https';
-import { type AddressInfo, connect, type Server } from 'node:net';
+import { type AddressInfo, connect, createServer as createTcpServer, type Server } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type Duplex, pipeline } from 'node:stream';
@@ -74,15 +74,21 @@ function count(url: string, variables?: NodeJS.ProcessEnv, hex = '00000000630261
   return start(['grep', '--count', 'has(status)', file, '--schema-registry', url], variables).ended;
 }
 
-/** Asks the registry from this process, in which no lookup of a name succeeds. */
-async function ask(proxy: string, lookup: 'fails' | 'hangs', host = HOST): Promise<number> {
+/** Asks the registry from this process, in which a lookup of a name fails, hangs or takes 4 s. */
+async function ask(
+  proxy: string,
+  lookup: 'fails' | 'hangs' | 'is slow',
+  host = HOST,
+  signal = new AbortController().signal,
+): Promise<number> {
   const url = new URL(await outside(registry.url, pemOf(own)));
   const lookups = vi.spyOn(dns, 'lookup').mockImplementation((...parts: any[]) => {
+    if (lookup === 'is slow') setTimeout(parts.at(-1), 4000, null, [{ address: '127.0.0.1', family: 4 }]);
     if (lookup === 'fails') process.nextTick(parts.at(-1), Object.assign(new Error(), { code: 'ENOTFOUND' }));
   });
   vi.stubEnv('https_proxy', proxy).stubEnv('no_proxy', 'inside.test');
   try {
-    const request = { headers: {}, signal: new AbortController().signal };
+    const request = { headers: {}, signal };
     return (await fetchWithTls(`https://${host}:${url.port}/schemas/ids/99`, request, { ca: pemOf(own).cert })).status;
   } finally {
     lookups.mockRestore();
@@ -128,6 +134,27 @@ it('uses the proxy if the direct attempt gets no answer', async () => {
   expect(await ask(proxyUrl.replace('http://', ''), 'hangs')).toBe(200);
 });
 
+it("waits for a slow direct connection if the proxy refuses, or shows a certificate that isn't trusted", async () => {
+  expect(await ask(proxyUrl.replace('me:', 'you:'), 'is slow')).toBe(200);
+  const inspector = await outside(registry.url);
+  const inspecting = createServer().on('connect', (_, socket) => {
+    socket.write('HTTP/1.1 200 OK\r\n\r\n');
+    relay(socket, inspector);
+  });
+  expect(await ask(`127.0.0.1:${await listen(inspecting)}`, 'is slow')).toBe(200);
+});
+
+it.each(['destroy', 'resume'] as const)('uses the proxy if a firewall accepts TCP but not TLS (%s)', async (act) => {
+  let relayed = 0;
+  const firewall = createTcpServer((socket) => {
+    if (relayed === tunnels.length) return void socket.on('error', () => {}).once('data', () => socket[act]());
+    relayed += 1;
+    relay(socket, registryUrl);
+  });
+  const url = Object.assign(new URL(registryUrl), { port: await listen(firewall) });
+  expect(await count(url.href, { TEST_HOSTS: HOST })).toMatchObject({ code: 0, out: '1\n' });
+});
+
 it("checks the server's name in a tunnel, and opens none to a host in NO_PROXY", async () => {
   await expect(ask(proxyUrl, 'fails', 'inside.test')).rejects.toHaveProperty('code', 'ENOTFOUND');
   expect(tunnels).toEqual([]);
@@ -142,7 +169,9 @@ it("names the fault of each route, and never the proxy's password", async () => 
   expect((await login.ended).error).not.toContain('cret');
   await expect(ask(proxyUrl.replace('%40', '%'), 'fails')).rejects.toThrow('has no valid URL');
   const silent = await listen(createServer().on('connect', (_, socket) => socket.resume()));
-  await expect(ask(`127.0.0.1:${silent}`, 'hangs')).rejects.toThrow('HTTPS_PROXY failed (ETIMEDOUT)');
+  await expect(ask(`127.0.0.1:${silent}`, 'hangs', HOST, AbortSignal.timeout(3500))).rejects.toThrow(
+    'HTTPS_PROXY failed (ETIMEDOUT)',
+  );
 });
 
 it("gets a registry's token from a token endpoint", async () => {
