@@ -56,12 +56,18 @@ export function renewalAgeMs(lifeMs: number): number {
  * dates `iat` five minutes back, and this computer's clock may be slow. A clock that is already past `exp` is ignored.
  */
 function claimedLifeMs(jwt: string): number {
+  const nowS = WALL_CLOCK.unixMs() / 1000;
+  const { exp = 0, iat = nowS } = claimsOf(jwt);
+  return Math.max(0, exp - (nowS < exp ? Math.max(iat, nowS) : iat)) * 1000;
+}
+
+/** The signature isn't checked. A token that is no JWT has no claims. */
+export function claimsOf(jwt: string): Partial<oauth.IDToken> {
   try {
-    const nowS = WALL_CLOCK.unixMs() / 1000;
-    const { exp = 0, iat = nowS } = JSON.parse(atob(jwt.split('.')[1]!.replaceAll('-', '+').replaceAll('_', '/')));
-    return Math.max(0, exp - (nowS < exp ? Math.max(iat, nowS) : iat)) * 1000;
+    const binary = atob(jwt.split('.')[1]!.replaceAll('-', '+').replaceAll('_', '/'));
+    return JSON.parse(new TextDecoder().decode(Uint8Array.from(binary, (byte) => byte.charCodeAt(0)))) ?? {};
   } catch {
-    return 0;
+    return {};
   }
 }
 

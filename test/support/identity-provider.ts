@@ -33,8 +33,8 @@ export interface ProviderOptions {
   readonly accounts?: Record<string, Claims>;
   /** The life of access tokens and ID tokens. Default one hour. */
   readonly tokenLifeS?: number;
-  /** If true, the console gets refresh tokens. */
-  readonly hasRefreshTokens?: boolean;
+  /** If true, the console gets refresh tokens. `strict` keeps the provider's own rule, which wants consent. */
+  readonly hasRefreshTokens?: boolean | 'strict';
 }
 
 export interface Tokens {
@@ -193,13 +193,13 @@ export class TestProvider {
     return {
       adapter: this.sessions,
       clients: [
-        {
-          client_id: CONSOLE_CLIENT,
+        ...[CONSOLE_CLIENT, 'terminal'].map((client_id) => ({
+          client_id,
           token_endpoint_auth_method: 'none',
           grant_types: ['authorization_code', 'refresh_token', 'urn:ietf:params:oauth:grant-type:device_code'],
           redirect_uris: this.redirectUris,
           post_logout_redirect_uris: this.redirectUris,
-        },
+        })),
         {
           client_id: CI_CLIENT,
           client_secret: CI_SECRET,
@@ -218,7 +218,7 @@ export class TestProvider {
       }),
       extraTokenClaims: (_context: unknown, token: { accountId?: string }) =>
         this.accounts[token.accountId ?? CI_CLIENT],
-      issueRefreshToken: () => hasRefreshTokens,
+      ...(hasRefreshTokens !== 'strict' && { issueRefreshToken: () => hasRefreshTokens }),
       clientBasedCORS: (_context: unknown, origin: string) =>
         this.redirectUris.some((uri) => new URL(uri).origin === origin),
       renderError: (context: { body: unknown }, error: object) => void (context.body = error),
@@ -291,7 +291,7 @@ async function interact(provider: Provider, request: IncomingMessage, reply: Ser
   const form = new URLSearchParams(await text(request));
   if (form.has('cancel')) return provider.interactionFinished(request, reply, { error: 'access_denied' });
   const accountId = form.get('account')!;
-  const grant = new provider.Grant({ accountId, clientId: CONSOLE_CLIENT });
+  const grant = new provider.Grant({ accountId, clientId: params.client_id });
   grant.addOIDCScope(params.scope);
   grant.addResourceScope(AUDIENCE, params.scope);
   return provider.interactionFinished(request, reply, {

@@ -10,7 +10,10 @@ declare module 'oidc-provider' {
       save(): Promise<string>;
     };
     callback(): RequestListener;
-    interactionDetails(request: IncomingMessage, reply: ServerResponse): Promise<{ params: { scope: string } }>;
+    interactionDetails(
+      request: IncomingMessage,
+      reply: ServerResponse,
+    ): Promise<{ params: { scope: string; client_id: string } }>;
     interactionFinished(request: IncomingMessage, reply: ServerResponse, result: object): Promise<void>;
   }
 }

@@ -20,32 +20,36 @@ const CALLBACK_PATH = '/callback';
 /** Enough to find a password and a second factor. A script that calls `login` by mistake still ends. */
 const SIGN_IN_MS_MAX = 15 * 60_000;
 
+/** Consent takes one click, and the command succeeds without it. */
+const CONSENT_MS_MAX = 60_000;
+
 /** RFC 8628 gives this as the default pause between polls, and as what `slow_down` adds to it. */
 const POLL_S = 5;
 
-export async function signInWithBrowser(setup: Setup, port: number, say: Say): Promise<Tokens> {
+export async function signInWithBrowser(setup: Setup, port: number, say: Say, asksConsent = false): Promise<Tokens> {
   const server = createServer();
   await once(server.listen(port, '127.0.0.1'), 'listening').catch((thrown) => {
     throw new WinnowError('unavailable', portTrouble(thrown, '--port') ?? messageOf(thrown));
   });
   try {
     const redirectUri = `http://127.0.0.1:${(server.address() as AddressInfo).port}${CALLBACK_PATH}`;
-    const { url, secrets } = await requestCode(setup, redirectUri);
+    const { url, secrets } = await requestCode(setup, redirectUri, asksConsent ? { prompt: 'consent' } : {});
     say('Sign in at this address, if no browser opens it:');
     showAddress(url);
     say(`Waiting for the provider to redirect to ${redirectUri}`);
     // The printed address serves if no browser can be opened.
     openBrowser(url).catch(() => undefined);
-    return await redeemCode(setup, redirectUri, await replyTo(server, secrets.state), secrets);
+    const reply = await replyTo(server, secrets.state, asksConsent ? CONSENT_MS_MAX : SIGN_IN_MS_MAX);
+    return await redeemCode(setup, redirectUri, reply, secrets);
   } finally {
     server.close().closeAllConnections();
   }
 }
 
 /** Any web page can send a request to loopback, so one without our `state` doesn't end the wait. */
-function replyTo(server: Server, state: string): Promise<URLSearchParams> {
+function replyTo(server: Server, state: string, waitMs: number): Promise<URLSearchParams> {
   return new Promise((resolve, reject) => {
-    setTimeout(() => reject(lateError()), SIGN_IN_MS_MAX).unref();
+    setTimeout(() => reject(lateError()), waitMs).unref();
     server.on('request', ({ url = '' }, page) => {
       const reply = new URLSearchParams(url.startsWith(`${CALLBACK_PATH}?`) ? url.slice(CALLBACK_PATH.length) : '');
       const isOurs = reply.get('state') === state;

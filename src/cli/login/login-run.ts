@@ -17,6 +17,7 @@ import type { Setup, Tokens } from '../../oidc/public-client.js';
 import { EXIT_DONE, unless } from '../admin/service-command.js';
 import { countOf, guarded, messageOf, STANDARD_OUTPUT } from '../command-output.js';
 import { hasBrowser } from '../ui/open-browser.js';
+import { audiencesOf, confirmAudiences } from './audience.js';
 import { signInWithBrowser, signInWithDevice } from './flows.js';
 import { type Login, LoginFile } from './login-file.js';
 import { providerError } from './provider-error.js';
@@ -28,6 +29,13 @@ interface LoginArguments {
   readonly port: string;
   readonly clientId?: string;
   readonly scope?: string;
+  readonly yes?: boolean;
+}
+
+interface Attempt extends LoginArguments {
+  /** The client that the service names. */
+  readonly consoleClient: string | undefined;
+  readonly asksConsent?: boolean;
 }
 
 const ENDPOINTS = [
@@ -44,14 +52,18 @@ const { out, error: say } = STANDARD_OUTPUT;
 
 export function runLogin(address: string, options: LoginArguments): Promise<void> {
   return withLoginFile('login', address, async (file) => {
-    const login = await signIn(await setupOf(file.address, options), options);
+    const { consoleClient, ...setup } = await setupOf(file.address, options);
+    const attempt = { ...options, consoleClient };
+    const login = await withRefreshToken(await signIn(setup, attempt), attempt);
+    await confirmAudiences(login, file.address, options.yes);
     const { name, notice } = (await clientOf(file.address, login.bearer).me()).info;
     await file.locked(async () => file.write(login));
     out(`Signed in to ${file.address} as ${name}.`);
     if (notice !== undefined) say(notice);
     if (login.refresh === undefined)
       say(
-        `The provider gave no refresh token, so the session ends with this token. Allow the client ${OFFLINE} there.`,
+        `The provider gave no refresh token, so the session ends with this token. For one, the client must be allowed refresh tokens there, ` +
+          `and usually needs your consent to the scope ${OFFLINE}.`,
       );
     for (const variable of ['WINNOW_TOKEN', 'WINNOW_TOKEN_FILE'])
       if (process.env[variable]) say(`${variable} is set. Unset it, or commands use it in place of this session.`);
@@ -99,7 +111,7 @@ function clientOf(address: string, token?: string): Winnow {
   return new Winnow(options);
 }
 
-async function setupOf(address: string, options: LoginArguments): Promise<Setup> {
+async function setupOf(address: string, options: LoginArguments): Promise<Setup & Pick<Attempt, 'consoleClient'>> {
   const { oidc } = (await unless(clientOf(address).signInOptions(), 'not_found', 'unauthenticated')) ?? {};
   if (oidc === undefined)
     refuse('unsupported', `No service with single sign-on is at ${address}. For an API key, set WINNOW_TOKEN.`);
@@ -117,33 +129,62 @@ async function setupOf(address: string, options: LoginArguments): Promise<Setup>
   for (const name of ENDPOINTS) if (metadata[name]) checkProtected(name, metadata[name]);
   const scopes = new Set(oidc.scope.split(' '));
   if (metadata.scopes_supported?.includes(OFFLINE)) scopes.add(OFFLINE);
-  return { issuer, audience, client_id, scope: options.scope ?? [...scopes].join(' '), metadata };
+  const scope = options.scope ?? [...scopes].join(' ');
+  return { issuer, audience, client_id, scope, metadata, consoleClient: oidc.client_id };
 }
 
 function checkProtected(name: string, url: string): void {
   if (!isProtectedUrl(url)) refuse('unsupported', `The identity provider's ${name} must be an https URL.`);
 }
 
-async function signIn(setup: Setup, options: LoginArguments): Promise<Login> {
+async function signIn(setup: Setup, options: Attempt): Promise<Login> {
   say(`Asking ${setup.issuer} for a token with the audience ${setup.audience}.`);
   const tokens = await runFlow(setup, options);
   const { bearer = '', refresh } = tokens;
-  if (JWT_PATTERN.test(bearer)) return { setup, bearer, refresh, ...timesOf(tokens) };
-  if (!mayNameResource(setup)) refuse('unsupported', opaqueTokenText(setup.audience));
-  say('The provider gave no JWT. Sign in once more, to ask for one by its resource.');
+  if (audiencesOf(bearer).includes(setup.audience)) return { setup, bearer, refresh, ...timesOf(tokens) };
+  if (!mayNameResource(setup)) refuse('unsupported', uselessTokenText(bearer, setup, options));
+  say('The provider gave no JWT for that audience. Sign in once more, to ask for one by its resource.');
   return signIn({ ...setup, namesResource: true }, options);
 }
 
-async function runFlow(setup: Setup, options: LoginArguments): Promise<Tokens> {
+function uselessTokenText(token: string, { audience, client_id }: Setup, { consoleClient }: Attempt): string {
+  if (audience === consoleClient && client_id !== consoleClient)
+    return (
+      `The service takes the ID tokens of the client ${audience}, which ${client_id} doesn't get. ` +
+      `Leave out --client-id, and allow ${audience} this command's redirect URI or the device flow.`
+    );
+  if (!JWT_PATTERN.test(token)) return opaqueTokenText(audience);
+  return `The token is meant for another service, so it wasn't sent. Have the provider put "${audience}" in its claim aud.`;
+}
+
+/**
+ * A strict provider ignores `offline_access` without `prompt=consent` (OpenID Connect Core, 11). That isn't sent at
+ * first, because Entra ID then stops people who may not consent. If the second sign-in fails, the first one counts.
+ */
+async function withRefreshToken(login: Login, options: Attempt): Promise<Login> {
+  const { setup, refresh } = login;
+  if (refresh !== undefined || !setup.scope.split(' ').includes(OFFLINE) || usesDevice(setup, options)) return login;
+  say('To stay signed in, give your consent at the provider within a minute.');
+  return signIn(setup, { ...options, asksConsent: true }).catch((thrown) => {
+    say(messageOf(thrown));
+    return login;
+  });
+}
+
+function usesDevice({ metadata }: Setup, { device, browser }: LoginArguments): boolean {
+  return device ?? (Boolean(metadata.device_authorization_endpoint) && !browser && !hasBrowser());
+}
+
+async function runFlow(setup: Setup, options: Attempt): Promise<Tokens> {
   const port = countOf(options.port, '--port', 65_535);
   const offersDevice = Boolean(setup.metadata.device_authorization_endpoint);
-  const isDevice = options.device ?? (offersDevice && !options.browser && !hasBrowser());
+  const isDevice = usesDevice(setup, options);
   const useBrowser = `Give --browser. Over SSH, forward its port too: ssh -L ${port}:127.0.0.1:${port}`;
   if (isDevice && !offersDevice) refuse('unsupported', `The identity provider has no device flow. ${useBrowser}`);
   if (!isDevice && !setup.metadata.authorization_endpoint)
     refuse('unsupported', 'The identity provider has no page for signing in. Set WINNOW_TOKEN to an API key or token.');
   try {
-    return await (isDevice ? signInWithDevice(setup, say) : signInWithBrowser(setup, port, say));
+    return await (isDevice ? signInWithDevice(setup, say) : signInWithBrowser(setup, port, say, options.asksConsent));
   } catch (thrown) {
     if (thrown instanceof WinnowError) throw thrown;
     const { error } = failureOf(thrown);
@@ -152,7 +193,8 @@ async function runFlow(setup: Setup, options: LoginArguments): Promise<Tokens> {
     if (error === 'invalid_scope' || error === 'not_allowed')
       lines.push(`The scopes were "${setup.scope}". Choose others with --scope.`);
     if (error === 'invalid_client' || error === 'unauthorized_client') {
-      lines.push(`The client ${setup.client_id} must be public, and allow this flow. --client-id names another.`);
+      const other = setup.audience === options.consoleClient ? '' : ' --client-id names another.';
+      lines.push(`The client ${setup.client_id} must be public, and allow this flow.${other}`);
       if (isDevice) lines.push(`Or do without the device flow. ${useBrowser}`);
     }
     return refuse('unauthenticated', lines.join('\n'));

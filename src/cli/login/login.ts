@@ -22,6 +22,7 @@ export function register(program: Command): void {
     .option('--port <port>', 'the port on 127.0.0.1 that the browser returns to; 0 takes a free one', '17373')
     .option('--client-id <id>', "the client at the provider, if it isn't the console's")
     .option('--scope <scopes>', "the scopes to ask for, in place of the console's and offline_access")
+    .option('--yes', "don't ask before the service gets a token that is meant for another origin")
     .addHelpText('after', EXAMPLES)
     .action(async (url, options) => (await import('./login-run.js')).runLogin(url ?? options.address, options));
 }

@@ -72,6 +72,24 @@ async function logIn(typed: Record<string, string> = { account: 'analyst' }, to 
   return login.ended;
 }
 
+function serve(settings: Record<string, string>): Promise<string> {
+  const other = start(['serve'], { ...TEST_SETTINGS, ...settings, WINNOW_HTTP_PORT: '0' });
+  onTestFinished(() => void other.child.kill());
+  return other.printed(/"address":"([^"]+)"/);
+}
+
+/** Types one of `answers` into each page that the command shows. */
+async function logInAt(at: TestProvider, parts: string[], ...answers: Record<string, string>[]): Promise<Ended> {
+  const login = start(['login', ...parts], { BROWSER: 'true' });
+  onTestFinished(() => void login.child.kill());
+  for (const [index, typed] of answers.entries()) {
+    const url = await login.printed(new RegExp(`^(?:.*? {2}(http\\S+)\\n){${index + 1}}`, 's'));
+    for (const uri of new URL(url).searchParams.getAll('redirect_uri')) at.allowRedirect(uri);
+    await browse(url, typed);
+  }
+  return login.ended;
+}
+
 async function untilExpired(token: string): Promise<void> {
   const me = (): Promise<unknown> => new Winnow({ address, token }).me();
   await vi.waitFor(() => expect(me()).rejects.toThrow('has expired'), PATIENT);
@@ -108,6 +126,7 @@ it('commands use a private login until logout revokes it, and WINNOW_TOKEN wins'
   expect(await run('filter', 'list')).toMatchObject(failure(`run: winnow login ${address}`));
   const { code, out, error } = await logIn();
   expect([code, out], error).toEqual([0, `Signed in to ${address} as analyst.\n`]);
+  expect(error).toContain(`another origin, https://winnow.example. With it, ${address} can act as you`);
   const login = file.read();
   for (const secret of [login.bearer, login.refresh!]) expect(error).not.toContain(secret);
   expect([file.path, dirname(file.path)].map((path) => statSync(path).mode & 0o777)).toEqual([0o600, 0o700]);
@@ -152,15 +171,35 @@ it('an opaque token leads to a second sign-in that names the resource, as renewa
 });
 
 it('a service whose audience is the client gets the ID token, also after a renewal', async () => {
-  const settings = { ...provider.settings, WINNOW_AUTH_OIDC_AUDIENCE: CONSOLE_CLIENT, WINNOW_HTTP_PORT: '0' };
-  const other = start(['serve'], { ...TEST_SETTINGS, ...settings });
-  onTestFinished(() => void other.child.kill());
-  const to = await other.printed(/"address":"([^"]+)"/);
+  const to = await serve({ ...provider.settings, WINNOW_AUTH_OIDC_AUDIENCE: CONSOLE_CLIENT });
+  const otherClient = await logInAt(provider, [to, '--port', '0', '--client-id', 'terminal'], { account: 'analyst' });
+  expect(otherClient).toMatchObject(failure('Leave out --client-id'));
   expect(await logIn({ account: 'analyst' }, to)).toMatchObject({ code: 0 });
   file = LoginFile.of(to)!;
   expire();
   expect((await new Winnow({ address: to, token: await storedToken(to) }).me()).info.name).toBe('analyst');
   expect(file.read().endsAtMs - Date.now()).toBeCloseTo(3_600_000, -5);
+});
+
+it('a strict provider gives a refresh token after consent, and a session without it', async () => {
+  const strict = await startProvider({ hasRefreshTokens: 'strict' });
+  const [to, person] = [await serve(strict.settings), { account: 'analyst' }];
+  file = LoginFile.of(to)!;
+  const declined = await logInAt(strict, [to, '--port', '0'], person, { cancel: '' });
+  expect(declined).toMatchObject({ code: 0, error: expect.stringContaining('gave no refresh token') });
+  for (const [flag, ...answers] of [
+    ['--port=0', person, person],
+    ['--device', person],
+  ] as const) {
+    expect(await logInAt(strict, [to, flag, '--client-id', 'terminal'], ...answers)).toMatchObject({ code: 0 });
+    expire();
+    expect((await new Winnow({ address: to, token: await storedToken(to) }).me()).info.name).toBe('analyst');
+  }
+});
+
+it('a service gets no token that lacks the audience which it named', async () => {
+  const to = await serve({ ...provider.settings, WINNOW_AUTH_OIDC_AUDIENCE: 'dev' });
+  expect(await logIn({ account: 'analyst' }, to)).toMatchObject(failure("so it wasn't sent"));
 });
 
 it('a sign-in that fails says why, and stores nothing', async () => {
