@@ -19,13 +19,13 @@ export function register(program: Command): void {
       if (!clusters) return STANDARD_OUTPUT.out([wordsFunction(program), CLUSTERS, SHELL_PARTS[shell]].join('\n'));
       const { namedClusters } = await import('./input/named-clusters.js');
       // bash expands its candidates.
-      for (const name of namedClusters({}).names) if (/^\w+$/.test(name)) STANDARD_OUTPUT.out(name);
+      for (const name of namedClusters({}).names) if (/^\w[\w-]*$/.test(name)) STANDARD_OUTPUT.out(name);
     });
 }
 
 /** Takes the command and the word being completed. It starts no process for a word that can't be a name. */
 const CLUSTERS = `_winnow_clusters() {
-  case "$2" in *[!a-z0-9_]*) return 0 ;; esac
+  case "$2" in -*|*[!A-Za-z0-9_-]*) return 0 ;; esac
   case "$1" in grep|topics|fields|scan|preview|diff|ui|mcp) winnow completion bash --clusters 2>/dev/null ;; esac
   return 0
 }`;

@@ -79,9 +79,28 @@ export class GivenSettings {
       const [, section, key] = /^WINNOW_([A-Z]+)_([A-Z0-9_]+)$/.exec(name)?.map((part) => part.toLowerCase()) ?? [];
       if (section === undefined || key === undefined) {
         this.faults.push(`${name}: unknown variable (the form is WINNOW_SECTION_KEY, such as WINNOW_HTTP_PORT)`);
-      } else this.add(name, section, key, { value: env[name], origin: name }, place);
+      } else
+        this.add(
+          name,
+          section,
+          this.keyMeantBy(name, section, key, env[name]),
+          { value: env[name], origin: name },
+          place,
+        );
     }
     return this;
+  }
+
+  /** A variable can't spell every name, so `WINNOW_BROKERS_PROD_EU` also stands for the file's `prod-eu` or `Prod_EU`. */
+  private keyMeantBy(variable: string, section: string, key: string, value: unknown): string {
+    if (!NAMED.has(section)) return key;
+    const spelt = secretBehind(section, key, value) ?? key;
+    const owners = section === 'registries' ? [...NAMED.keys()] : [section, 'registries'];
+    const names = new Set(owners.flatMap((owner) => [...this.sections.get(owner)!.keys()]));
+    if (names.has(spelt)) return key;
+    const [name = spelt, other] = [...names].filter((one) => one.toLowerCase().replaceAll('-', '_') === spelt);
+    if (other !== undefined) this.faults.push(`${variable}: could mean ${name} or ${other}, so rename one of them`);
+    return name + key.slice(spelt.length);
   }
 
   /** Returns the value as written or as its file has it. It is undefined if there is none, or the file is refused. */

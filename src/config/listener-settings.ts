@@ -106,6 +106,8 @@ function readBroker(
   const named = Object.hasOwn(brokers, text) ? brokers[text] : undefined;
   if (named !== undefined) return hasStreams(named) ? refuse('broker', NOT_KAFKA) : named;
   if (!text.includes(':')) return refuse('broker', 'expected HOST:PORT, a kafka:// URL or a name from [brokers]');
+  if (/^file:.*[./]/.test(text) && !text.includes(','))
+    return refuse('broker', "put a client's file in [brokers], and give that entry's name here");
   const read = readBrokerUrl(text.includes('://') ? text : `kafka://${text}`);
   return 'fault' in read ? refuse('broker', read.fault) : read;
 }

@@ -114,9 +114,9 @@ function readSettings(given: GivenSettings, faults: string[]): Settings {
     for (const name of entries.keys()) {
       const written = given.value(section, name);
       if (written === undefined) continue;
-      const value = /^[a-z][a-z0-9_]*$/.test(name)
+      const value = /^[A-Za-z][\w-]*$/.test(name)
         ? read(written)
-        : { fault: `a ${noun}'s name must start with a lowercase letter and contain only a-z, 0-9 and _` };
+        : { fault: `a ${noun}'s name must start with a letter and contain only A-Z, a-z, 0-9, _ and -` };
       if (isFault(value)) faults.push(`${section}.${name}: ${value.fault}`);
       else values[name] = value;
     }

@@ -5,6 +5,7 @@ import { brokerOf } from '../../src/cli/input/broker-argument.js';
 import { InputList } from '../../src/cli/input/list.js';
 import { uiConfigOf } from '../../src/cli/ui/ui-config.js';
 import { userFolder } from '../../src/cli/user-folder.js';
+import { grantsOfRole } from '../../src/core/access/role.js';
 import { winnow } from '../support/command.js';
 import { LogBroker } from '../support/kafka/log-broker.js';
 import { MockRegistry } from '../support/mock-registry.js';
@@ -61,6 +62,27 @@ afterAll(async () => {
 it('searches each cluster with its own registry, and prints its name', async () => {
   const out = 'dev/orders:{"region":"eu"}\nprod/orders:{"iban":"eu"}\n';
   expect(await run('grep -H true dev/orders prod')).toMatchObject({ code: 0, out });
+});
+
+it('takes names with hyphens and capitals, also in variables, roles and completion', async () => {
+  configure(`[brokers]\ndev-eu = ""\nProd = "file:prod.properties"\n"eu.prod" = "${dev.url}"`);
+  vi.stubEnv('WINNOW_BROKERS_DEV_EU', dev.url).stubEnv('WINNOW_REGISTRIES_DEV_EU', dev.registry.url);
+  const out = 'dev-eu/orders:{"region":"eu"}\nProd/orders:{"iban":"eu"}\n';
+  expect(await run('grep -H true dev-eu/orders Prod')).toMatchObject({ code: 0, out });
+  expect((await run('completion bash --clusters')).out).toBe('dev-eu\nProd\n');
+  expect((await run('topics eu.prod')).error).toContain('so rename eu.prod in');
+  expect((await uiConfigOf(['dev-eu'], {}, 'secret')).config.kafka?.stream).toBe('dev-eu');
+  expect(grantsOfRole('searcher:shop/orders@Prod-eu')).toContain('broker:Prod-eu/*');
+  configure('[brokers]\ndev-eu = ""\nDev_EU = ""');
+  expect((await run('topics dev-eu')).error).toContain('could mean dev-eu or Dev_EU');
+});
+
+it("--kafka takes a client's file, and says how a service gets the user's clusters", async () => {
+  configure('[brokers]\nprod-eu = "file:prod.properties"');
+  const check = 'config check --catalog catalog.db --kafka';
+  expect(await run(`${check} file:client.properties`)).toMatchObject({ code: 0 });
+  const [advice] = /--config [^\s;]+/.exec((await run(`${check} prod-eu`)).error)!;
+  expect(await run(`${check} prod-eu ${advice}`)).toMatchObject({ code: 0 });
 });
 
 it.each([

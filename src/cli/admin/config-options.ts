@@ -1,12 +1,15 @@
 /** The options of the commands that read the service's configuration. They override variables and the file. */
+import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
-import { resolve } from 'node:path';
+import { join, resolve } from 'node:path';
 import { Option } from 'commander';
 import { anchorBrokerUrl } from '../../config/broker-url.js';
 import type { GivenSettings } from '../../config/given.js';
 import type { Config } from '../../config/load.js';
 import { refuse } from '../../core/error-codes.js';
+import { shellWord } from '../../core/shell-word.js';
 import { messageOf, readText, textIn } from '../command-output.js';
+import { userFolder } from '../user-folder.js';
 
 /** Where `--kafka` opens the listener, unless `kafka.listen` is set. */
 export const LISTEN = '127.0.0.1:9192';
@@ -54,6 +57,7 @@ export async function readConfig(options: ConfigArguments): Promise<Config> {
 /** Collects the settings from the file, the variables and the options. */
 export async function readGiven(options: ConfigArguments): Promise<GivenSettings> {
   const { givenIn } = await import('../../config/load.js');
+  const { NAMED_SECTIONS } = await import('../../config/settings.js');
   const { kafka, catalog, schemaRegistry } = options;
   const file = configFileOf(options);
   const given = givenIn(file === undefined ? '' : await textOf(file), process.env, file);
@@ -65,11 +69,27 @@ export async function readGiven(options: ConfigArguments): Promise<GivenSettings
     set('--catalog', 'catalog', 'url', isUrl ? catalog : '');
   }
   if (kafka !== undefined) {
-    set('--kafka', 'kafka', 'broker', kafka);
+    if (file === undefined && /^[\w-]+$/.test(kafka) && !given.sections.get('brokers')!.has(kafka))
+      adviseOnUsersFile(given);
+    const stream = String(given.value('kafka', 'stream') ?? 'kafka');
+    // Only an entry of [brokers] brings the registry of a client's file along.
+    const isEntry = /^file:(?!\d+(,|$))/.test(kafka) && !given.sections.get('brokers')!.has(stream);
+    if (isEntry) set('--kafka', 'brokers', stream, NAMED_SECTIONS.brokers.anchor(kafka, process.cwd()));
+    if (isEntry && schemaRegistry) set('--schema-registry', 'registries', stream, schemaRegistry);
+    set('--kafka', 'kafka', 'broker', isEntry ? stream : kafka);
     if ((given.value('kafka', 'listen') ?? '') === '') set('--kafka', 'kafka', 'listen', LISTEN);
   }
   if (schemaRegistry !== undefined) set('--schema-registry', 'schemas', 'registry_url', schemaRegistry);
   return given;
+}
+
+/** A service shares its clusters with its callers, so it doesn't take a person's logins unasked. */
+function adviseOnUsersFile({ faults }: GivenSettings): void {
+  const file = join(userFolder(process.env), 'config.toml');
+  if (existsSync(file))
+    faults.push(
+      `--kafka: a service doesn't read your own clusters. To serve them all, add --config ${shellWord(file)}`,
+    );
 }
 
 /** Doesn't block, because a running service reads the file again. */

@@ -87,6 +87,9 @@ class NamedClusters {
   /** For an argument that is neither a path nor a cluster. Undefined if nothing suggests that a cluster was meant. */
   adviceOn(argument: string): string | undefined {
     const name = leadingName(argument);
+    const first = argument.split('/')[0]!;
+    if (name === undefined && this.names.includes(first))
+      return `A cluster's name has only A-Z, a-z, 0-9, _ and -, so rename ${first} in ${this.file}.`;
     if (name === undefined || isPath(name)) return undefined;
     if (this.fault !== undefined || this.names.length === 0) return this.fault;
     const meant = nearestWord(name, this.names);

@@ -22,7 +22,7 @@ export const ACTIONS_OF: Readonly<Record<Role, readonly Action[]>> = {
 };
 
 /** `ROLE:STREAM/TOPIC`, and perhaps `@SOURCE`. */
-const ROLE_PATTERN = /^([a-z]+):([^/@]+\/[^/@]+)(?:@([a-z][a-z0-9_]*))?$/;
+const ROLE_PATTERN = /^([a-z]+):([^/@]+\/[^/@]+)(?:@([A-Za-z][\w-]*))?$/;
 
 const ALL_TOPICS = '*/*';
 

@@ -117,8 +117,9 @@ it('gives the service the same values from the Secret as it would get from winno
     views: { hash_secret: `${'h'.repeat(32)}\n` },
     schemas: { registry_url: 'https://registry', registry_token: 'token' },
     kafka: { broker: 'main', allow_anonymous: true },
-    registries: { main: 'https://winnow:secret@registry' },
+    registries: { main: 'https://winnow:secret@registry', 'Prod-eu': 'https://eu' },
     brokers: {
+      'Prod-eu': 'kafka://eu:9092',
       main: 'kafkas://winnow:secret@one:9093,two:9093?sasl=plain',
       iggy_file: 'iggys://iggy?token=secret',
       other_file: host.path('/other-url'),

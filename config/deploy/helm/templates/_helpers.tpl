@@ -51,7 +51,8 @@ settings by SECTION_KEY. A test compares the three lists below with the settings
     {{- end }}
     {{- range $key, $value := $keys }}
       {{- $name := printf "%s.%s" $section $key }}
-      {{- if not (regexMatch "^[a-z][a-z0-9_]*$" $key) }}
+      {{- $spelt := ternary (lower $key | replace "-" "_") $key (has $section (list "brokers" "registries" "stores")) }}
+      {{- if not (regexMatch "^[a-z][a-z0-9_]*$" $spelt) }}
         {{- fail (printf "settings.%s is no setting. A key has only a-z, 0-9 and _, as in hash_secret." $name) }}
       {{- end }}
       {{- /* brokers.main_file names a file with the URL of main, unless it is a URL itself. */}}
@@ -67,7 +68,11 @@ settings by SECTION_KEY. A test compares the three lists below with the settings
       {{- if not $isSecret }}
         {{- $_ := set $plain $section (set (get $plain $section | default dict) $key $value) }}
       {{- else if $value }}
-        {{- $_ := set $secret (printf "%s_%s" $section $key) $value }}
+        {{- $_ := set $secret (printf "%s_%s" $section $spelt) $value }}
+      {{- end }}
+      {{- /* A variable can't spell prod-eu, so it overrides an empty entry of that name. */}}
+      {{- if and $isSecret (ne $key $spelt) }}
+        {{- $_ := set $plain $section (set (get $plain $section | default dict) $key "") }}
       {{- end }}
     {{- end }}
   {{- end }}
