@@ -1,0 +1,25 @@
+/** What a person at a terminal is asked before a service gets their token. */
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { confirm } from '../../src/cli/check/question.js';
+import { confirmAudiences } from '../../src/cli/login/audience.js';
+import type { Login } from '../../src/cli/login/login-file.js';
+
+vi.mock('../../src/cli/check/question.js', () => ({ keyboardFor: () => 'stdin', confirm: vi.fn() }));
+
+const [OWN, OTHER, USERINFO] = ['https://dev.example', 'https://prod.example', 'https://id.example/userinfo'];
+
+it('sends a token for another origin only after a yes', async () => {
+  const written = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
+  onTestFinished(() => written.mockRestore());
+  const check = (aud: unknown, isAgreed = false): Promise<void> => {
+    const bearer = `a.${Buffer.from(JSON.stringify({ aud })).toString('base64url')}.c`;
+    return confirmAudiences({ bearer, setup: { metadata: { userinfo_endpoint: USERINFO } } } as Login, OWN, isAgreed);
+  };
+  for (const aud of ['winnow', 'api://winnow', [`${OWN}/api`, USERINFO]]) await check(aud);
+  await check(OTHER, true);
+  expect(confirm).not.toHaveBeenCalled();
+  vi.mocked(confirm).mockResolvedValue(false);
+  for (const aud of [OTHER, [OWN, OTHER], `${OWN}:8443`]) await expect(check(aud)).rejects.toThrow('neither sent');
+  vi.mocked(confirm).mockResolvedValue(true);
+  await expect(check(OTHER)).resolves.toBeUndefined();
+});
