@@ -51,7 +51,7 @@ function randomWanted(random: Seeded): Wanted {
     [-Infinity, 0],
     [5, 4],
   ]) as [number, number];
-  const search = { from: 'search', text, ignoresCase: true, path: [], workMax: 1 } as const;
+  const search = { from: 'search', texts: [text], ignoresCase: true, path: [], workMax: 1 } as const;
   return random.pick<Wanted>([
     wantedText(text),
     wantedText(text, { search }),
