@@ -44,10 +44,12 @@ it('counts a Kafka group as unmeasured only if the broker failed it', () => {
 
 it('counts the partitions at risk of a group that runs, and gives no 0 for one that was not measured', () => {
   const figures = new GroupFigures();
-  const risky = (...reasons: string[]) => ({ may_miss: reasons.map((reason) => ({ reason, partitions: [1, 2] })) });
+  const risky = (...reasons: string[]) => ({
+    may_miss: reasons.map((reason, at) => ({ reason, partitions: [at, at + 1] })),
+  });
   const groups = [
     { group: 'stopped', ...risky('no_commit_unassigned') },
-    { group: 'running', ...risky('no_commit', 'commit_below_start') },
+    { group: 'running', ...risky('no_commit', 'commit_below_start', 'may_expire') },
     { group: 'unknown', problem: { code: 'unavailable' } },
   ].map((one) => ({ ...one, partitions: [] }));
   figures.addView({ stream: 's', name: 'v', state: 'active' }, { partitions: [], groups });

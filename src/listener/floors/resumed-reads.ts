@@ -33,8 +33,8 @@ interface Reading {
   /** The true end when it last asked for that. */
   end?: number;
   askedAtMs?: number;
-  /** True once it has been sent back to its group's commit on the base. That happens only once. */
-  wasSentBack?: true;
+  /** Present once it has been sent back to its group's commit on the base. That happens from one offset only. */
+  sentBack?: { readonly from: number; readonly untilMs: number };
 }
 
 interface Told {
@@ -95,6 +95,16 @@ export class ResumedReads implements FollowsFetches {
         if (hasFetched && told === undefined && overtaken === undefined) continue;
         const offset = Number(asked.offset);
         if (overtaken !== undefined && staysOutOfRange(asked, overtaken)) continue;
+        // kafkajs acts on only the first error of a reply, and fetches the other partitions again.
+        if (
+          !hasFetched &&
+          told === undefined &&
+          reading.sentBack?.from === offset &&
+          WALL_CLOCK.unixMs() < reading.sentBack.untilMs
+        ) {
+          this.#sentBack.add(reading);
+          continue;
+        }
         const isTold = told?.offset === offset;
         const isLed = isTold && told.isOnlyAnswer;
         if (!hasFetched || isTold)
@@ -118,7 +128,8 @@ export class ResumedReads implements FollowsFetches {
     }));
     this.#replace(call, reply, (reading) => {
       if (!this.#sentBack.has(reading)) return undefined;
-      Object.assign(reading, { hasFetched: false, passed: [], wasSentBack: true });
+      reading.hasFetched = false;
+      reading.passed = [];
       return KAFKA_ERRORS.offsetOutOfRange;
     });
     this.#sentBack.clear();
@@ -181,7 +192,11 @@ export class ResumedReads implements FollowsFetches {
       size: starts.length,
       run: async (notes) => {
         const { met, skipped, sentBack } = await notes.start(client, starts);
-        for (const { topic, partition } of sentBack) this.#sentBack.add(this.#readingOf(topic, partition));
+        for (const { topic, partition, offset } of sentBack) {
+          const reading = this.#readingOf(topic, partition);
+          reading.sentBack = { from: offset, untilMs: WALL_CLOCK.unixMs() + RESUME_MS_MAX };
+          this.#sentBack.add(reading);
+        }
         for (const { topic, partition, id } of met) {
           const reading = this.#readingOf(topic, partition);
           if (!reading.passed.includes(id)) reading.passed = [...reading.passed, id];
@@ -282,10 +297,10 @@ function staysOutOfRange(asked: { offset: bigint }, overtaken: Overtaken): boole
 }
 
 /** Another group with the client's id may have a commit at the end, and must not be made to reset. */
-function jumpOf(call: FetchCall, { end, wasSentBack }: Reading, offset: number): Start['jump'] {
-  if (offset === end) return wasSentBack ? 'possible' : 'seen';
+function jumpOf(call: FetchCall, { end, sentBack }: Reading, offset: number): Start['jump'] {
+  if (offset === end) return sentBack ? 'possible' : 'seen';
   if (libraryOf(call.software).resets === 'here') return undefined;
-  return wasSentBack || call.reader().is === 'unclear' ? 'possible' : 'likely';
+  return sentBack || call.reader().is === 'unclear' ? 'possible' : 'likely';
 }
 
 function nameOf(call: FetchCall, { name, id }: { readonly name: string; readonly id: string }): string {

@@ -26,17 +26,21 @@ export class CatalogReads {
   private readonly options: CatalogReadsOptions;
   /** The confirmation that was asked for, and hasn't begun yet. */
   private next: Promise<number | null> | undefined;
+  private running: Promise<number | null> = Promise.resolve(null);
 
   constructor(options: CatalogReadsOptions) {
     this.options = options;
   }
 
   /**
-   * Returns the catalog's current position, or null if it doesn't answer in time. All callers in one turn of the event
-   * loop share a confirmation. None joins one that has begun, which could miss a change that the caller knows of.
+   * Returns the catalog's current position, or null if it doesn't answer in time. One confirmation runs at a time, and
+   * all who come meanwhile share the next, so they can't crowd out other reads. None joins one that has begun, which
+   * could miss a change that the caller knows of.
    */
   confirm(): Promise<number | null> {
-    return (this.next ??= new Promise((resolve) => setImmediate(resolve)).then(() => this.beginConfirmation()));
+    return (this.next ??= this.running
+      .then(() => new Promise((resolve) => setImmediate(resolve)))
+      .then(() => (this.running = this.beginConfirmation())));
   }
 
   /** Runs a lookup. Any refusal is made to point at `field`. */

@@ -68,6 +68,7 @@ describe('a group that switches from the base', () => {
   it('is sent back to its commit there once it has jumped to the end', async () => {
     const member = await run().join();
     expect([commitOf(), await member.end(), await member.fetch(10)]).toEqual([floor(4), 10, 1]);
+    expect(await member.fetch(10), 'if it overlooks the error').toBe(1);
     expect([await member.resetToLatest(), await member.end(), await member.fetch(10)]).toEqual([4, 10, 0]);
     expect(await noteOf()).toMatchObject({ evidence: 'end', unread: { isReached: true } });
   });
