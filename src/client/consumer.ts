@@ -210,11 +210,14 @@ export class Consumer implements AsyncIterable<WinnowRecord> {
    */
   [Symbol.asyncIterator](): AsyncGenerator<WinnowRecord, void, void> {
     const ending = new AbortController();
+    const storesByItself = this.policy.when !== 'disabled';
     return withRepeatedReads(this.loop(ending.signal), this.timer, {
       ending,
       // A wrong guess would store a record that nobody has handled.
       hasTasks: () => false,
-      onReceived: (_, isOvertaken) => isOvertaken && this.warnOfOverlap(),
+      isLossFinal: storesByItself,
+      onReceived: (_, isOvertaken) =>
+        isOvertaken && (storesByItself ? this.warnOfOverlap() : this.reader.noteOverlap()),
     });
   }
 
@@ -379,10 +382,10 @@ export class Consumer implements AsyncIterable<WinnowRecord> {
   }
 
   private warnOfOverlap(): void {
-    if (this.hasWarnedOfOverlap || this.policy.when === 'disabled') return;
+    if (this.hasWarnedOfOverlap) return;
     this.hasWarnedOfOverlap = true;
     console.warn(
-      "winnow: A consumer's reads overlap, so it may store a record as done before you have handled it. " +
+      "winnow: A consumer's reads overlap, so several may get one record, and it may be stored while a task has it. " +
         'For several tasks, use a reader and ack(). For a timeout, race the promise of next() itself.',
     );
   }

@@ -76,6 +76,7 @@ export class GroupReader implements AsyncIterable<WinnowRecord> {
    * `ackThrough` shows that there is one, since it would pass the records of any other.
    */
   private tasks: 'one' | 'several' | undefined;
+  private overlap: 'noted' | 'warned' | undefined;
   private hasCheckedOptions = false;
   /** The partition that is asked first. */
   private turn = 0;
@@ -132,7 +133,7 @@ export class GroupReader implements AsyncIterable<WinnowRecord> {
     const loop: Loop = { ending: ending.signal, pages: new WeakMap() };
     return withRepeatedReads(this.records(loop), this.connection.timer, {
       hasTasks: () => this.tasks === 'several',
-      onReceived: (record) => this.noteReceived(record),
+      onReceived: (record, isOvertaken) => this.noteReceived(record, isOvertaken),
       ending,
       giveBack: (record) => this.giveBack(record, loop),
     });
@@ -159,6 +160,7 @@ export class GroupReader implements AsyncIterable<WinnowRecord> {
   async ackThrough(record: WinnowRecord): Promise<void> {
     this.partitionOf(record).acks.finishThrough(record.offset);
     this.tasks = 'one';
+    if (this.overlap === 'noted') this.warnOfOverlap();
     this.wake();
     await this.store(record.partitionId);
   }
@@ -167,6 +169,11 @@ export class GroupReader implements AsyncIterable<WinnowRecord> {
   finish(record: WinnowRecord): void {
     if (!this.partitionOf(record).acks.finish(record.offset)) this.tasks ??= 'several';
     this.wake();
+  }
+
+  /** Notes that a read has taken a record while a later one waited. It was a task's, or has lost a race. */
+  noteOverlap(): void {
+    this.overlap ??= 'noted';
   }
 
   /** Stores what is done, of one partition or of all. */
@@ -345,9 +352,19 @@ export class GroupReader implements AsyncIterable<WinnowRecord> {
   }
 
   /** A loop that has got its record wasn't abandoned, so the record isn't kept for a later read. */
-  private noteReceived(record: WinnowRecord): void {
+  private noteReceived(record: WinnowRecord, isOvertaken: boolean): void {
     const { begun } = this;
-    if (begun?.page.records[begun.next] === record) this.keepRest(begun.page, begun.next + 1);
+    const isKept = begun?.page.records[begun.next] === record;
+    if (isKept) this.keepRest(begun.page, begun.next + 1);
+    if (isKept || isOvertaken) this.noteOverlap();
+  }
+
+  private warnOfOverlap(): void {
+    this.overlap = 'warned';
+    console.warn(
+      "winnow: Reads overlap, so commit() or ackThrough() may pass a record that you haven't handled. " +
+        'For several tasks, use a reader and ack(). For a timeout, race the promise of next() itself.',
+    );
   }
 
   /** Makes a record that a loop didn't deliver the next one to be read. */

@@ -73,6 +73,8 @@ interface Read<T, R> {
 interface ReadHooks<T> {
   /** Whether several tasks are known to read. By default, reads that were made together show that. */
   readonly hasTasks?: () => boolean;
+  /** True if a value is gone for good once it is taken. Then no read takes it while a later one waits. */
+  readonly isLossFinal?: boolean;
   /** Is aborted by `return()`, which a generator would otherwise queue behind a `next()` that still waits. */
   readonly ending?: AbortController;
   /** After `return()`, gets each value that the program hasn't looked at, the latest first. */
@@ -160,6 +162,8 @@ class Reads<T, R> {
     // The rest of the round begins first.
     await Promise.resolve();
     let overdue: Read<T, R> | undefined;
+    // Reads that the offers themselves set off replace none. Otherwise two tasks would overtake each other for ever.
+    let { latest } = this.rounds;
     while (this.waiting.length > 0) {
       const at = this.waiting.findIndex((read) => this.stepFor(read) !== undefined);
       if (at < 0) {
@@ -170,22 +174,26 @@ class Reads<T, R> {
         const arrived = new AbortController();
         await Promise.race([this.advance(), this.timer.sleep(ROUND_WAIT_MS, arrived.signal)]);
         arrived.abort();
-      } else await this.offer(this.waiting.splice(at, 1)[0]!);
+      } else {
+        const read = this.waiting.splice(at, 1)[0]!;
+        await this.offer(read, read.round < latest);
+        continue;
+      }
+      ({ latest } = this.rounds);
     }
     this.serving = undefined;
   }
 
-  private async offer(read: Read<T, R>): Promise<void> {
+  private async offer(read: Read<T, R>, isOvertaken: boolean): Promise<void> {
     const step = this.stepFor(read)!;
     const { outcome } = step;
     const wasMissed = step.offeredTo > 0 && step.arrivedIn < read.round;
     step.offeredTo = read.round;
-    if (wasMissed) this.takeLoneRound();
     if ('reason' in outcome) {
       // No look shows that an error was caught, so it goes to all who wait, and to one more read.
       step.isTaken ||= wasMissed;
       read.reject(outcome.reason);
-    } else read.resolve(this.watched(step, { ...outcome.value }));
+    } else read.resolve(this.watched(step, { ...outcome.value }, isOvertaken));
     this.isOffering = true;
     await awaitLook(() => step.isTaken);
     this.isOffering = false;
@@ -195,9 +203,8 @@ class Reads<T, R> {
    * Loops and libraries look at `done`. A look at `value` alone, while a later read waits, may come from the loser of a
    * race, as in `next().then(({ value }) => value)`.
    */
-  private watched(step: Step<T, R>, result: IteratorResult<T, R>): IteratorResult<T, R> {
-    const { hasTasks, onReceived } = this.hooks;
-    const isOvertaken = step.offeredTo < this.rounds.latest;
+  private watched(step: Step<T, R>, result: IteratorResult<T, R>, isOvertaken: boolean): IteratorResult<T, R> {
+    const { hasTasks, isLossFinal, onReceived } = this.hooks;
     const mayBeUnwrapped = isOvertaken && !(hasTasks?.() ?? this.hasReadTogether);
     const look = (isProof: boolean): IteratorResult<T, R> => {
       step.isTaken ||= isProof;
@@ -213,7 +220,7 @@ class Reads<T, R> {
       },
       get done() {
         if (result.done !== true) onReceived?.(result.value, isOvertaken);
-        return look(true).done;
+        return look(!(isOvertaken && isLossFinal)).done;
       },
       set done(done) {
         Object.assign(result, { done });

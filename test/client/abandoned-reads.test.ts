@@ -1,5 +1,5 @@
 /** Reads that lose a race with a timeout take no record with them, and reads that overlap on purpose still get their own. */
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { GroupReader } from '../../src/client/reader.js';
 import type { WinnowRecord } from '../../src/client/record.js';
 import { Winnow } from '../../src/client/winnow.js';
@@ -100,6 +100,59 @@ describe("a consumer's next()", () => {
     service.logs.set(0, logOf('mm'));
     expect(offsetsOf(await timer.until(Promise.all([early, records.next()])))).toEqual([0, 1]);
   });
+});
+
+describe('a wrapper of next() that looks at `done`, and times out', () => {
+  const checked = (records: Records) => records.next().then(({ done, value }) => (done ? [] : [value]));
+  const warnings = () => {
+    const warn = vi.spyOn(console, 'warn').mockReturnValue();
+    onTestFinished(() => warn.mockRestore());
+    return warn;
+  };
+
+  it.each([[{ partitions }], [{}]])('gets every record of a consumer once, with %j', async (options) => {
+    warnings();
+    const staged = stagedGroup('');
+    const records = iteratorOf(staged.group.consumer(options));
+    expect(await afterTimeouts(staged, () => checked(records))).toEqual(ALL);
+  });
+
+  it.each(['commit', 'ackThrough'])('gets a warning from %s()', async (call) => {
+    const [warn, staged] = [warnings(), stagedGroup('')];
+    const source = call === 'commit' ? staged.group.consumer({ commit: 'disabled' }) : staged.reading().build();
+    const records = iteratorOf(source);
+    const store = (record: WinnowRecord) => ('commit' in source ? source.commit(record) : source.ackThrough(record));
+    await afterTimeouts(staged, () => checked(records), store);
+    expect(warn).toHaveBeenCalledExactlyOnceWith(expect.stringContaining(`${call}()`));
+  });
+});
+
+it('a missed record outlasts a race against a timeout that has already passed', async () => {
+  const { service, timer, group } = stagedGroup('');
+  const records = iteratorOf(group.consumer({ partitions }));
+  const timeout = timer.sleep(1000);
+  for (let races = 0; races < 3; races++) {
+    expect(await timer.until(Promise.race([timeout, records.next()]))).toBeUndefined();
+    service.logs.set(0, logOf('mmm'));
+    await timer.until(timer.sleep(1000));
+  }
+  expect((await timer.until(records.next())).value?.offset).toBe(0);
+});
+
+it("two tasks that look only at `value` don't get one record for ever", async () => {
+  const { service, timer, group } = stagedGroup('');
+  const records = iteratorOf(group.consumer({ partitions, commit: 'disabled' }));
+  const got: number[] = [];
+  const work = async (): Promise<void> => {
+    while (got.length < 100) got.push((await records.next()).value!.offset);
+  };
+  void work();
+  await timer.until(timer.sleep(10));
+  void work();
+  service.logs.set(0, logOf('mmmmmm'));
+  await timer.until(timer.sleep(2000));
+  expect([...new Set(got)]).toEqual(ALL);
+  expect(got.length).toBeLessThanOrEqual(2 * ALL.length);
 });
 
 describe('a reader', () => {

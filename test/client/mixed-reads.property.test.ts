@@ -1,6 +1,7 @@
 /**
  * Tasks share one iterator, and mix ordinary, abandoned and postponed reads while values trickle in. Each value reaches
- * one task once, and a consumer stores no record that has reached none.
+ * one task once, and a consumer stores no record that has reached none. A consumer that stores by itself may repeat a
+ * record among several tasks, with a warning.
  */
 import fc from 'fast-check';
 import { afterEach, describe, expect, it, vi } from 'vitest';
@@ -39,6 +40,7 @@ function listing({ timer }: StagedGroup, written: Promise<void>[], name: string)
 
 const KINDS: Record<string, Open> = {
   consumer: ({ group }) => group.consumer({ partitions: [0], commit: 'each' }),
+  'consumer without commits': ({ group }) => group.consumer({ commit: 'disabled' }),
   member: ({ group }) => group.consumer({ batchLength: 3 }),
   reader: ({ reading }) => reading().count(3).build(),
   search: (...stage) =>
@@ -64,8 +66,10 @@ afterEach(() => void vi.restoreAllMocks());
 
 describe.each(Object.entries(KINDS))('the iterator of a %s', (kind, open) => {
   it('gives each value once, however the reads are mixed', FUZZ_SUITE, async () => {
-    vi.spyOn(console, 'warn').mockReturnValue();
+    const warn = vi.spyOn(console, 'warn').mockReturnValue();
+    const stores = ['consumer', 'member'].includes(kind);
     const property = fc.asyncProperty(tasks, gaps, async (plans, gapsMs) => {
+      warn.mockClear();
       const staged = stagedGroup('');
       const { timer, service } = staged;
       let atMs = 0;
@@ -88,8 +92,9 @@ describe.each(Object.entries(KINDS))('the iterator of a %s', (kind, open) => {
         for (let result = await values.next(); result.done !== true; result = await values.next()) note(result);
       });
       await timer.until(Promise.race([Promise.all(working), timer.sleep(atMs + 5000)]));
-      expect(plans.length === 1 ? got : got.toSorted((a, b) => a - b)).toEqual(ALL);
-      expect(service.stored.get(0)).toBe(['consumer', 'member'].includes(kind) ? ALL.at(-1) : undefined);
+      const counted = stores && warn.mock.calls.length > 0 ? [...new Set(got)] : got;
+      expect(plans.length === 1 ? got : counted.toSorted((a, b) => a - b)).toEqual(ALL);
+      expect(service.stored.get(0)).toBe(stores ? ALL.at(-1) : undefined);
     });
     await fc.assert(property, { numRuns: fuzzScale(200), seed: fuzzSeed(1) });
   });
