@@ -8,12 +8,12 @@ vi.mock('../../src/cli/check/question.js', () => ({ keyboardFor: () => 'stdin', 
 
 const [OWN, OTHER, USERINFO] = ['https://dev.example', 'https://prod.example', 'https://id.example/userinfo'];
 
-it('sends a token for another origin only after a yes', async () => {
+it('sends a token for another origin only after a yes, whatever the metadata calls that origin', async () => {
   const written = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
   onTestFinished(() => written.mockRestore());
   const check = (aud: unknown, isAgreed = false): Promise<void> => {
-    const bearer = `a.${Buffer.from(JSON.stringify({ aud })).toString('base64url')}.c`;
-    return confirmAudiences({ bearer, setup: { metadata: { userinfo_endpoint: USERINFO } } } as Login, OWN, isAgreed);
+    const bearer = `a.${Buffer.from(JSON.stringify({ aud, iss: 'https://id.example/' })).toString('base64url')}.c`;
+    return confirmAudiences({ bearer, setup: { metadata: { userinfo_endpoint: OTHER } } } as Login, OWN, isAgreed);
   };
   for (const aud of ['winnow', 'api://winnow', [`${OWN}/api`, USERINFO]]) await check(aud);
   await check(OTHER, true);

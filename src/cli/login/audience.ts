@@ -13,9 +13,10 @@ export function audiencesOf(token: string): string[] {
 }
 
 /** Warns of a token for another origin (RFC 9728, 3.3). At a terminal, it refuses unless the person agrees. */
-export async function confirmAudiences({ bearer, setup }: Login, address: string, isAgreed = false): Promise<void> {
-  // Auth0 adds this endpoint to the audiences.
-  const audiences = audiencesOf(bearer).filter((one) => one !== setup.metadata.userinfo_endpoint);
+export async function confirmAudiences({ bearer }: Login, address: string, isAgreed = false): Promise<void> {
+  // Auth0 adds its endpoint to the audiences. The metadata can't vouch for that, since the service says where it is.
+  const userinfo = `${String(claimsOf(bearer).iss).replace(/\/$/, '')}/userinfo`;
+  const audiences = audiencesOf(bearer).filter((one) => one !== userinfo);
   const others = audiences.filter(
     (one) => /^https?:/i.test(one) && URL.canParse(one) && new URL(one).origin !== new URL(address).origin,
   );
