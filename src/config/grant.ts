@@ -66,7 +66,7 @@ export function keyLines(text: string): (string | undefined)[] {
 
 /**
  * For a last entry that may be cut off. Returns it with no more rights than the key that it replaces: the one with its
- * name, or the only one. Returns undefined if it replaces none.
+ * name, or the only one. Returns undefined if it replaces none, or can't be narrowed.
  */
 export function narrowedLastEntry(
   entries: readonly (string | undefined)[],
@@ -79,6 +79,10 @@ export function narrowedLastEntry(
   const before = inUse.find((key) => isOnlyKey || key.name === name)?.words;
   if (before === undefined) return undefined;
   const kept = words.filter((word) => word.startsWith('deny:') || before.includes(word));
+  // Without its sources, a key would get the schemas of all its streams, and those of the default registry.
+  const has = (list: readonly string[], kind: string): boolean => list.some((word) => word.startsWith(kind));
+  if (has(kept, 'stream:') && ['broker:', 'store:'].some((kind) => has(before, kind) && !has(kept, kind)))
+    return undefined;
   const lostDenials = before.filter((word) => word.startsWith('deny:') && !words.includes(word));
   if (kept.length === words.length && lostDenials.length === 0) return entry;
   return [name, hash, ...kept, ...lostDenials].join(' ');

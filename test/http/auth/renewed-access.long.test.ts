@@ -112,6 +112,15 @@ it('keeps the denial and the patterns of a rotated key, wherever its line is cut
   }
 });
 
+it('takes no line that is cut before the broker that limits its schemas', () => {
+  const line = entry('a', 'scan stream:*/* broker:kafka/public');
+  const { keys } = usableApiKeys([line], String);
+  const taken = [...line].flatMap(
+    (_, at) => usableApiKeys([narrowedLastEntry([line.slice(0, at + 1)], keys)], String).keys,
+  );
+  expect(taken).toEqual(keys);
+});
+
 it('revokes a key whatever else is wrong with its file, by itself and at the signal', async () => {
   const file = join(newFolder(), 'keys');
   const [env, both] = [{ WINNOW_AUTH_KEYS_FILE: file }, `# Keys, by team\r\n${entry('a')} # ours\r\n${entry('b')}\r\n`];
