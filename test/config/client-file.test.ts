@@ -220,6 +220,14 @@ describe("a client's file", () => {
     });
   });
 
+  it("sends a registry's credentials to no node that has others", () => {
+    const read = readClientFile(saved(`${SCRAM}schema.registry.url=https://me:x@a,https://you:y@b,https://me:x@c`));
+    expect(read).toMatchObject({
+      registry: { origins: ['https://a', 'https://c'] },
+      warnings: [expect.stringContaining('login')],
+    });
+  });
+
   it("keeps the options of a registry's URL beside its other settings", () => {
     const lines =
       'schema.registry.url=https://sr?ca=/ca.pem\nbearer.auth.token=abc\nschema.registry.ssl.protocol=TLSv1.2';

@@ -60,11 +60,11 @@ export function readPkcs12(content: Buffer, password: string): KeyStore {
     const own = certificates.find((one) => one.checkPrivateKey(key));
     return { chain: chainOf(own, certificates), openKey: () => key };
   });
-  // Java trusts what is marked, and each key's own certificate. OpenSSL marks nothing, so a whole chain counts too.
+  // Java trusts what is marked, and each key's own certificate. OpenSSL marks nothing, so there a whole chain counts.
   const isTrusted = (one: X509Certificate): boolean =>
     marked.includes(one) ||
     identities.some(({ chain }) => chain[0] === one) ||
-    chainOf(one, certificates).some(({ subject, issuer }) => subject === issuer);
+    (marked.length === 0 && chainOf(one, certificates).some(({ subject, issuer }) => subject === issuer));
   return { trusted: certificates.filter(isTrusted), identities };
 }
 

@@ -42,14 +42,17 @@ function settingsOf(entries: Entries, sasl: UrlLogin): RegistrySettings | undefi
   };
 }
 
-/** All nodes get the credentials of the first, so none may go without its TLS. */
+/** All nodes get the credentials of the first, so none may go without its TLS, or have a login of its own. */
 function originsOf(entries: Entries, urls: readonly string[]): string[] {
   const nodes = urls.slice(0, NODES_MAX).flatMap((url) => (URL.canParse(url) ? new URL(url) : []));
   const formOf = ({ protocol, pathname }: URL): string => protocol + pathname.replace(/\/$/, '');
-  const alike = nodes.filter((node) => formOf(node) === formOf(nodes[0]!));
+  const loginOf = ({ username, password }: URL): string => `${username}:${password}`;
+  const alike = nodes.filter(
+    (node) => formOf(node) === formOf(nodes[0]!) && [':', loginOf(nodes[0]!)].includes(loginOf(node)),
+  );
   if (alike.length < urls.length)
     entries.findings.warnings.push(
-      `of ${URL_KEY}, only up to ${NODES_MAX} URLs with the scheme and path of the first are used`,
+      `of ${URL_KEY}, only up to ${NODES_MAX} URLs with the scheme, login and path of the first are used`,
     );
   return alike.map(({ origin }) => origin);
 }

@@ -178,6 +178,13 @@ it("trusts a registry's own certificate only in a truststore, also after a conne
   await expect(ask('ca')).rejects.toMatchObject({ code: 'SELF_SIGNED_CERT_IN_CHAIN' });
 });
 
+it("doesn't trust the root of a key's chain, in a store that marks another CA as trusted", async () => {
+  issueIdentity(folder, 'other', '/CN=other');
+  run('cp me.p12 both.p12 && keytool -noprompt -importcert -file other.crt -keystore both.p12 -storepass hunter2');
+  const lines = ['ssl.truststore.location=both.p12', 'ssl.truststore.password=hunter2', ...OWN];
+  await expect(visit(lines)).rejects.toMatchObject({ code: 'SELF_SIGNED_CERT_IN_CHAIN' });
+});
+
 it('finds the certificate of an RSA-PSS key', async () => {
   run(
     'openssl req -x509 -nodes -newkey rsa-pss -subj /CN=pss -CA root.crt -CAkey root.key -keyout pss.key -out pss.crt',
