@@ -2,13 +2,14 @@
  * Lets new connections in while the main thread is busy.
  *
  * Node accepts one connection for each turn of its event loop. If a thousand consumers make a turn last 100 ms, the next
- * hundred would wait ten seconds, and time out. So Fetches pause while connections keep arriving, and turns get short.
+ * hundred would wait ten seconds, time out, and join the queue again. So requests pause while connections keep
+ * arriving, and turns get short.
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { ARRIVAL_TURNS_MAX } from './limits.js';
 
 export class Arrivals {
-  /** Set while Fetches should wait. */
+  /** Set while requests should wait. */
   pause: Promise<void> | undefined;
   #hasNew = false;
 

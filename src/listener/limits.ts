@@ -30,7 +30,7 @@ export const RELAY_DRAIN_MS_MAX = 2_000;
 /** Time for a client to close its side after we have closed ours, in ms. It takes one round trip. */
 export const LINGER_MS_MAX = 1_000;
 
-/** Fetches pause for this many new connections in a row. The bound keeps a flood of connections from stopping them. */
+/** Requests pause for this many new connections in a row. The bound keeps a flood of connections from stopping them. */
 export const ARRIVAL_TURNS_MAX = 128;
 
 /** The most brokers that get a port. Large clusters have a few hundred. */

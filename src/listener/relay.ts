@@ -290,7 +290,9 @@ export class Relay {
     if (name === 'SaslAuthenticate' && this.context.settings.private_bases.length > 0)
       return this.authenticate(request);
     if (!LOGIN_APIS.has(name)) this.keeper ??= this.newKeeper();
-    if (name === 'Fetch' && this.context.arrivals.pause !== undefined) await this.context.arrivals.pause;
+    const { pause } = this.context.arrivals;
+    // A new connection must get through its login in time, and a write shouldn't wait for readers.
+    if (pause !== undefined && !LOGIN_APIS.has(name) && name !== 'Produce') await pause;
     if (name === 'Fetch' || name === 'ShareFetch') return this.fetch(name, request);
     if (name === 'ApiVersions' && this.upstream.broker === undefined && this.route.addresses.length > 1)
       return rewriteReply(request, await this.greetAny(request, body), this.context.cluster);

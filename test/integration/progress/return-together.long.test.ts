@@ -75,7 +75,9 @@ async function leaveMatches(groups: number): Promise<string[]> {
 /** Returns a line for the test's report. */
 async function expectReturn(views: readonly string[]): Promise<string> {
   const load = loadavg()[0]!.toFixed(1);
-  const { got, errors, seconds } = await readToEnd(scene.address, views);
+  const { got, errors, seconds } = await readToEnd(scene.address, views).catch((cause) => {
+    throw new Error(scene.storyOf([]), { cause });
+  });
   const due = views.map((_, tenant) => [0, 1, 2].map((partition) => [partition, views.length + tenant]));
   expect(got.flat().length, scene.storyOf([])).toBe(due.flat().length);
   expect({ got, errors }).toEqual({ got: due, errors: [] });
