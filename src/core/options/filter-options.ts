@@ -199,8 +199,12 @@ export type FieldLists = { readonly [Name in OptionsLike<{ value: { kind: 'paths
 /** All options under the heading `hiding`: the lists, and `hash_context`. An empty context is the same as none. */
 export type HidingOptions = FieldLists & GivenOptions<'hash_context'>;
 
-export function hidesFields({ keep = [], hide = [], hash = [] }: FieldLists): boolean {
-  return keep.length + hide.length + hash.length > 0;
+export const FIELD_LIST_NAMES: readonly (keyof FieldLists)[] = FILTER_OPTION_LIST.flatMap(({ name, value }) =>
+  value.kind === 'paths' ? [name as keyof FieldLists] : [],
+);
+
+export function hidesFields(lists: FieldLists): boolean {
+  return FIELD_LIST_NAMES.some((name) => (lists[name]?.length ?? 0) > 0);
 }
 
 /** Returns those of a filter's options that say how payloads are read. */

@@ -4,7 +4,7 @@ import type { CodecName } from '../../core/codecs.js';
 import { refuse } from '../../core/error-codes.js';
 import type { Kernel } from '../../core/kernel.js';
 import { HASH_CONTEXT_LENGTH_MAX, HASH_SECRET_BYTES_MIN } from '../../core/limits/rewrite-limits.js';
-import { hidesFields } from '../../core/options/filter-options.js';
+import { FIELD_LIST_NAMES, hidesFields } from '../../core/options/filter-options.js';
 import { secretOption, secretProblem } from '../../core/options/secret-mark.js';
 import { RecentlyUsed } from '../../core/recently-used.js';
 import { OPTION_FIELD } from '../../filter/dialect/compiled-filter.js';
@@ -109,7 +109,7 @@ export class Hiding {
 
   /** Views with the same lists share their rules. A thousand tenants that keep 200 columns would take half the heap. */
   private listsOf(filter: FilterTextSpec): ParsedLists {
-    const key = JSON.stringify([filter.keep, filter.hide, filter.hash]);
+    const key = JSON.stringify(FIELD_LIST_NAMES.map((name) => filter[name]));
     let parsed = this.lists.get(key);
     if (parsed === undefined) {
       const paths = pathsOf(filter);

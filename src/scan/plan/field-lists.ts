@@ -1,7 +1,7 @@
 /** Reads the paths of `keep`, `hide` and `hash` (docs/contract/hidden-fields.md "Paths"). */
 import { refuse } from '../../core/error-codes.js';
 import { LISTED_PATH_LENGTH_MAX, LISTED_PATHS_MAX } from '../../core/limits/rewrite-limits.js';
-import type { FieldLists } from '../../core/options/filter-options.js';
+import { FIELD_LIST_NAMES, type FieldLists } from '../../core/options/filter-options.js';
 import { RECORD_KEY_HEADER } from '../../core/record/record-marks.js';
 import { OPTION_FIELD } from '../../filter/dialect/compiled-filter.js';
 import { EXPRESSIONS } from '../../filter/dialect/dialects.js';
@@ -42,7 +42,7 @@ const NOT_IN_KEEP =
 
 /** Returns the paths of all three lists. Refuses one that names no part of a record. */
 export function pathsOf(lists: FieldLists): RecordPath[] {
-  return (['keep', 'hide', 'hash'] as const).flatMap((list) => {
+  return FIELD_LIST_NAMES.flatMap((list) => {
     const texts = lists[list] ?? [];
     if (texts.length > LISTED_PATHS_MAX || texts.some(({ length }) => length > LISTED_PATH_LENGTH_MAX))
       refuseList(list, `takes at most ${LISTED_PATHS_MAX} paths of ${LISTED_PATH_LENGTH_MAX} characters.`);
