@@ -10,6 +10,7 @@ export const HEADINGS = {
   common: 'Options:',
   output: 'Output:',
   hiding: 'Hidden fields:',
+  tables: 'Change feeds and compacted topics:',
   topics: 'Kafka and Iggy topics:',
   service: 'The service:',
   faults: "Records that can't be read:",

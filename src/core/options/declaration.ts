@@ -49,7 +49,7 @@ export interface OptionDeclaration {
    */
   readonly saved: 'always' | 'unlessDefault' | 'never';
   /** Its heading in `--help`. Commands and routes that read payloads without a filter take those of `reading`. */
-  readonly heading: 'reading' | 'faults' | 'languages' | 'hiding';
+  readonly heading: 'reading' | 'faults' | 'languages' | 'hiding' | 'tables';
   /** One line for `--help` and the docs. */
   readonly about: string;
   /** Its description in `/openapi.json`. */

@@ -168,6 +168,17 @@ export const FILTER_OPTIONS = {
     about: "deliver the records that this other view can't read or rewrite, as they are stored",
     description: 'Makes a view of the faults of this other view. It has no filter or other option of its own.',
   },
+  as_table: {
+    value: { kind: 'word', placeholder: 'form', words: ['debezium', 'upsert', 'none'] },
+    default: 'none',
+    scope: 'view',
+    saved: 'unlessDefault',
+    heading: 'tables',
+    about: "remove rows that stop matching from a reader's table: with a Debezium delete event, or with a tombstone",
+    description:
+      'With `debezium`, a row that starts to match arrives as a create, and one that stops as a delete. With `upsert`, ' +
+      "a record that doesn't match arrives as a tombstone. `none` turns it off.",
+  },
 } as const satisfies Readonly<Record<string, OptionDeclaration>>;
 
 export type OptionName = keyof typeof FILTER_OPTIONS;
@@ -205,6 +216,22 @@ export const FIELD_LIST_NAMES: readonly (keyof FieldLists)[] = FILTER_OPTION_LIS
 
 export function hidesFields(lists: FieldLists): boolean {
   return FIELD_LIST_NAMES.some((name) => (lists[name]?.length ?? 0) > 0);
+}
+
+/** How a view tells its readers that a row has left (docs/contract/tables.md). */
+export type TableForm = Exclude<OptionType<'as_table'>, 'none'>;
+
+/** `as_table` under its name in requests and the catalog, or under that in our own code. */
+type TableOption = { readonly [Name in 'as_table' | 'asTable']?: OptionType<'as_table'> | undefined };
+
+/** Returns undefined for a view that is no table. */
+export function tableFormOf({ as_table, asTable = as_table }: TableOption): TableForm | undefined {
+  return asTable === 'none' ? undefined : asTable;
+}
+
+/** True if a record may be delivered as other bytes than the stored ones. */
+export function rewritesRecords(options: FieldLists & TableOption): boolean {
+  return hidesFields(options) || tableFormOf(options) !== undefined;
 }
 
 /** Returns those of a filter's options that say how payloads are read. */
