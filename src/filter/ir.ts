@@ -13,6 +13,7 @@
 import type { SchemaName } from '../codec/schema-source.js';
 import type { DecoderLimits, NameRules } from '../codec/walker.js';
 import { type CodecName, needsSchema, takesSchemas } from '../core/codecs.js';
+import type { TableForm } from '../core/options/filter-options.js';
 import type { Diagnosis } from '../core/record/diagnosis.js';
 import { binaryIdEnd } from '../core/record/key-window.js';
 import type { Path } from '../core/record/path.js';
@@ -183,6 +184,8 @@ export interface LoweredFilter {
   readonly mismatchPolicy: RecordPolicy;
   /** If set, a record that can't match may be rejected without being validated. It is no part of the digest. */
   readonly validate?: 'candidates';
+  /** Set for a view with `as_table`. The evaluators ignore it: `table/table-judge.ts` gives that view's verdict. */
+  readonly asTable?: TableForm;
   readonly schemaRefs: readonly number[];
   /** The id of the Avro schema through which the filter sees every payload. */
   readonly readerSchema?: number;

@@ -7,7 +7,7 @@
  */
 import type { WriterSchema } from '../codec/codecs.js';
 import { SchemaPrefix } from '../codec/schema-prefix.js';
-import type { SchemaFinder } from '../codec/schema-source.js';
+import type { JsonSchemaTexts, SchemaFinder } from '../codec/schema-source.js';
 import { NO_ID } from '../codec/walker.js';
 import { GLUE_ZLIB, isGlueFrame } from '../core/record/glue-frame.js';
 import type { SchemaHeaders } from '../core/record/schema-headers.js';
@@ -25,12 +25,30 @@ import { jsonRewriter } from './json/rewriter.js';
 import { protobufRewriter } from './protobuf/rewriter.js';
 import type { RewriteTools, ValueRewriter } from './value-rewriter.js';
 
+export type PartTools = RewriteTools & JsonTools;
+
+/** Makes the rewriter for each schema. All of them append to `out`. */
+interface PartCodecs extends Pick<RewriteTools, 'out'> {
+  json(schema: JsonSchemaTexts | undefined): ValueRewriter;
+  avro(schema: Extract<WriterSchema, { family: 'avro' }>): ValueRewriter;
+  protobuf(schema: Extract<WriterSchema, { family: 'protobuf' }>): ValueRewriter;
+}
+
+/** Returns those that hide fields by a rule. */
+export function codecsOf(rule: FieldRule, tools: PartTools): PartCodecs {
+  return {
+    out: tools.out,
+    json: (schema) => jsonRewriter(schema, rule, tools),
+    avro: (schema) => avroRewriter(schema, rule, tools),
+    protobuf: (schema) => protobufRewriter(schema, rule, tools),
+  };
+}
+
 export interface PartSetting {
   readonly isKey: boolean;
   /** Says how the part is read. */
   readonly filter: LoweredFilter;
-  readonly rule: FieldRule;
-  readonly tools: RewriteTools & JsonTools;
+  readonly codecs: PartCodecs;
   readonly record: ProgramRecord;
   /** The slots of the headers that name the part's schema. */
   readonly headers: SchemaHeaders<number>;
@@ -55,11 +73,11 @@ export class PartRewriter {
   private outStart = 0;
 
   constructor(setting: PartSetting) {
-    const { filter, finder, rule, tools } = setting;
+    const { filter, finder, codecs } = setting;
     this.setting = setting;
     this.names = new SchemaPrefix(filter, finder);
     this.jsonNames = new SchemaPrefix(KEY_RULES, finder);
-    this.plainJson = jsonRewriter(undefined, rule, tools);
+    this.plainJson = codecs.json(undefined);
     this.reading = new SchemaReading(filter, {
       ...setting,
       names: this.names,
@@ -71,8 +89,8 @@ export class PartRewriter {
 
   /** Appends the new part to `out`. Returns why it can't be read, and throws a `RewriteFault` if the rule doesn't fit it. */
   rewrite(start: number, end: number): Reason {
-    const { tools, filter, record } = this.setting;
-    this.outStart = tools.out.length;
+    const { codecs, filter, record } = this.setting;
+    this.outStart = codecs.out.length;
     this.wasUnpacked = false;
     const reason = this.read(start, end);
     if (reason === NO_REASON || reason === SCHEMA_PENDING || reason === UNKNOWN_SCHEMA) return reason;
@@ -109,10 +127,10 @@ export class PartRewriter {
 
   /** Some records get a second try with another schema, so each try begins anew. */
   private tryWith(rewriter: ValueRewriter, datumStart: number, end: number): Reason {
-    const { tools, record } = this.setting;
-    tools.out.length = this.outStart;
+    const { codecs, record } = this.setting;
+    codecs.out.length = this.outStart;
     try {
-      tools.out.copy(record.bytes, this.start, datumStart);
+      codecs.out.copy(record.bytes, this.start, datumStart);
       rewriter.rewrite(record.bytes, datumStart, end);
       return NO_REASON;
     } catch (thrown) {
@@ -123,13 +141,13 @@ export class PartRewriter {
   }
 
   private tryJson(datumStart: number, end: number): Reason {
-    const { record, rule, tools } = this.setting;
+    const { record, codecs } = this.setting;
     const { jsonNames, bySchema } = this;
     const named = this.namesJsonSchema(datumStart, end) ? jsonNames.resolve(record.bytes) : undefined;
     if (named === SCHEMA_PENDING || named === UNKNOWN_SCHEMA) return named;
     const schema = named === null ? jsonNames.jsonSchema : undefined;
     if (schema === undefined) return this.tryWith(this.plainJson, datumStart, end);
-    if (!bySchema.has(schema)) bySchema.set(schema, jsonRewriter(schema, rule, tools));
+    if (!bySchema.has(schema)) bySchema.set(schema, codecs.json(schema));
     return this.tryWith(bySchema.get(schema)!, datumStart, end);
   }
 
@@ -142,10 +160,10 @@ export class PartRewriter {
   }
 
   private rewriterOf(schema: WriterSchema): ValueRewriter {
-    const { rule, tools } = this.setting;
+    const { codecs } = this.setting;
     let rewriter = this.bySchema.get(schema);
     if (rewriter === undefined) {
-      rewriter = schema.family === 'avro' ? avroRewriter(schema, rule, tools) : protobufRewriter(schema, rule, tools);
+      rewriter = schema.family === 'avro' ? codecs.avro(schema) : codecs.protobuf(schema);
       this.bySchema.set(schema, rewriter);
     }
     return rewriter;

@@ -2,21 +2,7 @@
  * Debezium writes a placeholder for a large column that an update didn't touch, and a sink then keeps the value that it
  * has. Like null it is no data, so it is neither hashed nor entered (docs/contract/hidden-fields.md "Hashes").
  */
-
-/** The default of `unavailable.value.placeholder`. */
-const PLACEHOLDER = '__debezium_unavailable_value';
-
-/** No two have the same length. */
-const FORMS: readonly string[] = [
-  PLACEHOLDER,
-  // Bytes in JSON, or with a `binary.handling.mode` of base64 or hex.
-  Buffer.from(PLACEHOLDER).toString('base64'),
-  Buffer.from(PLACEHOLDER).toString('hex'),
-  // In a list of UUIDs: what Java's `UUID.nameUUIDFromBytes` makes of it.
-  'b68a35a7-17ad-35b3-af2a-ae46edb4545a',
-  // PostgreSQL's `hstore` as a JSON text.
-  JSON.stringify({ [PLACEHOLDER]: PLACEHOLDER }),
-];
+import { PLACEHOLDER_FORMS as FORMS } from '../core/record/placeholder.js';
 
 const BY_LENGTH: readonly (Uint8Array | undefined)[] = Array.from(
   { length: Math.max(...FORMS.map(({ length }) => length)) + 1 },

@@ -8,13 +8,12 @@ import type { SchemaFinder } from '../codec/schema-source.js';
 import type { Kernel } from '../core/kernel.js';
 import { compressionOf, isCompressedKey } from '../core/record/compression.js';
 import { isLikelyGlueFrame } from '../core/record/glue-frame.js';
-import { CONTENT_TYPE_KEY, SCHEMA_ID_KEY } from '../core/record/header-value.js';
 import { MARK_KEY_LAST, MARK_NULL_PAYLOAD } from '../core/record/record-marks.js';
 import { KEY_SCHEMA_HEADERS, PAYLOAD_SCHEMA_HEADERS } from '../core/record/schema-headers.js';
 import { MALFORMED, NO_REASON, type Reason, TOO_LARGE } from '../core/record/verdict.js';
 import { isUtf8 } from '../core/utf8.js';
 import { slotsOfHeaders } from '../filter/engine/payloads.js';
-import { ProgramRecord } from '../filter/engine/record.js';
+import type { ProgramRecord } from '../filter/engine/record.js';
 import {
   type EvaluationLimits,
   isKeyFault,
@@ -25,29 +24,17 @@ import {
 } from '../filter/ir.js';
 import type { Frame } from '../segment/frame.js';
 import { HEADER_KIND_CODES } from '../segment/header-encode.js';
-import { HeaderWalker } from '../segment/header-walker.js';
 import { cannotEnter, cannotHash, malformed, RewriteFault } from './fault.js';
-import { FieldRule, HIDDEN, KEPT, type RecordPart, type RecordRules } from './field-rule.js';
+import { type FieldRule, HIDDEN, KEPT, type RecordPart, type RecordRules } from './field-rule.js';
 import { FIELD_HEAD_BYTES, fieldEnd, FrameWriter, keyEntryStart } from './frame-writer.js';
 import type { Hasher } from './hash.js';
 import { JsonEdit } from './json/edit.js';
 import { fittedToText } from './json/fit.js';
 import { OPEN_LIST, OPEN_OBJECT, QUOTE } from './json/tokens.js';
-import { PartRewriter, type PartSetting } from './part-rewriter.js';
+import { ALWAYS_KEPT, HEADER_SLOTS, namingRecord } from './naming-headers.js';
+import { codecsOf, PartRewriter, type PartTools } from './part-rewriter.js';
 import { isPlaceholder } from './placeholder.js';
 import { beginWork, endWork } from './work.js';
-
-/** The headers that name a codec or a schema. No deserializer could read the record without them. */
-const NAMING_HEADERS: readonly string[] = [
-  CONTENT_TYPE_KEY,
-  SCHEMA_ID_KEY,
-  ...Object.values(PAYLOAD_SCHEMA_HEADERS),
-  ...Object.values(KEY_SCHEMA_HEADERS),
-  'apicurio.value.encoding',
-  'apicurio.key.encoding',
-];
-const HEADER_SLOTS = new Map(NAMING_HEADERS.map((name, slot) => [name, slot]));
-const ALWAYS_KEPT = FieldRule.keeping(NAMING_HEADERS);
 
 /** All rewriters of a thread share it, because each record is copied before the next is written. */
 const writer = new FrameWriter();
@@ -75,18 +62,12 @@ export class RecordRewriter {
   private readonly payloads: PartRewriter;
   private readonly keys: PartRewriter;
   /** For headers and keys. */
-  private readonly tools: PartSetting['tools'];
+  private readonly tools: PartTools;
 
   constructor(setting: RewriterSetting) {
     const { rules, filter, finder } = setting;
     const { maxPayloadBytes } = setting.limits;
-    const headers = new HeaderWalker(NAMING_HEADERS);
-    const record = new ProgramRecord(
-      headers,
-      HEADER_SLOTS.get(CONTENT_TYPE_KEY)!,
-      HEADER_SLOTS.get(SCHEMA_ID_KEY)!,
-      true,
-    );
+    const record = namingRecord();
     const ofKeys = { ...filter, ...KEY_RULES };
     this.setting = setting;
     this.record = record;
@@ -94,8 +75,7 @@ export class RecordRewriter {
     this.payloads = new PartRewriter({
       isKey: false,
       filter,
-      rule: rules.payload,
-      tools: toolsFor(filter, setting),
+      codecs: codecsOf(rules.payload, toolsFor(filter, setting)),
       record,
       headers: slotsOfHeaders(PAYLOAD_SCHEMA_HEADERS, HEADER_SLOTS),
       finder,
@@ -104,8 +84,7 @@ export class RecordRewriter {
     this.keys = new PartRewriter({
       isKey: true,
       filter: ofKeys,
-      rule: rules.key,
-      tools: this.tools,
+      codecs: codecsOf(rules.key, this.tools),
       record,
       headers: slotsOfHeaders(KEY_SCHEMA_HEADERS, HEADER_SLOTS),
       finder,
@@ -242,9 +221,9 @@ export class RecordRewriter {
   }
 }
 
-function toolsFor(filter: LoweredFilter, { limits, hasher, kernel }: RewriterSetting): PartSetting['tools'] {
+function toolsFor(filter: LoweredFilter, { limits, hasher, kernel }: RewriterSetting): PartTools {
   const { maxDepth, allowsNonFinite = false } = limitsFor(filter, limits);
-  const tools: PartSetting['tools'] = {
+  const tools: PartTools = {
     out,
     hasher,
     kernel,

@@ -34,6 +34,7 @@ import {
 import type { FaultPolicy, LoweredFilter } from '../filter/ir.js';
 import { FrameWriter } from '../rewrite/frame-writer.js';
 import type { RecordRewriter } from '../rewrite/record-rewriter.js';
+import type { TableRewriter } from '../rewrite/table/table-rewriter.js';
 import { Frame } from '../segment/frame.js';
 import type { FactsOfFault, FaultFacts } from './fault-detail.js';
 import { policyFor } from './fault-policy.js';
@@ -47,6 +48,8 @@ export type Fate = FaultPolicy | 'reject';
 /** What decides about the records of one filter. */
 export interface OutputRules {
   readonly lowered: LoweredFilter;
+  /** Set if it has `as_table`. */
+  readonly table?: TableRewriter | undefined;
   /** Set if it hides fields. */
   readonly rewriter?: RecordRewriter | undefined;
   /** True if its faults leave in place of its matches. */
@@ -84,8 +87,8 @@ export class Output {
   private readonly rules: OutputRules;
   private readonly factsOf: FactsOfFault;
   private stored: Frame = NO_FRAME;
-  /** True if the filter selected the record, so that a fault is the rewriter's. */
-  private isMatch = false;
+  /** Set if the filter selected the record, and the fault is this rewriter's. */
+  private failed: TableRewriter | RecordRewriter | undefined;
   private standIns = 0;
 
   constructor(rules: OutputRules, factsOf: FactsOfFault, counter?: MatchCounter) {
@@ -118,9 +121,9 @@ export class Output {
 
   /** Says what is wrong with a record whose fate was `stop`. */
   facts(): FaultFacts {
-    const { lowered, rewriter } = this.rules;
-    if (!this.isMatch) return this.factsOf(lowered, this.bytes, this.stored);
-    const { part, detail } = rewriter!;
+    const { lowered } = this.rules;
+    if (this.failed === undefined) return this.factsOf(lowered, this.bytes, this.stored);
+    const { part, detail } = this.failed;
     const own = detail === undefined ? {} : { detail: part === 'key' ? `in the key, ${detail}` : detail };
     if (this.reason === NOT_REWRITABLE) return own;
     const facts = this.factsOf(lowered, this.bytes, this.stored, part);
@@ -128,23 +131,35 @@ export class Output {
   }
 
   private decide(outcome: Outcome, bytes: Uint8Array, frame: Frame): Fate {
-    const { rewriter, deliversFaults } = this.rules;
     this.stored = frame;
+    this.failed = undefined;
     this.leaveAs(bytes, frame);
-    this.isMatch = verdictOf(outcome) === SELECTED;
-    this.reason = this.isMatch ? (rewriter?.rewrite(bytes, frame) ?? NO_REASON) : reasonOf(outcome);
-    if (deliversFaults === true) return this.takeIfFault();
-    if (this.reason !== NO_REASON) return this.takeFault();
-    if (rewriter !== undefined) this.leaveAs(rewriter.bytes, rewriter.frame);
-    return 'pass';
+    this.reason = verdictOf(outcome) === SELECTED ? this.rewrite(outcome) : reasonOf(outcome);
+    if (this.reason !== NO_REASON) this.leaveAs(bytes, frame);
+    if (this.rules.deliversFaults === true) return this.takeIfFault();
+    return this.reason === NO_REASON ? 'pass' : this.takeFault();
+  }
+
+  /** Fields are hidden last, so that a tombstone gets the hashed key of its row. */
+  private rewrite(outcome: Outcome): Reason {
+    const { table, rewriter } = this.rules;
+    const reason = table?.changes(outcome, this.bytes, this.frame) ? this.rewriteWith(table, outcome) : NO_REASON;
+    return reason === NO_REASON && rewriter !== undefined ? this.rewriteWith(rewriter, outcome) : reason;
+  }
+
+  private rewriteWith(rewriter: TableRewriter | RecordRewriter, outcome: Outcome): Reason {
+    const reason = rewriter.rewrite(this.bytes, this.frame, outcome);
+    if (reason === NO_REASON) this.leaveAs(rewriter.bytes, rewriter.frame);
+    else this.failed = rewriter;
+    return reason;
   }
 
   private takeFault(): Fate {
-    const { lowered, rewriter } = this.rules;
+    const { lowered, table, rewriter } = this.rules;
     // A filter that reads no payload doesn't notice that it is foreign.
-    if (this.isMatch && !isDataFault(this.reason) && lowered.foreignPolicy !== 'pass') return 'drop';
+    if (this.failed !== undefined && !isDataFault(this.reason) && lowered.foreignPolicy !== 'pass') return 'drop';
     const fate = policyFor(lowered, this.reason);
-    if (fate === 'pass' && rewriter !== undefined) this.leaveAsStandIn();
+    if (fate === 'pass' && (table ?? rewriter) !== undefined) this.leaveAsStandIn();
     return fate;
   }
 

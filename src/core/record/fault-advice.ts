@@ -59,6 +59,13 @@ const REMEDIES: Readonly<Record<string, string>> = {
   packed: `A value couldn't be unpacked, and may match. ${UNPACK_ADVICE} "winnow grep" with the same expression names each. To deliver such records unevaluated, set the foreign policy to pass, except in a view that is private or hides fields.`,
   not_rewritable:
     "Only strings and bytes can be hashed, and a path can't go on below a value without fields. Fix the producer, or hide that field, which takes it from all records. A compressed payload can't be rewritten at all.",
+  no_old_row:
+    'The view needs the old row in every update and delete. In PostgreSQL, run ALTER TABLE … REPLICA IDENTITY FULL. Stored events stay as they are, so then take a new snapshot, empty the table of each reader, and move its offsets to that snapshot. Or use --as-table upsert, which needs no old rows, but shows readers the keys of other rows.',
+  not_change_event:
+    "--as-table debezium needs events with op, and with before and after as rows. If the JSON has Connect's schemas, test payload.payload.after, and otherwise after. For flattened rows and MongoDB, use --as-table upsert.",
+  unavailable_value:
+    'Debezium left out a large column that the filter tests. Test other columns. Or run ALTER TABLE … REPLICA IDENTITY FULL, take a new snapshot, empty the table of each reader, and move its offsets to that snapshot.',
+  no_key: 'A record without a key belongs to no row. Have the producer write keys.',
   schema_pending: 'Reading goes on by itself when the schema registry answers.',
   oversized_batch:
     "Raise the service's limits.batch_bytes_max, up to 256 MiB, and have the producer write smaller batches. A skip leaves out all records of the batch.",
@@ -113,6 +120,9 @@ const NEEDS_OTHER_FILTER: ReadonlySet<string> = new Set([
   'malformed',
   'packed',
   'not_rewritable',
+  'no_old_row',
+  'not_change_event',
+  'unavailable_value',
   'encrypted',
   'key_schema',
   'reader_schema',
@@ -201,6 +211,8 @@ export function groupAdvice(
     advice.push(`To change the filter or its options, run ${change()} with the new ones. The offsets stay.`);
   if (skipHint === undefined) return advice;
   if (faults.some(({ reason }) => reason === OVERSIZED_BATCH)) return [...advice, skipHint];
+  if (faults.some(({ reason }) => reason === 'not_change_event'))
+    return [...advice, 'Go past it only if it changes no row, and the other records are change events.', skipHint];
   const drop = `To leave out all such records, run ${change('--fault-policy drop')}.`;
   if (faults.some(({ reason }) => reason === 'too_large' || reason === 'too_deep')) {
     const pass = `To deliver such records whether they match or not, run ${change('--fault-policy pass')}.`;

@@ -37,8 +37,15 @@ export const MISSING_SCHEMA_FAULT = 11;
 export const PACKED = 12;
 /** A match has a value that `keep`, `hide` or `hash` can't be applied to (docs/contract/hidden-fields.md). */
 export const NOT_REWRITABLE = 13;
+/** The rest are for views with `as_table` (docs/contract/tables.md). This is an update or a delete without `before`. */
+export const NO_OLD_ROW = 14;
+export const NOT_CHANGE_EVENT = 15;
+/** A tested column has Debezium's placeholder. */
+export const UNAVAILABLE_VALUE = 16;
+/** A record without a key is no row. It is left out, whatever the policies are. */
+export const KEYLESS = 17;
 
-export type Reason = 0 | 1 | 2 | 3 | 4 | 5 | 6 | 7 | 8 | 9 | 10 | 11 | 12 | 13;
+export type Reason = 0 | 1 | 2 | 3 | 4 | 5 | 6 | 7 | 8 | 9 | 10 | 11 | 12 | 13 | 14 | 15 | 16 | 17;
 
 /** Wire spelling of each reason, by its number. Index 0 is "no reason" and never leaves the process. */
 export const REASON_NAMES = [
@@ -56,24 +63,33 @@ export const REASON_NAMES = [
   'missing_schema',
   'packed',
   'not_rewritable',
+  'no_old_row',
+  'not_change_event',
+  'unavailable_value',
+  'no_key',
 ] as const;
 
 /** The names that replies and metrics can show, each once. */
 export const SHOWN_REASONS = [...REASON_NAMES.slice(FOREIGN_CODEC, SCHEMA_PENDING), ...REASON_NAMES.slice(PACKED)];
 
-/** Why a search for each key's latest record leaves one out. No filter gives this reason. */
-export const NO_KEY = 'no_key';
+/** A search for each key's latest record leaves records out for this reason too. */
+export const NO_KEY = REASON_NAMES[KEYLESS];
 
 /** The header in which a view of faults gives the name of the reason. */
 export const FAULT_HEADER = 'winnow.fault';
 
 /** True for the reasons that `fault_policy` decides (`stop`, `pass`, `drop`); the others obey a record policy. */
 export function isDataFault(reason: Reason): boolean {
-  return reason >= MALFORMED && reason !== PACKED;
+  return reason >= MALFORMED && reason !== PACKED && reason !== KEYLESS;
 }
 
 /** `verdict | reason << 2`. A reason may accompany REJECTED (under a `reject` policy) and always accompanies FAULT. */
 export type Outcome = number;
+
+/** A view with `as_table` may select a record in order to deliver another in its place. The second byte says which. */
+export const AS_CREATE: Outcome = SELECTED | (1 << 8);
+export const AS_DELETE: Outcome = SELECTED | (2 << 8);
+export const AS_TOMBSTONE: Outcome = SELECTED | (3 << 8);
 
 export function outcome(verdict: Verdict, reason: Reason): Outcome {
   return verdict | (reason << 2);
@@ -84,7 +100,7 @@ export function verdictOf(value: Outcome): Verdict {
 }
 
 export function reasonOf(value: Outcome): Reason {
-  return (value >> 2) as Reason;
+  return ((value & 0xff) >> 2) as Reason;
 }
 
 /** Ends a recursive plain decoder or evaluator at a fault. Its entry point catches this and returns the reason. */

@@ -163,6 +163,8 @@ export interface ProgramOptions<Schema extends FamilySchema = FamilySchema> {
   readonly stored?: ProgramRecord;
   /** These are never evaluated. The payload paths that they read get slots, for a `ValueReader`. */
   readonly readers?: readonly LoweredFilter[];
+  /** Only so many filters, the first ones, are ever active. The others can still be evaluated. */
+  readonly selectable?: number;
 }
 
 /**
@@ -180,6 +182,7 @@ export function compileProgram<Schema extends FamilySchema>(
     isCounting = false,
     stored,
     readers = [],
+    selectable,
   }: ProgramOptions<Schema> = {},
 ): InspectableProgram {
   const keyPaths = keyPathsOf(filters);
@@ -236,16 +239,17 @@ export function compileProgram<Schema extends FamilySchema>(
     return compileProgram(validating, { ...deps, ...deps.portable }, options);
   };
   const rejectsByHeaders = (filter: number, bytes: Uint8Array) => filterAt(filter).rejectsByHeaders(record, bytes);
+  const indexed = filters.slice(0, selectable);
   const indexOf = (members: Iterable<number>) =>
-    new EqualityIndex(parts, headers, filters, rejectsByHeaders, isIndexed, members);
-  const image = isIndexed ? rowImage(filters, payloadOf) : null;
+    new EqualityIndex(parts, headers, indexed, rejectsByHeaders, isIndexed, members);
+  const image = isIndexed ? rowImage(indexed, payloadOf) : null;
   return new FilterProgram(
     record,
     [...payloads.values()].map(({ source }) => source),
     filters.length,
     filterAt,
-    indexOf(filters.keys()),
-    image === null ? null : new RowSelector(record, image, filters.length, indexOf),
+    indexOf(indexed.keys()),
+    image === null ? null : new RowSelector(record, image, indexed.length, indexOf),
     new ProgramPrefilters(filters, payloadOf, record, deps, kernel),
     isUnpacked ? null : new UnpackedRecords(record, deps, compileUnpacked),
     { tape: deps.tape, headers: headerSource, keySlots, payloadOf },

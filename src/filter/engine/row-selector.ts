@@ -87,7 +87,7 @@ export class RowSelector {
 
   /** True if `select` has found that the filter selects the current record. */
   selects(filter: number): boolean {
-    const place = this.places[filter]!;
+    const place = this.places[filter] ?? -1;
     return (
       place >= 0 && this.serial === this.record.serial && ((this.selecting[place >> 5]! >> (place & 31)) & 1) === 1
     );

@@ -1,7 +1,7 @@
 /** Plans the filters of fetches as a scan would, but only once, because a consumer fetches many times a second. */
 import { RecentlyUsed } from '../../core/recently-used.js';
 import { FETCH_FILTERS_BYTES_MAX, FETCH_FILTERS_MAX } from '../../core/limits/fetch-filter-limits.js';
-import { hidesFields } from '../../core/options/filter-options.js';
+import { rewritesRecords } from '../../core/options/filter-options.js';
 import { planResolvedFilter, type ResolvedEntry } from '../../scan/plan/plan-resolved.js';
 import type { FilterSetSpec, FilterSpec, SchemaSpec } from '../../scan/plan/spec.js';
 import { packedForThread } from '../../wire/msgpack.js';
@@ -79,8 +79,8 @@ export class PlannedFilters {
     let key = this.keys.get(resolved);
     if (key === undefined) {
       const { dialect, digest, options, beside, filter_text: text } = definition;
-      // Only a view may run lists, so no other reader may find them planned.
-      const role = view === 'faults' || hidesFields(beside) ? view : undefined;
+      // Only a view may rewrite records, so no other reader may find them planned.
+      const role = view === 'faults' || rewritesRecords(beside) ? view : undefined;
       key = JSON.stringify([dialect, digest, options, beside, text, role]);
       this.keys.set(resolved, key);
     }

@@ -28,7 +28,7 @@ export class AvroReader extends BinaryCursor {
   private valuesLeft = 0;
   private readonly maxDepth: number;
 
-  constructor({ out, maxDepth }: RewriteTools) {
+  constructor({ out, maxDepth }: Pick<RewriteTools, 'out' | 'maxDepth'>) {
     super(out, 'the Avro datum');
     this.maxDepth = maxDepth;
   }

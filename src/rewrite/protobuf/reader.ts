@@ -23,7 +23,7 @@ export function tagOf(number: number, wireType: number): number {
 export class ProtobufReader extends BinaryCursor {
   private readonly maxDepth: number;
 
-  constructor({ out, maxDepth }: RewriteTools) {
+  constructor({ out, maxDepth }: Pick<RewriteTools, 'out' | 'maxDepth'>) {
     super(out, 'the Protobuf message');
     this.maxDepth = maxDepth;
   }

@@ -30,7 +30,7 @@ import { Refusal, refuse } from '../../core/error-codes.js';
 import { JointRequests } from '../../core/joint-requests.js';
 import { identityOfTopic } from '../../core/log-identity.js';
 import { LoopShare } from '../../core/loop-share.js';
-import { hidesFields } from '../../core/options/filter-options.js';
+import { rewritesRecords } from '../../core/options/filter-options.js';
 import { commandText } from '../../core/shell-word.js';
 import type { Metrics } from '../../metrics/metrics.js';
 import { type ResolvedEntry, catalogNameOf, startInputOf } from '../../scan/plan/plan-resolved.js';
@@ -202,7 +202,7 @@ export class Policies {
     const { policy, definition } = found.entry;
     const isNewer = policy.revision!.filter_id !== binding?.filter_id || policy.revision!.revision !== binding.revision;
     // A filter is looked up after its view. A newer one may be that of a view that isn't private, or has another base.
-    if (isNewer && (view.private || hidesFields(definition!.beside)))
+    if (isNewer && (view.private || rewritesRecords(definition!.beside)))
       refuse('conflict', 'The view has just changed. The next read has its new filter.');
     return found;
   }

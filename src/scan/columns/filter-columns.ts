@@ -27,7 +27,9 @@ export interface CompiledParts<Schema extends FamilySchema> extends Pick<FilterC
 
 export function filterColumns<Schema extends FamilySchema>(parts: CompiledParts<Schema>): FilterColumns {
   const { key, filters, deps, schemaHash, finder } = parts;
-  const plan = once(() => planColumns(filters, deps.limits, schemaHash, finder));
+  // A table also needs records that its filter rejects.
+  const hasTable = filters.some(({ asTable }) => asTable !== undefined);
+  const plan = once(() => (hasTable ? null : planColumns(filters, deps.limits, schemaHash, finder)));
   const skipsValidation = filters.every(({ validate }) => validate === 'candidates');
   const conditions = once(() => compileConditions(plan()!, deps));
   const recording = once(() => compileRecording(plan()!, deps, finder));

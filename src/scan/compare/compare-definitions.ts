@@ -10,10 +10,12 @@
 import { isDeepStrictEqual } from 'node:util';
 import { takesSchemas } from '../../core/codecs.js';
 import { Refusal } from '../../core/error-codes.js';
+import { tableFormOf } from '../../core/options/filter-options.js';
 import { type Gain, plainGain } from '../../core/view-gain.js';
 import { implies, matchesEverything } from '../../filter/advice/implication.js';
 import { compileFilter } from '../../filter/dialect/dialects.js';
-import { forEachLeaf, type LoweredFilter } from '../../filter/ir.js';
+import { forEachLeaf, type LoweredFilter, type Predicate } from '../../filter/ir.js';
+import { scopeOf } from '../../filter/table/conditions.js';
 import { lookupsOf, readsOf } from '../../filter/term-reads.js';
 import type { RegexEngine } from '../../filter/text/regex.js';
 import { pathsOf, type RecordPath, rulesOf } from '../plan/field-lists.js';
@@ -33,6 +35,12 @@ interface Compiled extends ComparedDefinition {
 
 const CANT_TELL = "Winnow can't tell whether";
 
+const GAINS_OF_FORMS = {
+  debezium: 'With as_table "debezium", readers also get truncates, and the old row of each delete.',
+  upsert: 'With as_table "upsert", readers also get the keys of records that the filter rejects, as tombstones.',
+  none: "Without as_table, readers get matches as they are stored, also with an old row or key that doesn't match.",
+};
+
 const POLICIES = [
   ['faultPolicy', 'fault_policy'],
   ['foreignPolicy', 'foreign_policy'],
@@ -51,6 +59,7 @@ export function compareDefinitions(task: CompareTask, deps: CompareDeps): Gain[]
   const hasAliases = { payload: deps.hasSchemas && takesSchemas(after.lowered.codec), key: deps.hasSchemas };
   return [
     ...recordGains(before, after, deps),
+    ...tableGains(before, after, deps),
     ...fieldGains(before.paths, after.paths, { ...hasAliases, headers: false }),
     ...hashGains(before, after),
   ];
@@ -89,6 +98,18 @@ function recordGains(before: Compiled, after: Compiled, { regex, hasSchemas }: C
   const meetsEnums = hasSchemas && next.findsSchemas === true;
   if (seesAlike && (isSame || implies(next.root, earlier.root, { regex, meetsEnums }))) return [];
   return [plainGain('records', "The new filter may select records that the earlier one didn't.")];
+}
+
+function tableGains(before: Compiled, after: Compiled, { regex, hasSchemas }: CompareDeps): Gain[] {
+  const form = tableFormOf(after.filter);
+  if (form !== tableFormOf(before.filter)) return [plainGain('records', GAINS_OF_FORMS[form ?? 'none'])];
+  if (form !== 'upsert') return [];
+  const scope: Predicate = { node: 'all', children: scopeOf(after.lowered.root) };
+  const holds = (earlier: Predicate): boolean =>
+    scope.children.some((one) => isDeepStrictEqual(one, earlier)) ||
+    (scope.children.length > 0 && implies(scope, earlier, { regex, meetsEnums: hasSchemas }));
+  if (scopeOf(before.lowered.root).every(holds)) return [];
+  return [plainGain('records', 'The conditions on the key may be wider, so readers get tombstones with more keys.')];
 }
 
 /** Returns all that decides which values a filter sees in a record, and which records it can read. */

@@ -20,7 +20,7 @@ import { domainDigest } from '../../core/digest.js';
 import { type ErrorCode, type Problem, Refusal, refuse } from '../../core/error-codes.js';
 import type { Kernel } from '../../core/kernel.js';
 import { FETCHED_PAYLOAD_BYTES, PATTERNS_PER_SCAN_MAX, PAYLOAD_BYTES_MAX } from '../../core/limits/limits.js';
-import { FILTER_OPTION_LIST, hidesFields, type OptionName } from '../../core/options/filter-options.js';
+import { FILTER_OPTION_LIST, hidesFields, type OptionName, tableFormOf } from '../../core/options/filter-options.js';
 import { ValueTape } from '../../core/record/value-tape.js';
 import {
   OPTION_FIELD,
@@ -32,13 +32,16 @@ import { compileFilter, dialectNamed } from '../../filter/dialect/dialects.js';
 import { OUTSIDE_OPTIONS, savedValues } from '../../filter/dialect/filter-options.js';
 import { type EvaluationLimits, EVERYTHING, type LoweredFilter } from '../../filter/ir.js';
 import { compileProgram, type Program } from '../../filter/engine/program.js';
+import { TableProgram } from '../../filter/engine/table-program.js';
 import { regexesOf } from '../../filter/text/pattern-bound.js';
 import type { RegexEngine } from '../../filter/text/regex.js';
+import { TableRewriter } from '../../rewrite/table/table-rewriter.js';
 import { type ContinuationBinding, NO_DIGEST } from '../../wire/continuation.js';
 import { decodeFromThread } from '../../wire/msgpack.js';
 import type { ResolvedPolicy, PagePolicy } from '../../wire/policy.js';
 import { readerOf, SlotRows } from '../count/slot-rows.js';
 import type { OutputRules } from '../output.js';
+import { checkTable } from './check-table.js';
 import { Hiding } from './hiding.js';
 import { checkOptionSchemas } from './option-schemas.js';
 import { PatternCache, patternKey } from './pattern-cache.js';
@@ -207,7 +210,7 @@ export class ScanCompiler {
   private fetchFilter(entry: FilterSpec, schemas: SeenSchemas): RunnableFilter {
     const key = domainDigest('winnow.fetch-filter', `${schemas.key}\n${JSON.stringify(entry)}`);
     const filter = this.fetchFilters.get(key) ?? this.runnableOf(entry, schemas);
-    this.fetchFilters.set(key, filter, entry.text.length + (filter.rewriter === undefined ? 0 : REWRITER_WEIGHT));
+    this.fetchFilters.set(key, filter, entry.text.length + ((filter.rewriter ?? filter.table) ? REWRITER_WEIGHT : 0));
     checkOptions(entry, filter);
     return filter;
   }
@@ -244,6 +247,11 @@ export class ScanCompiler {
         ...(filterOptions === undefined ? {} : { filterOptions }),
       });
       this.hiding.check(filter, compiled.lowered);
+      const asTable = tableFormOf(filter);
+      if (asTable !== undefined) {
+        checkTable(asTable, filter, compiled.lowered, this.hiding.listsOf(filter));
+        compiled = { ...compiled, lowered: { ...compiled.lowered, asTable } };
+      }
     } catch (thrown) {
       if (thrown instanceof Refusal) throw new Refusal(inRequest(thrown.problem, filter));
       throw thrown;
@@ -268,6 +276,7 @@ export class ScanCompiler {
       formerDigest,
       canonical,
       options: JSON.stringify([...optionsOf(filter, lowered, schemas), ...this.hiding.secretOptions(filter)]),
+      table: lowered.asTable && new TableRewriter({ filter: lowered, finder: schemas, limits: this.limits }),
       rewriter: this.hiding.rewriterOf(filter, lowered, schemas),
       deliversFaults: filter.deliversFaults,
       passesToReport: filter.passesToReport,
@@ -330,21 +339,16 @@ export class ScanCompiler {
     const inputs = programInputs(this.patterns, limits, this.kernel, this.tape);
     const lowered = filters.map(asJudged);
     const reader = countBy && readerOf(lowered[0]!, countBy);
-    const program = compileProgram(
-      lowered,
-      {
-        ...inputs,
-        makeWalker: (...wanted) => stages.timed(inputs.makeWalker(...wanted)),
-        makeSchemaWalker: (...wanted) => stages.timedBySchema(inputs.makeSchemaWalker(...wanted)),
-      },
-      {
-        isIndexed: this.isIndexed,
-        isCounting: true,
-        finder: schemas,
-        kernel: this.kernel,
-        readers: reader ? [reader] : [],
-      },
-    );
+    const timed: typeof inputs = {
+      ...inputs,
+      makeWalker: (...wanted) => stages.timed(inputs.makeWalker(...wanted)),
+      makeSchemaWalker: (...wanted) => stages.timedBySchema(inputs.makeSchemaWalker(...wanted)),
+    };
+    const { isIndexed, kernel } = this;
+    const options = { isIndexed, isCounting: true, finder: schemas, kernel, readers: reader ? [reader] : [] };
+    const program = lowered.some(({ asTable }) => asTable !== undefined)
+      ? new TableProgram(lowered, (parts, selectable) => compileProgram(parts, timed, { ...options, selectable }))
+      : compileProgram(lowered, timed, options);
     const columns = filterColumns({
       key,
       filters: lowered,

@@ -17,7 +17,7 @@ import type { HashSecrets } from '../task.js';
 import { pathsOf, type RecordPath, refuseList, rulesOf } from '../plan/field-lists.js';
 import type { SeenSchemas } from './schema-cache.js';
 
-const REWRITTEN_CODECS: readonly CodecName[] = ['auto', 'json', 'avro', 'protobuf'];
+export const REWRITTEN_CODECS: readonly CodecName[] = ['auto', 'json', 'avro', 'protobuf'];
 
 const SETTING = 'views.hash_secret (WINNOW_VIEWS_HASH_SECRET)';
 
@@ -28,7 +28,7 @@ const UNFIT_FOR_CONTEXT = /[\p{Control}\p{Surrogate}]/u;
 const LISTS_CACHED_MAX = 64;
 const PATHS_CACHED_MAX = 8192;
 
-interface ParsedLists {
+export interface ParsedLists {
   readonly paths: readonly RecordPath[];
   readonly rules: RecordRules;
 }
@@ -55,13 +55,9 @@ export class Hiding {
     if (!hidesFields(filter)) return;
     const { paths, rules } = this.listsOf(filter);
     const { list } = paths[0]!;
-    const { codec, faultPolicy, foreignPolicy, mismatchPolicy, readerSchema } = lowered;
-    const policies = { fault_policy: faultPolicy, foreign_policy: foreignPolicy, mismatch_policy: mismatchPolicy };
-    const [passing] = Object.entries(policies).find(([, policy]) => policy === 'pass') ?? [];
-    if (passing !== undefined && filter.passesToReport !== true) {
-      const other = passing === 'fault_policy' ? '"stop" or "drop"' : '"reject"';
-      refuseList(list, `can't go with the ${passing} "pass", which delivers records that can't be read. Use ${other}.`);
-    }
+    const { codec, readerSchema } = lowered;
+    const passing = passProblem(filter, lowered);
+    if (passing !== undefined) refuseList(list, passing);
     if (readerSchema !== undefined)
       refuseList(
         list,
@@ -108,7 +104,7 @@ export class Hiding {
   }
 
   /** Views with the same lists share their rules. A thousand tenants that keep 200 columns would take half the heap. */
-  private listsOf(filter: FilterTextSpec): ParsedLists {
+  listsOf(filter: FilterTextSpec): ParsedLists {
     const key = JSON.stringify(FIELD_LIST_NAMES.map((name) => filter[name]));
     let parsed = this.lists.get(key);
     if (parsed === undefined) {
@@ -117,6 +113,16 @@ export class Hiding {
     }
     return parsed;
   }
+}
+
+/** Returns the end of a refusal if a policy is `pass`, which no view that rewrites records can have. */
+export function passProblem(filter: FilterTextSpec, lowered: LoweredFilter): string | undefined {
+  const { faultPolicy, foreignPolicy, mismatchPolicy } = lowered;
+  const policies = { fault_policy: faultPolicy, foreign_policy: foreignPolicy, mismatch_policy: mismatchPolicy };
+  const [passing] = Object.entries(policies).find(([, policy]) => policy === 'pass') ?? [];
+  if (passing === undefined || filter.passesToReport === true) return undefined;
+  const other = passing === 'fault_policy' ? '"stop" or "drop"' : '"reject"';
+  return `can't go with the ${passing} "pass", which delivers records that can't be read. Use ${other}.`;
 }
 
 function checkContext(filter: FilterTextSpec): void {

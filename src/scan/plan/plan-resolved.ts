@@ -8,7 +8,7 @@
  */
 import { refuse } from '../../core/error-codes.js';
 import { OFFSET_MAX } from '../../core/limits/limits.js';
-import { hidesFields } from '../../core/options/filter-options.js';
+import { rewritesRecords } from '../../core/options/filter-options.js';
 import { DIALECTS } from '../../filter/dialect/dialects.js';
 import type { ResolvedPolicy } from '../../wire/policy.js';
 import { checkedSavedMembers } from '../../wire/saved-members.js';
@@ -100,7 +100,7 @@ export function planResolvedFilter(
   }
   checkExpected(entry, definition.digest, field);
   const saved = planSavedFilter(definition, pointer);
-  if (saved.faultsOf !== undefined || (view === undefined && hidesFields(saved)))
+  if (saved.faultsOf !== undefined || (view === undefined && rewritesRecords(saved)))
     refuse('conflict', 'This revision runs only as its view. Read the view by its name.', { field: pointer });
   return {
     ...saved,

@@ -1,0 +1,23 @@
+/** The headers that name a codec or a schema. No deserializer could read the record without them. */
+import { CONTENT_TYPE_KEY, SCHEMA_ID_KEY } from '../core/record/header-value.js';
+import { KEY_SCHEMA_HEADERS, PAYLOAD_SCHEMA_HEADERS } from '../core/record/schema-headers.js';
+import { ProgramRecord } from '../filter/engine/record.js';
+import { HeaderWalker } from '../segment/header-walker.js';
+import { FieldRule } from './field-rule.js';
+
+const NAMING_HEADERS: readonly string[] = [
+  CONTENT_TYPE_KEY,
+  SCHEMA_ID_KEY,
+  ...Object.values(PAYLOAD_SCHEMA_HEADERS),
+  ...Object.values(KEY_SCHEMA_HEADERS),
+  'apicurio.value.encoding',
+  'apicurio.key.encoding',
+];
+export const HEADER_SLOTS = new Map(NAMING_HEADERS.map((name, slot) => [name, slot]));
+export const ALWAYS_KEPT = FieldRule.keeping(NAMING_HEADERS);
+
+/** Returns a record that reads these headers into `HEADER_SLOTS`. */
+export function namingRecord(): ProgramRecord {
+  const headers = new HeaderWalker(NAMING_HEADERS);
+  return new ProgramRecord(headers, HEADER_SLOTS.get(CONTENT_TYPE_KEY)!, HEADER_SLOTS.get(SCHEMA_ID_KEY)!, true);
+}
