@@ -119,6 +119,12 @@ export interface ViewUse extends FilterUse {
   readonly names_list?: true;
   /** The same for `hash_context`. */
   readonly names_context?: true;
+  /** The same for `as_table`. */
+  readonly names_table?: true;
+  /** The tenant to which the filter has been found to keep. */
+  readonly tenant?: NonNullable<StoredView['tenant']>;
+  /** Allows that to be another than the view has, or none. */
+  readonly leave_tenant?: true;
 }
 
 /** A change to the catalog (docs/contract/catalog.md §2). */

@@ -66,7 +66,10 @@ export type PreviewRange = RangeRequest & Pick<PreviewRequest, 'max_records' | '
 
 /** Who is to get a filter. A view that is to be created has a `topic`. `widen` is as in the change. */
 export type CheckTarget =
-  | ({ readonly view: string; readonly topic?: string | undefined } & Pick<CreateViewOptions, 'private' | 'widen'>)
+  | ({ readonly view: string; readonly topic?: string | undefined } & Pick<
+      CreateViewOptions,
+      'private' | 'widen' | 'leaveTenant'
+    >)
   | { readonly stream: string; readonly topic: string; readonly group: string }
   | { readonly saved: string; readonly topic?: string | undefined };
 
@@ -162,8 +165,8 @@ export class SavedFilters {
       'view' in target && target.topic !== undefined
         ? await this.checkName(target.view, target.topic, target.private)
         : [];
-    const { widen } = 'view' in target ? wideningOf(target) : {};
-    const body = { ...target, widen, sample, ...(filter && 'filter' in filter ? definitionBody(filter) : filter) };
+    const consent = { widen: undefined, leaveTenant: undefined, ...('view' in target && wideningOf(target)) };
+    const body = { ...target, ...consent, sample, ...(filter && 'filter' in filter ? definitionBody(filter) : filter) };
     const reply = await this.post<FilterCheck>('/v1/filters/check', body).catch((thrown: unknown) => ({
       findings: [uncheckedOf(thrown, 'filter_not_checked', 'the filter')],
     }));

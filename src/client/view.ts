@@ -2,20 +2,23 @@
  * A view: a name that Kafka clients read like a topic, and that stands for a topic and a filter
  * (docs/contract/views.md). Constructing this object doesn't call the service.
  */
-import type { FieldLists, HidingOptions } from '../core/options/filter-options.js';
+import type { FieldLists, GivenOptions } from '../core/options/filter-options.js';
+import type { DeliveryOptions } from '../core/options/view-options.js';
 import type { ViewCheck, ViewObject, ViewStatus } from '../wire/views.js';
 import { change, type ChangeOptions, definitionBody, type CheckedDefinition, type Warned } from './change.js';
 import type { Connection } from './connection.js';
 import { type OptionNames, warnOfUnknownOptions } from './unknown-options.js';
 
 /** A filter of the view's own. Its `keep`, `hide` and `hash` are lists of paths, such as `user.email`. */
-export interface ViewDefinition extends CheckedDefinition, HidingOptions {}
+export interface ViewDefinition extends CheckedDefinition, DeliveryOptions {}
 
 /** Lists and options without a filter. A new view then has every record. */
 export type ViewLists = Omit<ViewDefinition, 'filter'>;
 
 /** That, or a revision of a saved filter. Beside a revision, a list can only be empty, to stop hiding fields. */
-export type ViewFilter = ViewDefinition | ({ readonly filter_id: number; readonly revision: number } & FieldLists);
+export type ViewFilter =
+  | ViewDefinition
+  | ({ readonly filter_id: number; readonly revision: number } & FieldLists & GivenOptions<'as_table'>);
 
 /** In place of a filter: the records that this other view can't read or rewrite, as they are stored. */
 export interface ViewFaults {
@@ -28,6 +31,8 @@ export interface ChangeViewOptions extends ChangeOptions {
    * the service refuses such a change without it. It holds for this call alone, and waives no other finding.
    */
   readonly widen?: boolean | undefined;
+  /** Says that a tenant's view is to be that no longer, so that its filter may select other tenants' records. */
+  readonly leaveTenant?: boolean | undefined;
 }
 
 /** `widen` is for a view that had this name and was deleted, since its readers still have their rights. */
@@ -46,6 +51,7 @@ export interface DeleteViewOptions extends ChangeOptions {
 const CREATE_OPTIONS: OptionNames<CreateViewOptions> = {
   private: true,
   widen: true,
+  leaveTenant: true,
   operationId: true,
   ifChangedAt: true,
 };
@@ -88,7 +94,7 @@ export class View {
    * Replaces the filter and its lists. The new one applies from each consumer's position on. If the view hides fields,
    * repeat its lists and its `hash_context`, or give empty ones to stop that. With no list at all this throws `conflict`.
    * If it only lacks one, the warning comes when readers already get the fields, unless the service has `views.strict`.
-   * So call `filters.check` first.
+   * So call `filters.check` first. A filter without `as_table` keeps the view's, and `'none'` turns it off.
    */
   change(filter: ViewFilter | ViewFaults, options?: ChangeViewOptions): Promise<Warned<ViewObject>> {
     const path = `${this.path}?replace=true`;
@@ -142,9 +148,12 @@ function privacyOf(options: Pick<CreateViewOptions, 'private'> | undefined): obj
   return options?.private ? { private: true } : {};
 }
 
-/** As for `private`, the member is sent only if it is true. */
-export function wideningOf(options: Pick<ChangeViewOptions, 'widen'> | undefined): { readonly widen?: true } {
-  return options?.widen === true ? { widen: true } : {};
+/** As for `private`, each member is sent only if it is true. */
+export function wideningOf(options: Pick<ChangeViewOptions, 'widen' | 'leaveTenant'> | undefined): object {
+  return {
+    ...(options?.widen === true && { widen: true }),
+    ...(options?.leaveTenant === true && { leave_tenant: true }),
+  };
 }
 
 function bodyOf(filter: ViewFilter | ViewLists | ViewFaults): object {

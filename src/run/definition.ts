@@ -10,7 +10,7 @@ import { planSavedFilter } from '../scan/plan/plan-resolved.js';
 import type { DefinedFilter, DefineTask } from '../scan/task.js';
 
 export { covers, touches, pathsOf, type RecordPath } from '../scan/plan/field-lists.js';
-export { expressionEntry, tenantIn } from '../scan/plan/expression-entry.js';
+export { expressionEntry, isKeyField, tenantCondition, tenantIn } from '../scan/plan/expression-entry.js';
 export type { DefineRequest };
 
 /**

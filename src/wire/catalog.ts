@@ -212,11 +212,19 @@ export const ViewObjectSchema = Type.Object({
   private: Type.Optional(
     Type.Literal(true, { description: "Its consumers need Read on the view's topic, and no ACL on the base." }),
   ),
+  tenant: Type.Optional(
+    Type.Object(
+      { name: Type.String(), condition: Type.String({ description: 'What its filter must begin with, in CEL.' }) },
+      { description: 'Present if the view comes from a table with `tenants` in a file of `winnow apply`.' },
+    ),
+  ),
   faults_of: Type.Optional(Type.String({ description: 'The view whose faults it delivers.' })),
   binding: GroupObjectSchema.properties.binding,
   policy_generation: GroupObjectSchema.properties.policy_generation,
   changed_at: GroupObjectSchema.properties.changed_at,
 });
+
+export type ViewTenant = NonNullable<Type.Static<typeof ViewObjectSchema>['tenant']>;
 
 /**
  * The outcome of a change (docs/contract/catalog.md §2). The change request itself gets a rejection as a problem, with

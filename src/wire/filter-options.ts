@@ -22,8 +22,13 @@ export const OPTION_MEMBERS = membersOf<Exclude<OptionName, JsonSchemaName | Vie
 /** The options that only a view's own filter takes. */
 export const VIEW_MEMBERS = membersOf<ViewOptionName>(({ scope }) => scope === 'view');
 
-/** It goes with a view's filter, but is no option: it holds for one request, and is never saved. */
-export const WIDEN_MEMBER = {
+/** They go with a view's filter, but are no options: they hold for one request, and are never saved. */
+export const CONSENT_MEMBERS = {
+  leave_tenant: Type.Optional(
+    Type.Boolean({
+      description: "True if the view is to be its tenant's no longer, and may get other tenants' records.",
+    }),
+  ),
   widen: Type.Optional(
     Type.Boolean({
       description: 'True if the view is meant to show more than before. The finding `shows_more` is then only a note.',

@@ -9,7 +9,7 @@ import * as Type from 'typebox';
 import { DEPTH_CEILING } from '../core/limits/limits.js';
 import { PREVIEW_EXAMINED_MAX, PREVIEW_RECORDS_MAX } from '../core/limits/service-limits.js';
 import { SEARCH_FRAMES } from './browse/search.js';
-import { JSON_SCHEMA_MEMBERS, VIEW_MEMBERS, WIDEN_MEMBER } from './filter-options.js';
+import { JSON_SCHEMA_MEMBERS, VIEW_MEMBERS, CONSENT_MEMBERS } from './filter-options.js';
 import { FAULT_SCHEMA_MEMBERS, FaultCauseSchema, FaultDetailSchema } from './page.js';
 import { CLOSED, JsonValue, Uint53, words } from './primitives.js';
 import { FILTER_MEMBERS, SCHEMA_MEMBERS, SourceSchema } from './scan-request.js';
@@ -123,7 +123,7 @@ export const CheckRequestSchema = Type.Object(
     filter_id: Type.Optional(Type.Integer({ minimum: 1, maximum: 0xffffffff, description: 'A saved filter.' })),
     revision: Type.Optional(Type.Integer({ minimum: 1, maximum: 0xffffffff, description: 'Its revision.' })),
     ...VIEW_MEMBERS,
-    ...WIDEN_MEMBER,
+    ...CONSENT_MEMBERS,
     view: nameOf('The view that is to get the filter.'),
     group: nameOf('The group that is to get the filter. It needs `stream` and `topic`.'),
     saved: nameOf('The name of the saved filter whose latest revision it is to be.'),

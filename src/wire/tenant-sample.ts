@@ -3,8 +3,15 @@
 /** Names the sample. An earlier release would refuse a member of the body, but ignores a header. */
 export const SAMPLE_HEADER = 'winnow-tenant-sample';
 
-/** For the declarations of the routes that read it. */
+/** Says that the view comes from a table with `tenants`. It is a header for the same reason. */
+export const TENANT_HEADER = 'winnow-tenant-view';
+
+/** For the declarations of the routes that read them. */
 export const SAMPLE_HEADERS = {
+  [TENANT_HEADER]: {
+    type: 'string',
+    description: "With `true`, the filter's first condition, FIELD == VALUE, names the view's tenant from now on.",
+  },
   [SAMPLE_HEADER]: {
     type: 'string',
     description: 'Any id. Views with the same one, whose filters differ only in the tenant, are checked on one sample.',

@@ -1,7 +1,7 @@
 /** Schemas for the requests and replies of `/v1/views` (docs/contract/views.md). */
 import * as Type from 'typebox';
 import { OPERATION_MEMBER, DEFINITION_MEMBERS, ViewObjectSchema } from './catalog.js';
-import { VIEW_MEMBERS, WIDEN_MEMBER } from './filter-options.js';
+import { VIEW_MEMBERS, CONSENT_MEMBERS } from './filter-options.js';
 import { RUNNING_MEMBERS, ViewFiguresSchema } from './group-status.js';
 import { ConfigureGroupRequestSchema, PartitionId } from './groups.js';
 import { CLOSED, Uint53, words } from './primitives.js';
@@ -25,7 +25,7 @@ export const PutViewRequestSchema = Type.Object(
     revision,
     ...DEFINITION_MEMBERS,
     ...VIEW_MEMBERS,
-    ...WIDEN_MEMBER,
+    ...CONSENT_MEMBERS,
     ...OPERATION_MEMBER,
   },
   {
@@ -204,7 +204,9 @@ export const ViewStatusSchema = Type.Object(
       words(['all', 'candidates'], 'The value that is in effect. A deleted view and a view of faults have none.'),
     ),
     problems: Type.Array(ViewProblemSchema, { description: 'Empty if the view and its topics are in order.' }),
-    warnings: Type.Optional(Type.Array(WarningsSchema.items, { description: '`not_private`. Only with `revision`.' })),
+    warnings: Type.Optional(
+      Type.Array(WarningsSchema.items, { description: '`not_private` or `tenant_left`. Only with `revision`.' }),
+    ),
     taken_over: Type.Optional(
       Type.Literal(true, { description: "The topic accepted writes before it was the view's." }),
     ),

@@ -170,6 +170,9 @@ const START_FACTS: readonly string[] = [
   'INSERT INTO catalog_upgrades SELECT 12 FROM catalog_home WHERE home IS NOT NULL',
 ];
 
+/** JSON. It is no option of the filter, because an earlier release doesn't serve a view with an unknown option. */
+const VIEW_TENANTS: readonly string[] = ['ALTER TABLE views ADD COLUMN tenant TEXT'];
+
 export interface Migration {
   /** They must work in both databases. */
   readonly statements: readonly string[];
@@ -190,7 +193,7 @@ export const MIGRATIONS: readonly Migration[] = [
   { statements: GROUP_STARTS, oldest: 5 },
   { statements: VIEW_INDEXES, oldest: 5 },
   { statements: REVISION_AUTHORS, oldest: 5 },
-  { statements: START_FACTS, oldest: 5 },
+  { statements: [...START_FACTS, ...VIEW_TENANTS], oldest: 5 },
 ];
 
 /** The first schema that has epochs. */

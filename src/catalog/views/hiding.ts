@@ -1,13 +1,17 @@
 /** Keeps a view from losing `keep`, `hide` and `hash` by accident (docs/contract/hidden-fields.md, "The lists"). */
 import { refuse } from '../../core/error-codes.js';
 import {
+  FIELD_LIST_NAMES,
   type FieldLists,
   FILTER_OPTION_LIST,
-  hidesFields,
   type HidingOptions,
+  rewritesRecords,
 } from '../../core/options/filter-options.js';
+import type { DeliveryOptions } from '../../core/options/view-options.js';
 import { commandText } from '../../core/shell-word.js';
 import type { Finding } from '../../wire/filter-request.js';
+
+export { withoutLists } from '../../core/options/view-options.js';
 
 /** The hash context goes wherever the lists go. */
 type ListName = keyof HidingOptions;
@@ -22,19 +26,14 @@ export function listsIn(options: object = {}): HidingOptions {
   return Object.fromEntries(Object.entries(options).filter(([name]) => LIST_NAMES.includes(name as ListName)));
 }
 
-export function withoutLists<Options extends object>(options: Options): Omit<Options, ListName> {
-  const others = Object.entries(options).filter(([name]) => !LIST_NAMES.includes(name as ListName));
-  return Object.fromEntries(others) as Options;
-}
-
 /** Returns the lists of `before` that `after` neither repeats nor empties. Without hashes, no context is missed. */
 export function droppedLists(before: HidingOptions, after: HidingOptions): ListName[] {
   const dropped = LIST_NAMES.filter((name) => before[name]?.length && after[name] === undefined);
   return after.hash?.length ? dropped : dropped.filter((name) => name !== 'hash_context');
 }
 
-export function namesList({ keep, hide, hash }: FieldLists): boolean {
-  return (keep ?? hide ?? hash) !== undefined;
+export function namesList(lists: FieldLists): boolean {
+  return FIELD_LIST_NAMES.some((name) => lists[name] !== undefined);
 }
 
 /** Throws `conflict` if a view's next filter says nothing about a list that it has. */
@@ -58,10 +57,10 @@ function refuseLostContext(view: string): never {
 }
 
 /** Beside a saved filter, a list can only be empty, which says that the view stops hiding. */
-export function checkListsOfSaved(lists: HidingOptions): void {
-  if (!hidesFields(lists) && !lists.hash_context) return;
+export function checkListsOfSaved(lists: DeliveryOptions): void {
+  if (!rewritesRecords(lists) && !lists.hash_context) return;
   const detail =
-    "Only a view's own filter takes keep, hide, hash and hash_context. Give the saved filter's text instead.";
+    "Only a view's own filter takes keep, hide, hash, hash_context and as_table. Give the saved filter's text instead.";
   refuse('invalid_request', detail);
 }
 

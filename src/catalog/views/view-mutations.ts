@@ -8,11 +8,13 @@
  * - No base is a view.
  * - A view is private or not from its creation to its deletion, and a private one has no `pass` policy.
  * - A view stops hiding fields only by a request that names a list, and loses its hash context only by one that names that.
+ * - A view changes its `as_table` only by a request that names it, and its tenant only by one with `leave_tenant`.
  *
  * Under `views.strict`, `put_view` carries the identity and revision that it was compared with, and its transaction confirms
  * them. If the name has had another filter or view since, it gets `unavailable` and has no outcome. A pause doesn't count.
  */
 import { refuse } from '../../core/error-codes.js';
+import { FIELD_LIST_NAMES } from '../../core/options/filter-options.js';
 import { viewDeletion } from '../../core/remedy.js';
 import { viewKey } from '../../core/view-key.js';
 import type { Mutation } from '../catalog.js';
@@ -28,17 +30,18 @@ import { renewFollowers } from './following.js';
 import { checkListsNamed } from './hiding.js';
 import { rememberDelivery } from './last-delivery.js';
 import { checkPrivateFilter, checkSamePrivacy, sealOf } from './privacy.js';
+import { checkSameForm } from './table-form.js';
 import { dropTopicNotes } from './topic-notes.js';
 import type { ViewName, StoredView, ViewTopics } from './view.js';
 import { findView, livingOf, readView, refuseMissingView } from './views.js';
 
 type Asked<Kind extends Mutation['kind']> = Extract<Mutation, { kind: Kind }>;
 
-const SAVE_VIEW = `INSERT INTO views (stream, name, base, base_id, topic_id, state, private_seal)
-  VALUES (?, ?, ?, ?, ?, ?, ?)
+const SAVE_VIEW = `INSERT INTO views (stream, name, base, base_id, topic_id, state, private_seal, tenant)
+  VALUES (?, ?, ?, ?, ?, ?, ?, ?)
   ON CONFLICT (stream, name) DO UPDATE
   SET base = excluded.base, base_id = excluded.base_id, topic_id = excluded.topic_id, state = excluded.state,
-    private_seal = excluded.private_seal`;
+    private_seal = excluded.private_seal, tenant = excluded.tenant`;
 
 export async function putView(change: Change, asked: Asked<'put_view'>): Promise<StoredView> {
   checkView(asked);
@@ -48,6 +51,9 @@ export async function putView(change: Change, asked: Asked<'put_view'>): Promise
   if (asked.replace && living === undefined) refuseMissingView(asked.name);
   if (before !== undefined) checkSameTopics(before, asked);
   if (living !== undefined) checkSamePrivacy(living, asked.private ?? false);
+  // The route has checked the filter, so this is a view that has got its tenant since.
+  if (before?.tenant && before.tenant.name !== asked.tenant?.name && !asked.leave_tenant)
+    refuse('conflict', `The view ${asked.name} now belongs to the tenant ${before.tenant.name}. Look at it again.`);
   await checkNotNested(sql, asked);
   await checkFilter(sql, living, asked);
   const key = viewKey(asked.stream, asked.name);
@@ -55,10 +61,12 @@ export async function putView(change: Change, asked: Asked<'put_view'>): Promise
   if (current === undefined) await checkRoom(change, key);
   const kept = living && current;
   const chosen = await chooseFilter(change, key, kept, asked);
-  if (chosen === undefined) return living!;
+  const view = { ...asked, state: living?.state ?? 'active' };
+  if (chosen === undefined)
+    return living!.tenant?.condition === asked.tenant?.condition ? living! : saveView(change, view);
   await setBinding(change, kept ?? (await beginIdentity(change, key, '', current)), chosen);
   await renewFollowers(change, asked);
-  return saveView(change, { ...asked, state: living?.state ?? 'active' });
+  return saveView(change, view);
 }
 
 async function checkFilter(sql: Sql, living: StoredView | undefined, asked: Asked<'put_view'>): Promise<void> {
@@ -73,10 +81,11 @@ async function checkFilter(sql: Sql, living: StoredView | undefined, asked: Aske
   const bound = await readRevision(sql, living.binding.filter_id, living.binding.revision);
   // A definition has no empty lists, so only the request shows that it has emptied one.
   const emptied = {
-    ...(asked.names_list && { keep: [], hide: [], hash: [] }),
+    ...(asked.names_list && Object.fromEntries(FIELD_LIST_NAMES.map((list) => [list, []]))),
     ...(asked.names_context && { hash_context: '' }),
   };
   checkListsNamed(name, bound.beside, { ...emptied, ...definition.beside });
+  if (!asked.names_table) checkSameForm(name, bound.beside, definition.beside);
 }
 
 export async function setViewPaused(change: Change, asked: Asked<'set_view_paused'>): Promise<StoredView> {
@@ -114,7 +123,17 @@ async function saveView(
     name,
   );
   const seal = view.private ? sealOf(await groupRow(change.sql, viewKey(stream, name))) : null;
-  await change.sql.run(SAVE_VIEW, stream, name, topic, base_id, topic_id, state, seal);
+  await change.sql.run(
+    SAVE_VIEW,
+    stream,
+    name,
+    topic,
+    base_id,
+    topic_id,
+    state,
+    seal,
+    view.tenant ? JSON.stringify(view.tenant) : null,
+  );
   return readView(change.sql, view);
 }
 

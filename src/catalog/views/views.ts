@@ -22,7 +22,8 @@ export interface KafkaTopics {
  * A view that has lost its identity is damage. An inner join would hide it, and its topic would pass as ordinary.
  * `beside` is read only for a view of faults, because that of another can hold long lists.
  */
-const SELECT_VIEWS = `SELECT ${GROUP_COLUMNS}, v.base, v.base_id, v.topic_id, v.state, v.private_seal, r.beside FROM views v
+const SELECT_VIEWS = `SELECT ${GROUP_COLUMNS}, v.base, v.base_id, v.topic_id, v.state, v.private_seal, v.tenant,
+  r.beside FROM views v
   LEFT JOIN group_identities g ON g.stream = v.stream AND g.topic = v.name AND g.group_name = '' AND g.is_current = 1
   LEFT JOIN filter_revisions r ON r.filter_id = g.filter_id AND r.revision = g.revision AND r.beside LIKE '%"faults_of":%'
   WHERE v.stream = ?`;
@@ -82,6 +83,7 @@ export function indexTopics({ views, filtered }: Pick<StreamTopics, 'views' | 'f
 function viewOf(row: SqlRow): StoredView {
   const groupRow = groupRowOf(row);
   const { stream, topic: name, binding, policy_generation, changed_at } = groupRow.group;
+  const tenant = row['tenant'] === null ? undefined : (JSON.parse(textOf(row, 'tenant')) as SqlRow);
   return {
     stream,
     name,
@@ -90,6 +92,7 @@ function viewOf(row: SqlRow): StoredView {
     topic_id: textOf(row, 'topic_id'),
     state: VIEW_STATES.find((known) => known === row['state']) ?? refuseDamage('state'),
     ...(row['private_seal'] === sealOf(groupRow) && { private: true }),
+    ...(tenant && { tenant: { name: textOf(tenant, 'name'), condition: textOf(tenant, 'condition') } }),
     ...(row['beside'] !== null && {
       faults_of: textOf(JSON.parse(textOf(row, 'beside')) as SqlRow, 'faults_of'),
     }),

@@ -4,11 +4,11 @@
  * Invariant: a change loses no option of the present filter, unless `--reset-options` or `--saved` asks for that.
  */
 import { type Command, Option } from 'commander';
-import { listsIn, withoutLists } from '../../catalog/views/hiding.js';
 import type { Revision } from '../../client/change.js';
 import type { SavedFilters } from '../../client/filters.js';
 import type { ViewDefinition, ViewFilter } from '../../client/view.js';
 import { refuse } from '../../core/error-codes.js';
+import { DELIVERY_OPTIONS, deliveryIn } from '../../core/options/view-options.js';
 import type { CheckArguments } from '../check/check-first.js';
 import { countOf } from '../command-output.js';
 import { type FilterArguments, hasFilter, hasOptions, refuseWithoutFilter } from '../filter-options.js';
@@ -58,13 +58,16 @@ export async function chosenFilter(
   return { filter_id, revision: number ?? (await filters.one(filter_id)).revision };
 }
 
-/** Returns `present` with the text and the options that were given. `--reset-options` keeps a view's lists. */
+/**
+ * Returns `present` with the text and the options that were given. `--reset-options` keeps a view's lists and
+ * `as_table`.
+ */
 export function changedFilter(present: Revision, file: string | undefined, options: ChoiceArguments): ViewDefinition {
   const given = definitionOf(file, options, present);
   // A context goes with the last hash, because the service refuses one that does nothing.
   const { hash_context: _context, ...withoutContext } = present.beside;
   const kept = options.hash === '' ? withoutContext : present.beside;
-  if (options.resetOptions === true) return { ...listsIn(kept), ...given };
+  if (options.resetOptions === true) return { ...deliveryIn(kept), ...given };
   if ((given.dialect ?? present.dialect) !== present.dialect) {
     refuse(
       'invalid_request',
@@ -81,7 +84,9 @@ export function changedFilter(present: Revision, file: string | undefined, optio
   return { ...kept, dialect: present.dialect, ...given };
 }
 
-/** Leaves out `--keep`, `--hide`, `--hash` and `--hash-context`. */
-export function withoutHidingFlags({ hashContext: _context, ...flags }: ChoiceArguments): ChoiceArguments {
-  return withoutLists(flags);
+/** Leaves out the flags that say how a view delivers its matches, such as `--hide`. */
+export function withoutHidingFlags(flags: ChoiceArguments): ChoiceArguments {
+  return Object.fromEntries(
+    Object.entries(flags).filter(([flag]) => !DELIVERY_OPTIONS.some(({ key }) => key === flag)),
+  );
 }

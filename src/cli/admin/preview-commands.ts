@@ -14,9 +14,10 @@ import type { GroupFilter, GroupPreview } from '../../client/group-filter.js';
 import type { ViewDefinition } from '../../client/view.js';
 import { askForAction } from '../../core/access/advice.js';
 import { refuse } from '../../core/error-codes.js';
+import { DELIVERY_OPTIONS } from '../../core/options/view-options.js';
 import { viewKey } from '../../core/view-key.js';
 import { JSON_BODY_BYTES_MAX } from '../../core/limits/service-limits.js';
-import { hidesFields } from '../../core/options/filter-options.js';
+import { rewritesRecords } from '../../core/options/filter-options.js';
 import { groupAdvice } from '../../core/record/fault-advice.js';
 import { checkSegmentFormat, recogniseFormat } from '../../segment/formats.js';
 import type { CheckSample } from '../../wire/filter-request.js';
@@ -62,7 +63,7 @@ export function previewOptions(command: Command): Command {
 }
 
 export function viewPreviewOptions(command: Command): Command {
-  return previewOptions(optionFlags(command, ({ heading }) => heading === 'hiding'));
+  return previewOptions(optionFlags(command, (option) => DELIVERY_OPTIONS.includes(option)));
 }
 
 export async function previewGroup(
@@ -108,7 +109,7 @@ export async function previewView(
     );
   const present: ViewDefinition = presentOf(revision);
   const next = changes(change) ? changedFilter(revision, options.filter, change) : present;
-  const isHiding = hidesFields(present) || hidesFields(next);
+  const isHiding = rewritesRecords(present) || rewritesRecords(next);
   const [a, b] = [withoutLists(present), changes(withoutHidingFlags(change)) && withoutLists(next)];
   if (isHiding) checkShowsNoStored(names, options);
   else if (b && shownOf(options).max_records > 0)
@@ -139,7 +140,7 @@ export async function previewView(
 function checkShowsNoStored(names: readonly string[], options: PreviewArguments): void {
   if (options.explain) {
     const advice = 'Give the filter to "winnow preview" instead.';
-    refuse('invalid_request', `--explain shows stored records, but this view hides fields. ${advice}`);
+    refuse('invalid_request', `--explain shows stored records, but this view hides fields or has as_table. ${advice}`);
   }
   if (names.length > 0 && (shownOf(options).max_records > 0 || namesList(listsIn(options)))) {
     const advice = 'To see them rewritten, run "winnow grep EXPRESSION INPUT" with --keep, --hide or --hash.';

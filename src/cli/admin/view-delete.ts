@@ -2,7 +2,7 @@
 import type { Command } from 'commander';
 import { listsIn } from '../../catalog/views/hiding.js';
 import type { View } from '../../client/view.js';
-import { hidesFields } from '../../core/options/filter-options.js';
+import { hidesFields, rewritesRecords } from '../../core/options/filter-options.js';
 import { commandText } from '../../core/shell-word.js';
 import type { Finding } from '../../wire/filter-request.js';
 import type { ViewStatus } from '../../wire/views.js';
@@ -43,7 +43,7 @@ async function definitionAdvice({ winnow }: DeleteCall, view: ViewStatus): Promi
   const { revision } = view;
   if (revision === undefined) return [];
   const again = `To make it again as it was: ${createCommand(view, revision)}`;
-  if (hidesFields(revision.beside)) return [again];
+  if (rewritesRecords(revision.beside)) return [again];
   // A replica of 0.3.0 drops the lists when it changes a view. The view's own filter still has them in a revision.
   const hasPast = view.saved_filter === undefined && revision.revision > 1;
   const revisions = hasPast ? await unless(winnow.filters.revisions(revision.filter_id)) : undefined;

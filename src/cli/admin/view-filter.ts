@@ -9,6 +9,7 @@ import type { SavedFilters } from '../../client/filters.js';
 import type { ViewFaults, ViewFilter, ViewLists } from '../../client/view.js';
 import { refuse } from '../../core/error-codes.js';
 import { hidesFields } from '../../core/options/filter-options.js';
+import { deliveryIn } from '../../core/options/view-options.js';
 import type { ViewStatus } from '../../wire/views.js';
 import { widenOption } from '../check/check-first.js';
 import { hasFilter, hasOptions } from '../filter-options.js';
@@ -23,7 +24,11 @@ import {
 import { definitionOf } from './saved-filter.js';
 
 export function viewChoiceOptions(command: Command): Command {
-  return optionFlags(widenOption(choiceOptions(command)), ({ scope }) => scope === 'view');
+  widenOption(choiceOptions(command)).option(
+    '--leave-tenant',
+    "say that a tenant's view is to be that no longer, and may get other tenants' records",
+  );
+  return optionFlags(command, ({ scope }) => scope === 'view');
 }
 
 /** Returns undefined without `--faults-of`. */
@@ -56,7 +61,7 @@ export async function chosenViewFilter(
   options: ChoiceArguments,
   status?: ViewStatus,
 ): Promise<ViewFilter> {
-  const lists = hiding.listsIn(optionsFrom(options));
+  const lists = deliveryIn(optionsFrom(options));
   const present = status?.revision;
   if (options.saved !== undefined) {
     hiding.checkListsOfSaved(lists);

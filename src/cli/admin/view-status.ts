@@ -1,6 +1,7 @@
 /** Formats a view's status for `winnow view` and `winnow kafka check`. */
 import { listsIn, withoutLists } from '../../catalog/views/hiding.js';
 import { hidesFields } from '../../core/options/filter-options.js';
+import { deliveryIn } from '../../core/options/view-options.js';
 import { commandText, shellWord } from '../../core/shell-word.js';
 import { TOPIC_ACTIONS } from '../../kafka/rights-kind.js';
 import type { Finding } from '../../wire/filter-request.js';
@@ -80,9 +81,10 @@ export function definitionLines(
     ['view', name],
     ['topic', topic],
     ['private', view.private && `yes: consumers need ${readRight} on ${name}, and no ACL on ${topic}`],
+    ['tenant', view.tenant && `${view.tenant.name}: from a file, so the next "winnow apply" undoes other changes`],
     ['filter', revision?.filter_text],
     ['faults of', faults_of && `${faults_of}: as they are stored, with nothing hidden`],
-    ...Object.entries(listsIn(revision?.beside)).map(([option, value]): PrintedMember => [option, String(value)]),
+    ...Object.entries(deliveryIn(revision?.beside)).map(([option, value]): PrintedMember => [option, String(value)]),
     ['saved as', saved_filter && `${saved_filter}, revision ${revision?.revision}`],
     ['options', options.join(' ')],
     ['state', stateText(view, findings) + (resume === undefined ? '' : `. ${resume}`)],

@@ -7,7 +7,7 @@ import { type Command, Option } from 'commander';
 import { checkFollowable, checkSameKind } from '../../catalog/views/fault-views.js';
 import { checkSamePrivacy } from '../../catalog/views/privacy.js';
 import type { Warned } from '../../client/change.js';
-import type { View, ViewFaults } from '../../client/view.js';
+import type { View, ViewFaults, ViewFilter } from '../../client/view.js';
 import { actionGrant } from '../../core/access/advice.js';
 import { refuse } from '../../core/error-codes.js';
 import { viewKey } from '../../core/view-key.js';
@@ -44,6 +44,7 @@ Examples:
   winnow view copy-offsets eu-orders --group billing
   winnow view create billing-orders --topic orders --where 'paid' --private
   winnow view create analytics --topic orders --keep id,total --hash user.email --private
+  winnow view create eu --topic cdc --where 'after.eu' --as-table debezium
   winnow view create analytics-faults --faults-of analytics
   winnow view preview eu-orders
   winnow view preview eu-orders --where 'region in ["eu", "uk"]'
@@ -60,6 +61,7 @@ that stay. A list that you leave out is kept, and --hide '' removes one.`;
 interface ViewArguments extends ServiceArguments, ChoiceArguments, CopyArguments, DeleteArguments {
   readonly topic?: string;
   readonly private?: true;
+  readonly leaveTenant?: true;
   readonly partition: string;
   readonly offset: string;
   readonly allViews?: true;
@@ -159,7 +161,7 @@ async function create(call: ViewCall): Promise<Result> {
   const topic = faults ? await baseOfFaults(call, faults) : options.topic;
   if (topic === undefined) refuse('invalid_request', "Name the view's base with --topic, or give --faults-of.");
   const filter = faults ?? (await newViewFilter(winnow.filters, file, options));
-  const how = { private: options.private, widen: options.widen };
+  const how = { private: options.private, widen: options.widen, leaveTenant: options.leaveTenant };
   const target = { view: name, topic, ...how };
   const created = await checkFirst(call, { target, filter, file }, options, async (check) => ({
     ...(await view.create(topic, filter, how)),
@@ -190,7 +192,7 @@ function whereToRead(status: ViewObject & Partial<ViewStatus>): string {
 
 async function change(call: ViewCall): Promise<Result> {
   const { winnow, view, file, options } = call;
-  const { widen } = options;
+  const { widen, leaveTenant } = options;
   if (options.private) {
     const present = await view.status();
     // The service knows whether a private view could take its place.
@@ -212,14 +214,18 @@ async function change(call: ViewCall): Promise<Result> {
       'forbidden',
       `Keeping the filter's options requires the grant ${actionGrant('filter:read', viewKey(status.stream, call.name))} on your key. Or give them all, with --reset-options.`,
     );
-  const filter = await chosenViewFilter(winnow.filters, file, options, status);
   const isSameFilter = isOwn && !hasFilter(file, options) && !hasOptions(options) && !options.resetOptions;
+  const { filter_id, revision } = status.binding!;
+  const filter: ViewFilter =
+    leaveTenant && isSameFilter
+      ? { filter_id, revision }
+      : await chosenViewFilter(winnow.filters, file, options, status);
   const changed = await checkFirst(
     call,
-    { target: { view: call.name, widen }, filter, file, meant: isSameFilter ? 'hash_secret' : undefined },
+    { target: { view: call.name, widen, leaveTenant }, filter, file, meant: isSameFilter ? 'hash_secret' : undefined },
     options,
     async (check) => ({
-      ...(await view.change(filter, { ifChangedAt: status.changed_at, widen })),
+      ...(await view.change(filter, { ifChangedAt: status.changed_at, widen, leaveTenant })),
       check,
     }),
   );

@@ -6,11 +6,12 @@
  */
 import * as naming from '../../catalog/naming.js';
 import { checkOnlyFaults, NO_RECORD } from '../../catalog/views/fault-views.js';
-import { checkListsOfSaved, EVERY_RECORD, listsIn, withoutLists } from '../../catalog/views/hiding.js';
+import { checkListsOfSaved, EVERY_RECORD, withoutLists } from '../../catalog/views/hiding.js';
 import { ServiceError } from '../../client/errors.js';
 import { parseToml, tomlValue } from '../../config/toml.js';
 import { Refusal, refuse } from '../../core/error-codes.js';
-import { hidesFields } from '../../core/options/filter-options.js';
+import { hidesFields, tableFormOf } from '../../core/options/filter-options.js';
+import { deliveryIn } from '../../core/options/view-options.js';
 import { compareByCodePoint } from '../../core/text-order.js';
 import { checked, WHOLE_BODY } from '../../wire/check.js';
 import { JSON_SCHEMA_MEMBERS, SAVED_MEMBERS, VIEW_MEMBERS } from '../../wire/filter-options.js';
@@ -142,9 +143,13 @@ function viewEntryOf(name: string, table: EntryTable): ApplyEntry {
     return entryOf('views', [name], { ...table, filter: NO_RECORD });
   }
   if (topic === undefined) refuse('invalid_request', 'topic is required.');
-  const lists = listsIn(table);
+  const lists = deliveryIn(table);
   if (table.saved !== undefined) checkListsOfSaved(lists);
-  const whole = hidesFields(lists) ? { filter: EVERY_RECORD, ...table } : withoutLists(table);
+  const whole = hidesFields(lists)
+    ? { filter: EVERY_RECORD, ...table }
+    : tableFormOf(lists)
+      ? table
+      : withoutLists(table);
   return { ...entryOf('views', [name], whole), lists, lacksFilter: (table.filter ?? table.saved) === undefined };
 }
 

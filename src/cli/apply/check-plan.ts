@@ -20,7 +20,7 @@ const HIDE_THE_TOPIC: readonly string[] = ['topic_not_checked', 'filter_not_chec
 type WrittenFilter = ViewDefinition | ViewLists | ViewFaults;
 
 /** By heading. */
-export type PlanFindings = ReadonlyMap<string, readonly Finding[]>;
+export type PlanFindings = Map<string, readonly Finding[]>;
 
 export interface PlanCheck {
   readonly findings: PlanFindings;

@@ -3,7 +3,8 @@ import { validationOf } from '../../catalog/selection.js';
 import type { Revision } from '../../client/change.js';
 import { tomlKey, tomlValue } from '../../config/toml.js';
 import { needsSchema } from '../../core/codecs.js';
-import type { GivenOptions, HidingOptions, JsonSchemaName } from '../../core/options/filter-options.js';
+import type { GivenOptions, JsonSchemaName } from '../../core/options/filter-options.js';
+import type { DeliveryOptions } from '../../core/options/view-options.js';
 import type { TenantFilter } from '../../filter/dialect/compiled-filter.js';
 import { namedSchemaIds, planFilterText, writtenOptions } from '../../scan/plan/plan-filter.js';
 import { planSavedFilter } from '../../scan/plan/plan-resolved.js';
@@ -13,7 +14,7 @@ import type { JsonSchemas } from '../admin/json-schemas.js';
 
 /** A filter with all its options, defaults too. Equal definitions have equal JSON. */
 export type AppliedFilter = Readonly<
-  Pick<FilterEntryInput, 'validate'> & HidingOptions & { dialect: string; filter: string; faults_of?: string }
+  Pick<FilterEntryInput, 'validate'> & DeliveryOptions & { dialect: string; filter: string; faults_of?: string }
 >;
 
 export interface ApplyEntry {
@@ -23,8 +24,8 @@ export interface ApplyEntry {
   /** The base of a view. The file need not name it for a view of faults. */
   readonly topic?: string | undefined;
   readonly private?: boolean | undefined;
-  /** The lists that the file gives a view. `definition` lacks the empty ones, which say that the view stops hiding. */
-  readonly lists?: HidingOptions;
+  /** The lists and `as_table` that the file gives a view. `definition` lacks those that turn something off. */
+  readonly lists?: DeliveryOptions;
   /** True if the file gives a view only lists. `definition` then selects every record. */
   readonly lacksFilter?: boolean;
   /** The source generation of a group. */

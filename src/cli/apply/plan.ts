@@ -10,6 +10,7 @@
 import { checkFollowable, checkSameKind } from '../../catalog/views/fault-views.js';
 import * as hiding from '../../catalog/views/hiding.js';
 import { checkSamePrivacy } from '../../catalog/views/privacy.js';
+import { checkSameForm } from '../../catalog/views/table-form.js';
 import { change, definitionBody, type FilterObject, type GroupObject, type Warned } from '../../client/change.js';
 import type { Connection } from '../../client/connection.js';
 import { ServiceError } from '../../client/errors.js';
@@ -36,11 +37,16 @@ import {
 import { type Held, type HeldCatalog, listOf } from './read-catalog.js';
 
 export interface ApplyAccess extends ServiceAccess {
-  /** For the views of tenants. It names this run's sample, so that the service reads their base once. */
+  /**
+   * For the views of tenants. It says that they are, and names this run's sample, so that the service reads their base
+   * once.
+   */
   readonly sampling: Connection;
 }
 
 export interface Plan {
+  /** That of all views, if the file has one. */
+  readonly stream?: string | undefined;
   readonly steps: readonly ApplyStep[];
   /** What isn't in the file and stays, with the reason. */
   readonly left: readonly { readonly heading: string; readonly note: string }[];
@@ -103,7 +109,7 @@ export class Planner {
     // An archived filter takes no more groups, so this comes after them.
     const archived = await each((heading, entry, held) => this.#archiving(heading, entry, held));
     const { steps: removals, left } = this.#removals();
-    return { steps: [...filters, ...users, ...archived, ...removals], left };
+    return { steps: [...filters, ...users, ...archived, ...removals], left, stream: this.#stream };
   }
 
   /** Asks the service what only it knows. Saved filters come first, so their users find the canonical text. */
@@ -157,6 +163,7 @@ export class Planner {
       checkSameKind(this.#held.views.get(names[0]!)!, followed);
       if (held.private && entry.private === undefined) refuseLostPrivacy(names[0]!);
       if (!hiding.namesList(lists)) hiding.checkListsNamed(names[0]!, held.definition!, lists);
+      if (lists.as_table === undefined) checkSameForm(names[0]!, held.definition!, lists);
     }
     if (followed === undefined) return entry;
     const heading = headingOf('views', followed);

@@ -1,25 +1,27 @@
 /** The work of `winnow apply` and `winnow export`, and what they print. */
 import { randomUUID } from 'node:crypto';
-import { SAMPLE_HEADER } from '../../wire/tenant-sample.js';
+import { SAMPLE_HEADER, TENANT_HEADER } from '../../wire/tenant-sample.js';
 import { EXIT_DONE, type ServiceAccess, type ServiceArguments } from '../admin/service-command.js';
 import { besides, type CheckArguments, decide, findingsOf, worthTelling } from '../check/check-first.js';
 import { keyboardFor } from '../check/question.js';
 import { readText } from '../command-output.js';
 import { figure } from '../terminal-text.js';
 import { grantsOfNewTenants } from './acl-advice.js';
+import { adoptTenants } from './adopt-tenants.js';
 import { entriesIn, exported, inOrder, linesOf, placed, tableOf } from './catalog-file.js';
 import { checkPlan, refuseMisspeltMove } from './check-plan.js';
 import { type ApplyStep, headingOf } from './entry.js';
 import { Planner } from './plan.js';
 import { actionOf, Printer, printProgress } from './printer.js';
 import { readCatalog } from './read-catalog.js';
+import { sizeFindings, tableFindings } from './table-findings.js';
 import { formerTenants } from './tenants.js';
 
 /** As in `git diff --exit-code`. */
 const EXIT_DIFFERENT = 1;
 
 /** The findings that a reviewer must see, who may only read standard output. */
-const IN_THE_DIFFERENCE: readonly string[] = ['topic_missing', 'shows_more'];
+const IN_THE_DIFFERENCE: readonly string[] = ['topic_missing', 'shows_more', 'table_changed'];
 
 export interface ApplyArguments extends ServiceArguments, CheckArguments {
   readonly dryRun?: true;
@@ -40,14 +42,22 @@ export async function exportCatalog(access: ServiceAccess, { json }: ServiceArgu
 }
 
 export async function applyFile(service: ServiceAccess, file: string, options: ApplyArguments): Promise<number> {
-  const access = { ...service, sampling: service.connection.withHeaders({ [SAMPLE_HEADER]: randomUUID() }) };
+  const access = {
+    ...service,
+    sampling: service.connection.withHeaders({ [SAMPLE_HEADER]: randomUUID(), [TENANT_HEADER]: 'true' }),
+  };
   const { output } = access;
   const { dryRun, json, prune = false } = options;
   const wanted = entriesIn(readText(file));
   const held = await readCatalog(access);
-  const { steps, left } = await new Planner(access, held, wanted, prune).plan();
+  const { steps, left, stream } = await new Planner(access, held, wanted, prune).plan();
   const former = formerTenants(held.entries, wanted);
   const { findings, refused } = await checkPlan(access, steps, wanted, former, options);
+  const ofWhole = [
+    ...(stream === undefined ? [] : await tableFindings(access.winnow, stream, steps)),
+    ...sizeFindings((prune ? wanted : new Map([...held.entries, ...wanted])).values(), steps),
+  ];
+  for (const [heading, finding] of ofWhole) findings.set(heading, [...findings.get(heading)!, finding]);
   const keyboard = keyboardFor(file);
   const printer = new Printer(output, new Map([...held.entries, ...wanted, ...former]));
   const mayGoOn = async (): Promise<void> => {
@@ -63,7 +73,10 @@ export async function applyFile(service: ServiceAccess, file: string, options: A
       printer.warn(heading, [{ pointer: '', reason: problem.code, hint: `Its consumers wait. ${problem.detail}` }]);
   }
   printer.flush();
-  if (!dryRun) await mayGoOn();
+  if (!dryRun) {
+    await mayGoOn();
+    await adoptTenants(access, held, wanted, steps);
+  }
   for (const [done, step] of steps.entries()) {
     if (!dryRun) printProgress(output, 'Changing', done, steps.length);
     const { heading, before, after } = step;

@@ -3,6 +3,7 @@ import type { ComponentChildren, VNode } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
 import { type FilterDefinition, ServiceError, type ViewFilter } from '../../client/client.js';
 import { hidesFields } from '../../core/options/filter-options.js';
+import { deliveryIn } from '../../core/options/view-options.js';
 import { Fold } from '../parts/controls.js';
 import { Dialog } from '../parts/dialog.js';
 import type { ShownPlace } from '../parts/place.js';
@@ -10,22 +11,22 @@ import { useSession } from '../parts/session.js';
 import { Loaded, Notes, Problem } from '../parts/states.js';
 import { useLoad } from '../parts/use-load.js';
 import { BeforeAndAfter } from './before-after.js';
-import {
-  definitionOf,
-  hidingOf,
-  listsOf,
-  optionsText,
-  readRevision,
-  textOf,
-  withOptionsOf,
-  withoutLists,
-} from './definition.js';
+import { definitionOf, listsOf, optionsText, readRevision, textOf, withOptionsOf, withoutLists } from './definition.js';
 import { ShownDiff } from './filter-diff.js';
 import { DraftEditor, isShownInEditor, lackOf, useTrial } from './filter-draft.js';
-import { afterChecks, type FindingsTarget, ShownFindings, toldBy, useFindings } from './findings.js';
+import { afterChecks, type FindingsTarget, leavesTenant, ShownFindings, toldBy, useFindings } from './findings.js';
 import { TextChange } from './revisions.js';
 import { Outlook } from './sample.js';
-import { checkTargetOf, findPlace, readPresent, setFilter, type DeliveryTarget, targetText } from './target.js';
+import { TableChoice, type TableChoiceName } from './table-choice.js';
+import {
+  checkTargetOf,
+  findPlace,
+  readPresent,
+  setFilter,
+  type DeliveryTarget,
+  targetText,
+  tenantText,
+} from './target.js';
 
 interface ChangeFilterProps {
   readonly target: DeliveryTarget;
@@ -87,6 +88,7 @@ export function ChangeFilterDialog({
     onChanged();
   };
   const notes = [
+    present.tenant && tenantText(present.tenant),
     !saved && present.savedAs && `The ${name} will no longer run the saved filter ${present.savedAs}.`,
     present.revision?.enabled === false && 'Its present revision is paused. The change ends that pause.',
     present.state === 'paused' && 'The view stays paused.',
@@ -143,9 +145,10 @@ export function ReviewDialog(props: ReviewProps): VNode {
     ...dialog
   } = props;
   const [draft, setAfter] = useState(start);
+  const [as_table, setForm] = useState<TableChoiceName>();
   // The dialog doesn't edit what a view hides. After a conflict, `start` has what someone else has hidden meanwhile.
-  const hiding = hidingOf(start);
-  const after = useMemo(() => ({ ...withoutLists(draft), ...hiding }), [draft, JSON.stringify(hiding)]);
+  const delivery = { ...deliveryIn(start), ...(as_table && { as_table }) };
+  const after = useMemo(() => ({ ...withoutLists(draft), ...delivery }), [draft, JSON.stringify(delivery)]);
   const text = textOf(after);
   const isSame =
     !isFixed && before !== undefined && textOf(before) === text && optionsText(before) === optionsText(after);
@@ -161,10 +164,11 @@ export function ReviewDialog(props: ReviewProps): VNode {
     <Dialog {...dialog} isWide action={afterChecks(action, findings)}>
       {!isFixed && <DraftEditor label="New filter" place={place} draft={after} onChange={setAfter} />}
       {text !== '' && <TextChange before={before} after={after} />}
+      {isView && !isFixed && <TableChoice findings={findings} chosen={delivery.as_table} onChoose={setForm} />}
       <ShownFindings findings={findings} />
       {lack && <p class="muted">{lack}</p>}
       {check.error && !isInEditor && <Problem error={check.error} retry={check.reload} />}
-      {!lack && !check.error && <ShownDiff {...{ place, before, after, diff }} />}
+      {!lack && !check.error && !leavesTenant(findings.error) && <ShownDiff {...{ place, before, after, diff }} />}
       {check.value && hidesFields(listsOf(after)) && (
         <Fold title="A record before and after hiding">
           <BeforeAndAfter check={findings} />

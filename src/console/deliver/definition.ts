@@ -1,36 +1,38 @@
 /** A filter's text and options: taken from a revision, written out, and compared. */
 import type { FilterDefinition, Revision, Winnow } from '../../client/client.js';
-import { type FieldLists, type HidingOptions, readingOptionsOf } from '../../core/options/filter-options.js';
+import {
+  FIELD_LIST_NAMES,
+  type FieldLists,
+  type HidingOptions,
+  readingOptionsOf,
+} from '../../core/options/filter-options.js';
+import { deliveryIn, withoutLists } from '../../core/options/view-options.js';
 import type { Params } from '../parts/address.js';
 import type { Session } from '../parts/session.js';
 import { typedAs } from '../search/question.js';
+
+export { withoutLists };
 
 export type FaultPolicyName = NonNullable<FilterDefinition['fault_policy']>;
 
 export const EVERY_RECORD: FilterDefinition = { dialect: 'cel', filter: 'true' };
 
-const USUAL_OPTION = /^(\w+: undefined|dialect: cel|codec: auto|\w+_policy: (stop|reject))$/;
+const USUAL_OPTION = /^(\w+: undefined|dialect: cel|codec: auto|as_table: none|\w+_policy: (stop|reject))$/;
 
 export function definitionOf({ dialect, filter_text: filter, beside }: Revision): FilterDefinition {
   return { ...beside, dialect, filter };
 }
 
-/** Returns those of a view's `keep`, `hide` and `hash` that aren't empty. */
+/** Returns those of a view's lists that aren't empty. */
 export function listsOf(filter: object = {}): FieldLists {
-  const { keep, hide, hash }: FieldLists = filter;
-  return Object.fromEntries(Object.entries({ keep, hide, hash }).filter(([, paths]) => paths?.length));
+  const lists: FieldLists = filter;
+  return Object.fromEntries(FIELD_LIST_NAMES.flatMap((name) => (lists[name]?.length ? [[name, lists[name]]] : [])));
 }
 
 /** Returns those lists, and the context of the hashes if there is one. */
 export function hidingOf(filter: object = {}): HidingOptions {
   const { hash_context }: HidingOptions = filter;
   return { ...listsOf(filter), ...(hash_context && { hash_context }) };
-}
-
-/** Returns the part of a view's filter that judges records. Previews and searches of its base take no more. */
-export function withoutLists(definition: FilterDefinition & HidingOptions): FilterDefinition {
-  const { keep: _keep, hide: _hide, hash: _hash, hash_context: _context, ...filter } = definition;
-  return filter;
 }
 
 export async function readRevision(winnow: Winnow, filterId: number, revision: number): Promise<Revision> {
@@ -73,9 +75,9 @@ export function optionsText({ filter: _text, schemas: _schemas, ...options }: Fi
     .join(', ');
 }
 
-/** Gives `next` the options of `before` that it doesn't set. Only what a view hides carries over to another language. */
+/** Gives `next` the options of `before` that it doesn't set. Only a view's own options carry over to another language. */
 export function withOptionsOf(before: FilterDefinition | undefined, next: FilterDefinition): FilterDefinition {
-  return before?.dialect === next.dialect ? { ...before, ...next } : { ...hidingOf(before), ...next };
+  return before?.dialect === next.dialect ? { ...before, ...next } : { ...deliveryIn(before), ...next };
 }
 
 /**
@@ -87,7 +89,7 @@ export function emptyIn({ capabilities }: Session, dialect: string, like: Filter
   const options = { fault_policy: 'stop', ...(like.dialect === 'laser' && JSON.parse(textOf(like))), ...like };
   const unfit = codecs.includes(options.codec) ? {} : readingOptionsOf(options);
   const kept = beside.filter((name) => !(name in unfit) && String(options[name] ?? '') !== '');
-  return { ...Object.fromEntries(kept.map((name) => [name, options[name]])), ...hidingOf(like), dialect, filter: '' };
+  return { ...Object.fromEntries(kept.map((name) => [name, options[name]])), ...deliveryIn(like), dialect, filter: '' };
 }
 
 /** Returns undefined for a language that has the policy inside the filter. */

@@ -25,6 +25,7 @@ import { type DeliveryKind, freeViewName, mayUse, namingGrants, suggestedNames }
 import { MakeAgainDialog, PrivacyChoice, whyNotPrivate } from './privacy.js';
 import { TextChange } from './revisions.js';
 import { Outlook, readPreview } from './sample.js';
+import { TableChoice, type TableChoiceName } from './table-choice.js';
 import { checkTargetOf, readPresent, setFilter, type DeliveryTarget, targetHref, targetText } from './target.js';
 import { LoadedAccess } from './view-access.js';
 
@@ -159,7 +160,8 @@ function DeliverDialog({
   const mustHide = searched.filter === EVERY_RECORD.filter;
   const [choice, setChoice] = useState(mustHide ? NOTHING_TICKED : undefined);
   const lists = choice && listsOfChoice(choice);
-  const filter = useMemo(() => ({ ...judging, ...lists }), [judging, choice]);
+  const [as_table, setForm] = useState<TableChoiceName>();
+  const filter = useMemo(() => ({ ...judging, ...lists, ...(as_table && { as_table }) }), [judging, choice, as_table]);
   const [isPrivate, setPrivate] = useState(false);
   const [next, setNext] = useState<VNode>();
   const listId = useId();
@@ -191,6 +193,10 @@ function DeliverDialog({
   const chooseFields = (chosen: FieldChoice | undefined): void => {
     setChoice(chosen);
     if (chosen) endPassing();
+  };
+  const chooseForm = (form: TableChoiceName): void => {
+    setForm(form);
+    if (form !== 'none') endPassing();
   };
   const finish = (href: string, what: string, { warnings = [] }: Warned<object>): void => {
     setNext(
@@ -287,6 +293,7 @@ function DeliverDialog({
           {lists && isAllowed && name !== '' && <BeforeAndAfter check={findings} />}
         </div>
       )}
+      {kind === 'view' && <TableChoice findings={findings} chosen={as_table} onChoose={chooseForm} />}
       <ShownFindings findings={findings} />
       <Outlook
         told={toldBy(findings)}

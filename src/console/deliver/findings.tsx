@@ -1,7 +1,13 @@
 /** The service's checks of a filter, which a dialog shows before its button gives the filter to consumers. */
 import type { VNode } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
-import type { FilterCheck, SavedFilters, ViewFilter, Warning } from '../../client/client.js';
+import {
+  type FilterCheck,
+  type SavedFilters,
+  ServiceError,
+  type ViewFilter,
+  type Warning,
+} from '../../client/client.js';
 import { hidesFields } from '../../core/options/filter-options.js';
 import { Fold } from '../parts/controls.js';
 import type { DialogAction } from '../parts/dialog.js';
@@ -93,7 +99,7 @@ export function useFindings(
  * gives a view more readers or its readers more than the user may expect.
  */
 export function afterChecks(action: DialogAction, { value, error, askNow, isHiding, widen }: Checking): DialogAction {
-  if (value !== undefined && isRefused(value)) return { ...action, isDisabled: true };
+  if (leavesTenant(error) || (value !== undefined && isRefused(value))) return { ...action, isDisabled: true };
   const isRisky = value !== undefined && hasMistake(value);
   const mustBeSeen = (check: FilterCheck): boolean =>
     hasMistake(check) ||
@@ -107,6 +113,10 @@ export function afterChecks(action: DialogAction, { value, error, askNow, isHidi
     return isStopped ? undefined : action.run();
   };
   return { ...action, label: isRisky ? `${action.label} anyway` : action.label, isRisky: isRisky || widen, run };
+}
+
+export function leavesTenant(error: unknown): boolean {
+  return error instanceof ServiceError && error.problem.field === '/leave_tenant';
 }
 
 function hasMistake({ findings }: FilterCheck): boolean {

@@ -2,14 +2,15 @@
 import './deliver.css';
 import type { ComponentChildren, VNode } from 'preact';
 import type { FilterDefinition, SavedFilters } from '../../client/client.js';
-import { hidesFields } from '../../core/options/filter-options.js';
+import { rewritesRecords } from '../../core/options/filter-options.js';
+import { deliveryIn } from '../../core/options/view-options.js';
 import { Fold, Select } from '../parts/controls.js';
 import { countText, counted, heldBackText, reasonsText, shareText, sumOf, tornText } from '../parts/format.js';
 import { membersOf, type ShownPlace } from '../parts/place.js';
 import { type Session, useSession } from '../parts/session.js';
 import { Notes } from '../parts/states.js';
 import type { Load } from '../parts/use-load.js';
-import { forSample, type FaultPolicyName, hasPassPolicy, listsOf, policyOf } from './definition.js';
+import { forSample, type FaultPolicyName, hasPassPolicy, policyOf } from './definition.js';
 
 export type Preview = Awaited<ReturnType<SavedFilters['preview']>>;
 type Read = Pick<Preview, 'examined' | 'stop' | 'fault' | 'sample' | 'torn_bytes'>;
@@ -85,7 +86,9 @@ interface OutlookProps {
 export function Outlook({ filter, isView, isPrivate, preview, told, onPolicy, children }: OutlookProps): VNode {
   const { value, error } = preview ?? {};
   const policy = policyOf(useSession(), filter);
-  const choices = POLICY_CHOICES.filter(([name]) => name !== 'pass' || !(isPrivate || hidesFields(listsOf(filter))));
+  const choices = POLICY_CHOICES.filter(
+    ([name]) => name !== 'pass' || !(isPrivate || rewritesRecords(deliveryIn(filter))),
+  );
   const parsesAll = hasPassPolicy(filter) || (filter.validate ?? (isView ? 'candidates' : 'all')) === 'all';
   return (
     <>

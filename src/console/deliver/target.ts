@@ -31,6 +31,7 @@ interface Present {
   readonly savedAs: string | undefined;
   readonly state?: ViewObject['state'];
   readonly isPrivate: boolean;
+  readonly tenant?: ViewObject['tenant'];
 }
 
 export function targetHref({ kind, ...names }: DeliveryTarget): string {
@@ -39,6 +40,10 @@ export function targetHref({ kind, ...names }: DeliveryTarget): string {
 
 export function targetText(target: DeliveryTarget): string {
   return `${target.kind} ${target.kind === 'view' ? target.name : target.group}`;
+}
+
+export function tenantText({ name }: NonNullable<ViewObject['tenant']>): string {
+  return `This view belongs to the tenant ${name}. It comes from a file, so the next \`winnow apply\` undoes other changes.`;
 }
 
 /** For a view that is to be created, give its `base` and privacy. */
@@ -72,7 +77,16 @@ export async function readPresent(winnow: Winnow, target: DeliveryTarget): Promi
     if (view === undefined) return undefined;
     const { stream, topic, state, revision, saved_filter: savedAs, changed_at: changedAt } = view;
     if (!revision && state !== 'deleted') throw new Error("To see this view's filter, you need filter:read.");
-    return { stream, topic, revision, savedAs, changedAt, state, isPrivate: view.private === true };
+    return {
+      stream,
+      topic,
+      revision,
+      savedAs,
+      changedAt,
+      state,
+      tenant: view.tenant,
+      isPrivate: view.private === true,
+    };
   }
   const group = groupOf(winnow, target);
   const info = await group.info().catch(absent);

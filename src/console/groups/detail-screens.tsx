@@ -25,7 +25,7 @@ import { PreviewDialog } from './preview-dialog.js';
 import { ResetDialog } from './reset-dialog.js';
 import { faultsOf, isPrivateView, isView, lagOfGroup, lagText, type GroupOrViewStatus } from './standing.js';
 import { Troubles } from './troubles.js';
-import { FaultsOf, HiddenFields, RecordsLink } from './view-content.js';
+import { FaultsOf, HiddenFields, RecordsLink, TenantAndTable } from './view-content.js';
 import { placeOfStatus, NO_FILTER_READ, rightsOn, statusOf, targetOf } from './watched.js';
 
 const REFRESH_MS = 2_000;
@@ -174,7 +174,7 @@ function Body(watched: Watched): VNode {
                 )}
               </p>
             )}
-            {!isView(status) && <Policy status={status} />}
+            {isView(status) ? <TenantAndTable view={status} /> : <Policy status={status} />}
           </Section>
           {isView(status) && hidesFields(hiding) && (
             <Section title="Hidden fields">

@@ -1,13 +1,15 @@
 /** What a view's screen says about the records that its consumers get. */
 import type { VNode } from 'preact';
 import type { ViewStatus } from '../../client/client.js';
-import type { HidingOptions } from '../../core/options/filter-options.js';
+import { type HidingOptions, tableFormOf } from '../../core/options/filter-options.js';
 import { flagsOf } from '../deliver/field-choice.js';
+import { LEAVING_ROW, ROW_FATES } from '../deliver/table-choice.js';
+import { tenantText } from '../deliver/target.js';
 import { hrefOf } from '../parts/address.js';
 import { CopyButton } from '../parts/copy.js';
 import { membersOf, searchHref, type ShownPlace } from '../parts/place.js';
 import { useSession } from '../parts/session.js';
-import { Notes } from '../parts/states.js';
+import { Notes, Remark } from '../parts/states.js';
 import { Visible } from '../records/value-text.js';
 
 const VERBS: Readonly<Record<string, string>> = {
@@ -36,6 +38,17 @@ export function HiddenFields({ view, hiding }: { view: ViewStatus; hiding: Hidin
       <Notes
         texts={[!view.private && `The view isn't private, so its consumers can read all fields in ${view.topic}.`]}
       />
+    </>
+  );
+}
+
+export function TenantAndTable({ view: { tenant, revision, warnings } }: { view: ViewStatus }): VNode {
+  const form = revision && tableFormOf(revision.beside);
+  return (
+    <>
+      {form && <p>{`${LEAVING_ROW} ${ROW_FATES[form]}.`}</p>}
+      {tenant && <Remark text={tenantText(tenant)} />}
+      <Notes texts={[warnings?.find(({ reason }) => reason === 'tenant_left')?.hint]} />
     </>
   );
 }

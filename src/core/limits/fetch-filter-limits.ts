@@ -46,6 +46,12 @@ export const SHARED_FILTERS_MAX = 4096;
 export const SHARED_FILTERS_BYTES_MAX = 4 * MIB;
 
 /**
+ * The total text of the listener's programs that a worker caches, with room for one for each topic: a round uses them all
+ * in turn, so a smaller cache would compile each one again in every round. A full program must leave room.
+ */
+export const FETCH_TEXTS_CACHED_MAX = 1.5 * SHARED_FILTERS_BYTES_MAX;
+
+/**
  * A program of at least this many filters rests after it was compiled, and takes no new one. Linking costs a worker about
  * 20 µs for each filter, so filters that keep arriving take a fiftieth of its time.
  */

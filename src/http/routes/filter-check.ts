@@ -21,11 +21,13 @@ import { checkFilter } from '../check/filter-findings.js';
 import { compareChange, type PlannedView } from '../check/view-change.js';
 import { checkViewChange, readingOf } from '../check/view-findings.js';
 import { type RouteCall, type RouteGroup, route } from '../route.js';
+import { ifThere } from './catalog-change.js';
 import { definitionIn, filterUseOf } from './groups.js';
 import { SATELLITES } from './openapi-examples.js';
-import { viewToFollow, viewUseOf, type WantedFilter, withText } from './view-filter.js';
+import { viewToFollow, viewUseOf, type WantedFilter, withTableForm, withText } from './view-filter.js';
+import { tenantAfter } from './view-tenant.js';
 
-const ONLY_FOR_VIEWS: readonly string[] = [...Object.keys(VIEW_MEMBERS), 'sample', 'widen'];
+const ONLY_FOR_VIEWS: readonly string[] = [...Object.keys(VIEW_MEMBERS), 'sample', 'widen', 'leave_tenant'];
 
 const CHECK_ROUTE = route({
   id: 'checkFilter',
@@ -82,7 +84,7 @@ function checkTarget(request: CheckRequest): void {
 /** Returns undefined if the request only asks about the topic. */
 function filterIn(request: CheckRequest): WantedFilter | undefined {
   const { view: _view, group: _group, saved: _saved, stream: _stream, topic: _topic, ...others } = request;
-  const { private: _private, sample: _sample, widen: _widen, ...given } = others;
+  const { private: _private, sample: _sample, widen: _widen, leave_tenant: _leave, ...given } = others;
   return Object.keys(given).length === 0 ? undefined : given;
 }
 
@@ -101,7 +103,7 @@ async function checkOfOthers(call: RouteCall, request: CheckRequest): Promise<Fi
 async function checkOfView(call: RouteCall, name: string, request: CheckRequest): Promise<FilterCheck> {
   const { faults_of, sample, widen = false } = request;
   const given = filterIn(request);
-  const wanted = given && withText(given, request.topic === undefined);
+  const written = given && withText(given, request.topic === undefined);
   if (sample !== undefined && (given === undefined || faults_of !== undefined))
     refuse(
       'invalid_request',
@@ -109,9 +111,12 @@ async function checkOfView(call: RouteCall, name: string, request: CheckRequest)
       { field: '/sample' },
     );
   const view = await namedIn(call, name, request);
-  if (given === undefined || wanted === undefined)
+  if (given === undefined || written === undefined)
     return { ...(await checkFilter(call, undefined, [readingOf(view)])), ...(await aboutRegistry(call, view)) };
+  const stored = await ifThere(() => call.catalog().view(view.stream, name));
+  const wanted = await withTableForm(call, written, request.topic === undefined ? stored : undefined);
   const definition = await definitionIn(call, (await viewUseOf(call, wanted)).use);
+  await tenantAfter(call, request.leave_tenant ? undefined : stored, definition);
   if (view.private) checkPrivateFilter(definition);
   const change = await compareChange(call, { view, given, wanted, widen }, definition);
   const mayGetGroups = change.last.state !== 'living' && faults_of === undefined;

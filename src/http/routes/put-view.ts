@@ -28,15 +28,16 @@ import { operationIdOf } from './catalog-request.js';
 import { definitionIn, visibleEntry } from './groups.js';
 import { checkGuarded, checkSwitchable, permitPublishing } from './private-views.js';
 import { ADMIN, changeView, kafkaOf, livingView, permit, storedView, viewOf } from './view-call.js';
-import { permitFollowing, viewToFollow, viewUseOf, withText } from './view-filter.js';
+import { permitFollowing, viewToFollow, viewUseOf, withTableForm, withText } from './view-filter.js';
+import { tenantAfter } from './view-tenant.js';
 import { withMoreWarnings, withWarnings } from './warnings.js';
 
 type Save = (topics: ViewTopics) => Promise<OperationOutcome>;
 
 export async function putView(call: RouteCall, body: PutViewRequest, isReplacing: boolean): Promise<OperationOutcome> {
-  const { operation_id, topic: named, private: wantsPrivate, widen = false, ...given } = body;
-  const wanted = withText(given, isReplacing);
-  const { faults_of } = wanted;
+  const { operation_id, topic: named, private: wantsPrivate, widen = false, leave_tenant, ...given } = body;
+  const written = withText(given, isReplacing);
+  const { faults_of } = written;
   const view = viewOf(call);
   const operationId = operationIdOf(call.request, operation_id);
   const first = await firstOutcome(call, operationId);
@@ -57,8 +58,17 @@ export async function putView(call: RouteCall, body: PutViewRequest, isReplacing
     if (isPrivate) permitPublishing(call, kafkaOf(call), topic);
   };
   permitOnBase();
+  const wanted = await withTableForm(call, written, isReplacing ? stored : undefined);
+  const chosen = await viewUseOf(call, wanted);
+  // The catalog rejects a revision that doesn't exist. It may be saved by then, and a tenant must not get it unchecked.
+  const definition = first ? undefined : await ifThere(() => definitionIn(call, chosen.use));
+  if (!first && !definition && stored?.tenant) refuse('not_found', 'There is no such revision. Check both numbers.');
+  const tenant = definition ? await tenantAfter(call, leave_tenant ? undefined : stored, definition) : stored?.tenant;
   const use: ViewUse = {
-    ...(await viewUseOf(call, wanted)),
+    ...chosen,
+    ...(given.as_table !== undefined && { names_table: true }),
+    ...(tenant && { tenant }),
+    ...(leave_tenant && { leave_tenant }),
     ...(isReplacing && { replace: true }),
     ...(isPrivate && { private: true }),
   };

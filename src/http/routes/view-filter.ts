@@ -7,14 +7,15 @@ import type { StoredView } from '../../catalog/views/view.js';
 import { livingOf } from '../../catalog/views/views.js';
 import { listenersCluster } from '../../config/registries.js';
 import { MANAGE_VIEW } from '../../core/access/caller.js';
-import { hidesFields } from '../../core/options/filter-options.js';
+import { hidesFields, tableFormOf } from '../../core/options/filter-options.js';
 import { viewKey } from '../../core/view-key.js';
 import { expressionEntry } from '../../run/definition.js';
 import type { PutViewRequest } from '../../wire/views.js';
 import type { RouteCall } from '../route.js';
+import { ifThere } from './catalog-change.js';
 import { filterUseOf } from './groups.js';
 
-export type WantedFilter = Omit<PutViewRequest, 'operation_id' | 'topic' | 'private' | 'widen'>;
+export type WantedFilter = Omit<PutViewRequest, 'operation_id' | 'topic' | 'private' | 'widen' | 'leave_tenant'>;
 
 /**
  * Adds the text that a request may leave out. A new view with only lists has every record. A replacement must say so,
@@ -28,6 +29,19 @@ export function withText(wanted: WantedFilter, isReplacing: boolean): WantedFilt
   }
   const hasOnlyLists = !namesFilter(wanted) && hidesFields(wanted);
   return hasOnlyLists && !isReplacing ? { ...expressionEntry(hiding.EVERY_RECORD), ...wanted } : wanted;
+}
+
+/** A new text keeps the `as_table` of the view that it replaces. A revision has its own, which the catalog compares. */
+export async function withTableForm(
+  call: RouteCall,
+  wanted: WantedFilter,
+  replaced: StoredView | undefined,
+): Promise<WantedFilter> {
+  const binding = replaced?.binding;
+  if (binding === undefined || (wanted.as_table ?? wanted.filter_id ?? wanted.faults_of) !== undefined) return wanted;
+  const revision = await ifThere(() => call.catalog().revision(binding.filter_id, binding.revision));
+  const as_table = revision && tableFormOf(revision.beside);
+  return as_table === undefined ? wanted : { ...wanted, as_table };
 }
 
 export function namesFilter({ filter, filter_text, filter_id, revision }: WantedFilter): boolean {

@@ -19,6 +19,7 @@ import { fetchingOf, loginFactsOf } from './base-fetching.js';
 import { lagMeasurementOf } from './group-log.js';
 import { accessInStatus } from './private-views.js';
 import { withSharedStops } from './view-stops.js';
+import { tenantWarnings } from './view-tenant.js';
 
 interface StatusOptions extends Pick<LagOptions, 'kafkaGroups'> {
   readonly hasMembers?: boolean;
@@ -109,11 +110,12 @@ export async function statusesOf(
     });
     const access = accesses[at];
     const isOpen = !status.private && hidesFields(status.revision?.beside ?? {});
+    const warnings = [...(isOpen ? [notPrivateWarning(status.name, topic)] : []), ...tenantWarnings(status)];
     return {
       ...status,
       groups,
       problems: problems[at]!,
-      ...(isOpen && { warnings: [notPrivateWarning(status.name, topic)] }),
+      ...(warnings.length > 0 && { warnings }),
       ...(state !== 'deleted' && { fetching }),
       ...(access && { access }),
     };

@@ -11,7 +11,7 @@ from ._trial import Envelope, Payload, Sample
 from ._wire import Json, path_of
 
 _FIELD_LISTS = ("keep", "hide", "hash")
-_HIDING_OPTIONS = (*_FIELD_LISTS, "hash_context")
+_VIEW_OPTIONS = (*_FIELD_LISTS, "hash_context", "as_table")
 
 
 class View:
@@ -28,22 +28,32 @@ class View:
         *,
         private: bool = False,
         widen: bool = False,
+        leave_tenant: bool = False,
         operation_id: OperationId | None = None,
     ) -> Json:
         """Create the view of `topic`, and its empty topic on the broker. The same again changes nothing.
 
-        `widen` is as in `change`, for a view that had this name and was deleted.
+        `widen` and `leave_tenant` are as in `change`, for a view that had this name and was deleted.
         """
-        body = {**members_of(filter), "topic": topic, **_switches(private=private, widen=widen is True)}
+        switches = _switches(private=private, widen=widen is True, leave_tenant=leave_tenant is True)
+        body = {**members_of(filter), "topic": topic, **switches}
         return self._connection.change("PUT", self._path, body, operation_id)
 
-    def change(self, filter: Filter, *, widen: bool = False, operation_id: OperationId | None = None) -> Json:
+    def change(
+        self,
+        filter: Filter,
+        *,
+        widen: bool = False,
+        leave_tenant: bool = False,
+        operation_id: OperationId | None = None,
+    ) -> Json:
         """Swap the filter and all its options. If the view hides fields, repeat or empty each of its lists.
 
         `widen` says that readers are meant to get more than before. With `views.strict` the service refuses such a
-        change without it. It holds for this call alone.
+        change without it. It holds for this call alone. `leave_tenant` says that a tenant's view is to be that no
+        longer. A filter without `as_table` keeps the view's, and "none" turns it off.
         """
-        body = {**members_of(filter), **_switches(widen=widen is True)}
+        body = {**members_of(filter), **_switches(widen=widen is True, leave_tenant=leave_tenant is True)}
         _check_named(self.status().get("revision", {}).get("beside", {}), filter)
         return self._connection.change("PUT", f"{self._path}?replace=true", body, operation_id)
 
@@ -75,7 +85,7 @@ class View:
         if "revision" not in view:
             raise refusal("forbidden", "Trying a view's filter requires filter:read.")
         revision = view["revision"]
-        options = {name: value for name, value in revision["beside"].items() if name not in _HIDING_OPTIONS}
+        options = {name: value for name, value in revision["beside"].items() if name not in _VIEW_OPTIONS}
         base = Topic(self._connection, TopicAddress(view["stream"], view["topic"], broker=view["stream"]))
         return base, Filter(revision["filter_text"], revision["dialect"], options)
 

@@ -93,7 +93,7 @@ impl View {
         let Some(mut filter) = status.filter else {
             return Err(Error::refusal(ErrorCode::Forbidden, "Trying a view's filter requires filter:read."));
         };
-        for name in FIELD_LISTS.into_iter().chain([HASH_CONTEXT]) {
+        for name in FIELD_LISTS.into_iter().chain([HASH_CONTEXT, "as_table"]) {
             filter.options.set(name, Value::Null);
         }
         Ok((self.winnow.topic(Source::broker(&status.stream), status.stream, status.topic), filter))
@@ -119,6 +119,12 @@ impl ViewChange {
     /// Says that readers are meant to get more than before. With `views.strict`, such a change needs it.
     pub fn widen(mut self) -> Self {
         self.body.set("widen", true);
+        self
+    }
+
+    /// Says that a tenant's view is to be that no longer, so that its filter may select other tenants' records.
+    pub fn leave_tenant(mut self) -> Self {
+        self.body.set("leave_tenant", true);
         self
     }
 }

@@ -47,11 +47,7 @@ import { checkOptionSchemas } from './option-schemas.js';
 import { PatternCache, patternKey } from './pattern-cache.js';
 import { programInputs } from './program-inputs.js';
 import { RecentlyUsed } from '../../core/recently-used.js';
-import {
-  FETCH_FILTERS_MAX,
-  SHARED_FILTERS_BYTES_MAX,
-  SHARED_TOPICS_MAX,
-} from '../../core/limits/fetch-filter-limits.js';
+import { FETCH_FILTERS_MAX, FETCH_TEXTS_CACHED_MAX, SHARED_TOPICS_MAX } from '../../core/limits/fetch-filter-limits.js';
 import { SchemaCache, type SeenSchemas } from './schema-cache.js';
 import type { FilterEntrySpec, FilterSetSpec, FilterSpec, FilterTextSpec, ScanSpec } from '../plan/spec.js';
 import { StageClock } from '../stage-clock.js';
@@ -65,12 +61,6 @@ const SCANS_CACHED_MAX = 64;
  * filter takes about twenty times its text, so this is about a third of a worker's heap.
  */
 const FILTER_TEXTS_CACHED_MAX = 8 * 1024 * 1024;
-
-/**
- * The same for the listener's programs. They have a cache of their own, with room for one for each topic: a round uses
- * them all in turn, so a smaller cache would compile each one again in every round. A full program must leave room.
- */
-const FETCH_TEXTS_CACHED_MAX = 1.5 * SHARED_FILTERS_BYTES_MAX;
 
 /** However short a filter is, its place in a program takes as much memory as this many characters do. */
 const LINKED_FILTER_WEIGHT = 64;

@@ -17,3 +17,13 @@ export function tenantIn({
 }): TenantFilter | undefined {
   return dialect === EXPRESSIONS.name && filter_text ? EXPRESSIONS.tenancy!.tenantIn(filter_text) : undefined;
 }
+
+/** Returns the first condition of a tenant's filter, as canonical text. */
+export function tenantCondition({ field, value }: TenantFilter): string {
+  return EXPRESSIONS.tenancy!.filtersOf(field, undefined)(value);
+}
+
+/** True if a tenant's field, as canonical text, is the record's key or a part of it. */
+export function isKeyField(field: string): boolean {
+  return /^(\w+\()?record\.key\b/.test(field);
+}

@@ -1,0 +1,99 @@
+/** Checks what only a whole table with `tenants`, or the whole file, can show (docs/contract/apply.md "Tenants"). */
+import { readingOptionsOf } from '../../core/options/filter-options.js';
+import { FETCH_TEXTS_CACHED_MAX } from '../../core/limits/fetch-filter-limits.js';
+import type { Winnow } from '../../client/winnow.js';
+import type { TenantValue } from '../../filter/dialect/compiled-filter.js';
+import type { DeclaredField } from '../../wire/browse/fields.js';
+import type { Finding } from '../../wire/filter-request.js';
+import { unless } from '../admin/service-command.js';
+import { figure } from '../terminal-text.js';
+import type { ApplyEntry, ApplyStep } from './entry.js';
+import { tenantFilterOf } from './tenants.js';
+
+type Placed = [heading: string, Finding];
+
+type FieldType = Partial<DeclaredField>;
+
+/** The records are read only for their schemas, and a topic's newest records have few. */
+const EXAMINED_MAX = 100;
+
+/** From here on, a 32-bit float stands for several integers. */
+const FLOAT_EXACT_MAX = 2n ** 24n;
+
+/** Checks the views of tenants that get a filter in this run. `stream` is that of all views. */
+export async function tableFindings(winnow: Winnow, stream: string, steps: readonly ApplyStep[]): Promise<Placed[]> {
+  const types = new Map<string, FieldType>();
+  const findings: Placed[] = [];
+  for (const { heading, after, givesFilter } of steps) {
+    if (!givesFilter || after?.tenant === undefined) continue;
+    const { pattern, value } = after.tenant;
+    if (!types.has(pattern)) types.set(pattern, await typeOfTenants(winnow, stream, after));
+    for (const finding of [privacyFinding(after), typeFinding(types.get(pattern)!, value)])
+      if (finding !== undefined) findings.push([heading, finding]);
+  }
+  return findings;
+}
+
+function privacyFinding({ private: isPrivate, topic }: ApplyEntry): Finding | undefined {
+  if (isPrivate !== undefined) return undefined;
+  const hint =
+    `The table lacks private = true. So each tenant needs Read on ${topic}, and can read all tenants' records there. ` +
+    'Add that line, and first delete the views that exist. If the readers may see each other, write private = false.';
+  return { level: 'note', pointer: '', reason: 'tenants_not_private', hint };
+}
+
+/** If the base can't be read, the check of each view has said so. */
+async function typeOfTenants(winnow: Winnow, stream: string, view: ApplyEntry): Promise<FieldType> {
+  const range = { source: { stream, topic: view.topic! }, broker: stream, max_examined: EXAMINED_MAX };
+  const reply = await unless(winnow.fields({ ...readingOptionsOf(view.definition as object), ...range }));
+  const { field } = tenantFilterOf(view)!;
+  return [...(reply?.fields ?? []), ...(reply?.declared_fields ?? [])].find(({ path }) => path === field) ?? {};
+}
+
+function typeFinding(type: FieldType, value: TenantValue): Finding | undefined {
+  const { path, schema_types: types = [], enum_values: names, has_more_enum_values } = type;
+  const found = (level: Finding['level'], hint: string): Finding => ({
+    level,
+    pointer: '',
+    reason: 'tenant_type',
+    hint,
+  });
+  if (typeof value === 'bigint' && types.includes('double') && (value < 0n ? -value : value) >= FLOAT_EXACT_MAX)
+    return found(
+      'mistake',
+      `The schema has ${path} as a floating-point number, which may round an id this large to another tenant's. Use a ` +
+        'field that is a string or an integer.',
+    );
+  // Of the names that share a number, the sample lists only the first.
+  const at = typeof value === 'string' ? names?.indexOf(JSON.stringify(value)) : undefined;
+  if (at === -1 && !types.includes('string'))
+    return found(
+      has_more_enum_values ? 'note' : 'mistake',
+      `The enum ${path} seems to have no value of its own for this tenant. If it is an alias, it gets the records of the ` +
+        'tenant with the same number. List each number once, by its first name.',
+    );
+  if (types.length === 0 || (at !== 0 && value !== 0n)) return undefined;
+  return found(
+    'note',
+    `This tenant is the zero value of ${path}. In proto3, it also gets every record whose producer didn't set that ` +
+      'field, unless the field is optional.',
+  );
+}
+
+/** `entries` are those that the catalog will have. The finding goes to the longest filter that this run gives. */
+export function sizeFindings(entries: Iterable<ApplyEntry>, steps: readonly ApplyStep[]): Placed[] {
+  const [longest] = steps
+    .filter(({ after, givesFilter }) => givesFilter && after?.section === 'views')
+    .sort((a, b) => lengthOf(b.after!) - lengthOf(a.after!));
+  const total = [...entries].reduce((sum, entry) => sum + lengthOf(entry), 0);
+  if (longest === undefined || total <= FETCH_TEXTS_CACHED_MAX) return [];
+  const hint =
+    `The filters of all views have ${figure(total)} bytes, but a replica keeps only ${figure(FETCH_TEXTS_CACHED_MAX)} ` +
+    'compiled. If all are read through one replica, it compiles them again and again, and records arrive seconds late. ' +
+    'Shorten the filters.';
+  return [[longest.heading, { level: 'note', pointer: '', reason: 'filters_too_large', hint }]];
+}
+
+function lengthOf({ section, definition }: ApplyEntry): number {
+  return section === 'views' ? Buffer.byteLength(definition?.filter ?? '') : 0;
+}

@@ -1,0 +1,20 @@
+/** Picks the options that say how a view delivers its matches. Their names follow from the table of options. */
+import { FILTER_OPTION_LIST, type GivenOptions, type HidingOptions } from './filter-options.js';
+
+export type DeliveryOptions = HidingOptions & GivenOptions<'as_table'>;
+
+export const DELIVERY_OPTIONS = FILTER_OPTION_LIST.filter(
+  ({ heading }) => heading === 'hiding' || heading === 'tables',
+);
+
+const NAMES: ReadonlySet<string> = new Set(DELIVERY_OPTIONS.map(({ name }) => name));
+
+/** Also returns those that turn something off, such as an empty list. */
+export function deliveryIn(options: object = {}): DeliveryOptions {
+  return Object.fromEntries(Object.entries(options).filter(([name]) => NAMES.has(name)));
+}
+
+/** Leaves out the lists and the other such options. Previews and searches of a view's base take only the rest. */
+export function withoutLists<Options extends object>(options: Options): Omit<Options, keyof DeliveryOptions> {
+  return Object.fromEntries(Object.entries(options).filter(([name]) => !NAMES.has(name))) as Options;
+}

@@ -1,0 +1,86 @@
+/**
+ * Keeps a tenant's view to its tenant (docs/contract/views.md, "A tenant's view"). The check route and `PUT` both ask here.
+ *
+ * Invariant: without `leave_tenant`, its filter begins with the tenant's condition, and no option gets around that.
+ */
+import type { Definition } from '../../catalog/catalog.js';
+import { passPolicyOf } from '../../catalog/selection.js';
+import type { StoredView } from '../../catalog/views/view.js';
+import { refuse } from '../../core/error-codes.js';
+import { tableFormOf } from '../../core/options/filter-options.js';
+import { commandText } from '../../core/shell-word.js';
+import { isKeyField, tenantCondition, tenantIn } from '../../run/definition.js';
+import type { ViewTenant } from '../../wire/catalog.js';
+import { TENANT_HEADER, TENANT_LENGTH_MAX } from '../../wire/tenant-sample.js';
+import type { Warning } from '../../wire/warnings.js';
+import type { RouteCall } from '../route.js';
+
+/** Defaults, aliases and field numbers decide which value a record has in the tenant's field. */
+const SCHEMA_OPTIONS = ['reader_schema', 'schema_refs'] as const;
+
+/**
+ * Returns the tenant that a view has with this definition. Throws `conflict` if it would leave the tenant of `kept`, which
+ * is the stored view, or undefined with `leave_tenant`.
+ */
+export async function tenantAfter(
+  call: RouteCall,
+  kept: StoredView | undefined,
+  definition: Definition,
+): Promise<ViewTenant | undefined> {
+  const declared = call.request.headers[TENANT_HEADER] === 'true' ? declaredIn(definition) : undefined;
+  if (kept?.tenant === undefined) return declared;
+  if (declared?.name === kept.tenant.name) return declared;
+  const { delivery } = await call.catalog().lastDelivery(kept.stream, kept.name);
+  const cause = escapeIn(definition, kept.tenant) ?? (delivery && escapeBetween(delivery.definition, definition));
+  if (cause === undefined) return kept.tenant;
+  const command = commandText('winnow view change', [kept.name], '--leave-tenant');
+  const remedy = {
+    cli: 'give --leave-tenant ("leave_tenant": true) to `winnow view ' + (kept.binding ? 'change`' : 'create`'),
+    console: kept.binding ? `first run \`${command}\`` : 'choose another name',
+  };
+  const detail =
+    `The view ${kept.name} belongs to the tenant ${kept.tenant.name}, and comes from a file of \`winnow apply\`. ${cause} ` +
+    `If its readers are meant to get other tenants' records, ${remedy.cli}.`;
+  return refuse('conflict', detail, { field: '/leave_tenant', remedy });
+}
+
+/** An earlier release changes a view without looking at its tenant. */
+export function tenantWarnings({ tenant, revision }: { tenant?: ViewTenant; revision?: Definition }): Warning[] {
+  if (tenant === undefined || revision === undefined || escapeIn(revision, tenant) === undefined) return [];
+  const hint = `An older replica has changed this view, so ${tenant.name} may get other tenants' records. Apply its file again.`;
+  return [{ pointer: '', reason: 'tenant_left', hint }];
+}
+
+function declaredIn(definition: Definition): ViewTenant {
+  const found = tenantIn(definition);
+  if (found === undefined || String(found.value).length > TENANT_LENGTH_MAX)
+    refuse(
+      'invalid_request',
+      `A tenant's filter must begin with FIELD == VALUE, with at most ${TENANT_LENGTH_MAX} characters in VALUE.`,
+    );
+  const tenant = { name: String(found.value), condition: tenantCondition(found) };
+  const cause = escapeIn(definition, tenant);
+  return cause === undefined ? tenant : refuse('invalid_request', cause);
+}
+
+/** Says how the definition would deliver something of another tenant. */
+function escapeIn(definition: Definition, { condition }: ViewTenant): string | undefined {
+  const found = tenantIn(definition);
+  if (found === undefined || tenantCondition(found) !== condition)
+    return `Its filter must have the form \`${condition} && (…)\`, with any "or" inside the parentheses.`;
+  const policy = passPolicyOf(definition.options);
+  if (policy !== undefined) return `The ${policy} "pass" would deliver records of any tenant.`;
+  if (tableFormOf(definition.beside) !== 'upsert' || isKeyField(found.field)) return undefined;
+  return (
+    `With as_table = "upsert", tombstones would show the keys of all tenants, because ${found.field} isn't in the key. ` +
+    'Use a tenant_field such as record.key.org, or as_table = "debezium" on change events with REPLICA IDENTITY FULL.'
+  );
+}
+
+/** Finds the changes that only the file may make, where they hold for all tenants. */
+function escapeBetween({ beside: before }: Definition, next: Definition): string | undefined {
+  const option = SCHEMA_OPTIONS.find((name) => String(before[name]) !== String(next.beside[name]));
+  if (option !== undefined) return `Another ${option} can give a record another tenant, so change that in the file.`;
+  if (tableFormOf(before) === undefined || tableFormOf(next.beside) !== undefined) return undefined;
+  return 'Without as_table, a row that changes hands shows its other owner, so change that in the file.';
+}
