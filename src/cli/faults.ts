@@ -92,7 +92,7 @@ export function localAdviser(filter: GivenFilter, deps: LocalDeps): Adviser {
 }
 
 function hasRegistry({ registry, registries = {} }: LocalDeps): boolean {
-  return registry !== undefined || Object.keys(registries).length > 0;
+  return registry !== undefined || Object.values(registries).some(Boolean);
 }
 
 /** Lists all that keeps a command from the schema that a record names, so that one more try is enough. */

@@ -116,6 +116,8 @@ export class ReaderBuilder {
    * `ReplyError`. Get a guard from `openLocalGuard()` in `winnow/guard`.
    */
   localGuard(guard: LocalGuard): this {
+    if (guard && typeof guard.judgeOf !== 'function')
+      refuseOption('localGuard', 'the result of `await openLocalGuard()` from winnow/guard', guard);
     return this.with({ localGuard: guard });
   }
 

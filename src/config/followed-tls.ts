@@ -61,7 +61,7 @@ export function followRegistries({ registries, schemas }: Config, renewals: Rene
   const all = new Map(
     Object.entries(registries)
       .toReversed()
-      .map(([name, one]) => [one, `registries.${name}`]),
+      .flatMap(([name, one]) => (one ? [[one, `registries.${name}`] as const] : [])),
   );
   if (schemas.registry) all.set(schemas.registry, 'schemas.registry_url');
   for (const [{ tls, tokenSource }, setting] of all) {

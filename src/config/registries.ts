@@ -23,7 +23,7 @@ export function readRegistries(settings: Settings, faults: string[]): Settings['
       Object.hasOwn(settings.registries, one),
     );
     if (other !== undefined) faults.push(`registries.${name}: the same cluster has registries.${other}, so remove one`);
-    else if (Object.hasOwn(registries, name)) registries[kafka.stream] = registries[kafka.broker] = registries[name]!;
+    else if (Object.hasOwn(registries, name)) registries[kafka.stream] = registries[kafka.broker] = registries[name];
   }
   return registries;
 }

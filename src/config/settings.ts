@@ -539,7 +539,9 @@ export const NAMED_SECTIONS = {
   registries: {
     noun: 'registry',
     max: NAMED_ENTRIES_MAX,
-    read: (given: unknown) => readRegistry(String(given), '') ?? { fault: 'expected a URL, such as https://HOST' },
+    // Undefined is for `readRegistries`: a cluster that must do without any registry.
+    read: (given: unknown): ReturnType<typeof readRegistry> =>
+      readRegistry(String(given), '') ?? { fault: 'expected a URL, such as https://HOST' },
     anchor: anchorBrokerUrl,
     isSecret: true,
     doc: 'The URL of the [schema registry](guides/schema-registry.md#several-clusters) of the broker or store with this name.',

@@ -20,7 +20,7 @@ const DATE = /^(\d{4}-\d\d-\d\d)(?:$|[T ](?=\d))/i;
 
 /** Records have no finer times than microseconds, so further digits must be 0. */
 const TIME_OF_DAY =
-  /^([01]?\d|2[0-3]):([0-5]\d)(?::([0-5]\d)(?:\.(\d{1,6})0{0,3})?)?(Z|([+-])([01]\d|2[0-3])(?::?([0-5]\d))?)?$/i;
+  /^([01]?\d|2[0-3]):([0-5]\d)(?::([0-5]\d)(?:[.,](\d{1,6})0{0,3})?)?(Z|([+-])([01]\d|2[0-3])(?::?([0-5]\d))?)?$/i;
 
 /** Reads a length of time, such as `1h30m`. */
 export function readDurationMs(text: string): number | undefined {

@@ -53,6 +53,8 @@ it.each([
 
 it.each([
   ['has no text', '-f - orders', '\n', 1],
+  ['end in spaces', '-f - orders', 'A-1 \nA-9', 1],
+  ['-f replaces the expression', '-f - id==404 orders', 'A-9', 2],
   ['add -i', '-f - orders', [...evenIds(2000), 'a-2'].join('\n'), 1],
   ["can't have both", '-f -', 'a', 2],
   ['--follow', '-f true orders', '', 2],
@@ -97,4 +99,11 @@ it('names --address for what may be a topic of the service in WINNOW_ADDRESS', (
     undefined,
     undefined,
   ]);
+});
+
+it('warns of a list in quotes, and advises --codec text only for pieces of JSON', async () => {
+  const { error } = await grep('-f - orders', '"A-1"\r\n"A-2"\r\n');
+  expect(error).toContain('is in quotes');
+  expect(error).not.toContain('--codec text');
+  expect((await grep('-f - orders', '"id":"A-1"')).error).toContain('--codec text');
 });

@@ -256,3 +256,7 @@ describe('the line on a terminal', () => {
     expect([...shownBy(true, 400), ...shownBy(false, 600)]).toEqual([]);
   });
 });
+
+it("reads a time with a decimal comma, as in Python's logs", () => {
+  expect(microsOf('2027-01-01 05:00:00,123', '--since')).toBe(BigInt(Date.UTC(2027, 0, 1, 5, 0, 0, 123)) * 1000n);
+});

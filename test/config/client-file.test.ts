@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { afterAll, afterEach, describe, expect, it, vi } from 'vitest';
 import { type BrokerSettings, readBrokerUrl } from '../../src/config/broker-url.js';
 import { readClientFile } from '../../src/config/client-file/client-file.js';
-import { configFrom, givenIn } from '../../src/config/load.js';
+import { configFrom, givenIn, registryOf } from '../../src/config/load.js';
 import { publicBrokerUrl } from '../../src/config/public-url.js';
 import { readRegistry } from '../../src/config/registry-url.js';
 
@@ -247,6 +247,21 @@ describe("a client's file", () => {
 
 describe('an entry of [brokers] with file:', () => {
   const load = (toml: string) => configFrom(givenIn(`[brokers]\n${toml}`, {}, join(folder, 'winnow.toml')));
+
+  it("never gets the default registry in place of the file's unfinished one", () => {
+    const toml = 'prod = "file:client.properties"\n[schemas]\nregistry_url = "https://default.example"\n';
+    saved(SCRAM);
+    expect(registryOf(load(toml), 'prod')?.url).toContain('default.example');
+    const file = saved(`${SCRAM}schema.registry.url=https://{{ HOST }}\nbasic.auth.user.info={{ KEY }}:{{ SECRET }}`);
+    expect(registryOf(load(toml), 'prod')).toBeUndefined();
+    expect(registryOf(load(`${toml}[registries]\nprod = "https://own.example"`), 'prod')?.url).toContain('own.example');
+    expect(JSON.stringify(readClientFile(file)).match(/Fill/g)).toHaveLength(1);
+  });
+
+  it('offers PLAINTEXT if the protocol has only a prefixed line', () => {
+    saved('bootstrap.servers=one:9092\nproducer.security.protocol=PLAINTEXT');
+    expect(() => load('prod = "file:client.properties"')).toThrow(/ PLAINTEXT/);
+  });
 
   it('takes options that override the file', () => {
     saved(`${SCRAM}client.id=theirs\nssl.truststore.location=ca.p12`);

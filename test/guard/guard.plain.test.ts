@@ -155,3 +155,8 @@ it.each([
   const { offsets, leftOut, policy } = (await reader.nextPage())!;
   expect({ offsets, leftOut: leftOut ?? {}, digest: policy.digest }).toEqual(predicted);
 });
+
+it('refuses `true` for a guard, and says where to get one', () => {
+  const reading = groupNamed('unguarded').reader();
+  expect(() => reading.localGuard(true as never)).toThrow('openLocalGuard()');
+});

@@ -36,7 +36,7 @@ const LAST_FILE = /[?&](?:ca|cert|key|\w+_file)=([^&]*)$/;
 export interface BrokerArgument {
   /** The broker's settings, and its own registry if it has one, under the name `broker`. */
   readonly brokers: Readonly<Record<string, RemoteSettings>>;
-  readonly registries: Readonly<Record<string, RegistrySettings>>;
+  readonly registries: Readonly<Record<string, RegistrySettings | undefined>>;
   readonly broker: string;
   readonly hasStreams: boolean;
   readonly givenAs: 'url' | 'name' | 'file';
@@ -88,13 +88,14 @@ function argumentOf(address: Address, broker: string, options: ClusterArguments)
   }
   // A client's file brings its registry along, but --schema-registry must override that too.
   const { registry: _registry, ...connection } = { registry, ...settings };
+  const hasOwnRegistry = registry !== undefined || 'registry' in settings;
   const [stream, topic, partition] = [
     ...(hasStreams(settings) ? [] : [broker]),
     ...namesIn(path, hasStreams(settings))!,
   ];
   return {
     brokers: { [broker]: connection },
-    registries: registry === undefined || options.schemaRegistry !== undefined ? {} : { [broker]: registry },
+    registries: hasOwnRegistry && options.schemaRegistry === undefined ? { [broker]: registry } : {},
     broker,
     hasStreams: hasStreams(settings),
     givenAs,

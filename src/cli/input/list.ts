@@ -57,7 +57,7 @@ export class InputList {
   /** What a local engine needs to read the inputs. */
   readonly stores: Record<string, StoreRoot> = {};
   readonly brokers: Record<string, RemoteSettings> = {};
-  readonly registries: Record<string, RegistrySettings> = {};
+  readonly registries: Record<string, RegistrySettings | undefined> = {};
   /** True if the output should say which input a record is from. */
   namesInputs: boolean;
   private readonly output = fstatSync(1);

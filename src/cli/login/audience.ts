@@ -3,7 +3,7 @@
  * audience to ask for, so only the token's own `aud` tells.
  */
 import { refuse } from '../../core/error-codes.js';
-import { claimsOf } from '../../oidc/public-client.js';
+import { claimsOf, type Setup } from '../../oidc/public-client.js';
 import { confirm, keyboardFor } from '../check/question.js';
 import { STANDARD_OUTPUT } from '../command-output.js';
 import type { Login } from './login-file.js';
@@ -24,7 +24,28 @@ export async function confirmAudiences({ bearer }: Login, address: string, isAgr
   STANDARD_OUTPUT.error(
     `warning: The token is meant for another origin, ${others.join(', ')}. With it, ${address} can act as you there.`,
   );
-  const keyboard = isAgreed ? undefined : keyboardFor();
-  if (keyboard !== undefined && !(await confirm('Send it to this service?', keyboard)))
-    refuse('unauthenticated', 'The token was neither sent nor stored.');
+  if (!isAgreed) await ask('Send it to this service?', 'The token was neither sent nor stored.');
+}
+
+/**
+ * The service chooses the issuer too. Its own could pair another provider's page with its token endpoint, and redeem the
+ * code itself (RFC 9700, 4.4). A redirect or a device code would hide that page from us, so the receiver is always named.
+ */
+export async function confirmProvider({ metadata }: Setup, isAgreed = false): Promise<void> {
+  const originsOf = (...urls: (string | undefined)[]): string[] => [
+    ...new Set(urls.flatMap((url) => (url ? new URL(url).origin : []))),
+  ];
+  const pages = originsOf(metadata.authorization_endpoint, metadata.device_authorization_endpoint);
+  const receivers = originsOf(metadata.token_endpoint, metadata.revocation_endpoint);
+  const notice = `Your sign-in goes to ${receivers.join(' and ')}. Go on only if that is your identity provider.`;
+  if (originsOf(...pages, ...receivers).length <= 1) return STANDARD_OUTPUT.error(notice);
+  STANDARD_OUTPUT.error(
+    `warning: You sign in at ${pages.join(' or ')}, but another origin can then act as you. ${notice}`,
+  );
+  if (!isAgreed) await ask('Sign in?', "You weren't signed in.");
+}
+
+async function ask(question: string, refusal: string): Promise<void> {
+  const keyboard = keyboardFor();
+  if (keyboard !== undefined && !(await confirm(question, keyboard))) refuse('unauthenticated', refusal);
 }

@@ -2,7 +2,7 @@
  * Runs `winnow login` and `winnow logout`.
  *
  * Invariants:
- * - Only the provider names its endpoints, so a service can't direct a code or a refresh token to itself.
+ * - Before a sign-in, the person is told which origins get its code and its refresh token.
  * - A login is stored only once the service has accepted its token.
  */
 import { WinnowError } from '../../client/errors.js';
@@ -17,7 +17,7 @@ import type { Setup, Tokens } from '../../oidc/public-client.js';
 import { EXIT_DONE, unless } from '../admin/service-command.js';
 import { countOf, guarded, messageOf, STANDARD_OUTPUT } from '../command-output.js';
 import { hasBrowser } from '../ui/open-browser.js';
-import { audiencesOf, confirmAudiences } from './audience.js';
+import { audiencesOf, confirmAudiences, confirmProvider } from './audience.js';
 import { signInWithBrowser, signInWithDevice } from './flows.js';
 import { type Login, LoginFile } from './login-file.js';
 import { providerError } from './provider-error.js';
@@ -53,6 +53,7 @@ const { out, error: say } = STANDARD_OUTPUT;
 export function runLogin(address: string, options: LoginArguments): Promise<void> {
   return withLoginFile('login', address, async (file) => {
     const { consoleClient, ...setup } = await setupOf(file.address, options);
+    await confirmProvider(setup, options.yes);
     const attempt = { ...options, consoleClient };
     const login = await withRefreshToken(await signIn(setup, attempt), attempt);
     await confirmAudiences(login, file.address, options.yes);

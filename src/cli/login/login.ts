@@ -7,7 +7,8 @@ Examples:
   winnow login https://winnow.example.com
   winnow login https://winnow.example.com --device
 
-Commands that call this service then act as you, unless WINNOW_TOKEN is set.`;
+Commands that call this service then act as you, unless WINNOW_TOKEN or
+WINNOW_TOKEN_FILE is set.`;
 
 export function register(program: Command): void {
   commandOf(program, 'login', 'Sign in to a service with single sign-on')
@@ -20,9 +21,12 @@ export function register(program: Command): void {
     .option('--browser', 'use a browser, even if none is found here')
     // Many providers compare a redirect URI with its port, so the port is fixed.
     .option('--port <port>', 'the port on 127.0.0.1 that the browser returns to; 0 takes a free one', '17373')
-    .option('--client-id <id>', "the client at the provider, if it isn't the console's")
+    .option(
+      '--client-id <id>',
+      "another client than the console's; not if the service's audience is the console's client id",
+    )
     .option('--scope <scopes>', "the scopes to ask for, in place of the console's and offline_access")
-    .option('--yes', "don't ask before the service gets a token that is meant for another origin")
+    .option('--yes', "don't ask before a sign-in or a token goes to another origin")
     .addHelpText('after', EXAMPLES)
     .action(async (url, options) => (await import('./login-run.js')).runLogin(url ?? options.address, options));
 }

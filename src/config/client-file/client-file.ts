@@ -21,7 +21,8 @@ import { saslOf, tokenSourceWith, type UrlLogin, urlWith } from './sasl.js';
 import { overridden, tlsOf } from './tls.js';
 
 export interface ClientFile extends BrokerSettings {
-  readonly registry?: RegistrySettings;
+  /** Present but undefined if its lines can't be used. The default is no substitute: its ids may mean other schemas. */
+  readonly registry?: RegistrySettings | undefined;
   /** Whole messages about what is left out. */
   readonly warnings?: readonly string[];
 }
@@ -101,8 +102,7 @@ function clusterOf(entries: Entries, isKcat: boolean, options: URLSearchParams, 
   entries.warnOfUnread(SECURITY_KEY);
   const hosts = findings.attempt(() => hostsOf(entries, options.get('bootstrap')));
   const clientId = findings.attempt(() => entries.text('client.id'));
-  if (hosts === undefined || findings.faults.size > 0)
-    refuse('invalid_request', [...findings.faults.values()].join('. '));
+  if (hosts === undefined || findings.faults.size > 0) refuse('invalid_request', findings.text);
 
   options.delete('bootstrap');
   const needsRegion = sasl.options['sasl'] === 'aws-iam' && !regionOfMskHost(readAddress(hosts[0]!)!.host);
@@ -119,7 +119,7 @@ function clusterOf(entries: Entries, isKcat: boolean, options: URLSearchParams, 
     ...broker,
     ...(tls && { tls: overridden(tls, broker.tls) }),
     ...(login?.mechanism === 'oauthbearer' && { login: { ...login, source: tokenSourceWith(login.source, sasl) } }),
-    ...(registry && { registry }),
+    ...registry,
   };
 }
 
@@ -129,7 +129,7 @@ function protocolOf(entries: Entries): string {
   if (protocol === undefined && entries.unread(/^(ssl|sasl|security)|security.protocol$/i).length > 0)
     refuseKey(
       'security.protocol',
-      'is missing, so the settings for TLS and SASL would have no effect. Set it to SSL, SASL_SSL or SASL_PLAINTEXT, and write the keys without a prefix',
+      'is missing, so the settings for TLS and SASL would have no effect. Set it to SSL, SASL_SSL, SASL_PLAINTEXT or, for neither, PLAINTEXT, and write the keys without a prefix',
     );
   if (protocol === undefined && entries.list(...HOST_KEYS).some((host) => /^(ssl|sasl_\w+|kafkas):\/\//i.test(host)))
     refuseKey('security.protocol', "is missing, and an address's prefix doesn't turn on TLS or SASL. Add it");

@@ -22,11 +22,20 @@ const ADVICE: readonly (readonly [RegExp, string])[] = [
 const PRINTABLE_KEY =
   /^(?=.{1,100}$)(([a-z]+\.)*(security|ssl|sasl|(trust|key)store|tls|https|o?auth|proxy)(\.[a-z]+)+|(aws(Role|Sts|Add)|unsecuredLogin)\w+)$/;
 
+const UNFILLED = 'still has a {{ PLACEHOLDER }}';
+
 /** What is wrong with a file. Reading goes on after a fault, so that all can be listed at once. */
 export class Findings {
   /** By key. A key's later faults follow from its first. */
   readonly faults = new Map<string, string>();
   readonly warnings: string[] = [];
+
+  get text(): string {
+    const faults = [...this.faults.values()];
+    return [...faults, ...(faults.some((one) => one.endsWith(UNFILLED)) ? ['Fill in each placeholder'] : [])].join(
+      '. ',
+    );
+  }
 
   add(key: string, why: string): void {
     if (!this.faults.has(key)) this.faults.set(key, `${key} ${why}`);
@@ -83,7 +92,7 @@ export class Entries {
     for (const key of keys) {
       this.#unread.delete(key);
       const value = this.#resolve(this.#values.get(key) ?? '', key);
-      if (/\{\{ ?[A-Z_]+ ?\}\}/.test(value)) this.findings.add(key, 'still has a {{ PLACEHOLDER }}. Fill it in');
+      if (/\{\{ ?[A-Z_]+ ?\}\}/.test(value)) this.findings.add(key, UNFILLED);
       if (/\p{Surrogate}/u.test(value)) refuseKey(key, 'has half of a character. Check its \\u escapes');
       if (value !== '') values.add(value);
     }

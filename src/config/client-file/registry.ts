@@ -10,7 +10,7 @@ const REGISTRY_KEY = /^(schema\.registry|(basic|bearer)\.auth|apicurio|proxy)\./
 const NODES_MAX = 8;
 
 /** Kafka's own clients read none of these keys, so a fault in them costs only the registry. */
-export function registryOf(file: Entries, sasl: UrlLogin): RegistrySettings | undefined {
+export function registryOf(file: Entries, sasl: UrlLogin): { registry?: RegistrySettings | undefined } {
   const entries = file.split(REGISTRY_KEY);
   const registry = entries.findings.attempt(() => {
     const settings = settingsOf(entries, sasl);
@@ -18,9 +18,9 @@ export function registryOf(file: Entries, sasl: UrlLogin): RegistrySettings | un
     return settings;
   });
   const { faults, warnings } = entries.findings;
-  if (faults.size > 0) warnings.push(`its schema registry isn't used: ${[...faults.values()].join('. ')}`);
+  if (faults.size > 0) warnings.push(`its schema registry isn't used: ${entries.findings.text}`);
   file.findings.warnings.push(...warnings);
-  return faults.size > 0 ? undefined : registry;
+  return faults.size > 0 ? { registry: undefined } : { ...(registry && { registry }) };
 }
 
 /** `sasl` is the brokers' login. The registry gets it only if the file says so. */

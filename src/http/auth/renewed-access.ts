@@ -34,6 +34,7 @@ const KEPT = {
 } as const;
 
 const LEFT_OUT = 'some keys are left out';
+const NOT_LOADED = 'Nothing was loaded, so the old keys still work.';
 const NOT_GUARDED = 'This service was started without keys. Restart it to switch authentication on.';
 
 export interface AccessDeps {
@@ -151,16 +152,21 @@ export class RenewedAccess {
   #useKeysFile(content: Buffer, file: string, mayBeCut: boolean): string | undefined {
     const text = content.toString();
     if (text.trim() === '')
-      refuse('invalid_request', `auth.keys: the file ${file} is empty. To revoke every key, write a comment in it.`);
+      refuse(
+        'invalid_request',
+        `auth.keys: the file ${file} is empty. ${NOT_LOADED} To revoke every key, write a comment in it.`,
+      );
     const lines = keyLines(text);
     const last = lines.at(-1);
     // A key's denials are on its own line. So only a last line without a line end can give more than was meant.
     if (mayBeCut) lines[lines.length - 1] = narrowedLastEntry(lines, this.#apiKeys);
     const { keys, faults } = usableApiKeys(lines, (place) => `line ${place + 1} of ${file}`);
     if (lines.at(-1) !== last) {
+      const isInUse = usableApiKeys(lines.slice(-1), String).keys.length > 0;
+      const effect = isInUse ? 'gets no new permissions' : "doesn't work";
       faults.unshift(
-        `the file ${file} has no line end after its last key, which may be cut off and so gets no new permissions. ` +
-          'Add one, or send SIGUSR2',
+        `the file ${file} has no line end after its last key, which may be cut off. ` +
+          `That key ${effect} until you add one, or send SIGUSR2`,
       );
     }
     const decoded = secretIn(content, file);
@@ -170,13 +176,13 @@ export class RenewedAccess {
   #useKeys(keys: readonly ApiKey[], faults: readonly string[] = [], text = ''): string | undefined {
     // Some other text in their place mustn't lock everybody out.
     if (faults.length > 0 && !text.includes('sha256:') && !hasOnlyComments(text))
-      refuse('invalid_request', `auth.keys: ${faults[0]}`);
+      refuse('invalid_request', `auth.keys: ${faults[0]}. ${NOT_LOADED}`);
     // A service without keys gets the signal too, for its certificates.
     if (keys.length > 0 && !isGuarded(this.#deps.auth)) refuse('invalid_request', NOT_GUARDED);
     this.#deps.keys.replace((this.#apiKeys = keys));
     if (faults.length === 0) return undefined;
     const more = faults.length === 1 ? '' : ` (and ${faults.length - 1} more)`;
-    return `auth.keys: ${faults[0]}${more}. The other keys work.`;
+    return `auth.keys: ${faults[0]}${more}. ${keys.length === 0 ? 'No API key works now' : `Keys in use: ${keys.length}`}.`;
   }
 
   async #useTokenKey(key: string, keyFile?: string): Promise<string | undefined> {

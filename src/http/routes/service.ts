@@ -260,7 +260,7 @@ function capabilitiesOf({ config, engine, dialects }: RouteCall): Capabilities {
     dialects: dialects.map(({ name }) => name),
     dialect_details: [...dialects],
     codecs: [...CODEC_NAMES],
-    schema_registry: config.schemas.registry !== undefined || Object.keys(config.registries).length > 0,
+    schema_registry: config.schemas.registry !== undefined || Object.values(config.registries).some(Boolean),
     formats: [...FORMAT_NAMES],
     engine,
     limits: {

@@ -269,3 +269,21 @@ it('a service without keys takes the signal without an error, and reports only t
   await service.renewFiles();
   expect(await metrics('', 'certificate_end')).toEqual([lineOf(renewed.cert)]);
 });
+
+it('says which keys work after a faulty change of the file', async () => {
+  const file = join(newFolder(), 'keys');
+  writeFileSync(file, entry('a'));
+  const { service, admits, faults } = await started({ WINNOW_AUTH_KEYS_FILE: file });
+  for (const [text, admitted, message] of [
+    ['', [true, false], /old keys still work/],
+    ['other text\n', [true, false], /old keys still work/],
+    [entry('a', 'admin index'), [true, false], /no new permissions until.*in use: 1/],
+    [`${entry('a')}\n${entry('b')}`, [true, false], /doesn't work until.*in use: 1/],
+    [entry('b', 'index'), [false, false], /doesn't work until.*No API key works/],
+    ['a sha256:0 admin\n', [false, false], /No API key works/],
+  ] as const) {
+    writeFileSync(file, text);
+    await service.renewFiles();
+    expect([await admits('a', 'b'), faults()], text).toEqual([admitted, [expect.stringMatching(message)]]);
+  }
+});

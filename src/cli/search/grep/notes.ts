@@ -74,11 +74,12 @@ async function hintsOf(
   notes: readonly Note[],
 ): Promise<Note[]> {
   const hasSelected = selected > 0 || question.isInverted;
-  const offer = hasSelected
-    ? undefined
-    : question.isText
-      ? sample.storedTextHint(payloads, examined, hidesFields(question.filter))
-      : (missingExpression(question.filter.filter_text, options) ?? textOffer(question));
+  const offer =
+    hasSelected || question.listWarning !== undefined
+      ? undefined
+      : question.isText
+        ? sample.storedTextHint(payloads, examined, hidesFields(question.filter))
+        : (missingExpression(question.filter.filter_text, options) ?? textOffer(question));
   const hints: Note[] = await sample.hints(payloads, examined, hasSelected);
   const otherCase = question.isText && !hasSelected ? await sample.letterCaseHint(payloads) : undefined;
   const undecoded =

@@ -10,13 +10,14 @@ import { filterOf, type GivenFilter } from '../../filter-options.js';
 import type { GrepArguments } from './arguments.js';
 import { wordsBeyondAscii } from './encoding.js';
 import { missingExpression } from './slips.js';
-import { searchFor, textsOfArgument } from './texts.js';
+import { listWarning, searchFor, textsOfArgument } from './texts.js';
 import { microsOf } from '../time-options.js';
 
 export interface GrepQuestion {
   readonly filter: GivenFilter;
   /** True if the first argument is text to search for. */
   readonly isText: boolean;
+  readonly listWarning?: string | undefined;
   /** Its words that go beyond ASCII, which only UTF-8 can match. */
   readonly wideWords: readonly string[];
   readonly isInverted: boolean;
@@ -64,6 +65,7 @@ export function questionOf(argument: string, options: GrepArguments, listed?: re
       ...(options.faults === true && { deliversFaults: true }),
     },
     isText,
+    listWarning: listed && listWarning(listed),
     wideWords: wordsBeyondAscii(texts?.join('\n') ?? argument),
     isInverted,
     sinceUs,

@@ -24,7 +24,7 @@ import { GrepPrinter } from './print.js';
 import { isQuick, isRewritten, questionOf, refuseExpression } from './question.js';
 import { GrepSearch } from './search.js';
 import type { GrepRun } from './shared.js';
-import { missingExpression, swappedAdvice } from './slips.js';
+import { expressionBesideList, missingExpression, swappedAdvice } from './slips.js';
 import { GrepStatus } from './status.js';
 import { Tally } from './tally.js';
 import { textsOfFiles } from './texts.js';
@@ -44,9 +44,9 @@ export async function runGrep(
 ): Promise<number> {
   const { quiet = false, filesWithMatches = false } = options;
   const listed = options.file && (await textsOfFiles(options.file, files));
-  if (listed?.length === 0) WARNINGS_OUTPUT.error('the list of -f has no text, so no record matches it');
   const question = questionOf(argument, options, listed);
-  const swapped = question.isText ? undefined : swappedAdvice(argument, files, options);
+  if (question.listWarning !== undefined) WARNINGS_OUTPUT.error(question.listWarning);
+  const swapped = question.isText ? expressionBesideList(files, options) : swappedAdvice(argument, files, options);
   if (swapped !== undefined && options.messages) WARNINGS_OUTPUT.error(swapped);
   const { filter } = question;
   for (const note of timeNotes(options)) WARNINGS_OUTPUT.error(note);

@@ -35,6 +35,13 @@ export function swappedAdvice(first: string, files: readonly string[], options: 
   return files.some((file) => file === '-' || isInput(file, options)) ? advice : refuse('invalid_request', advice);
 }
 
+/** Returns advice for `winnow grep -f ids 'level == "error"' app.log`. */
+export function expressionBesideList([first = '']: readonly string[], options: GrepArguments): string | undefined {
+  if (options.file === undefined || !(first === 'true' || seemsCondition(first)) || isInput(first, options))
+    return undefined;
+  return '-f replaces the expression, so every argument is an input. For both, write: winnow grep -f FILE INPUT | winnow grep EXPRESSION';
+}
+
 /** True for `path == "/health"`, but not for `logs/day=1/a.json`. */
 function seemsCondition(text: string): boolean {
   return CEL_MARK.test(text) && (!text.includes('/') || /["']/.test(text));

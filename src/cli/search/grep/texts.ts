@@ -37,6 +37,16 @@ export async function textsOfFiles(paths: readonly string[], inputs: readonly st
   return linesOf(contents.join('\n'));
 }
 
+/** Warns of a list that likely finds less than was meant, such as a column that was exported as CSV. */
+export function listWarning(texts: readonly string[]): string | undefined {
+  if (texts.length === 0) return 'the list of -f has no text, so no record matches it';
+  if (texts.every((text) => /^("[^"]*"|'[^']*'),?\s*$/.test(text)))
+    return 'each line of the list of -f is in quotes, which are searched for too. Remove them, unless the values have them';
+  if (texts.some((text) => text !== text.trimEnd()))
+    return 'the list of -f has lines that end in spaces, which are searched for too. Remove the spaces, unless the values have them';
+  return undefined;
+}
+
 /** Returns the expression that finds any of the texts. If it fits, a single one gets the form that older services know. */
 export function searchFor(texts: readonly string[], ignoresCase: boolean): string {
   const call = (sought: unknown): string => `search(${JSON.stringify(sought)}${ignoresCase ? ', "i"' : ''})`;
