@@ -6,6 +6,7 @@ import { warningsOf } from './certificates.js';
 import type { ClientFile } from './client-file/client-file.js';
 import { FollowedFiles } from './followed-files.js';
 import type { Config } from './load.js';
+import type { RegistrySettings } from './registry-url.js';
 import type { Renewals } from './renewals.js';
 import { type ReadFile, readLoginFile, readTlsFiles } from './tls-files.js';
 import type { TlsSettings, TlsUse } from './tls-settings.js';
@@ -58,7 +59,7 @@ function followTokenEndpoint(setting: string, source: TokenLogin['source'], rene
 /** The same for all registries. */
 export function followRegistries({ registries, schemas }: Config, renewals: Renewals): void {
   // The listener's cluster can have one registry under two names.
-  const all = new Map(
+  const all = new Map<RegistrySettings, string>(
     Object.entries(registries)
       .toReversed()
       .flatMap(([name, one]) => (one ? [[one, `registries.${name}`] as const] : [])),
