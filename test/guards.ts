@@ -86,6 +86,7 @@ const AGAINST_LEAKS = [
   'catalog/view-changes.long',
   'cli/apply-tenants.long',
   'cli/tenant-tables.long',
+  'views/kept-through-changes.long',
   'listener/rights',
   'listener/view-logs/private-views.long',
   'listener/view-logs/revocation.plain',

@@ -8,10 +8,14 @@ import { validationOf } from '../catalog/selection.js';
 import { writtenOptions, type DefineRequest } from '../scan/plan/plan-filter.js';
 import { planSavedFilter } from '../scan/plan/plan-resolved.js';
 import type { DefinedFilter, DefineTask } from '../scan/task.js';
+import type { RegistryChoice } from './registries.js';
 
 export { covers, touches, pathsOf, type RecordPath } from '../scan/plan/field-lists.js';
 export { expressionEntry, isKeyField, tenantCondition, tenantIn } from '../scan/plan/expression-entry.js';
 export type { DefineRequest };
+
+/** Where a filter is to run. */
+export type DefinePlace = RegistryChoice & Pick<DefineTask, 'isPrivate'>;
 
 /**
  * Returns what the catalog saves for a filter: its canonical text and its options, with defaults spelled out.

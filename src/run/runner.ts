@@ -39,7 +39,7 @@ import { notChecked } from '../wire/not-checked.js';
 import { CallerLimits } from './caller-limits.js';
 import { runChunks, type ScannedChunk, type WantedChunk } from './chunks-run.js';
 import { type OneTask, oneTaskCompileMs } from './compile-time.js';
-import { definitionOf } from './definition.js';
+import { definitionOf, type DefinePlace } from './definition.js';
 import { type FetchedSchemas, metSchemas } from './fetched-schemas.js';
 import type { LogCall } from './logs/log.js';
 import { Logs } from './logs/logs.js';
@@ -357,8 +357,8 @@ export class Runner {
   }
 
   /** Compiles a filter that is to be saved (docs/contract/catalog.md §2). Throws the filter's refusal. */
-  async define(request: DefineRequest & RegistryChoice, asker: TaskAsker, signal: AbortSignal): Promise<Definition> {
-    const task = planDefine(request);
+  async define(request: DefineRequest & DefinePlace, asker: TaskAsker, signal: AbortSignal): Promise<Definition> {
+    const task = { ...planDefine(request), isPrivate: request.isPrivate };
     const registry = this.registries.choose(request, asker.rights, [task.filter]);
     return definitionOf(task, await this.task<DefinedFilter>(task, registry, asker, signal));
   }

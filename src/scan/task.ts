@@ -311,6 +311,8 @@ export interface ValidateTask {
 /** Compiles a filter that is to be saved. */
 export interface DefineTask {
   readonly kind: 'define';
+  /** True if the filter is for a private view. */
+  readonly isPrivate?: boolean | undefined;
   readonly filter: FilterTextSpec;
   readonly schemas: readonly SchemaSpec[];
 }

@@ -104,6 +104,14 @@ describe.each(RELEASES)('release $release', ({ release, key, views, applied = []
     expect(await runHere(apply)).toMatchObject({ code: 0 });
   });
 
+  it.each(applied)('the views of %s get their tenants at the next apply, and keep their filters', async (name) => {
+    const run = (...words: string[]) => runHere([...words, '--address', service.address]);
+    const shown = async () => JSON.parse((await run('view', 'show', 'orders-eu', '--json')).out);
+    const { binding, policy_generation } = await shown();
+    expect(await run('apply', join(folder, name), '--exit-code')).toMatchObject({ code: 0 });
+    expect(await shown()).toMatchObject({ binding, policy_generation, private: true, tenant: { name: 'eu' } });
+  });
+
   it('the exported file shows no difference, and is exported again', async () => {
     const address = ['--address', service.address];
     const apply = ['apply', join(folder, 'views.toml'), '--prune', '--dry-run', '--exit-code'];

@@ -14,6 +14,7 @@ import {
   secretFindings,
 } from './list-findings.js';
 import { showsMoreFindings } from './shows-more.js';
+import { tableChangeFindings } from './table-change.js';
 import type { PlannedView, ViewChange } from './view-change.js';
 
 export async function checkViewChange(call: RouteCall, change: ViewChange, sample?: CheckSample): Promise<FilterCheck> {
@@ -43,6 +44,7 @@ export function changeFindings(change: ViewChange): Finding[] {
     ...droppedPathFindings(change),
     ...droppedListFindings(present, next, gains.length > 0),
     ...listFindings(view, present, next),
+    ...tableChangeFindings(change),
     ...change.twinNotes,
   ];
   return findings.map((finding) => (widen && isWaivable(finding) ? { ...finding, level: 'note' } : finding));

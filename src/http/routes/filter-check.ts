@@ -115,7 +115,7 @@ async function checkOfView(call: RouteCall, name: string, request: CheckRequest)
     return { ...(await checkFilter(call, undefined, [readingOf(view)])), ...(await aboutRegistry(call, view)) };
   const stored = await ifThere(() => call.catalog().view(view.stream, name));
   const wanted = await withTableForm(call, written, request.topic === undefined ? stored : undefined);
-  const definition = await definitionIn(call, (await viewUseOf(call, wanted)).use);
+  const definition = await definitionIn(call, (await viewUseOf(call, wanted, view.private)).use);
   await tenantAfter(call, request.leave_tenant ? undefined : stored, definition);
   if (view.private) checkPrivateFilter(definition);
   const change = await compareChange(call, { view, given, wanted, widen }, definition);

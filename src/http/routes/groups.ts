@@ -22,9 +22,8 @@ import { refuse } from '../../core/error-codes.js';
 import { ID_GAP_MIN } from '../../core/limits/catalog-limits.js';
 import { OFFSET_MAX } from '../../core/limits/limits.js';
 import { STATUS_LIST_MS } from '../../core/limits/status-limits.js';
-import { type DefineRequest, entryOf, runnableEntryOf } from '../../run/definition.js';
+import { type DefinePlace, type DefineRequest, entryOf, runnableEntryOf } from '../../run/definition.js';
 import { inOrder } from '../../status/kafka-lag.js';
-import type { RegistryChoice } from '../../run/registries.js';
 import { GroupObjectSchema, LIST_QUERY } from '../../wire/catalog.js';
 import { GroupListSchema, type GroupList, type GroupStatus, type Membership } from '../../wire/group-status.js';
 import * as wire from '../../wire/groups.js';
@@ -435,7 +434,7 @@ async function configurationOf(
 export async function filterUseOf(
   { runner, trace }: RouteCall,
   { filter_id, revision, ...entry }: Omit<wire.ConfigureGroupRequest, 'operation_id' | 'expected_identity'>,
-  place: RegistryChoice,
+  place: DefinePlace,
 ): Promise<FilterUse> {
   if (filter_id === undefined && revision === undefined) {
     const named = entry.codec === 'auto' || entry.codec === 'json' ? { named_codec: entry.codec } : {};

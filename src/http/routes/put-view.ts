@@ -59,7 +59,7 @@ export async function putView(call: RouteCall, body: PutViewRequest, isReplacing
   };
   permitOnBase();
   const wanted = await withTableForm(call, written, isReplacing ? stored : undefined);
-  const chosen = await viewUseOf(call, wanted);
+  const chosen = await viewUseOf(call, wanted, isPrivate);
   // The catalog rejects a revision that doesn't exist. It may be saved by then, and a tenant must not get it unchecked.
   const definition = first ? undefined : await ifThere(() => definitionIn(call, chosen.use));
   if (!first && !definition && stored?.tenant) refuse('not_found', 'There is no such revision. Check both numbers.');

@@ -48,11 +48,12 @@ export function namesFilter({ filter, filter_text, filter_id, revision }: Wanted
   return (filter ?? filter_text ?? filter_id ?? revision) !== undefined;
 }
 
-export async function viewUseOf(call: RouteCall, wanted: WantedFilter): Promise<ViewUse> {
+export async function viewUseOf(call: RouteCall, wanted: WantedFilter, isPrivate: boolean): Promise<ViewUse> {
   const isSaved = wanted.filter_id !== undefined;
   if (isSaved) hiding.checkListsOfSaved(wanted);
   const use = await filterUseOf(call, isSaved ? hiding.withoutLists(wanted) : wanted, {
     broker: listenersCluster(call.config),
+    isPrivate,
   });
   return {
     ...use,

@@ -4,6 +4,7 @@
  *
  * A filter that doesn't compile is a refusal. A `fault` verdict is a normal answer.
  */
+import { refuse } from '../../core/error-codes.js';
 import { DEPTH_CEILING } from '../../core/limits/limits.js';
 import { schemaMembers } from '../../core/record/fault-advice.js';
 import { TRUTH_NAMES } from '../../core/record/truth.js';
@@ -21,6 +22,7 @@ import type { EvaluatedRecord, RecordValues } from '../../filter/oracle/record-v
 import { explain, type ExplainedNode } from '../../filter/advice/explain.js';
 import type { FilterWarning } from '../../filter/dialect/compiled-filter.js';
 import { type EvaluationLimits, type LoweredFilter, readsPayload } from '../../filter/ir.js';
+import { scopeOf } from '../../filter/table/conditions.js';
 import type { ExplainNode, ExplanationReply, TestReply, ValidateReply } from '../../wire/filter-request.js';
 import type { ScanCompiler } from './compile.js';
 import { sharedDecoders } from './payload-decoders.js';
@@ -61,10 +63,19 @@ function stricterRules({ isLenient, codec, root }: LoweredFilter): FilterWarning
 }
 
 /** Returns the form in which a filter is saved. Throws a `Refusal` if it doesn't compile or a schema is missing. */
-export function defineFilter(compiler: ScanCompiler, { filter, schemas }: DefineTask): DefinedFilter {
+export function defineFilter(compiler: ScanCompiler, { filter, schemas, isPrivate }: DefineTask): DefinedFilter {
   const seen = compiler.schemaCache.seenBy(schemas);
-  const { canonical, digest, options } = compiler.compileRunnable(filter, seen);
+  const { canonical, digest, options, lowered } = compiler.compileRunnable(filter, seen);
+  if (isPrivate && filter.asTable === 'upsert' && scopeOf(lowered.root).length === 0) refuseUnscoped();
   return { canonical, digest, options };
+}
+
+function refuseUnscoped(): never {
+  const detail =
+    'With as_table = "upsert", each record that doesn\'t match becomes a tombstone, so the readers of this private view ' +
+    'would learn every key. Join a condition on the key to the filter with &&, such as `record.key.org == "acme"`, or ' +
+    '`record.key != null` if they may see all keys. With tenants, tenant_field must be in the key.';
+  refuse('invalid_request', detail, { field: '/as_table' });
 }
 
 /** Evaluates a filter on one record and explains the verdict. Throws a `Refusal` for a bad schema, filter or record. */

@@ -2,6 +2,7 @@
 import type { Locator, Page } from 'playwright-core';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { Winnow } from '../../../src/client/client.js';
+import { TENANT_HEADER } from '../../../src/wire/tenant-sample.js';
 import { AclBroker } from './acl-broker.js';
 import { expectAccessible, expectBrief, expectSoon, retype, Stage } from './stage.js';
 
@@ -86,4 +87,33 @@ it('has no way past a misspelt path', async () => {
   await expectSoon(() => dialog.innerText()).toMatch(/Did you mean email\?[^]*views.strict, so it refuses/);
   expect(await button(dialog, 'Make the view').isDisabled()).toBe(true);
   expect(await widenBox(dialog).count()).toBe(0);
+});
+
+it("names a view's tenant, and offers no way to leave it", async () => {
+  const headers = { 'content-type': 'application/json', [TENANT_HEADER]: 'true' };
+  const body = JSON.stringify({ topic: 'orders', dialect: 'cel', filter_text: EU });
+  await fetch(`${stage.address}/v1/views/of-eu`, { method: 'PUT', headers, body });
+  const page = await stage.open('view', { name: 'of-eu' });
+  await page.getByText('belongs to the tenant eu').waitFor();
+  await button(page, 'Change filter').click();
+  const dialog = page.getByRole('dialog');
+  await retype(dialog.getByRole('textbox', { name: 'New filter' }), `${EU} || id == 1`);
+  await dialog.getByText('must have the form').waitFor();
+  expect(await button(dialog, 'Change the filter').isDisabled()).toBe(true);
+  await expectBrief(page, 'leaves-tenant');
+});
+
+it('offers as_table for a change feed', async () => {
+  const event = { op: 'c', before: null, after: { id: 1, region: 'eu' }, source: { table: 'orders' } };
+  broker.add('feed', { partitions: 1 });
+  broker.log('feed').append([JSON.stringify(event)], { each: { key: '1' } });
+  const page = await stage.open('search', { broker: 'kafka', stream: 'kafka', topic: 'feed', q: `after.${EU}` });
+  await button(page, 'Make a view').click();
+  const dialog = page.getByRole('dialog');
+  await dialog.getByLabel('Name', { exact: true }).fill('rows');
+  await dialog.getByLabel('A row that stops matching').selectOption('debezium');
+  await expectBrief(page, 'table-choice');
+  await button(dialog, 'Make the view').click();
+  await dialog.getByRole('heading', { name: 'is ready' }).waitFor();
+  expect((await viewOf('rows').status()).revision?.beside).toMatchObject({ as_table: 'debezium' });
 });

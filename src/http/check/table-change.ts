@@ -1,0 +1,23 @@
+/** Says what a change of a view does to its readers' tables (docs/contract/views.md, "Changing a table's view"). */
+import { tableFormOf } from '../../core/options/filter-options.js';
+import type { Finding } from '../../wire/filter-request.js';
+import { mistake, note } from './finding.js';
+import type { ViewChange } from './view-change.js';
+
+const REBUILD =
+  'To rebuild a table, stop its reader, empty the table, reset its group to the earliest offset, and start it again. ' +
+  'If the base no longer has every row, take a new snapshot too.';
+
+export function tableChangeFindings({ last, definition, isStrict }: ViewChange): Finding[] {
+  const before = last.delivery?.definition;
+  if (before === undefined) return [];
+  const [old, next] = [tableFormOf(before.beside), tableFormOf(definition.beside)];
+  if (old === next && (old === undefined || before.digest === definition.digest)) return [];
+  if (next === undefined)
+    return [note('table_changed', "Without as_table, rows that stop matching stay in readers' tables.")];
+  if (old === undefined || before.digest === definition.digest)
+    return [note('table_changed', `Rows that have left the view earlier may still be in readers' tables. ${REBUILD}`)];
+  // `views.strict` guards against leaks, and nothing could waive a mistake there.
+  const hint = `Readers' tables keep the rows that only the old filter selects, and lack those that only the new one does. ${REBUILD}`;
+  return [(isStrict ? note : mistake)('table_changed', hint)];
+}
