@@ -95,8 +95,19 @@ describe('JSON', () => {
     expect(json(PIN, { text })).toEqual({ text });
   });
 
-  it.each(['User{Pin=1}', 'got {"pin":1', String.raw`{"p\u0069n":1`])('fails closed at the text %s', (text) => {
-    expect(json(PIN, { text })).toBe('not_rewritable');
+  it.each([
+    'User{Pin=1}',
+    'got {"pin":1',
+    String.raw`{"p\u0069n":1`,
+    String.raw`Error {code: 5} at C:\temp`,
+    'Hi {name}, your pin: 1',
+  ])('empties the text %s, and delivers the rest', (text) => {
+    const around = (one: string): object => ({ id: 1, one, list: [one, 'a'], inner: JSON.stringify({ one }) });
+    expect(json(PIN, around(text))).toEqual(around(''));
+    expect(json({ hash: '**.pin' }, around(text))).toEqual(around(''));
+    const schema = { type: 'struct', optional: false, fields: [{ field: 'text', type: 'string', optional: false }] };
+    expect(json(PIN, { schema, payload: { text } })).toEqual({ schema, payload: { text: '' } });
+    expect(json({ hide: '**.pin,text.pin' }, { text })).toBe('not_rewritable');
   });
 
   it('is found in headers and keys', () => {

@@ -72,7 +72,7 @@ export class JsonEdit {
   /** Takes the whole of a text that a path enters. See `RewriteTools.enterText`. */
   wholeText(rule: FieldRule, depth: number): void {
     const { tokens } = this;
-    const { action } = fittedToText(rule, tokens.bytes, tokens.at, tokens.end, this.tools);
+    const { action } = fittedToText(rule, tokens.bytes, tokens.at, tokens.end, this.tools, true);
     if (action === 'keep') return this.cut(tokens.end, tokens.end);
     if (action === 'hide' || tokens.at === tokens.end) return;
     const found = 'a string that is no JSON object or list';

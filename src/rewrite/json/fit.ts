@@ -6,13 +6,20 @@ import { bufferOf } from '../../core/record/buffer-of.js';
 import { MALFORMED } from '../../core/record/verdict.js';
 import { isUtf8 } from '../../core/utf8.js';
 import { RewriteFault } from '../fault.js';
-import type { FieldRule } from '../field-rule.js';
+import { type FieldRule, HIDDEN } from '../field-rule.js';
 import { spend } from '../work.js';
 import { spaceEnd } from './grammar.js';
 import { type JsonLimits, JsonTokens, NULL_START, OPEN_LIST, OPEN_OBJECT, QUOTE } from './tokens.js';
 
 const COLON = 0x3a;
 const EQUALS = 0x3d;
+
+let emptied = 0;
+
+/** Counts the strings that this thread has emptied because they may hold a name that `**` seeks. */
+export function stringsEmptied(): number {
+  return emptied;
+}
 
 /** For the next value, which isn't taken. A list always fits, because its elements are asked one by one. */
 export function fittedToValue(rule: FieldRule, tokens: JsonTokens, limits: JsonLimits): FieldRule {
@@ -29,20 +36,29 @@ export function fittedToValue(rule: FieldRule, tokens: JsonTokens, limits: JsonL
   return fittedToText(rule, unescaped, 0, unescaped.length, limits);
 }
 
-/** For the bytes of a text, or of a header, which may be no UTF-8. */
+/**
+ * For the bytes of a text, or of a header, which may be no UTF-8. `isWritten` says that its field stays, and that its
+ * content is written now, so that HIDDEN means an empty string.
+ */
 export function fittedToText(
   rule: FieldRule,
   bytes: Uint8Array,
   start: number,
   end: number,
   limits: JsonLimits,
+  isWritten: boolean = false,
 ): FieldRule {
   if (!rule.isLenient || start === end) return rule;
   if (!isUtf8(bytes, start, end)) return rule.ifUnfit(true);
   if (rule.action === 'hash' || isObjectOrList(bytes, start, end, limits)) return rule;
-  return rule.ifUnfit(
+  const fitted = rule.ifUnfit(
     mayHoldFields(bytes, start, end) && (!rule.onlySeeksNames || mayMention(rule, bytes, start, end)),
   );
+  if (!isWritten || fitted !== rule || !rule.onlySeeksNames) return fitted;
+  // `**` reaches every comment and log message, so a fault would let their authors stop the view. Removing the field
+  // would make every string of a Connect schema optional.
+  emptied += 1;
+  return HIDDEN;
 }
 
 function isObjectOrList(bytes: Uint8Array, start: number, end: number, limits: JsonLimits): boolean {

@@ -95,6 +95,11 @@ export class Place {
     return ways.length > 0 && ways.every((way) => way.isFlattened || (fate === 'enter' && isPastWildcard(way)));
   }
 
+  /** True if only `**` led here, and names come next. */
+  get onlySeeksNames(): boolean {
+    return this.isLenient && this.judged[1].every((way) => isPastDeep(way) && way.path[way.taken] !== EVERY);
+  }
+
   /** The place of a value that can't be hashed or entered. It is this one if the record is a fault. */
   ifUnfit(mayHoldFields: boolean): Place {
     const withFate = (fate: Fate): Place => new Place(this.lists, this.steps, fate);
@@ -184,6 +189,7 @@ export function obviousText(text: string, listed: Place): string {
   if (place !== listed) return '';
   if (place.fate === 'hash') return hashOfText(text);
   const held = jsonIn(text);
+  if (held === undefined && place.onlySeeksNames) return '';
   if (held === undefined) throw new NotRewritable();
   return JSON.stringify(obviousJson(held, place));
 }
