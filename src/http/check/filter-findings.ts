@@ -6,6 +6,7 @@
 import type { LogPlace } from '../../catalog/catalog.js';
 import { withoutLists } from '../../catalog/views/hiding.js';
 import { askForAction } from '../../core/access/advice.js';
+import { type GivenOptions, tableFormOf } from '../../core/options/filter-options.js';
 import type { CheckSample, FilterCheck, Finding, ValidateReply, ValidateRequest } from '../../wire/filter-request.js';
 import type { RouteCall } from '../route.js';
 import { visibleEntry } from '../routes/groups.js';
@@ -64,7 +65,11 @@ export async function checkFilter(
   return { ...checks.at(-1), findings: [...new Map(findings.map((one) => [JSON.stringify(one), one])).values()] };
 }
 
-async function checkOn(call: RouteCall, filter: ValidateRequest | undefined, reading: Reading): Promise<FilterCheck> {
+async function checkOn(
+  call: RouteCall,
+  filter: (ValidateRequest & GivenOptions<'as_table'>) | undefined,
+  reading: Reading,
+): Promise<FilterCheck> {
   const { source, group, place, sample, view } = reading;
   const found = await findLog(call, source, place);
   const log = 'level' in found ? found : ((await viewFinding(call, found)) ?? found);
@@ -72,10 +77,15 @@ async function checkOn(call: RouteCall, filter: ValidateRequest | undefined, rea
   const request = { ...withoutLists(filter), ...('level' in found ? {} : found) };
   const summary = await validated(call, request, { ...source, ...(group !== undefined && { group }) });
   if ('level' in log) return { findings: [...mistakesIn(summary), log] };
-  const ofTopic = summary.reads_payload || summary.reads_headers ? await compactionFindings(call, log) : [];
+  const tableForm = tableFormOf(filter);
+  const mayMissDeletes = tableForm ? tableForm === 'debezium' : summary.reads_payload || summary.reads_headers;
+  const ofTopic = mayMissDeletes ? await compactionFindings(call, log, view && { ...view, tableForm }) : [];
   const check = (tried: ValidateRequest): Promise<FilterCheck> => checkRecords(call, tried, summary, log, sample, view);
   const ofRecords = await (view && !sample ? checkAsTenant(call, filter, log, view.isPrivate, check) : check(filter));
-  return { ...ofRecords, findings: [...mistakesIn(summary), ...ofTopic, ...ofRecords.findings] };
+  // The records may suggest `debezium`, which compaction rules out.
+  const hasOffer = tableForm === undefined && ofTopic.some(({ reason }) => reason === 'topic_compacted');
+  const others = ofRecords.findings.filter(({ reason }) => !(hasOffer && reason === 'stale_rows'));
+  return { ...ofRecords, findings: [...mistakesIn(summary), ...ofTopic, ...others] };
 }
 
 function mistakesIn({ warnings }: ValidateReply): Finding[] {

@@ -1,6 +1,11 @@
 /** Checks a view's next lists by themselves, and for what they lose (docs/contract/filter-check.md "Hidden fields"). */
 import { droppedLists, listsIn, notPrivateWarning } from '../../catalog/views/hiding.js';
-import { type FieldLists, hidesFields, type HidingOptions } from '../../core/options/filter-options.js';
+import {
+  FIELD_LIST_NAMES,
+  type FieldLists,
+  hidesFields,
+  type HidingOptions,
+} from '../../core/options/filter-options.js';
 import { secretProblem } from '../../core/options/secret-mark.js';
 import { commandText, shellWord } from '../../core/shell-word.js';
 import { covers, pathsOf, type RecordPath, touches } from '../../run/definition.js';
@@ -58,7 +63,7 @@ export function droppedPathFindings({ view, wanted, last, gains, mayRead }: View
     if (path.list === 'keep') return !kept.some((one) => covers(one, path));
     return gains.length > 0 && (kept.length === 0 || kept.some((one) => touches(path, one)));
   };
-  return (['keep', 'hide', 'hash'] as const).flatMap((list) => {
+  return FIELD_LIST_NAMES.flatMap((list) => {
     const given = wanted[list] ?? [];
     const lost = old.filter((path) => path.list === list && isLost(path)).map(({ text }) => text);
     if (given.length === 0 || lost.length === 0) return [];

@@ -12,6 +12,7 @@ import {
   type GivenOptions,
   hidesFields,
   readingOptionsOf,
+  tableFormOf,
 } from '../../core/options/filter-options.js';
 import { causeOf, faultAdvice, faultText, maySkip, type NamedFault } from '../../core/record/fault-advice.js';
 import { pathsOf } from '../../run/definition.js';
@@ -44,13 +45,14 @@ type Paths = Pick<ValidateReply, 'paths' | 'optional_paths'>;
 
 export async function checkRecords(
   call: RouteCall,
-  filter: Filter,
+  { as_table, ...filter }: Filter & GivenOptions<'as_table'>,
   paths: Paths,
   log: FoundLog,
   sample: CheckSample | undefined,
   view: { readonly isPrivate: boolean } | undefined,
 ): Promise<FilterCheck> {
   const isPrivate = view?.isPrivate === true;
+  const tableForm = tableFormOf({ as_table });
   const what = `the filter against recent records of ${log.source.topic}`;
   const notChecked = (why: string): Finding => unchecked('records_not_checked', what, why);
   const preview = async (tried: Filter): Promise<PreviewReply & { counts: PartitionCounts }> => {
@@ -59,7 +61,10 @@ export async function checkRecords(
     return { ...(await explained<PreviewReply>({ ...call, onPart: counts.add }, ['preview', request])), counts };
   };
   const tryOn = async (range: CheckSample | undefined): Promise<Trial> =>
-    explained(call, ['trial', { ...filter, ...log, ...range, ...(await schemasFor(call, filter, log)), isPrivate }]);
+    explained(call, [
+      'trial',
+      { ...filter, ...log, ...range, ...(await schemasFor(call, filter, log)), isPrivate, tableForm },
+    ]);
   try {
     // Only a record that stops the filter comes with the cause, and only a filter that goes on counts them all.
     const hasPolicy = call.dialects.some(
@@ -67,10 +72,10 @@ export async function checkRecords(
     );
     const first = await preview(hasPolicy ? { ...filter, fault_policy: 'stop' } : filter);
     const whole = first.fault && hasPolicy ? await preview({ ...filter, fault_policy: 'drop' }) : first;
-    const trial = hidesFields(filter) || sample ? await tryOn(sample) : undefined;
-    // These findings follow from the filter, so it doesn't matter how far this trial gets.
-    const ofPrivacy =
-      isPrivate && !trial ? await tryOn({ max_records: 0, max_examined: RECORDS_MIN }).catch(asRefusal) : undefined;
+    const trial = hidesFields(filter) || sample || tableForm ? await tryOn(sample) : undefined;
+    // These findings follow from the filter and the kind of topic, so a short trial will do.
+    const short =
+      view && !trial ? await tryOn({ max_records: 0, max_examined: RECORDS_MIN }).catch(asRefusal) : undefined;
     const presence = filter.dialect === 'cel' ? undefined : presenceTest(filter, paths);
     const { hints = [], optional_hints: optional = [] } =
       presence === undefined ? (trial ?? whole) : await preview(presence);
@@ -81,12 +86,13 @@ export async function checkRecords(
         optional.includes(at) ? note('optional_field_absent', hint) : mistake('no_record_fits', hint),
       ),
       ...faultFindings(first, whole, view !== undefined),
-      ...(view ? whole.counts.idleFindings() : []),
+      // With `upsert`, a partition without matches still has tombstones.
+      ...(view && tableForm !== 'upsert' ? whole.counts.idleFindings() : []),
       // Without its records, the trial would cast doubt on paths that are right.
       ...(trial?.findings ?? []).filter((one) => gap === undefined || !isDoubtAboutPath(one)),
-      ...(ofPrivacy instanceof Refusal
-        ? [notChecked(ofPrivacy.problem.detail)]
-        : (ofPrivacy?.findings.filter(isAboutPrivacy) ?? [])),
+      ...(short instanceof Refusal ? [] : ((trial ?? short)?.ofReaders ?? [])),
+      // Any other view could have got only notes from it.
+      ...(short instanceof Refusal && isPrivate ? [notChecked(short.problem.detail)] : []),
     ];
     if (whole.examined === 0 && whole.fault === undefined && gap === undefined) {
       const hint = `The topic ${log.source.topic} has no records yet, so the filter wasn't tried on any.`;
@@ -117,10 +123,6 @@ async function schemasFor(call: RouteCall, filter: Filter, log: FoundLog): Promi
 
 function isDoubtAboutPath({ level, reason }: Finding): boolean {
   return level === 'note' && reason === 'path_not_found';
-}
-
-function isAboutPrivacy({ reason }: Finding): boolean {
-  return reason === 'deletes_pass' || reason === 'before_shows_rejected' || reason === 'null_passes';
 }
 
 /** Only CEL has hints. So for another language, they come from an expression that asks for the same fields. */

@@ -13,6 +13,7 @@
 import { withoutLists } from '../../catalog/views/hiding.js';
 import { topicAccess } from '../../core/access/scan-access.js';
 import { asRefusal, Refusal } from '../../core/error-codes.js';
+import type { GivenOptions } from '../../core/options/filter-options.js';
 import { tenantIn } from '../../run/definition.js';
 import type { FilterCheck, Finding, ValidateRequest } from '../../wire/filter-request.js';
 import type { PreviewReply } from '../../wire/preview.js';
@@ -37,7 +38,7 @@ interface SampledTenants {
 /** `check` tries a filter on the records. Without a named sample or a tenant, it just gets the view's own. */
 export async function checkAsTenant(
   call: RouteCall,
-  filter: ValidateRequest,
+  filter: ValidateRequest & GivenOptions<'as_table'>,
   log: FoundLog,
   isPrivate: boolean,
   check: (tried: ValidateRequest) => Promise<FilterCheck>,
@@ -67,6 +68,7 @@ export async function checkAsTenant(
     .map((one) =>
       areFew && isUnfit(one) ? note(one.reason, `This concerns only other tenants so far. ${one.hint}`) : one,
     );
+  if (filter.as_table === 'upsert') return { findings: own };
   return { findings: [...own, ...sampled.partitions.withMatchesIn(matches ?? []).idleFindings()] };
 }
 

@@ -5,6 +5,7 @@
 import type { LogPlace } from '../../catalog/catalog.js';
 import { readableBrokers } from '../../config/load.js';
 import { asRefusal, Refusal } from '../../core/error-codes.js';
+import type { TableForm } from '../../core/options/filter-options.js';
 import { isCompacted } from '../../kafka/client/topic-storage.js';
 import { Cluster } from '../../kafka/client/cluster.js';
 import type { FoundTopic } from '../../run/logs/logs.js';
@@ -17,6 +18,11 @@ import { mistake, note, unchecked } from './finding.js';
 export interface CheckedTopic {
   readonly stream: string;
   readonly topic: string;
+}
+
+interface CheckedView {
+  readonly isPrivate: boolean;
+  readonly tableForm: TableForm | undefined;
 }
 
 /** A topic with the broker or store that has it. */
@@ -76,14 +82,30 @@ export async function viewFinding(call: RouteCall, log: FoundLog): Promise<Findi
 }
 
 /** For a filter that reads more than the key. Only Kafka's brokers can say whether they compact a topic. */
-export async function compactionFindings({ runner, trace }: RouteCall, log: FoundLog): Promise<Finding[]> {
+export async function compactionFindings(
+  { runner, trace }: RouteCall,
+  log: FoundLog,
+  view?: CheckedView,
+): Promise<Finding[]> {
   const remote = 'broker' in log && runner().logs.broker(log.broker).remote;
   const { topic } = log.source;
   const answer = remote instanceof Cluster && (await isCompacted(remote, topic, trace.gone).catch(asRefusal));
   if (answer instanceof Refusal)
     return [unchecked('compaction_not_checked', `whether ${topic} is compacted`, answer.problem.detail)];
-  const hint =
+  return answer ? [mistake('topic_compacted', compactionHint(topic, view))] : [];
+}
+
+function compactionHint(topic: string, view: CheckedView | undefined): string {
+  const scope = view?.isPrivate ? ' Its tombstones show keys, so the filter must also test record.key.' : '';
+  const upsert = `--as-table upsert (as_table = "upsert"), which turns rejected records into tombstones.${scope}`;
+  if (view?.tableForm === 'debezium')
+    return (
+      `The topic ${topic} is compacted. A reader that lags by more than min.compaction.lag.ms can miss the event ` +
+      `that removes a row, and keeps that row. Use ${upsert}`
+    );
+  return (
     `The topic ${topic} is compacted, and the filter reads more than the key. Consumers miss a key's tombstone and ` +
-    "its later versions that don't match, so they keep old values. Filter such a topic only by record.key.";
-  return answer ? [mistake('topic_compacted', hint)] : [];
+    "its later versions that don't match, so they keep old values. Filter such a topic only by record.key, or " +
+    `${view ? 'add' : 'use a view with'} ${upsert}`
+  );
 }

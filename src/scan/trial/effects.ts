@@ -7,7 +7,8 @@ import { LISTED_PATH_LENGTH_MAX } from '../../core/limits/rewrite-limits.js';
 import type { NamedFault } from '../../core/record/fault-advice.js';
 import { isName } from '../../rewrite/listed-path.js';
 import { listedText, type RecordPath } from '../plan/field-lists.js';
-import { type Field, type FieldPlace, isAt, isHidden, lastNameOf, pathText } from './field-tree.js';
+import { isKeyHeader } from './feed-sample.js';
+import { type Field, type FieldPlace, hidesEveryMember, isAt, isHidden, lastNameOf, pathText } from './field-tree.js';
 
 /** A delivered field that gives a hidden or hashed one away. */
 export interface Twin {
@@ -25,6 +26,8 @@ export interface Twin {
 export interface Effects {
   records: number;
   hasKeys: boolean;
+  /** The strings that `**` has emptied. */
+  emptied: number;
   /** By the path of the delivered field. */
   readonly twins: Map<string, Twin>;
   /** The hidden fields that aren't null. */
@@ -44,7 +47,7 @@ const CONTAINED_LENGTH_MIN = 6;
 const SOUGHT_TEXTS_MAX = 128;
 
 export function noEffects(): Effects {
-  return { records: 0, hasKeys: false, twins: new Map(), filled: new Set(), faults: new Map() };
+  return { records: 0, hasKeys: false, emptied: 0, twins: new Map(), filled: new Set(), faults: new Map() };
 }
 
 export function noteEffects(
@@ -85,7 +88,7 @@ export function noteEffects(
   const namesMetadata = (path: RecordPath): boolean =>
     path.steps.every(isName) && metadata.some((field) => isAt(path, field, false));
   const listedNames = byLastName(paths.filter((path) => path.list !== 'keep' && !namesMetadata(path)));
-  const otherNames = byLastName(hidden.filter(({ within }) => within === undefined));
+  const otherNames = byLastName(hidden.filter((field) => field.within === undefined && !isInEmptiedRow(field)));
   const hasKeep = paths.some(({ list }) => list === 'keep');
 
   for (const field of delivered) {
@@ -156,11 +159,18 @@ class HiddenTexts {
 
 /**
  * Who hides all of `before` or of an update's changes hides no column, so `after` and the key rightly repeat them. And
- * all of `source` has texts such as "public" or "false", which a row has by chance.
+ * all of `source` has texts such as "public" or "false", which a row has by chance. A row's other key shares
+ * columns with its present one.
  */
 function mayBeRepeated(field: Field): boolean {
+  if (isKeyHeader(field) || isInEmptiedRow(field.within ?? field)) return true;
   const { image } = field.within ?? field;
   return image === 'before' || image === 'changes' || (field.isMetadata === true && field.within !== undefined);
+}
+
+/** True for a column of `before` under `before.*`. */
+function isInEmptiedRow({ outer }: Field): boolean {
+  return outer?.image === 'before' && hidesEveryMember(outer.rule);
 }
 
 /** For a hidden field: false if it is hidden only because `keep` lacks it. */

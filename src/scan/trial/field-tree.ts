@@ -167,6 +167,12 @@ export function isHidden({ rule: { action } }: Field): boolean {
   return action === 'hide' || action === 'hash';
 }
 
+/** True for a value that is hidden whole, or of which `hide` lists `*`. */
+export function hidesEveryMember(rule: FieldRule): boolean {
+  if (rule.action !== 'enter') return rule.action === 'hide';
+  return rule.unnamed.action === 'hide' && rule.unnamed.path !== '';
+}
+
 /** True if the path leads to this place, with a whole name for each step. */
 export function isAt(path: { part: RecordPart; steps: readonly Step[] }, place: FieldPlace, isExact: boolean): boolean {
   const takes = (step: Step, name: string): boolean =>

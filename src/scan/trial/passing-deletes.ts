@@ -70,7 +70,7 @@ export function deleteFindings(
 }
 
 /** True if the leaf learns from this source only which kind of record it has, and not whose. */
-function tellsKind(source: Source, leaf: Leaf): boolean {
+export function tellsKind(source: Source, leaf: Leaf): boolean {
   if (source.from === 'header') return MARK_HEADERS.has(source.key);
   const path = pathOf(source);
   if (path === undefined) return false;

@@ -1,6 +1,6 @@
 /**
- * Finds two ways in which a private view's filter lets more through than it seems to
- * (docs/contract/filter-check.md "Private views"). Both may be meant, so they are notes.
+ * Finds ways in which a private view's filter lets more through than it seems to
+ * (docs/contract/filter-check.md "Private views"). They may be meant, so they are notes.
  *
  * Each asks whether the filter can still match once some of its leaves are fixed. The leaves state their own results for
  * null and for a missing field, so this holds in every language.
@@ -13,7 +13,11 @@ import type { ExpressionLeaf, Term } from '../../filter/term.js';
 import type { FieldRule } from '../../rewrite/field-rule.js';
 import type { Finding } from '../../wire/filter-request.js';
 import { listedText, type RecordPath } from '../plan/field-lists.js';
-import { type Field, isAt, isHidden, pathText } from './field-tree.js';
+import { type Field, hidesEveryMember, isAt, isHidden, pathText } from './field-tree.js';
+
+type Row = 'before' | 'after';
+
+const OTHER_ROW = { before: 'after', after: 'before' } as const;
 
 type Gap = 'nullValue' | 'missing';
 
@@ -68,33 +72,41 @@ export function gapNotes(passing: readonly PassingGap[], dialect: string): Findi
   return [note('null_passes', hint)];
 }
 
-/** `rule` is that of the payload. */
+/** For a filter that tests the row `image` of an update, while readers get the other too. `rule` is that of the payload. */
 export function rejectedRowNotes(
+  image: Row,
   root: Predicate,
   rule: FieldRule,
   paths: readonly RecordPath[],
   isEvent: IsEvent,
 ): Finding[] {
+  const other = OTHER_ROW[image];
   const tested = testsOf(root).flatMap(({ leaf }) => {
     const read = pathsIn(leaf);
     // `before.state != after.state` and `after != null` choose events, and not rows.
-    if (read.some((path) => path.includes('before'))) return [];
-    return read.filter((path) => path.includes('after') && (path.at(-1) !== 'after' || leaf.node === 'expression'));
+    if (read.some((path) => path.includes(other))) return [];
+    return read.filter((path) => path.includes(image) && (path.at(-1) !== image || leaf.node === 'expression'));
   });
   const untested = distinct(tested).find((path) => {
-    const event = eventOf(path);
-    const ofBefore = namesIn([...event, 'before']).reduce(ruleBelow, rule);
-    return isEvent(namesIn(event)) && ofBefore.action !== 'hide' && mayMatch(root, inAnUpdateOf(path));
+    const event = namesIn(eventOf(path, image));
+    const ofOther = [...event, other].reduce(ruleBelow, rule);
+    return isEvent(event) && !hidesEveryMember(ofOther) && mayMatch(root, inAnUpdateOf(path, image));
   });
   if (untested === undefined) return [];
-  const event = eventOf(untested);
-  const before = namesIn([...event, 'before']);
+  const shown = namesIn([...eventOf(untested, image), other]);
+  const row = listedText('payload', shown);
+  const fact = `The filter tests \`${fieldText(untested)}\`, but readers also get \`${row}\`. When an update moves a row`;
+  if (other === 'after') {
+    const hint =
+      `${fact} out of the view, that shows the row as its new owner has it. If they must not see it, test only ` +
+      `\`${row}\` and use --as-table debezium (as_table = "debezium"), which delivers a delete instead.`;
+    return [note('after_shows_rejected', hint)];
+  }
   const isHashed = ({ list, part, steps }: RecordPath): boolean =>
-    list === 'hash' && isAt({ part, steps: steps.slice(0, before.length) }, { part: 'payload', steps: before }, false);
+    list === 'hash' && isAt({ part, steps: steps.slice(0, shown.length) }, { part: 'payload', steps: shown }, false);
   const hint =
-    `The filter tests \`${fieldText(untested)}\`, but readers also get \`${listedText('payload', before)}\`. When an update ` +
-    'moves a row into the view, that shows the row as the filter rejected it. If they must not see it, list ' +
-    `\`${listedText('payload', before)}\` in \`hide\`${paths.some(isHashed) ? ', and none of its fields in `hash`' : ''}.`;
+    `${fact} into the view, that shows the row as the filter rejected it. If they must not see it, list ` +
+    `\`${row}.*\` in \`hide\`${paths.some(isHashed) ? ', and none of its fields in `hash`' : ''}.`;
   return [note('before_shows_rejected', hint)];
 }
 
@@ -116,11 +128,11 @@ export function unknownFieldNotes(paths: readonly RecordPath[], declared: readon
   return [note('unknown_fields', hint)];
 }
 
-/** Fixes the leaves for an update in which the `before` of this path in `after` fails every test. */
-function inAnUpdateOf(path: Path): (test: Test) => boolean {
-  const event = eventOf(path);
-  const [image, operation] = [pathKey([...event, 'before']), pathKey([...event, 'op'])];
-  const twin = pathKey(path.with(event.length, 'before'));
+/** Fixes the leaves for an update in which this path in the row `tested` fails every test in the other row. */
+function inAnUpdateOf(path: Path, tested: Row): (test: Test) => boolean {
+  const event = eventOf(path, tested);
+  const [image, operation] = [pathKey([...event, OTHER_ROW[tested]]), pathKey([...event, 'op'])];
+  const twin = pathKey(path.with(event.length, OTHER_ROW[tested]));
   return ({ leaf, wanted }) => {
     const read = pathsIn(leaf).map(pathKey);
     if (leaf.node === 'compare' && ['eq', 'ne', 'in'].includes(leaf.op) && [image, operation].includes(read[0]!)) {
@@ -132,11 +144,11 @@ function inAnUpdateOf(path: Path): (test: Test) => boolean {
   };
 }
 
-function eventOf(path: Path): Path {
-  return path.slice(0, path.indexOf('after'));
+function eventOf(path: Path, image: Row): Path {
+  return path.slice(0, path.indexOf(image));
 }
 
-function ruleBelow(rule: FieldRule, name: string): FieldRule {
+export function ruleBelow(rule: FieldRule, name: string): FieldRule {
   return rule.action === 'enter' ? rule.member(name) : rule;
 }
 
@@ -227,6 +239,6 @@ function truthOf(holds: boolean): Truth {
   return holds ? MATCH : NO_MATCH;
 }
 
-function note(reason: string, hint: string): Finding {
+export function note(reason: string, hint: string): Finding {
   return { level: 'note', pointer: '', reason, hint };
 }

@@ -6,6 +6,7 @@ import { faultAdvice, faultText } from '../../core/record/fault-advice.js';
 import type { Finding } from '../../wire/filter-request.js';
 import type { RecordPath } from '../plan/field-lists.js';
 import { type Effects, NOTED_MAX, noteTwin, type Twin } from './effects.js';
+import { isKeyHeader } from './feed-sample.js';
 import { ENTERED_DEPTH_MAX, ENTERED_PATH_LENGTH_MAX, FIELDS_MAX } from './field-tree.js';
 import { trapFindings } from './hash-traps.js';
 import { type Addition, listsAdvice } from './list-advice.js';
@@ -52,6 +53,7 @@ export function trialFindings(found: TrialFound, paths: readonly RecordPath[], {
     ...found.ofConsumers,
   ];
   if (filled.length > 0) findings.push(filledFinding(filled));
+  if (ofRecords.emptied > 0) findings.push(emptiedFinding(ofRecords));
   if (ofRecords.hasKeys && !listsKey && paths.some(({ list }) => list === 'keep'))
     findings.push(finding('note', 'key_hidden', KEY_HIDDEN));
   if (found.isCut) findings.push(finding('note', 'many_fields', CUT));
@@ -71,6 +73,8 @@ function missingFindings(found: TrialFound, paths: readonly RecordPath[], hasSch
     const [path, history] = [paths[index]!, found.versions.histories.get(index)];
     // The old name of a field is needed for the old records.
     if (history?.isRenamed === true) return [];
+    // Only a change of a key has these.
+    if (isKeyHeader(path) && path.steps.length === 1) return [];
     const meant = namesakeOf(found.namesakes, path) ?? known.meant;
     return [{ ...path, ...known, meant, isInOtherVersion: history !== undefined }];
   });
@@ -163,6 +167,13 @@ function faultFindings({ faults, records: total }: Effects, what: string): Findi
 function unhashableFinding(path: string): Finding {
   const hint = `\`${path}\` is not a string in the latest schema, so it can't be hashed, and no match that has it is delivered. List it in \`hide\` instead.`;
   return finding('mistake', 'not_rewritable', hint);
+}
+
+function emptiedFinding({ emptied, records }: Effects): Finding {
+  const hint =
+    `Consumers get "" for ${emptied} of the strings in ${records} recent records. Those are no JSON, but may hold a ` +
+    'field that `**` seeks, as User{password=x} does. To deliver them, list the places of that field instead.';
+  return finding('note', 'strings_emptied', hint);
 }
 
 function filledFinding(paths: readonly string[]): Finding {

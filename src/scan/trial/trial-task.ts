@@ -1,8 +1,10 @@
 /** The task that tries a view's lists on recent records (`trial.ts`), and what it carries from slice to slice. */
+import type { TableForm } from '../../core/options/filter-options.js';
 import type { HintState } from '../../filter/advice/hints.js';
 import type { Finding } from '../../wire/filter-request.js';
 import type { SubjectSchemas } from '../plan/subject-schemas.js';
 import type { Effects } from './effects.js';
+import type { FeedSample } from './feed-sample.js';
 import type { Versions } from './former-names.js';
 import type { HashTraps } from './hash-traps.js';
 import type { MissingPath } from './missing-paths.js';
@@ -19,6 +21,8 @@ export interface TrialTerms {
   readonly ofKeys: SubjectSchemas;
   /** A private view gets notes on what its filter lets through. */
   readonly isPrivate: boolean;
+  /** The view's `as_table`. The findings are about the filter as it was written, so that comes without the option. */
+  readonly tableForm?: TableForm | undefined;
 }
 
 export interface TrialFound {
@@ -34,6 +38,7 @@ export interface TrialFound {
   readonly versions: Versions;
   /** The steps to each object that is a change event, as JSON. */
   readonly events: Set<string>;
+  readonly feed: FeedSample;
   /** True once a record or a schema has shown the payload's fields. */
   knowsPayload: boolean;
   /** Those that need no record. */

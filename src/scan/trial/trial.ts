@@ -18,6 +18,7 @@ import type { LoweredFilter } from '../../filter/ir.js';
 import { Evaluator } from '../../filter/oracle/evaluate.js';
 import type { EvaluatedRecord } from '../../filter/oracle/record-values.js';
 import type { RecordPart, RecordRules } from '../../rewrite/field-rule.js';
+import { stringsEmptied } from '../../rewrite/json/fit.js';
 import type { FrameCursor } from '../../source/frame-cursor.js';
 import type { Finding } from '../../wire/filter-request.js';
 import type { Trial } from '../../wire/trial.js';
@@ -37,6 +38,8 @@ import type { SliceRunner } from '../slice.js';
 import type { ExplainReply, ScanState, TrialTask, WorkerReply } from '../task.js';
 import { consumerFindings } from './consumer-findings.js';
 import { type Effects, noEffects, NOTED_MAX, noteEffects } from './effects.js';
+import { feedFindings } from './feed-findings.js';
+import { emptyFeedSample, isKeyHeader, noteFeed } from './feed-sample.js';
 import { type Field, fieldsOf, type FieldTree } from './field-tree.js';
 import { noVersions, VersionComparer } from './former-names.js';
 import { noteEmptied, noteHashed } from './hash-traps.js';
@@ -124,16 +127,21 @@ class TrialProgram extends ExplainingProgram {
     if (tree === undefined || reasonOf(judged) === SCHEMA_PENDING) return PENDING;
     const isMatch = verdictOf(judged) === SELECTED;
     const isTried = isMatch || (judged === outcome(REJECTED, NO_REASON) && found.ofMatches.records === 0);
+    const emptiedBefore = stringsEmptied();
     const fate = isTried && output.take(outcome(SELECTED, NO_REASON), cursor.bytes, cursor.frame);
     if (fate && output.reason === SCHEMA_PENDING) return PENDING;
 
     const before = this.seekIn(tree);
+    if (!noteFeed(found.feed, before) && tree.payload && record.payload !== null) found.feed.others += 1;
+    if (record.payload === null) found.feed.tombstones += 1;
+    if (!record.key) found.feed.keyless += 1;
     noteHashed(found.traps, before, tree.encrypted ?? {});
     const reading = this.hints.isCleared ? undefined : evaluator.read(withAllHeaders(record), limits);
     if (reading !== undefined) this.hints.add(reading);
     if (fate) {
       const effects = isMatch ? found.ofMatches : found.ofRejected;
       effects.records += 1;
+      effects.emptied += stringsEmptied() - emptiedBefore;
       noteTypeHeaders(found.lostTypeHeaders, before);
       effects.hasKeys ||= Boolean(record.key);
       if (output.reason === NO_REASON) this.compare(effects, stored, before);
@@ -143,10 +151,13 @@ class TrialProgram extends ExplainingProgram {
   }
 
   answer(state: ScanState): Trial {
+    const { isPrivate, tableForm } = this.task;
+    const view = { filter: this.scan.entries[0]!.lowered, rules: this.rules, isPrivate, tableForm };
     return {
       ...progressMembers(this.scan.spec, state),
       policy: this.scan.entries[0]!.policy.policy,
-      findings: [...trialFindings(this.found, this.paths, this.task), ...this.privateFindings()],
+      findings: trialFindings(this.found, this.paths, this.task),
+      ofReaders: [...this.privateFindings(), ...feedFindings(this.found.feed, view)],
       hints: this.hints.sentences(),
       optional_hints: this.hints.optionalFields(),
       records: this.found.records.map((text) => JSON.parse(text)),
@@ -156,6 +167,7 @@ class TrialProgram extends ExplainingProgram {
   private tryWithoutRecords(): void {
     const { found, paths, scan } = this;
     const declared = this.trySchemas();
+    noteFeed(found.feed, declared);
     if (!this.task.isPrivate) return;
     found.privateNotes = [
       ...gapNotes(passingGaps(scan.entries[0]!.lowered.root, declared), scan.spec.filters[0]!.dialect),
@@ -168,9 +180,13 @@ class TrialProgram extends ExplainingProgram {
     const { events, knowsPayload, privateNotes } = this.found;
     const isEvent = (steps: readonly string[]): boolean => !knowsPayload || events.has(JSON.stringify(steps));
     const { lowered } = this.scan.entries[0]!;
+    const { tableForm } = this.task;
+    // That form delivers only rows that match.
+    if (tableForm === 'debezium') return [...privateNotes];
     return [
       ...deleteFindings(lowered, this.evaluatorOf, this.limits, isEvent),
-      ...rejectedRowNotes(lowered.root, this.rules.payload, this.paths, isEvent),
+      ...rejectedRowNotes('after', lowered.root, this.rules.payload, this.paths, isEvent),
+      ...rejectedRowNotes('before', lowered.root, this.rules.payload, this.paths, isEvent),
       ...privateNotes,
     ];
   }
@@ -235,7 +251,9 @@ class TrialProgram extends ExplainingProgram {
     const { found, decoder } = this;
     const rewritten = this.recordIn(this.output);
     const tree = this.treeOf(rewritten) ?? {};
-    const after = fieldsOf(tree, this.rules, false).fields;
+    const after = fieldsOf(tree, this.rules, false).fields.filter(
+      (field) => !(this.task.tableForm && isKeyHeader(field)),
+    );
     noteEffects(effects, this.paths, before, after);
     noteEmptied(found.traps, after, tree.encrypted ?? {});
     if (effects !== found.ofMatches || found.records.length >= this.task.maxRecords) return;
@@ -280,6 +298,7 @@ function nothingFound(paths: readonly RecordPath[], { latest, ofKeys }: TrialTas
     namesakes: new Map(),
     versions: { ...noVersions(), isCut: [latest, ofKeys].some(({ earlier }) => earlier?.isCut) },
     events: new Set(),
+    feed: emptyFeedSample(),
     knowsPayload: false,
     privateNotes: [],
     traps: new Map(),

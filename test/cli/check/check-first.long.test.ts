@@ -235,6 +235,13 @@ describe('a compacted topic', () => {
     await expectFinding(/topic_compacted/, `filter register ${name} --topic table --where ${cel}`);
   });
 
+  it('is offered upsert, which ends the finding', async () => {
+    const line = (view: string): string => `view create ${name}${view} --topic table --where after.tier=="gold"`;
+    await expectFinding(/topic_compacted.*--as-table upsert/, line('a'));
+    await expectFinding(/topic_compacted.*min\.compaction\.lag\.ms/, `${line('b')} --as-table debezium`);
+    await expectPass(`${line('c')} --as-table upsert`);
+  });
+
   it('may be filtered by its key', async () => {
     await expectPass(`view create ${name} --topic table --where record.key.startsWith("a")`);
     await expectFinding(/topic_compacted/, `view change ${name} --where tier=="gold"`);
