@@ -489,6 +489,7 @@ function liveFiguresOf(
       ...renewalSeries(renewals.certificates(), renewals.faults, WALL_CLOCK.unixMs()),
       socket_thread_busy_seconds_total: threads.busyMs.map((ms, at) => [{ thread: String(at) }, ms && ms / 1000]),
       socket_thread_restarts_total: [[{}, threads.losses]],
+      strings_emptied_total: [[{}, pool.stringsEmptied]],
       cpu_cores: [[{}, usableCores()]],
       main_thread_busy_seconds_total: [[{}, performance.eventLoopUtilization().active / 1000]],
       worker_busy_seconds_total: [[{}, pool.busyMs() / 1000]],

@@ -6,6 +6,7 @@ import { PROCESS_CLOCK } from '../src/core/clock.js';
 import { Kernel } from '../src/core/kernel.js';
 import { PageMemory } from '../src/core/page-memory.js';
 import { rustRegexEngine } from '../src/filter/text/rust-regex.js';
+import { stringsEmptied } from '../src/rewrite/json/fit.js';
 import { runChunksTask } from '../src/scan/chunk-slices.js';
 import { compareDefinitions } from '../src/scan/compare/compare-definitions.js';
 import { diffSlice } from '../src/scan/preview/diff.js';
@@ -53,7 +54,10 @@ export function newTaskRunner(
       const isOfListener = task.kind === 'fetch' || task.kind === 'views' || task.kind === 'compare';
       schemaCache.use(setup.registries?.get(isOfListener ? setup.listenersRegistry : task.registry));
       schemaCache.learn(task.answers);
-      const reply = replyTo(task, runner, stores);
+      const emptiedBefore = stringsEmptied();
+      let reply = replyTo(task, runner, stores);
+      const emptied = stringsEmptied() - emptiedBefore;
+      if ('ok' in reply && emptied > 0) reply = { ...reply, emptied };
       const wanted = schemaCache.takeWanted();
       return 'ok' in reply && wanted.length > 0 ? { ...reply, wanted } : reply;
     } catch (thrown) {

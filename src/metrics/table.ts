@@ -133,6 +133,7 @@ export const METRICS = {
   records_left_out_total: counter('Records of scans and fetches that were left out although no filter said no', {
     reason: SHOWN_REASONS,
   }),
+  strings_emptied_total: counter('Strings that were emptied because they may hold a field that `**` hides'),
   records_unvalidated_total: counter('Records of scans and fetches that were rejected without being validated'),
   bytes_examined_total: counter('Stored frame bytes of examined pairs'),
   bytes_returned_total: counter('Stored frame bytes of delivered pairs'),

@@ -55,6 +55,8 @@ export interface PoolOptions {
 export type TaskPool = Pick<ScanPool, 'run' | 'close'>;
 
 export class ScanPool {
+  /** The sum of `emptied` over all replies. */
+  stringsEmptied = 0;
   private readonly threads: Piscina;
   private readonly options: PoolOptions;
   /** Every lane whose thread is not known to be gone, ready or not. */
@@ -172,6 +174,7 @@ export class ScanPool {
     if (answer === null) onLost?.(lane.silent);
     if (answer === null) return { problem: lane.isKilled ? stuckProblem(timer) : LOST_WORKER };
     this.release(lane);
+    if ('reply' in answer && 'ok' in answer.reply) this.stringsEmptied += answer.reply.emptied ?? 0;
     if ('reply' in answer) return answer.reply as WorkerReply<T>;
     this.options.onFault(answer.thrown);
     return { problem: LOST_WORKER };

@@ -551,6 +551,8 @@ export type WorkerReply<T> =
       readonly ok: T;
       /** The schemas that records named and the worker doesn't know. Those records have not been judged. */
       readonly wanted?: readonly SchemaName[];
+      /** How many strings `**` has emptied, if any. */
+      readonly emptied?: number;
     }
   | { readonly problem: Problem };
 

@@ -228,7 +228,8 @@ describe('the sample of all tenants', () => {
 
   it("lets tenants join although one of another's records can't be rewritten, but not if most can't", async () => {
     write('birch', { note: 'User{email=x}' });
-    const hide = ['**.email', '*.email'];
+    write('birch', { note: '{"email":"x"}' });
+    const hide = ['**.email', 'note.email'];
     expect(await refused(table({ hide }))).toMatch(/warning +not_rewritable.*\n {2}For the tenant birch\./);
     expect(await refused(table({ tenants: ['new'], hash: ['total'] }))).toMatch(/warning +not_rewritable/);
     const { error } = await applied(table({ tenants: ['acme', 'new'], hide }));

@@ -36,6 +36,7 @@ const CONTRACT_NAMES = [
   'records_total',
   'record_faults_total',
   'records_left_out_total',
+  'strings_emptied_total',
   'records_unvalidated_total',
   'bytes_examined_total',
   'bytes_returned_total',

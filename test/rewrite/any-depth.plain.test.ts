@@ -80,7 +80,7 @@ describe('JSON', () => {
     [PIN, { pin: 1, a: [[{ b: { PIN: {}, spin: 2 } }], 3] }, { a: [[{ b: { spin: 2 } }], 3] }],
     [PIN, { 'a.b.pin': 1, 'pin.old': 2, 'a.b': { 'c.pin': 3, 'c.d': 4 } }, { 'a.b': { 'c.d': 4 } }],
     [PIN, { body: '{"a":{"pin":1}}' }, { body: '{"a":{}}' }],
-    [PIN, { body: Buffer.from('{"pin":1}', 'utf16le').toString() }, 'not_rewritable'],
+    [PIN, { body: Buffer.from('{"pin":1}', 'utf16le').toString() }, { body: '' }],
     [{ hide: 'a.**.pin' }, { pin: 1, a: { pin: 2, b: { pin: 3 } } }, { pin: 1, a: { b: {} } }],
     [{ hide: '**.a.pin' }, { a: { a: { pin: 1 }, b: { pin: 2 } } }, { a: { a: {}, b: { pin: 2 } } }],
     [{ hash: '**.id' }, { id: 'x', a: { id: ['x'] } }, { id: HASH, a: { id: [HASH] } }],

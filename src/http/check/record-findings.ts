@@ -45,14 +45,14 @@ type Paths = Pick<ValidateReply, 'paths' | 'optional_paths'>;
 
 export async function checkRecords(
   call: RouteCall,
-  { as_table, ...filter }: Filter & GivenOptions<'as_table'>,
+  filter: Filter & GivenOptions<'as_table'>,
   paths: Paths,
   log: FoundLog,
   sample: CheckSample | undefined,
   view: { readonly isPrivate: boolean } | undefined,
 ): Promise<FilterCheck> {
   const isPrivate = view?.isPrivate === true;
-  const tableForm = tableFormOf({ as_table });
+  const tableForm = tableFormOf(filter);
   const what = `the filter against recent records of ${log.source.topic}`;
   const notChecked = (why: string): Finding => unchecked('records_not_checked', what, why);
   const preview = async (tried: Filter): Promise<PreviewReply & { counts: PartitionCounts }> => {
@@ -61,10 +61,7 @@ export async function checkRecords(
     return { ...(await explained<PreviewReply>({ ...call, onPart: counts.add }, ['preview', request])), counts };
   };
   const tryOn = async (range: CheckSample | undefined): Promise<Trial> =>
-    explained(call, [
-      'trial',
-      { ...filter, ...log, ...range, ...(await schemasFor(call, filter, log)), isPrivate, tableForm },
-    ]);
+    explained(call, ['trial', { ...filter, ...log, ...range, ...(await schemasFor(call, filter, log)), isPrivate }]);
   try {
     // Only a record that stops the filter comes with the cause, and only a filter that goes on counts them all.
     const hasPolicy = call.dialects.some(

@@ -7,7 +7,7 @@ import { type ExplainPlan, planRange, type RangeInput } from './plan-preview.js'
 
 type TrialRequest = DefineRequest &
   RangeRequest &
-  Pick<TrialTask, 'latest' | 'ofKeys' | 'isPrivate' | 'tableForm'> & { readonly max_records?: number };
+  Pick<TrialTask, 'latest' | 'ofKeys' | 'isPrivate'> & { readonly max_records?: number };
 
 /**
  * A record costs several times what it costs a preview, and a view may be refused if too few are read. With the 10 s of
@@ -16,11 +16,11 @@ type TrialRequest = DefineRequest &
 const TRIAL_MS = 15_000;
 
 export function planTrial(request: TrialRequest, input: RangeInput): ExplainPlan {
-  const { latest, ofKeys, isPrivate, tableForm, max_records: maxRecords = 0 } = request;
+  const { latest, ofKeys, isPrivate, max_records: maxRecords = 0 } = request;
   const deadlineMs = Math.min(TRIAL_MS, input.caps.deadline_ms);
   return {
     scan: planRange(request, planFilterText({ ...request, validate: 'all' }, ''), { deadlineMs, ...input }),
-    job: { kind: 'trial', maxRecords, latest, ofKeys, isPrivate, tableForm, found: null },
+    job: { kind: 'trial', maxRecords, latest, ofKeys, isPrivate, found: null },
   };
 }
 

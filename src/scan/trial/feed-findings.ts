@@ -4,6 +4,7 @@
  * Invariant: a view without `as_table` gets only notes here, because its readers may want events and keep no table.
  */
 import type { TableForm } from '../../core/options/filter-options.js';
+import { faultAdvice } from '../../core/record/fault-advice.js';
 import { RECORD_KEY_HEADER } from '../../core/record/record-marks.js';
 import { type LoweredFilter, type Predicate, sourcesOf } from '../../filter/ir.js';
 import type { FieldRule, RecordRules } from '../../rewrite/field-rule.js';
@@ -17,7 +18,6 @@ export interface FeedView {
   readonly filter: LoweredFilter;
   readonly rules: RecordRules;
   readonly isPrivate: boolean;
-  readonly tableForm: TableForm | undefined;
 }
 
 const NEEDS_OLD_ROWS =
@@ -30,12 +30,13 @@ const DROPS =
   'the old row, as they do after a skip. With the fault policy `stop`, the view waits at such a record.';
 
 export function feedFindings(feed: FeedSample, view: FeedView): Finding[] {
-  const { filter, rules, isPrivate, tableForm } = view;
+  const { filter, rules, isPrivate } = view;
   const ofLists = incompleteEventNotes(feed, rules.payload);
-  if (tableForm === undefined)
+  if (filter.asTable === undefined)
     return [...staleRowNotes(feed, view), ...ofLists, ...(isPrivate ? keyHeaderNotes(feed, rules.headers) : [])];
   return [
-    ...(tableForm === 'debezium' ? debeziumFindings(feed) : upsertFindings(feed)),
+    ...(filter.asTable === 'debezium' ? [note('replica_identity', NEEDS_OLD_ROWS)] : upsertFindings(feed)),
+    ...faultFindings(feed),
     ...ofLists,
     ...(filter.faultPolicy === 'drop' ? [note('stale_rows', DROPS)] : []),
   ];
@@ -96,20 +97,13 @@ function keyHeaderNotes({ isDebezium }: FeedSample, headers: FieldRule): Finding
   return [note('key_headers', hint)];
 }
 
-function debeziumFindings({ withoutOldRow, others, isMongo }: FeedSample): Finding[] {
-  const findings = [note('replica_identity', NEEDS_OLD_ROWS)];
-  if (withoutOldRow > 0) {
-    const hint =
-      `\`before\` is missing in ${withoutOldRow} of the recent updates and deletes, so the view can't tell whether a ` +
-      'row has left it. Set REPLICA IDENTITY FULL, and start readers at a snapshot taken after that. Or use the form `upsert`.';
-    findings.push(mistake('no_old_row', hint));
-  }
-  if (others > 0 || isMongo) {
-    const fact = isMongo ? "MongoDB's rows are strings" : `${others} of the recent payloads are no such events`;
-    const hint = `The form \`debezium\` needs events with \`op\`, \`before\` and \`after\`, but ${fact}. Use the form \`upsert\`.`;
-    findings.push(mistake('no_change_events', hint));
-  }
-  return findings;
+function faultFindings({ faults }: FeedSample): Finding[] {
+  return Array.from(faults, ([reason, count]) =>
+    mistake(
+      reason,
+      `The view can't tell what ${count} of the recent records do to a table. ${faultAdvice({ reason })}`,
+    ),
+  );
 }
 
 function upsertFindings({ truncates, keyless }: FeedSample): Finding[] {

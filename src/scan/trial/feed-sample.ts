@@ -1,4 +1,11 @@
 /** Notes what a trial's records and schema say about their topic as a change feed. It keeps no value of a row. */
+import {
+  NO_OLD_ROW,
+  NOT_CHANGE_EVENT,
+  type Reason,
+  REASON_NAMES,
+  UNAVAILABLE_VALUE,
+} from '../../core/record/verdict.js';
 import type { Field } from './field-tree.js';
 
 export interface FeedSample {
@@ -13,8 +20,8 @@ export interface FeedSample {
   truncates: number;
   /** Updates and deletes without `before`. */
   withoutOldRow: number;
-  /** Payloads that could be read, and are no change event. */
-  others: number;
+  /** The records at which `as_table` can't tell what became of a row, by the fault's reason. */
+  readonly faults: Map<string, number>;
 }
 
 /** When a row's key changes, its delete has the new key in the first, and its create the old key in the second. */
@@ -25,11 +32,25 @@ export function isKeyHeader({ part, steps }: { part: string; steps: readonly unk
 }
 
 export function emptyFeedSample(): FeedSample {
-  return { isDebezium: false, isMongo: false, tombstones: 0, keyless: 0, truncates: 0, withoutOldRow: 0, others: 0 };
+  return {
+    isDebezium: false,
+    isMongo: false,
+    tombstones: 0,
+    keyless: 0,
+    truncates: 0,
+    withoutOldRow: 0,
+    faults: new Map(),
+  };
 }
 
-/** Takes the fields of a record or of a schema. Returns true if they are a change event's. */
-export function noteFeed(feed: FeedSample, fields: readonly Field[]): boolean {
+/** Other reasons are the filter's own, which the preview before the trial reports. */
+export function noteTableFault({ faults }: FeedSample, reason: Reason): void {
+  if (reason !== NO_OLD_ROW && reason !== NOT_CHANGE_EVENT && reason !== UNAVAILABLE_VALUE) return;
+  faults.set(REASON_NAMES[reason], (faults.get(REASON_NAMES[reason]) ?? 0) + 1);
+}
+
+/** Takes the fields of a record or of a schema. */
+export function noteFeed(feed: FeedSample, fields: readonly Field[]): void {
   const member = (of: Field | undefined, name: string): Field | undefined =>
     of && fields.find(({ outer, steps }) => outer === of && steps.at(-1) === name);
   const connectorOf = (event: Field | undefined): Field | undefined => member(member(event, 'source'), 'connector');
@@ -38,12 +59,11 @@ export function noteFeed(feed: FeedSample, fields: readonly Field[]): boolean {
     (one) => member(one, 'op') && (member(one, 'before') ?? connectorOf(one)),
   );
   feed.isDebezium ||= fields.some(({ part, steps }) => part === 'headers' && steps[0]?.startsWith('__debezium.'));
-  if (event === undefined) return false;
+  if (event === undefined) return;
   feed.event = event.steps;
   feed.isDebezium = true;
   feed.isMongo ||= connectorOf(event)?.contents[0]?.text === 'mongodb';
   const operation = member(event, 'op')!.contents[0]?.text;
   if (operation === 't') feed.truncates += 1;
   if ((operation === 'u' || operation === 'd') && !member(event, 'before')?.isFilled) feed.withoutOldRow += 1;
-  return true;
 }

@@ -1,5 +1,4 @@
 /** The task that tries a view's lists on recent records (`trial.ts`), and what it carries from slice to slice. */
-import type { TableForm } from '../../core/options/filter-options.js';
 import type { HintState } from '../../filter/advice/hints.js';
 import type { Finding } from '../../wire/filter-request.js';
 import type { SubjectSchemas } from '../plan/subject-schemas.js';
@@ -21,8 +20,6 @@ export interface TrialTerms {
   readonly ofKeys: SubjectSchemas;
   /** A private view gets notes on what its filter lets through. */
   readonly isPrivate: boolean;
-  /** The view's `as_table`. The findings are about the filter as it was written, so that comes without the option. */
-  readonly tableForm?: TableForm | undefined;
 }
 
 export interface TrialFound {

@@ -17,6 +17,7 @@ import type { Datum } from '../../filter/oracle/decode-by-schema.js';
 import type { LoweredFilter } from '../../filter/ir.js';
 import { Evaluator } from '../../filter/oracle/evaluate.js';
 import type { EvaluatedRecord } from '../../filter/oracle/record-values.js';
+import { type Part, type TableJudge, tableJudge } from '../../filter/table/table-judge.js';
 import type { RecordPart, RecordRules } from '../../rewrite/field-rule.js';
 import { stringsEmptied } from '../../rewrite/json/fit.js';
 import type { FrameCursor } from '../../source/frame-cursor.js';
@@ -39,7 +40,7 @@ import type { ExplainReply, ScanState, TrialTask, WorkerReply } from '../task.js
 import { consumerFindings } from './consumer-findings.js';
 import { type Effects, noEffects, NOTED_MAX, noteEffects } from './effects.js';
 import { feedFindings } from './feed-findings.js';
-import { emptyFeedSample, isKeyHeader, noteFeed } from './feed-sample.js';
+import { emptyFeedSample, noteFeed, noteTableFault } from './feed-sample.js';
 import { type Field, fieldsOf, type FieldTree } from './field-tree.js';
 import { noVersions, VersionComparer } from './former-names.js';
 import { noteEmptied, noteHashed } from './hash-traps.js';
@@ -91,6 +92,7 @@ class TrialProgram extends ExplainingProgram {
   private readonly rules: RecordRules;
   private readonly evaluatorOf: (filter: LoweredFilter) => Evaluator;
   private readonly evaluator: Evaluator;
+  private readonly table: TableJudge | undefined;
   private readonly decoder: RecordDecoder;
   private readonly hints: Hints;
   private readonly comparer: VersionComparer;
@@ -109,6 +111,11 @@ class TrialProgram extends ExplainingProgram {
     ({ paths: this.paths, rules: this.rules } = listsOf(scan));
     this.evaluatorOf = (one) => new Evaluator(one, sharedDecoders(scan.schemas)(one), regex);
     this.evaluator = this.evaluatorOf(lowered);
+    const part = (one: LoweredFilter): Part => {
+      const evaluator = this.evaluatorOf(one);
+      return () => evaluator.evaluate(this.record, this.limits);
+    };
+    this.table = lowered.asTable && tableJudge(lowered, { trigger: part, part, shared: (_name, make) => make() });
     const reading =
       codec === 'headers_only' ? {} : { codec, ...(schemaRefs.length > 0 && { schema_refs: [...schemaRefs] }) };
     this.decoder = new RecordDecoder(compiler, planReading(reading), scan.spec.schemas);
@@ -121,18 +128,19 @@ class TrialProgram extends ExplainingProgram {
 
   evaluate(): Outcome {
     const { found, evaluator, record, limits, cursor, output } = this;
-    const judged = evaluator.evaluate(record, limits);
+    const judged = this.table?.judge(cursor.frame.marks) ?? evaluator.evaluate(record, limits);
     const stored = this.recordIn(cursor);
     const tree = this.treeOf(stored);
     if (tree === undefined || reasonOf(judged) === SCHEMA_PENDING) return PENDING;
     const isMatch = verdictOf(judged) === SELECTED;
     const isTried = isMatch || (judged === outcome(REJECTED, NO_REASON) && found.ofMatches.records === 0);
     const emptiedBefore = stringsEmptied();
-    const fate = isTried && output.take(outcome(SELECTED, NO_REASON), cursor.bytes, cursor.frame);
+    const fate = isTried && output.take(isMatch ? judged : outcome(SELECTED, NO_REASON), cursor.bytes, cursor.frame);
     if (fate && output.reason === SCHEMA_PENDING) return PENDING;
 
     const before = this.seekIn(tree);
-    if (!noteFeed(found.feed, before) && tree.payload && record.payload !== null) found.feed.others += 1;
+    noteFeed(found.feed, before);
+    noteTableFault(found.feed, reasonOf(judged));
     if (record.payload === null) found.feed.tombstones += 1;
     if (!record.key) found.feed.keyless += 1;
     noteHashed(found.traps, before, tree.encrypted ?? {});
@@ -151,8 +159,8 @@ class TrialProgram extends ExplainingProgram {
   }
 
   answer(state: ScanState): Trial {
-    const { isPrivate, tableForm } = this.task;
-    const view = { filter: this.scan.entries[0]!.lowered, rules: this.rules, isPrivate, tableForm };
+    const { isPrivate } = this.task;
+    const view = { filter: this.scan.entries[0]!.lowered, rules: this.rules, isPrivate };
     return {
       ...progressMembers(this.scan.spec, state),
       policy: this.scan.entries[0]!.policy.policy,
@@ -180,9 +188,8 @@ class TrialProgram extends ExplainingProgram {
     const { events, knowsPayload, privateNotes } = this.found;
     const isEvent = (steps: readonly string[]): boolean => !knowsPayload || events.has(JSON.stringify(steps));
     const { lowered } = this.scan.entries[0]!;
-    const { tableForm } = this.task;
     // That form delivers only rows that match.
-    if (tableForm === 'debezium') return [...privateNotes];
+    if (lowered.asTable === 'debezium') return [...privateNotes];
     return [
       ...deleteFindings(lowered, this.evaluatorOf, this.limits, isEvent),
       ...rejectedRowNotes('after', lowered.root, this.rules.payload, this.paths, isEvent),
@@ -251,9 +258,7 @@ class TrialProgram extends ExplainingProgram {
     const { found, decoder } = this;
     const rewritten = this.recordIn(this.output);
     const tree = this.treeOf(rewritten) ?? {};
-    const after = fieldsOf(tree, this.rules, false).fields.filter(
-      (field) => !(this.task.tableForm && isKeyHeader(field)),
-    );
+    const after = fieldsOf(tree, this.rules, false).fields;
     noteEffects(effects, this.paths, before, after);
     noteEmptied(found.traps, after, tree.encrypted ?? {});
     if (effects !== found.ofMatches || found.records.length >= this.task.maxRecords) return;

@@ -47,10 +47,10 @@ beforeEach(() => {
 });
 
 function write(values: readonly (object | null)[], headers: [string, string][] = []): void {
-  broker.log(topic, 0).append(
-    values.map((one) => one && JSON.stringify(one)),
-    { each: { key: '{"id":1}', headers } },
-  );
+  for (const value of values) {
+    const each = { key: '{"id":1}', headers, ...(value === null && { value }) };
+    broker.log(topic, 0).append([JSON.stringify(value)], { each });
+  }
 }
 
 async function check(view: object): Promise<FilterCheck> {
@@ -63,9 +63,14 @@ async function check(view: object): Promise<FilterCheck> {
 }
 
 /** Expects exactly these findings, each as level, reason and hint. */
-async function expectFindings({ filter = FILTER, ...view }: Record<string, unknown>, ...expected: RegExp[]): Promise<void> {
+async function expectFindings(
+  { filter = FILTER, ...view }: Record<string, unknown>,
+  ...expected: RegExp[]
+): Promise<void> {
   const { findings } = await check({ filter_text: filter, ...view });
-  const texts = findings.filter(({ reason }) => reason !== 'not_private').map((one) => `${one.level} ${one.reason} ${one.hint}`);
+  const texts = findings
+    .filter(({ reason }) => reason !== 'not_private')
+    .map((one) => `${one.level} ${one.reason} ${one.hint}`);
   expect(texts).toEqual(expected.map((pattern) => expect.stringMatching(pattern)));
 }
 
@@ -136,6 +141,7 @@ describe('a view without as_table', () => {
       { pin: 2, text: 'Hi' },
     ]);
     await expectFindings({ filter: 'true', hide: ['**.pin'] }, /^note strings_emptied .* 1 of the strings in 2 /);
+    expect(await (await fetch(`${url}/metrics`)).text()).toMatch(/^winnow_strings_emptied_total 1$/m);
   });
 });
 
@@ -151,11 +157,19 @@ describe('a view with as_table', () => {
 
   it.each([
     [event('u', null, ACME), /^mistake no_old_row .* 1 of/],
-    [ACME, /^mistake no_change_events .* 1 of/],
+    [ACME, /^mistake not_change_event .* 1 of/],
   ])('needs upsert for %j', async (value, finding) => {
     write([...HISTORY, value]);
     await expectFindings({ as_table: 'debezium' }, FULL, finding);
     await expectFindings({ as_table: 'upsert' });
+  });
+
+  it('shows the creates and deletes that it makes in a sample', async () => {
+    write(HISTORY);
+    const { records } = await check({ filter_text: FILTER, as_table: 'debezium', sample: { max_records: 9 } });
+    const delivered = records!.map(({ after }) => JSON.stringify(after));
+    expect(delivered.map((text) => /"op\W+(\w)/.exec(text)![1])).toEqual(['c', 'd', 'c', 'd']);
+    expect(delivered.join()).not.toContain('birch');
   });
 
   it('needs debezium for a truncate', async () => {

@@ -55,8 +55,8 @@ export class Planter {
   }
 
   /** Now and then, tells the caller to write a value that can't be hashed or entered. `place` is what it is left with. */
-  wantsMisfit(place: Place): boolean {
-    const isFault = place.fate === 'hash' || place.fate === 'enter';
+  wantsMisfit(place: Place, isText = false): boolean {
+    const isFault = place.fate === 'hash' || (place.fate === 'enter' && !(isText && place.onlySeeksNames));
     const isWanted = this.random.chance(isFault ? 0.03 : 0.3);
     this.hasMisfit ||= isWanted && isFault;
     return isWanted;
@@ -68,7 +68,7 @@ export class Planter {
     if (place.fate === 'enter') {
       const misfit = random.pick(['WORD', '7', '"{}"', '{"a":"WORD"', '{} {}', '[WORD] x', 'x{a=WORD}']);
       const left = place.fitted(misfit.replace('WORD', MARKER));
-      if (!this.wantsMisfit(left)) return this.document(place);
+      if (!this.wantsMisfit(left, true)) return this.document(place);
       return misfit.replace('WORD', left.fate === 'keep' ? MARKER.toLowerCase() : MARKER);
     }
     const tail = random.pick(['', '1', ' é🛰', '"\\\n}', 'x'.repeat(random.below(200))]);
