@@ -184,6 +184,8 @@ export interface LoweredFilter {
   readonly mismatchPolicy: RecordPolicy;
   /** If set, a record that can't match may be rejected without being validated. It is no part of the digest. */
   readonly validate?: 'candidates';
+  /** Set with `validate` if its first condition names a view's tenant (`engine/other-tenants.ts`). */
+  readonly isOfTenant?: true;
   /** Set for a view with `as_table`. The evaluators ignore it: `table/table-judge.ts` gives that view's verdict. */
   readonly asTable?: TableForm;
   readonly schemaRefs: readonly number[];

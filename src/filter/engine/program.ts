@@ -16,7 +16,6 @@ import { CONTENT_TYPE_KEY, SCHEMA_ID_KEY } from '../../core/record/header-value.
 import type { FrameTable, Kernel, Prefilter } from '../../core/kernel.js';
 import { pathKey } from '../../core/record/path.js';
 import { MARK_RULED_OUT } from '../../core/record/record-marks.js';
-import { KEY_SCHEMA_HEADERS, PAYLOAD_SCHEMA_HEADERS } from '../../core/record/schema-headers.js';
 import { MATCH, NO_MATCH, UNKNOWN } from '../../core/record/truth.js';
 import {
   FAULT,
@@ -36,16 +35,13 @@ import {
   verdictOf,
 } from '../../core/record/verdict.js';
 import {
-  forEachLeaf,
   headerFirst,
   judgesHeaders,
   type Leaf,
   type LoweredFilter,
   type Predicate,
-  readsNames,
   readsPayload,
   type RecordPolicy,
-  sourcesOf,
   unpacks,
   type ValueLeaf,
 } from '../ir.js';
@@ -66,6 +62,7 @@ import {
   type TestResult,
   textTest,
 } from './leaf-tests.js';
+import { type LacksTenant, lacksTenantTest } from './other-tenants.js';
 import { type Payload, payloadKey, payloadSources } from './payloads.js';
 import { EqualityIndex } from './equality-index.js';
 import type { ProgramPlaces } from './value-reader.js';
@@ -76,6 +73,7 @@ import { ProgramPrefilters } from './prefilter/program-prefilters.js';
 import type { PassPrefilter } from './prefilter/prefilter.js';
 import { needsTape, TapeTests } from './tape-tests.js';
 import { UnpackedRecords } from './unpacked-records.js';
+import { wantedKeys } from './wanted-keys.js';
 
 /** Compiled filters that are evaluated on one record at a time. */
 export interface Program {
@@ -229,7 +227,8 @@ export function compileProgram<Schema extends FamilySchema>(
     const mayHideMismatch = isCounting && filter.mismatchPolicy === 'reject';
     const requirement = mayHideMismatch ? lazyTest(() => compile(requirementOf(filter.root))) : null;
     const payload = unpacks(filter) && readsPayload(filter.root) ? payloadOf(filter) : null;
-    return new RunnableFilter(filter, compile(filter.root), guarded, requirement, payload);
+    const lacksTenant = lacksTenantTest(filter, leafTest, parts);
+    return new RunnableFilter(filter, compile(filter.root), guarded, requirement, payload, lacksTenant);
   };
   const compiled = filters.map((): RunnableFilter | null => null);
   const filterAt = (i: number): RunnableFilter => (compiled[i] ??= compileFilter(filters[i]!));
@@ -254,20 +253,6 @@ export function compileProgram<Schema extends FamilySchema>(
     isUnpacked ? null : new UnpackedRecords(record, deps, compileUnpacked),
     { tape: deps.tape, headers: headerSource, keySlots, payloadOf },
   );
-}
-
-function wantedKeys(filters: readonly LoweredFilter[], readsKeys: boolean): string[] {
-  const keys = new Set<string>([CONTENT_TYPE_KEY, ...(readsKeys ? Object.values(KEY_SCHEMA_HEADERS) : [])]);
-  for (const filter of filters) {
-    if (readsNames(filter)) {
-      keys.add(SCHEMA_ID_KEY);
-      if (filter.findsSchemas === true) for (const key of Object.values(PAYLOAD_SCHEMA_HEADERS)) keys.add(key);
-    }
-    forEachLeaf(filter.root, (leaf) => {
-      for (const source of sourcesOf(leaf)) if (source.from === 'header') keys.add(source.key);
-    });
-  }
-  return [...keys];
 }
 
 const NO_SLOT = -1;
@@ -357,6 +342,7 @@ class RunnableFilter {
   readonly guarded: Test;
   /** Null unless the filter reads the payload, and unpacks one that is compressed. */
   readonly payload: Payload | null;
+  readonly lacksTenant: LacksTenant | null;
   /** Whether the filter validates the whole header block, or only needs the content type. */
   readonly needsAllHeaders: boolean;
   readonly needsContentType: boolean;
@@ -366,7 +352,15 @@ class RunnableFilter {
   /** What a record has to meet for its mismatch to be reported, or null if it always is. */
   private readonly requirement: Test | null;
 
-  constructor(filter: LoweredFilter, test: Test, guarded: Test, requirement: Test | null, payload: Payload | null) {
+  constructor(
+    filter: LoweredFilter,
+    test: Test,
+    guarded: Test,
+    requirement: Test | null,
+    payload: Payload | null,
+    lacksTenant: LacksTenant | null,
+  ) {
+    this.lacksTenant = lacksTenant;
     this.payload = payload;
     this.guarded = guarded;
     this.requirement = requirement;
@@ -593,6 +587,7 @@ class FilterProgram implements InspectableProgram {
   }
 
   private isExcused(i: number, result: Outcome): boolean {
-    return verdictOf(result) === FAULT && this.prefilters.excuses(i, reasonOf(result));
+    if (verdictOf(result) !== FAULT) return false;
+    return this.prefilters.excuses(i, reasonOf(result)) || this.filterAt(i).lacksTenant?.(reasonOf(result)) === true;
   }
 }

@@ -59,7 +59,7 @@ const derivedOf = onceForEach((filter: LoweredFilter) => {
     events,
     tested: testedPaths(root),
     whole: validating(filter, root),
-    scope: validating(filter, { node: 'all', children: scopeOf(root) }),
+    scope: { ...filter, root: { node: 'all', children: scopeOf(root) } as const },
     table: validating(filter, onTable(root, events[0]!)),
     oldRow: { ...filter, root: onOldRow(root, events[0]!) },
   };

@@ -81,7 +81,7 @@ export class PlannedFilters {
       const { dialect, digest, options, beside, filter_text: text } = definition;
       // Only a view may rewrite records, so no other reader may find them planned.
       const role = view === 'faults' || rewritesRecords(beside) ? view : undefined;
-      key = JSON.stringify([dialect, digest, options, beside, text, role]);
+      key = JSON.stringify([dialect, digest, options, beside, text, role, resolved.isOfTenant]);
       this.keys.set(resolved, key);
     }
     return key;

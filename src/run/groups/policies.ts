@@ -30,6 +30,7 @@ import { Refusal, refuse } from '../../core/error-codes.js';
 import { JointRequests } from '../../core/joint-requests.js';
 import { identityOfTopic } from '../../core/log-identity.js';
 import { LoopShare } from '../../core/loop-share.js';
+import { onceForEach } from '../../core/once-for-each.js';
 import { rewritesRecords } from '../../core/options/filter-options.js';
 import { commandText } from '../../core/shell-word.js';
 import type { Metrics } from '../../metrics/metrics.js';
@@ -275,7 +276,8 @@ export class Policies {
 
   /** The answer must be at least as new as the view's object, so it never comes from the cache of groups. */
   private async lookUpView(view: StoredView): Promise<KafkaGroup> {
-    const found = await this.groupWithReader(viewKey(view.stream, view.name), '');
+    const group = await this.groupWithReader(viewKey(view.stream, view.name), '');
+    const found = view.tenant === undefined ? group : { ...group, entry: ofTenant(group.entry) };
     if (this.cache.isOn && !this.viewAnswers.has(view)) this.viewAnswers.set(view, found);
     return this.lastOfView(view) ?? found;
   }
@@ -426,3 +428,6 @@ function resolvedRevision({ filter_id, revision, enabled }: Revision, field: str
     });
   return { filter_id, revision };
 }
+
+/** The listener knows a filter again by its entry, so each has one copy. */
+const ofTenant = onceForEach((entry: ResolvedEntry): ResolvedEntry => ({ ...entry, isOfTenant: true }));

@@ -377,6 +377,7 @@ function filterSetKey({ filters, countBy }: FilterSetSpec, schemas: SeenSchemas)
       isOfView,
       deliversFaults,
       filter.takesTextList,
+      filter.isOfTenant,
       text,
     ];
   });
@@ -384,10 +385,13 @@ function filterSetKey({ filters, countBy }: FilterSetSpec, schemas: SeenSchemas)
 }
 
 /** Applies the entry's `validate`. A `pass` policy delivers records whatever they hold, so it needs all validated. */
-function withValidation({ validate, passesToReport }: FilterTextSpec, lowered: LoweredFilter): LoweredFilter {
+function withValidation(
+  { validate, passesToReport, isOfTenant }: FilterTextSpec,
+  lowered: LoweredFilter,
+): LoweredFilter {
   const passes = [lowered.faultPolicy, lowered.foreignPolicy, lowered.mismatchPolicy].includes('pass');
   if (validate !== 'candidates' || (passes && passesToReport !== true)) return lowered;
-  return { ...lowered, validate };
+  return { ...lowered, validate, ...(isOfTenant && { isOfTenant }) };
 }
 
 /** Returns the filter for the program. A view of faults must see each one, also where its policies would reject it. */

@@ -40,6 +40,8 @@ export interface ResolvedEntry {
    * the view whose faults they are.
    */
   readonly view?: 'matches' | 'faults';
+  /** True if that view is a tenant's. */
+  readonly isOfTenant?: true;
   /** The group's stored offset, null if there is none. Absent if the scan doesn't need it. */
   readonly stored?: ReaderPlace | null;
   /** If the entry names a revision: the group that owns its filter. Absent if no group does. */
@@ -89,7 +91,7 @@ export function nextStart(storedOffset: number | null): StartInput {
 /** Plans the entry at `field`, using the catalog's answer as its filter. */
 export function planResolvedFilter(
   entry: FilterMembers,
-  { policy, definition, view }: ResolvedEntry,
+  { policy, definition, view, isOfTenant }: ResolvedEntry,
   field: string,
 ): Omit<FilterEntrySpec, 'id' | 'start'> {
   const pointer = `${field}/${entry.group === undefined ? 'revision' : 'group'}`;
@@ -108,6 +110,7 @@ export function planResolvedFilter(
     savedOptions: definition.options,
     ...(entry.validate && { validate: entry.validate }),
     ...(view !== undefined && { isOfView: true }),
+    ...(isOfTenant && { isOfTenant }),
     ...(view === 'faults' && { deliversFaults: true }),
     pointer,
     asText: true,

@@ -58,6 +58,8 @@ export interface FilterSpec extends OutsideOptions {
   readonly takesTextList?: true;
   /** True if it runs as the filter of its saved view, on that view's base. Only then does `hash` use the real secret. */
   readonly isOfView?: true;
+  /** True if that view is a tenant's. */
+  readonly isOfTenant?: true;
   /** True if its faults are delivered as they are stored, in place of its matches. */
   readonly deliversFaults?: true;
   /** JSON pointer of the text in the request: `/filters/0/filter` or `/filters/0/filter_text`. */

@@ -104,7 +104,7 @@ export function encoded({ payload, headers, key }: KafkaRecord): Buffer {
   return Buffer.concat([head, payload, block]);
 }
 
-function decoded(bytes: Buffer): KafkaRecord {
+export function decoded(bytes: Buffer): KafkaRecord {
   const { payloadStart, payloadEnd, headersEnd, marks } = frameOf(bytes);
   let at = payloadEnd;
   const field = (): Buffer => bytes.subarray(at + 5, (at += 5 + bytes.readUInt32LE(at + 1)));
@@ -114,7 +114,7 @@ function decoded(bytes: Buffer): KafkaRecord {
   return { payload: bytes.subarray(payloadStart, payloadEnd), headers, key };
 }
 
-function frameOf(bytes: Buffer): Frame {
+export function frameOf(bytes: Buffer): Frame {
   const frame = new Frame();
   new PlainFrameReader().read(bytes, 0, bytes.length, bytes.length, frame);
   return frame;

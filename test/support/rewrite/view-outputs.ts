@@ -1,0 +1,124 @@
+/** Runs views' filters in one program and through `Output`, as the listener does, with the index and without. */
+import { deepStrictEqual } from 'node:assert';
+import { schemaHash, type SchemaSource } from '../../../src/codec/schema-source.js';
+import { PROCESS_CLOCK } from '../../../src/core/clock.js';
+import type { GivenOptions } from '../../../src/core/options/filter-options.js';
+import { MARK_NULL_PAYLOAD } from '../../../src/core/record/record-marks.js';
+import { NO_REASON, REASON_NAMES, reasonOf, REJECTED, verdictOf } from '../../../src/core/record/verdict.js';
+import { ScanCompiler } from '../../../src/scan/compile/compile.js';
+import { Output } from '../../../src/scan/output.js';
+import { planFilterText } from '../../../src/scan/plan/plan-filter.js';
+import type { FilterSpec } from '../../../src/scan/plan/spec.js';
+import { PLAIN_MARKS_AT } from '../../../src/segment/plain-frame.js';
+import { packedForThread } from '../../../src/wire/msgpack.js';
+import { cachedRegexEngine } from '../filter/regex-engine.js';
+import { newKernel } from '../kernel.js';
+import { HASH_SECRET } from './obvious-rewriter.js';
+import { decoded, encoded, frameOf, PREFIX } from './record-rewriting.js';
+
+export type TestView = GivenOptions & Pick<FilterSpec, 'isOfTenant' | 'deliversFaults'> & { readonly where: string };
+
+export interface TestRecord {
+  readonly value: Buffer | null;
+  readonly key: string | null;
+  readonly headers: Readonly<Record<string, string>>;
+}
+
+/** For each view: its record, or a text such as `rejected`, `left out: no_key` or `stop: malformed`. */
+type Results = (TestRecord | string)[];
+
+const kernel = newKernel();
+const SECRETS = { ofViews: Buffer.from(HASH_SECRET), ofTrials: Buffer.from(HASH_SECRET) };
+
+/** A value that is neither bytes nor null is written as JSON. */
+export function recordOf(value: unknown, more: Partial<TestRecord> = {}): TestRecord {
+  const bytes = value === null || Buffer.isBuffer(value) ? value : Buffer.from(JSON.stringify(value));
+  return { value: bytes, key: '{"id":1}', headers: {}, ...more };
+}
+
+/** `PREFIX` names the schema. */
+export function viewOutputs(
+  views: readonly TestView[],
+  source?: SchemaSource,
+): (stored: TestRecord) => { results: Results; candidates: number } {
+  const filters = views.map(({ where, isOfTenant, deliversFaults, ...options }) => ({
+    ...planFilterText({ dialect: 'cel', filter_text: where, validate: 'candidates', ...options }, ''),
+    isOfTenant,
+    deliversFaults,
+  }));
+  const packed = packedForThread({ filters, schemas: [] });
+  const spec = new SharedArrayBuffer(packed.length);
+  new Uint8Array(spec).set(packed);
+  const schemas = source ? [{ id: PREFIX.readUInt32BE(1), hash: schemaHash(source), source }] : [];
+  const [fast, plain] = [kernel, undefined].map((used) => {
+    const isIndexed = used !== undefined;
+    const compiler = new ScanCompiler(
+      cachedRegexEngine,
+      PROCESS_CLOCK,
+      isIndexed,
+      used,
+      schemas,
+      undefined,
+      undefined,
+      SECRETS,
+    );
+    const { program, filters: rules } = compiler.compiledFilters('', spec);
+    for (const view of views.keys()) program.setActive(view, true);
+    return (stored: Buffer) => {
+      const frame = frameOf(stored);
+      used?.readBuffer.set(stored);
+      const bytes = used?.readBuffer ?? stored;
+      program.begin(
+        bytes,
+        frame.payloadStart,
+        frame.payloadEnd,
+        frame.headersStart,
+        frame.headersEnd,
+        frame.marks,
+        frame,
+      );
+      const candidates = program.select();
+      const results: Results = views.map(() => 'rejected');
+      for (const view of program.candidates.subarray(0, candidates)) {
+        const outcome = program.evaluate(view);
+        if (verdictOf(outcome) !== REJECTED) {
+          const output = new Output(rules[view]!, () => ({}));
+          const fate = output.take(outcome, bytes, frame);
+          if (fate !== 'reject')
+            results[view] = fate === 'pass' ? recordIn(output) : `${fate}: ${REASON_NAMES[output.reason]}`;
+        } else if (reasonOf(outcome) !== NO_REASON) results[view] = `left out: ${REASON_NAMES[reasonOf(outcome)]}`;
+      }
+      return { results, candidates };
+    };
+  });
+  return (record) => {
+    const found = fast!(storedAs(record));
+    deepStrictEqual(found.results, plain!(storedAs(record)).results);
+    return found;
+  };
+}
+
+/** The same for one view. */
+export function viewOutput(view: TestView, source?: SchemaSource): (stored: TestRecord) => Results[number] {
+  const run = viewOutputs([view], source);
+  return (stored) => run(stored).results[0]!;
+}
+
+function storedAs({ value, key, headers }: TestRecord): Buffer {
+  const bytes = encoded({
+    payload: value ?? Buffer.alloc(0),
+    key: key === null ? null : Buffer.from(key),
+    headers: Object.entries(headers).map(([name, text]) => [name, Buffer.from(text)]),
+  });
+  if (value === null) bytes[PLAIN_MARKS_AT]! |= MARK_NULL_PAYLOAD;
+  return bytes;
+}
+
+function recordIn({ bytes, frame }: Output): TestRecord {
+  const { payload, key, headers } = decoded(Buffer.from(bytes.subarray(frame.frameStart, frame.frameEnd)));
+  return {
+    value: frame.marks & MARK_NULL_PAYLOAD ? null : payload,
+    key: key && String(key),
+    headers: Object.fromEntries(headers.map(([name, value]) => [name, String(value)])),
+  };
+}
