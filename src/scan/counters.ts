@@ -7,6 +7,8 @@
  */
 import type { SliceCounters } from './task.js';
 
+export { stringsEmptied } from '../rewrite/json/fit.js';
+
 /** All zero. */
 export function noCounters(): SliceCounters {
   return {
