@@ -198,6 +198,20 @@ describe.each(testDatabases())('views in %s', (_, { createPlace }) => {
     }
   });
 
+  it('keep their tenant, also in a restored catalog, against a change that was checked without it', async () => {
+    const [place, copy, backup] = [createPlace(), createPlace(), newFile()];
+    const scene = new CatalogScene((await openCatalog({ ...place, ...DEFAULT_SETTINGS }))!);
+    onTestFinished(() => scene.catalog.close());
+    const tenant = { name: 'acme', condition: 'org == "acme"' };
+    await scene.done({ ...PUT, tenant });
+    expect(await scene.rejected(CHANGE)).toMatchObject({ code: 'conflict' });
+    await backupCatalog(place, backup);
+    await restoreCatalog(copy, backup);
+    const restored = (await openCatalog({ ...copy, ...DEFAULT_SETTINGS }))!;
+    onTestFinished(() => restored.close());
+    expect(await restored.view('shop', 'paid')).toMatchObject({ tenant });
+  });
+
   it('are backed up and restored, and a lost row is damage', async () => {
     const [place, copy, backup] = [createPlace(), createPlace(), newFile()];
     const scene = new CatalogScene((await openCatalog({ ...place, ...DEFAULT_SETTINGS }))!);

@@ -8,7 +8,6 @@ import { passPolicyOf } from '../../catalog/selection.js';
 import type { StoredView } from '../../catalog/views/view.js';
 import { refuse } from '../../core/error-codes.js';
 import { tableFormOf } from '../../core/options/filter-options.js';
-import { commandText } from '../../core/shell-word.js';
 import { isKeyField, tenantCondition, tenantIn } from '../../run/definition.js';
 import type { ViewTenant } from '../../wire/catalog.js';
 import { TENANT_HEADER, TENANT_LENGTH_MAX } from '../../wire/tenant-sample.js';
@@ -33,10 +32,9 @@ export async function tenantAfter(
   const { delivery } = await call.catalog().lastDelivery(kept.stream, kept.name);
   const cause = escapeIn(definition, kept.tenant) ?? (delivery && escapeBetween(delivery.definition, definition));
   if (cause === undefined) return kept.tenant;
-  const command = commandText('winnow view change', [kept.name], '--leave-tenant');
   const remedy = {
     cli: 'give --leave-tenant ("leave_tenant": true) to `winnow view ' + (kept.binding ? 'change`' : 'create`'),
-    console: kept.binding ? `first run \`${command}\`` : 'choose another name',
+    console: 'make them a view with another name',
   };
   const detail =
     `The view ${kept.name} belongs to the tenant ${kept.tenant.name}, and comes from a file of \`winnow apply\`. ${cause} ` +
