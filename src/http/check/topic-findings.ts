@@ -97,7 +97,7 @@ export async function compactionFindings(
 
 function compactionHint(topic: string, view: CheckedView | undefined): string {
   const scope = view?.isPrivate ? ' Its tombstones show keys, so the filter must also test record.key.' : '';
-  const upsert = `--as-table upsert (as_table = "upsert"), which turns rejected records into tombstones.${scope}`;
+  const upsert = `as_table = "upsert" (--as-table upsert), which turns rejected records into tombstones.${scope}`;
   if (view?.tableForm === 'debezium')
     return (
       `The topic ${topic} is compacted. A reader that lags by more than min.compaction.lag.ms can miss the event ` +

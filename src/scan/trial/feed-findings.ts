@@ -51,7 +51,7 @@ function staleRowNotes(feed: FeedSample, { filter, isPrivate }: FeedView): Findi
 }
 
 function offerFor({ event, isMongo, withoutOldRow }: FeedSample, isPrivate: boolean): string {
-  const option = (form: TableForm): string => `--as-table ${form} (as_table = "${form}")`;
+  const option = (form: TableForm): string => `as_table = "${form}" (--as-table ${form})`;
   const scope = isPrivate ? ' Its tombstones show keys, so the filter must also test record.key.' : '';
   const upsert = `add ${option('upsert')}.${scope}`;
   if (event === undefined || isMongo) return upsert;

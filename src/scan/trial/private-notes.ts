@@ -99,7 +99,7 @@ export function rejectedRowNotes(
   if (other === 'after') {
     const hint =
       `${fact} out of the view, that shows the row as its new owner has it. If they must not see it, test only ` +
-      `\`${row}\` and use --as-table debezium (as_table = "debezium"), which delivers a delete instead.`;
+      `\`${row}\` and use as_table = "debezium" (--as-table debezium), which delivers a delete instead.`;
     return [note('after_shows_rejected', hint)];
   }
   const isHashed = ({ list, part, steps }: RecordPath): boolean =>
