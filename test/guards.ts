@@ -22,6 +22,7 @@ const AGAINST_LOSS = [
   'listener/view-logs/large-records.long',
   'listener/view-logs/log-end.long',
   'listener/view-logs/outages.long',
+  'listener/view-logs/random-tables.long',
   'listener/view-logs/simulation.long',
   'listener/view-logs/simulation.plain',
   'listener/view-logs/tenants.long',

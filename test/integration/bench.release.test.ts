@@ -150,6 +150,12 @@ it('readers of views that hide fields get the shorter records', { timeout: BENCH
   expect(tablesIn(out)[0]).toEqual([expect.stringContaining('this build'), expect.stringContaining('hiding')]);
 });
 
+it("readers of tenants' tables get the edited events", { timeout: BENCHMARKS_MS_MAX }, async () => {
+  const small = ['backlog', '--tenants', '20', '--as-table', '--records', '10000', '--rounds', '1', ...PATIENTLY];
+  const { out } = await runBuilt([FAN_OUT, ...small], BENCHMARKS_MS_MAX);
+  expect(tablesIn(out)[0]).toEqual([expect.stringContaining('this build'), expect.stringContaining('as a table')]);
+});
+
 it('two builds find in a kept stage what kcat and jq find', { timeout: BENCHMARKS_MS_MAX }, async () => {
   const [main, file] = [join(DIST, 'bench/topic/main.js'), join(folder, 'stage.json')];
   const keeper = spawn(process.execPath, [main, '--records', '2000', '--keep', file]);

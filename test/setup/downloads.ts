@@ -2,6 +2,7 @@
 import { CLIENTS, MIRRORS } from '../integration/clients/clients.js';
 import { INSTALLS } from '../integration/clients/installs.js';
 import { GLUE_DOWNLOADS } from '../integration/glue/programs.js';
+import { DEBEZIUM } from '../integration/tables/programs.js';
 import { PLATFORMATIC_FOLDER } from '../support/consumers/libraries.js';
 import { testSuite } from '../support/fuzz-mode.js';
 import { IGGY_CLIENTS, IGGY_LIBRARY } from '../support/iggy/makers-client.js';
@@ -42,7 +43,7 @@ export function downloads(): Download[] {
       ],
     },
     ...(testSuite === 'release' ? RELEASE_NODES : NEWEST_NODES).map(nodeDownload),
-    ...(testSuite === 'release' ? [DUCKDB, KUBERNETES, INSTALLS.iam.download!, ...GLUE_DOWNLOADS] : []),
+    ...(testSuite === 'release' ? [DEBEZIUM, DUCKDB, KUBERNETES, INSTALLS.iam.download!, ...GLUE_DOWNLOADS] : []),
     ...(findOnPath('helm') === undefined ? [HELM] : []),
   ];
 }

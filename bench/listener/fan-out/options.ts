@@ -23,6 +23,7 @@ export interface Side {
   readonly lingerMs?: number;
   readonly isPrivate?: boolean;
   readonly hides?: boolean;
+  readonly isTable?: boolean;
   readonly extraReader?: ExtraReader;
   /** Its own number of views, each for one tenant. */
   readonly tenants?: number;
@@ -65,6 +66,7 @@ export function readOptions() {
       transactions: flag,
       codec: text,
       hide: flag,
+      'as-table': flag,
       rounds: text,
       profile: text,
       rate: text,
@@ -109,6 +111,9 @@ export function readOptions() {
     throw new Error('--fleet has its own four views, so leave out --views and --percent.');
   if (hasTenants && (values.views || values.percent || values.bases || isFleet || hasDirect || codec !== 'json'))
     throw new Error('--tenants goes with none of --views, --percent, --bases, --fleet, --direct and --codec.');
+  const isChangeFeed = values['as-table'];
+  if (isChangeFeed && (!hasTenants || values.hide || readers === 'java'))
+    throw new Error('--as-table needs --tenants, and goes with neither --hide nor --readers java.');
   if (values.arrive !== undefined && readers !== 'node') throw new Error('With --arrive, give --readers node.');
 
   const bases = integer('--bases', values.bases ?? '1', 1);
@@ -123,6 +128,7 @@ export function readOptions() {
   const sides: Side[] = [{ name: 'this build', listener: own([]) }];
   if (values.private) sides.push({ name: 'private', listener: own([`kafka.private_bases=${TOPIC}`]), isPrivate: true });
   if (values.hide) sides.push({ name: 'hiding', listener: own([]), hides: true });
+  if (isChangeFeed) sides.push({ name: 'as a table', listener: own([]), isTable: true });
   for (const name of values.variant ?? []) sides.push({ name, listener: own(name.split(',')) });
   if (values.against !== undefined)
     sides.push({ name: 'other build', listener: { dist: resolve(values.against, 'dist') } });
@@ -148,6 +154,7 @@ export function readOptions() {
     where,
     sides: hasTenants ? tenantSides(sides, tenantCounts, values.private) : sides,
     tenantCounts,
+    isChangeFeed,
     arrivalMs: integer('--arrive', values.arrive ?? '0', 0),
     viewCounts: isFleet ? [FLEET_WISHES.length] : viewCounts,
     isFleet,

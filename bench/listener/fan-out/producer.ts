@@ -319,12 +319,12 @@ export class Producer {
   }
 }
 
-function tailOf({ value, headers }: CycleRecord): Buffer {
+function tailOf({ key, value, headers }: CycleRecord): Buffer {
   const sized = (bytes: Uint8Array): Uint8Array[] => [varint(bytes.length), bytes];
   const texts = Object.entries(headers).flat();
   const noKey = varint(-1);
   return Buffer.concat([
-    noKey,
+    ...(key === undefined ? [noKey] : sized(Buffer.from(key))),
     ...sized(value),
     varint(texts.length / 2),
     ...texts.flatMap((text) => sized(Buffer.from(text))),

@@ -37,6 +37,7 @@ export class Receipts {
   /** Open for appending. */
   readonly file: number;
   private readonly producer: Producer;
+  private readonly wishes: readonly Wish[];
   /** By reader, and by place in the cycle. */
   private readonly wanted: readonly (readonly boolean[])[];
   /** By place in the cycle. */
@@ -59,6 +60,7 @@ export class Receipts {
     this.hasChecksums = hasChecksums;
     this.path = path;
     this.producer = producer;
+    this.wishes = wishes;
     this.firstRow = firstRow;
     this.wanted = wishes.map(({ wants }) => producer.cycle.map(({ change, headers }) => wants(change, headers)));
     this.file = openSync(path, 'ax+');
@@ -182,7 +184,10 @@ export class Receipts {
   }
 
   private lineOf(reader: number, partition: number, row: number): string {
-    const mark = this.marks[this.producer.placeOf(row, partition)];
+    const place = this.producer.placeOf(row, partition);
+    const edited = this.wishes[reader]!.edited?.(this.producer.cycle[place]!.change);
+    let mark = this.marks[place];
+    if (edited !== undefined) mark = this.hasChecksums ? crc32c(edited) : edited.length;
     return `${reader} ${partition % this.perBase} ${this.producer.offsets[row]} ${mark}`;
   }
 

@@ -13,6 +13,7 @@ import { profileFileMarkdown } from '../../cpu-profile.js';
 import { ORBIT_AVRO, ORBIT_PROTO, ORBIT_SCHEMA_IDS } from '../../datasets/orbit-schemas.js';
 import { JavaConsumer } from '../../java-consumer.js';
 import { type Listener, startListener } from '../stage.js';
+import { changeFeedOf, rowsWish } from './change-feed.js';
 import { brokerUrl, grantRights, guardedBroker, USERS } from './logins.js';
 import { type Metered, socketsAt } from './meter.js';
 import { type Options, readsDirectly, type Side } from './options.js';
@@ -88,7 +89,8 @@ export async function onScene(options: Options, work: (scene: Scene) => Promise<
     const subject = `${TOPIC}-value`;
     if (options.codec === 'avro') registry?.add(ORBIT_SCHEMA_IDS.avro, ORBIT_AVRO, [], undefined, { subject });
     else registry?.add(ORBIT_SCHEMA_IDS.protobuf, ORBIT_PROTO, [], 'PROTOBUF', { subject });
-    const producer = await Producer.open(server.address, cycleOf(options), options);
+    const cycle = options.isChangeFeed ? changeFeedOf(options.tenantCounts) : cycleOf(options);
+    const producer = await Producer.open(server.address, cycle, options);
     started.add({ stop: () => producer.close() });
     const port = Number(address.split(':')[1]);
     const producerSockets = new Set((await socketsAt([port])).map(({ name }) => name));
@@ -201,7 +203,12 @@ async function fill(producer: Producer, dataFolder: string, records: number, bat
 /** The views' empty topics stay on the broker, and the catalogs of the other sides adopt them. */
 async function createViews({ winnow }: Listener, side: Side, wishes: readonly Wish[], bases: number): Promise<void> {
   for (const [view, { name, cel }] of wishes.entries()) {
-    const filter = { dialect: 'cel', filter: cel, ...(side.hides && { hide: HIDDEN_FIELDS }) } as const;
+    const filter = {
+      dialect: 'cel',
+      filter: cel,
+      ...(side.hides && { hide: HIDDEN_FIELDS }),
+      ...(side.isTable && { as_table: 'debezium' as const }),
+    } as const;
     await winnow.view(name).create(topicOf(view % bases), filter, { private: side.isPrivate });
   }
 }
@@ -214,7 +221,9 @@ function replicaOf(reader: number, { bases, replicas }: Options): number {
   return ((reader % bases) + Math.floor(reader / bases)) % replicas;
 }
 
-function wishesOf({ isFleet, percent }: Options, { tenants }: Side, count: number): readonly Wish[] {
+function wishesOf({ isFleet, isChangeFeed, percent }: Options, side: Side, count: number): readonly Wish[] {
+  const { tenants, isTable = false } = side;
+  if (isChangeFeed) return Array.from({ length: tenants! }, (_, tenant) => rowsWish(tenant, tenants!, isTable));
   if (tenants !== undefined) return Array.from({ length: tenants }, (_, tenant) => tenantWish(tenant, tenants));
   return isFleet ? FLEET_WISHES : Array.from({ length: count }, (_, view) => slotWish(view, percent));
 }

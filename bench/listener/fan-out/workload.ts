@@ -11,6 +11,7 @@ import { ORBIT_CARGO, ORBIT_SLOTS, orbitDataset } from '../../datasets/orbit.js'
 export const CYCLE_RECORDS = ORBIT_SLOTS;
 
 export interface CycleRecord {
+  readonly key?: string;
   readonly value: Uint8Array;
   /** The length of the value without HIDDEN_FIELDS, as the codec's library encodes it. */
   readonly rewrittenBytes: number;
@@ -35,6 +36,8 @@ export interface Wish {
   readonly name: string;
   readonly cel: string;
   wants(change: Change, headers: CycleRecord['headers']): boolean;
+  /** The value that the reader must get for a record that it wants, unless that is the stored one. */
+  edited?(change: Change): Uint8Array | undefined;
 }
 
 /** Brings the average payload from 600 to 630 bytes. */
@@ -86,7 +89,7 @@ export function cycleOf({ isFleet, codec, tenantCounts = [] }: CycleOptions): Cy
 }
 
 /** All tenants get about as many records, at irregular times. */
-function shuffledPlaces(): number[] {
+export function shuffledPlaces(): number[] {
   const lots = Array.from({ length: CYCLE_RECORDS }, (_, place) => hash('sha1', String(place)));
   return [...lots.keys()].sort((one, other) => (lots[one]! < lots[other]! ? -1 : 1));
 }

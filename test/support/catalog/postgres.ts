@@ -25,14 +25,21 @@ export interface PostgresServer {
   stop(): Promise<void>;
 }
 
-/** Starts a server, in about two seconds. Without `syncs` it never calls fsync, which only matters if the machine crashes. */
-export async function startPostgres({ syncs = false } = {}): Promise<PostgresServer> {
+interface PostgresOptions {
+  /** Without it the server never calls fsync, which only matters if the machine crashes. */
+  readonly syncs?: boolean;
+  /** Each is `NAME=VALUE`. With another `port`, only `restart` and `stop` work. */
+  readonly settings?: readonly string[];
+}
+
+/** Starts a server, in about two seconds. */
+export async function startPostgres(given: PostgresOptions = {}): Promise<PostgresServer> {
   const folder = mkdtempSync(join(tmpdir(), 'winnow-postgres-'));
   let data = join(folder, 'data');
   const user = serverUser();
   if (user !== undefined) chownSync(folder, user.uid, user.gid);
   run('initdb', ['-D', data, '-U', 'winnow', '-A', 'trust', '-E', 'UTF8', '--locale=C', '-N'], folder);
-  let server = await startServer(data, folder, syncs);
+  let server = await startServer(data, folder, given);
   let databases = 0;
   const poolers: ChildProcess[] = [];
   return {
@@ -44,7 +51,7 @@ export async function startPostgres({ syncs = false } = {}): Promise<PostgresSer
     },
     async restart() {
       await end(server);
-      server = await startServer(data, folder, syncs);
+      server = await startServer(data, folder, given);
     },
     makeStandby() {
       const standby = `${data}-standby`;
@@ -53,7 +60,7 @@ export async function startPostgres({ syncs = false } = {}): Promise<PostgresSer
       return async () => {
         await end(server);
         data = standby;
-        server = await startServer(data, folder, syncs);
+        server = await startServer(data, folder, given);
         run('pg_ctl', ['promote', '-D', data], folder);
       };
     },
@@ -69,9 +76,9 @@ export async function startPostgres({ syncs = false } = {}): Promise<PostgresSer
   };
 }
 
-function startServer(data: string, folder: string, syncs: boolean): Promise<ChildProcess> {
-  const settings = [`unix_socket_directories=${folder}`, 'listen_addresses='];
-  if (!syncs) settings.push('fsync=off', 'full_page_writes=off');
+function startServer(data: string, folder: string, options: PostgresOptions): Promise<ChildProcess> {
+  const settings = [`unix_socket_directories=${folder}`, 'listen_addresses=', ...(options.settings ?? [])];
+  if (!options.syncs) settings.push('fsync=off', 'full_page_writes=off');
   const parameters = ['-D', data, ...settings.flatMap((setting) => ['-c', setting])];
   return start(endingWithUs('QUIT', program('postgres'), parameters), folder, 'ready to accept');
 }

@@ -160,6 +160,14 @@ export class ModelLog {
     this.#onChange();
   }
 
+  /** Appends one batch of records with their own keys and headers. `recordsFrom` leaves out its tombstones. */
+  appendRecords(given: readonly KafkaRecordInput[], how: Pick<Appending, 'codec'> = {}): void {
+    const first = this.end;
+    const records = given.flatMap(({ value }, at) => (value === null ? [] : [{ value, offset: first + at }]));
+    this.#add({ first, next: first + given.length, records }, given, how);
+    this.#onChange();
+  }
+
   endTransaction(producer: number, outcome: 'commit' | 'abort'): void {
     const marker = { key: Uint8Array.of(0, 0, 0, Number(outcome === 'commit')), value: new Uint8Array(6) };
     this.#add({ first: this.end, next: this.end + 1, records: [], producer, outcome }, [marker], {

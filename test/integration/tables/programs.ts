@@ -1,0 +1,30 @@
+/** Debezium in Kafka Connect, and a program with KTables. Only the release suite fetches them. */
+import { type ChildProcess, spawn } from 'node:child_process';
+import type { Download } from '../../setup/download.js';
+import { cacheFolder, endingWithUs } from '../../support/installed.js';
+import { JAVA_OPTIONS } from '../../support/kafka/java.js';
+
+const PROGRAMS = 'test/integration/tables/programs';
+const [POM, CODE] = [`${PROGRAMS}/pom.xml`, `${PROGRAMS}/Tables.java`];
+
+const VERSION = '3.6.0.Final';
+const JARS = cacheFolder(`debezium-${VERSION}`);
+const MAVEN_SETTINGS = ['-gs', `${PROGRAMS}/central-only.xml`, `-Ddebezium.version=${VERSION}`];
+
+export const DEBEZIUM: Download = {
+  what: `Debezium ${VERSION}`,
+  tool: 'Maven',
+  folder: JARS,
+  sources: [POM, CODE],
+  commands: [
+    ['mvn', '-q', '-B', '-f', POM, ...MAVEN_SETTINGS, 'dependency:copy-dependencies', `-DoutputDirectory=${JARS}`],
+    ['javac', '-encoding', 'UTF-8', '-proc:none', '-cp', `${JARS}/*`, '-d', JARS, CODE],
+  ],
+};
+
+/** Starts a class of those jars, which keeps its files in `folder` and logs only errors. */
+export function spawnClass(folder: string, name: string, ...words: string[]): ChildProcess {
+  const options = [...JAVA_OPTIONS, '-Dorg.slf4j.simpleLogger.defaultLogLevel=error', `-Djava.io.tmpdir=${folder}`];
+  const java = [...options, '-cp', `${JARS}:${JARS}/*`, name, ...words];
+  return spawn(...endingWithUs('KILL', 'java', java), { cwd: folder, stdio: ['pipe', 'pipe', 'inherit'] });
+}
