@@ -4,7 +4,7 @@
  */
 import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import pg from 'pg';
@@ -16,14 +16,12 @@ import { fuzzSeed } from '../../support/fuzz-mode.js';
 import { Seeded } from '../../support/random/seeded.js';
 import { Recipe } from '../docs/recipe.js';
 import { eventually, Scene } from '../listener/scene.js';
-import { spawnClass } from './programs.js';
+import { PLUGINS, spawnClass } from './programs.js';
 
 const PAGE = 'docs/guides/copy-part-of-a-table.md';
 const BASE = 'shop.public.orders';
 const IN_EUROPE = "region = 'eu'";
-/** See programs/pom.xml. */
-const POOL = '"connection.provider": "org.hibernate.c3p0.internal.C3P0ConnectionProvider"';
-/** Connect looks through every jar for plugins. */
+/** Connect takes long to load its plugins. */
 const START = { timeout: 240_000, interval: 500 };
 /** PostgreSQL stores a text of this size outside its row (TOAST). */
 const LONG_NOTE = "(SELECT string_agg(md5(n::text), '') FROM generate_series(1, 200) n)";
@@ -91,16 +89,12 @@ it("the sink's table and a KTable equal the query, across a restart of Winnow", 
   for (const name of ['shop', 'europe']) await admin.query(`CREATE DATABASE ${name}`);
   const [shop, europe] = [await connectTo(port, 'shop'), await connectTo(port, 'europe')];
 
-  // The connectors are on the class path.
-  const plugins = join(scene.folder, 'plugins');
-  mkdirSync(plugins);
   const recipe = new Recipe(PAGE, {
     '5432': String(port),
     'localhost:9092': scene.broker.address,
     '127.0.0.1:9192': scene.address,
     '127.0.0.1:8083': `127.0.0.1:${connectPort}`,
-    '/opt/debezium': plugins,
-    '"topics"': `${POOL}, "topics"`,
+    '/opt/debezium': PLUGINS,
   });
   const connectors = `http://127.0.0.1:${connectPort}/connectors`;
   const fileOf = (name: string): string => readFileSync(join(recipe.folder, name), 'utf8');

@@ -9,7 +9,10 @@ const [POM, CODE] = [`${PROGRAMS}/pom.xml`, `${PROGRAMS}/Tables.java`];
 
 const VERSION = '3.6.0.Final';
 const JARS = cacheFolder(`debezium-${VERSION}`);
-const MAVEN_SETTINGS = ['-gs', `${PROGRAMS}/central-only.xml`, `-Ddebezium.version=${VERSION}`];
+const MAVEN = ['mvn', '-q', '-B', '-f', POM, '-gs', `${PROGRAMS}/central-only.xml`];
+
+/** For Connect's `plugin.path`. */
+export const PLUGINS = `${JARS}/plugins`;
 
 export const DEBEZIUM: Download = {
   what: `Debezium ${VERSION}`,
@@ -17,7 +20,12 @@ export const DEBEZIUM: Download = {
   folder: JARS,
   sources: [POM, CODE],
   commands: [
-    ['mvn', '-q', '-B', '-f', POM, ...MAVEN_SETTINGS, 'dependency:copy-dependencies', `-DoutputDirectory=${JARS}`],
+    [...MAVEN, 'dependency:copy-dependencies', `-DoutputDirectory=${JARS}`],
+    ['mkdir', PLUGINS],
+    ...['debezium-connector-postgres', 'debezium-connector-jdbc'].flatMap((name) => [
+      [...MAVEN, 'dependency:copy', `-Dartifact=io.debezium:${name}:${VERSION}:tar.gz:plugin`, `-DoutputDirectory=${JARS}`],
+      ['tar', '-xzf', `${JARS}/${name}-${VERSION}-plugin.tar.gz`, '-C', PLUGINS],
+    ]),
     ['javac', '-encoding', 'UTF-8', '-proc:none', '-cp', `${JARS}/*`, '-d', JARS, CODE],
   ],
 };
