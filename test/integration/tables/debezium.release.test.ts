@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import pg from 'pg';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { cel } from '../../../src/client/client.js';
+import { cel, Winnow } from '../../../src/client/client.js';
 import { startPostgres } from '../../support/catalog/postgres.js';
 import { freePorts } from '../../support/free-ports.js';
 import { fuzzSeed } from '../../support/fuzz-mode.js';
@@ -129,11 +129,11 @@ it("the sink's table and a KTable equal the query, across a restart of Winnow", 
   await follow('@sink.json');
   await follow('create eu-latest');
   const kTable = startKTable(recipe.folder, scene.address, 'eu-latest');
-  const filter = cel`after.region == "eu"`;
-  await scene.winnow.view('ordinary').create(BASE, filter);
-  await scene.winnow
-    .view('hiding')
-    .create(BASE, { ...filter, as_table: 'debezium', hide: ['before.note', 'after.note'] });
+  const filter = cel`payload.payload.after.region == "eu"`;
+  const hide = ['payload.payload.before.note', 'payload.payload.after.note'];
+  const winnow = new Winnow({ address: scene.httpAddress, onWarning: () => undefined });
+  await winnow.view('ordinary').create(BASE, filter);
+  await winnow.view('hiding').create(BASE, { ...filter, as_table: 'debezium', hide });
   for (const view of ['ordinary', 'hiding']) await addSink(view, view, scene.address);
   const expectAllTables = async (): Promise<void> => {
     await expectCopy('whole');

@@ -58,7 +58,7 @@ afterAll(async () => {
   await stage.scene.stop();
 });
 
-async function startReplica(command: string, fetchesOnce: boolean): Promise<Replica> {
+async function startReplica(command: string, fetchesOnce: boolean, more = {}): Promise<Replica> {
   const [port, nodePort] = await freePorts(2);
   const settings = {
     WINNOW_CATALOG_FILE: join(stage.scene.folder, 'catalog.db'),
@@ -68,9 +68,10 @@ async function startReplica(command: string, fetchesOnce: boolean): Promise<Repl
     WINNOW_KAFKA_PORTS: `1=${nodePort}`,
     WINNOW_KAFKA_PRIVATE_BASES: BASE,
   };
-  const service = await startService({ ...TEST_SETTINGS, ...settings }, [], command);
+  const service = await startService({ ...TEST_SETTINGS, ...settings, ...more }, [], command);
   started.push(service);
-  return { service, winnow: new Winnow({ address: service.address }), listener: settings.WINNOW_KAFKA_LISTEN };
+  const winnow = new Winnow({ address: service.address, onWarning: () => undefined });
+  return { service, winnow, listener: settings.WINNOW_KAFKA_LISTEN };
 }
 
 /** Returns the batches from offset 0 on, as a text. It asks three times, because a first answer may be empty. */
@@ -121,9 +122,12 @@ it.each(VIEWS)('a search of %s on the old replica shows no stored record', async
   expect(await search(olds.get(true)!)).not.toContain('-ROW');
 });
 
-it('a change through the old replica does not turn a table into a view of stored records', async () => {
-  const old = olds.get(true)!;
+it('a change through an old replica removes as_table with a warning, and views.strict refuses it', async () => {
+  const strict = await startReplica(await cachedRelease(RELEASE), true, { WINNOW_VIEWS_STRICT: 'true' });
   await next.winnow.view('view-kept').create(BASE, { ...FILTER, as_table: 'debezium' }, { private: true });
-  await expect(old.winnow.view('view-kept').change(cel`after.org == "acme"`)).rejects.toThrow(/./);
-  expect(await fetched(old, 'view-kept')).toBe('');
+  await expect(strict.winnow.view('view-kept').change(FILTER)).rejects.toThrow('may show more');
+  expect(await fetched(strict, 'view-kept')).toBe('');
+  const { warnings } = await olds.get(true)!.winnow.view('view-kept').change(FILTER);
+  expect(warnings).toContainEqual(expect.objectContaining({ reason: 'shows_more' }));
+  await eventually(async () => expect(await fetched(next, 'view-kept')).toContain(FOREIGN.note));
 });

@@ -11,6 +11,8 @@ const VERSION = '3.6.0.Final';
 const JARS = cacheFolder(`debezium-${VERSION}`);
 const MAVEN = ['mvn', '-q', '-B', '-f', POM, '-gs', `${PROGRAMS}/central-only.xml`];
 
+const ONLY_ERRORS = ['-Dorg.slf4j.simpleLogger.defaultLogLevel=error', '-Dorg.jboss.logging.provider=slf4j'];
+
 /** For Connect's `plugin.path`. */
 export const PLUGINS = `${JARS}/plugins`;
 
@@ -23,7 +25,12 @@ export const DEBEZIUM: Download = {
     [...MAVEN, 'dependency:copy-dependencies', `-DoutputDirectory=${JARS}`],
     ['mkdir', PLUGINS],
     ...['debezium-connector-postgres', 'debezium-connector-jdbc'].flatMap((name) => [
-      [...MAVEN, 'dependency:copy', `-Dartifact=io.debezium:${name}:${VERSION}:tar.gz:plugin`, `-DoutputDirectory=${JARS}`],
+      [
+        ...MAVEN,
+        'dependency:copy',
+        `-Dartifact=io.debezium:${name}:${VERSION}:tar.gz:plugin`,
+        `-DoutputDirectory=${JARS}`,
+      ],
       ['tar', '-xzf', `${JARS}/${name}-${VERSION}-plugin.tar.gz`, '-C', PLUGINS],
     ]),
     ['javac', '-encoding', 'UTF-8', '-proc:none', '-cp', `${JARS}/*`, '-d', JARS, CODE],
@@ -32,7 +39,7 @@ export const DEBEZIUM: Download = {
 
 /** Starts a class of those jars, which keeps its files in `folder` and logs only errors. */
 export function spawnClass(folder: string, name: string, ...words: string[]): ChildProcess {
-  const options = [...JAVA_OPTIONS, '-Dorg.slf4j.simpleLogger.defaultLogLevel=error', `-Djava.io.tmpdir=${folder}`];
+  const options = [...JAVA_OPTIONS, ...ONLY_ERRORS, `-Djava.io.tmpdir=${folder}`];
   const java = [...options, '-cp', `${JARS}:${JARS}/*`, name, ...words];
   return spawn(...endingWithUs('KILL', 'java', java), { cwd: folder, stdio: ['pipe', 'pipe', 'inherit'] });
 }
