@@ -29,7 +29,7 @@ import { type FieldRule, HIDDEN, KEPT, type RecordPart, type RecordRules } from 
 import { FIELD_HEAD_BYTES, fieldEnd, FrameWriter, keyEntryStart } from './frame-writer.js';
 import type { Hasher } from './hash.js';
 import { JsonEdit } from './json/edit.js';
-import { fittedToText } from './json/fit.js';
+import { fittedToText, stringsEmptied } from './json/fit.js';
 import { OPEN_LIST, OPEN_OBJECT, QUOTE } from './json/tokens.js';
 import { ALWAYS_KEPT, HEADER_SLOTS, namingRecord } from './naming-headers.js';
 import { codecsOf, PartRewriter, type PartTools } from './part-rewriter.js';
@@ -161,8 +161,11 @@ export class RecordRewriter {
 
   private key(bytes: Uint8Array, entryStart: number, end: number): void {
     const rule = this.setting.rules.key;
+    const emptiedBefore = stringsEmptied();
     if (rule.action === 'hide') writer.frame.marks &= ~MARK_KEY_LAST;
     else this.entry(rule, bytes, entryStart, end);
+    // The keys of different rows would become equal.
+    if (stringsEmptied() > emptiedBefore) cannotEnter(rule, 'a string that is no JSON object or list');
   }
 
   /** Writes an entry of the header block: a header or the key. A null or empty value and a placeholder stay. */

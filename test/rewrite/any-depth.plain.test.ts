@@ -110,6 +110,17 @@ describe('JSON', () => {
     expect(json({ hide: '**.pin,text.pin' }, { text })).toBe('not_rewritable');
   });
 
+  it('takes a string with too many brackets as text', () => {
+    const text = '['.repeat(2000);
+    expect(json(PIN, { text, other: `${text}{"pin":1}` })).toEqual({ text, other: '' });
+  });
+
+  it('empties no string of a key', () => {
+    const rewrite = recordRewriting({ hide: [['record.key', ...dotted(PIN).hide![0]!]] });
+    const key = Buffer.from('{"id":"User{pin=1}"}');
+    expect(rewrite({ payload: Buffer.from('{}'), headers: [], key })).toBe('not_rewritable');
+  });
+
   it('is found in headers and keys', () => {
     const rewrite = recordRewriting({
       hide: ['headers', 'record.key'].map((part) => [part, ...dotted(PIN).hide![0]!]),

@@ -3,7 +3,7 @@
  * fits it, and otherwise what `FieldRule.ifUnfit` says.
  */
 import { bufferOf } from '../../core/record/buffer-of.js';
-import { MALFORMED } from '../../core/record/verdict.js';
+import { MALFORMED, TOO_DEEP } from '../../core/record/verdict.js';
 import { isUtf8 } from '../../core/utf8.js';
 import { RewriteFault } from '../fault.js';
 import { type FieldRule, HIDDEN } from '../field-rule.js';
@@ -50,7 +50,7 @@ export function fittedToText(
 ): FieldRule {
   if (!rule.isLenient || start === end) return rule;
   if (!isUtf8(bytes, start, end)) return rule.ifUnfit(true);
-  if (rule.action === 'hash' || isObjectOrList(bytes, start, end, limits)) return rule;
+  if (rule.action === 'hash' || isObjectOrList(rule, bytes, start, end, limits)) return rule;
   const fitted = rule.ifUnfit(
     mayHoldFields(bytes, start, end) && (!rule.onlySeeksNames || mayMention(rule, bytes, start, end)),
   );
@@ -61,7 +61,7 @@ export function fittedToText(
   return HIDDEN;
 }
 
-function isObjectOrList(bytes: Uint8Array, start: number, end: number, limits: JsonLimits): boolean {
+function isObjectOrList(rule: FieldRule, bytes: Uint8Array, start: number, end: number, limits: JsonLimits): boolean {
   const at = spaceEnd(bytes, start, end);
   if (at === end || (bytes[at] !== OPEN_OBJECT && bytes[at] !== OPEN_LIST)) return false;
   const tokens = new JsonTokens(bytes, at, end, limits);
@@ -69,7 +69,8 @@ function isObjectOrList(bytes: Uint8Array, start: number, end: number, limits: J
     tokens.skipValue(0);
     return spaceEnd(bytes, tokens.at, end) === end;
   } catch (thrown) {
-    if (!(thrown instanceof RewriteFault) || thrown.reason !== MALFORMED) throw thrown;
+    if (!(thrown instanceof RewriteFault)) throw thrown;
+    if (thrown.reason !== MALFORMED && !(thrown.reason === TOO_DEEP && rule.onlySeeksNames)) throw thrown;
     spend(2);
     return false;
   }

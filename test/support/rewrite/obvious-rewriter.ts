@@ -95,8 +95,9 @@ export class Place {
     return ways.length > 0 && ways.every((way) => way.isFlattened || (fate === 'enter' && isPastWildcard(way)));
   }
 
-  /** True if only `**` led here, and names come next. */
-  get onlySeeksNames(): boolean {
+  /** True if only `**` led here, and names come next. A key loses no text. */
+  get emptiesText(): boolean {
+    if (this.steps[0]?.[0] === 'record.key') return false;
     return this.isLenient && this.judged[1].every((way) => isPastDeep(way) && way.path[way.taken] !== EVERY);
   }
 
@@ -189,7 +190,7 @@ export function obviousText(text: string, listed: Place): string {
   if (place !== listed) return '';
   if (place.fate === 'hash') return hashOfText(text);
   const held = jsonIn(text);
-  if (held === undefined && place.onlySeeksNames) return '';
+  if (held === undefined && place.emptiesText) return '';
   if (held === undefined) throw new NotRewritable();
   return JSON.stringify(obviousJson(held, place));
 }

@@ -56,7 +56,7 @@ export class Planter {
 
   /** Now and then, tells the caller to write a value that can't be hashed or entered. `place` is what it is left with. */
   wantsMisfit(place: Place, isText = false): boolean {
-    const isFault = place.fate === 'hash' || (place.fate === 'enter' && !(isText && place.onlySeeksNames));
+    const isFault = place.fate === 'hash' || (place.fate === 'enter' && !(isText && place.emptiesText));
     const isWanted = this.random.chance(isFault ? 0.03 : 0.3);
     this.hasMisfit ||= isWanted && isFault;
     return isWanted;

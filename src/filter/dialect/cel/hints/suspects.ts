@@ -187,8 +187,9 @@ function ofConversion(record: Specimen, site: Site): Sighting {
 /** Returns the field `payload` if the node is the whole payload and hides it. `string(payload)` has its text too. */
 function innerPayloadOf(record: Specimen, { valuesOf }: Site, node: CelNode, parent?: CelNode): TermValue | undefined {
   if (!isRoot(node, 'payload') || (parent?.kind === 'call' && parent.name === 'string')) return undefined;
-  // `payload == null` is the test for a tombstone, also where other records have such a field.
-  if (parent?.kind === 'call' && ['==', '!='].includes(parent.name) && guardedBy(parent)) return undefined;
+  // `payload == null` is the test for a tombstone, also where other records have Connect's envelope.
+  const isNullTest = parent?.kind === 'call' && ['==', '!='].includes(parent.name) && guardedBy(parent) !== undefined;
+  if (isNullTest && valuesOf(record, fieldText(['schema'])).length > 0) return undefined;
   return valuesOf(record, fieldText(['payload']))[0];
 }
 
