@@ -206,7 +206,8 @@ const NARROWED: readonly { from: string; to: string; files: RegExp; why: string 
 const FILTER_PARTS: Record<string, readonly string[]> = {
   shared: [],
   oracle: [],
-  engine: [],
+  table: [],
+  engine: ['table/'],
   // A filter's cost depends on whether the engine can index it.
   advice: ['oracle/', 'engine/equality.ts'],
   dialect: ['advice/'],

@@ -1,5 +1,6 @@
 /** The lag from a group's first waiting match on (docs/contract/lag.md), against a mock cluster. */
 import { afterEach, describe, expect, it, onTestFinished } from 'vitest';
+import { cel } from '../../src/client/client.js';
 import { MATCH_RECHECK_MS } from '../../src/core/limits/status-limits.js';
 import { ask, serviceWith, stat, type TestService } from '../support/http-service.js';
 import { releaseTest } from '../support/release-test.js';
@@ -73,6 +74,15 @@ describe('the match lag', () => {
     expect(text).toContain(`winnow_view_lag{stream="kafka",view="${view}",group="g",partition="0"} 4\n`);
     commit('g', view, 0);
     expect(await lags()).toEqual({ g: 15 });
+  });
+
+  it("counts from a table's delete on, although the filter rejects its record", async () => {
+    const base = stage.base();
+    await stage.winnow.view('table').create(base.name, { ...cel`after.kind == "a"`, as_table: 'debezium' });
+    const leaving = (kind: string): string => JSON.stringify({ before: { kind }, after: { kind: 'b' }, op: 'u' });
+    base.log().append(['b', 'b', 'a', 'b'].map(leaving));
+    commit('g', 'table', 0);
+    expect(await lags()).toEqual({ g: 2 });
   });
 
   it('reads a partition without a commit from its start, and is absent for a group without any', async () => {

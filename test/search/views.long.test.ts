@@ -567,3 +567,15 @@ describe('choosing and counting in a private view', () => {
     }
   });
 });
+
+it('finds the deletes of a table, and nothing of the rows that have left it', async () => {
+  const base = stage.base(1);
+  const [ours, theirs] = [{ kind: 'a' }, { kind: MARKER }];
+  const update = (before: object | null, after: object): string => JSON.stringify({ before, after, op: 'u' });
+  base.log().append([update(theirs, ours), update(theirs, theirs), update(ours, theirs), update(null, theirs)]);
+  const view = await new Named(base).put({ private: true, ...where('after.kind == "a"'), as_table: 'debezium' });
+  const { offsets, text } = await view.search({ order: 'oldest' });
+  expect(offsets).toEqual([0, 2]);
+  expect(text).not.toContain(MARKER);
+  expect((await view.search(where('op == "d"'))).offsets).toEqual([2]);
+});

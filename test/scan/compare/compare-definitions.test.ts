@@ -188,3 +188,19 @@ test('the discreet sentences quote nothing of the earlier definition', () => {
     `${records} Readers get fields that were hidden. Readers get values in place of hashes.`,
   );
 });
+
+describe('as_table', () => {
+  const upsert = (filter_text: string): Wanted => ({ filter_text, as_table: 'upsert' });
+
+  test.each<Change>([
+    [EU, upsert(EU)],
+    [upsert(EU), EU],
+    [upsert(`record.key == "a" && ${EU}`), upsert('false')],
+  ])('shows more from %j to %j', (...change) => {
+    expect(gains(change).map(({ kind }) => kind)).toEqual(['records']);
+  });
+
+  test('shows no more with a narrower scope', () => {
+    expect(gains([upsert('record.key in ["a", "b"]'), upsert(`record.key == "a" && ${EU}`)])).toEqual([]);
+  });
+});
