@@ -104,6 +104,8 @@ for (const [name, path, encode, source] of CODECS) {
         { ...ACME, note: PLACEHOLDER, blob: Buffer.from(PLACEHOLDER) },
       );
       expect(viewOf('after.note == "ours"', { as_table })(one)).toBe('stop: unavailable_value');
+      const created = stored('c', null, { ...ACME, note: PLACEHOLDER });
+      expect(viewOf('after.note != "secret"', { as_table })(created)).toBe('stop: unavailable_value');
       expect(viewOf('size(after.blob) < 9', { as_table })(one)).toBe('stop: unavailable_value');
       expect(viewOf(OF_ACME.where, { as_table })(one)).toEqual(one);
     });

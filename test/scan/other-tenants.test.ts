@@ -42,3 +42,9 @@ it("counts a broken payload without the tenant's header or key, unless the key o
   for (const key of ['{"org":"acme"}', '\0\0\0\0\u0001\bacme'])
     expect(byKey({ ...broken, key })).toBe('stop: malformed');
 });
+
+it("counts what is no change event, unless it has the tenant's value", () => {
+  const view = ofTenant('after.org == "acme"', { as_table: 'debezium' });
+  for (const value of ['{}', 'null', '{"org":"birch"}']) expect(view(text(value))).toBe('left out: not_change_event');
+  expect(view(text('{"org":"acme"}'))).toBe('stop: not_change_event');
+});

@@ -29,19 +29,29 @@ export function lacksTenantTest(
   leafTest: (leaf: Leaf) => Test,
   parts: ProgramParts,
 ): LacksTenant | null {
-  const [condition] = filter.isOfTenant === true && filter.validate === 'candidates' ? conjunctsOf(filter.root) : [];
+  const condition = conditionOf(filter);
   if (condition === undefined) return null;
   const { record } = parts;
   const test = lazyTest(() => leafTest(condition));
   const decodesKey = sourcesOf(condition).some(({ from }) => from === 'key');
-  const tenant = readsPayload(condition) ? tenantIn(condition) : undefined;
   return (fault) => {
     if (!isDataFault(fault) || fault === SCHEMA_PENDING || (decodesKey && keyMayNeedSchema(parts))) return false;
     const truth = test();
     if (record.needsGuards) return false;
     if (truth !== FAULTED) return truth !== MATCH;
-    return record.fault === MALFORMED && tenant !== undefined && isTextWithout(tenant, record);
+    return record.fault === MALFORMED && payloadLacksTenant(filter, record);
   };
+}
+
+/** True if the filter has its tenant in the payload, and the payload is a text that has that value nowhere. */
+export function payloadLacksTenant(filter: LoweredFilter, record: ProgramRecord): boolean {
+  const condition = conditionOf(filter);
+  const tenant = condition && readsPayload(condition) ? tenantIn(condition) : undefined;
+  return tenant !== undefined && isTextWithout(tenant, record);
+}
+
+function conditionOf({ isOfTenant, validate, root }: LoweredFilter): Leaf | undefined {
+  return isOfTenant === true && validate === 'candidates' ? conjunctsOf(root)[0] : undefined;
 }
 
 function tenantIn(condition: Leaf): string | undefined {

@@ -8,9 +8,10 @@
  */
 import type { FrameTable, Prefilter } from '../../core/kernel.js';
 import { FILTER_WORK_MAX } from '../../core/limits/expression-limits.js';
-import type { Outcome } from '../../core/record/verdict.js';
+import { FAULT, NOT_CHANGE_EVENT, type Outcome, outcome, REJECTED } from '../../core/record/verdict.js';
 import type { LoweredFilter } from '../ir.js';
 import { type Part, type TableJudge, tableJudge } from '../table/table-judge.js';
+import { payloadLacksTenant } from './other-tenants.js';
 import { payloadKey } from './payloads.js';
 import type { InspectableProgram, Program } from './program.js';
 import type { LogEntry } from './record.js';
@@ -23,6 +24,7 @@ interface Family extends Pick<TableJudge, 'isOrdinary'> {
 }
 
 interface Member extends Pick<TableJudge, 'judge'> {
+  readonly filter: LoweredFilter;
   readonly triggers: readonly number[];
   /** Undefined for a filter without `as_table`. */
   readonly family: Family | undefined;
@@ -92,7 +94,10 @@ export class TableProgram implements Program {
 
   evaluate(i: number): Outcome {
     this.work = 0;
-    return this.members[i]!.judge(this.marks);
+    const { judge, filter } = this.members[i]!;
+    const result = judge(this.marks);
+    if (result !== outcome(FAULT, NOT_CHANGE_EVENT)) return result;
+    return payloadLacksTenant(filter, this.places.headers.record) ? outcome(REJECTED, NOT_CHANGE_EVENT) : result;
   }
 
   setActive(i: number, isActive: boolean): void {
@@ -149,7 +154,7 @@ export class TableProgram implements Program {
       triggers.push(at);
       return () => this.run(at);
     };
-    const idle = { triggers, isActive: false, selection: 0 };
+    const idle = { filter, triggers, isActive: false, selection: 0 };
     if (filter.asTable === undefined) return { ...idle, judge: trigger(filter), family: undefined };
     const shared = <Made>(name: string, make: () => Made): Made => {
       const key = `${payloadKey(filter)} ${filter.foreignPolicy} ${name}`;

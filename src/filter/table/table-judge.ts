@@ -103,6 +103,11 @@ function debeziumJudge(filter: LoweredFilter, maker: PartMaker, ifAvailable: IfA
   const table = maker.part(derived.table);
   const { kindOf, isOrdinary } = maker.shared(`kinds ${JSON.stringify(derived.events)}`, () => kindsOf(filter, maker));
 
+  const ofCreate = (): Outcome => {
+    const is = newRow();
+    return is === YES ? ifAvailable(is) : is;
+  };
+
   const ofUpdate = (): Outcome => {
     const was = oldRow();
     const is = newRow();
@@ -123,7 +128,7 @@ function debeziumJudge(filter: LoweredFilter, maker: PartMaker, ifAvailable: IfA
   const judge = (marks: number): Outcome => {
     const kind = kindOf(marks);
     if (kind === 'update') return ofUpdate();
-    if (kind === 'create') return newRow();
+    if (kind === 'create') return ofCreate();
     if (kind === 'delete') return oldRow();
     if (kind === 'truncate') return table();
     if (kind === 'tombstone' || kind === 'message') return NO;
