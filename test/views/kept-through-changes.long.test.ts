@@ -97,6 +97,13 @@ describe("a tenant's view", () => {
     expect((await view.change(where('true'))).tenant).toBeUndefined();
   });
 
+  it('goes on hiding old rows, unless as_table takes over', async () => {
+    await apply({ hide: ['before.*', 'after.margin'] });
+    await expect(view.change(where(ACME, { hide: [] }), { widen: true })).rejects.toThrow(LEAVES);
+    await view.change(where(ACME, { hide: ['before.*'] }));
+    await view.change(where(ACME, { hide: [], as_table: 'debezium' }));
+  });
+
   it('takes another field, or the end of as_table, only from its file', async () => {
     expect(await apply({ as_table: 'debezium', filter: 'record.key.id > 5' })).toMatchObject({ code: 0 });
     await expect(view.change(where(ACME, { as_table: 'none' }))).rejects.toThrow(LEAVES);

@@ -8,7 +8,7 @@ import { passPolicyOf } from '../../catalog/selection.js';
 import type { StoredView } from '../../catalog/views/view.js';
 import { refuse } from '../../core/error-codes.js';
 import { tableFormOf } from '../../core/options/filter-options.js';
-import { isKeyField, tenantCondition, tenantIn } from '../../run/definition.js';
+import { covers, isKeyField, pathsOf, tenantCondition, tenantIn } from '../../run/definition.js';
 import type { ViewTenant } from '../../wire/catalog.js';
 import { TENANT_HEADER, TENANT_LENGTH_MAX } from '../../wire/tenant-sample.js';
 import type { Warning } from '../../wire/warnings.js';
@@ -16,6 +16,9 @@ import type { RouteCall } from '../route.js';
 
 /** Defaults, aliases and field numbers decide which value a record has in the tenant's field. */
 const SCHEMA_OPTIONS = ['reader_schema', 'schema_refs'] as const;
+
+/** The paths in which Debezium's events have a row's other owner. */
+const OF_OTHER_OWNER = /\bbefore\b|__debezium|^headers(\.\*)?$/i;
 
 /**
  * Returns the tenant that a view has with this definition. Throws `conflict` if it would leave the tenant of `kept`, which
@@ -79,6 +82,10 @@ function escapeIn(definition: Definition, { condition }: ViewTenant): string | u
 function escapeBetween({ beside: before }: Definition, next: Definition): string | undefined {
   const option = SCHEMA_OPTIONS.find((name) => String(before[name]) !== String(next.beside[name]));
   if (option !== undefined) return `Another ${option} can give a record another tenant, so change that in the file.`;
+  const [old, now] = [before, next.beside].map((lists) => pathsOf(lists).filter(({ list }) => list === 'hide'));
+  const lost = old!.some((path) => OF_OTHER_OWNER.test(path.text) && !now!.some((one) => covers(one, path)));
+  if (lost && tableFormOf(next.beside) !== 'debezium')
+    return "It hides old rows or headers that can be another tenant's, so change that in the file.";
   if (tableFormOf(before) === undefined || tableFormOf(next.beside) !== undefined) return undefined;
   return 'Without as_table, a row that changes hands shows its other owner, so change that in the file.';
 }
