@@ -231,3 +231,18 @@ describe('a definition', () => {
     expect(viewOutput({ ...OF_ACME, ...change })(stored)).toEqual(stored);
   });
 });
+
+describe("`upsert` deletes no row that it couldn't judge", () => {
+  const viewOf = (where: string, more = {}) => viewOutput({ where, as_table: 'upsert', ...more });
+
+  it.each(['search("eu")', 'string(payload).contains("eu")'])('so %s is refused, except on text', (where) => {
+    expect(() => viewOf(where)).toThrow('Name the fields');
+    expect(() => viewOf(where, { codec: 'text' })).not.toThrow();
+  });
+
+  it("so a key's field needs a scope, which leaves out a key that can't be decoded", () => {
+    expect(() => viewOf('record.key.id == 1 || vip')).toThrow('has(record.key.id) &&');
+    const stored = { ...recordOf(asJson({ vip: false })), key: Buffer.concat([PREFIX, Buffer.of(2)]) };
+    expect(viewOf('has(record.key.id) && (record.key.id == 1 || vip)')(stored)).toBeTypeOf('string');
+  });
+});

@@ -27,6 +27,18 @@ export function scopeOf(root: Predicate): Predicate[] {
   return inputs.length > 0 && inputs.every(isOfKey) ? [root] : [];
 }
 
+/** True if the filter reads the payload as a whole, and so names no column in which to look for a placeholder. */
+export function readsWholePayload(root: Predicate): boolean {
+  const inputs = inputsOf(mapLeaves(root, (leaf) => (isTombstoneTest(leaf) ? EVERYTHING.root : leaf)));
+  return inputs.some((input) => input.from === 'search' || (input.from === 'payload' && input.path.length === 0));
+}
+
+/** True if the filter reads a field of the key, but its scope doesn't. A key that can't be decoded is in scope then. */
+export function decodesKeyOutOfScope(root: Predicate): boolean {
+  const decodesKey = (predicate: Predicate): boolean => inputsOf(predicate).some(({ from }) => from === 'key');
+  return decodesKey(root) && !scopeOf(root).some(decodesKey);
+}
+
 /** Returns where the filter expects the change event. If it reads no payload, that may be either place. */
 export function eventPathsOf(root: Predicate): readonly (readonly string[])[] {
   const first = inputsOf(root).find((input) => input.from === 'payload' && input.path.length > 0);

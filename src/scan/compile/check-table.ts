@@ -4,7 +4,13 @@ import type { TableForm } from '../../core/options/filter-options.js';
 import { OPTION_FIELD } from '../../filter/dialect/compiled-filter.js';
 import { EXPRESSIONS } from '../../filter/dialect/dialects.js';
 import type { LoweredFilter } from '../../filter/ir.js';
-import { eventPathsOf, type Input, inputWithoutOldValue } from '../../filter/table/conditions.js';
+import {
+  decodesKeyOutOfScope,
+  eventPathsOf,
+  type Input,
+  inputWithoutOldValue,
+  readsWholePayload,
+} from '../../filter/table/conditions.js';
 import type { FieldRule } from '../../rewrite/field-rule.js';
 import { listedText } from '../plan/field-lists.js';
 import type { FilterTextSpec } from '../plan/spec.js';
@@ -15,7 +21,9 @@ export function checkTable(form: TableForm, filter: FilterTextSpec, lowered: Low
     languageProblem(filter) ??
     passProblem(filter, lowered) ??
     keyProblem(lists) ??
-    (form === 'debezium' ? (readingProblem(lowered) ?? eventProblem(lowered, lists.rules.payload)) : undefined);
+    (form === 'debezium'
+      ? (readingProblem(lowered) ?? eventProblem(lowered, lists.rules.payload))
+      : upsertProblem(lowered));
   if (problem !== undefined)
     refuse('invalid_request', `\`as_table\` "${form}" ${problem}`, { field: `${OPTION_FIELD}as_table` });
 }
@@ -32,6 +40,20 @@ function keyProblem({ paths, rules: { key } }: ParsedLists): string | undefined 
   if (hidden !== undefined)
     return `${need} Remove \`${hidden.text}\` from \`hide\`. A string can go in \`hash\` instead.`;
   return key.action === 'hash' || key.keepsUnlisted ? undefined : `${need} Add record.key to \`keep\`.`;
+}
+
+/** These filters would take a record that they can't judge for no match, and so delete its row. */
+function upsertProblem({ codec, root }: LoweredFilter): string | undefined {
+  if (REWRITTEN_CODECS.includes(codec) && readsWholePayload(root))
+    return (
+      "can't go with search() or a test of the whole payload, because a column that Debezium has left out would delete " +
+      'its row. Name the fields. For plain text, give the codec text.'
+    );
+  if (!decodesKeyOutOfScope(root)) return undefined;
+  return (
+    "needs a condition on the key's fields alone, or a key that can't be decoded would delete its row. For example, " +
+    'write has(record.key.id) && (record.key.id == 1 || vip).'
+  );
 }
 
 function readingProblem({ codec, readerSchema, root }: LoweredFilter): string | undefined {
