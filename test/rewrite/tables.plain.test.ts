@@ -246,3 +246,14 @@ describe("`upsert` deletes no row that it couldn't judge", () => {
     expect(viewOf('has(record.key.id) && (record.key.id == 1 || vip)')(stored)).toBeTypeOf('string');
   });
 });
+
+it.each(['record.key.id < 7', '!has(region) || region != "us"'])(
+  '`upsert` makes a tombstone of a flattened delete that matches %s',
+  (where) => {
+    const view = viewOutput({ where, as_table: 'upsert' });
+    for (const text of ['null', '{"schema":{"type":"struct"},"payload":null}'])
+      expect(view(recordOf(Buffer.from(text)))).toEqual(recordOf(null));
+    const row = recordOf({ region: 'eu', more: {}, payload: null });
+    expect(view(row)).toEqual(row);
+  },
+);

@@ -17,7 +17,7 @@ import { refuse } from '../../core/error-codes.js';
 import { DELIVERY_OPTIONS } from '../../core/options/view-options.js';
 import { viewKey } from '../../core/view-key.js';
 import { JSON_BODY_BYTES_MAX } from '../../core/limits/service-limits.js';
-import { rewritesRecords } from '../../core/options/filter-options.js';
+import { rewritesRecords, tableFormOf } from '../../core/options/filter-options.js';
 import { groupAdvice } from '../../core/record/fault-advice.js';
 import { checkSegmentFormat, recogniseFormat } from '../../segment/formats.js';
 import type { CheckSample } from '../../wire/filter-request.js';
@@ -131,6 +131,8 @@ export async function previewView(
       ? print({ reply: { ...reply, ...delivery } }, options, output, advise)
       : printDiff({ reply: { ...reply, ...delivery } }, options, output, () => advise, CHANGE_TITLES);
   if (delivery === undefined) return code;
+  if (tableFormOf(next) !== undefined && options.json !== true)
+    output.out("These counts are the filter's alone. With as_table, readers also get deletes.");
   const told = 'funnel' in reply ? reply.warnings : reply.warnings?.b;
   printDelivery(output, view, delivery, told, options.json === true);
   const fails = delivery.findings.some(({ level, reason }) => level === 'mistake' && reason === 'not_rewritable');

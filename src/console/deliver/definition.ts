@@ -103,7 +103,9 @@ export function policyOf(
 
 /** A sample would end at the first record that stops the filter. This one counts such records, and reads on. */
 export function forSample(session: Session, filter: FilterDefinition = EVERY_RECORD): FilterDefinition {
-  return withoutLists(policyOf(session, filter) === 'stop' ? { ...filter, fault_policy: 'drop' } : filter);
+  return withoutLists<FilterDefinition>(
+    policyOf(session, filter) === 'stop' ? { ...filter, fault_policy: 'drop' } : filter,
+  );
 }
 
 /** Splits `text` into the words that it starts with like `other`, the rest, and the words that both end with. */

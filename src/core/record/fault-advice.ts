@@ -60,11 +60,11 @@ const REMEDIES: Readonly<Record<string, string>> = {
   not_rewritable:
     "Only strings and bytes can be hashed, and a path can't go on below a value without fields. Fix the producer, or hide that field, which takes it from all records. A compressed payload can't be rewritten at all.",
   no_old_row:
-    'The view needs the old row in every update and delete. In PostgreSQL, run ALTER TABLE … REPLICA IDENTITY FULL. Stored events stay as they are, so then take a new snapshot, empty the table of each reader, and move its offsets to that snapshot. Or use --as-table upsert, which needs no old rows, but shows readers the keys of other rows.',
+    'The view needs the old row in every update and delete. In PostgreSQL, run ALTER TABLE … REPLICA IDENTITY FULL. Stored events stay as they are, so then capture into a new topic, create a view of that, and fill an empty copy from it. Or use --as-table upsert if readers delete a row at a tombstone. It needs no old rows, but shows readers the keys of other rows.',
   not_change_event:
     "--as-table debezium needs events with op, and with before and after as rows. If the JSON has Connect's schemas, test payload.payload.after, and otherwise after. For flattened rows and MongoDB, use --as-table upsert.",
   unavailable_value:
-    'Debezium left out a large column that the filter tests. Test other columns. Or run ALTER TABLE … REPLICA IDENTITY FULL, take a new snapshot, empty the table of each reader, and move its offsets to that snapshot.',
+    'Debezium left out a large column that the filter tests. Test other columns. Or run ALTER TABLE … REPLICA IDENTITY FULL, capture into a new topic, create a view of that, and fill an empty copy from it.',
   no_key: 'A record without a key belongs to no row. Have the producer write keys.',
   schema_pending: 'Reading goes on by itself when the schema registry answers.',
   oversized_batch:

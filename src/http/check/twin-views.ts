@@ -29,7 +29,7 @@ export async function twinNotes(call: RouteCall, { definition, ...view }: ViewNa
   if (twins.length === 0 || (named === undefined && !may('filter:admin', view.topic))) return [];
   const twin = named === undefined ? 'another private view' : `the private view ${named.name}`;
   const hint =
-    `The view ${view.name} has the same base and filter as ${twin}, so the readers of both get the same records. ` +
+    `The view ${view.name} has the same base and filter as ${twin}, so the readers of both get the same matches. ` +
     'If it was copied for another tenant, change its filter.';
   return [note('same_filter', hint)];
 }

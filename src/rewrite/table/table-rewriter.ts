@@ -34,6 +34,11 @@ import { protobufEventEditor } from './protobuf-event.js';
 /** When a row's key changes, these have the other key, which may be another tenant's. */
 const KEY_HEADERS: readonly Buffer[] = ['__debezium.newkey', '__debezium.oldkey'].map((name) => Buffer.from(name));
 
+/** How Connect's `JsonConverter` writes a delete after `ExtractNewRecordState`, without and with its schema. */
+const NULL = Buffer.from('null');
+const ENVELOPE_START = Buffer.from('{"schema":{');
+const NULL_IN_ENVELOPE = Buffer.from('},"payload":null}');
+
 /** All tables of a thread share them, because each record is copied before the next is written. */
 const writer = new FrameWriter();
 const { out } = writer;
@@ -61,8 +66,9 @@ export class TableRewriter {
   }
 
   /** False if a record that was selected with this outcome can leave as it is stored. */
-  changes(outcome: Outcome, bytes: Uint8Array, { headersStart, headersEnd }: Frame): boolean {
-    if (outcome === AS_CREATE || removesRow(outcome)) return true;
+  changes(outcome: Outcome, bytes: Uint8Array, stored: Frame): boolean {
+    const { headersStart, headersEnd } = stored;
+    if (outcome === AS_CREATE || removesRow(outcome) || this.isFlattenedDelete(bytes, stored)) return true;
     for (let at = headersStart; at < headersEnd; at = fieldEnd(bytes, fieldEnd(bytes, at)))
       if (isKeyHeader(bytes, at + FIELD_HEAD_BYTES, fieldEnd(bytes, at))) return true;
     return false;
@@ -72,7 +78,7 @@ export class TableRewriter {
   rewrite(bytes: Uint8Array, stored: Frame, outcome: Outcome): Reason {
     try {
       writer.begin(bytes, stored);
-      if (outcome === AS_TOMBSTONE) writer.frame.marks |= MARK_NULL_PAYLOAD;
+      if (outcome === AS_TOMBSTONE || this.isFlattenedDelete(bytes, stored)) writer.frame.marks |= MARK_NULL_PAYLOAD;
       else if (outcome === AS_CREATE) this.edit('c', bytes, stored);
       else if (outcome === AS_DELETE) this.edit('d', bytes, stored);
       else out.copy(bytes, stored.payloadStart, stored.payloadEnd);
@@ -88,6 +94,17 @@ export class TableRewriter {
       // It must not keep a batch of records alive.
       record.bytes = NO_BYTES;
     }
+  }
+
+  /** A filter such as `record.key.id < 7` matches such a delete, which readers would then store as a value. */
+  private isFlattenedDelete(bytes: Uint8Array, { payloadStart: start, payloadEnd: end }: Frame): boolean {
+    const { asTable, codec } = this.setting.filter;
+    if (asTable !== 'upsert' || (codec !== 'auto' && codec !== 'json')) return false;
+    if (end - start < ENVELOPE_START.length + NULL_IN_ENVELOPE.length) return NULL.compare(bytes, start, end) === 0;
+    return (
+      NULL_IN_ENVELOPE.compare(bytes, end - NULL_IN_ENVELOPE.length, end) === 0 &&
+      ENVELOPE_START.compare(bytes, start, start + ENVELOPE_START.length) === 0
+    );
   }
 
   private edit(op: Operation, bytes: Uint8Array, stored: Frame): void {

@@ -21,7 +21,7 @@ export interface FeedView {
 }
 
 const NEEDS_OLD_ROWS =
-  'The view needs whole old rows. In PostgreSQL, run ALTER TABLE … REPLICA IDENTITY FULL. Without that, an update ' +
+  'The view needs whole old rows. In PostgreSQL, check that the table has REPLICA IDENTITY FULL. Without that, an update ' +
   "stops the view, and a delete has invented values, so it is lost or reaches another view. Winnow can't tell those " +
   'from real ones.';
 
@@ -53,7 +53,7 @@ function staleRowNotes(feed: FeedSample, { filter, isPrivate }: FeedView): Findi
 function offerFor({ event, isMongo, withoutOldRow }: FeedSample, isPrivate: boolean): string {
   const option = (form: TableForm): string => `as_table = "${form}" (--as-table ${form})`;
   const scope = isPrivate ? ' Its tombstones show keys, so the filter must also test record.key.' : '';
-  const upsert = `add ${option('upsert')}.${scope}`;
+  const upsert = `add ${option('upsert')}, if they delete a row at a tombstone.${scope}`;
   if (event === undefined || isMongo) return upsert;
   if (withoutOldRow > 0) return `${upsert} The form \`debezium\` needs old rows, which take REPLICA IDENTITY FULL.`;
   return `add ${option('debezium')}, and test only \`${listedText('payload', [...event, 'after'])}\` and the key.`;
@@ -106,13 +106,19 @@ function faultFindings({ faults }: FeedSample): Finding[] {
   );
 }
 
-function upsertFindings({ truncates, keyless }: FeedSample): Finding[] {
+function upsertFindings({ truncates, keyless, hasPlaceholder }: FeedSample): Finding[] {
   const findings: Finding[] = [];
   if (truncates > 0) {
     const hint =
       'The topic has a recent truncate. It has no key, so `upsert` leaves it out, and readers keep all their rows. ' +
       'Use the form `debezium`, or empty their tables at each truncate.';
     findings.push(mistake('truncates_lost', hint));
+  }
+  if (hasPlaceholder === true) {
+    const hint =
+      "Debezium writes a placeholder for large columns that an update didn't change. If such an update moves a row into " +
+      'the view, readers never get that value. To prevent that, run ALTER TABLE … REPLICA IDENTITY FULL.';
+    findings.push(note('placeholders', hint));
   }
   if (keyless > truncates)
     findings.push(note('keys_missing', `\`upsert\` leaves out records without a key, such as ${keyless} recent ones.`));

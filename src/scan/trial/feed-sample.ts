@@ -1,4 +1,5 @@
 /** Notes what a trial's records and schema say about their topic as a change feed. It keeps no value of a row. */
+import { PLACEHOLDER_FORMS } from '../../core/record/placeholder.js';
 import {
   NO_OLD_ROW,
   NOT_CHANGE_EVENT,
@@ -18,6 +19,8 @@ export interface FeedSample {
   tombstones: number;
   keyless: number;
   truncates: number;
+  /** True if Debezium has left out a large column. */
+  hasPlaceholder?: boolean;
   /** Updates and deletes without `before`. */
   withoutOldRow: number;
   /** The records at which `as_table` can't tell what became of a row, by the fault's reason. */
@@ -59,6 +62,7 @@ export function noteFeed(feed: FeedSample, fields: readonly Field[]): void {
     (one) => member(one, 'op') && (member(one, 'before') ?? connectorOf(one)),
   );
   feed.isDebezium ||= fields.some(({ part, steps }) => part === 'headers' && steps[0]?.startsWith('__debezium.'));
+  feed.hasPlaceholder ||= fields.some(({ contents }) => PLACEHOLDER_FORMS.includes(contents[0]?.text ?? ''));
   if (event === undefined) return;
   feed.event = event.steps;
   feed.isDebezium = true;

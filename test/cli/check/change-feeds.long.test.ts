@@ -172,6 +172,13 @@ describe('a view with as_table', () => {
     expect(delivered.join()).not.toContain('birch');
   });
 
+  it('is told of a placeholder, which is a mistake in a column that it tests', async () => {
+    write([...HISTORY, event('u', null, { ...ACME, email: '__debezium_unavailable_value' })]);
+    await expectFindings({ as_table: 'upsert' }, /^note placeholders/);
+    const { findings } = await check({ as_table: 'upsert', filter_text: 'after.email.endsWith(".com")' });
+    expect(findings).toContainEqual(expect.objectContaining({ level: 'mistake', reason: 'unavailable_value' }));
+  });
+
   it('needs debezium for a truncate', async () => {
     write([...HISTORY, event('t', null, null)]);
     await expectFindings({ as_table: 'upsert' }, /^mistake truncates_lost/);

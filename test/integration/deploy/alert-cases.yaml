@@ -25,7 +25,10 @@ tests:
       - { series: 'winnow_view_lag{instance="b", view="eu", group="audit", partition="0"}', values: 200000+1000x60 }
       - { series: 'winnow_view_match_lag{instance="a", view="eu", group="audit"}', values: 0x20 7 _x8 0x30 }
       - { series: 'winnow_view_partitions_at_risk{instance="a", view="eu", group="audit"}', values: 3 0x59 }
-      - { series: 'winnow_group_lag{instance="a", topic="orders", group="audit", partition="1"}', values: 200000+1000x60 }
+      - {
+          series: 'winnow_group_lag{instance="a", topic="orders", group="audit", partition="1"}',
+          values: 200000+1000x60,
+        }
       - { series: 'winnow_group_match_lag{instance="a", topic="orders", group="audit"}', values: 0x60 }
     promql_expr_test:
       - { expr: 'count_over_time(ALERTS{alertstate="firing"}[60m])', eval_time: 60m, exp_samples: [] }
