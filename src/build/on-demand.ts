@@ -14,6 +14,7 @@ export const ON_DEMAND_FILES: Readonly<Record<string, string>> = {
   'fetch-filter': 'src/listener/passes/fetch-filter.js',
   rewriter: 'src/rewrite/record-rewriter.js',
   'saved-members': 'src/wire/saved-members.js',
+  'table-rewriter': 'src/rewrite/table/table-rewriter.js',
 };
 
 const BUILT_INS = ['node:child_process', 'node:fs/promises', 'node:net', 'node:tls', 'node:zlib'];

@@ -29,7 +29,8 @@ import { type FieldRule, HIDDEN, KEPT, type RecordPart, type RecordRules } from 
 import { FIELD_HEAD_BYTES, fieldEnd, FrameWriter, keyEntryStart } from './frame-writer.js';
 import type { Hasher } from './hash.js';
 import { JsonEdit } from './json/edit.js';
-import { fittedToText, stringsEmptied } from './json/fit.js';
+import { fittedToText } from './json/fit.js';
+import { stringsEmptied } from './emptied-strings.js';
 import { OPEN_LIST, OPEN_OBJECT, QUOTE } from './json/tokens.js';
 import { ALWAYS_KEPT, HEADER_SLOTS, namingRecord } from './naming-headers.js';
 import { codecsOf, PartRewriter, type PartTools } from './part-rewriter.js';

@@ -7,7 +7,7 @@
  */
 import type { SliceCounters } from './task.js';
 
-export { stringsEmptied } from '../rewrite/json/fit.js';
+export { stringsEmptied } from '../rewrite/emptied-strings.js';
 
 /** All zero. */
 export function noCounters(): SliceCounters {

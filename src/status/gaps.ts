@@ -188,6 +188,13 @@ function remove(gaps: Gap[], isGone: (gap: Gap) => boolean): void {
   for (let at = gaps.length - 1; at >= 0; at--) if (isGone(gaps[at]!)) gaps.splice(at, 1);
 }
 
+/** PERF: each reply looks its partitions up twice, and a new text would have to be joined and hashed each time. */
+const lastKeysOf = onceForEach((_entry: ResolvedEntry) => ({ id: '', byPartition: new Map<number, string>() }));
+
 function keyOf({ entry, id, partition }: FilteredPartition): string {
-  return `${partition} ${id} ${versionOf(entry)}`;
+  const keys = lastKeysOf(entry);
+  if (keys.id !== id) keys.byPartition.clear();
+  keys.id = id;
+  if (!keys.byPartition.has(partition)) keys.byPartition.set(partition, `${partition} ${id} ${versionOf(entry)}`);
+  return keys.byPartition.get(partition)!;
 }

@@ -65,11 +65,10 @@ const REMEDIES: Readonly<Record<string, string>> = {
     "--as-table debezium needs events with op, and with before and after as rows. If the JSON has Connect's schemas, test payload.payload.after, and otherwise after. For flattened rows and MongoDB, use --as-table upsert.",
   unavailable_value:
     'Debezium left out a large column that the filter tests. Test other columns. Or run ALTER TABLE … REPLICA IDENTITY FULL, capture into a new topic, create a view of that, and fill an empty copy from it.',
-  no_key: 'A record without a key belongs to no row. Have the producer write keys.',
   schema_pending: 'Reading goes on by itself when the schema registry answers.',
   oversized_batch:
     "Raise the service's limits.batch_bytes_max, up to 256 MiB, and have the producer write smaller batches. A skip leaves out all records of the batch.",
-} satisfies Record<Exclude<(typeof REASON_NAMES)[number], 'none'> | typeof OVERSIZED_BATCH, string>;
+} satisfies Record<Exclude<(typeof REASON_NAMES)[number], 'none' | 'no_key'> | typeof OVERSIZED_BATCH, string>;
 
 /** `other_schema` is never sent. It follows from a fault's schema, as a serializer that names one writes sound records. */
 type KnownCause = Cause | 'other_schema';

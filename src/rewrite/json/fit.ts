@@ -2,6 +2,7 @@
  * Looks at a text or a JSON value before a lenient rule is applied to it. Each function returns that rule if the value
  * fits it, and otherwise what `FieldRule.ifUnfit` says.
  */
+import { countEmptied } from '../emptied-strings.js';
 import { bufferOf } from '../../core/record/buffer-of.js';
 import { MALFORMED, TOO_DEEP } from '../../core/record/verdict.js';
 import { isUtf8 } from '../../core/utf8.js';
@@ -13,13 +14,6 @@ import { type JsonLimits, JsonTokens, NULL_START, OPEN_LIST, OPEN_OBJECT, QUOTE 
 
 const COLON = 0x3a;
 const EQUALS = 0x3d;
-
-let emptied = 0;
-
-/** Counts the strings that this thread has emptied because they may hold a name that `**` seeks. */
-export function stringsEmptied(): number {
-  return emptied;
-}
 
 /** For the next value, which isn't taken. A list always fits, because its elements are asked one by one. */
 export function fittedToValue(rule: FieldRule, tokens: JsonTokens, limits: JsonLimits): FieldRule {
@@ -57,7 +51,7 @@ export function fittedToText(
   if (!isWritten || fitted !== rule || !rule.onlySeeksNames) return fitted;
   // `**` reaches every comment and log message, so a fault would let their authors stop the view. Removing the field
   // would make every string of a Connect schema optional.
-  emptied += 1;
+  countEmptied();
   return HIDDEN;
 }
 

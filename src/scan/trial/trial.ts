@@ -19,7 +19,7 @@ import { Evaluator } from '../../filter/oracle/evaluate.js';
 import type { EvaluatedRecord } from '../../filter/oracle/record-values.js';
 import { type Part, type TableJudge, tableJudge } from '../../filter/table/table-judge.js';
 import type { RecordPart, RecordRules } from '../../rewrite/field-rule.js';
-import { stringsEmptied } from '../../rewrite/json/fit.js';
+import { stringsEmptied } from '../../rewrite/emptied-strings.js';
 import type { FrameCursor } from '../../source/frame-cursor.js';
 import type { Finding } from '../../wire/filter-request.js';
 import type { Trial } from '../../wire/trial.js';

@@ -72,7 +72,7 @@ const OF_REGISTRY = ALL.filter(({ name }) => /^(view|group|filter|index) .* --sc
 it.each([...new Set([...fuzzSample(ALL), ...OF_REGISTRY])])('winnow takes $name', async ({ path, command, option }) => {
   const needed = command.options.filter(({ long, mandatory }) => mandatory || long!.endsWith('where'));
   const operands = command.registeredArguments
-    .filter((one) => one.required || /^(files|inputs)$/.test(one.name()))
+    .filter((one) => one.required || path === 'grep' || /^(files|inputs)$/.test(one.name()))
     .map((one) => one.argChoices?.[0] ?? valueOf(one.name()));
   const words = [...path.split(' '), ...operands, ...[...needed, option].flatMap(wordsOf)];
   const { error } = await runHere(words).catch((thrown: Error) => ({ error: thrown.message }));

@@ -4,6 +4,7 @@ import { ScanPool } from '../../../src/pool/scan-pool.js';
 import { readViewReply, type ViewJob, type ViewTaskReply } from '../../../src/scan/fetch/view-task.js';
 import type { WorkerReply } from '../../../src/scan/task.js';
 import type { SeenFetch } from '../../support/kafka/log-broker.js';
+import { until } from '../relay/stage.js';
 import type { Consumer } from './consumer.js';
 import { type Base, recordOf, SLEEPING, Stage } from './stage.js';
 
@@ -57,7 +58,10 @@ export class FillingStage extends Stage {
     await Promise.all(readers.map((reader) => reader.poll()));
     for (const reader of readers)
       reader.places.unshift({ ...reader.place, index: 0, offset: starts[reader.place.topic]!, got: [] });
-    const polls = readers.map((reader) => reader.poll(SLEEPING));
+    // The reader that arrives first decides where the first fetch begins.
+    const polls = [readers[0]!.poll(SLEEPING)];
+    await until(() => expect(this.broker.waitingFor(base.name).some(isForBacklog)).toBe(true));
+    for (const reader of readers.slice(1)) polls.push(reader.poll(SLEEPING));
     base.write('abcde', { partition: 1 });
     await Promise.all(polls);
     for (const { places } of readers) places.pop();
