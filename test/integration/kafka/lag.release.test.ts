@@ -300,12 +300,16 @@ describe('a group with floors', () => {
     });
   });
 
-  it('reads its view, has its lag from them, and gets no warning', async () => {
+  it('reads its view, has its lag from them, and is warned of because nobody saw it start', async () => {
     const [floored, passed] = (await winnow.view('rare').status()).groups;
     expect(floored).toMatchObject({ group: 'floored', lag: 2, partitions: [{ floor: 8 }] });
     const filtered = await statusOf('floored');
     expect([filtered.lag, passed!.overtaken?.partitions]).toEqual([2, [0]]);
-    expect([floored, passed, filtered].flatMap((one) => one!.may_miss ?? [])).toEqual([]);
+    expect([floored, passed, filtered].map((one) => one!.may_miss)).toMatchObject([
+      [{ reason: 'start_unproven_unassigned', partitions: [0] }],
+      undefined,
+      [{ reason: 'start_unproven_unassigned', partitions: [1] }],
+    ]);
   });
 
   it('has no protection if kafka.keep_place is off', async () => {
