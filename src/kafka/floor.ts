@@ -1,7 +1,8 @@
 /**
  * A *floor* says where a group began in a filtered partition for which it has no commit
  * (docs/contract/kafka-progress.md). Kafka keeps it as a commit of the log's start, with the metadata
- * `winnow:FLOOR@OFFSET`. So every tool can read it, and whoever ignores the metadata repeats records but skips none.
+ * `winnow:FLOOR@OFFSET`. So Kafka's tools can read it. Whoever ignores the metadata repeats records, and skips none
+ * until retention passes that commit.
  * `OFFSET` repeats the committed offset, because a client may commit another one with the metadata that it was told.
  *
  * Release 0.6.0 knows only a commit of −1 with the metadata `winnow:FLOOR`.

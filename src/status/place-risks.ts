@@ -63,9 +63,9 @@ export function risksOf(places: readonly PlaceFacts[], keepsPlace: boolean, name
       (where) => `Retention has passed its commit on ${where}. ${skipsAll} ${ADVICE}`,
     ),
   ].map((risk) => ({ ...risk, detail: `${risk.detail} ${keepsPlace ? PAGE : UNPROTECTED}` }));
-  const stranded = overtaken.filter(({ note }) => note?.recovery === 'unknown');
+  const stranded = overtaken.filter(mayNotRecover);
   if (keepsPlace) for (const risk of risksWithoutEvidence(places, stranded, names)) risks.push(risk);
-  const partitions = keepsPlace ? overtaken.filter((one) => !stranded.includes(one)).map(({ id }) => id) : [];
+  const partitions = keepsPlace ? overtaken.filter((one) => !mayNotRecover(one)).map(({ id }) => id) : [];
   const detail =
     `Retention has passed its commit on ${listedPartitions(partitions)}, which is usual when matches are rare. It ` +
     `goes on at the log's start. Any match that retention removed unread is gone. ${PAGE}`;
@@ -138,6 +138,10 @@ export function lacksEvidence({ floor, range, note }: PlaceFacts): boolean {
 /** A group that reads the base too gets those records there. */
 function mayHaveSkipped({ note, commit, baseCommit = Infinity, range }: PlaceFacts): boolean {
   return Math.max(baseCommit, range?.start ?? 0) < (unreadOf(note, commit)?.to ?? 0);
+}
+
+function mayNotRecover({ note }: PlaceFacts): boolean {
+  return note?.recovery === 'unknown';
 }
 
 function hasRecords({ range }: PlaceFacts): boolean {

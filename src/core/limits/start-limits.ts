@@ -48,7 +48,7 @@ export const UNWRITTEN_NOTES_AWAITED_MS = 1000;
 /** How long an OffsetFetch or a Fetch is held until its note is stored, in ms. kafka-go waits 5 s for a reply. */
 export const REPLY_HELD_MS_MAX = 2500;
 
-/** The assignments and starts that share a transaction. SQLite blocks the main thread for about 0.1 ms for each. */
+/** The assignments and starts that share a transaction. With SQLite, the main thread waits for all of them. */
 export const NOTE_STEPS_AT_ONCE = 256;
 
 /**

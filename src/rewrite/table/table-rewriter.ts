@@ -5,6 +5,7 @@
  * Invariant: it fails closed. Unless `rewrite` returns NO_REASON, there is no record to deliver.
  */
 import { compressionOf } from '../../core/record/compression.js';
+import { KEY_HEADERS } from '../../core/record/key-headers.js';
 import { MARK_NULL_PAYLOAD } from '../../core/record/record-marks.js';
 import { PAYLOAD_SCHEMA_HEADERS } from '../../core/record/schema-headers.js';
 import {
@@ -31,8 +32,7 @@ import { eventEdit, type Operation } from './event-edit.js';
 import { jsonEventEditor } from './json-event.js';
 import { protobufEventEditor } from './protobuf-event.js';
 
-/** When a row's key changes, these have the other key, which may be another tenant's. */
-const KEY_HEADERS: readonly Buffer[] = ['__debezium.newkey', '__debezium.oldkey'].map((name) => Buffer.from(name));
+const KEY_HEADER_BYTES: readonly Buffer[] = KEY_HEADERS.map((name) => Buffer.from(name));
 
 /** How Connect's `JsonConverter` writes a delete after `ExtractNewRecordState`, without and with its schema. */
 const NULL = Buffer.from('null');
@@ -159,7 +159,7 @@ function removesRow(outcome: Outcome): boolean {
 }
 
 function isKeyHeader(bytes: Uint8Array, nameStart: number, nameEnd: number): boolean {
-  for (const name of KEY_HEADERS)
+  for (const name of KEY_HEADER_BYTES)
     if (name.length === nameEnd - nameStart && name.compare(bytes, nameStart, nameEnd) === 0) return true;
   return false;
 }

@@ -5,12 +5,13 @@
  */
 import type { TableForm } from '../../core/options/filter-options.js';
 import { faultAdvice } from '../../core/record/fault-advice.js';
+import { KEY_HEADERS } from '../../core/record/key-headers.js';
 import { RECORD_KEY_HEADER } from '../../core/record/record-marks.js';
 import { type LoweredFilter, type Predicate, sourcesOf } from '../../filter/ir.js';
 import type { FieldRule, RecordRules } from '../../rewrite/field-rule.js';
 import type { Finding } from '../../wire/filter-request.js';
 import { listedText } from '../plan/field-lists.js';
-import { type FeedSample, KEY_HEADERS } from './feed-sample.js';
+import type { FeedSample } from './feed-sample.js';
 import { tellsKind } from './passing-deletes.js';
 import { note, ruleBelow, testsOf } from './private-notes.js';
 

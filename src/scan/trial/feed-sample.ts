@@ -1,4 +1,5 @@
 /** Notes what a trial's records and schema say about their topic as a change feed. It keeps no value of a row. */
+import { KEY_HEADERS } from '../../core/record/key-headers.js';
 import { PLACEHOLDER_FORMS } from '../../core/record/placeholder.js';
 import {
   NO_OLD_ROW,
@@ -26,9 +27,6 @@ export interface FeedSample {
   /** The records at which `as_table` can't tell what became of a row, by the fault's reason. */
   readonly faults: Map<string, number>;
 }
-
-/** When a row's key changes, its delete has the new key in the first, and its create the old key in the second. */
-export const KEY_HEADERS: readonly string[] = ['__debezium.newkey', '__debezium.oldkey'];
 
 export function isKeyHeader({ part, steps }: { part: string; steps: readonly unknown[] }): boolean {
   return part === 'headers' && KEY_HEADERS.some((name) => name === steps[0]);
