@@ -197,6 +197,7 @@ async function startWithCatalog(config: Config, options: ServiceOptions, renewal
     grace: graceOf(config, options.catalog!, policies!, log),
     isTrial: options.isTrial === true,
     address: () => kafka!.address,
+    load: () => kafka!.usage.load.report(),
     openView: (view: StoredView, reader: ViewReader) => openView(runtime!, policies!, view, reader),
   };
   const isRunning = () => runtime !== undefined && runtime.pool.workers > 0 && !runtime.runner.stopped.aborted;
@@ -354,7 +355,7 @@ function brokerSideOf(
   policies: Policies,
   log: Logger,
   stopped: AbortSignal,
-): Omit<KafkaSide, 'grace' | 'matchLag' | 'isTrial' | 'address' | 'openView'> {
+): Omit<KafkaSide, 'grace' | 'matchLag' | 'isTrial' | 'address' | 'load' | 'openView'> {
   const cluster = new Cluster('kafka.broker', settings.broker, ADMIN_ANSWER_MS_MAX);
   const admin = new TopicAdmin(cluster, settings.broker, stopped);
   const topics = () => policies.kafkaTopics(settings.stream);
@@ -460,10 +461,12 @@ async function openKafka(
       isRejected: rejectedRangeTest(fetching, settings.clients),
       onLost: (why) => filtering.metrics.fetches.recordLostPlace(why),
     },
+    costOf: (entry) => filtering.fetchFilter.find(entry),
     handleFetch: createFetchHandler(fetching),
   });
   for (const pool of ['requests', 'replies', 'filtered'] as const)
     filtering.metrics.fetches.watchPool(pool, listener.pools[pool]);
+  filtering.metrics.fetches.watchConnections(listener.usage.users);
   return listener;
 }
 

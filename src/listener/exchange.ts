@@ -2,6 +2,7 @@
 import type { BrokerAddress } from '../config/broker-url.js';
 import type { ConnectionAudit } from './connection-audit.js';
 import type { FetchRequest, ReplyTopic } from './fetch-messages.js';
+import type { ConnectionLoad } from './load/connection-load.js';
 import type { NamedPartition } from './pace.js';
 
 export type { BrokerAddress };
@@ -52,6 +53,7 @@ export interface FetchCall {
   readonly gone: AbortSignal;
   /** Absent if it is turned off. */
   readonly audit: Pick<ConnectionAudit, 'noteRead' | 'noteForbidden'> | undefined;
+  readonly load?: ConnectionLoad;
   /** Absent without `kafka.keep_place`. */
   readonly places?: FollowsFetches | undefined;
   /** The answer can change while the broker waits for records. A ShareFetch names its group itself. */

@@ -19,8 +19,10 @@ import { ConnectionFault } from './connection-fault.js';
 import { Discovery } from './discovery.js';
 import type { FetchHandler } from './exchange.js';
 import { Floors, type FloorsOptions } from './floors/floors.js';
+import { type CostOf, RecentLoad } from './load/recent-load.js';
 import { NO_SASL } from './logins/refuse-sasl.js';
 import { MessageMemory } from './message-memory.js';
+import { Openings } from './openings.js';
 import { Pace } from './pace.js';
 import { type FindRoute, Ports } from './ports.js';
 import { PortRefusal } from './port-refusal.js';
@@ -50,6 +52,7 @@ export interface ListenerOptions {
   /** What `kafka.keep_place` needs. Without it, that is off. */
   readonly places?: Pick<FloorsOptions, 'policies' | 'rangesOf' | 'placesOf' | 'isRejected' | 'onLost'>;
   readonly lostViews: FindsLostViews;
+  readonly costOf?: CostOf;
   readonly audit?: Pick<Audit, 'note'> | undefined;
   readonly renewals: Renewals;
   warn(fields: object, message: string): void;
@@ -103,7 +106,9 @@ export class KafkaListener {
       floors: places && new Floors({ ...options, ...places, warn: (...line) => this.warn(...line) }),
       onViewTrouble: (reason, fields) => this.warn('a request for a view was refused', reason, fields),
       readers: new Readers(settings, clock),
-      users: new UserConnections(settings.user_connections_max),
+      users: new UserConnections(settings, clock),
+      load: new RecentLoad(clock, options.costOf),
+      openings: new Openings(),
       audit: options.audit,
       pace: new Pace(clock),
       arrivals: new Arrivals(),
@@ -151,6 +156,7 @@ export class KafkaListener {
     const periodMs = Math.min(options.settings.transfer_timeout, TRANSFER_STEP_MS_MAX) / CHECKS_PER_LIMIT;
     listener.checks = setInterval(() => {
       for (const relay of listener.relays.keys()) relay.checkProgress(options.clock.nowMs());
+      listener.context.load.advance();
     }, periodMs);
     void listener.discovery.run();
     // Producers that outlive our restart come back without asking for Metadata.
@@ -165,6 +171,10 @@ export class KafkaListener {
 
   get connections(): number {
     return this.arriving.size + this.relays.size;
+  }
+
+  get usage(): Pick<RelayContext, 'load' | 'users'> {
+    return this.context;
   }
 
   /** Each is bounded by `kafka.buffer_max`. */
@@ -200,9 +210,9 @@ export class KafkaListener {
     arrivals.note();
     const address = clientAddress(socket);
     const isFull = this.connections >= settings.connections_max;
-    const refusal = isFull ? 'kafka.connections_max is reached' : users.assign(socket, { caller: null, address });
+    const refusal = isFull ? users.refuseAsFull() : users.assign(socket, { caller: null, address });
     if (refusal !== undefined) {
-      this.warn(CLOSED, refusal, { address });
+      this.warn(CLOSED, refusal, { address, held_by: users.largest() });
       socket.destroy();
       return;
     }

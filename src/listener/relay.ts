@@ -34,6 +34,8 @@ import type { FetchCall, FetchHandler } from './exchange.js';
 import type { Floors } from './floors/floors.js';
 import { PlaceKeeper } from './floors/place-keeper.js';
 import { groupsNamed, type HandledCall, HANDLING, rewriteReply } from './handling.js';
+import type { ConnectionLoad } from './load/connection-load.js';
+import type { RecentLoad } from './load/recent-load.js';
 import { ClientLogin, LoginRefusal } from './logins/client-login.js';
 import { refuseSasl } from './logins/refuse-sasl.js';
 import type { PooledBuffer, MessageMemory } from './message-memory.js';
@@ -61,6 +63,7 @@ export interface RelayContext extends UpstreamContext {
   readonly filtered: MessageMemory;
   readonly readers: Readers;
   readonly users: UserConnections;
+  readonly load: RecentLoad;
   readonly audit: Pick<Audit, 'note'> | undefined;
   readonly pace: Pace;
   readonly arrivals: Arrivals;
@@ -101,6 +104,7 @@ export class Relay {
   private readonly gone = new AbortController();
   private readonly rights: Rights;
   private readonly identity: ClientIdentity;
+  private readonly load: ConnectionLoad;
   private readonly audit: ConnectionAudit | undefined;
   private readonly subject: string | undefined;
   private readonly upstream: Upstream;
@@ -135,11 +139,13 @@ export class Relay {
     this.address = clientAddress(socket);
     this.subject = subject;
     this.identity = new ClientIdentity(this.address, subject);
+    this.load = context.load.open(socket, this.identity);
     this.audit = context.audit && new ConnectionAudit(context.audit, context.settings.stream, this.identity);
     this.upstream = new Upstream(context, {
       addresses: route.addresses,
       rights: this.rights,
       gone: this.gone.signal,
+      hasClientLeft: () => socket.destroyed && !this.client.hasUnread,
       // A reply that has arrived is still delivered, such as the refusal of a password.
       onClose: () => this.request === undefined && this.end(),
       onUnreachable: () => {
@@ -247,6 +253,7 @@ export class Relay {
 
   private identify(request: Request): void {
     this.clientId = request.clientId;
+    this.load.noteRequest(request.clientId);
     if (this.audit !== undefined) this.audit.clientId = request.clientId;
     if (!LOGIN_APIS.has(request.name)) {
       this.link ??= new Link(this.address, request.clientId, {
@@ -383,6 +390,7 @@ export class Relay {
       body,
       gone: this.gone.signal,
       audit: this.audit,
+      load: this.load,
       places: this.keeper?.reads,
       reader: () => readers.readerOf(this.link!),
       topicNamed: (id) => topicIds.nameOf(id),

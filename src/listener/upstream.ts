@@ -9,6 +9,7 @@ import { ConnectionFault } from './connection-fault.js';
 import { GREETING_MS_MAX } from './limits.js';
 import type { ClientLogin } from './logins/client-login.js';
 import type { MessageMemory, PooledBuffer } from './message-memory.js';
+import type { Openings } from './openings.js';
 import type { Request } from './request.js';
 import type { Rights } from './rights.js';
 import type { Dial } from './transport.js';
@@ -18,6 +19,7 @@ export interface UpstreamContext {
   readonly clock: Clock;
   readonly replies: MessageMemory;
   readonly dial: Dial;
+  readonly openings: Openings;
 }
 
 export interface UpstreamOptions {
@@ -25,6 +27,8 @@ export interface UpstreamOptions {
   readonly rights: Rights;
   /** Aborts when the client's connection ends. */
   readonly gone: AbortSignal;
+  /** True if the client has closed its connection, and has sent no further request. */
+  hasClientLeft(): boolean;
   /** The broker was reached, and has closed the connection. */
   onClose(): void;
   onUnreachable(): void;

@@ -1,20 +1,52 @@
 /**
- * Counts the open connections of each user, for `kafka.user_connections_max`. A connection counts for its address until
+ * Counts the open connections of each user, and those that were refused. A connection counts for its address until
  * its user is known, so one that never logs in is bounded too.
  */
 import type { Reader } from '../audit/read.js';
+import type { ListenerSettings } from '../config/listener-settings.js';
+import type { Clock } from '../core/clock.js';
 
 type Holder = Pick<Reader, 'caller' | 'address'>;
 
+type Limits = Pick<ListenerSettings, 'connections_max' | 'user_connections_max'>;
+
+/** Enough to tell one greedy user from a crowd. */
+const HOLDERS_NAMED_MAX = 3;
+/** Refused clients come back at once, and each ranking sorts all users. */
+const RANKING_KEPT_MS = 1_000;
+
 export class UserConnections {
-  readonly #max: number;
+  readonly refusals = { connections_max: 0, user_connections_max: 0, broker_closed: 0, broker_unreachable: 0 };
+  readonly limits: Limits;
+  readonly #clock: Clock;
+  #ranking = { atMs: -Infinity, text: '' };
   /** `kafka.connections_max` bounds both tables. */
   readonly #counts = new Map<string, number>();
   readonly #holders = new Map<object, readonly string[]>();
 
-  /** A `max` of 0 sets no limit. */
-  constructor(max: number) {
-    this.#max = max;
+  constructor(limits: Limits, clock: Clock) {
+    this.limits = limits;
+    this.#clock = clock;
+  }
+
+  get open(): number {
+    return this.#holders.size;
+  }
+
+  /** Returns the reason. */
+  refuseAsFull(): string {
+    this.refusals.connections_max += 1;
+    return 'kafka.connections_max is reached';
+  }
+
+  /** Says who holds the most connections. */
+  largest(): string {
+    const atMs = this.#clock.nowMs();
+    if (atMs - this.#ranking.atMs >= RANKING_KEPT_MS) {
+      const most = [...this.#counts].toSorted(([, a], [, b]) => b - a).slice(0, HOLDERS_NAMED_MAX);
+      this.#ranking = { atMs, text: most.map(([holder, count]) => `${holder} (${count})`).join(', ') };
+    }
+    return this.#ranking.text;
   }
 
   /**
@@ -22,12 +54,15 @@ export class UserConnections {
    * user that `mayChange` with each connection would never reach the limit, so its address counts too.
    */
   assign(connection: object, { caller, address }: Holder, mayChange = false): string | undefined {
-    if (this.#max === 0) return undefined;
     this.release(connection);
     const holders = caller === null ? [] : [`the user ${caller}`];
     if (caller === null || mayChange) holders.push(`the address ${address}`);
-    const full = holders.find((holder) => this.#counts.get(holder) === this.#max);
-    if (full !== undefined) return `${full} has reached kafka.user_connections_max`;
+    // No count is 0, so that sets no limit.
+    const full = holders.find((holder) => this.#counts.get(holder) === this.limits.user_connections_max);
+    if (full !== undefined) {
+      this.refusals.user_connections_max += 1;
+      return `${full} has reached kafka.user_connections_max`;
+    }
     for (const holder of holders) this.#counts.set(holder, (this.#counts.get(holder) ?? 0) + 1);
     this.#holders.set(connection, holders);
     return undefined;

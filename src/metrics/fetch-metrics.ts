@@ -31,6 +31,12 @@ export interface PoolFigures {
   readonly bytesMax: number;
 }
 
+interface ConnectionFigures {
+  readonly open: number;
+  readonly limits: { readonly connections_max: number };
+  readonly refusals: Readonly<Record<string, number>>;
+}
+
 interface Tally {
   readonly name: Readonly<Record<string, string>>;
   readonly counts: Counts;
@@ -45,6 +51,7 @@ export class FetchMetrics {
   readonly #totals = noCounts();
   /** In order of use. */
   readonly #groups = new Map<string, Tally>();
+  #connections: ConnectionFigures | undefined;
   #latest: Tally | undefined;
   readonly #pools = new Map<MemoryPool, { readonly figures: PoolFigures }>();
 
@@ -56,6 +63,10 @@ export class FetchMetrics {
   /** Its figures are read at each scrape. */
   watchPool(name: MemoryPool, pool: { readonly figures: PoolFigures }): void {
     this.#pools.set(name, pool);
+  }
+
+  watchConnections(figures: ConnectionFigures): void {
+    this.#connections = figures;
   }
 
   recordFetch(kind: 'Fetch' | 'ShareFetch', addedMs: number): void {
@@ -116,8 +127,12 @@ export class FetchMetrics {
     );
     const ofPools = (figure: keyof PoolFigures) =>
       Array.from(this.#pools, ([pool, { figures }]) => [{ pool }, figures[figure]] as const);
+    const refusals = Object.entries(this.#connections?.refusals ?? {});
     const series: GaugeSeries = {
       kafka_group_last_offset: offsets.slice(0, PARTITION_LABELS_MAX),
+      kafka_connections: [[{}, this.#connections?.open]],
+      kafka_connections_max: [[{}, this.#connections?.limits.connections_max]],
+      kafka_connections_refused_total: refusals.map(([reason, count]) => [{ reason }, count]),
       kafka_memory_used_bytes: ofPools('usedBytes'),
       kafka_memory_held_bytes: ofPools('heldBytes'),
       kafka_memory_max_bytes: ofPools('bytesMax'),

@@ -190,6 +190,11 @@ export const METRICS = {
     login: ['own', 'client'],
   }),
   kafka_bytes_unfiltered_total: counter('Bytes of batches for Kafka clients without a filter'),
+  kafka_connections: gauge("Clients' open connections to the Kafka listener"),
+  kafka_connections_max: gauge('The setting kafka.connections_max'),
+  kafka_connections_refused_total: counter("Clients' connections that Winnow or the broker didn't take", {
+    reason: ['connections_max', 'user_connections_max', 'broker_closed', 'broker_unreachable'],
+  }),
   kafka_memory_used_bytes: gauge('Bytes in a memory pool of the Kafka listener', { pool: MEMORY_POOLS }),
   kafka_memory_held_bytes: gauge("Bytes of that pool that are in use or reserved, and can't make way for new work", {
     pool: MEMORY_POOLS,

@@ -242,6 +242,8 @@ export class Fetches {
         (await passGate(routes, call, wasShared, settings, trustedMs)).routes;
       lastGate.note(routes, after);
       watch.noteConfirmed(after);
+      if (tries === 1 && readOn.isFirstStep)
+        for (const route of after.values()) if (route.is === 'open') call.load?.noteFetch(route);
       for (const [name, route] of routes)
         if (route.is === 'open' && isForbidden(after.get(name)!)) noteForbidden(call, route);
       quiet = stillAllowed(ofViews.quiet, before, after);

@@ -207,6 +207,7 @@ export class FetchServing {
       Math.max(Math.min(Math.floor(room * (weightOf(chunk) / weights)), chunk.asked.bytesMax), 0);
     const filterRequests: FetchFilterRequest[] = [];
     for (const [chunk, selection, jump] of selected) {
+      if (selection.is === 'filtered') call.load?.noteFilter(chunk.route, selection.common.entry);
       if (selection.is === 'filtered' && chunk.ready === undefined && jump === undefined)
         filterRequests.push(filterRequestOf(fetching, chunk, selection, shareOf(chunk), compression));
     }
@@ -234,6 +235,7 @@ export class FetchServing {
         const records = cutTo(Math.min(asked.bytesMax, request.bytesMax), fetched.records);
         if (!add(chunk, { ...fetched, records })) continue;
         metrics.fetches.recordUnfiltered(records.length);
+        call.load?.noteUnfiltered(chunk.route, records.length);
         count(chunk, recordsIn(records));
         continue;
       }
@@ -272,6 +274,7 @@ export class FetchServing {
     if (markerFor(call, request) === null) stretches.note(asked, request, selection, filtered, logEpoch);
     if (lastKept < 0 && lastOffset >= from) readOn.notePassed(asked, filtered);
     this.#options.metrics.fetches.recordFiltered(selection.stops?.reader.group, asked.index, filtered);
+    call.load?.noteFiltered(chunk.route, filtered);
     selection.stops?.noteProgress(asked.index, lastOffset, from);
     this.#departures.note(fetching, chunk, selection, filtered);
   }

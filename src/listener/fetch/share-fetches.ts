@@ -208,12 +208,14 @@ export class ShareFetches {
   ): Promise<AcquiredPartition> {
     if (selected === undefined || fetched.acquired.length === 0) return emptied(fetched);
     const { topic, selection } = selected;
+    reading.call.load?.noteFetch({ reader: reading.reader, topic });
     if (selection.is === 'filtered') return this.#filter(reading, fetched, selection, bytesMax);
     if (selection.is === 'problem') {
       this.#warnings.problem(reading.call, reading.reader, topic, selection.problem);
       return emptied(fetched);
     }
     this.#options.metrics.fetches.recordUnfiltered(fetched.records.length);
+    reading.call.load?.noteUnfiltered({ reader: reading.reader, topic }, fetched.records.length);
     noteDelivered(reading.call, { reader: reading.reader, topic }, selection, recordsIn(fetched.records));
     return fetched;
   }
@@ -230,6 +232,8 @@ export class ShareFetches {
     const terms = { ...selection.common, bytesMax, compression: compressionFor(call, settings) };
     const { index: partition, records } = fetched;
     const { stops } = selection;
+    const source = { reader, topic: terms.topic };
+    call.load?.noteFilter(source, terms.entry);
     let acquired = fetched.acquired.toSorted((a, b) => a.first - b.first);
     for (let faults = 0; acquired.length > 0; faults++) {
       const from = acquired[0]!.first;
@@ -248,7 +252,8 @@ export class ShareFetches {
       if (question !== undefined && faults === 0) stops?.noteQuestion(partition, question);
       if (filtered.fault === undefined || faults === SHARE_FAULTS_MAX) {
         metrics.fetches.recordFiltered(stops?.reader.group, partition, filtered);
-        noteDelivered(call, { reader, topic: request.topic }, selection, filtered.counts.matched);
+        call.load?.noteFiltered(source, filtered);
+        noteDelivered(call, source, selection, filtered.counts.matched);
         stops?.noteServed(filtered);
         stops?.noteWait(partition, undefined);
         if (unanswered !== undefined) this.#wait(reading, selection, partition, question!, unanswered);

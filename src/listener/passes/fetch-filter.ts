@@ -78,6 +78,10 @@ export class FetchFilter implements FiltersFetches {
     this.questions = new SchemaQuestions(clock);
   }
 
+  find(entry: ResolvedEntry): PlannedFilter | undefined {
+    return this.filters.find(entry);
+  }
+
   async plan(entry: ResolvedEntry, gone: AbortSignal): Promise<PlannedFilter | { readonly problem: Problem }> {
     try {
       const endsAtMs = this.options.clock.nowMs() + FETCH_FILTER_MS_MAX;

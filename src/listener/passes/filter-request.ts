@@ -61,6 +61,8 @@ export interface FiltersFetches {
   filter(requests: readonly FetchFilterRequest[], gone: AbortSignal): Promise<FilterResult[]>;
   /** Returns the filter that view logs go by, or why it can't run. It never rejects. */
   plan(entry: ResolvedEntry, gone: AbortSignal): Promise<PlannedFilter | { readonly problem: Problem }>;
+  /** Returns the filter if it is planned already. */
+  find(entry: ResolvedEntry): PlannedFilter | undefined;
   readonly costly: CostlyRecords;
   readonly viewPasses: ViewPasses;
   readonly memory: ResultMemory;

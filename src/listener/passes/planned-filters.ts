@@ -27,6 +27,8 @@ export interface PlannedFilter {
   readonly alone: FetchProgram;
   /** Set if it failed alone. It is then planned anew, because a schema that was missing may be there now. */
   hasFailed: boolean;
+  /** Worker time that `load/` hasn't collected yet. */
+  spentMs: number;
 }
 
 let programs = 0;
@@ -68,6 +70,7 @@ export class PlannedFilters {
       schemas,
       alone: fetchProgramOf([{ entry, schemas }]),
       hasFailed: false,
+      spentMs: 0,
     };
     this.known.set(this.keyOf(resolved), filter, filter.alone.spec.byteLength);
     return filter;

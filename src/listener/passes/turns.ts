@@ -12,8 +12,16 @@ import type { RunnerOptions } from '../../run/runner-options.js';
 import type { FetchJob, FetchTaskReply } from '../../scan/fetch/fetch-task.js';
 import type { ViewJob, ViewTaskReply } from '../../scan/fetch/view-task.js';
 import { CONTROL_CELLS, type FetchTask, type ViewTask, type WorkerReply } from '../../scan/task.js';
+import type { PlannedFilter } from './planned-filters.js';
 
 export type TurnOptions = Pick<RunnerOptions, 'pool' | 'admission' | 'clock' | 'bounds'>;
+
+export interface PlannedJob<Job> {
+  readonly job: Job;
+  readonly compileMs: number;
+  /** In the job's order. */
+  readonly filters: readonly PlannedFilter[];
+}
 
 type TaskMaker = (control: SharedArrayBuffer, bounds: TurnOptions['bounds']) => FetchTask | ViewTask;
 
@@ -59,13 +67,13 @@ export class Turns {
   }
 
   /** Runs the passes that readers own. */
-  run(passes: readonly { job: FetchJob; compileMs: number }[]): Promise<WorkerReply<FetchTaskReply>> {
+  run(passes: readonly PlannedJob<FetchJob>[]): Promise<WorkerReply<FetchTaskReply>> {
     const jobs = passes.map(({ job }) => job);
     return this.#run(passes, (control, bounds) => ({ kind: 'fetch', jobs, control, bounds }));
   }
 
   /** Runs the passes that fill view logs. */
-  runViews(all: readonly { job: ViewJob; compileMs: number }[], room: number): Promise<WorkerReply<ViewTaskReply>> {
+  runViews(all: readonly PlannedJob<ViewJob>[], room: number): Promise<WorkerReply<ViewTaskReply>> {
     const jobs = all.map(({ job }) => job);
     const slices = Math.min(Math.ceil(jobs[0]!.filters.length / FILTERS_PER_SLICE), TURN_SLICES_MAX);
     return this.#run(all, (control, { recordsMax, bytesMax, timeMaxMs }) => {
@@ -74,14 +82,26 @@ export class Turns {
     });
   }
 
-  async #run<Reply>(programs: readonly { compileMs: number }[], taskOf: TaskMaker): Promise<WorkerReply<Reply>> {
-    const { pool, bounds } = this.#options;
+  async #run<Reply extends FetchTaskReply | ViewTaskReply>(
+    programs: readonly PlannedJob<unknown>[],
+    taskOf: TaskMaker,
+  ): Promise<WorkerReply<Reply>> {
+    const { pool, bounds, clock } = this.#options;
     const control = this.#spareControls.pop() ?? new SharedArrayBuffer(CONTROL_CELLS * Int32Array.BYTES_PER_ELEMENT);
     // A long compilation ends the turn, so there is only one.
     const compileMs = programs.reduce((most, program) => Math.max(most, program.compileMs), 0);
+    const startMs = clock.nowMs();
     const reply = await pool.run<Reply>(taskOf(control, bounds), compileMs);
+    charge(programs, 'ok' in reply ? reply.ok.spentMs : undefined, clock.nowMs() - startMs);
     // A lost worker may still write to its cells.
     if ('ok' in reply) this.#spareControls.push(control);
     return reply;
   }
+}
+
+/** A lost worker has measured nothing, so its filters share the task's time. */
+function charge(jobs: readonly PlannedJob<unknown>[], spentMs: Float32Array | undefined, taskMs: number): void {
+  let at = 0;
+  for (const { filters } of jobs)
+    for (const filter of filters) filter.spentMs += spentMs?.[at++] ?? taskMs / jobs.length / filters.length;
 }

@@ -10,7 +10,7 @@ import type { Compression } from '../../scan/fetch/fetch-task.js';
 import { readViewReply, type ViewJob, type ViewPassReply } from '../../scan/fetch/view-task.js';
 import { PassMarks, ReadyBatches } from './ready-batches.js';
 import type { ProgramPass, ProgramsByTopic, TopicPrograms } from './topic-programs.js';
-import { LIVE_SHARD, SHARD, type Turns } from './turns.js';
+import { LIVE_SHARD, SHARD, type PlannedJob, type Turns } from './turns.js';
 
 export interface ViewPass extends ProgramPass {
   readonly programs: TopicPrograms;
@@ -86,8 +86,8 @@ export class ViewPasses {
   }
 
   /** Neighbours with the same filters share a job. */
-  #jobsOf(passes: readonly ViewPass[]): { job: ViewJob; compileMs: number }[] {
-    const jobs: { job: ViewJob; compileMs: number }[] = [];
+  #jobsOf(passes: readonly ViewPass[]): PlannedJob<ViewJob>[] {
+    const jobs: PlannedJob<ViewJob>[] = [];
     let before: ViewPass | undefined;
     for (const pass of passes) {
       const { topic, partition, compression, batches, from, at, cuts } = pass;
@@ -97,6 +97,7 @@ export class ViewPasses {
         jobs.push({
           job: { scanKey, spec, filters: numbers, topic, compression, parts: [] },
           compileMs,
+          filters: pass.filters,
         });
       }
       const { aborted } = batches;

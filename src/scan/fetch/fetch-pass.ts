@@ -118,6 +118,15 @@ export class FetchPass {
     return { hasEnded: this.end !== null, marks: this.place.marks, results, slow: this.slow };
   }
 
+  /** Adds to each filter's cell its own evaluations, and an equal part of the rest, such as decompression. */
+  shareTime(passMs: number, spentMs: Float32Array, from: number): void {
+    const { filters } = this.job;
+    let restMs = passMs;
+    for (const filter of filters) restMs -= this.batchers[filter]?.tookMs ?? 0;
+    for (let at = 0; at < filters.length; at += 1)
+      spentMs[from + at]! += (this.batchers[filters[at]!]?.tookMs ?? 0) + restMs / filters.length;
+  }
+
   release(): void {
     for (const batcher of this.batchers) batcher?.batches.release();
   }

@@ -23,8 +23,9 @@ export function runFetchTask(runner: SliceRunner, task: FetchTask): FetchTaskRep
   for (const job of task.jobs) {
     passes.push(turn.run(job, (pass) => pass.reply()));
     if (turn.isOver()) break;
+    turn.filtersBefore += job.filters.length;
   }
-  return { passes };
+  return { passes, spentMs: turn.spentMs };
 }
 
 /** The same for the passes that fill view logs. */
@@ -58,22 +59,26 @@ export function runViewTask(runner: SliceRunner, task: ViewTask): ViewTaskReply 
       if ('problem' in pass) writer.add(pass);
       // The results behind a pass that was cut would lie beyond its readers' reach, and only fill the memory.
       const isCut = 'hasEnded' in pass && !pass.hasEnded;
-      if (isCut || writer.bytes >= task.room || turn.isOver()) return writer.reply();
+      if (isCut || writer.bytes >= task.room || turn.isOver()) return writer.reply(turn.spentMs);
     }
+    turn.filtersBefore += filters.length;
   }
-  return writer.reply();
+  return writer.reply(turn.spentMs);
 }
 
 class Turn implements PassTurn {
   readonly control: SliceControl;
   readonly clock: Clock;
+  /** See `FetchTaskReply`. The current job's filters begin at `filtersBefore`. */
+  readonly spentMs: Float32Array;
+  filtersBefore = 0;
   readonly #runner: SliceRunner;
   readonly #startedAtMs: number;
   readonly #cpuMsBefore: number;
   #workMsMax: number;
   #overdueAtMs: number;
 
-  constructor(runner: SliceRunner, { control, bounds }: FetchTask | ViewTask) {
+  constructor(runner: SliceRunner, { control, bounds, jobs }: FetchTask | ViewTask) {
     const { clock, isAwaited, cpuMs } = runner.deps;
     const mayGoOn = (): boolean => {
       if (isAwaited?.() !== false) return false;
@@ -83,6 +88,7 @@ class Turn implements PassTurn {
     };
     this.control = new SliceControl({ control, bounds, clock, deadlineAtMs: Infinity, mayGoOn });
     this.clock = clock;
+    this.spentMs = new Float32Array(jobs.reduce((sum, { filters }) => sum + filters.length, 0));
     this.#runner = runner;
     this.#startedAtMs = clock.nowMs();
     this.#cpuMsBefore = cpuMs?.() ?? 0;
@@ -93,11 +99,13 @@ class Turn implements PassTurn {
   /** Runs one pass. Its batches can be read only while `read` runs. */
   run<Result>(job: PassJob, read: (pass: FetchPass) => Result): Result | { readonly problem: Problem } {
     const { compiler, cursor, deps } = this.#runner;
+    const startMs = this.clock.nowMs();
     try {
       compiler.schemaCache.learn(job.answers);
       const pass = new FetchPass(job, compiler, compiler.compiledFilters(job.scanKey, job.spec), cursor, this);
       pass.run();
       const result = read(pass);
+      pass.shareTime(this.clock.nowMs() - startMs, this.spentMs, this.filtersBefore);
       pass.release();
       return result;
     } catch (thrown) {

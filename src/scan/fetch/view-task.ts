@@ -10,7 +10,7 @@
  */
 import type { Problem } from '../../core/error-codes.js';
 import { FETCH_TRANSFER_BYTES_MIN } from '../../core/limits/fetch-filter-limits.js';
-import type { FetchJob, FetchPassReply } from './fetch-task.js';
+import type { FetchJob, FetchPassReply, FetchTaskReply } from './fetch-task.js';
 import type { PassJob } from './pass-place.js';
 import type { FilterResults } from './pass-reply.js';
 
@@ -31,7 +31,7 @@ export interface ViewPassResult extends Pick<FetchPassReply, 'slow'> {
 /** There is one for each part that the turn got to. That is at least the first. */
 export type ViewPassReply = ViewPassResult | { readonly problem: Problem };
 
-export interface ViewTaskReply {
+export interface ViewTaskReply extends Pick<FetchTaskReply, 'spentMs'> {
   readonly cells: Float64Array<ArrayBuffer>;
   /** The batches of the small results, one after the other. */
   readonly small: Uint8Array<ArrayBuffer>;
@@ -85,11 +85,11 @@ export class ViewReplyWriter {
     }
   }
 
-  reply(): ViewTaskReply {
+  reply(spentMs: Float32Array): ViewTaskReply {
     const [cells, small] = [cellMemory.slice(0, this.#cellCount), smallMemory.slice(0, this.#smallBytes)];
     if (cellMemory.byteLength > KEPT_BYTES_MAX) cellMemory = new Float64Array(0);
     if (smallMemory.length > KEPT_BYTES_MAX) smallMemory = NO_BYTES;
-    return { cells, small, large: this.#large, notes: this.#notes };
+    return { cells, small, large: this.#large, notes: this.#notes, spentMs };
   }
 
   #addCells(cells: ArrayLike<number>): void {
