@@ -57,7 +57,7 @@ export interface FetchCall {
   /** Absent without `kafka.keep_place`. */
   readonly places?: FollowsFetches | undefined;
   /** The answer can change while the broker waits for records. A ShareFetch names its group itself. */
-  reader(): Reader;
+  reader(needsGroup?: boolean): Reader;
   /** `id` is 32 hex digits. */
   topicNamed(id: string): string | undefined;
   /** Asks the broker for those ids that `topicNamed` doesn't know. */

@@ -13,6 +13,7 @@ import type { Receiver } from '../source/remote/socket-reads.js';
 import { afterLastRead } from '../source/remote/thread-socket.js';
 import { LINGER_MS_MAX, SMALL_MESSAGE_BYTES, TRANSFER_STEP_BYTES } from './limits.js';
 import { ConnectionFault } from './connection-fault.js';
+import { foreignProtocol } from './foreign-protocol.js';
 import type { PooledBuffer, MessageMemory } from './message-memory.js';
 
 const LENGTH_BYTES = 4;
@@ -20,8 +21,6 @@ const LENGTH_BYTES = 4;
 const MESSAGE_BYTES_MIN = 4;
 /** Up to this size, copying a message costs less than writing its parts. Such a copy comes from Node's pool. */
 const COPIED_BYTES_MAX = 4000;
-/** The first two bytes of a TLS alert and of a TLS handshake. */
-const TLS_STARTS = new Set([0x1503, 0x1603]);
 
 export interface MessageSocketOptions<Socket> {
   readonly peer: 'client' | 'broker';
@@ -192,9 +191,7 @@ export class MessageSocket<Socket extends Duplex = Duplex> {
     const bytesMax = memory.messageBytesMax;
     const length = this.lengthField.readInt32BE();
     if (length < MESSAGE_BYTES_MIN || length > bytesMax) {
-      const fault = TLS_STARTS.has(length >>> 16)
-        ? "speaks TLS, but the listener isn't configured for that"
-        : `sent a message whose length isn't between ${MESSAGE_BYTES_MIN} and ${bytesMax} bytes`;
+      const fault = foreignProtocol(length) ?? `sent a message whose length isn't between ${MESSAGE_BYTES_MIN} and ${bytesMax} bytes`;
       this.reading = undefined;
       return reading.reject(new ConnectionFault(`the ${peer} ${fault}`));
     }

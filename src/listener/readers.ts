@@ -51,6 +51,7 @@ interface Client {
   readonly former: Map<string, number>;
   /** Until then, a second program may be fetching without having named its group. */
   settledAtMs: number;
+  needsOneReplica?: true;
 }
 
 type ByGroup = Exclude<Reader, { is: 'named' }>;
@@ -112,11 +113,19 @@ export class Readers {
     }
   }
 
-  readerOf(link: Link): Reader {
+  /** True if what the client gets on one connection depends on what it has said on another. */
+  needsOneReplica(link: Link): boolean {
+    return this.clients.get(link.key)?.needsOneReplica === true;
+  }
+
+  /** `needsGroup` is given for a topic that is no view, and says whether its readers' groups matter. */
+  readerOf(link: Link, needsGroup?: boolean): Reader {
     const filter = this.settings.clients.get(link.clientId);
     if (filter !== undefined && !isPattern(link.clientId)) return { is: 'named', filter };
     const client = this.clients.get(link.key);
     const entry = client === undefined ? clientEntry(this.settings.clients, link.clientId) : client.entry;
+    if (client !== undefined && needsGroup !== undefined && (needsGroup || entry !== undefined))
+      client.needsOneReplica = true;
     const reader = client === undefined ? UNKNOWN : this.groupOf(link, client);
     if (entry === undefined) return reader;
     const isWithoutGroup =

@@ -199,6 +199,10 @@ export class Relay {
     if (this.link !== undefined) this.context.readers.forget(this.link);
   }
 
+  get needsOneReplica(): boolean {
+    return this.link !== undefined && this.context.readers.needsOneReplica(this.link);
+  }
+
   /** Ends the connection if the new table no longer gives it the same user. */
   followLogins(table: LoginTable): void {
     if (this.upstream.login?.follow(table) === false)
@@ -392,7 +396,7 @@ export class Relay {
       audit: this.audit,
       load: this.load,
       places: this.keeper?.reads,
-      reader: () => readers.readerOf(this.link!),
+      reader: (needsGroup) => readers.readerOf(this.link!, needsGroup),
       topicNamed: (id) => topicIds.nameOf(id),
       learnTopics: (ids) => topicIds.learn(ids, ask),
       mayRead: (names, trustedMs) => this.rights.toRead(names, ask, trustedMs),

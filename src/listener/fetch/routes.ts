@@ -25,7 +25,7 @@ export function routeOf(
     return { is: 'open', reader: { is: 'view', view }, topic: view.topic, source: hasIds ? view.base_id : view.topic };
   const name = hasIds ? call.topicNamed(topic) : topic;
   if (name === undefined) return closed({ reason: 'topic_unknown' });
-  const reader = call.reader();
+  const reader = call.reader(topics && (topics.hasGroupFilter(name) || settings.require_filter));
   if (reader.is === 'group' || reader.is === 'named') return { is: 'open', reader, topic: name, source: topic };
   const { otherwise } = reader;
   if (topics?.hasGroupFilter(name) === false && (otherwise !== undefined || !settings.require_filter))
