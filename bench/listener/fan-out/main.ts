@@ -6,6 +6,7 @@
 import { outputOf } from '../../../test/support/installed.js';
 import { missingForKafka } from '../../java-consumer.js';
 import { measureBacklog } from './backlog.js';
+import { measureChurn } from './churn.js';
 import { measureLive } from './live.js';
 import { readOptions } from './options.js';
 import { measureOverload } from './overload.js';
@@ -19,5 +20,11 @@ if (outputOf('ss', '-V') === undefined) throw new Error('Counting TCP bytes need
 if ((options.readers === 'kcat' || options.stalled > 0) && outputOf('kcat', '-V') === undefined)
   throw new Error('These readers need kcat.');
 
-const benchmarks = { live: measureLive, backlog: measureBacklog, overload: measureOverload, status: measureStatus };
+const benchmarks = {
+  live: measureLive,
+  backlog: measureBacklog,
+  churn: measureChurn,
+  overload: measureOverload,
+  status: measureStatus,
+};
 await onScene(options, benchmarks[options.where]);

@@ -15,6 +15,8 @@ const QUIET_RATE_MAX = 200;
 /** Kafka Streams' default of 100 ms saves CPU time. Live, it also runs with a plain producer's 5 ms, for low latency. */
 const LINGERS_MS = { backlog: '100', live: '5,100' };
 
+const CHURN_OPTIONS = ['seconds', 'against', 'set', 'variant', 'partitions'];
+
 export interface Side {
   readonly name: string;
   /** Undefined if the readers go to the broker. */
@@ -80,12 +82,14 @@ export function readOptions() {
       batch: text,
     },
   });
-  const where = oneOf('the benchmark', positionals.join(' '), ['live', 'backlog', 'overload', 'status']);
+  const where = oneOf('the benchmark', positionals.join(' '), ['live', 'backlog', 'churn', 'overload', 'status']);
   if (where !== 'overload' && (values.freeze ?? values['cpu-limit']) !== undefined)
     throw new Error('--freeze and --cpu-limit are options of overload.');
   if (where !== 'live' && values['extra-reader'] !== undefined) throw new Error('--extra-reader is an option of live.');
   if (where === 'overload' && values.direct) throw new Error('overload freezes a service, so leave out --direct.');
   if (where === 'status' && values.direct) throw new Error('status asks a service, so leave out --direct.');
+  if (where === 'churn' && Object.entries(values).some(([name, value]) => value && !CHURN_OPTIONS.includes(name)))
+    throw new Error(`churn takes only --${CHURN_OPTIONS.join(', --')}.`);
   const { fleet: isFleet, transactions: hasTransactions, direct: hasDirect, streams: hasStreams } = values;
   const codec = oneOf('--codec', values.codec ?? 'json', ['json', 'avro', 'protobuf']);
   const usualReaders = hasStreams || (where === 'backlog' && codec === 'json') ? 'java' : 'kcat';
@@ -175,7 +179,7 @@ export function readOptions() {
     profileFolder: values.profile,
     recordsPerSecond,
     warmUpMs: 1000 * integer('--warm-up', values['warm-up'] ?? '10', 0),
-    measuredMs: 1000 * integer('--seconds', values.seconds ?? '15', 1),
+    measuredMs: 1000 * integer('--seconds', values.seconds ?? (where === 'churn' ? '3600' : '15'), 1),
     freezeMs: 1000 * integer('--freeze', values.freeze ?? '10', 1),
     cpuLimit: values['cpu-limit'] === undefined ? undefined : multiple('--cpu-limit', values['cpu-limit']),
     stalled: integer('--stalled', values.stalled ?? '0', 0),

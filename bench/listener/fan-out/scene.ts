@@ -26,6 +26,9 @@ import { cycleOf, FLEET_WISHES, HIDDEN_FIELDS, slotWish, tenantWish, type Wish }
 /** A record with headers in a batch, with room to spare. */
 const DISK_BYTES_PER_RECORD = 900;
 
+/** A broker that waits for the processor must not count as dead. */
+const PATIENT_BROKER = { settings: ['broker.session.timeout.ms=600000'] };
+
 export interface Scene {
   readonly options: Options;
   readonly producer: Producer;
@@ -68,7 +71,9 @@ export async function onScene(options: Options, work: (scene: Scene) => Promise<
       process.env['_JAVA_OPTIONS'] = `-XX:TieredStopAtLevel=4 ${process.env['_JAVA_OPTIONS'] ?? ''}`;
     const tls = hasTls ? makeIdentity(folder, 'server', 2, ['localhost', '127.0.0.1']) : undefined;
     const [guardedPort] = hasLogins || hasTls ? await freePorts(1) : [];
-    const server = await startKafkaBroker(guardedPort === undefined ? {} : guardedBroker(guardedPort, hasLogins, tls));
+    const server = await startKafkaBroker(
+      guardedPort === undefined ? PATIENT_BROKER : guardedBroker(guardedPort, hasLogins, tls),
+    );
     started.add(server);
     const { dataFolder } = server;
     const address = guardedPort === undefined ? server.address : `localhost:${guardedPort}`;
@@ -112,7 +117,7 @@ export async function onScene(options: Options, work: (scene: Scene) => Promise<
             ...(tls && { WINNOW_KAFKA_TLS_CERT: tls.cert, WINNOW_KAFKA_TLS_KEY: tls.key }),
             ...side.listener.settings,
           },
-          nodeArguments: profiles ? ['--cpu-prof', `--cpu-prof-dir=${profiles}`] : [],
+          nodeArguments: profiles ? ['--cpu-prof', `--cpu-prof-dir=${profiles}`] : (side.listener.nodeArguments ?? []),
         });
         started.add(listener.service);
         if (viewsMade.get(catalog) !== wishes.length) await createViews(listener, side, wishes, options.bases);
