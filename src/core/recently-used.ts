@@ -26,6 +26,8 @@ class Entry<T> extends Link {
   readonly key: string;
   readonly value: T;
   readonly weight: number;
+  /** Since the last `dropUnused`. */
+  isUsed = true;
 
   constructor(key: string, value: T, weight: number) {
     super();
@@ -52,8 +54,10 @@ export class RecentlyUsed<T> {
   /** The value of a key, which becomes the most recently used one. */
   get(key: string): T | undefined {
     const entry = this.entries.get(key);
-    entry?.moveBefore(this.end);
-    return entry?.value;
+    if (entry === undefined) return undefined;
+    entry.moveBefore(this.end);
+    entry.isUsed = true;
+    return entry.value;
   }
 
   /** It doesn't count as a use. */
@@ -74,6 +78,14 @@ export class RecentlyUsed<T> {
   trim(weightMax: number): void {
     while (this.entries.size > this.countMax || (this.weight > weightMax && this.entries.size > 1))
       this.delete((this.end.newer as Entry<T>).key);
+  }
+
+  /** Drops the entries that nobody has used since the last call. */
+  dropUnused(): void {
+    for (const entry of this.entries.values()) {
+      if (entry.isUsed) entry.isUsed = false;
+      else this.delete(entry.key);
+    }
   }
 
   delete(key: string): void {

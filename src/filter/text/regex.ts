@@ -5,6 +5,8 @@
 
 /** One compiled pattern. It owns WebAssembly memory until it is dropped with the filter. */
 export interface CompiledRegex {
+  /** The size of that memory. It grows with the longest text that was searched. */
+  readonly memoryBytes?: number;
   /** Searches the UTF-8 bytes `start`…`end` of `bytes`. Allocates nothing. The caller bounds the length. */
   search(bytes: Uint8Array, start: number, end: number): boolean;
 }

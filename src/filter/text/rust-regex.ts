@@ -76,6 +76,10 @@ class RustRegex implements CompiledRegex {
     this.#memory = new Uint8Array(this.#engine.memory.buffer);
   }
 
+  get memoryBytes(): number {
+    return this.#engine.memory.buffer.byteLength;
+  }
+
   search(bytes: Uint8Array, start: number, end: number): boolean {
     if (this.#trapped) this.#renew();
     const length = end - start;

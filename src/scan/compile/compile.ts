@@ -75,6 +75,12 @@ const REWRITER_WEIGHT = 1024;
 const PREPARED_SCANS_MAX = 1024;
 const PREPARED_TEXTS_MAX = 2 * 1024 * 1024;
 
+/**
+ * A program that hasn't run for this long gives way to new ones. Its weight leaves out its patterns, at over 1 MiB each,
+ * because the programs that do run must all fit.
+ */
+const PROGRAM_IDLE_MS = 60_000;
+
 /** One filter of a compiled scan. */
 export interface CompiledFilterEntry extends OutputRules {
   readonly policy: FilterPolicy;
@@ -125,6 +131,7 @@ export class ScanCompiler {
   private readonly fetchFilters = new RecentlyUsed<RunnableFilter>(FETCH_FILTERS_MAX, FETCH_TEXTS_CACHED_MAX);
   private readonly filterSets = new RecentlyUsed<CompiledFilters>(SCANS_CACHED_MAX, FILTER_TEXTS_CACHED_MAX);
   private readonly prepared = new RecentlyUsed<PreparedEntries>(PREPARED_SCANS_MAX, PREPARED_TEXTS_MAX);
+  private sweptAtMs = -Infinity;
   /** Shared by all programs of the worker. Only one of them runs at a time. */
   readonly tape: ValueTape;
   private readonly hiding: Hiding;
@@ -347,7 +354,16 @@ export class ScanCompiler {
       schemaHash: (id) =>
         `${schemas.find(id)?.hash ?? ''}${schemas.find(id)?.isEncrypted === true ? ' encrypted' : ''}`,
     });
+    this.sweep();
     return { filters, program, stages, columns, slotRows: reader && new SlotRows(program.places, reader, countBy) };
+  }
+
+  private sweep(): void {
+    this.patterns.trim();
+    const nowMs = this.clock.nowMs();
+    if (nowMs - this.sweptAtMs < PROGRAM_IDLE_MS) return;
+    this.sweptAtMs = nowMs;
+    for (const programs of [this.scans, this.fetches, this.filterSets]) programs.dropUnused();
   }
 }
 

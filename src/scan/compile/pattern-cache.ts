@@ -6,6 +6,9 @@ import { PATTERNS_PER_WORKER_MAX } from '../../core/limits/limits.js';
 import { RecentlyUsed } from '../../core/recently-used.js';
 import type { CompiledRegex, RegexEngine } from '../../filter/text/regex.js';
 
+/** About 40 patterns. To compile an ordinary one again takes a few milliseconds. */
+const KEPT_BYTES_MAX = 64 * 1024 * 1024;
+
 export class PatternCache implements RegexEngine {
   private readonly engine: RegexEngine;
   private readonly kept = new RecentlyUsed<CompiledRegex>(PATTERNS_PER_WORKER_MAX, Infinity);
@@ -18,12 +21,17 @@ export class PatternCache implements RegexEngine {
   compile(pattern: string, caseInsensitive: boolean): CompiledRegex {
     const key = patternKey(pattern, caseInsensitive);
     const compiled = this.kept.get(key) ?? this.engine.compile(pattern, caseInsensitive);
-    this.kept.set(key, compiled, 1);
+    this.kept.set(key, compiled, compiled.memoryBytes ?? 0);
     return compiled;
   }
 
   compileBriefly(pattern: string): CompiledRegex {
     return this.engine.compileBriefly(pattern);
+  }
+
+  /** Call this between programs. Within one, filters with the same pattern would each get their own copy. */
+  trim(): void {
+    this.kept.trim(KEPT_BYTES_MAX);
   }
 
   /** Patterns kept now. */
