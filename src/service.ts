@@ -94,6 +94,8 @@ export interface Service {
   renewAccess(readGiven: () => Promise<GivenSettings>): Promise<void>;
   /** Loads the files that have changed, without waiting for their next check. Never rejects. */
   renewFiles(): Promise<void>;
+  /** Before `close`: fails `/readyz`, and moves Kafka connections to other replicas within `kafka.handover_time`. */
+  handOver(): Promise<void>;
   /**
    * Stops accepting requests, lets running scans end their page with `cancelled`, then stops the workers. Resolves
    * within the grace period, cutting off clients that don't read the rest of their reply. Idempotent.
@@ -219,6 +221,7 @@ async function startWithCatalog(config: Config, options: ServiceOptions, renewal
     ...(options.catalog === undefined ? {} : { catalog: options.catalog }),
     runner: () => runtime!.runner,
     index: () => index,
+    handover: () => kafka?.handover,
     whyNotReady: readinessOf(isRunning, options.catalog, kafkaSide, PROCESS_CLOCK),
   });
   const loopDelays = monitorEventLoopDelay({ resolution: LOOP_DELAY_PERIOD_MS });
@@ -340,6 +343,7 @@ async function startWithCatalog(config: Config, options: ServiceOptions, renewal
       renewKeys: (renewed) => access.replaceKeys(renewed),
       renewAccess: (readGiven) => access.reload(readGiven),
       renewFiles: () => renewals.check(),
+      handOver: async () => kafka?.handover.leave(),
       close: () => (closed ??= stop(graceMs)),
     };
   } catch (thrown) {

@@ -12,7 +12,7 @@ export const NO_CATALOG = 'The Kafka listener takes its filters from a catalog. 
 /** The section's settings, with those that only a running listener needs parsed. */
 export interface ListenerSettings extends Omit<
   Settings['kafka'],
-  'listen' | 'broker' | 'ports' | 'clients' | 'compression' | 'fetch_once' | `tls_${string}`
+  'listen' | 'broker' | 'ports' | 'advertised_ports' | 'clients' | 'compression' | 'fetch_once' | `tls_${string}`
 > {
   /** Port 0 takes a free one, and free ones for the brokers. */
   readonly listen: BrokerAddress;
@@ -20,6 +20,8 @@ export interface ListenerSettings extends Omit<
   readonly broker: BrokerSettings;
   /** Ports by node id. Any other broker gets the port of `listen` + 1 + its node id. */
   readonly ports: ReadonlyMap<number, number>;
+  /** The ports that clients are told, by bound port. Any other is advertised as it is. */
+  readonly advertised_ports: ReadonlyMap<number, number>;
   /** `server_names`, if it is set. Brokers then have no ports of their own. */
   readonly serverNames?: ServerNames;
   /** The port that goes with `advertised_host`, if that is a balancer's and not the one of `listen`. */
@@ -62,7 +64,9 @@ export function readListener({ kafka, brokers }: Settings, faults: string[]): Li
     refuse('advertised_host', `expected one host without a scheme or a port, given ${shown(kafka.advertised_host)}`);
   }
   // The host of `listen` is no balancer, so it keeps its own port.
-  const advertisedPort = kafka.advertised_host === '' ? undefined : serverNames?.port;
+  const namesPort = kafka.advertised_host === '' ? undefined : serverNames?.port;
+  const advertisedPorts = readAdvertisedPorts(kafka, [listen.port, ...ports.values()], refuse);
+  const advertisedPort = namesPort ?? advertisedPorts.get(listen.port);
   const isOurs = ({ host, port }: BrokerAddress): boolean =>
     (host === listen.host && port === listen.port) ||
     (host === advertisedHost && port === (advertisedPort ?? listen.port)) ||
@@ -88,6 +92,7 @@ export function readListener({ kafka, brokers }: Settings, faults: string[]): Li
     broker,
     advertised_host: advertisedHost,
     ports,
+    advertised_ports: advertisedPorts,
     ...(serverNames && { serverNames }),
     ...(advertisedPort !== undefined && { advertisedPort }),
     clients,
@@ -150,6 +155,28 @@ function readPorts(entries: readonly string[], refuse: Refuse): ListenerSettings
       refuse('ports', `${shown(entry)} repeats a node id or a port`);
     } else ports.set(nodeId, port);
   }
+  return ports;
+}
+
+/** `bound` are the ports that the settings name. Only those may be mapped, so that a swapped pair is noticed. */
+function readAdvertisedPorts(
+  { advertised_ports: entries, server_names }: Settings['kafka'],
+  bound: readonly number[],
+  refuse: Refuse,
+): ListenerSettings['advertised_ports'] {
+  const ports = new Map<number, number>();
+  const fail = (fault: string): undefined => refuse('advertised_ports', fault);
+  if (server_names !== '' && entries.length > 0) fail('remove it, and put :PORT at the end of kafka.server_names');
+  for (const entry of entries) {
+    const [, inner = 0, outer = 0] = /^(\d{1,5})=(\d{1,5})$/.exec(entry)?.map(Number) ?? [];
+    if (inner < 1 || outer < 1 || outer > 65_535)
+      fail(`expected BOUND_PORT=ADVERTISED_PORT, such as 9192=30092, given ${shown(entry)}`);
+    else if (!bound.includes(inner)) fail(`${shown(entry)} must begin with a port of kafka.listen or kafka.ports`);
+    else if (ports.has(inner)) fail(`${inner} is named twice`);
+    else ports.set(inner, outer);
+  }
+  if (new Set(bound.map((port) => ports.get(port) ?? port)).size < new Set(bound).size)
+    fail('two ports would be advertised as the same one');
   return ports;
 }
 

@@ -284,6 +284,9 @@ export const SETTINGS = {
         'Ports for brokers, each written as `NODE_ID=PORT`. Any other broker gets the port of `kafka.listen` + 1 + ' +
         'its node id.',
     }),
+    advertised_ports: list((items) => items, {
+      doc: 'Ports that clients reach under another number, each written as `BOUND_PORT=ADVERTISED_PORT`.',
+    }),
     server_names: text('', {
       range: '`HOST`, `HOST:PORT`',
       doc:
@@ -303,6 +306,12 @@ export const SETTINGS = {
         'How long fetches wait after a restart, in case two programs share a client id. Keep it above the ' +
         'heartbeat interval.',
     }),
+    handover_time: duration('30s', {
+      min: 0,
+      max: '10m',
+      doc: 'The longest time for [moving connections](operating/replicas.md#restarts-and-upgrades) to other replicas.',
+    }),
+    behind_balancer: flag(false, { doc: 'Turns that handover on for a balancer other than the shipped HAProxy.' }),
     ready_needs_broker: flag(false, { doc: "Makes `/readyz` fail while `kafka.broker` doesn't answer." }),
     require_filter: flag(false, { doc: 'Makes a group without a filter wait, instead of getting every record.' }),
     keep_place: flag(true, {

@@ -12,6 +12,7 @@ import type { EngineName } from '../core/engine.js';
 import type { ColumnIndex } from '../column-cache/column-index.js';
 import type { Cluster } from '../kafka/client/cluster.js';
 import type { Metrics } from '../metrics/metrics.js';
+import type { Handover } from '../listener/handover.js';
 import type { CatalogGrace } from '../run/groups/catalog-grace.js';
 import type { GroupMonitor } from '../status/group-monitor.js';
 import type { MatchLag } from '../status/match-lag.js';
@@ -116,4 +117,6 @@ export interface AppOptions {
   readonly index: () => ColumnIndex;
   /** Answers `/readyz`: returns why the service isn't ready, or undefined if it is. */
   readonly whyNotReady: () => Promise<string | undefined>;
+  /** Returns undefined while no Kafka listener is open. */
+  readonly handover?: () => Handover | undefined;
 }

@@ -20,6 +20,7 @@ import { Discovery } from './discovery.js';
 import type { FetchHandler } from './exchange.js';
 import { Floors, type FloorsOptions } from './floors/floors.js';
 import { type CostOf, RecentLoad } from './load/recent-load.js';
+import { Handover } from './handover.js';
 import { NO_SASL } from './logins/refuse-sasl.js';
 import { MessageMemory } from './message-memory.js';
 import { Openings } from './openings.js';
@@ -67,6 +68,7 @@ const CHECKS_PER_LIMIT = 8;
 const SHOWN_LENGTH_MAX = 256;
 
 export class KafkaListener {
+  readonly handover: Handover;
   private readonly options: ListenerOptions;
   private readonly ports: Ports;
   private readonly discovery: Discovery;
@@ -85,6 +87,7 @@ export class KafkaListener {
     const topicIds = new TopicIds(clock);
     const places = settings.keep_place ? options.places : undefined;
     this.options = options;
+    this.handover = new Handover(settings, clock);
     this.ports = new Ports(settings, {
       onConnection: (socket, findRoute) => this.accept(socket, findRoute),
       onNewBroker: (nodeId) => this.warnOfCertificate(this.certified?.brokerFault(nodeId)),
@@ -227,9 +230,11 @@ export class KafkaListener {
       const route = findRoute(serverName);
       if (route.isStandIn) void this.discovery.run();
       const relay = new Relay(ready, route, this.context, subject);
+      const brokerNumber = settings.serverNames ? settings.serverNames.nodeOf(serverName ?? '') : socket.localPort;
+      const running = relay.run().then(this.handover.add(relay, address, brokerNumber ?? 0));
       this.relays.set(
         relay,
-        relay.run().then(() => this.relays.delete(relay)),
+        running.then(() => this.relays.delete(relay)),
       );
     });
   }

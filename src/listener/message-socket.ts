@@ -191,7 +191,9 @@ export class MessageSocket<Socket extends Duplex = Duplex> {
     const bytesMax = memory.messageBytesMax;
     const length = this.lengthField.readInt32BE();
     if (length < MESSAGE_BYTES_MIN || length > bytesMax) {
-      const fault = foreignProtocol(length) ?? `sent a message whose length isn't between ${MESSAGE_BYTES_MIN} and ${bytesMax} bytes`;
+      const fault =
+        foreignProtocol(length) ??
+        `sent a message whose length isn't between ${MESSAGE_BYTES_MIN} and ${bytesMax} bytes`;
       this.reading = undefined;
       return reading.reject(new ConnectionFault(`the ${peer} ${fault}`));
     }

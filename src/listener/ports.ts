@@ -80,20 +80,31 @@ export class Ports {
       throw new ConnectionFault(`broker ${nodeId} has an invalid address`);
     }
     if (serverNames !== undefined) return this.named(nodeId, address, serverNames);
-    const isOurHost = isSameHost(address.host, host);
-    if (isOurHost && address.port === this.first) return { host, port: this.shareFirst(nodeId) };
+    if (this.leadsTo(address, this.first)) return { host, port: this.outer(this.shareFirst(nodeId)) };
     const port = await this.portOf(nodeId);
-    if (isOurHost && address.port === port) {
-      throw new ConnectionFault(`broker ${nodeId} advertises the listener's port ${port}. Let it advertise its own`);
+    if (this.leadsTo(address, port)) {
+      throw new ConnectionFault(
+        `broker ${nodeId} advertises the listener's port ${address.port}. Let it advertise its own`,
+      );
     }
     this.learn(nodeId, address);
-    return { host, port };
+    return { host, port: this.outer(port) };
   }
 
   /** Stops accepting connections. */
   close(): void {
     this.isClosed = true;
     for (const server of this.servers.splice(0)) server.close();
+  }
+
+  /** The port at which clients reach a bound one. */
+  private outer(port: number): number {
+    return this.settings.advertised_ports.get(port) ?? port;
+  }
+
+  private leadsTo({ host, port }: BrokerAddress, bound: number): boolean {
+    if (!isSameHost(host, this.settings.advertised_host)) return false;
+    return port === this.outer(bound) || (port === bound && (isLoopback(host) || host === this.settings.listen.host));
   }
 
   private named(nodeId: number, address: BrokerAddress, names: ServerNames): BrokerAddress {

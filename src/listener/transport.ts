@@ -49,6 +49,9 @@ interface TlsClient {
 /** Anybody can send a certificate, so both are bounded. A usual one has 2 KB, and a subject of 100 characters. */
 const CLAIM_MAX = { certificateBytes: 16 * 1024, subjectLength: 256 };
 
+/** OpenSSL has taken the first bytes, so we can't tell which it was. */
+const NO_HANDSHAKE = ". The client doesn't use TLS, or a balancer sends a PROXY protocol header, which must be off";
+
 interface CertificateWatch {
   readonly renewals: Renewals;
   /** Called for the first certificate and for each renewed one, if brokers have server names. */
@@ -131,7 +134,11 @@ export function greeterOf(
     const client = clientOf(socket);
     // Equal reasons are logged only now and then, and one client mustn't hide another.
     const whose = client.subject === undefined ? '' : ` for ${client.subject}`;
-    onFault(`the TLS handshake failed (${String(socket.authorizationError ?? code ?? message)})${whose}`, client);
+    const hint = code === 'ERR_SSL_WRONG_VERSION_NUMBER' ? NO_HANDSHAKE : '';
+    onFault(
+      `the TLS handshake failed (${String(socket.authorizationError ?? code ?? message)})${whose}${hint}`,
+      client,
+    );
     socket.destroy();
   });
   return (socket, onReady) => {

@@ -49,7 +49,7 @@ const machine: Machine = {
     if (testSuite === 'release' && findNodeExporter() === undefined) missing.push('prometheus-node-exporter');
     if (process.platform === 'linux' && !machine.hasCommand('systemd-analyze')) missing.push('systemd');
     if (process.platform === 'linux' && testSuite === 'release' && !hasNssWrapper()) missing.push('nssWrapper');
-    if (process.platform === 'linux' && testSuite === 'release' && findHaproxy() === undefined) missing.push('haproxy');
+    if (process.platform === 'linux' && findHaproxy() === undefined) missing.push('haproxy');
     if (tools.has('micromamba') && !machine.hasCommand('micromamba'))
       missing.push(testSuite === 'release' ? 'micromamba' : 'helm');
     return missing;

@@ -36,12 +36,17 @@ listener:
   serverNames: ''
   # The host that clients are told to connect to. Empty takes the Service's name in the cluster.
   advertisedHost: ''
-  # ClusterIP or LoadBalancer.
+  # ClusterIP, LoadBalancer or NodePort.
   serviceType: ClusterIP
-  # For a LoadBalancer: Local or Cluster. With Cluster, each node puts its own address on a consumer's connections, and
-  # the filters of groups stop working.
-  externalTrafficPolicy: Local
+  # For a NodePort: the node's port for `port` and each of brokerPorts, such as {9192: 30092, 9193: 30093}. With
+  # serverNames, it is the port at the end of that name instead.
+  nodePorts: {}
+  # Local or Cluster. With Cluster, each node puts its own address on a consumer's connections, and the filters of
+  # groups stop working. With Local, only nodes with a pod answer. Empty is Local, but Cluster for a NodePort.
+  externalTrafficPolicy: ''
   serviceAnnotations: {}
+  # The longest time that a pod takes to move its connections to other pods, after drainSeconds.
+  handoverSeconds: 30
 
 # Puts HAProxy before the listener, so that the replicas divide the brokers between them. Without it, every replica
 # fetches every record. It makes the replicas a StatefulSet, and hides the consumers' addresses, which the filters of

@@ -85,9 +85,13 @@ async function serve(options: ConfigArguments): Promise<void> {
       await service.renewAccess(async () => (isPiped(configFileOf(options)) ? given : readGiven(options)));
       await service.renewFiles();
     });
-    closeWithGrace({ delay: SHUTDOWN_GRACE_MS, logger: false, skip: [RENEW_SIGNAL] }, async ({ err, signal }) => {
+    const delay = (config.kafka?.handover_time ?? 0) + SHUTDOWN_GRACE_MS;
+    closeWithGrace({ delay, logger: false, skip: [RENEW_SIGNAL] }, async ({ err, signal }) => {
       if (err !== undefined) log.error({ fault: faultPlace(err) }, 'fatal fault');
       else log.info({ signal }, 'shutting down');
+      if (signal === 'SIGTERM') await service.handOver();
+      // What the handover hasn't used of its time doesn't lengthen the grace period.
+      setTimeout(() => process.exit(1), SHUTDOWN_GRACE_MS).unref();
       await service.close();
       await log.flush();
     });

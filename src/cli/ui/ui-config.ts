@@ -98,7 +98,7 @@ export async function uiConfigOf(
   // A configured catalog may be in use, and must not be given a listener that it was not meant for.
   const [only, ...others] = [...section('brokers').keys()].filter((name) => mayHaveListener(urlOf(name)));
   if (!hasListener && isAsConfigured && others.length === 0 && !hasCatalog) set('kafka', 'broker', only);
-  for (const key of ['advertised_host', 'ports', 'server_names', 'tls_cert', 'tls_key', 'tls_ca'])
+  for (const key of ['advertised_host', 'advertised_ports', 'ports', 'server_names', 'tls_cert', 'tls_key', 'tls_ca'])
     section('kafka').delete(key);
   const broker = given.value('kafka', 'broker') as string | undefined;
   if (listenerPort !== undefined && !broker)

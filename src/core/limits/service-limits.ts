@@ -68,7 +68,8 @@ export const REQUEST_ARRIVAL_MS_MAX = DEADLINE_MS_MAX;
 export const REPLY_FLUSH_MS_MAX = 600_000;
 
 /**
- * Time from SIGTERM to a forced end; scans end within a slice, the rest is for their receivers to take the last frames.
+ * Time from SIGTERM, or from the end of its handover, to a forced end.
+ * Scans end within a slice, and the rest is for their receivers to take the last frames.
  */
 export const SHUTDOWN_GRACE_MS = 10_000;
 

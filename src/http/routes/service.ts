@@ -14,6 +14,7 @@ import {
   SEGMENTS_PER_SCAN_MAX,
 } from '../../core/limits/limits.js';
 import { VERSION } from '../../core/version.js';
+import { clientAddress } from '../../core/dual-stack.js';
 import { refuse } from '../../core/error-codes.js';
 import {
   CapabilitiesSchema,
@@ -25,6 +26,7 @@ import {
 import { FORMAT_NAMES } from '../../wire/scan-request.js';
 import type { KafkaSide } from '../app-options.js';
 import { isMember, whyNoRights } from '../auth/provider-tokens.js';
+import { readBalancerCheck } from '../balancer-check.js';
 import { route, type RouteCall, type RouteGroup } from '../route.js';
 import { CAPABILITIES_EXAMPLE } from './openapi-examples.js';
 import { SIGN_IN_ROUTE } from './sign-in.js';
@@ -126,7 +128,12 @@ export const SERVICE: RouteGroup = {
         ...OK_REPLY,
         schema: { ...OK_REPLY.schema, properties: { ...OK_REPLY.schema.properties, warning: READY_WARNING } },
       },
-      handle: async ({ whyNotReady, kafka }) => {
+      handle: async ({ whyNotReady, kafka, handover, request }) => {
+        const check = readBalancerCheck(request.headers);
+        if (check !== undefined) handover?.()?.noteCheck(clientAddress(request.socket), check);
+        // Only at a 404 does HAProxy keep a server's connections while it sends no new ones.
+        if (handover?.()?.isLeaving === true)
+          refuse(check === undefined ? 'unavailable' : 'not_found', 'The service is shutting down.');
         const reason = await whyNotReady();
         if (reason !== undefined) refuse('unavailable', reason);
         const warning = kafka?.grace?.trouble;

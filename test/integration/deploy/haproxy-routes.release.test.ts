@@ -1,13 +1,16 @@
 /**
  * Where a real HAProxy sends each connection, with the files of config/deploy/haproxy/ and with the chart's. The
- * replicas are mocks that answer with their number.
+ * replicas are mocks that answer with their number, and have a real `Handover`.
  */
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { createServer as createHttpServer } from 'node:http';
 import { connect, createServer, isIPv6, type Server, type Socket } from 'node:net';
-import { connect as connectTls, createServer as createTlsServer } from 'node:tls';
+import { connect as connectTls, createServer as createTlsServer, type TLSSocket } from 'node:tls';
 import { describe, expect, it, onTestFinished } from 'vitest';
+import { PROCESS_CLOCK } from '../../../src/core/clock.js';
+import { readBalancerCheck } from '../../../src/http/balancer-check.js';
+import { type BalancerCheck, Handover } from '../../../src/listener/handover.js';
 import { makeIdentity } from '../../support/certificates.js';
 import { freePorts } from '../../support/free-ports.js';
 import { find, type Manifest, render, TLS_VALUES } from './chart.js';
@@ -82,26 +85,38 @@ const WAYS: Way[] = [
   },
 ];
 
-/** Starts the mocks. Each is ready while the returned set has its number. */
-async function startReplicas({ http, all }: Ports, hasNames: boolean): Promise<Set<number>> {
-  const ready = new Set(REPLICA_HOSTS.keys());
+interface Replica {
+  /** What it answers to a check. */
+  status: number;
+  check?: BalancerCheck;
+}
+
+async function startReplicas({ http, all }: Ports, hasNames: boolean): Promise<Replica[]> {
+  const replicas = REPLICA_HOSTS.map((): Replica => ({ status: 200 }));
   const pem = readFileSync(makeIdentity(new Host().root, 'listener').both);
   const listen = async (server: Server, port: number, host: string): Promise<void> => {
     onTestFinished(() => void server.close());
     await once(server.listen(port, host), 'listening');
   };
   for (const [at, host] of REPLICA_HOSTS.entries()) {
-    const checks = createHttpServer(({ url }, reply) => {
-      reply.writeHead(url === '/readyz' && ready.has(at) ? 200 : 503).end();
+    const handover = new Handover({ handover_time: 30_000, behind_balancer: false }, PROCESS_CLOCK);
+    const checks = createHttpServer(({ url, headers, socket }, reply) => {
+      const replica = replicas[at]!;
+      replica.check = readBalancerCheck(headers)!;
+      handover.noteCheck(socket.remoteAddress!, replica.check);
+      reply.writeHead(url === '/readyz' ? replica.status : 503).end();
     });
     await listen(checks, http, host);
     const answer = (socket: Socket): void => {
+      const broker = hasNames ? /^broker-(\d+)/i.exec(String((socket as TLSSocket).servername))?.[1] : socket.localPort;
+      const connection = { needsOneReplica: false, drain: () => socket.destroy() };
+      socket.on('close', handover.add(connection, socket.remoteAddress!, Number(broker ?? 0)));
       socket.on('error', () => {}).on('data', () => socket.write(String(at)));
     };
     if (hasNames) await listen(createTlsServer({ key: pem, cert: pem }, answer), all[0]!, host);
     else for (const port of all) await listen(createServer(answer), port, host);
   }
-  return ready;
+  return replicas;
 }
 
 /** Returns the number of the replica at the other end. */
@@ -122,7 +137,7 @@ describe.each(WAYS)('HAProxy with $name', ({ hasNames, start }) => {
   it('gives each broker one replica, one stand-in while that is not ready, and then takes it back', async () => {
     const [http, listener] = (await freePorts(2)) as [number, number];
     const ports = { http, listener, all: [listener, ...NODES.map((node) => listener + 1 + node)] };
-    const ready = await startReplicas(ports, hasNames);
+    const replicas = await startReplicas(ports, hasNames);
     const [haproxy, port] = await start(ports);
     const openAll = (): Socket[] =>
       NODES.map((node) => (hasNames ? open(port, `broker-${node}.winnow.example`) : open(port + 1 + node)));
@@ -139,7 +154,16 @@ describe.each(WAYS)('HAProxy with $name', ({ hasNames, start }) => {
     }
 
     const isMoved = first.map((replica) => replica === 1);
-    ready.delete(1);
+    // A replica that stops keeps its connections, gets no new ones, and is told so.
+    await expect.poll(() => replicas[1]!.check?.isChosen, { timeout: 30_000 }).toBe(true);
+    replicas[1]!.status = 404;
+    await expect
+      .poll(() => replicas[1]!.check, { timeout: 30_000 })
+      .toEqual({ replica: 1, replicas: 3, ready: 2, isChosen: false });
+    expect(await routesOf(before)).toEqual(first);
+    expect(await routesOf(openAll())).not.toContain(1);
+
+    replicas[1]!.status = 503;
     await haproxy.expectReplica(1, 'DOWN');
     await expect.poll(() => before.map(({ closed }) => closed), { timeout: 30_000 }).toEqual(isMoved);
     const during = openAll();
@@ -148,7 +172,7 @@ describe.each(WAYS)('HAProxy with $name', ({ hasNames, start }) => {
     expect(standIns.filter((_, node) => isMoved[node]).toSorted()).toEqual([0, 2]);
     expect(standIns.filter((_, node) => !isMoved[node])).toEqual(first.filter((replica) => replica !== 1));
 
-    ready.add(1);
+    replicas[1]!.status = 200;
     await haproxy.expectReplica(1, 'UP');
     await expect.poll(() => during.map(({ closed }) => closed), { timeout: 30_000 }).toEqual(isMoved);
     expect(await routesOf(openAll())).toEqual(first);

@@ -244,11 +244,20 @@ it.each([
   expect(await helm(['template', 'winnow', option, `image.tag=${tag}`])).toContain(`registry.example/winnow:${tag}"`);
 });
 
+it('advertises the node ports that the Service has', async () => {
+  const nodePorts = { 9192: 30092, 9193: 30093, 9194: 30094, 9195: 30095 };
+  const objects = await render({ listener: { serviceType: 'NodePort', advertisedHost: 'nodes.example', nodePorts } });
+  const { ports } = find(objects, 'Service', 'winnow-kafka').spec;
+  expect(Object.fromEntries(ports.map(({ port, nodePort }: Manifest) => [port, nodePort]))).toEqual(nodePorts);
+  expect(find(objects, 'ConfigMap').data['winnow.toml']).toContain('advertised_ports = ["9192=30092", "9193=30093", ');
+});
+
 it('gives a pod time to drain and stop, and lets a node be drained even with one replica', async () => {
-  const objects = await render({ drainSeconds: 30 });
+  const objects = await render({ drainSeconds: 30, listener: { handoverSeconds: 60 } });
   const { containers, terminationGracePeriodSeconds } = podOf(objects).spec;
   expect(containers[0].lifecycle.preStop.exec.command).toEqual(['sleep', '30']);
-  expect(terminationGracePeriodSeconds).toBeGreaterThan(30 + SHUTDOWN_GRACE_MS / 1000);
+  expect(terminationGracePeriodSeconds).toBeGreaterThan(30 + 60 + SHUTDOWN_GRACE_MS / 1000);
+  expect(find(objects, 'ConfigMap').data['winnow.toml']).toMatch(/behind_balancer = true.*handover_time = "60s"/s);
   expect(podOf(objects).metadata.labels).toMatchObject(find(objects, 'PodDisruptionBudget').spec.selector.matchLabels);
   expect(find(await render({ replicas: 1 }), 'PodDisruptionBudget')).toBeUndefined();
 });
@@ -453,7 +462,9 @@ it.each<[string, object]>([
   ['A port may follow', withNames(`${NAMES}:65536`)],
   ['serverNames', withNames([NAMES])],
   ['reaches the broker', { settings: { kafka: { allow_anonymous: false } } }],
-  ['ClusterIP or LoadBalancer', { listener: { serviceType: 'NodePort' } }],
+  ['ClusterIP or LoadBalancer', { listener: { serviceType: 'ExternalName' } }],
+  ['Give port 9192 a node port', { listener: { serviceType: 'NodePort' } }],
+  ['Remove listener.nodePorts', { listener: { nodePorts: { 9192: 30092 } } }],
   ["the load balancer's name", { listener: { serviceType: 'LoadBalancer' } }],
   ['Set serviceMonitor.apiKeySecret', { serviceMonitor: { apiKeySecret: null } }],
 ])('refuses values that cannot work, with "%s"', async (message, changes) => {

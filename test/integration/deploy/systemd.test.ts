@@ -5,6 +5,7 @@
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
+import { loadConfig } from '../../../src/config/load.js';
 import { SHUTDOWN_GRACE_MS } from '../../../src/core/limits/service-limits.js';
 import { read } from '../../docs/pages.js';
 import { TEST_SETTINGS } from '../../support/test-settings.js';
@@ -23,7 +24,8 @@ it('passes systemd-analyze verify without a warning', async () => {
 });
 
 it('gives the service time to stop', () => {
-  expect(Number(valuesOf('TimeoutStopSec')[0])).toBeGreaterThan(SHUTDOWN_GRACE_MS / 1000);
+  const { kafka } = loadConfig('[kafka]\nlisten = "127.0.0.1:9192"\nbroker = "127.0.0.1:9092"', {});
+  expect(Number(valuesOf('TimeoutStopSec')[0])).toBeGreaterThan((kafka!.handover_time + SHUTDOWN_GRACE_MS) / 1000);
 });
 
 it('starts a service, reloads its keys and stops it', async () => {

@@ -73,6 +73,20 @@ describe('TLS', () => {
     expect(warnings.join()).toMatch(/HANDSHAKE_TIMEOUT/);
   });
 
+  it.each([
+    [1, Buffer.from('PROXY TCP4 192.0.2.1 192.0.2.2 40000 9192\r\n')],
+    [2, Buffer.from('0d0a0d0a000d0a515549540a2111000cc0000201c00002029c4023e8', 'hex')],
+  ])('names a PROXY header of version %i, with and without TLS', async (_, header) => {
+    for (const settings of [{}, ours.files]) {
+      const { port, warnings } = await listenTo(await MockBroker.start(), settings);
+      connect(port, HOST)
+        .on('error', () => {})
+        .resume()
+        .write(header);
+      await expect.poll(() => warnings.join(), { timeout: 30_000 }).toMatch(/PROXY protocol header/);
+    }
+  });
+
   it('names a client that expects it in vain, and a key that does not fit', async () => {
     const broker = await MockBroker.start();
     const { port, warnings } = await listenTo(broker);

@@ -40,6 +40,8 @@ defaults
     option allbackups
     balance hash var(sess.broker),div({{ $count }})
     default-server on-marked-down shutdown-sessions
+    option httpchk
+    http-check disable-on-404
 
 frontend probes
     mode http
@@ -64,7 +66,9 @@ frontend kafka
     default_backend winnow-first-0
 
 backend winnow-checks
-    option httpchk GET /readyz
+    option httpchk
+    http-check send-state
+    http-check send meth GET uri /readyz hdr Winnow-Replicas %[nbsrv(winnow-checks)]/{{ $count }}
     timeout check 5s
     default-server check port 7373 inter 1s fall 3 rise 2
     {{- range $at, $host := $replicas }}
@@ -75,7 +79,7 @@ backend winnow-checks
 backend winnow-first-{{ $first }}
     {{- range $step := until $count }}
     {{- $at := mod (add $first $step) $count }}
-    server replica-{{ $at }} {{ index $replicas $at }} track winnow-checks/replica-{{ $at }} {{ eq $step 0 | ternary "on-marked-up shutdown-backup-sessions" "backup" }}
+    server replica-{{ $at }} {{ index $replicas $at }} track winnow-checks/replica-{{ $at }}{{ if $step }} backup{{ end }}
     {{- end }}
 {{- end }}
 {{- end }}

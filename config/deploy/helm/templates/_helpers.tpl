@@ -158,6 +158,20 @@ KEY_file counts as KEY.
 {{ .Values.listener.serverNames | default "" | regexFind ":[0-9]+$" | trimPrefix ":" }}
 {{- end }}
 
+{{/* An upgrade with --reuse-values may lack the value. */}}
+{{- define "winnow.handoverSeconds" -}}
+{{ dig "handoverSeconds" 30 .Values.listener | int }}
+{{- end }}
+
+{{/* Takes the root and a port of the pods, and returns its node port, or nothing. */}}
+{{- define "winnow.nodePort" -}}
+{{- $listener := (first .).Values.listener }}
+{{- if eq $listener.serviceType "NodePort" }}
+  {{- if $listener.serverNames }}{{ include "winnow.namesPort" (first .) }}
+  {{- else }}{{ get ($listener.nodePorts | default dict) (last . | toString) }}{{ end }}
+{{- end }}
+{{- end }}
+
 {{/* The text of winnow.toml: the user's settings, and the addresses that the Services expect. */}}
 {{- define "winnow.toml" -}}
 {{- $own := dict "http" (include "winnow.http" . | fromJson) }}
@@ -167,6 +181,14 @@ KEY_file counts as KEY.
   {{- $listen := printf "%s:%d" (replace "::" "[::]" $own.http.host) (int .Values.listener.port) }}
   {{- $_ := set $own "kafka" (dict "listen" $listen "ports" $ports "advertised_host" (include "winnow.advertisedHost" .)) }}
   {{- with .Values.listener.serverNames }}{{ $_ := set $own.kafka "server_names" . }}{{ end }}
+  {{- $mapped := list }}
+  {{- range $port, $outer := .Values.listener.nodePorts }}{{ $mapped = append $mapped (printf "%s=%d" $port (int $outer)) }}{{ end }}
+  {{- with $mapped }}{{ $_ := set $own.kafka "advertised_ports" . }}{{ end }}
+  {{- $_ := set $own.kafka "handover_time" (print (include "winnow.handoverSeconds" .) "s") }}
+  {{- /* HAProxy makes itself known, and a pod with SQLite has no successor until it has stopped. */}}
+  {{- if not (or (include "winnow.hasHaproxy" .) (has "catalog_file" (include "winnow.given" . | fromJsonArray))) }}
+    {{- $_ := set $own.kafka "behind_balancer" true }}
+  {{- end }}
 {{- end }}
 {{- mergeOverwrite (include "winnow.settings" . | fromJson) $own | toToml }}
 {{- end }}

@@ -64,6 +64,9 @@
   "kafka.ports" "Set listener.brokerPorts."
   "kafka.server_names" "Set listener.serverNames."
   "kafka.advertised_host" "Set listener.advertisedHost."
+  "kafka.advertised_ports" "Set listener.nodePorts."
+  "kafka.handover_time" "Set listener.handoverSeconds."
+  "kafka.behind_balancer" "The chart sets it. To stop without a handover, set listener.handoverSeconds to 0."
 }}
 {{- range $name, $advice := $instead }}
   {{- $parts := splitList "." $name }}
@@ -72,7 +75,7 @@
   {{- end }}
 {{- end }}
 {{- range .Values.extraEnv }}
-  {{- if regexMatch "^WINNOW_(CONFIG|CATALOG_FILE|HTTP_(HOST|PORT)|KAFKA_(LISTEN|PORTS|SERVER_NAMES|ADVERTISED_HOST))$" .name }}
+  {{- if regexMatch "^WINNOW_(CONFIG|CATALOG_FILE|HTTP_(HOST|PORT)|KAFKA_(LISTEN|PORTS|SERVER_NAMES|ADVERTISED_HOST|HANDOVER_TIME))$" .name }}
     {{- fail (printf "Remove %s from extraEnv, and use settings or listener. The chart's objects depend on it." .name) }}
   {{- else if and (hasPrefix "WINNOW_" .name) (has (trimPrefix "WINNOW_" .name | trimSuffix "_FILE" | lower) $secrets) }}
     {{- fail (printf "%s in extraEnv is also given in secrets or settings. Remove one of them." .name) }}
@@ -132,8 +135,20 @@
   {{- if not (or (has "kafka_tls_ca" $given) (has "kafka_allow_anonymous" $given)) }}
     {{- fail "Whoever reaches the listener reaches the broker. Set settings.kafka.tls_ca, or settings.kafka.allow_anonymous if the broker or a firewall controls access." }}
   {{- end }}
-  {{- if not (has .Values.listener.serviceType (list "ClusterIP" "LoadBalancer")) }}
-    {{- fail "Set listener.serviceType to ClusterIP or LoadBalancer. Clients must reach the same ports that the pods listen on." }}
+  {{- if not (has .Values.listener.serviceType (list "ClusterIP" "LoadBalancer" "NodePort")) }}
+    {{- fail "Set listener.serviceType to NodePort, ClusterIP or LoadBalancer." }}
+  {{- end }}
+  {{- $isNodePort := eq .Values.listener.serviceType "NodePort" }}
+  {{- if and .Values.listener.nodePorts (or (not $isNodePort) .Values.listener.serverNames) }}
+    {{- fail "Remove listener.nodePorts. It goes with listener.serviceType NodePort and listener.brokerPorts." }}
+  {{- end }}
+  {{- range include "winnow.listenerPorts" . | fromJsonArray }}
+    {{- if and $isNodePort (not (include "winnow.nodePort" (list $ .))) }}
+      {{- fail (printf "Give port %v a node port in listener.nodePorts, such as {%v: 30092}. With listener.serverNames, put it at the end of that name." . .) }}
+    {{- end }}
+  {{- end }}
+  {{- if and $isNodePort (not .Values.listener.advertisedHost) }}
+    {{- fail "Set listener.advertisedHost to a name that leads to the nodes." }}
   {{- end }}
   {{- if and (eq .Values.listener.serviceType "LoadBalancer") (not .Values.listener.advertisedHost) }}
     {{- fail "Set listener.advertisedHost to the load balancer's name. Clients outside the cluster can't resolve the Service's." }}

@@ -45,8 +45,8 @@ spec:
       serviceAccount: {{ quote . }}
       {{- end }}
       automountServiceAccountToken: false
-      # The service takes up to 10 s to stop, after the drain.
-      terminationGracePeriodSeconds: {{ add .Values.drainSeconds 15 }}
+      # The service takes up to 10 s to stop, after the drain and the handover.
+      terminationGracePeriodSeconds: {{ add .Values.drainSeconds (include "winnow.handoverSeconds" .) 15 }}
       securityContext: {{- toYaml .Values.podSecurityContext | nindent 8 }}
       imagePullSecrets: {{- toYaml .Values.image.pullSecrets | nindent 8 }}
       nodeSelector: {{- toYaml .Values.nodeSelector | nindent 8 }}

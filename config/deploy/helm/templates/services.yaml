@@ -18,12 +18,12 @@ metadata:
   annotations: {{- toYaml $.Values.listener.serviceAnnotations | nindent 4 }}
 spec:
   type: {{ $.Values.listener.serviceType }}
-  {{- if eq $.Values.listener.serviceType "LoadBalancer" }}
-  externalTrafficPolicy: {{ $.Values.listener.externalTrafficPolicy | default "Local" }}
+  {{- if ne $.Values.listener.serviceType "ClusterIP" }}
+  externalTrafficPolicy: {{ $.Values.listener.externalTrafficPolicy | default (eq $.Values.listener.serviceType "NodePort" | ternary "Cluster" "Local") }}
   {{- end }}
   selector: {{- include (empty (include "winnow.hasHaproxy" $) | ternary "winnow.selector" "winnow.haproxySelector") $ | nindent 4 }}
   ports:
     {{- range . }}
-    - { name: kafka-{{ . }}, port: {{ include "winnow.namesPort" $ | default . }}, targetPort: kafka-{{ . }} }
+    - { name: kafka-{{ . }}, port: {{ include "winnow.namesPort" $ | default . }}, targetPort: kafka-{{ . }}{{ with include "winnow.nodePort" (list $ .) }}, nodePort: {{ . }}{{ end }} }
     {{- end }}
 {{- end }}

@@ -1,0 +1,18 @@
+/** Reads what config/deploy/haproxy/replicas.cfg tells a replica in each health check. */
+import type { IncomingHttpHeaders } from 'node:http';
+import type { BalancerCheck } from '../listener/handover.js';
+
+/** HAProxy's own header, as in `UP 2/3; address=192.0.2.11; port=; name=winnow-checks/replica-1; node=one`. */
+const STATE = /^(UP|NOLB|DOWN)\b.*; name=winnow-checks\/replica-(\d{1,4});/;
+
+/** The ready replicas and all of them, as in `2/3`. */
+const COUNTS = /^(\d{1,4})\/(\d{1,4})$/;
+
+/** Returns undefined for any other request. */
+export function readBalancerCheck(headers: IncomingHttpHeaders): BalancerCheck | undefined {
+  const state = STATE.exec(String(headers['x-haproxy-server-state']));
+  const counts = COUNTS.exec(String(headers['winnow-replicas']));
+  if (state === null || counts === null) return undefined;
+  const [replica, ready, replicas] = [Number(state[2]), Number(counts[1]), Number(counts[2])];
+  return replica < replicas ? { replica, replicas, ready, isChosen: state[1] === 'UP' } : undefined;
+}
