@@ -10,8 +10,15 @@ import { measureChurn } from './churn.js';
 import { measureLive } from './live.js';
 import { readOptions } from './options.js';
 import { measureOverload } from './overload.js';
+import { measureRollingRestart } from './rolling-restart.js';
 import { onScene } from './scene.js';
 import { measureStatus } from './status.js';
+
+// It has a scene and options of its own.
+if (process.argv[2] === 'restart') {
+  await measureRollingRestart(process.argv.slice(3));
+  process.exit();
+}
 
 const options = readOptions();
 const missing = missingForKafka();

@@ -89,8 +89,7 @@ async function runSide(hasViews: boolean, plan: RestartPlan, defer: Defer): Prom
   const tls = makeIdentity(folder, 'server', 2, ['localhost', '127.0.0.1']);
   const [port, http, guarded] = (await freePorts(3)) as [number, number, number];
   const options = guardedBroker(guarded, true, tls);
-  const GUARDED = { ...options.ports!['GUARDED']!, ...(!hasViews && { advertised: port }) };
-  const broker = await startKafkaBroker({ ...options, ports: { GUARDED } });
+  const broker = await startKafkaBroker({ ...options, ...(!hasViews && { relays: { [guarded]: port } }) });
   defer(() => broker.stop());
   const topics = Array.from({ length: plan.groups }, (_, at) => `tenant-${at}`);
   const producer = await prepareTopics(broker.address, hasViews ? [TOPIC] : topics, topics);
@@ -166,7 +165,7 @@ async function prepareTopics(address: string, written: string[], read: string[])
     connectionTimeout: 30_000,
     retry: { retries: 10 },
   });
-  await grantRights(address, read, true);
+  await grantRights(address, read, false);
   const admin = kafka.admin();
   await admin.connect();
   await admin.createTopics({

@@ -40,8 +40,6 @@ defaults
     option allbackups
     balance hash var(sess.broker),div({{ $count }})
     default-server on-marked-down shutdown-sessions
-    option httpchk
-    http-check disable-on-404
 
 frontend probes
     mode http
@@ -67,6 +65,7 @@ frontend kafka
 
 backend winnow-checks
     option httpchk
+    http-check disable-on-404
     http-check send-state
     http-check send meth GET uri /readyz hdr Winnow-Replicas %[nbsrv(winnow-checks)]/{{ $count }}
     timeout check 5s
@@ -77,6 +76,8 @@ backend winnow-checks
 {{- range $first := until $count }}
 
 backend winnow-first-{{ $first }}
+    option httpchk
+    http-check disable-on-404
     {{- range $step := until $count }}
     {{- $at := mod (add $first $step) $count }}
     server replica-{{ $at }} {{ index $replicas $at }} track winnow-checks/replica-{{ $at }}{{ if $step }} backup{{ end }}
