@@ -32,6 +32,7 @@ const AGAINST_LOSS = [
   'integration/clients/joined-batches.long',
   'integration/clients/position.long',
   'integration/clients/traps.long',
+  'integration/deploy/handover.long',
   'integration/listener/cluster.long',
   'integration/listener/consumers.long',
   'integration/listener/floors.long',
