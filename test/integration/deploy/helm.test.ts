@@ -33,7 +33,8 @@ const NAMES = TLS_VALUES.listener.serverNames;
 const HAPROXY = { haproxy: { enabled: true } };
 const NO_SECRETS = { existing: '', existingKeys: [] };
 /** The chart checks these in `settings`. */
-const OWN_SETTINGS = /^(http\.(host|port)|kafka\.(listen|ports|server_names|advertised_host)|catalog\.file)$/;
+const OWN_SETTINGS =
+  /^(http\.(host|port)|kafka\.(listen|ports|server_names|advertised_(host|ports)|handover_time|behind_balancer)|catalog\.file)$/;
 
 /** Only `helm install` prints the notes, and it may call a cluster. So a copy of the chart renders them as an object. */
 async function notesOf(changes: object): Promise<string> {
