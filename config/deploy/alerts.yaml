@@ -189,6 +189,23 @@ groups:
           summary: The pool of the replica {{ $labels.instance }} is {{ $value | humanizePercentage }} busy
           description: Raise pool.workers, and restart the replica. Give it a core for each worker. In the Helm chart, a higher CPU request does both.
 
+      - alert: WinnowConnectionsRunOut
+        expr: winnow_kafka_connections / winnow_kafka_connections_max > 0.8
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: The replica {{ $labels.instance }} uses {{ $value | humanizePercentage }} of kafka.connections_max
+          description: '"winnow kafka top --sort connections" shows who holds them. Raise that setting, or set kafka.user_connections_max.'
+
+      # A broker that restarts is unreachable, and closes a few connections.
+      - alert: WinnowConnectionsRefused
+        expr: increase(winnow_kafka_connections_refused_total{reason!="broker_unreachable"}[5m]) > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: Kafka clients of the replica {{ $labels.instance }} are refused ({{ $labels.reason }})
+          description: '"winnow kafka top --sort connections" shows who holds the connections. For broker_closed, check max.connections.per.ip on the brokers.'
+
       - alert: WinnowWorkerReplaced
         expr: increase(winnow_worker_restarts_total[15m]) > 0
         labels: { severity: warning }

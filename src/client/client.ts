@@ -106,6 +106,7 @@ export type {
   ViewProblem,
   ViewStatus,
 } from '../wire/views.js';
+export type { KafkaLoad, LoadRow } from '../wire/kafka-load.js';
 export type { DeclaredField, Field, FieldsReply, FieldsRequest, TopValue } from '../wire/browse/fields.js';
 export type { Source, TopicEntry, TopicPartition } from '../wire/browse/topics.js';
 export type { LeftOut } from '../wire/page.js';

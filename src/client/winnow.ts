@@ -3,11 +3,13 @@
  * asynchronous methods call the service.
  */
 import { LIST_PAGE_MAX } from '../core/limits/catalog-limits.js';
+import type { LoadList, LoadSort } from '../core/load-orders.js';
 import type { FieldsReply, FieldsRequest } from '../wire/browse/fields.js';
 import type { Source, SourceList, TopicEntry, TopicList } from '../wire/browse/topics.js';
 import type { Capabilities } from '../wire/capabilities.js';
 import type { OutcomeReply } from '../wire/catalog.js';
 import type { GroupList, GroupStatus } from '../wire/group-status.js';
+import type { KafkaLoad } from '../wire/kafka-load.js';
 import type { ScanRequest } from '../wire/scan-request.js';
 import type { SignInReply } from '../wire/sign-in.js';
 import type { ViewList, ViewStatus } from '../wire/views.js';
@@ -130,6 +132,11 @@ export class Winnow {
       const page = await this.connection.askAgain<ViewList>({ path });
       return [page.views, page.next_after];
     });
+  }
+
+  /** Returns the last minute's load on the Kafka listener of the replica that answers, largest first. */
+  kafkaLoad(options: { only?: LoadList; sort?: LoadSort; limit?: number } = {}): Promise<KafkaLoad> {
+    return this.connection.askAgain({ path: `/v1/kafka/load${queryText(options)}` });
   }
 
   view(name: string): View {

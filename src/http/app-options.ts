@@ -23,6 +23,7 @@ import type { PrivateProblems } from '../views/private-problems.js';
 import type { TopicAdmin } from '../views/topic-admin.js';
 import type { ViewReconciler } from '../views/view-reconciler.js';
 import type { DialectDetails } from '../wire/capabilities.js';
+import type { LoadReport } from '../wire/kafka-load.js';
 import type { SchemaList } from '../wire/schema-list.js';
 import type { IdentityProvider } from './auth/identity-provider.js';
 import type { KeyRing } from './auth/key-ring.js';
@@ -69,6 +70,7 @@ export interface KafkaSide {
   readonly expiry: ExpiryWatch;
   /** Returns the `HOST:PORT` that clients are told. */
   address(): string;
+  load(): LoadReport;
   topics(): Promise<KafkaTopics>;
   /** The latest answer of `topics`, which may be out of date. */
   lastTopics(): KafkaTopics | undefined;

@@ -24,6 +24,7 @@ import { viewKey } from '../core/view-key.js';
 import { type GaugeSeries, GroupFigures } from '../metrics/group-figures.js';
 import type { FilteredTopic } from '../status/match-lag.js';
 import { STOPPED } from '../status/reader-waits.js';
+import { RunningGroups } from '../status/running-groups.js';
 import type { AppOptions } from './app-options.js';
 import { faultPlace } from './log.js';
 import { lagMeasurementOf } from './routes/group-log.js';
@@ -43,6 +44,7 @@ export function catalogProbeOf(catalog: Pick<Catalog, 'position'>): () => Promis
 
 export class GroupGauges {
   readonly #options: AppOptions;
+  readonly #running: RunningGroups;
   /** Resolves when the latest round has ended or has been waited for long enough. */
   #waited: Promise<void> | undefined;
   /** Infinite while a round runs. */
@@ -61,6 +63,7 @@ export class GroupGauges {
 
   constructor(options: AppOptions) {
     this.#options = options;
+    this.#running = new RunningGroups(options.clock);
   }
 
   async refresh(): Promise<void> {
@@ -129,7 +132,8 @@ export class GroupGauges {
         const one = await progress.of(group);
         if (one === undefined) continue;
         const status = await lags.measure(one);
-        figures.add(status);
+        const running = status.offsets_in_kafka && (await lags.runningOn(status.stream, status.topic));
+        figures.add(status, running && this.#running.absences(status.topic, [status], running));
         if (status.offsets_in_kafka && one.revision !== null) {
           const { stream, topic, identity } = status;
           const unread = await lags.unreadOf(stream, topic, [status]);
@@ -149,7 +153,7 @@ export class GroupGauges {
         const { stream, name, topic } = view;
         const key = viewKey(stream, name);
         const status = await lags.ofView(ofView, view);
-        figures.addView(shown, status);
+        figures.addView(shown, status, this.#running.absences(name, status.groups, await lags.runningOn(stream, name)));
         const unread = await lags.unreadOf(stream, topic, status.groups, name);
         filtered.push({ key, view, generation: '', topic, hasFaults: ofView?.faults.size !== 0, unread });
         if (stopped.aborted) return;

@@ -2,17 +2,33 @@
 import { type BrokerAddress, type BrokerSettings, isSameAddress } from '../config/broker-url.js';
 import { tlsTrouble } from '../core/tls/diagnosis.js';
 import { advertisedAdvice } from '../kafka/client/broker-fault.js';
-import { BROKER_TLS_ADVICE, MAPPED_ADVICE } from '../kafka/client/connection.js';
+import { ADDRESS_LIMIT, BROKER_TLS_ADVICE, MAPPED_ADVICE } from '../kafka/client/connection.js';
 import type { BrokerSocket } from './broker-socket.js';
 import type { ClientLogin } from './logins/client-login.js';
 
 type Failed = Pick<BrokerSocket, 'error'>;
 
+/** True if the broker has closed the connection before it sent anything. */
+export function isTurnedAway({ socket, error }: BrokerSocket): boolean {
+  return (
+    'bytesRead' in socket &&
+    socket.bytesRead === 0 &&
+    (socket.readableEnded || error?.code === 'ECONNRESET' || error?.code === 'EPIPE')
+  );
+}
+
 /** Says what went wrong with TLS, or else `what` and the error's code. */
-export function failureOf({ error }: Failed, login: ClientLogin | undefined, what: string, usualCode?: string): string {
+export function failureOf(
+  broker: BrokerSocket,
+  login: ClientLogin | undefined,
+  what: string,
+  usualCode?: string,
+): string {
+  const { error } = broker;
   const code = error?.code ?? error?.message ?? usualCode;
   const advice = login === undefined ? BROKER_TLS_ADVICE : MAPPED_ADVICE;
-  return tlsTrouble(error, advice)?.text ?? (code === undefined ? what : `${what} (${code})`);
+  const hint = isTurnedAway(broker) ? `. ${ADDRESS_LIMIT}, which all its clients share` : '';
+  return tlsTrouble(error, advice)?.text ?? (code === undefined ? what : `${what} (${code})`) + hint;
 }
 
 /** Continues a failure to connect. Empty if the user has given the address, or if TLS has failed there. */

@@ -2,11 +2,13 @@
  * Bounds how many connections to one broker are being opened at once. After a restart all clients come together, and
  * their handshakes would all be slow, and time out together.
  *
- * Invariant: each broker has its own queue, and nobody waits for a silent broker longer than one attempt takes.
+ * Invariant: each broker has its own queue, and once an attempt has timed out while none was answered, all who wait fail.
  */
 
 /** Below a broker's `socket.listen.backlog.size` of 50. With TLS at 30 ms, it still allows 500 connections a second. */
 export const OPENINGS_MAX = 32;
+
+export type Attempt = 'answered' | 'timed out';
 
 interface Queue {
   opening: number;
@@ -20,7 +22,7 @@ export class Openings {
   readonly #queues = new Map<string, Queue>();
 
   /** Calls `open` when it has its turn, unless the broker has proved silent by then. Returns whether it was called. */
-  async inTurn(broker: string, open: (hasWaited: boolean) => Promise<'answered' | 'timed out'>): Promise<boolean> {
+  async inTurn(broker: string, open: (hasWaited: boolean) => Promise<Attempt>): Promise<boolean> {
     const queue = this.#queues.get(broker) ?? { opening: 0, answered: 0, waiting: [] };
     this.#queues.set(broker, queue);
     const mustWait = queue.opening === OPENINGS_MAX;

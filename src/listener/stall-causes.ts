@@ -22,7 +22,7 @@ export const STALL_CAUSES = {
   'filtered memory': `The filtering of these records waits for kafka.buffer_max. ${SEE_POOL} filtered.`,
   unlisted: "kafka.private_bases lacks this private view's base.",
   unknown:
-    "The broker has answered, but Winnow hasn't passed the records on. Restart the service, and report this bug.",
+    "The broker has answered, but Winnow hasn't passed the records on. It may be overloaded: winnow kafka top shows by whom.",
 } as const;
 
 export type StallCause = keyof typeof STALL_CAUSES;

@@ -3,16 +3,18 @@ import { addressText, type BrokerAddress } from '../config/broker-url.js';
 import type { ListenerSettings } from '../config/listener-settings.js';
 import type { Clock } from '../core/clock.js';
 import { BROKER_CONNECT_MS_MAX } from '../core/limits/broker-limits.js';
-import { addressAdvice, failureOf } from './broker-failure.js';
+import { LOGIN_APIS } from '../kafka/protocol/apis.js';
+import { addressAdvice, failureOf, isTurnedAway } from './broker-failure.js';
 import { BrokerSocket } from './broker-socket.js';
 import { ConnectionFault } from './connection-fault.js';
 import { GREETING_MS_MAX } from './limits.js';
 import type { ClientLogin } from './logins/client-login.js';
 import type { MessageMemory, PooledBuffer } from './message-memory.js';
-import type { Openings } from './openings.js';
+import type { Attempt, Openings } from './openings.js';
 import type { Request } from './request.js';
 import type { Rights } from './rights.js';
 import type { Dial } from './transport.js';
+import type { UserConnections } from './user-connections.js';
 
 export interface UpstreamContext {
   readonly settings: ListenerSettings;
@@ -20,6 +22,7 @@ export interface UpstreamContext {
   readonly replies: MessageMemory;
   readonly dial: Dial;
   readonly openings: Openings;
+  readonly users: Pick<UserConnections, 'refusals'>;
 }
 
 export interface UpstreamOptions {
@@ -83,15 +86,21 @@ export class Upstream {
     begin: (broker: BrokerSocket, isLast: boolean) => Promise<Result | undefined>,
   ): Promise<Result> {
     const { addresses } = this.options;
+    const { refusals } = this.context.users;
     const faults = new Set<string>();
     for (const [at, address] of addresses.entries()) {
-      const broker = await this.dial(address);
+      const broker = await this.dialInTurn(address, request);
+      if (broker === undefined) {
+        faults.add(`the broker at ${addressText(address)} can't be reached (ETIMEDOUT)`);
+        continue;
+      }
       const isConnected = !broker.socket.destroyed;
       const isLast = at === addresses.length - 1;
       const isReady = isConnected && (await this.logIn(broker, request, isLast));
       this.options.gone.throwIfAborted();
       const result = isReady ? await begin(broker, isLast) : undefined;
       if (result !== undefined) {
+        broker.socket.on('close', () => (refusals.broker_closed += Number(isTurnedAway(broker))));
         broker.socket.on('close', this.options.onClose);
         this.address = address;
         return result;
@@ -105,12 +114,25 @@ export class Upstream {
         isConnected || addresses.length > 1 ? '' : addressAdvice(broker, address, this.context.settings.broker);
       faults.add(`the broker at ${addressText(address)} ${failure}${advice}`);
     }
+    refusals[this.broker && isTurnedAway(this.broker) ? 'broker_closed' : 'broker_unreachable'] += 1;
     this.options.onUnreachable();
     throw new ConnectionFault([...faults].join(', and '));
   }
 
-  /** The socket is destroyed if the broker can't be reached. */
-  private async dial(address: BrokerAddress): Promise<BrokerSocket> {
+  /** Returns undefined if others have meanwhile found the broker silent. */
+  private async dialInTurn(address: BrokerAddress, { name }: Request): Promise<BrokerSocket | undefined> {
+    const hasDialled = await this.context.openings.inTurn(addressText(address), (hasWaited) => {
+      // Any other request may stand for a Produce with acks=0, whose client needn't stay.
+      if (hasWaited && (LOGIN_APIS.has(name) || name === 'Fetch') && this.options.hasClientLeft())
+        throw new ConnectionFault('the client left while many connections to the broker were being opened');
+      return this.dial(address);
+    });
+    this.options.gone.throwIfAborted();
+    return hasDialled ? this.broker : undefined;
+  }
+
+  /** Sets `broker`, whose socket is destroyed if the broker can't be reached. */
+  private async dial(address: BrokerAddress): Promise<Attempt> {
     const { dial, replies } = this.context;
     this.options.gone.throwIfAborted();
     let settle: () => void;
@@ -121,9 +143,14 @@ export class Upstream {
       open: (receiver) => dial(address, receiver, settle, this.login?.certificate).once('close', settle),
     });
     this.broker = broker;
-    const timer = setTimeout(() => broker.destroy(), BROKER_CONNECT_MS_MAX);
+    let attempt: Attempt = 'answered';
+    const timer = setTimeout(() => {
+      attempt = 'timed out';
+      broker.destroy();
+    }, BROKER_CONNECT_MS_MAX);
     await settled;
     clearTimeout(timer);
-    return broker;
+    this.options.gone.throwIfAborted();
+    return attempt;
   }
 }

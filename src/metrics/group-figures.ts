@@ -1,6 +1,6 @@
 /**
  * Collects the status of all groups and views into a bounded set of series (docs/contract/catalog.md §8). Stuck partitions are
- * kept first, then those with the most lag.
+ * kept first, then those of running groups, and among equals those with the most lag.
  */
 import { PARTITION_LABELS_MAX } from '../core/limits/status-limits.js';
 import { isViewKey, namesOf, viewKey } from '../core/view-key.js';
@@ -50,7 +50,10 @@ export type GaugeSeries = Partial<Record<MetricName, readonly (readonly [Labels,
 
 type GroupName = Pick<OneGroup, 'stream' | 'topic' | 'group'>;
 type ViewState = Readonly<Record<'stream' | 'name' | 'state', string>>;
-type Partition = PartitionFigures & { readonly labels: Labels };
+type Partition = PartitionFigures & { readonly labels: Labels; readonly absence?: Absence | undefined };
+type Absence = 'stopped' | 'abandoned';
+/** The Kafka groups without members, by name. */
+export type Absences = ReadonlyMap<string, Absence>;
 
 const GROUP_STATES = ['ok', 'stuck', 'unmeasured'] as const;
 const VIEW_STATES = ['ok', 'stuck', 'paused', 'broken', 'unmeasured'] as const;
@@ -71,15 +74,15 @@ export class GroupFigures {
     return this.#groups.size > 0;
   }
 
-  add(status: OneGroup): void {
+  add(status: OneGroup, absences?: Absences): void {
     const { stuck, lag, offsets_in_kafka } = status;
     const isMeasured = offsets_in_kafka ? isAnswered(status) : lag !== undefined;
     this.#groups.set(keyOf(namesOf(status)), stuck ? 'stuck' : isMeasured ? 'ok' : 'unmeasured');
-    this.#addSeries(namesOf(status), status);
+    this.#addSeries(namesOf(status), status, absences?.get(status.group));
     if (offsets_in_kafka && status.binding) this.#addRisks(namesOf(status), status);
   }
 
-  addView({ stream, name: view, state }: ViewState, figures: OneView): void {
+  addView({ stream, name: view, state }: ViewState, figures: OneView, absences?: Absences): void {
     const { stuck, groups, groups_problem } = figures;
     const isMeasured = groups_problem === undefined && groups.every(isAnswered);
     const measured = stuck ? 'stuck' : isMeasured ? 'ok' : 'unmeasured';
@@ -87,7 +90,7 @@ export class GroupFigures {
     this.#addSeries({ stream, view }, figures);
     for (const reader of groups) {
       const names = { stream, view, group: reader.group };
-      this.#addSeries(names, reader);
+      this.#addSeries(names, reader, absences?.get(reader.group));
       this.#addRisks(names, reader);
     }
   }
@@ -139,9 +142,11 @@ export class GroupFigures {
     return left;
   }
 
-  #addSeries(names: Labels, { partitions, waiting = [], left_out = {} }: Figures): void {
+  #addSeries(names: Labels, { partitions, waiting = [], left_out = {} }: Figures, absence?: Absence): void {
     const labelsOf = (partition: number): Labels => ({ ...names, partition: String(partition) });
-    this.#addPartitions(partitions.map((one) => ({ stuck: false, ...one, labels: labelsOf(one.partition_id) })));
+    this.#addPartitions(
+      partitions.map((one) => ({ stuck: false, ...one, absence, labels: labelsOf(one.partition_id) })),
+    );
     for (const { partition_id, offset, reason } of waiting) {
       this.#waiting.set(keyOf(names) + partition_id, [{ ...labelsOf(partition_id), reason }, offset]);
     }
@@ -161,7 +166,7 @@ export class GroupFigures {
   }
 
   #keepWorst(): void {
-    this.#worst.sort((a, b) => Number(b.stuck) - Number(a.stuck) || (b.lag ?? 0) - (a.lag ?? 0));
+    this.#worst.sort((a, b) => rankOf(a) - rankOf(b) || (b.lag ?? 0) - (a.lag ?? 0));
     this.#omitted += this.#worst.splice(PARTITION_LABELS_MAX).length;
   }
 
@@ -184,6 +189,12 @@ export class GroupFigures {
       group_partitions_at_risk: highestOf(this.#atRisk),
     };
   }
+}
+
+function rankOf({ stuck, absence, lag }: Partition): number {
+  if (stuck) return 0;
+  if (absence === 'abandoned' || lag === undefined) return 3;
+  return absence === 'stopped' ? 2 : 1;
 }
 
 function highestOf(series: readonly [Labels, number][]): [Labels, number][] {

@@ -178,6 +178,13 @@ export class LagMeasurement {
     return this.#groupsOf(stream).readers();
   }
 
+  /** Returns the Kafka groups whose members have partitions of `topic`, as far as the broker tells. */
+  async runningOn(stream: string, topic: string): Promise<string[]> {
+    if (this.#options.kafka?.stream !== stream) return [];
+    const running = await this.#groupsOf(stream).assignments().catch(asRefusal);
+    return running instanceof Refusal ? [] : [...(running.assigned.get(topic)?.keys() ?? [])];
+  }
+
   /** Returns the members of Kafka groups that have just been measured on `topic`, in their order. */
   async kafkaMembers(stream: string, topic: string, groups: readonly string[]): Promise<Membership[]> {
     try {

@@ -9,7 +9,7 @@ const OTHERS = {
     setRevisionState getOperation getOffsets acknowledge leaveGroup changeView skipViewRecord deleteView`,
   'only what the request brings, and schemas': 'validateFilter testFilter testGroupFilter listSchemas',
   'names, sizes, offsets and times': `listSources listTopics checkView heartbeat resetOffset getIndex buildIndex
-    dropIndex copyViewOffsets recommitKafkaOffsets`,
+    dropIndex copyViewOffsets recommitKafkaOffsets getKafkaLoad`,
   "the consumers' lag and faults": 'listGroups getGroup getGroupById listViews getView getMetrics getStats',
   'the service itself': 'getCapabilities getMe getSignIn getLiveness getReadiness getOpenApi getKafkaListener',
 };

@@ -4,6 +4,7 @@ import { PARTITION_LABELS_MAX } from '../../src/core/limits/status-limits.js';
 import { viewKey } from '../../src/core/view-key.js';
 import { GroupFigures } from '../../src/metrics/group-figures.js';
 import { Metrics } from '../../src/metrics/metrics.js';
+import { RunningGroups } from '../../src/status/running-groups.js';
 
 it('too many partitions leave out those with the least lag, but not a stuck one', () => {
   const figures = new GroupFigures();
@@ -138,4 +139,24 @@ it('out-of-date figures keep their faults, take new waits, and call nothing ok',
     [{ group: 'stopped', reason: 'invalid_json' }, 4],
     [{ group: 'sound', reason: 'stalled' }, 9],
   ]);
+});
+
+it('gives series to running groups first, and then to those that have stopped within the hour', () => {
+  let nowMs = 0;
+  const seen = new RunningGroups({ nowMs: () => nowMs });
+  const names = ['billing', 'audit', ...Array.from({ length: PARTITION_LABELS_MAX }, (_, at) => `console-${at}`)];
+  const groups = names.map((group, lag) => ({ group, partitions: [{ partition_id: 0, lag }] }));
+  const firstWhile = (...running: string[]) => {
+    const figures = new GroupFigures();
+    const absences = seen.absences('eu', groups, running);
+    figures.addView({ stream: 's', name: 'eu', state: 'active' }, { partitions: [], groups }, absences);
+    return figures
+      .series()
+      .group_lag!.slice(0, 2)
+      .map(([labels]) => labels['group']);
+  };
+  expect(firstWhile('billing', 'audit')).toEqual(['audit', 'billing']);
+  expect(firstWhile('billing')).toEqual(['billing', 'audit']);
+  nowMs += 3_600_000;
+  expect(firstWhile('billing')).toEqual(['billing', names.at(-1)]);
 });

@@ -10,6 +10,7 @@ import type { ClusterArguments } from '../input/cluster-option.js';
 import { configFileOf, configOption, kafkaOption, readConfig } from './config-options.js';
 import { addRecommitCommands } from './kafka-recommit.js';
 import { reportLines } from './kafka-report.js';
+import { addTopCommand } from './kafka-top.js';
 import { EXIT_DONE, type ServiceArguments, serviceCommand, withService } from './service-command.js';
 
 const EXIT_PROBLEM = 1;
@@ -32,6 +33,7 @@ export function register(program: Command): void {
     .addOption(kafkaOption())
     .option('--command-config <file>', 'connect to the listener as this client.properties or kcat file says')
     .action(check);
+  addTopCommand(kafka);
   addRecommitCommands(kafka);
 }
 

@@ -10,6 +10,8 @@ export interface TlsAdvice {
   readonly plain: string;
   /** What to do if the certificate is for another host. */
   readonly rename?: string;
+  /** Why else the server may hang up on a new connection. */
+  readonly hangUp?: string;
 }
 
 export interface TlsTrouble {
@@ -66,8 +68,9 @@ export function tlsTrouble(thrown: unknown, advice: TlsAdvice): TlsTrouble | und
     return final('shares no version of TLS with Winnow', 'Turn on TLS 1.2 or 1.3 there');
   // An answer in another protocol will come again. A server that only hangs up may be restarting.
   const isPlain = /WRONG_VERSION_NUMBER|PACKET_LENGTH_TOO_LONG/.test(reason);
+  const otherCause = isPlain || advice.hangUp === undefined ? '' : ` ${advice.hangUp}.`;
   if (isPlain || message.includes('before secure TLS connection'))
-    return { text: `can't be reached over TLS. If it doesn't use TLS, ${advice.plain}`, isFinal: isPlain };
+    return { text: `can't be reached over TLS.${otherCause} If it doesn't use TLS, ${advice.plain}`, isFinal: isPlain };
   if (/CERT|SIGNATURE|^INVALID_(CA|PURPOSE)$/.test(code))
     return final("has a certificate that can't be used", 'Replace it');
   return /^(ERR_(SSL|TLS)_|EPROTO$)/.test(code) ? { text: `failed in TLS (${code})`, isFinal: false } : undefined;

@@ -13,6 +13,7 @@ import { PAST_VIEW, VIEW, VIEW_STATUS } from './catalog-examples.js';
 import { flagOf, listQueryOf } from './catalog-request.js';
 import { copyViewOffsets } from './copy-offsets.js';
 import { deleteView, fateOf } from './delete-view.js';
+import { KAFKA_LOAD_ROUTE } from './kafka-load.js';
 import { KAFKA_ROUTE } from './kafka.js';
 import { RECOMMIT_ROUTE } from './recommit.js';
 import { SATELLITES } from './openapi-examples.js';
@@ -155,6 +156,7 @@ export const VIEWS: RouteGroup = {
         ),
     }),
     KAFKA_ROUTE,
+    KAFKA_LOAD_ROUTE,
     RECOMMIT_ROUTE,
   ],
 };

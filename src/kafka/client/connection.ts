@@ -27,7 +27,11 @@ export interface BrokerConnectionOptions extends SocketOptions {
   readonly advice?: TlsAdvice & LoginAdvice;
 }
 
+/** At that limit a broker accepts a connection, and closes it without a word. */
+export const ADDRESS_LIMIT = "Winnow's address may have reached the broker's max.connections.per.ip";
+
 export const BROKER_TLS_ADVICE: TlsAdvice = {
+  hangUp: ADDRESS_LIMIT,
   trust: "Add ca=FILE with its issuer's certificate to the URL, or add that to a client file's truststore",
   identify:
     "Give cert=FILE&key=FILE in the URL or a keystore in a client file, with a valid certificate from an issuer in the broker's truststore",
@@ -150,8 +154,10 @@ export class BrokerConnection extends ReplySocket {
 
   protected hangUpHint(): string {
     const { tls, login, advice } = this.options;
-    if (this.replies === 0 && tls === undefined) return '. If it uses TLS, write kafkas:// instead of kafka://';
-    if (this.replies === 0) return `. It may want a client certificate. ${this.tlsAdvice.identify}`;
+    if (this.replies === 0 && tls === undefined)
+      return `. ${ADDRESS_LIMIT}. If the broker uses TLS, write kafkas:// instead of kafka://`;
+    if (this.replies === 0)
+      return `. ${ADDRESS_LIMIT}. Or the broker may want a client certificate. ${this.tlsAdvice.identify}`;
     // Only ApiVersions is answered without a login.
     const lacksLogin = this.replies === 1 && login === undefined;
     return lacksLogin && advice === undefined

@@ -5,26 +5,26 @@
  * time counts twice.
  */
 import type { Clock } from '../../core/clock.js';
+import { LOAD_ROWS_MAX, type LoadList } from '../../core/load-orders.js';
 import type { ResolvedEntry } from '../../scan/plan/plan-resolved.js';
+import type { LoadReport, LoadRow } from '../../wire/kafka-load.js';
 import { ConnectionLoad, type Counts, noCounts, type Reading } from './connection-load.js';
 
 /** A minute evens out the pauses between fetches, and still shows what happens now. */
 const WINDOW_MS = 60_000;
 /** The window moves on in steps of this length. Each step keeps its own rows. */
 const PERIOD_MS = 15_000;
-/** Of each list, in one period. It is enough for 10,000 views, and a row takes about 400 bytes. */
-export const LOAD_ROWS_MAX = 10_000;
+/** A report walks over all connections, and any tenant can ask for one. */
+const REPORT_KEPT_MS = 1_000;
 /** Closed connections stay until they are collected. So after this many new ones, that happens early. */
 const OPENED_MAX = 1_000;
 /** A client chooses its id, which can have 32 kB. */
 const CLIENT_ID_LENGTH_MAX = 128;
 
-type List = 'views' | 'principals' | 'readers';
 type Names = Partial<Record<'view' | 'topic' | 'principal' | 'address' | 'client_id', string>>;
-type Row = Names & Counts & { connections: number };
 
 /** The keys of its lists are the rows' names as JSON. */
-interface Period extends Record<List, Map<string, Counts>> {
+interface Period extends Record<LoadList, Map<string, Counts>> {
   readonly fromMs: number;
   isComplete: boolean;
 }
@@ -43,6 +43,7 @@ export class RecentLoad {
   /** Oldest first. */
   readonly #periods: Period[];
   #opened = 0;
+  #reported: { readonly atMs: number; readonly report: LoadReport } | undefined;
 
   constructor(clock: Clock, costOf?: CostOf) {
     this.#clock = clock;
@@ -67,12 +68,18 @@ export class RecentLoad {
     if (periods.length > WINDOW_MS / PERIOD_MS + 1) periods.shift();
   }
 
-  /** The lists have no order. */
-  report(): Record<List, Row[]> & { window_ms: number; complete: boolean } {
+  report(): LoadReport {
+    const atMs = this.#clock.nowMs();
+    if (this.#reported === undefined || atMs - this.#reported.atMs >= REPORT_KEPT_MS)
+      this.#reported = { atMs, report: this.#newReport() };
+    return this.#reported.report;
+  }
+
+  #newReport(): LoadReport {
     const open = new Map<string, number>();
     this.#collect(open);
-    const rowsOf = (list: List): Row[] => {
-      const rows = new Map<string, Row>();
+    const rowsOf = (list: LoadList): LoadRow[] => {
+      const rows = new Map<string, LoadRow>();
       for (const period of this.#periods) {
         for (const [key, counts] of period[list]) {
           if (rows.has(key)) addTo(rows.get(key)!, counts);
@@ -134,7 +141,7 @@ export class RecentLoad {
     }
   }
 
-  #add(list: List, names: Names, counts: Counts, open: Map<string, number> | undefined): void {
+  #add(list: LoadList, names: Names, counts: Counts, open: Map<string, number> | undefined): void {
     const period = this.#periods.at(-1)!;
     const [rows, key] = [period[list], JSON.stringify(names)];
     open?.set(key, (open.get(key) ?? 0) + 1);

@@ -29,6 +29,8 @@ export type SocketEvent =
   | { readonly kind: 'close'; readonly error: Pick<NodeJS.ErrnoException, 'code' | 'message'> | undefined };
 
 export class ThreadSocket extends Duplex {
+  /** As that of a `Socket`. */
+  bytesRead = 0;
   readonly #receiver: Receiver;
   readonly #post: (order: SocketOrder) => void;
   #sigalgs: string[] = [];
@@ -61,10 +63,12 @@ export class ThreadSocket extends Duplex {
       case 'written':
         return this.#endWrite();
       case 'bytes':
+        this.bytesRead += event.bytes.length;
         this.#receiver.receive(Buffer.from(event.bytes.buffer, event.bytes.byteOffset, event.bytes.length));
         this.#isThreadWaiting = event.isWaiting;
         return this.#readOn();
       case 'filled':
+        this.bytesRead += event.length;
         return this.#receiver.advance(event.length);
       case 'close':
         this.#isThreadDone = true;

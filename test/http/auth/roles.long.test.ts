@@ -99,7 +99,7 @@ async function allowedOn(topic: Topic): Promise<string[]> {
 const ids = (...lines: string[]): string[] => [...new Set(lines.join(' ').split(' '))].toSorted();
 const ANY_KEY = 'getCapabilities getMe getSignIn getOperation getLiveness getReadiness getOpenApi';
 /** These name no topic. Lists leave out what the caller may not see. */
-const TRIALS = 'validateFilter testFilter listViews';
+const TRIALS = 'validateFilter testFilter listViews getKafkaLoad';
 const BROWSING = `${TRIALS} listSources listTopics listSchemas listGroups`;
 const SEARCHING = 'scan search listFields previewFilter diffFilters getGroup getGroupById getOffsets getView';
 const WATCHING =

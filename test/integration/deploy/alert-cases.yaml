@@ -304,3 +304,20 @@ tests:
       - expr: *firing
         eval_time: 20m
         exp_samples: [{ labels: '{alertname="WinnowAuditFails"}', value: 1 }]
+
+  - name: connections fire before they run out and while they are refused, but not for a broker's restart
+    interval: 1m
+    input_series:
+      - { series: 'up{job="winnow", instance="a"}', values: 1x50 }
+      - { series: 'winnow_kafka_connections{instance="a"}', values: 50x15 90x10 50x25 }
+      - { series: 'winnow_kafka_connections_max{instance="a"}', values: 100x50 }
+      - { series: 'winnow_kafka_connections_refused_total{instance="a", reason="broker_unreachable"}', values: 0+9x50 }
+      - { series: 'winnow_kafka_connections_refused_total{instance="a", reason="broker_closed"}', values: 0 3x29 4+1x20 }
+    promql_expr_test:
+      - { expr: 'count_over_time(ALERTS{alertstate="firing"}[15m])', eval_time: 15m, exp_samples: [] }
+      - expr: *firing
+        eval_time: 24m
+        exp_samples: [{ labels: '{alertname="WinnowConnectionsRunOut"}', value: 1 }]
+      - expr: *firing
+        eval_time: 45m
+        exp_samples: [{ labels: '{alertname="WinnowConnectionsRefused"}', value: 1 }]
