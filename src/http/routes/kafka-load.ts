@@ -36,7 +36,15 @@ export const KAFKA_LOAD_ROUTE = route({
   reply: {
     description: 'Sums over about the last minute.',
     schema: KafkaLoadSchema,
-    example: { replica: 'winnow-0:7373', window_ms: 64_000, complete: true, omitted: 0, views: [] },
+    example: {
+      replica: 'winnow-0:7373',
+      window_ms: 64_000,
+      complete: true,
+      omitted: 0,
+      views: [],
+      principals: [],
+      readers: [],
+    },
   },
   handle: ({ query, ...call }): KafkaLoad => {
     const kafka = kafkaOf(call);

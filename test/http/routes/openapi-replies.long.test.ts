@@ -74,7 +74,7 @@ async function send(method: string, path: string, body?: object): Promise<unknow
 
 /** Replaces the values that differ from one service to the next by their type. */
 function stable(reply: unknown): unknown {
-  const varying = /^(request_id|continuation|engine|address)$|_micros$/;
+  const varying = /^(request_id|continuation|engine|address|replica|window_ms)$|_micros$/;
   return JSON.parse(JSON.stringify(reply, (key, value: unknown) => (varying.test(key) ? typeof value : value)));
 }
 

@@ -68,7 +68,6 @@ it.each(['true', 'false'])('shows the costly view first, and a tenant only its o
   vi.stubEnv('WINNOW_TOKEN', 'owner');
   onTestFinished(() => void vi.unstubAllEnvs());
   const { out } = await runHere(['kafka', 'top', '--limit', '1', '--address', address]);
-  console.log(out, views);
   expect(out).toMatch(new RegExp(`^${costly} +127.0.0.1 +${costly} `, 'm'));
   expect(out).toContain('Raise --limit to see 2 more.');
 });
