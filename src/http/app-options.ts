@@ -12,7 +12,7 @@ import type { EngineName } from '../core/engine.js';
 import type { ColumnIndex } from '../column-cache/column-index.js';
 import type { Cluster } from '../kafka/client/cluster.js';
 import type { Metrics } from '../metrics/metrics.js';
-import type { Handover } from '../listener/handover.js';
+import type { Balanced } from '../core/balancer-check.js';
 import type { CatalogGrace } from '../run/groups/catalog-grace.js';
 import type { GroupMonitor } from '../status/group-monitor.js';
 import type { MatchLag } from '../status/match-lag.js';
@@ -120,5 +120,5 @@ export interface AppOptions {
   /** Answers `/readyz`: returns why the service isn't ready, or undefined if it is. */
   readonly whyNotReady: () => Promise<string | undefined>;
   /** Returns undefined while no Kafka listener is open. */
-  readonly handover?: () => Handover | undefined;
+  readonly handover?: () => Balanced | undefined;
 }

@@ -9,6 +9,7 @@
  * - Anyone can send a health check, so one counts only for the connections from its own address.
  */
 import type { ListenerSettings } from '../config/listener-settings.js';
+import type { BalancerCheck, Balanced } from '../core/balancer-check.js';
 import type { Clock } from '../core/clock.js';
 
 /** Connections move in steps that are this far apart, in ms. */
@@ -22,16 +23,6 @@ const FEW_CONNECTIONS = 20;
 
 /** The time for a balancer to notice a replica that stops or has just started, in ms: a few checks, a second apart. */
 const NOTICE_MS = 5_000;
-
-/** What the shipped HAProxy files say in each health check. */
-export interface BalancerCheck {
-  /** Our number among the `replicas`. We are the first replica of the brokers whose number leaves this remainder. */
-  readonly replica: number;
-  readonly replicas: number;
-  /** How many replicas get new connections, and whether we do. */
-  readonly ready: number;
-  readonly isChosen: boolean;
-}
 
 export interface Movable {
   readonly needsOneReplica: boolean;
@@ -47,7 +38,7 @@ interface Peer {
 
 type Settings = Pick<ListenerSettings, 'handover_time' | 'behind_balancer'>;
 
-export class Handover {
+export class Handover implements Balanced {
   readonly #settings: Settings;
   readonly #clock: Clock;
   readonly #peers = new Map<string, Peer>();

@@ -1,6 +1,6 @@
 /** When each connection moves, at a stop and at another replica's return. */
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { readBalancerCheck } from '../../src/http/balancer-check.js';
+import { readBalancerCheck } from '../../src/core/balancer-check.js';
 import { Handover } from '../../src/listener/handover.js';
 import { Link, Readers } from '../../src/listener/readers.js';
 

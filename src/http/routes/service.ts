@@ -6,6 +6,7 @@ import { kafkaMechanismOf } from '../../config/broker-url.js';
 import { budgetCaps } from '../../config/load.js';
 import { mayDoSomewhere, SEE_VIEW } from '../../core/access/caller.js';
 import { grantTexts } from '../../core/access/grant.js';
+import { readBalancerCheck } from '../../core/balancer-check.js';
 import { CODEC_NAMES } from '../../core/codecs.js';
 import {
   DEPTH_MAX,
@@ -26,7 +27,6 @@ import {
 import { FORMAT_NAMES } from '../../wire/scan-request.js';
 import type { KafkaSide } from '../app-options.js';
 import { isMember, whyNoRights } from '../auth/provider-tokens.js';
-import { readBalancerCheck } from '../balancer-check.js';
 import { route, type RouteCall, type RouteGroup } from '../route.js';
 import { CAPABILITIES_EXAMPLE } from './openapi-examples.js';
 import { SIGN_IN_ROUTE } from './sign-in.js';

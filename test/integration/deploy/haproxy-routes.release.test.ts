@@ -9,8 +9,8 @@ import { connect, createServer, isIPv6, type Server, type Socket } from 'node:ne
 import { connect as connectTls, createServer as createTlsServer, type TLSSocket } from 'node:tls';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { PROCESS_CLOCK } from '../../../src/core/clock.js';
-import { readBalancerCheck } from '../../../src/http/balancer-check.js';
-import { type BalancerCheck, Handover } from '../../../src/listener/handover.js';
+import { type BalancerCheck, readBalancerCheck } from '../../../src/core/balancer-check.js';
+import { Handover } from '../../../src/listener/handover.js';
 import { makeIdentity } from '../../support/certificates.js';
 import { freePorts } from '../../support/free-ports.js';
 import { find, type Manifest, render, TLS_VALUES } from './chart.js';

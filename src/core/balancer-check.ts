@@ -1,6 +1,20 @@
 /** Reads what config/deploy/haproxy/replicas.cfg tells a replica in each health check. */
-import type { IncomingHttpHeaders } from 'node:http';
-import type { BalancerCheck } from '../listener/handover.js';
+
+/** What the shipped HAProxy files say in each health check. */
+export interface BalancerCheck {
+  /** Our number among the `replicas`. We are the first replica of the brokers whose number leaves this remainder. */
+  readonly replica: number;
+  readonly replicas: number;
+  /** How many replicas get new connections, and whether we do. */
+  readonly ready: number;
+  readonly isChosen: boolean;
+}
+
+/** What `/readyz` needs of the Kafka listener. */
+export interface Balanced {
+  readonly isLeaving: boolean;
+  noteCheck(address: string, check: BalancerCheck): void;
+}
 
 /** HAProxy's own header, as in `UP 2/3; address=192.0.2.11; port=; name=winnow-checks/replica-1; node=one`. */
 const STATE = /^(UP|NOLB|DOWN)\b.*; name=winnow-checks\/replica-(\d{1,4});/;
@@ -9,7 +23,7 @@ const STATE = /^(UP|NOLB|DOWN)\b.*; name=winnow-checks\/replica-(\d{1,4});/;
 const COUNTS = /^(\d{1,4})\/(\d{1,4})$/;
 
 /** Returns undefined for any other request. */
-export function readBalancerCheck(headers: IncomingHttpHeaders): BalancerCheck | undefined {
+export function readBalancerCheck(headers: Readonly<Record<string, unknown>>): BalancerCheck | undefined {
   const state = STATE.exec(String(headers['x-haproxy-server-state']));
   const counts = COUNTS.exec(String(headers['winnow-replicas']));
   if (state === null || counts === null) return undefined;
