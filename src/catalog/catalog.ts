@@ -125,6 +125,8 @@ export interface ViewUse extends FilterUse {
   readonly tenant?: NonNullable<StoredView['tenant']>;
   /** Allows that to be another than the view has, or none. */
   readonly leave_tenant?: true;
+  /** Null removes it. Without this member, a living view keeps its rate. */
+  readonly byte_rate?: number | null;
 }
 
 /** A change to the catalog (docs/contract/catalog.md §2). */
@@ -178,6 +180,7 @@ export type Mutation =
     }
   | ({ readonly kind: 'put_view' } & ViewName & ViewTopics & ViewUse)
   | ({ readonly kind: 'set_view_paused'; readonly paused: boolean } & ViewName)
+  | ({ readonly kind: 'set_view_rate'; readonly byte_rate: number | null } & ViewName)
   /** `forget` says that the empty topic is gone or given back, so that nothing needs to be remembered. */
   | ({ readonly kind: 'delete_view'; readonly forget?: true } & ViewName);
 

@@ -38,7 +38,7 @@ export async function changeLine(
   const saved = 'id' in result ? { filter_id: result.id } : {};
   const filter = removed ?? (await filterOf(sql, { ...mutation, ...saved }));
   const details = Object.entries(mutation).filter(([name]) =>
-    /^(description|enabled|paused|forget|topic|private)$/.test(name),
+    /^(description|enabled|paused|forget|topic|private|byte_rate)$/.test(name),
   );
   return [{ ...fields, ...Object.fromEntries(details), ...(filter && filterFields(filter)) }, 'catalog changed'];
 }

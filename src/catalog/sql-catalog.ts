@@ -59,7 +59,7 @@ import { checkStillLast, readLastDelivery } from './views/last-delivery.js';
 import { readStreamTopics } from './views/stream-topics.js';
 import { sqlTopicNotes } from './views/topic-notes.js';
 import type { TopicNotes, StoredView } from './views/view.js';
-import { deleteView, putView, setViewPaused } from './views/view-mutations.js';
+import { deleteView, putView, setViewPaused, setViewRate } from './views/view-mutations.js';
 import { readView, readViews } from './views/views.js';
 
 /**
@@ -313,6 +313,8 @@ async function mutate(
       return resetOffset(change, mutation, located);
     case 'put_view':
       return putView(change, mutation);
+    case 'set_view_rate':
+      return setViewRate(change, mutation);
     case 'set_view_paused':
       return setViewPaused(change, mutation);
     case 'delete_view':

@@ -33,6 +33,8 @@ export interface ChangeViewOptions extends ChangeOptions {
   readonly widen?: boolean | undefined;
   /** Says that a tenant's view is to be that no longer, so that its filter may select other tenants' records. */
   readonly leaveTenant?: boolean | undefined;
+  /** As in {@link View.setByteRate}. Without it, the view keeps its rate. */
+  readonly byteRate?: number | null | undefined;
 }
 
 /** `widen` is for a view that had this name and was deleted, since its readers still have their rights. */
@@ -52,6 +54,7 @@ const CREATE_OPTIONS: OptionNames<CreateViewOptions> = {
   private: true,
   widen: true,
   leaveTenant: true,
+  byteRate: true,
   operationId: true,
   ifChangedAt: true,
 };
@@ -86,7 +89,13 @@ export class View {
     options?: CreateViewOptions,
   ): Promise<Warned<ViewObject>> {
     warnOfUnknownOptions("A view's create()", options, CREATE_OPTIONS);
-    const body = { topic, ...privacyOf(options), ...wideningOf(options), ...bodyOf(filter) };
+    const body = {
+      topic,
+      ...privacyOf(options),
+      ...wideningOf(options),
+      byte_rate: options?.byteRate,
+      ...bodyOf(filter),
+    };
     return change(this.connection, { method: 'PUT', path: this.path, body }, options);
   }
 
@@ -98,7 +107,7 @@ export class View {
    */
   change(filter: ViewFilter | ViewFaults, options?: ChangeViewOptions): Promise<Warned<ViewObject>> {
     const path = `${this.path}?replace=true`;
-    const body = { ...wideningOf(options), ...bodyOf(filter) };
+    const body = { ...wideningOf(options), byte_rate: options?.byteRate, ...bodyOf(filter) };
     return change(this.connection, { method: 'PUT', path, body }, options);
   }
 
@@ -114,6 +123,11 @@ export class View {
 
   resume(options?: ChangeOptions): Promise<ViewObject> {
     return change(this.connection, { method: 'PATCH', path: this.path, body: { paused: false } }, options);
+  }
+
+  /** Limits the bytes a second that each replica sends to all its Kafka consumers together. Null removes the limit. */
+  setByteRate(byteRate: number | null, options?: ChangeOptions): Promise<ViewObject> {
+    return change(this.connection, { method: 'PATCH', path: this.path, body: { byte_rate: byteRate } }, options);
   }
 
   /** Drops one record for all readers. Throws `conflict` unless the view is stuck at it. */

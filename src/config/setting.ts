@@ -62,7 +62,7 @@ export function size(fallback: string, bounds: Bounded): Setting<number> {
   return quantity(fallback, bounds, {
     form: 'a size such as "64 MiB" (B, KiB, MiB, GiB, TiB) or a number of bytes',
     unit: ' bytes',
-    read: (given) => readInteger(given) ?? readScaled(given, BYTE_UNITS),
+    read: readSize,
     show: (bytes) => inLargestUnit(bytes, BYTE_UNITS).join(' '),
   });
 }
@@ -176,6 +176,11 @@ function quantity(fallback: string | number, bounds: Bounded, kind: Quantity): S
     return { fault: `must be between ${min} and ${max}${kind.unit}, given ${shown(given)}` };
   };
   return { doc: bounds.doc, range: `${kind.show(min)}…${kind.show(max)}`, fallback, read };
+}
+
+/** Parses a number of bytes, with or without a unit. */
+export function readSize(given: unknown): number | undefined {
+  return readInteger(given) ?? readScaled(given, BYTE_UNITS);
 }
 
 /** Parses a non-negative integer, given as a number or a decimal string. */

@@ -78,6 +78,10 @@ export class FetchMetrics {
     this.#add('kafka_withheld_total', { reason }, 1);
   }
 
+  recordThrottled(): void {
+    this.#add('kafka_fetches_throttled_total', {}, 1);
+  }
+
   recordLostPlace(reason: LostPlaceReason): void {
     this.#add('kafka_place_lost_total', { reason }, 1);
   }

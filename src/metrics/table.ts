@@ -178,6 +178,7 @@ export const METRICS = {
   group_status_age_seconds: gauge('Time since the groups were measured'),
   match_lag_bytes_total: counter('Bytes of batches that were fetched to measure the match lag'),
   kafka_fetches_total: counter('Fetches that the Kafka listener answered', { kind: ['Fetch', 'ShareFetch'] }),
+  kafka_fetches_throttled_total: counter("Fetches after which a consumer had to wait for a view's byte rate"),
   kafka_fetch_added_seconds: histogram('Time of a fetch, without the wait for records', SLICE_BUCKETS),
   kafka_withheld_total: counter('Times that a Kafka client could not be served', { reason: WITHHELD_REASONS }),
   kafka_place_lost_total: counter('Times that a Kafka group may have skipped matches, or may skip them at a restart', {

@@ -17,6 +17,7 @@ import type { PageOut } from '../scan/task.js';
 import type { ScanQuery, TopicPlace } from '../scan/plan/query.js';
 import type { PreparedScan, Rights } from '../run/run-request.js';
 import { BaseReads } from './base-reads.js';
+import { ByteRates } from './byte-rates.js';
 import { Gaps, type GapsOptions } from './gaps.js';
 import { GroupTallies, type Warn } from './group-tallies.js';
 import { NamedReads } from './named-reads.js';
@@ -45,6 +46,7 @@ export class GroupMonitor {
   readonly gaps: Gaps;
   readonly tallies: GroupTallies;
   readonly baseReads: BaseReads;
+  readonly byteRates: ByteRates;
   /** The listener's clients that wait because their group is unknown. */
   readonly unknownReaders: WaitingClients;
   /** Those that wait for a view that the catalog doesn't have. */
@@ -62,6 +64,7 @@ export class GroupMonitor {
     this.gaps = new Gaps(options);
     this.tallies = new GroupTallies(options.clock, options.warn ?? (() => undefined));
     this.baseReads = new BaseReads(options.clock);
+    this.byteRates = new ByteRates(options.clock);
     this.unknownReaders = new WaitingClients(options.clock);
     this.lostViewReaders = new WaitingClients(options.clock);
   }

@@ -218,6 +218,9 @@ export const ViewObjectSchema = Type.Object({
       { description: 'Present if the view comes from a table with `tenants` in a file of `winnow apply`.' },
     ),
   ),
+  byte_rate: Type.Optional(
+    Type.Integer({ description: 'The bytes a second that each replica sends to all its consumers together.' }),
+  ),
   faults_of: Type.Optional(Type.String({ description: 'The view whose faults it delivers.' })),
   binding: GroupObjectSchema.properties.binding,
   policy_generation: GroupObjectSchema.properties.policy_generation,

@@ -1,5 +1,6 @@
 /** Schemas for the requests and replies of `/v1/views` (docs/contract/views.md). */
 import * as Type from 'typebox';
+import { BYTE_RATE_MIN } from '../core/limits/catalog-limits.js';
 import { OPERATION_MEMBER, DEFINITION_MEMBERS, ViewObjectSchema } from './catalog.js';
 import { VIEW_MEMBERS, CONSENT_MEMBERS } from './filter-options.js';
 import { RUNNING_MEMBERS, ViewFiguresSchema } from './group-status.js';
@@ -17,10 +18,20 @@ const IsPrivate = Type.Optional(
   }),
 );
 
+const ByteRate = Type.Optional(
+  Type.Unsafe<number | null>({
+    type: ['integer', 'null'],
+    minimum: BYTE_RATE_MIN,
+    maximum: Number.MAX_SAFE_INTEGER,
+    description: 'Bytes a second, for each replica. Null removes the rate. If this is absent, the view keeps its rate.',
+  }),
+);
+
 export const PutViewRequestSchema = Type.Object(
   {
     topic: Type.Optional(Type.String({ description: 'The base topic. Required without `replace` or `faults_of`.' })),
     private: IsPrivate,
+    byte_rate: ByteRate,
     filter_id,
     revision,
     ...DEFINITION_MEMBERS,
@@ -63,8 +74,12 @@ export const CheckViewReplySchema = Type.Object(
 );
 
 export const ChangeViewRequestSchema = Type.Object(
-  { paused: Type.Boolean({ description: 'A paused view delivers nothing.' }), ...OPERATION_MEMBER },
-  { ...CLOSED, $id: 'ChangeViewRequest' },
+  {
+    paused: Type.Optional(Type.Boolean({ description: 'A paused view delivers nothing.' })),
+    byte_rate: ByteRate,
+    ...OPERATION_MEMBER,
+  },
+  { ...CLOSED, $id: 'ChangeViewRequest', description: 'Send either `paused` or `byte_rate`.' },
 );
 
 export const DeleteViewRequestSchema = Type.Object(OPERATION_MEMBER, { ...CLOSED, $id: 'DeleteViewRequest' });
@@ -216,6 +231,9 @@ export const ViewStatusSchema = Type.Object(
           '`other_winnow` or `owner_unknown`: `delete_topic` and `give_back` may harm the view of another Winnow.',
       }),
     ),
+    throttled: Type.Optional(
+      Type.Literal(true, { description: '`byte_rate` has held a consumer back at this replica in the last 10 s.' }),
+    ),
     fetching: Type.Optional(ViewFetchingSchema),
     access: Type.Optional(ViewAccessSchema),
     ...ViewFiguresSchema.properties,
@@ -235,6 +253,7 @@ export const ViewListSchema = Type.Object(
 );
 
 export type PutViewRequest = Type.Static<typeof PutViewRequestSchema>;
+export type ChangeViewRequest = Type.Static<typeof ChangeViewRequestSchema>;
 export type ViewCheck = Type.Static<typeof CheckViewReplySchema>;
 export type OffsetFall = Type.Static<typeof OffsetFallSchema>;
 export type ViewAccess = Type.Static<typeof ViewAccessSchema>;

@@ -276,3 +276,53 @@ describe('the sample of all tenants', () => {
     expect(await reasonsFor('owner')).toEqual(['still_visible']);
   });
 });
+
+describe('a byte rate', () => {
+  const statusOf = (tenant: string) => winnow.view(`${base}-${tenant}`).status();
+
+  it('goes to each view of a table, is exported, and changes without a revision', async () => {
+    await applied(table({ byte_rate: '1 MiB' }));
+    const { binding, byte_rate } = await statusOf('cedar');
+    expect(byte_rate).toBe(2 ** 20);
+    expect((await applied((await run('export')).out)).out).toBe('No changes.\n');
+    expect((await applied(table({ byte_rate: 5_000_000 }))).out).toContain('+ byte_rate = 5000000');
+    expect(await statusOf('cedar')).toMatchObject({
+      binding,
+      byte_rate: 5_000_000,
+      private: true,
+      tenant: { name: 'cedar' },
+    });
+    await applied(table());
+    expect(await statusOf('cedar')).not.toHaveProperty('byte_rate');
+    for (const wrong of [0, 5, -1, '1 MB', true])
+      expect(await refused(table({ byte_rate: wrong }))).toContain('byte_rate must be at least 1024');
+  });
+
+  it('is set by the run that tells a view its tenant', async () => {
+    await winnow.view(`${base}-acme`).create(base, cel`org.id == "acme"`, { private: true });
+    await applied(table({ byte_rate: 2048 }));
+    expect(await statusOf('acme')).toMatchObject({ byte_rate: 2048, tenant: { name: 'acme' } });
+  });
+
+  it('is set by `winnow view`, and outlasts a change of filter but not a deletion', async () => {
+    const name = `${base}-own`;
+    const view = async (...words: string[]): Promise<string> => {
+      const { code, out, error } = await runHere(['view', ...words, '--address', lenient.address, '--token', 'owner']);
+      expect(code, error).toBe(0);
+      return out;
+    };
+    const create = ['create', name, '--topic', base, '--where', 'total > 1'];
+    expect(await view(...create, '--byte-rate', '2KiB')).toContain('2,048 bytes a second');
+    await view('change', name, '--where', 'total > 2');
+    expect(await view('list')).toContain('at most 2,048 B/s');
+    expect(await view('change', name, '--byte-rate', 'none')).not.toContain('byte rate');
+    await view('change', name, '--byte-rate', '4096', '--hide', 'email');
+    expect(await statusOf('own')).toMatchObject({
+      byte_rate: 4096,
+      revision: { revision: 3, beside: { hide: ['email'] } },
+    });
+    await expect(winnow.view(name).setByteRate(0)).rejects.toThrow('1024');
+    await view('delete', name);
+    expect(await view(...create, '--hide', 'email')).not.toContain('byte rate');
+  });
+});

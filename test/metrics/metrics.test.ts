@@ -57,6 +57,7 @@ const CONTRACT_NAMES = [
   'column_removals_total',
   'column_disk_faults_total',
   'kafka_fetches_total',
+  'kafka_fetches_throttled_total',
   'kafka_fetch_added_seconds',
   'kafka_withheld_total',
   'kafka_place_lost_total',

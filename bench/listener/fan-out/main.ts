@@ -11,6 +11,7 @@ import { measureLive } from './live.js';
 import { readOptions } from './options.js';
 import { measureOverload } from './overload.js';
 import { measureRollingRestart } from './rolling-restart.js';
+import { measurePolling } from './polling.js';
 import { onScene } from './scene.js';
 import { measureStatus } from './status.js';
 
@@ -32,6 +33,7 @@ const benchmarks = {
   backlog: measureBacklog,
   churn: measureChurn,
   overload: measureOverload,
+  polling: measurePolling,
   status: measureStatus,
 };
 await onScene(options, benchmarks[options.where]);

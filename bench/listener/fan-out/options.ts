@@ -82,7 +82,14 @@ export function readOptions() {
       batch: text,
     },
   });
-  const where = oneOf('the benchmark', positionals.join(' '), ['live', 'backlog', 'churn', 'overload', 'status']);
+  const where = oneOf('the benchmark', positionals.join(' '), [
+    'live',
+    'backlog',
+    'churn',
+    'overload',
+    'polling',
+    'status',
+  ]);
   if (where !== 'overload' && (values.freeze ?? values['cpu-limit']) !== undefined)
     throw new Error('--freeze and --cpu-limit are options of overload.');
   if (where !== 'live' && values['extra-reader'] !== undefined) throw new Error('--extra-reader is an option of live.');

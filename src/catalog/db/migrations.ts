@@ -173,6 +173,9 @@ const START_FACTS: readonly string[] = [
 /** JSON. It is no option of the filter, because an earlier release doesn't serve a view with an unknown option. */
 const VIEW_TENANTS: readonly string[] = ['ALTER TABLE views ADD COLUMN tenant TEXT'];
 
+/** An earlier release leaves it as it is when it changes the view. */
+const VIEW_RATES: readonly string[] = ['ALTER TABLE views ADD COLUMN byte_rate BIGINT'];
+
 export interface Migration {
   /** They must work in both databases. */
   readonly statements: readonly string[];
@@ -193,7 +196,7 @@ export const MIGRATIONS: readonly Migration[] = [
   { statements: GROUP_STARTS, oldest: 5 },
   { statements: VIEW_INDEXES, oldest: 5 },
   { statements: REVISION_AUTHORS, oldest: 5 },
-  { statements: [...START_FACTS, ...VIEW_TENANTS], oldest: 5 },
+  { statements: [...START_FACTS, ...VIEW_TENANTS, ...VIEW_RATES], oldest: 5 },
 ];
 
 /** The first schema that has epochs. */

@@ -1,5 +1,5 @@
 /**
- * The mutations of views: create or change, pause, resume and delete (docs/contract/catalog.md §9).
+ * The mutations of views: create or change, pause, resume, limit and delete (docs/contract/catalog.md §9).
  *
  * Invariants:
  * - Every view has a current identity under its key, so `catalog.group_identities` bounds views too.
@@ -17,7 +17,7 @@ import { refuse } from '../../core/error-codes.js';
 import { FIELD_LIST_NAMES } from '../../core/options/filter-options.js';
 import { viewDeletion } from '../../core/remedy.js';
 import { viewKey } from '../../core/view-key.js';
-import type { Mutation } from '../catalog.js';
+import type { Mutation, ViewUse } from '../catalog.js';
 import type { Change } from '../change.js';
 import type { Sql } from '../db/database.js';
 import { chooseFilter, deleteGroup, deleteGroupFilter, setBinding } from '../groups/group-mutations.js';
@@ -37,11 +37,11 @@ import { findView, livingOf, readView, refuseMissingView } from './views.js';
 
 type Asked<Kind extends Mutation['kind']> = Extract<Mutation, { kind: Kind }>;
 
-const SAVE_VIEW = `INSERT INTO views (stream, name, base, base_id, topic_id, state, private_seal, tenant)
-  VALUES (?, ?, ?, ?, ?, ?, ?, ?)
+const SAVE_VIEW = `INSERT INTO views (stream, name, base, base_id, topic_id, state, private_seal, tenant, byte_rate)
+  VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)
   ON CONFLICT (stream, name) DO UPDATE
   SET base = excluded.base, base_id = excluded.base_id, topic_id = excluded.topic_id, state = excluded.state,
-    private_seal = excluded.private_seal, tenant = excluded.tenant`;
+    private_seal = excluded.private_seal, tenant = excluded.tenant, byte_rate = excluded.byte_rate`;
 
 export async function putView(change: Change, asked: Asked<'put_view'>): Promise<StoredView> {
   checkView(asked);
@@ -61,9 +61,11 @@ export async function putView(change: Change, asked: Asked<'put_view'>): Promise
   if (current === undefined) await checkRoom(change, key);
   const kept = living && current;
   const chosen = await chooseFilter(change, key, kept, asked);
-  const view = { ...asked, state: living?.state ?? 'active' };
-  if (chosen === undefined)
-    return living!.tenant?.condition === asked.tenant?.condition ? living! : saveView(change, view);
+  const rateBefore = living?.byte_rate ?? null;
+  const { byte_rate = rateBefore } = asked;
+  const view = { ...asked, byte_rate, state: living?.state ?? 'active' };
+  const isSame = living?.tenant?.condition === asked.tenant?.condition && byte_rate === rateBefore;
+  if (chosen === undefined) return isSame ? living! : saveView(change, view);
   await setBinding(change, kept ?? (await beginIdentity(change, key, '', current)), chosen);
   await renewFollowers(change, asked);
   return saveView(change, view);
@@ -94,6 +96,12 @@ export async function setViewPaused(change: Change, asked: Asked<'set_view_pause
   return view.state === state ? view : saveView(change, { ...view, state });
 }
 
+export async function setViewRate(change: Change, asked: Asked<'set_view_rate'>): Promise<StoredView> {
+  const view = livingOf(await readView(change.sql, asked));
+  const { byte_rate } = asked;
+  return (view.byte_rate ?? null) === byte_rate ? view : saveView(change, { ...view, byte_rate });
+}
+
 /** Drops the view's own filter, remembers what it delivered, and returns the view's last state. */
 export async function deleteView(change: Change, asked: Asked<'delete_view'>): Promise<StoredView> {
   let view = await readView(change.sql, asked);
@@ -102,7 +110,7 @@ export async function deleteView(change: Change, asked: Asked<'delete_view'>): P
     change.make();
     await rememberDelivery(change.sql, view);
     await deleteGroupFilter(change, { group });
-    view = await saveView(change, { ...view, state: 'deleted' });
+    view = await saveView(change, { ...view, state: 'deleted', byte_rate: null });
   }
   if (!asked.forget) return view;
   await deleteGroup(change, { kind: 'delete_group', group });
@@ -113,7 +121,7 @@ export async function deleteView(change: Change, asked: Asked<'delete_view'>): P
 
 async function saveView(
   change: Change,
-  view: Omit<StoredView, 'policy_generation' | 'changed_at'>,
+  view: Omit<StoredView, 'policy_generation' | 'changed_at' | 'byte_rate'> & Pick<ViewUse, 'byte_rate'>,
 ): Promise<StoredView> {
   const { stream, name, topic, base_id, topic_id, state } = view;
   await change.sql.run(
@@ -133,6 +141,7 @@ async function saveView(
     state,
     seal,
     view.tenant ? JSON.stringify(view.tenant) : null,
+    view.byte_rate ?? null,
   );
   return readView(change.sql, view);
 }

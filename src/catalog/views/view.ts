@@ -26,6 +26,8 @@ export interface StoredView extends ViewName, ViewTopics {
   readonly private?: true;
   /** A deleted view keeps it, because its readers keep their ACLs. */
   readonly tenant?: ViewTenant;
+  /** The bytes a second that each replica sends to all its consumers together. */
+  readonly byte_rate?: number;
   /** The view whose faults it delivers. Its revision says so. */
   readonly faults_of?: string;
   /** Only a deleted view has none. */

@@ -3,7 +3,7 @@ import { refuse } from '../../core/error-codes.js';
 import type { StreamTopics } from '../catalog.js';
 import { GROUP_COLUMNS } from '../db/columns.js';
 import type { Sql, SqlRow } from '../db/database.js';
-import { groupRowOf, refuseDamage, textOf } from '../rows.js';
+import { groupRowOf, integerOf, refuseDamage, textOf } from '../rows.js';
 import { sealOf } from './privacy.js';
 import { VIEW_STATES, type ViewName, type StoredView } from './view.js';
 
@@ -23,7 +23,7 @@ export interface KafkaTopics {
  * `beside` is read only for a view of faults, because that of another can hold long lists.
  */
 const SELECT_VIEWS = `SELECT ${GROUP_COLUMNS}, v.base, v.base_id, v.topic_id, v.state, v.private_seal, v.tenant,
-  r.beside FROM views v
+  v.byte_rate, r.beside FROM views v
   LEFT JOIN group_identities g ON g.stream = v.stream AND g.topic = v.name AND g.group_name = '' AND g.is_current = 1
   LEFT JOIN filter_revisions r ON r.filter_id = g.filter_id AND r.revision = g.revision AND r.beside LIKE '%"faults_of":%'
   WHERE v.stream = ?`;
@@ -93,6 +93,7 @@ function viewOf(row: SqlRow): StoredView {
     state: VIEW_STATES.find((known) => known === row['state']) ?? refuseDamage('state'),
     ...(row['private_seal'] === sealOf(groupRow) && { private: true }),
     ...(tenant && { tenant: { name: textOf(tenant, 'name'), condition: textOf(tenant, 'condition') } }),
+    ...(binding && row['byte_rate'] !== null && { byte_rate: integerOf(row, 'byte_rate') }),
     ...(row['beside'] !== null && {
       faults_of: textOf(JSON.parse(textOf(row, 'beside')) as SqlRow, 'faults_of'),
     }),

@@ -6,7 +6,7 @@ import { commandText, shellWord } from '../../core/shell-word.js';
 import { TOPIC_ACTIONS } from '../../kafka/rights-kind.js';
 import type { Finding } from '../../wire/filter-request.js';
 import type { ViewObject, ViewStatus } from '../../wire/views.js';
-import { cut, shown } from '../terminal-text.js';
+import { cut, figure, shown } from '../terminal-text.js';
 import { labelOf } from '../warnings.js';
 import {
   knownLag,
@@ -43,6 +43,7 @@ export function viewRow(status: ViewStatus): string[] {
       : '-',
     stateText(status) +
       (status.private ? ', private' : '') +
+      (status.byte_rate ? `, at most ${figure(status.byte_rate)} B/s` : '') +
       (revision && hidesFields(revision.beside) ? ', hides fields' : ''),
     cut(shown(faults_of ? `faults of ${faults_of}` : (revision?.filter_text ?? '-')), FILTER_CHARACTERS_SHOWN),
   ];
@@ -53,6 +54,7 @@ function stateText(view: ViewObject & Partial<ViewStatus>, findings: readonly Fi
     resumeHint(view) ? 'paused' : view.state === 'deleted' && 'deleted',
     view.stuck && 'stuck',
     view.waiting?.length && 'waits',
+    view.throttled && 'throttled',
     view.mostly_left_out && 'leaves out nearly all records',
     findings.some(({ reason }) => UNJUDGED.includes(reason)) && "can't evaluate some recent records",
     view.groups?.some(({ fell_to_zero }) => fell_to_zero) && 'a group fell to 0',
@@ -87,6 +89,10 @@ export function definitionLines(
     ...Object.entries(deliveryIn(revision?.beside)).map(([option, value]): PrintedMember => [option, String(value)]),
     ['saved as', saved_filter && `${saved_filter}, revision ${revision?.revision}`],
     ['options', options.join(' ')],
+    [
+      'byte rate',
+      view.byte_rate === undefined ? undefined : `${figure(view.byte_rate)} bytes a second from each replica`,
+    ],
     ['state', stateText(view, findings) + (resume === undefined ? '' : `. ${resume}`)],
     ['locked', isKept ? `Its topic existed before the view. To give it back: ${giveBack}` : undefined],
     ...problems.map(({ detail }): PrintedMember => ['problem', detail]),

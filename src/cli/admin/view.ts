@@ -18,6 +18,7 @@ import { aliasLines } from '../check/registry-alias.js';
 import { countOf } from '../command-output.js';
 import { filterOptions, hasFilter, hasOptions } from '../filter-options.js';
 import { aligned } from '../terminal-text.js';
+import { byteRateOf } from './byte-rate.js';
 import { APPLIES_FROM_NOW, type ChoiceArguments, resetOption } from './chosen-filter.js';
 import { skipText } from './group-status.js';
 import { lostViewsIn, lostViewText, summaryOf } from './kafka-readers.js';
@@ -57,11 +58,14 @@ const LISTS_HELP = `
 Each of --keep, --hide and --hash replaces its whole list, so repeat the paths
 that stay. A list that you leave out is kept, and --hide '' removes one.`;
 
+const BYTE_RATE = ['--byte-rate <size>', 'most bytes a second from each replica, such as 5MiB, or none'] as const;
+
 /** The options of all these commands. Each has only those that it declares. */
 interface ViewArguments extends ServiceArguments, ChoiceArguments, CopyArguments, DeleteArguments {
   readonly topic?: string;
   readonly private?: true;
   readonly leaveTenant?: true;
+  readonly byteRate?: string;
   readonly partition: string;
   readonly offset: string;
   readonly allViews?: true;
@@ -108,9 +112,11 @@ export function register(program: Command): void {
   viewChoiceOptions(
     command('create', 'create a view, and an empty topic of its name on the broker', create)
       .option('--topic <name>', 'the topic whose records the view filters; required without --faults-of')
-      .option('--private', 'let consumers read it with an ACL on the view alone, and no ACL on that topic'),
+      .option('--private', 'let consumers read it with an ACL on the view alone, and no ACL on that topic')
+      .option(...BYTE_RATE),
   );
   viewChoiceOptions(command('change', "replace a view's filter, or only some of its options", change))
+    .option(...BYTE_RATE)
     .addOption(resetOption())
     // It is taken only to say how a view becomes private.
     .addOption(new Option('--private').hideHelp())
@@ -162,9 +168,10 @@ async function create(call: ViewCall): Promise<Result> {
   if (topic === undefined) refuse('invalid_request', "Name the view's base with --topic, or give --faults-of.");
   const filter = faults ?? (await newViewFilter(winnow.filters, file, options));
   const how = { private: options.private, widen: options.widen, leaveTenant: options.leaveTenant };
+  const byteRate = byteRateOf(options.byteRate, '--byte-rate');
   const target = { view: name, topic, ...how };
   const created = await checkFirst(call, { target, filter, file }, options, async (check) => ({
-    ...(await view.create(topic, filter, how)),
+    ...(await view.create(topic, filter, { ...how, byteRate })),
     check,
   }));
   const { registry_url, has_subject } = created.check;
@@ -193,6 +200,7 @@ function whereToRead(status: ViewObject & Partial<ViewStatus>): string {
 async function change(call: ViewCall): Promise<Result> {
   const { winnow, view, file, options } = call;
   const { widen, leaveTenant } = options;
+  const byteRate = byteRateOf(options.byteRate, '--byte-rate');
   if (options.private) {
     const present = await view.status();
     // The service knows whether a private view could take its place.
@@ -201,20 +209,24 @@ async function change(call: ViewCall): Promise<Result> {
   }
   const faults = chosenFaults(file, options);
   if (faults)
-    return described(call, { ...(await view.change(faults, { widen })), check: { findings: [] } }, () => [
+    return described(call, { ...(await view.change(faults, { widen, byteRate })), check: { findings: [] } }, () => [
       APPLIES_FROM_NOW,
+    ]);
+  const isOwn = options.saved === undefined;
+  const isSameFilter = isOwn && !hasFilter(file, options) && !hasOptions(options) && !options.resetOptions;
+  if (byteRate !== undefined && isSameFilter && !leaveTenant)
+    return described(call, { ...(await view.setByteRate(byteRate)), check: { findings: [] } }, () => [
+      'Its filter is unchanged.',
     ]);
   const status = await view.status();
   if (status.state === 'deleted')
     refuse('not_found', `View ${call.name} is deleted. Run "winnow view create" instead.`);
   checkSameKind(status, undefined);
-  const isOwn = options.saved === undefined;
   if (isOwn && status.revision === undefined && options.resetOptions !== true)
     refuse(
       'forbidden',
       `Keeping the filter's options requires the grant ${actionGrant('filter:read', viewKey(status.stream, call.name))} on your key. Or give them all, with --reset-options.`,
     );
-  const isSameFilter = isOwn && !hasFilter(file, options) && !hasOptions(options) && !options.resetOptions;
   const { filter_id, revision } = status.binding!;
   const filter: ViewFilter =
     leaveTenant && isSameFilter
@@ -225,7 +237,7 @@ async function change(call: ViewCall): Promise<Result> {
     { target: { view: call.name, widen, leaveTenant }, filter, file, meant: isSameFilter ? 'hash_secret' : undefined },
     options,
     async (check) => ({
-      ...(await view.change(filter, { ifChangedAt: status.changed_at, widen, leaveTenant })),
+      ...(await view.change(filter, { ifChangedAt: status.changed_at, widen, leaveTenant, byteRate })),
       check,
     }),
   );

@@ -21,11 +21,16 @@ export async function adoptTenants(
     const view = entry.tenant && !changed.has(heading) ? held.views.get(entry.names[0]!) : undefined;
     return view === undefined || view.tenant?.condition === tenantCondition(tenantFilterOf(entry)!) ? [] : [view];
   });
-  for (const [done, { name, binding, changed_at }] of views.entries()) {
+  for (const [done, view] of views.entries()) {
+    const { name, binding, changed_at } = view;
     printProgress(output, 'Changing', done, views.length);
     const { filter_id, revision } = binding!;
     const obstacle = await new View(sampling, name).change({ filter_id, revision }, { ifChangedAt: changed_at }).then(
-      ({ tenant }) => (tenant ? undefined : 'Upgrade the service, and apply again.'),
+      (adopted) => {
+        // A step that sets its rate must not take this for someone else's change.
+        view.changed_at = adopted.changed_at;
+        return adopted.tenant ? undefined : 'Upgrade the service, and apply again.';
+      },
       (thrown: unknown) =>
         thrown instanceof ServiceError && thrown.code === 'forbidden' ? thrown.message : Promise.reject(thrown),
     );

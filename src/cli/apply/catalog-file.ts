@@ -16,6 +16,7 @@ import { compareByCodePoint } from '../../core/text-order.js';
 import { checked, WHOLE_BODY } from '../../wire/check.js';
 import { JSON_SCHEMA_MEMBERS, SAVED_MEMBERS, VIEW_MEMBERS } from '../../wire/filter-options.js';
 import { FILTER_MEMBERS } from '../../wire/scan-request.js';
+import { byteRateOf } from '../admin/byte-rate.js';
 import { jsonSchemasIn } from '../admin/json-schemas.js';
 import { EXPRESSION_DIALECT } from '../filter-options.js';
 import { definitionOf, type ApplyEntry, type EntryTable, headingOf, isSame, placeOf } from './entry.js';
@@ -27,7 +28,7 @@ const { filter_text: FILTER, dialect: DIALECT } = FILTER_MEMBERS;
 
 const JSON_SCHEMA_TEXTS = Object.fromEntries(Object.keys(JSON_SCHEMA_MEMBERS).map((name) => [name, TEXT]));
 
-const TENANT_MEMBERS = { tenant_field: TEXT, tenants: { type: 'array' } };
+const ONLY_OF_VIEWS = { ...VIEW_MEMBERS, byte_rate: {}, tenant_field: TEXT, tenants: { type: 'array' } };
 
 const tableWith = (more: object, required: string[] = []) => ({
   type: 'object',
@@ -41,7 +42,7 @@ const SECTIONS = {
   groups: { names: ['STREAM', 'TOPIC', 'GROUP'], schema: tableWith({ generation: TEXT, saved: TEXT }) },
   views: {
     names: ['NAME'],
-    schema: tableWith({ topic: TEXT, private: { type: 'boolean' }, saved: TEXT, ...VIEW_MEMBERS, ...TENANT_MEMBERS }),
+    schema: tableWith({ topic: TEXT, private: { type: 'boolean' }, saved: TEXT, ...ONLY_OF_VIEWS }),
   },
 };
 
@@ -110,8 +111,7 @@ function refuseUnknownKey(section: ApplyEntry['section'], [name]: string[], tabl
   for (const [key, value] of Object.entries(table)) {
     if (Object.hasOwn(SECTIONS[section].schema.properties, key)) continue;
     if (key === 'widen') refuseWiden();
-    if (Object.hasOwn({ ...VIEW_MEMBERS, ...TENANT_MEMBERS }, key))
-      refuse('invalid_request', `Only a view takes ${key}.`);
+    if (Object.hasOwn(ONLY_OF_VIEWS, key)) refuse('invalid_request', `Only a view takes ${key}.`);
     const quoted = section === 'groups' ? '[groups.kafka."orders.eu".alerts]' : headingOf(section, `${name}.${key}`);
     const advice = isTable(value) ? `Quote a name that has a dot, as in ${quoted}` : 'Check its spelling, or remove it';
     refuse('invalid_request', `${key} is not a known member. ${advice}.`);
@@ -125,12 +125,13 @@ function refuseWiden(): never {
   refuse('invalid_request', detail);
 }
 
-function viewEntriesOf(name: string, table: EntryTable): ApplyEntry[] {
+function viewEntriesOf(name: string, { byte_rate, ...table }: EntryTable): ApplyEntry[] {
   const heading = headingOf('views', name);
-  if (!hasTenants(name, table)) return [at(heading, () => viewEntryOf(name, table))];
+  const byteRate = at(heading, () => byteRateOf(byte_rate, 'byte_rate')) ?? undefined;
+  if (!hasTenants(name, table)) return [{ ...at(heading, () => viewEntryOf(name, table)), byteRate }];
   return at(heading, () => tablesOfTenants(name, table)).map(([tenant, own]) => {
     const place = placeOf({ section: 'views', names: [name], tenant });
-    return { ...at(place, () => viewEntryOf(filledIn(name, tenant.value), own)), tenant };
+    return { ...at(place, () => viewEntryOf(filledIn(name, tenant.value), own)), tenant, byteRate };
   });
 }
 
@@ -226,6 +227,7 @@ export function tableOf(entry: ApplyEntry): object {
     archived,
     saved,
     ...definition,
+    byte_rate: entry.byteRate,
   });
   return Object.fromEntries(members.filter(([key, value]) => value !== undefined && value !== defaults[key]));
 }

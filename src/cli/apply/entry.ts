@@ -24,6 +24,7 @@ export interface ApplyEntry {
   /** The base of a view. The file need not name it for a view of faults. */
   readonly topic?: string | undefined;
   readonly private?: boolean | undefined;
+  readonly byteRate?: number | undefined;
   /** The lists and `as_table` that the file gives a view. `definition` lacks those that turn something off. */
   readonly lists?: DeliveryOptions;
   /** True if the file gives a view only lists. `definition` then selects every record. */
@@ -56,7 +57,11 @@ export type EntryTable = Pick<
   'topic' | 'private' | 'generation' | 'description' | 'archived' | 'saved' | 'registry'
 > &
   Partial<AppliedFilter> &
-  GivenOptions<JsonSchemaName> & { readonly tenant_field?: string; readonly tenants?: readonly unknown[] };
+  GivenOptions<JsonSchemaName> & {
+    readonly byte_rate?: unknown;
+    readonly tenant_field?: string;
+    readonly tenants?: readonly unknown[];
+  };
 
 /** One change of an entry. */
 export interface ApplyStep {

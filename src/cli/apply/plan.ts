@@ -211,7 +211,8 @@ export class Planner {
       : held && !held.revision;
     const isOwn = definition !== undefined && saved === undefined;
     const isDescribed = !isOwn || description === (held?.filter?.description ?? '');
-    if (isBound && isDescribed) return undefined;
+    const rate = entry.byteRate === held?.byteRate ? undefined : { byte_rate: entry.byteRate ?? null };
+    if (isBound && isDescribed && !rate) return undefined;
     const step = { heading, before: held, after: { ...entry, generation: generation ?? held?.generation } };
     const path = pathOf(entry);
     if (section === 'groups' && this.#held.views.get(names[1]!)?.stream === names[0])
@@ -238,9 +239,10 @@ export class Planner {
     const run = async (widen: boolean): Promise<void> => {
       const own = held?.filter;
       if (!isDescribed && own) await this.#send('PATCH', `/v1/filters/${own.id}`, own.changed_at, { description });
+      if (isBound && rate) await this.#send('PATCH', path, this.#held.views.get(names[0]!)!.changed_at, rate);
       if (isBound) return;
       const use = isOwn ? bodyOf(definition) : this.#revisions.get(key);
-      const body = { ...entry.lists, ...use, ...more, ...wideningOf({ widen }) };
+      const body = { ...entry.lists, ...use, ...more, ...rate, ...wideningOf({ widen }) };
       const { binding } = await this.#send(
         'PUT',
         target + query,

@@ -58,10 +58,18 @@ export async function readCatalog(access: ServiceAccess): Promise<HeldCatalog> {
     const generation = identity.source_generation;
     add({ section: 'groups', names: [stream, topic, group], generation, changedAt, revision, hasOffsets });
   }
-  for (const { name, topic, private: isPrivate, state, changed_at: changedAt, revision } of views.values()) {
+  for (const { name, topic, private: isPrivate, state, changed_at: changedAt, revision, byte_rate } of views.values()) {
     if (state === 'deleted') continue;
     add(
-      { section: 'views', names: [name], topic, private: isPrivate, changedAt, revision: revision ?? refuseChanging() },
+      {
+        section: 'views',
+        names: [name],
+        topic,
+        private: isPrivate,
+        changedAt,
+        byteRate: byte_rate,
+        revision: revision ?? refuseChanging(),
+      },
       state,
     );
   }

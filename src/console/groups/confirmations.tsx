@@ -1,6 +1,6 @@
 /**
- * The confirmations of Skip, Pause, Resume, Release and Delete. Each states its effect, and acts on the status that it
- * was opened with: if the view or group has changed since, nothing happens.
+ * The confirmations of Skip, Pause, Resume, Byte rate, Release and Delete. Each states its effect, and acts on the
+ * status that it was opened with: if the view or group has changed since, nothing happens.
  */
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
@@ -15,7 +15,7 @@ import {
 } from '../../client/client.js';
 import { definitionOf } from '../deliver/definition.js';
 import { FilterDiff } from '../deliver/filter-diff.js';
-import { groupOf } from '../deliver/target.js';
+import { groupOf, tenantText } from '../deliver/target.js';
 import { go } from '../parts/address.js';
 import { type DialogAction, Dialog, type DialogProps } from '../parts/dialog.js';
 import { counted } from '../parts/format.js';
@@ -142,6 +142,24 @@ async function sharersOf(winnow: Winnow, status: GroupOrViewStatus): Promise<str
     .map(({ name }) => nameIf(`view ${name}`, known.get(name)));
   const unnamed = group_count + view_count - groups.length - views.length;
   return [...(await Promise.all(ofGroups)), ...ofViews, unnamed > 0 ? `up to ${counted(unnamed, 'other')}` : []].flat();
+}
+
+export function RateDialog(asked: ConfirmationProps<ViewStatus>): VNode {
+  const { winnow } = useSession();
+  const { name, byte_rate, tenant } = asked.status;
+  const [text, setText] = useState(byte_rate === undefined ? '' : String(byte_rate / 1024));
+  const rate = text.trim() === '' ? null : Math.round(Number(text) * 1024);
+  const isValid = rate === null || (Number.isSafeInteger(rate) && rate >= 1024);
+  const run = (): Promise<unknown> => winnow.view(name).setByteRate(rate);
+  return (
+    <Confirm {...asked} title={`Byte rate of ${name}`} label="Save" isDisabled={!isValid} run={run} done="Saved.">
+      <label>
+        KiB a second <input inputMode="decimal" value={text} onInput={(event) => setText(event.currentTarget.value)} />
+      </label>
+      <p>All its consumers share this rate at each replica. Leave it empty for no limit.</p>
+      <Notes texts={[!isValid && 'Give a number of 1 or more.', tenant && tenantText(tenant)]} />
+    </Confirm>
+  );
 }
 
 export function ReleaseDialog(asked: ConfirmationProps<GroupStatus>): VNode {

@@ -19,7 +19,7 @@ import { useSession } from '../parts/session.js';
 import { Loaded, Message, Note } from '../parts/states.js';
 import { useLoad } from '../parts/use-load.js';
 import { Visible } from '../records/value-text.js';
-import { DeleteDialog, PauseDialog, ReleaseDialog, type Watched } from './confirmations.js';
+import { DeleteDialog, PauseDialog, RateDialog, ReleaseDialog, type Watched } from './confirmations.js';
 import { Badges, Members, Partitions, Risks, Tiles } from './figures.js';
 import { PreviewDialog } from './preview-dialog.js';
 import { ResetDialog } from './reset-dialog.js';
@@ -119,6 +119,7 @@ function Actions({ ask, ...asked }: Watched): VNode {
       isPausing ? 'Pause' : 'Resume',
       <PauseDialog {...asked} isPausing={isPausing} />,
     ],
+    [view?.binding && may.change, 'Byte rate', view && <RateDialog status={view} onEnd={onEnd} />],
     [may.reset && ids.length > 0, 'Reset', group && <ResetDialog {...asked} group={group.group} ids={ids} />],
     [may.release && status.binding, 'Release', group && <ReleaseDialog status={group} onEnd={onEnd} />],
     [may.delete, 'Delete', view && <DeleteDialog status={view} onEnd={onEnd} />],

@@ -82,6 +82,7 @@ export function statesOf(status: GroupOrViewStatus): State[] {
   if (readers.some(({ may_miss }) => may_miss)) add(view ? 'a group may miss matches' : 'may miss matches', 'warn');
   if (view?.state === 'paused' || status.revision?.enabled === false) add('paused', 'warn');
   else if (status.waiting !== undefined) add('waits', 'warn');
+  if (view?.throttled) add('throttled', 'plain');
   if (view?.problems.some(({ code }) => code === 'unknown')) add('broker unavailable', 'warn');
   else if (problems.some((problem) => problem && problem.code !== 'no_commit')) add('not measured', 'warn');
   if (view?.state === 'deleted') add('deleted', 'plain');

@@ -7,6 +7,7 @@ import { LEAVING_ROW, ROW_FATES } from '../deliver/table-choice.js';
 import { tenantText } from '../deliver/target.js';
 import { hrefOf } from '../parts/address.js';
 import { CopyButton } from '../parts/copy.js';
+import { bytesText } from '../parts/format.js';
 import { membersOf, searchHref, type ShownPlace } from '../parts/place.js';
 import { useSession } from '../parts/session.js';
 import { Notes, Remark } from '../parts/states.js';
@@ -42,11 +43,12 @@ export function HiddenFields({ view, hiding }: { view: ViewStatus; hiding: Hidin
   );
 }
 
-export function TenantAndTable({ view: { tenant, revision, warnings } }: { view: ViewStatus }): VNode {
+export function TenantAndTable({ view: { tenant, revision, warnings, byte_rate } }: { view: ViewStatus }): VNode {
   const form = revision && tableFormOf(revision.beside);
   return (
     <>
       {form && <p>{`${LEAVING_ROW} ${ROW_FATES[form]}.`}</p>}
+      {byte_rate && <p>Each replica sends its consumers at most {bytesText(byte_rate)} a second.</p>}
       {tenant && <Remark text={tenantText(tenant)} />}
       <Notes texts={[warnings?.find(({ reason }) => reason === 'tenant_left')?.hint]} />
     </>

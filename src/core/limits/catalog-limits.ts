@@ -91,3 +91,6 @@ export const MEMBERS_TRACKED = 65_536;
 /** How long a list of a topic's partitions is reused, and for how many topics: one for each group of a full catalog. */
 export const TOPIC_LISTING_MS = 1000;
 export const TOPICS_LISTED = 4096;
+
+/** A view's lowest byte rate, in bytes a second. A lower number was probably meant in another unit. */
+export const BYTE_RATE_MIN = 1024;

@@ -35,7 +35,7 @@ import { withMoreWarnings, withWarnings } from './warnings.js';
 type Save = (topics: ViewTopics) => Promise<OperationOutcome>;
 
 export async function putView(call: RouteCall, body: PutViewRequest, isReplacing: boolean): Promise<OperationOutcome> {
-  const { operation_id, topic: named, private: wantsPrivate, widen = false, leave_tenant, ...given } = body;
+  const { operation_id, topic: named, private: wantsPrivate, widen = false, leave_tenant, byte_rate, ...given } = body;
   const written = withText(given, isReplacing);
   const { faults_of } = written;
   const view = viewOf(call);
@@ -69,6 +69,7 @@ export async function putView(call: RouteCall, body: PutViewRequest, isReplacing
     ...(given.as_table !== undefined && { names_table: true }),
     ...(tenant && { tenant }),
     ...(leave_tenant && { leave_tenant }),
+    ...(byte_rate !== undefined && { byte_rate }),
     ...(isReplacing && { replace: true }),
     ...(isPrivate && { private: true }),
   };

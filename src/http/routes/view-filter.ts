@@ -15,7 +15,10 @@ import type { RouteCall } from '../route.js';
 import { ifThere } from './catalog-change.js';
 import { filterUseOf } from './groups.js';
 
-export type WantedFilter = Omit<PutViewRequest, 'operation_id' | 'topic' | 'private' | 'widen' | 'leave_tenant'>;
+export type WantedFilter = Omit<
+  PutViewRequest,
+  'operation_id' | 'topic' | 'private' | 'widen' | 'leave_tenant' | 'byte_rate'
+>;
 
 /**
  * Adds the text that a request may leave out. A new view with only lists has every record. A replacement must say so,

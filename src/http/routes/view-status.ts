@@ -118,6 +118,8 @@ export async function statusesOf(
       ...(warnings.length > 0 && { warnings }),
       ...(state !== 'deleted' && { fetching }),
       ...(access && { access }),
+      ...(status.byte_rate !== undefined &&
+        call.groupMonitor!.byteRates.isThrottled(status.name) && { throttled: true as const }),
     };
   });
   return withSharedStops(call, whole);

@@ -1,7 +1,9 @@
 /** The routes for views (docs/contract/views.md). */
+import type { OperationOutcome } from '../../catalog/catalog.js';
 import { refuseMissingView } from '../../catalog/views/views.js';
 import { MANAGE_VIEW, maySeeView, SEE_VIEW } from '../../core/access/caller.js';
 import type { Action } from '../../core/access/permission.js';
+import { refuse } from '../../core/error-codes.js';
 import { LIST_QUERY } from '../../wire/catalog.js';
 import { CopyOffsetsRequestSchema, OffsetCopySchema } from '../../wire/offset-copy.js';
 import { SAMPLE_HEADERS } from '../../wire/tenant-sample.js';
@@ -27,6 +29,19 @@ import { skipViewRecord } from './view-stops.js';
 function ofView(access: readonly Action[]) {
   const before = (call: RouteCall): void => permit(call, access, viewOf(call).name);
   return { url: '/v1/views/:name', label: 'views', params: { name: VIEW.name }, access, before };
+}
+
+/** A rate protects the other readers of the base, so the permission on the view alone can't lift it. */
+async function patchView(call: RouteCall, body: wire.ChangeViewRequest): Promise<OperationOutcome> {
+  const { operation_id, paused, byte_rate } = body;
+  if (paused !== undefined && byte_rate === undefined)
+    return changeView(call, operation_id, ADMIN, { kind: 'set_view_paused', ...viewOf(call), paused });
+  if (paused !== undefined || byte_rate === undefined)
+    refuse('invalid_request', 'Send either "paused" or "byte_rate".', { field: '/paused' });
+  const view = (await storedView(call)) ?? refuseMissingView(viewOf(call).name);
+  const permitMore = (): void => permit(call, ADMIN, view.topic);
+  permitMore();
+  return changeView(call, operation_id, ADMIN, { kind: 'set_view_rate', ...viewOf(call), byte_rate }, { permitMore });
 }
 
 const PUT_CHANGE = change('1015', 14, VIEW);
@@ -92,12 +107,11 @@ export const VIEWS: RouteGroup = {
       ...ofView(ADMIN),
       id: 'changeView',
       method: 'PATCH',
-      summary: 'Pause or resume a view',
+      summary: 'Pause or resume a view, or set its byte rate',
       body: wire.ChangeViewRequestSchema,
       examples: [{ paused: true, operation_id: '1016' }],
       ...change('1016', 15, { ...VIEW, state: 'paused', changed_at: 15 }),
-      handle: ({ body: { operation_id, paused }, ...call }) =>
-        changeView(call, operation_id, ADMIN, { kind: 'set_view_paused', ...viewOf(call), paused }),
+      handle: ({ body, ...call }) => patchView(call, body),
     }),
     route({
       ...ofView(MOVE),

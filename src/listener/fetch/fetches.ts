@@ -51,17 +51,21 @@ import type {
   ReplyTopic,
 } from '../fetch-messages.js';
 import { PartitionTurns } from './partition-turns.js';
+import { FRUITLESS_MS, PollPace } from './poll-pace.js';
 import { needsOwnWatermark } from '../libraries.js';
 import { RejectedStretches } from './progress.js';
 import { hasNotice, ReadOn } from './read-on.js';
 import { routeOf } from './routes.js';
 import { type Fetching, FetchServing, type Served } from './serving.js';
 import { Silence } from './silence.js';
+import { Throttle } from './throttle.js';
 import type { TimedCall } from './timed-call.js';
 
 interface Connection extends Omit<Fetching, keyof FetchStep | 'confirmed' | 'watch' | 'readOn'> {
   readonly silence: Silence;
   readonly lastGate: LastGate;
+  readonly pace: PollPace;
+  readonly throttle: Throttle;
 }
 
 /** A try that has passed the gate once, and has its sources. */
@@ -119,25 +123,32 @@ export class Fetches {
     const { version } = call;
     const request = readFetchRequest(call.body, version);
     // Such a request lists only what changed in a session.
-    if (request.sessionEpoch > 0) return writeFetchReply({ error: KAFKA_ERRORS.fetchSessionIdNotFound }, version);
+    if (request.sessionEpoch > 0) {
+      await timed.idle(FRUITLESS_MS);
+      return writeFetchReply({ error: KAFKA_ERRORS.fetchSessionIdNotFound }, version);
+    }
     const names = topicsIn(request.partitions);
     if (version >= FETCH_TOPIC_IDS_FROM) await call.learnTopics(names);
     await call.places?.noteFetch(call, request);
+    const { pace, throttle } = this.#connectionOf(call);
+    let paced = pace.withWait(request);
+    if (throttle.begin(call, names)) paced = await throttle.admit(paced, timed);
     // PERF: objects that outlive the wait reach V8's old generation. So a Fetch waits before it makes most of them.
-    const opened = this.#reopen(call, request, names);
-    if (opened?.sources.read !== undefined)
-      await timed.waiting(opened.sources.read.wait(timed.endOf(request.waitMs), 0));
-    return this.#reply(call, request, names, timed, opened);
+    const opened = this.#reopen(call, paced, names);
+    if (opened?.sources.read !== undefined) await timed.waiting(opened.sources.read.wait(timed.endOf(paced.waitMs), 0));
+    return this.#reply(call, request, paced, names, timed, opened);
   }
 
+  /** `paced` is the client's request with the wait and the limits that apply. */
   async #reply(
     call: FetchCall,
     request: FetchRequest,
+    paced: FetchRequest,
     names: readonly string[],
     timed: TimedCall,
     opened: Opened | undefined,
   ): Promise<Uint8Array[]> {
-    const readOn = new ReadOn(request);
+    const readOn = new ReadOn(paced);
     let outcome = opened && (await this.#try(call, readOn, names, timed, 1, opened));
     outcome ??= await this.#step(call, readOn, names, timed, opened === undefined ? 1 : 2);
     const mayGoOn = ({ reply, errors }: Outcome): boolean =>
@@ -146,11 +157,17 @@ export class Fetches {
       call.release();
       outcome = await this.#step(call, readOn, names, timed);
     }
-    const { reply, endpoints: told } = outcome;
+    const { reply, served, errors, endpoints: told } = outcome;
+    const { pace, throttle } = this.#connectionOf(call);
+    const leastMs = pace.noteReply(readOn.isAtEnd(served), readOn.isFruitless(served));
+    if (leastMs > 0) await timed.idle(leastMs);
     const topics = topicsOf(readOn, outcome, needsOwnWatermark(call, request));
     await call.places?.noteReply(call, request, topics);
     const endpoints = told && (await advertise(told, call));
-    return writeFetchReply({ throttleMs: reply?.throttleMs, error: reply?.error, topics, endpoints }, call.version);
+    const ofRatesMs = throttle.end(call, topics);
+    // A reader without the right isn't told how busy a view is.
+    const throttleMs = Math.max(reply?.throttleMs ?? 0, hasErrors(errors) ? 0 : ofRatesMs);
+    return writeFetchReply({ throttleMs, error: reply?.error, topics, endpoints }, call.version);
   }
 
   async #step(
@@ -180,16 +197,17 @@ export class Fetches {
     return { awake, before, sources: this.#sourcesOf(call, request, awake, before) };
   }
 
-  /** Leaves out the partitions that are paused. */
+  /** Leaves out the partitions that are paused or throttled. */
   #awakeOf(call: FetchCall, request: FetchRequest): PartitionToServe[] {
-    const { stretches } = this.#connectionOf(call);
+    const { stretches, throttle } = this.#connectionOf(call);
     const isPaused = this.#serving.pausesOf({ call, request });
     const all = request.partitions.map((asked) => ({
       key: keyOf(asked),
       asked,
       sent: stretches.ahead(asked, request),
     }));
-    return isPaused === undefined ? all : all.filter((one) => !isPaused(one));
+    if (isPaused === undefined && throttle.held.size === 0) return all;
+    return all.filter((one) => !isPaused?.(one) && !throttle.held.has(one.asked.topic));
   }
 
   /** Returns undefined if the step should start anew. */
@@ -203,7 +221,7 @@ export class Fetches {
   ): Promise<Outcome | undefined> {
     const { policies, settings, metrics, clock } = this.#options;
     const { request } = readOn;
-    const { turns, stretches, gaps, sizes, filled, silence, lastGate } = this.#connectionOf(call);
+    const { turns, stretches, gaps, sizes, filled, silence, lastGate, throttle } = this.#connectionOf(call);
     // The catalog isn't asked yet, because the client may not even have logged in.
     const guessed = this.#route(call, names);
     const awake = opened?.awake ?? this.#awakeOf(call, request);
@@ -222,7 +240,8 @@ export class Fetches {
       watch.noteGates(before);
       sources ??= this.#sourcesOf(call, request, awake, before);
       watch.noteRead(sources.read);
-      gathered = await gather(fetching, timed, sources, metrics, tries === 1 && readOn.isFirstStep);
+      const isFirst = tries === 1 && readOn.isFirstStep && throttle.waitedMs === 0;
+      gathered = await gather(fetching, timed, sources, metrics, isFirst);
       const ofViews = sources.read?.answers() ?? { answers: [], quiet: [] };
       const answers = turns.inOrder<ClientAnswer | ViewAnswer>(
         gathered.answers.length === 0 ? ofViews.answers : [...gathered.answers, ...ofViews.answers],
@@ -259,7 +278,11 @@ export class Fetches {
     if (read?.isOutdated === true && tries < TRIES_MAX && !hasNews(served, reply)) return undefined;
     const errors = this.#reportClosed(call, before, after);
     const hasAsked = read !== undefined || others.length > 0 || hasUnserved;
-    if (!hasAsked && names.length > 0 && ![...after.values()].some((route) => route.is === 'open'))
+    if (
+      !hasAsked &&
+      names.length > 0 &&
+      ![...after].some(([name, route]) => route.is === 'open' && !throttle.held.has(name))
+    )
       await timed.idle(waitMs);
     return { served, quiet, errors, reply, endpoints: reply?.endpoints ?? read?.endpoints };
   }
@@ -334,8 +357,9 @@ export class Fetches {
     const { call, filled, confirmed } = fetching;
     const { policies, grace, settings } = this.#options;
     const names = topicsIn(awake.map(({ asked }) => asked));
-    // A reader without the right gets its error, also for a partition that is paused.
-    for (const [name, route] of guessed) if (isForbidden(route)) names.push(name);
+    const { held } = this.#connectionOf(call).throttle;
+    // A reader without the right gets its error, also for a paused partition. A throttled view may have a new rate.
+    for (const [name, route] of guessed) if (isForbidden(route) || held.has(name)) names.push(name);
     const routes = this.#route(call, names);
     // Without an answer of the broker nothing is sure, whoever the reader is.
     const isKnown = filled.size + answers.length > 0 && ['group', 'named'].includes(call.reader().is);
@@ -405,6 +429,8 @@ export class Fetches {
       filled: new Set(),
       silence: new Silence(),
       lastGate: new LastGate(),
+      pace: new PollPace(),
+      throttle: new Throttle(this.#options),
     };
     this.#connections.set(gone, connection);
     return connection;

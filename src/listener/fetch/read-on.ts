@@ -59,11 +59,8 @@ export class ReadOn {
     if (!hasMoved && this.isFirstStep) return false;
     const behind = new Set([...this.#deferred].filter((key) => this.#behind?.has(key) ?? true));
     for (const [asked, answer] of served) {
-      const passed = this.#passed.get(asked);
-      if (hasNotice(answer) || (answer.records.length > 0 && passed === undefined)) return false;
-      const next = passed === undefined ? asked.offset : passed.lastOffset + 1;
-      const hasMore = isBlank(answer) || next < readableEnd(answer, this.request.isCommitted);
-      if (hasMoved && hasMore && !this.#stopped.has(keyOf(asked))) behind.add(keyOf(asked));
+      if (this.#isForClient(asked, answer)) return false;
+      if (hasMoved && this.#hasMore(asked, answer) && !this.#stopped.has(keyOf(asked))) behind.add(keyOf(asked));
     }
     if (behind.size === 0) return false;
     this.request = { ...this.request, partitions: this.request.partitions.map((one) => this.#advance(one, served)) };
@@ -90,6 +87,30 @@ export class ReadOn {
       bytes += records.length;
     }
     return answers;
+  }
+
+  /** True if the last step has found no match and no error, and has left nothing to read. */
+  isAtEnd(served: ReadonlyMap<AskedPartition, FetchedPartition>): boolean {
+    for (const [asked, answer] of served)
+      if (this.#isForClient(asked, answer) || this.#hasMore(asked, answer)) return false;
+    return true;
+  }
+
+  /** True if no step has moved a partition, and the same Fetch again wouldn't get further. */
+  isFruitless(served: ReadonlyMap<AskedPartition, FetchedPartition>): boolean {
+    if (!this.isFirstStep || this.#passed.size > 0) return false;
+    for (const { records } of served.values()) if (records.length > 0) return false;
+    return this.#deferred.size === 0 || served.size === 0 || !this.isAtEnd(served);
+  }
+
+  #isForClient(asked: AskedPartition, answer: FetchedPartition): boolean {
+    return hasNotice(answer) || (answer.records.length > 0 && !this.#passed.has(asked));
+  }
+
+  #hasMore(asked: AskedPartition, answer: FetchedPartition): boolean {
+    const passed = this.#passed.get(asked);
+    const next = passed === undefined ? asked.offset : passed.lastOffset + 1;
+    return isBlank(answer) || next < readableEnd(answer, this.request.isCommitted);
   }
 
   /** A client without markers keeps its offset, and its connection remembers the rest (progress.ts). */

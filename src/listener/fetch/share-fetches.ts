@@ -40,6 +40,7 @@ import type {
   FetchedPartitionName,
   ShareRequest,
 } from '../fetch-messages.js';
+import { FRUITLESS_MS } from './poll-pace.js';
 import { viewWithId } from './routes.js';
 import type { TimedCall } from './timed-call.js';
 
@@ -84,7 +85,10 @@ export class ShareFetches {
     const { version } = call;
     const request = readShareRequest(call.body, version);
     const asked = this.#partitionsAfter(request, call);
-    if (asked === undefined) return writeShareReply({ error: KAFKA_ERRORS.shareSessionNotFound }, [], version);
+    if (asked === undefined) {
+      await timed.idle(FRUITLESS_MS);
+      return writeShareReply({ error: KAFKA_ERRORS.shareSessionNotFound }, [], version);
+    }
     const reading: Reading = { call, reader: { is: 'group', group: request.group ?? '' } };
     await call.learnTopics(asked.map(({ topic }) => topic));
     const [before, views] = await Promise.all([this.#select(reading, 'ofAsked', asked), this.#viewsIn(call, asked)]);
@@ -97,6 +101,7 @@ export class ShareFetches {
     if (wanted.length === 0 && paused.length > 0) await timed.idle(request.waitMs);
     // The filter may have changed while the broker waited.
     const filled = reply.partitions.filter(({ acquired }) => acquired.length > 0);
+    if (filled.length === 0 && onlyPolls(request)) await timed.idle(FRUITLESS_MS);
     const after = await this.#select(reading, 'ofFetched', filled);
     // A ShareFetch gets all the room that it asks for, because acquired records that are cut off lose a delivery.
     if ([...after.values()].some(({ selection }) => selection.is === 'filtered')) await call.room(FILTERED_BYTES_MAX);
@@ -296,7 +301,13 @@ function requestFor(
   const acknowledged = request.partitions.filter(({ acknowledgments }) => acknowledgments.length > 0);
   const partitions = new Map([...wanted, ...acknowledged].map((one) => [keyOf(one), one]));
   const dropped = request.epoch === 0 ? request.dropped : [...request.dropped, ...paused];
-  return writeShareRequest(request, [...partitions.values()], dropped, version);
+  const waitMs = onlyPolls(request) ? Math.max(request.waitMs, FRUITLESS_MS) : request.waitMs;
+  return writeShareRequest({ ...request, waitMs }, [...partitions.values()], dropped, version);
+}
+
+/** True if the request neither acknowledges records nor ends its session, so that only records are waited for. */
+function onlyPolls({ epoch, partitions }: ShareRequest): boolean {
+  return epoch >= 0 && partitions.every(({ acknowledgments }) => acknowledgments.length === 0);
 }
 
 function within(ranges: readonly AcquiredRange[], first: number, last: number): AcquiredRange[] {

@@ -34,11 +34,13 @@ export class TimedCall {
   }
 
   /** A broker answers a fetch without partitions at once. Without this wait the client would spin. */
-  async idle(waitMs: number): Promise<void> {
-    const leftMs = this.leftOf(Math.min(waitMs, PAUSE_MS));
+  idle(waitMs: number): Promise<void> {
+    return this.sleep(this.leftOf(Math.min(waitMs, PAUSE_MS)));
+  }
+
+  async sleep(ms: number): Promise<void> {
     // The timer rejects only if the client is gone.
-    if (leftMs > 0)
-      await this.waiting(setTimeout(leftMs, undefined, { signal: this.#call.gone }).catch(() => undefined));
+    if (ms > 0) await this.waiting(setTimeout(ms, undefined, { signal: this.#call.gone }).catch(() => undefined));
   }
 
   waiting<Result>(waited: Promise<Result>): Promise<Result> {

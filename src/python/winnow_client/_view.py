@@ -27,6 +27,7 @@ class View:
         filter: Filter,
         *,
         private: bool = False,
+        byte_rate: int | None = None,
         widen: bool = False,
         leave_tenant: bool = False,
         operation_id: OperationId | None = None,
@@ -37,6 +38,8 @@ class View:
         """
         switches = _switches(private=private, widen=widen is True, leave_tenant=leave_tenant is True)
         body = {**members_of(filter), "topic": topic, **switches}
+        if byte_rate is not None:
+            body["byte_rate"] = byte_rate
         return self._connection.change("PUT", self._path, body, operation_id)
 
     def change(
@@ -56,6 +59,10 @@ class View:
         body = {**members_of(filter), **_switches(widen=widen is True, leave_tenant=leave_tenant is True)}
         _check_named(self.status().get("revision", {}).get("beside", {}), filter)
         return self._connection.change("PUT", f"{self._path}?replace=true", body, operation_id)
+
+    def set_byte_rate(self, byte_rate: int | None, *, operation_id: OperationId | None = None) -> Json:
+        """Limit the bytes a second that each replica sends to all its Kafka consumers. `None` removes the limit."""
+        return self._connection.change("PATCH", self._path, {"byte_rate": byte_rate}, operation_id)
 
     def delete(self, *, delete_topic: bool = False, operation_id: OperationId | None = None) -> Json:
         """Delete the view. `delete_topic` also deletes its empty topic, and with that its groups' offsets."""

@@ -166,6 +166,11 @@ pub struct ViewStatus {
     /// True if its consumers need no ACL on the base.
     #[serde(rename = "private", default)]
     pub is_private: bool,
+    /// The bytes a second that each replica sends to all its consumers together.
+    pub byte_rate: Option<u64>,
+    /// True if that rate has just held a consumer back at the answering replica.
+    #[serde(rename = "throttled", default)]
+    pub is_throttled: bool,
     /// The view whose faults it delivers, if it has no filter of its own.
     pub faults_of: Option<String>,
     /// Names its filter.

@@ -42,6 +42,11 @@ impl View {
         ViewChange { view: self.clone(), body: filter.members(), replaces: true }
     }
 
+    /// Limits the bytes a second that each replica sends to all its Kafka consumers. `None` removes the limit.
+    pub async fn set_byte_rate(&self, byte_rate: Option<u64>) -> Result<Changed> {
+        self.apply(Method::PATCH, "", Body::new().with_nullable("byte_rate", byte_rate)).await
+    }
+
     /// Deletes the view. Its empty topic stays, and with that its groups' offsets.
     pub async fn delete(&self) -> Result<Changed> {
         self.apply(Method::DELETE, "", Body::new()).await
@@ -113,6 +118,12 @@ impl ViewChange {
     /// Lets consumers read the view without any right on its base.
     pub fn private(mut self) -> Self {
         self.body.set("private", true);
+        self
+    }
+
+    /// Also does what [`View::set_byte_rate`] does. Without it, the view keeps its rate.
+    pub fn byte_rate(mut self, byte_rate: u64) -> Self {
+        self.body.set("byte_rate", byte_rate);
         self
     }
 

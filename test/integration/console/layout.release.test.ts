@@ -197,7 +197,7 @@ it('lays out the views and groups, and a view with its dialogs', async () => {
   await check(page, 'views', 'read by');
   await page.getByRole('link', { name: VIEW, exact: true }).click();
   await check(page, 'view', 'Consumer groups');
-  await checkDialogs(page, 'view', ['Change filter', 'Pause', 'Delete', 'Reset']);
+  await checkDialogs(page, 'view', ['Change filter', 'Pause', 'Byte rate', 'Delete', 'Reset']);
 });
 
 it("lines a link's label up with those of the buttons beside it on a touch screen", async () => {

@@ -280,7 +280,22 @@ it("offers the choice of a private view's filter only to a key that may search i
     await page.getByRole('region', { name: 'Who may read it' }).getByText(aboutAcls).waitFor();
     return page.locator('.actions button').allInnerTexts();
   };
-  expect(await buttonsOf('owner', 'User:billing')).toEqual(['Change filter', 'Pause', 'Delete']);
+  expect(await buttonsOf('owner', 'User:billing')).toEqual(['Change filter', 'Pause', 'Byte rate', 'Delete']);
   expect(await buttonsOf('manager', 'User:billing')).toEqual(['Pause', 'Delete']);
   expect(await buttonsOf('watcher', 'You lack filter:read.')).toEqual([]);
+});
+
+it("sets and removes a view's byte rate", async () => {
+  await create('limited', true);
+  const page = await openView('limited', 'owner');
+  for (const [text, rate] of [
+    ['2', 2048],
+    ['', undefined],
+  ] as const) {
+    await page.getByRole('button', { name: 'Byte rate' }).click();
+    await page.getByLabel('KiB a second').fill(text);
+    await page.getByRole('button', { name: 'Save', exact: true }).click();
+    await page.getByText('Each replica sends').waitFor({ state: rate ? 'visible' : 'hidden' });
+    expect((await clientOf().view('limited').status()).byte_rate).toBe(rate);
+  }
 });

@@ -123,6 +123,13 @@ it('the old replica goes on serving a view while the new one migrates the catalo
   expect((await fetch(`${old.address}/readyz`)).status).toBe(200);
 });
 
+it("the old replica keeps a view's byte rate when it changes the filter", async () => {
+  const { name } = await scene.view(await scene.topic());
+  await scene.winnow.view(name).setByteRate(2048);
+  await new Winnow({ address: old.address }).view(name).change({ dialect: 'cel', filter: 'n > 1' });
+  expect(await scene.winnow.view(name).status()).toMatchObject({ byte_rate: 2048, binding: { revision: 2 } });
+});
+
 describe('while both serve', () => {
   it.each([
     ['old', 'new'],

@@ -130,6 +130,13 @@ def test_a_view_is_created_tried_changed_and_deleted(winnow, name):
     assert refused.value.code == "not_found"
 
 
+def test_a_byte_rate_is_set_and_removed(winnow, name):
+    view = winnow.view(name)
+    assert view.create("python-users", cel("region == 'eu'"), byte_rate=2048)["byte_rate"] == 2048
+    assert "byte_rate" not in view.set_byte_rate(None)
+    view.delete(delete_topic=True)
+
+
 def test_a_views_changes_take_an_operation_id(winnow, name):
     view = winnow.view(name)
     created, changed, deleted = uuid4(), uuid4(), uuid4()

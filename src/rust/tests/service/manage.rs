@@ -172,3 +172,13 @@ async fn a_change_of_a_view_must_name_its_hash_context() {
     view.change(&hashed().option("hash_context", "")).await.unwrap();
     view.delete().await.unwrap();
 }
+
+#[tokio::test]
+async fn a_byte_rate_is_set_and_removed() {
+    let view = winnow().view("rust-rate");
+    view.create("rust-users", &Filter::cel("true")).byte_rate(2048).await.unwrap();
+    assert_eq!(view.status().await.unwrap().byte_rate, Some(2048));
+    view.set_byte_rate(None).await.unwrap();
+    assert_eq!(view.status().await.unwrap().byte_rate, None);
+    view.delete_with_topic().await.unwrap();
+}
