@@ -91,6 +91,10 @@ export class FetchMetrics {
     this.#add('kafka_bytes_fetched_total', { login }, bytes);
   }
 
+  recordBacklogWait(ms: number): void {
+    this.#add('kafka_backlog_throttled_seconds_total', {}, ms / 1000);
+  }
+
   recordUnfiltered(bytes: number): void {
     this.#add('kafka_bytes_unfiltered_total', {}, bytes);
   }

@@ -122,7 +122,9 @@ export const METRICS = {
     reason: ['shard_full', 'queue_full', 'queue_deadline', 'draining', 'event_loop', 'caller_full'],
   }),
   admission_queue_depth: gauge('Scans that wait for a slot or for inline bytes'),
-  broker_throttled_seconds_total: counter("Time for which a broker's quota made scans and searches wait"),
+  broker_throttled_seconds_total: counter(
+    "Time for which a broker's quota made scans, searches and Winnow's fetches for views wait",
+  ),
   admission_wait_seconds: histogram('Time a scan waited for its slot and its inline bytes', REQUEST_BUCKETS),
   scans_running: gauge('Scans that hold a slot', { shard: ['other'] }),
   records_scanned_total: counter('Records read, counted once however many filters examine them'),
@@ -187,6 +189,9 @@ export const METRICS = {
   kafka_faults_total: counter('Fetched records that a filter could not evaluate and went past', {
     outcome: ['unevaluated', 'dropped'],
   }),
+  kafka_backlog_throttled_seconds_total: counter(
+    "Time for which backlogs of views waited to stay within Winnow's quota, added up over the brokers",
+  ),
   kafka_bytes_fetched_total: counter("Bytes of batches from brokers, for Winnow's own principal or for a client's", {
     login: ['own', 'client'],
   }),

@@ -48,7 +48,7 @@ export const MAPPED_ADVICE: TlsAdvice & LoginAdvice = {
   noSasl: 'name a SASL port in kafka.broker, or give the subject only a cert and key in kafka.logins_file',
 };
 
-const CLIENT_ID = 'winnow';
+export const CLIENT_ID = 'winnow';
 const LENGTH_BYTES = 4;
 /** Correlation id: the shortest reply. */
 const REPLY_BYTES_MIN = 4;

@@ -97,6 +97,19 @@ export const DESCRIBE_ACLS = api('DescribeAcls', {
   },
 });
 
+const QUOTA = struct({
+  entity: list(struct({ type: string(), name: string('0+', null) })),
+  /** Each value is a float of 64 bits. */
+  values: list(struct({ key: string(), floatBits: int64() })),
+});
+export const DESCRIBE_CLIENT_QUOTAS = api('DescribeClientQuotas', {
+  request: {
+    components: list(struct({ type: string(), matchType: int8(), name: string('0+', null) })),
+    isStrict: boolean(),
+  },
+  reply: { throttleMs: int32(), ...OUTCOME, entries: list(QUOTA, '0+', null) },
+});
+
 /** A replica that moves to another folder of its broker is listed in both. The new one `isFuture`. */
 const STORED_REPLICA = struct({ index: int32(), bytes: int64(), lag: int64(), isFuture: boolean() });
 const LOG_FOLDER = struct({

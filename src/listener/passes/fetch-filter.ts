@@ -35,7 +35,7 @@ import { SchemaQuestions } from './schema-questions.js';
 import { type PlannedPass, SharedPasses } from './shared-passes.js';
 import { SizeStops } from './size-stops.js';
 import { ProgramsByTopic } from './topic-programs.js';
-import { SHARD, type TurnOptions, Turns } from './turns.js';
+import { type TurnOptions, Turns } from './turns.js';
 import { ViewPasses } from './view-passes.js';
 import { WorkerLosses } from './worker-losses.js';
 
@@ -132,7 +132,7 @@ export class FetchFilter implements FiltersFetches {
         await this.waitFor(awaited, endsAtMs);
         continue;
       }
-      await this.turns.take(SHARD, gone, () => {
+      await this.turns.take(`filter ${owners[0]!.filter.serial}`, gone, () => {
         let endTurn!: () => void;
         const ended = new Promise<void>((resolve) => (endTurn = resolve));
         // Other fetches may have done the work during the wait for the turn.

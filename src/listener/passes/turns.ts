@@ -2,7 +2,7 @@
  * Runs the listener's tasks on workers. A *turn* is the use of a worker for one task, and is waited for like a slice's.
  *
  * Invariant: all fetches are one shard, so scans keep their share however many consumers there are. Passes at the ends
- * of logs are another, so no backlog delays them.
+ * of logs are another, so no backlog delays them. The others take turns by filter, so more consumers buy a view no more.
  */
 import { FairSemaphore, type Permit } from '../../admission/fair-semaphore.js';
 import { FETCH_FILTER_TURNS_MAX, FILTERS_PER_SLICE, TURN_SLICES_MAX } from '../../core/limits/fetch-filter-limits.js';
@@ -30,33 +30,37 @@ export const LIVE_SHARD = 'kafka listener, at the end';
 
 const UNBOUNDED = Number.MAX_SAFE_INTEGER / 2;
 
+function queueFor(units: number): FairSemaphore {
+  return new FairSemaphore({ units, queue: UNBOUNDED, holdersPerShard: UNBOUNDED, queuePerShard: 0 });
+}
+
 export class Turns {
   readonly #options: TurnOptions;
   /** Fetches wait here rather than fill the queues that scans need. The listener bounds how many there are. */
-  readonly #queue = new FairSemaphore({
-    units: FETCH_FILTER_TURNS_MAX,
-    queue: UNBOUNDED,
-    holdersPerShard: UNBOUNDED,
-    queuePerShard: 0,
-  });
+  readonly #queue = queueFor(FETCH_FILTER_TURNS_MAX);
+  /** Lets only one task for each worker wait in `SHARD`, which is served in order of arrival. */
+  readonly #byFilter: FairSemaphore;
   /** Control cells that no task is using. */
   readonly #spareControls: SharedArrayBuffer[] = [];
 
   constructor(options: TurnOptions) {
     this.#options = options;
+    this.#byFilter = queueFor(2 * this.workers);
   }
 
   get workers(): number {
     return this.#options.admission.turns.units;
   }
 
-  /** Waits for a turn, or throws a `Refusal`. `work` may then `run` one task. */
+  /** Waits for a turn, or throws a `Refusal`. `work` may then `run` one task. `shard` may also name a filter. */
   async take<T>(shard: string, gone: AbortSignal, work: () => Promise<T>): Promise<T> {
     const { admission, clock } = this.#options;
     const permits: Permit[] = [];
     try {
-      for (const semaphore of [this.#queue, admission.tasks, admission.turns]) {
-        const ask = { shard, units: 1, deadlineAtMs: clock.nowMs() + DEADLINE_MS_DEFAULT };
+      const isLive = shard === LIVE_SHARD;
+      for (const semaphore of [...(isLive ? [] : [this.#byFilter]), this.#queue, admission.tasks, admission.turns]) {
+        const name = isLive || semaphore === this.#byFilter ? shard : SHARD;
+        const ask = { shard: name, units: 1, deadlineAtMs: clock.nowMs() + DEADLINE_MS_DEFAULT };
         const entry = (await acquire(semaphore, ask, clock, gone)) ?? refuseClientGone();
         permits.push('permit' in entry ? entry.permit : refusePermit(entry.refusal));
       }

@@ -6,6 +6,7 @@
  * only a few fetches ahead, A gets longer turns, so that they meet and share all further fetches.
  *
  * Invariants:
+ * - The view that has got the fewest bytes comes first, so more partitions or consumers buy a view no more.
  * - Nothing is fetched that no reader has lately asked for.
  * - While one answer is filtered, only the next one is fetched.
  */
@@ -15,7 +16,14 @@ import type { Base } from './base.js';
 import type { BatchMemory } from './batch-memory.js';
 import type { Filling } from './filling.js';
 import { type KeptLog, type LogReader, wake } from './kept-log.js';
-import { CATCH_UP_FETCHES, CATCH_UP_TURN_MS, EMPTY_PAUSE_MS, PIECES_AHEAD } from './limits.js';
+import {
+  CATCH_UP_FETCHES,
+  CATCH_UP_TURN_MS,
+  EMPTY_PAUSE_MS,
+  FIRST_PLACE_SHARE,
+  LEAD_FETCHES_MAX,
+  PIECES_AHEAD,
+} from './limits.js';
 import type { Landed, LogFetcher, WantedLog } from './log-fetch.js';
 
 interface Behind {
@@ -27,9 +35,15 @@ interface Behind {
   turnBeganAtMs: number;
 }
 
+/** Where one reader lacks batches. */
 interface Gap {
+  readonly reader: LogReader;
   readonly from: number;
-  readonly windowBytes: number;
+}
+
+interface Turn extends WantedLog {
+  /** The readers at that offset. The turn is the first one's, and the others go along. */
+  readonly readers: readonly LogReader[];
 }
 
 export class Backlog {
@@ -40,6 +54,11 @@ export class Backlog {
   readonly #memory: BatchMemory;
   readonly #clock: Clock;
   readonly #behind = new Map<KeptLog, Behind>();
+  /** By view: the bytes that it has got more than others. A view without a lead has no entry. */
+  readonly #leads = new Map<string, number>();
+  /** The number of the fetch in which a reader last had its turn, or before which it came. */
+  readonly #lastTurns = new WeakMap<LogReader, number>();
+  #fetches = 0;
   #isRunning = false;
 
   constructor(fetcher: LogFetcher, kind: 'local' | 'remote', filling: Filling, memory: BatchMemory, clock: Clock) {
@@ -57,16 +76,18 @@ export class Backlog {
   }
 
   async #loop(): Promise<void> {
-    const { brokerClient, bytesMax } = this.#fetcher;
+    const { brokerClient } = this.#fetcher;
     let filtered: Promise<void> | undefined;
     this.#isRunning = true;
     while (this.#behind.size > 0) {
-      await brokerClient.ready().catch(() => undefined);
+      await this.#fetcher.ready(this.#kind);
+      const bytesMax = Math.min(await brokerClient.allowance(), this.#fetcher.bytesMax);
       await this.#memory.reserve(bytesMax);
       const wanted = this.#takeMissing();
-      const landed = wanted.length === 0 ? undefined : await this.#fetcher.fetch(wanted, this.#kind, false);
+      const landed = wanted.length === 0 ? undefined : await this.#fetcher.fetch(wanted, this.#kind, false, bytesMax);
       this.#memory.unreserve(bytesMax);
       if (landed === undefined) continue;
+      this.#charge(wanted, landed, bytesMax);
       if (landed.pieces.size === 0) await pause(EMPTY_PAUSE_MS);
       const before = filtered;
       filtered = this.#filter(wanted, landed, before);
@@ -86,40 +107,87 @@ export class Backlog {
     if (block !== undefined) this.#memory.release(block);
   }
 
-  /** The log that has waited longest comes first. Many brokers read only one partition from remote storage. */
-  #takeMissing(): WantedLog[] {
+  /** Among equal views, the log that has waited longest comes first. Many brokers read only one from remote storage. */
+  #takeMissing(): Turn[] {
     const nowMs = this.#clock.nowMs();
     const bytesAhead = new Map<LogReader['owner'], number>();
     const hasEnough = ({ owner }: LogReader): boolean => {
       if (!bytesAhead.has(owner)) bytesAhead.set(owner, owner.bytesAhead(nowMs));
       return bytesAhead.get(owner)! >= PIECES_AHEAD * this.#fetcher.bytesMax;
     };
-    const wanted: WantedLog[] = [];
+    const turns: Turn[] = [];
+    const logsByView = new Map<string, number>();
     for (const [log, behind] of this.#behind) {
       const gaps = log.pace.isSlowed === (this.#kind === 'remote') ? gapsOf(log, nowMs, hasEnough) : [];
+      for (const { reader } of gaps) if (!this.#lastTurns.has(reader)) this.#lastTurns.set(reader, this.#fetches - 1);
+      gaps.sort(
+        (one, other) =>
+          this.#byLead(one.reader, other.reader) ||
+          this.#lastTurns.get(one.reader)! - this.#lastTurns.get(other.reader)! ||
+          one.from - other.from,
+      );
       const gap = takeTurn(log, gaps, behind, nowMs);
-      if (gap === undefined) this.#behind.delete(log);
-      else wanted.push({ base: behind.base, log, from: (behind.from = gap.from), windowBytes: gap.windowBytes });
+      if (gap === undefined) {
+        this.#behind.delete(log);
+        continue;
+      }
+      const readers = gaps.filter(({ from }) => from === gap.from).map(({ reader }) => reader);
+      const windowBytes = readers.reduce((most, reader) => Math.max(most, reader.windowBytes), 0);
+      turns.push({ base: behind.base, log, from: (behind.from = gap.from), windowBytes, readers });
+      addTo(logsByView, gap.reader.owner.viewName, 1);
     }
-    return wanted.sort((one, other) => one.log.turnAtMs - other.log.turnAtMs || 0);
+    return turns
+      .map((turn) => ({ ...turn, share: 1 / logsByView.size / logsByView.get(turn.readers[0]!.owner.viewName)! }))
+      .sort(
+        (one, other) => this.#byLead(one.readers[0]!, other.readers[0]!) || one.log.turnAtMs - other.log.turnAtMs || 0,
+      );
+  }
+
+  #byLead(one: LogReader, other: LogReader): number {
+    return (this.#leads.get(one.owner.viewName) ?? 0) - (this.#leads.get(other.owner.viewName) ?? 0);
+  }
+
+  /** Counts what each view has got of a fetch for `bytesMax`. */
+  #charge(turns: readonly Turn[], { pieces }: Landed, bytesMax: number): void {
+    const bytesByView = new Map<string, number>();
+    this.#fetches += 1;
+    for (const [place, { log, readers }] of turns.entries()) {
+      const bytes = pieces.get(log)?.records.length ?? 0;
+      if (bytes === 0 && place > 0) continue;
+      for (const reader of readers) this.#lastTurns.set(reader, this.#fetches);
+      for (const view of new Set(readers.map(({ owner }) => owner.viewName))) addTo(bytesByView, view, bytes);
+    }
+    const firstView = turns[0]!.readers[0]!.owner.viewName;
+    let excess = 0;
+    for (const [view, bytes] of bytesByView) {
+      this.#fetcher.brokerClient.report.noteBacklog(view, bytes);
+      addTo(this.#leads, view, view === firstView ? Math.max(bytes, FIRST_PLACE_SHARE * bytesMax) : bytes);
+      excess = Math.max(excess, this.#leads.get(view)! - LEAD_FETCHES_MAX * bytesMax);
+    }
+    for (const [view, lead] of this.#leads) {
+      if (lead > excess) this.#leads.set(view, lead - excess);
+      else this.#leads.delete(view);
+    }
   }
 }
 
-/** A broker answers only one entry for a partition, so its gaps take turns. */
+function addTo(sums: Map<string, number>, key: string, amount: number): void {
+  sums.set(key, (sums.get(key) ?? 0) + amount);
+}
+
+/** A broker answers only one entry for a partition, so its gaps take turns. The first of `gaps` has the best claim. */
 function takeTurn(log: KeptLog, gaps: readonly Gap[], behind: Behind, nowMs: number): Gap | undefined {
   const fetched = log.pieceAt(behind.from);
   if (fetched !== undefined) behind.offsetsPerFetch = fetched.next - fetched.from;
   // The gap that has the turn has moved on to here.
   const reached = log.firstMissing(behind.from, Infinity)!;
   const current = gaps.find(({ from }) => from === reached);
-  const ahead = gaps.find(({ from }) => from > reached);
-  const isNear = ahead !== undefined && ahead.from - reached <= CATCH_UP_FETCHES * behind.offsetsPerFetch;
+  const isNear = gaps.some(({ from }) => from > reached && from - reached <= CATCH_UP_FETCHES * behind.offsetsPerFetch);
   if (current !== undefined && isNear && nowMs - behind.turnBeganAtMs < CATCH_UP_TURN_MS) return current;
   behind.turnBeganAtMs = nowMs;
-  return ahead ?? gaps[0];
+  return gaps[0];
 }
 
-/** Returns the offsets at which readers lack batches, in ascending order. The widest window comes first. */
 function gapsOf(log: KeptLog, nowMs: number, hasEnough: (reader: LogReader) => boolean): Gap[] {
   const gaps: Gap[] = [];
   for (const reader of log.readers) {
@@ -128,7 +196,7 @@ function gapsOf(log: KeptLog, nowMs: number, hasEnough: (reader: LogReader) => b
     let from: number | undefined;
     if (ownPassAt !== undefined && log.pieceAt(ownPassAt) === undefined) from = ownPassAt;
     else if (unjudged !== undefined && reader.isActive(nowMs) && !hasEnough(reader)) from = log.firstMissing(unjudged);
-    if (from !== undefined && from < log.backlogEnd) gaps.push({ from, windowBytes });
+    if (from !== undefined && from < log.backlogEnd) gaps.push({ reader, from });
   }
-  return gaps.sort((one, other) => one.from - other.from || other.windowBytes - one.windowBytes);
+  return gaps;
 }

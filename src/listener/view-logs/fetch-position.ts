@@ -36,6 +36,7 @@ export interface PositionFetch extends Sleeper {
 
 /** What the positions of one connection in one view share. `ViewReader` is one. */
 export interface PositionOwner {
+  readonly viewName: string;
   /** Undefined until a Fetch has looked it up. */
   readonly filter: PlannedFilter | undefined;
   readonly compression: Compression;

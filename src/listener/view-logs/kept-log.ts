@@ -48,7 +48,7 @@ export interface LogReader {
   readonly view: ViewLog | undefined;
   readonly sleeper: Sleeper;
   /** The same for all partitions of its view. It tells the fetched bytes that wait for a pass there. */
-  readonly owner: { bytesAhead(nowMs: number): number };
+  readonly owner: { readonly viewName: string; bytesAhead(nowMs: number): number };
   /** The first offset that it wants a pass for. Undefined if it has enough for now, or has met something unusual. */
   readonly unjudged: number | undefined;
   /** The offset at which it waits for batches, to run a pass of its own. */

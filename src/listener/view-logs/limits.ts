@@ -22,6 +22,46 @@ export const LOOP_EXTRA_SHARE = 2 * OWN_FETCH_SHARE;
  */
 export const THROTTLED_BYTES_MIN = 64 * KIB;
 
+/** How long a broker counts bytes against a quota by default: 11 samples of a second, and the one that has begun. */
+export const QUOTA_WINDOW_MS = 12_000;
+
+/** How often the broker is asked for the quota while there is a backlog. A refusal leaves a line in its audit log. */
+export const QUOTA_ASKED_MS = 30_000;
+
+/** So many views fit a line of the log. */
+export const QUOTA_VIEWS_LOGGED = 5;
+
+/** The share of a quota that a budget begins with. The broker's window swings by a tenth, and rounds have peaks. */
+export const BUDGET_SHARE = 0.8;
+
+/** A budget has doubled after this much waiting. It passes the quota at only 2 % a second, but is tenfold after 90 s. */
+export const BUDGET_DOUBLES_MS = 50_000;
+
+/** Throttling divides a budget in use by at most this, because its cause may be another client's short burst. */
+export const BUDGET_CUT_MAX = 4;
+
+/** A backlog asks for this many seconds of the budget at once. Less would waste more on batches that are cut. */
+export const BUDGET_FETCH_S = 0.25;
+
+/** Backlogs make up for at most this many seconds of excess, so they go on soon after a peak of the rounds. */
+export const BUDGET_DEBT_S = 3;
+
+/** How often a waiting backlog looks at the budget, which each round changes. */
+export const BUDGET_POLL_MS = 25;
+
+/**
+ * Without budget, backlogs get a smallest fetch this often. After a large batch it takes longer, but counts as no
+ * stall.
+ */
+export const TRICKLE_MS = 1000;
+export const TRICKLE_MS_MAX = 4000;
+
+/** A view that has read less than the others comes first for at most so many fetches' bytes. It can't save up more. */
+export const LEAD_FETCHES_MAX = 2;
+
+/** The first place in a fetch counts as at least this share of it, so that a view which gets nothing doesn't keep it. */
+export const FIRST_PLACE_SHARE = 1 / 4;
+
 /**
  * The least that Winnow's client asks for from one partition, which is the clients' default. A broker cuts the last
  * batch, and that part is wasted.

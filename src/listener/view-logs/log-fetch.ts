@@ -20,6 +20,8 @@ export interface WantedLog {
   readonly from: number;
   /** The most that its readers have use for, if that is known. */
   readonly windowBytes?: number;
+  /** Its share of the reply, if the logs don't have equal ones. */
+  readonly share?: number;
 }
 
 /** An answer whose pieces are in their logs. Release its block when they are filtered. */
@@ -54,19 +56,29 @@ export class LogFetcher {
     this.#clock = clock;
   }
 
+  /** Resolves when the connection of that name isn't throttled. It never rejects. */
+  ready(connection: string): Promise<void> {
+    return this.brokerClient.ready(`${this.#isCommitted} ${connection}`).catch(() => undefined);
+  }
+
   /**
    * Asks on the connection of that name. A round waits for new records, and moves the logs' tails. It never rejects. A
    * broker fills its reply in the order of `wanted`.
    */
-  async fetch(wanted: readonly WantedLog[], connection: string, isRound: boolean): Promise<Landed> {
-    const [bytesMax, isCommitted] = [this.bytesMax, this.#isCommitted];
-    const share = Math.min(Math.max(Math.floor(bytesMax / wanted.length), OWN_PARTITION_BYTES), bytesMax);
+  async fetch(
+    wanted: readonly WantedLog[],
+    connection: string,
+    isRound: boolean,
+    bytesMax = this.bytesMax,
+  ): Promise<Landed> {
+    const isCommitted = this.#isCommitted;
     // A log is its leader's. The versions in which that can't name another replica have no topic ids.
     const isByName = this.brokerClient.namesReplicas;
-    const partitions = wanted.map(({ base, log, from, windowBytes = Infinity }) => {
+    const partitions = wanted.map(({ base, log, from, windowBytes = Infinity, share = 1 / wanted.length }) => {
       const { index, leaderEpoch } = log;
+      const shareBytes = Math.min(Math.max(Math.floor(bytesMax * share), OWN_PARTITION_BYTES), bytesMax);
       // What reaches into the next piece is thrown away.
-      const bytes = Math.min(share, windowBytes, GAP_MARGIN * log.gapBytes(from), log.pace.bytesMax);
+      const bytes = Math.min(shareBytes, windowBytes, GAP_MARGIN * log.gapBytes(from), log.pace.bytesMax);
       return { topic: isByName ? base.topic : base.id, index, leaderEpoch, offset: BigInt(from), bytesMax: bytes };
     });
     const pieces = new Map<KeptLog, Piece>();
@@ -77,7 +89,7 @@ export class LogFetcher {
       const request = { waitMs: wait.waitMs, bytesMin: wait.bytesMin, bytesMax, isCommitted, partitions };
       const memory = (length: number) => (block = this.#memory.allocate(length, this.#clock.nowMs())).bytes;
       const version = isByName ? FETCH_FROM_LEADER.api.newest : FETCH_TOPIC_IDS_FROM;
-      const reply = await this.brokerClient.fetch(request, version, `${isCommitted} ${connection}`, memory);
+      const reply = await this.brokerClient.fetch(request, version, `${isCommitted} ${connection}`, memory, !isRound);
       // This ends the logs of a base whose name is now another topic's.
       if (isByName) await Promise.all(basesOf(wanted).map((base) => base.confirm()));
       const nowMs = this.#clock.nowMs();
@@ -123,9 +135,10 @@ export class LogFetcher {
     // A reader meets a batch with a wrong length in its own pass, and reports it. No round can get past it.
     const next = known?.next ?? Math.min(Math.max(reached, batches?.isBroken ? from + 1 : from), limit);
     if (isRound && log.tail !== undefined) {
-      // A log that one round couldn't empty would make the next ones slow for all.
+      // A log that one round couldn't empty would make the next ones slow for all. But if a backlog has used up the
+      // quota, it isn't that log's doing, and as a backlog it would wait for long.
       const isBehind = next < log.end && next < readableEnd(answer, this.#isCommitted);
-      if (isBehind || batches?.isBroken) log.endTail();
+      if ((isBehind && !this.brokerClient.budget.isOverdrawn) || batches?.isBroken) log.endTail();
       else log.setTail(next);
     }
     if (batches === undefined || known !== undefined || next <= from) return undefined;

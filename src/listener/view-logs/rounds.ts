@@ -72,7 +72,7 @@ export class Rounds {
       this.#resting += 1;
       const restMs = this.#dueAtMs - clock.nowMs();
       if (restMs > 0) await pause(restMs);
-      if (brokerClient.isThrottled) await brokerClient.ready().catch(() => undefined);
+      if (brokerClient.isThrottled) await this.#fetcher.ready(`end ${connection}`);
       await this.#memory.reserve(0);
       this.#resting -= 1;
       const wanted = this.#takeTails();
@@ -147,6 +147,9 @@ export class Rounds {
       followed.isBusy = true;
       wanted.push({ base: followed.base, log, from: log.tail.next });
     }
+    // A throttled connection asks for less, and the same logs must not always be the ones that get it.
+    if (this.#fetcher.brokerClient.budget.isOverdrawn)
+      wanted.sort((one, other) => one.log.turnAtMs - other.log.turnAtMs || 0);
     return wanted;
   }
 }

@@ -126,7 +126,7 @@ export class ViewLogs {
     for (const partition of partitions) {
       const { asked, sent, view } = partition;
       if (last?.topic !== asked.topic) {
-        const reader = this.#readerOf(call, connection, asked.topic, compression);
+        const reader = this.#readerOf(call, connection, asked.topic, view, compression);
         last = { topic: asked.topic, base: this.#baseOf(call, view), reader };
       }
       const { base, reader } = last;
@@ -189,7 +189,7 @@ export class ViewLogs {
     const address = call.broker()!;
     const known = this.#brokers.get(keyOfAddress(address));
     if (known !== undefined) return known;
-    const brokerClient = new BrokerClient(this.#cluster, address, this.#options.clock, this.#stopped.signal);
+    const brokerClient = new BrokerClient(this.#cluster, address, this.#options, this.#stopped.signal);
     const sourceOf = (isCommitted: boolean): BrokerLogs =>
       new BrokerLogs(brokerClient, isCommitted, this.#filling, this.#memory, this.#options);
     const broker: Broker = { brokerClient, bases: new Map(), sources: [sourceOf(false), sourceOf(true)] };
@@ -197,10 +197,21 @@ export class ViewLogs {
     return broker;
   }
 
-  #readerOf(call: FetchCall, { readers }: Connection, name: string, compression: Compression): ViewReader {
+  #readerOf(
+    call: FetchCall,
+    { readers }: Connection,
+    name: string,
+    view: StoredView,
+    compression: Compression,
+  ): ViewReader {
     const known = readers.get(name);
     if (known !== undefined) return known;
-    const reader = new ViewReader(compression, this.#options.fetchFilter.memory, this.#brokerOf(call).sources);
+    const reader = new ViewReader(
+      view.name,
+      compression,
+      this.#options.fetchFilter.memory,
+      this.#brokerOf(call).sources,
+    );
     readers.set(name, reader);
     return reader;
   }

@@ -252,7 +252,7 @@ export class ViewRead implements PositionFetch {
     const log = state.is === 'reading' ? state.log : undefined;
     if (log?.pieceAt(reach) !== undefined)
       return this.#options.fetchFilter.memory.needsRest ? 'result memory' : 'filtering';
-    if (base.brokerClient.isThrottled) return 'login throttled';
+    if (base.brokerClient.isThrottled || base.brokerClient.holdsBacklogs) return 'login throttled';
     if (log === undefined) return state.is === 'checking' ? 'checking offset' : 'login failed';
     if (this.#memory.isFull) return 'batch memory';
     return log.pace.isSlowed ? 'storage' : 'fetching';

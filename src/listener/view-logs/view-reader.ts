@@ -10,6 +10,7 @@ import type { KeptLog } from './kept-log.js';
 import { PIECES_AHEAD, READER_SHARE_MAX } from './limits.js';
 
 export class ViewReader implements PositionOwner {
+  readonly viewName: string;
   readonly compression: Compression;
   readonly memory: ResultMemory;
   /** Those of its broker, for uncommitted and for committed records. */
@@ -23,7 +24,13 @@ export class ViewReader implements PositionOwner {
   #catalog: KafkaTopics | undefined;
   #waitingBytes = 0;
 
-  constructor(compression: Compression, memory: ResultMemory, sources: readonly [BrokerLogs, BrokerLogs]) {
+  constructor(
+    viewName: string,
+    compression: Compression,
+    memory: ResultMemory,
+    sources: readonly [BrokerLogs, BrokerLogs],
+  ) {
+    this.viewName = viewName;
     this.compression = compression;
     this.memory = memory;
     this.#sources = sources;

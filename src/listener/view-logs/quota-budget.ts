@@ -1,0 +1,111 @@
+/**
+ * Decides how much of Winnow's quota at one broker the backlogs may use. Rounds never wait here, but their bytes count.
+ *
+ * A broker adds up a principal's bytes of the last 10 to 12 s, and sends nothing of a reply that would exceed the quota
+ * for that time. So a backlog can take ten seconds' worth at once, and the rounds are then throttled until that burst
+ * has left the window. An even flow does no such harm, because some of it leaves every second.
+ *
+ * For example, with a quota of 10 MB/s and rounds that take 1, backlogs get 7. That grows slowly at first and then ever
+ * faster, until the broker throttles a Fetch. So they find a quota that was raised.
+ *
+ * Invariants:
+ * - Nothing waits until the broker has told a quota, or has throttled Winnow while it read a backlog.
+ * - Backlogs always get a trickle, even if the rounds alone use up the quota.
+ */
+import type { Clock } from '../../core/clock.js';
+import { BUDGET_CUT_MAX, BUDGET_DEBT_S, BUDGET_DOUBLES_MS, BUDGET_FETCH_S, BUDGET_SHARE } from './limits.js';
+import { QUOTA_WINDOW_MS, THROTTLED_BYTES_MIN, TRICKLE_MS, TRICKLE_MS_MAX } from './limits.js';
+
+const WINDOW_S = QUOTA_WINDOW_MS / 1000;
+
+export class QuotaBudget {
+  readonly #clock: Clock;
+  /** The bytes of all replies in the window, by the second on the clock. */
+  readonly #samples = new Map<number, number>();
+  #toldQuota = Infinity;
+  /** The rate as it was last set, and how long backlogs have waited since. */
+  #firstRate = Infinity;
+  #waitedMs = 0;
+  /** Backlogs wait until the rate has paid for all that was fetched. */
+  #paidAtMs = -Infinity;
+  #trickleAtMs = -Infinity;
+  #backlogAtMs = -Infinity;
+  #cutAtMs = -Infinity;
+  #isOverdrawn = false;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** Bytes a second, for rounds and backlogs together. */
+  get rate(): number {
+    return this.#firstRate * 2 ** ((this.#waitedMs / BUDGET_DOUBLES_MS) ** 2);
+  }
+
+  /** True from a throttled reply until the excess has left the broker's window. */
+  get isOverdrawn(): boolean {
+    this.#isOverdrawn &&=
+      this.#clock.nowMs() - this.#cutAtMs < QUOTA_WINDOW_MS && this.#windowBytes() > this.rate * WINDOW_S;
+    return this.#isOverdrawn;
+  }
+
+  /** Returns the most that a backlog may ask for now, or 0 if it must wait. */
+  allowance(): number {
+    const nowMs = (this.#backlogAtMs = this.#clock.nowMs());
+    if (nowMs >= this.#paidAtMs && !this.isOverdrawn)
+      return Math.max(Math.floor(this.rate * BUDGET_FETCH_S), THROTTLED_BYTES_MIN);
+    return nowMs >= this.#trickleAtMs ? THROTTLED_BYTES_MIN : 0;
+  }
+
+  /** Only waiting raises the rate, so a quota isn't forgotten between two backlogs. */
+  noteWait(ms: number): void {
+    this.#waitedMs += ms;
+  }
+
+  /** Takes the broker's own word, in bytes a second. */
+  noteQuota(quota: number): void {
+    if (quota !== this.#toldQuota) this.#setRate(BUDGET_SHARE * quota);
+    this.#toldQuota = quota;
+  }
+
+  noteReply(bytes: number, throttleMs: number, isBacklog: boolean): void {
+    const nowMs = this.#clock.nowMs();
+    const second = Math.floor(nowMs / 1000);
+    if (!this.#samples.has(second)) this.#dropOldSamples();
+    this.#samples.set(second, (this.#samples.get(second) ?? 0) + bytes);
+    const paidAtMs = Math.max(this.#paidAtMs, nowMs - 1000 * BUDGET_FETCH_S) + (1000 * bytes) / this.rate;
+    this.#paidAtMs = Math.min(paidAtMs, nowMs + 1000 * BUDGET_DEBT_S);
+    if (isBacklog)
+      this.#trickleAtMs = nowMs + Math.min(TRICKLE_MS * Math.max(bytes / THROTTLED_BYTES_MIN, 1), TRICKLE_MS_MAX);
+    // All throttling within one window has the same cause.
+    if (throttleMs > 0 && nowMs - this.#backlogAtMs < QUOTA_WINDOW_MS && nowMs - this.#cutAtMs >= QUOTA_WINDOW_MS)
+      this.#cut(throttleMs, nowMs);
+  }
+
+  /** By the end of the throttle time, the window's bytes would just fit what other clients leave of the quota. */
+  #cut(throttleMs: number, nowMs: number): void {
+    const quota = this.#windowBytes() / (WINDOW_S + throttleMs / 1000);
+    const leastRate = this.#waitedMs > 0 ? this.#firstRate / BUDGET_CUT_MAX : 0;
+    this.#setRate(Math.max(BUDGET_SHARE * quota, leastRate));
+    this.#cutAtMs = nowMs;
+    this.#isOverdrawn = true;
+  }
+
+  #setRate(rate: number): void {
+    this.#firstRate = Math.max(rate, THROTTLED_BYTES_MIN);
+    this.#waitedMs = 0;
+    this.#paidAtMs = -Infinity;
+  }
+
+  #windowBytes(): number {
+    this.#dropOldSamples();
+    let sum = 0;
+    for (const bytes of this.#samples.values()) sum += bytes;
+    return sum;
+  }
+
+  #dropOldSamples(): void {
+    const oldest = Math.floor((this.#clock.nowMs() - QUOTA_WINDOW_MS) / 1000);
+    for (const second of this.#samples.keys()) if (second < oldest) this.#samples.delete(second);
+  }
+}

@@ -1,0 +1,53 @@
+/** Tells the operator that Winnow's quota at one broker holds readers back, and whose backlogs use it. */
+import { WARNING_REPEAT_MS } from '../../core/limits/fetch-limits.js';
+import type { FilteringOptions } from '../fetch-options.js';
+import { QUOTA_VIEWS_LOGGED } from './limits.js';
+
+const ADVICE =
+  'Raise consumer_byte_rate for the user or client id in kafka.broker with kafka-configs, and request_percentage if ' +
+  'it has one. Winnow needs no restart. To stop a backlog, use winnow view pause.';
+
+/** Each line begins a new count, so this ends only a count that no line has needed. */
+const COUNTED_MS_MAX = 2 * WARNING_REPEAT_MS;
+
+export class QuotaReport {
+  readonly #broker: string;
+  readonly #options: FilteringOptions;
+  /** By view, since `#countedFromMs`. Views that share a fetch each count all of it. */
+  readonly #backlogBytes = new Map<string, number>();
+  #countedFromMs = -Infinity;
+  #dueAtMs = -Infinity;
+
+  constructor(broker: string, options: FilteringOptions) {
+    this.#broker = broker;
+    this.#options = options;
+  }
+
+  noteBacklog(view: string, bytes: number): void {
+    this.#forgetOld(COUNTED_MS_MAX);
+    this.#backlogBytes.set(view, (this.#backlogBytes.get(view) ?? 0) + bytes);
+  }
+
+  /** `throttleMs` is 0 if Winnow waits of its own accord. */
+  warn(throttleMs: number): void {
+    const { clock, log } = this.#options;
+    if (clock.nowMs() < this.#dueAtMs) return;
+    this.#dueAtMs = clock.nowMs() + WARNING_REPEAT_MS;
+    this.#forgetOld(COUNTED_MS_MAX);
+    const backlogs = Array.from(this.#backlogBytes, ([view, bytes]) => ({ view, bytes }))
+      .sort((one, other) => other.bytes - one.bytes)
+      .slice(0, QUOTA_VIEWS_LOGGED);
+    log.warn(
+      { broker: this.#broker, throttle_ms: throttleMs, backlogs, advice: ADVICE },
+      "a broker's quota throttles Winnow's principal: backlogs give way to live readers",
+    );
+    this.#forgetOld(0);
+  }
+
+  #forgetOld(ageMs: number): void {
+    const nowMs = this.#options.clock.nowMs();
+    if (nowMs - this.#countedFromMs < ageMs) return;
+    this.#countedFromMs = nowMs;
+    this.#backlogBytes.clear();
+  }
+}
