@@ -65,7 +65,7 @@ export async function grantRights(address: string, views: readonly string[], sho
   await admin.createAcls({ acl }).finally(() => admin.disconnect());
 }
 
-function reading(user: string, topic: string): AclEntry {
+export function reading(user: string, topic: string): AclEntry {
   return {
     principal: `User:${user}`,
     host: '*',

@@ -12,6 +12,7 @@ import { readOptions } from './options.js';
 import { measureOverload } from './overload.js';
 import { measureRollingRestart } from './rolling-restart.js';
 import { measurePolling } from './polling.js';
+import { measureQuota } from './quota.js';
 import { onScene } from './scene.js';
 import { measureStatus } from './status.js';
 
@@ -34,6 +35,7 @@ const benchmarks = {
   churn: measureChurn,
   overload: measureOverload,
   polling: measurePolling,
+  quota: measureQuota,
   status: measureStatus,
 };
 await onScene(options, benchmarks[options.where]);

@@ -88,6 +88,7 @@ export function readOptions() {
     'churn',
     'overload',
     'polling',
+    'quota',
     'status',
   ]);
   if (where !== 'overload' && (values.freeze ?? values['cpu-limit']) !== undefined)

@@ -18,8 +18,10 @@ export async function ownQuota(settings: BrokerSettings, ask: AskBroker): Promis
   const entities = [ownUser, null, undefined].flatMap((user) =>
     [settings.clientId ?? CLIENT_ID, null, undefined].map((id) => [...match('user', user), ...match('client-id', id)]),
   );
-  for (const components of entities.filter(({ length }) => length > 0)) {
-    const { error, entries } = await ask(QUOTAS.question({ components, isStrict: true }, (reply) => reply));
+  const replies = entities
+    .filter(({ length }) => length > 0)
+    .map((components) => ask(QUOTAS.question({ components, isStrict: true }, (reply) => reply)));
+  for (const { error, entries } of await Promise.all(replies)) {
     if (error !== 0) return undefined;
     const rate = entries?.[0]?.values.find(({ key }) => key === 'consumer_byte_rate');
     if (rate !== undefined) return new Float64Array(BigInt64Array.of(rate.floatBits).buffer)[0];

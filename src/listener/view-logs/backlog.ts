@@ -182,7 +182,10 @@ function takeTurn(log: KeptLog, gaps: readonly Gap[], behind: Behind, nowMs: num
   // The gap that has the turn has moved on to here.
   const reached = log.firstMissing(behind.from, Infinity)!;
   const current = gaps.find(({ from }) => from === reached);
-  const isNear = gaps.some(({ from }) => from > reached && from - reached <= CATCH_UP_FETCHES * behind.offsetsPerFetch);
+  // The readers of one view don't meet at the cost of other views.
+  const ofOthers = gaps.filter(({ reader }) => reader.owner.viewName !== current?.reader.owner.viewName);
+  const nearEnd = reached + CATCH_UP_FETCHES * behind.offsetsPerFetch;
+  const isNear = (ofOthers.length > 0 ? ofOthers : gaps).some(({ from }) => from > reached && from <= nearEnd);
   if (current !== undefined && isNear && nowMs - behind.turnBeganAtMs < CATCH_UP_TURN_MS) return current;
   behind.turnBeganAtMs = nowMs;
   return gaps[0];

@@ -25,8 +25,8 @@ export const THROTTLED_BYTES_MIN = 64 * KIB;
 /** How long a broker counts bytes against a quota by default: 11 samples of a second, and the one that has begun. */
 export const QUOTA_WINDOW_MS = 12_000;
 
-/** How often the broker is asked for the quota while there is a backlog. A refusal leaves a line in its audit log. */
-export const QUOTA_ASKED_MS = 30_000;
+/** How often the broker is asked for the quota while there is a backlog. A refusal leaves lines in its audit log. */
+export const QUOTA_ASKED_MS = 60_000;
 
 /** So many views fit a line of the log. */
 export const QUOTA_VIEWS_LOGGED = 5;
