@@ -65,6 +65,7 @@ const CONTRACT_NAMES = [
   'kafka_connections_max',
   'kafka_connections_refused_total',
   'kafka_faults_total',
+  'kafka_backlog_throttled_seconds_total',
   'kafka_bytes_fetched_total',
   'kafka_bytes_unfiltered_total',
   'kafka_memory_used_bytes',

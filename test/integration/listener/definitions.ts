@@ -84,7 +84,7 @@ export class Definition {
     if (type === 'string') return writer[this.#isFlexible ? 'compactText' : 'text'](value ?? '');
     return type === 'bool'
       ? writer.int8(value ?? 0)
-      : writer[type.replace('uint', 'int') as 'int8'](value ?? Number(field.default ?? 0));
+      : writer[type.replace(/uint|float/, 'int') as 'int8'](value ?? Number(field.default ?? 0));
   }
 
   #writeNull(writer: RawWriter, field: Field): RawWriter {

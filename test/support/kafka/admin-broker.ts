@@ -223,6 +223,7 @@ export class AdminBroker {
       });
       return { folders: this.denied.has('DescribeLogDirs') ? [] : [folder(false), folder(true)] };
     });
+    this.on(admin.DESCRIBE_CLIENT_QUOTAS, () => ({ entries: [] }));
     this.on(admin.DESCRIBE_ACLS, ({ name: asked }) => {
       if (asked === null) return this.aclReply;
       const name = asked;
