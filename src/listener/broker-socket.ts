@@ -17,10 +17,11 @@ export class BrokerSocket extends MessageSocket {
 
   /** The first part has the request's header. */
   override write(parts: readonly Uint8Array[]): Promise<void> {
-    if (this.#next !== undefined) this.#awaitedId = Buffer.from(parts[0]!).readInt32BE(CORRELATION_ID_AT);
+    if (this.#next !== undefined) this.#awaitedId ??= Buffer.from(parts[0]!).readInt32BE(CORRELATION_ID_AT);
     return this.writeQuestion(parts);
   }
 
+  /** Call it only while no reply is awaited. */
   writeUnanswered(parts: readonly Uint8Array[]): Promise<void> {
     this.#awaitedId = undefined;
     if (this.#next === undefined) {

@@ -9,10 +9,11 @@ import { ConnectionFault } from './connection-fault.js';
 import { hideFloors } from './floors/hidden-floors.js';
 import type { PlaceKeeper } from './floors/place-keeper.js';
 import type { NamedPartition } from './pace.js';
+import type { Overlap } from './pipeline.js';
 import * as replies from './replies.js';
-import { coordinatedGroups, fetchedGroups, memberGroup, type Request } from './request.js';
+import { coordinatedGroups, fetchedGroups, hasReply, memberGroup, type Request } from './request.js';
 import type { ViewCall } from './views/bases.js';
-import { offsetsAskedFor } from './views/offsets.js';
+import { isQuickLookup, offsetsAskedFor } from './views/offsets.js';
 import { showBases } from './views/partitions.js';
 import { type Refused, refuseAfter, refuseProduce, refuseTransaction } from './views/refusals.js';
 import { showSettings } from './views/settings.js';
@@ -31,6 +32,11 @@ type ReplyStep = (call: HandledCall, reply: Buffer) => Changed;
 
 /** The steps run in this order. */
 export interface Handling {
+  /**
+   * How it overlaps with its neighbours. Without a kind it is a barrier: it waits for all earlier replies, and nothing is
+   * read until it has its own. Commits are barriers, so that those of a client that has left can still be dropped.
+   */
+  readonly overlap?: (request: Request) => Overlap | undefined;
   /** The partitions for which a client that asks without pause is slowed down. */
   readonly paced?: (request: Request) => readonly NamedPartition[];
   /** The groups for which the sender may be reading. */
@@ -52,6 +58,9 @@ const STRING_LENGTH_MAX = 0x7fff;
 
 const PASS: Handling = {};
 const OWN_PATH: Handling = {};
+const READ_ONLY: Handling = { overlap: () => 'relayed' };
+
+const overlapOffsets: Handling['overlap'] = (request) => (isQuickLookup(request) ? 'lookup' : undefined);
 
 function forViews(correct: typeof showBases): ReplyStep {
   return (call, reply) => call.views?.corrected(call, reply, correct);
@@ -79,18 +88,23 @@ export const HANDLING: Readonly<Record<ApiName, Handling>> = {
   DescribeTopicPartitions: { keepsBody: true, after: [forViews(showBases)] },
   DescribeConfigs: { keepsBody: true, after: [forViews(showSettings)] },
   ListOffsets: {
+    overlap: overlapOffsets,
     paced: offsetsAskedFor,
     keepsBody: true,
     after: [askBases, (call, reply) => call.keeper?.lowerEnds(call, reply)],
   },
-  OffsetForLeaderEpoch: { paced: offsetsAskedFor, keepsBody: true, after: [askBases] },
+  OffsetForLeaderEpoch: { overlap: overlapOffsets, paced: offsetsAskedFor, keepsBody: true, after: [askBases] },
 
-  Produce: { refuse: (call) => call.views?.refusalOf(call, refuseProduce), rewrite: replies.rewriteProduce },
+  Produce: {
+    overlap: (request) => (hasReply(request) ? 'relayed' : undefined),
+    refuse: (call) => call.views?.refusalOf(call, refuseProduce),
+    rewrite: replies.rewriteProduce,
+  },
   AddPartitionsToTxn: { refuse: (call) => call.views?.refusalOf(call, refuseTransaction) },
   DeleteRecords: { keepsBody: true, after: [forViews(refuseAfter)] },
   DescribeProducers: { keepsBody: true, after: [forViews(refuseAfter)] },
 
-  FindCoordinator: { groups: coordinatedGroups, rewrite: replies.rewriteCoordinators },
+  FindCoordinator: { ...READ_ONLY, groups: coordinatedGroups, rewrite: replies.rewriteCoordinators },
   JoinGroup: { groups: memberGroup, isStart: true, before: (call) => call.keeper?.follow('join', call) },
   SyncGroup: { groups: memberGroup, before: (call) => call.keeper?.follow('sync', call), after: [prepareAssignment] },
   Heartbeat: { groups: memberGroup, before: (call) => call.keeper?.follow('classicHeartbeat', call) },
@@ -110,45 +124,45 @@ export const HANDLING: Readonly<Record<ApiName, Handling>> = {
   ShareAcknowledge: { rewrite: replies.rewriteShareAcknowledge },
 
   LeaveGroup: PASS,
-  DescribeGroups: PASS,
-  ListGroups: PASS,
+  DescribeGroups: READ_ONLY,
+  ListGroups: READ_ONLY,
   CreateTopics: PASS,
   DeleteTopics: PASS,
   InitProducerId: PASS,
   AddOffsetsToTxn: PASS,
   EndTxn: PASS,
   TxnOffsetCommit: PASS,
-  DescribeAcls: PASS,
+  DescribeAcls: READ_ONLY,
   CreateAcls: PASS,
   DeleteAcls: PASS,
   AlterConfigs: PASS,
   AlterReplicaLogDirs: PASS,
-  DescribeLogDirs: PASS,
+  DescribeLogDirs: READ_ONLY,
   CreatePartitions: PASS,
   CreateDelegationToken: PASS,
   RenewDelegationToken: PASS,
   ExpireDelegationToken: PASS,
-  DescribeDelegationToken: PASS,
+  DescribeDelegationToken: READ_ONLY,
   DeleteGroups: PASS,
   ElectLeaders: PASS,
   IncrementalAlterConfigs: PASS,
   AlterPartitionReassignments: PASS,
-  ListPartitionReassignments: PASS,
+  ListPartitionReassignments: READ_ONLY,
   OffsetDelete: PASS,
-  DescribeClientQuotas: PASS,
+  DescribeClientQuotas: READ_ONLY,
   AlterClientQuotas: PASS,
-  DescribeUserScramCredentials: PASS,
+  DescribeUserScramCredentials: READ_ONLY,
   AlterUserScramCredentials: PASS,
-  DescribeTransactions: PASS,
-  ListTransactions: PASS,
-  ConsumerGroupDescribe: PASS,
+  DescribeTransactions: READ_ONLY,
+  ListTransactions: READ_ONLY,
+  ConsumerGroupDescribe: READ_ONLY,
   GetTelemetrySubscriptions: PASS,
   PushTelemetry: PASS,
-  ListConfigResources: PASS,
+  ListConfigResources: READ_ONLY,
   ShareGroupHeartbeat: PASS,
-  ShareGroupDescribe: PASS,
-  StreamsGroupDescribe: PASS,
-  DescribeShareGroupOffsets: PASS,
+  ShareGroupDescribe: READ_ONLY,
+  StreamsGroupDescribe: READ_ONLY,
+  DescribeShareGroupOffsets: READ_ONLY,
   AlterShareGroupOffsets: PASS,
   DeleteShareGroupOffsets: PASS,
   StreamsGroupTopologyDescriptionUpdate: PASS,

@@ -9,6 +9,15 @@ const KIB = 1024;
 export const SMALL_MESSAGE_BYTES = 32 * KIB;
 
 /**
+ * The requests of one connection that overlap. librdkafka sends a Produce for each partition every 5 ms, so 40 partitions
+ * have 240 on their way to a broker 30 ms away. Lookups are fewer, because those of private views share a connection.
+ */
+export const OVERLAPPING_MAX = { relayed: 256, lookup: 32 } as const;
+
+/** The largest request for offsets that overlaps. Its reply is at most twice that. One for a partition has about 100. */
+export const LOOKUP_BYTES_MAX = KIB;
+
+/**
  * While others wait for memory, a peer that holds some must move TRANSFER_STEP_BYTES in this time, in ms. Any link of 2
  * Mbit/s does. A client that has stopped reading is disconnected long before the others' requests time out.
  */

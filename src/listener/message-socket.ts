@@ -31,6 +31,7 @@ export interface MessageSocketOptions<Socket> {
 
 /** A message that is partly read or written. */
 export interface Transfer {
+  readonly peer: 'client' | 'broker';
   readonly length: number;
   moved: number;
 }
@@ -80,17 +81,17 @@ export class MessageSocket<Socket extends Duplex = Duplex> {
     return this.reading !== undefined && this.reading.target === undefined;
   }
 
-  /** The message that the peer is in the middle of. Waiting for a message or for memory is no transfer. */
-  get transfer(): Transfer | undefined {
+  /** The messages that the peer is in the middle of. Waiting for a message or for memory is no transfer. */
+  get transfers(): Transfer[] {
     const { reading } = this;
     const hasBegun = reading?.target !== undefined && (reading.pooled !== undefined || reading.transfer.moved > 0);
-    return hasBegun ? reading.transfer : this.writing;
+    return [this.writing, hasBegun ? reading.transfer : undefined].filter((one) => one !== undefined);
   }
 
   /** The next message, or undefined if the socket closes first. Call it once at a time. */
   read(mayWait = true): Promise<PooledBuffer | undefined> {
     return new Promise((resolve, reject) => {
-      const transfer = { length: LENGTH_BYTES, moved: 0 };
+      const transfer = { peer: this.options.peer, length: LENGTH_BYTES, moved: 0 };
       this.reading = { resolve, reject, target: this.lengthField, transfer, mayWait };
       this.consume();
     });
@@ -105,7 +106,7 @@ export class MessageSocket<Socket extends Duplex = Duplex> {
   writeCopy(parts: readonly Uint8Array[]): Promise<void> {
     if (!this.socket.writable) return Promise.resolve();
     const message = copyOf(parts);
-    this.writing = { length: message.length - LENGTH_BYTES, moved: 0 };
+    this.writing = { peer: this.options.peer, length: message.length - LENGTH_BYTES, moved: 0 };
     return new Promise((resolve) => {
       this.socket.write(message, () => {
         this.writing = undefined;
@@ -135,15 +136,15 @@ export class MessageSocket<Socket extends Duplex = Duplex> {
     this.destroy();
   }
 
-  /** Like `write`, for a message whose reply is awaited next. That bounds what is unsent, so a small one needs no wait. */
+  /** Like `write`, for a message whose reply is awaited. A small one waits only if the socket's buffer is full. */
   protected async writeQuestion(parts: readonly Uint8Array[]): Promise<void> {
-    if (lengthOf(parts) > COPIED_BYTES_MAX) await this.writeInSteps(parts);
+    if (lengthOf(parts) > COPIED_BYTES_MAX || this.socket.writableNeedDrain) await this.writeInSteps(parts);
     else if (this.socket.writable) this.socket.write(copyOf(parts));
   }
 
   private async writeInSteps(parts: readonly Uint8Array[]): Promise<void> {
     const lengthField = Buffer.allocUnsafe(LENGTH_BYTES);
-    const transfer = { length: lengthOf(parts), moved: 0 };
+    const transfer = { peer: this.options.peer, length: lengthOf(parts), moved: 0 };
     lengthField.writeInt32BE(transfer.length);
     this.writing = transfer;
     for (const step of stepsOf([lengthField, ...parts])) {
@@ -201,7 +202,7 @@ export class MessageSocket<Socket extends Duplex = Duplex> {
     const grant = (pooled: PooledBuffer): void => {
       reading.pooled = pooled;
       reading.target = pooled.bytes;
-      reading.transfer = { length, moved: 0 };
+      reading.transfer = { peer, length, moved: 0 };
       this.consume();
     };
     if (reading.mayWait) reading.stopWaiting = memory.borrow(length, grant);

@@ -2,99 +2,50 @@
  * Relays one client connection over a broker connection of its own, so SASL, ACLs and quotas stay the broker's.
  *
  * Invariants:
- * - As in a broker, a request is taken up only when the reply before it is written. So replies keep their order, and a
- *   client that doesn't read holds one reply.
+ * - Requests reach the broker in the client's order, one is read at a time, and replies keep that order. A client that
+ *   doesn't read holds one request, and one reply or the small ones of its lookups (`pipeline.ts`).
  * - With `kafka.logins_file`, the broker gets the subject's login before any request, and none of the client's SASL.
  * - Any failure closes both connections. Clients then retry, as they do when a broker goes away.
  * - Once a reply finds the client gone, its further requests are dropped, as by a broker. It repeats them on a new
  *   connection, where an old commit could overwrite a newer one. Those with acks=0 aren't repeated, and still pass.
  */
 import type { Socket } from 'node:net';
-import type { Audit } from '../audit/audit.js';
 import type { LoginTable } from '../config/logins-file.js';
 import { clientAddress } from '../core/dual-stack.js';
 import { LOGIN_APIS } from '../kafka/protocol/apis.js';
 import { SASL_AUTHENTICATE, SASL_LIFE_FROM } from '../kafka/protocol/messages.js';
-import {
-  KEEP_ALIVE_MS,
-  ROOM_BYTES_MIN,
-  ROOM_SHARE_MAX,
-  SMALL_MESSAGE_BYTES,
-  TRANSFER_STEP_BYTES,
-  TRANSFER_STEP_MS_MAX,
-} from './limits.js';
-import type { Arrivals } from './arrivals.js';
+import { KEEP_ALIVE_MS, ROOM_BYTES_MIN, ROOM_SHARE_MAX, SMALL_MESSAGE_BYTES } from './limits.js';
 import { failureOf } from './broker-failure.js';
+import { BrokerQuestions } from './broker-questions.js';
 import type { BrokerSocket } from './broker-socket.js';
 import { ClientIdentity } from './client-identity.js';
 import { ConnectionAudit } from './connection-audit.js';
 import { ConnectionFault } from './connection-fault.js';
 import { discard } from './discard.js';
-import type { FetchCall, FetchHandler } from './exchange.js';
-import type { Floors } from './floors/floors.js';
+import type { FetchCall } from './exchange.js';
 import { PlaceKeeper } from './floors/place-keeper.js';
 import { groupsNamed, type HandledCall, HANDLING, rewriteReply } from './handling.js';
 import type { ConnectionLoad } from './load/connection-load.js';
-import type { RecentLoad } from './load/recent-load.js';
 import { ClientLogin, LoginRefusal } from './logins/client-login.js';
 import { refuseSasl } from './logins/refuse-sasl.js';
-import type { PooledBuffer, MessageMemory } from './message-memory.js';
-import { MessageSocket, type Transfer } from './message-socket.js';
-import type { NamedPartition, Pace, PacedKind } from './pace.js';
+import type { PooledBuffer } from './message-memory.js';
+import { MessageSocket } from './message-socket.js';
+import type { NamedPartition, PacedKind } from './pace.js';
+import { type Overlap, Pipeline } from './pipeline.js';
 import type { PortRoute } from './ports.js';
-import { Link, type ClientProgram, type Readers } from './readers.js';
-import { askOlderVersion, type ClusterView, readTopics } from './replies.js';
+import { Link, type ClientProgram } from './readers.js';
+import type { RelayContext } from './relay-context.js';
+import { askOlderVersion } from './replies.js';
 import { hasReply, questionAfter, readRequest, replyBody, replyHeader } from './request.js';
 import { forAnyBroker, type Request, softwareNamed } from './request.js';
 import { Rights } from './rights.js';
-import { type AskTopics, type TopicIds, topicsQuestion } from './topic-ids.js';
+import { type AskTopics, topicsQuestion } from './topic-ids.js';
+import { FIRST_REQUEST, LAST_REPLIES, TransferWatch } from './transfer-watch.js';
 import { reset } from './transport.js';
-import { Upstream, type UpstreamContext } from './upstream.js';
-import type { UserConnections } from './user-connections.js';
-import type { FindsLostViews } from './views/lost-views.js';
-import type { PrivateBases } from './views/private-bases.js';
-import type { ViewRequests } from './views/view-requests.js';
+import { Upstream } from './upstream.js';
 
-/** What all connections share. */
-export interface RelayContext extends UpstreamContext {
-  /** Three bounds, because each is held while the next is waited for. */
-  readonly requests: MessageMemory;
-  readonly replies: MessageMemory;
-  readonly filtered: MessageMemory;
-  readonly readers: Readers;
-  readonly users: UserConnections;
-  readonly load: RecentLoad;
-  readonly audit: Pick<Audit, 'note'> | undefined;
-  readonly pace: Pace;
-  readonly arrivals: Arrivals;
-  readonly cluster: ClusterView;
-  readonly topicIds: TopicIds;
-  readonly views: ViewRequests | undefined;
-  /** Absent without `kafka.keep_place`. */
-  readonly floors: Floors | undefined;
-  readonly lostViews: FindsLostViews;
-  readonly privateBases: PrivateBases;
-  readonly handleFetch: FetchHandler;
-  /** What `kafka.logins_file` says now, if it is set. */
-  logins(): LoginTable | undefined;
-  onSaslRefused(fields: object): void;
-  /** The broker has refused a client's login with AWS_MSK_IAM. */
-  onMskIamRefused(fields: object): void;
-  onUnreachable(): void;
-  onViewTrouble(reason: string, fields: object): void;
-  onFault(fault: unknown, address: string, clientId: string | undefined): void;
-}
-
-/** When a transfer was first seen, and when it last made a step. */
-interface Progress {
-  readonly transfer: Transfer;
-  readonly sinceMs: number;
-  step: { readonly atMs: number; readonly moved: number };
-}
-
-/** These waits time out like transfers: for a client's first request, and for replies to one that has left. */
-const FIRST_REQUEST: Transfer = { length: 0, moved: 0 };
-const LAST_REPLIES: Transfer = { length: 0, moved: 0 };
+/** A reply's body. */
+type Parts = readonly Uint8Array[];
 
 export class Relay {
   private readonly context: RelayContext;
@@ -108,6 +59,9 @@ export class Relay {
   private readonly audit: ConnectionAudit | undefined;
   private readonly subject: string | undefined;
   private readonly upstream: Upstream;
+  private readonly questions: BrokerQuestions;
+  private readonly watch: TransferWatch;
+  private readonly pipeline = new Pipeline(this.fail.bind(this), this.endIfOver.bind(this));
   private software: ClientProgram['software'];
   private hasAskedVersions = false;
   /** That of the last request. Java's admin client logs in under another id than it then uses. */
@@ -117,12 +71,14 @@ export class Relay {
   private keeper: PlaceKeeper | undefined;
   /** PERF: all its Fetches share one, which has the body of the last. */
   private fetchCall: (FetchCall & { body: Buffer }) | undefined;
-  /** The request in flight, and the memory of the broker's reply to it. */
+  /** The request that is taken up, until it is answered or in the pipeline. */
   private request: Request | undefined;
+  /** The size of the request that waits for room in the pipeline. */
+  private waitingBytes = 0;
+  /** The memory of the broker's reply whose turn it is. */
   private reply: PooledBuffer | undefined;
   private room: { readonly bytes: number; giveBack(): void } | undefined;
   private spare = 0;
-  private progress: Progress | undefined;
   private closing: Promise<void> | undefined;
   private isOnlyReplyLeft = false;
   private isLoggingIn = false;
@@ -147,13 +103,19 @@ export class Relay {
       gone: this.gone.signal,
       hasClientLeft: () => socket.destroyed && !this.client.hasUnread,
       // A reply that has arrived is still delivered, such as the refusal of a password.
-      onClose: () => this.request === undefined && this.end(),
+      onClose: () => this.endIfOver(),
       onUnreachable: () => {
         context.onUnreachable();
         // A reset is the closest to the broker's own refusal. After an orderly close, franz-go blames TLS and doesn't retry.
         reset(socket);
       },
     });
+    this.questions = new BrokerQuestions({
+      cluster: context.cluster,
+      brokerFor: this.brokerFor.bind(this),
+      readReply: this.readReply.bind(this),
+    });
+    this.watch = new TransferWatch(context.settings.transfer_timeout);
     socket.setNoDelay(true).setKeepAlive(true, KEEP_ALIVE_MS);
     this.client = new MessageSocket({ peer: 'client', memory: context.requests, open: () => socket });
     socket.on('close', () => this.endIfAbandoned());
@@ -164,36 +126,38 @@ export class Relay {
     try {
       this.takeLogin();
       this.countConnection();
-      while (!this.isDraining && this.upstream.broker?.socket.destroyed !== true) {
+      while (!this.isOver) {
         const message = await this.client.read();
         if (message === undefined) break;
         await this.serve(message);
         if (this.isUncounted) this.countConnection();
       }
+      if (!this.client.socket.destroyed) await this.pipeline.answered;
       this.end();
     } catch (thrown) {
-      if (thrown instanceof LoginRefusal || this.upstream.login?.isCertificateRefused(this.upstream.broker))
-        this.audit?.noteRefusedLogin();
-      this.end(thrown);
+      await this.pipeline.answered;
+      this.fail(thrown);
     }
+    await this.pipeline.answered;
     await this.closing;
   }
 
-  /** Ends after the request in flight. A Fetch changes nothing and may wait long, so it is cut off. */
+  /** Takes no more requests, and ends once those in flight are answered. A Fetch changes nothing, so it is cut off. */
   drain(): void {
     this.isDraining = true;
-    if (this.request === undefined || this.request.name === 'Fetch') this.end();
+    if (this.request?.name === 'Fetch') this.end();
+    else this.endIfOver();
   }
 
   /** Only the first call counts: what fails later is its consequence. */
   end(fault?: unknown): void {
     if (this.gone.signal.aborted) return;
     if (fault !== undefined) this.context.onFault(fault, this.address, this.clientId);
+    // A reset could cost the client its last replies, such as an acknowledgement or the refusal of a password.
+    const isOrderly = fault === undefined && this.isOver && (this.isIdle || this.isDraining);
     this.gone.abort();
     this.context.users.release(this);
-    // The broker's last reply may say why it has closed, such as a wrong password.
-    if (fault === undefined && this.request === undefined && this.upstream.broker?.socket.destroyed)
-      this.closing = this.client.close();
+    if (isOrderly) this.closing = this.client.close();
     else this.client.destroy();
     this.upstream.broker?.destroy();
     if (this.link !== undefined) this.context.readers.forget(this.link);
@@ -211,22 +175,36 @@ export class Relay {
 
   /** Ends the connection if a message moves too slowly. Call it regularly. */
   checkProgress(nowMs: number): void {
-    const { settings, requests, replies, filtered } = this.context;
-    const wait = this.client.socket.destroyed ? LAST_REPLIES : undefined;
-    const transfer =
-      this.upstream.broker?.transfer ?? this.client.transfer ?? (this.clientId === undefined ? FIRST_REQUEST : wait);
-    if (transfer === undefined) return;
-    const step = { atMs: nowMs, moved: transfer.moved };
-    if (this.progress?.transfer !== transfer) this.progress = { transfer, sinceMs: nowMs, step };
-    if (step.moved - this.progress.step.moved >= TRANSFER_STEP_BYTES) this.progress.step = step;
-    const peer = transfer === this.upstream.broker?.transfer || transfer === LAST_REPLIES ? 'broker' : 'client';
-    const isInTheWay =
-      transfer.length > SMALL_MESSAGE_BYTES && (requests.isScarce || replies.isScarce || filtered.isScarce);
-    if (nowMs - this.progress.sinceMs >= settings.transfer_timeout) {
-      this.end(new ConnectionFault(`the ${peer} took longer than kafka.transfer_timeout for one message`));
-    } else if (isInTheWay && nowMs - this.progress.step.atMs >= TRANSFER_STEP_MS_MAX) {
-      this.end(new ConnectionFault(`the ${peer} stalled in a message while kafka.buffer_max was used up`));
+    const { requests, replies, filtered } = this.context;
+    const transfers = [...this.client.transfers, ...(this.upstream.broker?.transfers ?? [])];
+    if (transfers.length === 0 && this.clientId === undefined) transfers.push(FIRST_REQUEST);
+    if (transfers.length === 0 && this.client.socket.destroyed) transfers.push(LAST_REPLIES);
+    const isScarce = requests.isScarce || replies.isScarce || filtered.isScarce;
+    for (const transfer of transfers) {
+      const isInTheWay = isScarce && Math.max(transfer.length, this.waitingBytes) > SMALL_MESSAGE_BYTES;
+      const fault = this.watch.faultOf(transfer, nowMs, isInTheWay);
+      if (fault !== undefined) this.end(fault);
     }
+  }
+
+  /** True if no further request is taken up. */
+  private get isOver(): boolean {
+    return this.isDraining || this.gone.signal.aborted || this.upstream.broker?.socket.destroyed === true;
+  }
+
+  private get isIdle(): boolean {
+    return this.request === undefined && this.pipeline.isEmpty;
+  }
+
+  private endIfOver(): void {
+    if (this.isOver && this.isIdle) this.end();
+  }
+
+  private fail(thrown: unknown): void {
+    if (this.gone.signal.aborted) return;
+    const { login, broker } = this.upstream;
+    if (thrown instanceof LoginRefusal || login?.isCertificateRefused(broker)) this.audit?.noteRefusedLogin();
+    this.end(thrown);
   }
 
   private takeLogin(): void {
@@ -237,22 +215,44 @@ export class Relay {
 
   private async serve(message: PooledBuffer): Promise<void> {
     try {
-      const request = (this.request = readRequest(message.bytes));
+      const request = readRequest(message.bytes);
       this.identify(request);
-      if (this.isReplyLost && hasReply(request)) return;
-      const parts = await this.answer(request, message);
-      if (parts === undefined) return;
-      const isFiltered = this.room !== undefined;
-      await this.send([replyHeader(request), ...parts]);
-      if (isFiltered) parts.forEach(discard);
-      this.isReplyLost = !this.client.socket.writable;
+      const overlap = HANDLING[request.name].overlap?.(request);
+      if (!this.pipeline.isEmpty) {
+        this.waitingBytes = message.bytes.length;
+        await this.pipeline.roomFor(overlap);
+        this.waitingBytes = 0;
+      }
+      if (this.isOver || (this.isReplyLost && hasReply(request))) return;
+      this.request = overlap === 'lookup' ? readRequest(Buffer.from(message.bytes)) : request;
+      const parts = await this.answer(this.request, message, overlap);
+      if (parts !== undefined) await this.deliver(request, parts);
     } finally {
       message.release();
-      this.releaseReply();
+      if (this.pipeline.isEmpty) this.releaseReply();
       this.endSpare();
       this.request = undefined;
       this.isOnlyReplyLeft = false;
     }
+  }
+
+  private async deliver(request: Request, parts: Parts): Promise<void> {
+    const isFiltered = this.room !== undefined;
+    await this.send([replyHeader(request), ...parts]);
+    if (isFiltered) parts.forEach(discard);
+    this.isReplyLost = !this.client.socket.writable;
+  }
+
+  private deliverInTurn(request: Request, overlap: Overlap, reply: () => Promise<Parts>): undefined {
+    this.pipeline.add(overlap, async () => {
+      try {
+        this.gone.signal.throwIfAborted();
+        await this.deliver(request, await reply());
+        if (this.isUncounted) this.countConnection();
+      } finally {
+        this.releaseReply();
+      }
+    });
   }
 
   private identify(request: Request): void {
@@ -280,8 +280,8 @@ export class Relay {
     if (refusal !== undefined) throw new ConnectionFault(refusal);
   }
 
-  /** Returns the reply's body, or undefined if the request has no reply. */
-  private async answer(request: Request, message: PooledBuffer): Promise<readonly Uint8Array[] | undefined> {
+  /** Returns undefined if the request has no reply, or has gone into the pipeline. */
+  private async answer(request: Request, message: PooledBuffer, overlap?: Overlap): Promise<Parts | undefined> {
     const { name } = request;
     if (request.isTooNew) return askOlderVersion();
     const saslRefusal = this.upstream.login && refuseSasl(request);
@@ -307,12 +307,17 @@ export class Relay {
     if (name === 'Fetch' || name === 'ShareFetch') return this.fetch(name, request);
     if (name === 'ApiVersions' && this.upstream.broker === undefined && this.route.addresses.length > 1)
       return rewriteReply(request, await this.greetAny(request, body), this.context.cluster);
-    return this.handle(request, body, message);
+    return this.handle(request, body, message, overlap);
   }
 
   /** Takes the steps of the request's row in {@link HANDLING}. */
-  private async handle(request: Request, body: Uint8Array, message: PooledBuffer): ReturnType<Relay['answer']> {
-    const { paced, refuse, before, keepsBody, after = [] } = HANDLING[request.name];
+  private async handle(
+    request: Request,
+    body: Uint8Array,
+    message: PooledBuffer,
+    overlap?: Overlap,
+  ): Promise<Parts | undefined> {
+    const { paced, refuse, before, keepsBody } = HANDLING[request.name];
     if (paced !== undefined) {
       await this.pace('offsets', paced(request));
       this.gone.signal.throwIfAborted();
@@ -320,22 +325,41 @@ export class Relay {
     const [groups, isAnswered] = [groupsNamed(request), hasReply(request)];
     // The reply to a JoinGroup can take minutes, and the client's other connections may be fetching.
     if (this.link?.isAccepted) this.learn(request, groups);
-    const call = this.newCall(request);
+    const call = this.newCall(request, overlap);
+    if (overlap === 'lookup') {
+      const reply = this.questions.ask(request).then((answer) => {
+        this.learn(request, groups);
+        return this.correct(call, answer);
+      });
+      // Its turn reports the failure.
+      reply.catch(() => {});
+      return this.deliverInTurn(request, overlap, () => reply);
+    }
     const refused = await refuse?.(call);
+    // A refusal holds a copy of the request, so it is a barrier.
+    if (refused !== undefined) await this.pipeline.answered;
     if (refused !== undefined && refused.rest === undefined) return isAnswered ? [refused.complete()] : undefined;
     const broker = await this.sendToBroker(request, refused?.rest ?? (await before?.(call)) ?? body, isAnswered);
     if (!keepsBody) message.release();
     if (!isAnswered) return undefined;
-    let reply = await this.receive(broker, request, groups);
-    if (refused !== undefined) reply = Buffer.from(refused.complete(reply));
-    for (const step of after) {
+    if (overlap === 'relayed' && refused === undefined)
+      return this.deliverInTurn(request, overlap, async () =>
+        this.correct(call, await this.receive(broker, request, groups)),
+      );
+    const reply = await this.receive(broker, request, groups);
+    return this.correct(call, refused === undefined ? reply : Buffer.from(refused.complete(reply)));
+  }
+
+  private async correct(call: HandledCall, reply: Buffer): Promise<Parts> {
+    const { request } = call;
+    for (const step of HANDLING[request.name].after ?? []) {
       const changed = await step(call, reply);
       if (changed !== undefined) reply = Buffer.from(changed);
     }
     return rewriteReply(request, reply, this.context.cluster);
   }
 
-  private newCall(request: Request): HandledCall {
+  private newCall(request: Request, overlap?: Overlap): HandledCall {
     const { views, lostViews, privateBases, topicIds, onViewTrouble } = this.context;
     return {
       request,
@@ -345,9 +369,15 @@ export class Relay {
       keeper: this.keeper,
       audit: this.audit,
       broker: () => this.upstream.address!,
-      ask: (...question) => this.askTopics(request, ...question),
+      ask: (...asked) =>
+        overlap === 'lookup'
+          ? this.questions.jointTopics(topicsQuestion(request, ...asked))
+          : this.askTopics(request, ...asked),
       topicNamed: (id) => topicIds.nameOf(id),
-      forward: (changed) => this.forward(request, changed),
+      forward: (changed) => {
+        this.releaseBrokerReply();
+        return this.questions.ask(request, changed);
+      },
       warn: (view, reason) => onViewTrouble(reason, { view: view.name, topic: view.topic, address: this.address }),
     };
   }
@@ -370,11 +400,11 @@ export class Relay {
         hasAskedVersions: this.hasAskedVersions,
       },
       confirmLogin: async () => void (link.isAccepted || (await this.askTopics(this.request!, [], 4))),
-      ask: (name, version, body) => this.ask(questionAfter(this.request!, name, version, Buffer.from(body))),
+      ask: (name, version, body) => this.questions.ask(questionAfter(this.request!, name, version, Buffer.from(body))),
     });
   }
 
-  private fetch(kind: 'Fetch' | 'ShareFetch', { version, body }: Request): Promise<readonly Uint8Array[]> {
+  private fetch(kind: 'Fetch' | 'ShareFetch', { version, body }: Request): Promise<Parts> {
     this.isOnlyReplyLeft = kind === 'Fetch';
     this.endIfAbandoned();
     if (this.fetchCall?.kind !== kind || this.fetchCall.version !== version) this.fetchCall = this.newFetchCall(kind);
@@ -424,7 +454,7 @@ export class Relay {
    * Passes one step of a login on, and learns for private views when that login expires. A broker ends it even if the
    * client's version can't say when. It is then asked in the next version, whose request is the same.
    */
-  private async authenticate(request: Request): Promise<readonly Uint8Array[]> {
+  private async authenticate(request: Request): Promise<Parts> {
     const isTooOld = request.version < SASL_LIFE_FROM;
     const sent = isTooOld ? questionAfter(request, request.name, SASL_LIFE_FROM, request.body) : request;
     const sentAtMs = this.context.clock.nowMs();
@@ -446,36 +476,31 @@ export class Relay {
   }
 
   private async askTopics(request: Request, ...asked: Parameters<AskTopics>): ReturnType<AskTopics> {
-    const question = topicsQuestion(request, ...asked);
-    return readTopics(await this.ask(question), question.version, this.context.cluster);
-  }
-
-  /** Sends a request of the listener's own. The reply to the client's request stays where it is. */
-  private async ask(question: Request): Promise<Buffer> {
-    const broker = await this.upstream.brokerFor(question);
-    await broker.write([question.header, question.body]);
-    const reply = await this.readReply(broker, question);
-    try {
-      return Buffer.from(replyBody(question, reply.bytes));
-    } finally {
-      reply.release();
-    }
+    await this.pipeline.answered;
+    return this.questions.topics(topicsQuestion(request, ...asked));
   }
 
   private async forward(request: Request, body: Uint8Array): Promise<Buffer> {
+    this.releaseBrokerReply();
     return this.receive(await this.sendToBroker(request, body), request, []);
   }
 
+  /** A login of `kafka.logins_file` needs the connection for itself, so it waits until the `earlier` replies are read. */
+  private async brokerFor(request: Request, earlier: Promise<unknown> | undefined): Promise<BrokerSocket> {
+    const { broker, login } = this.upstream;
+    if (broker !== undefined && login?.isDue !== true) return broker;
+    await earlier;
+    return this.upstream.brokerFor(request);
+  }
+
   private async sendToBroker(request: Request, body: Uint8Array, isAnswered = true): Promise<BrokerSocket> {
-    this.reply?.release();
-    this.reply = undefined;
-    const broker = await this.upstream.brokerFor(request);
+    const broker = await this.brokerFor(request, this.pipeline.answered);
     await (isAnswered ? broker.write([request.header, body]) : broker.writeUnanswered([request.header, body]));
     return broker;
   }
 
   private async receive(broker: BrokerSocket, request: Request, groups: readonly string[]): Promise<Buffer> {
-    this.isOnlyReplyLeft = true;
+    this.isOnlyReplyLeft = this.pipeline.isEmpty;
     this.endIfAbandoned();
     this.reply = await this.readReply(broker, request);
     this.endSpare();
@@ -516,10 +541,15 @@ export class Relay {
     return this.room.bytes;
   }
 
-  private releaseReply(): void {
+  private releaseBrokerReply(): void {
     this.reply?.release();
+    this.reply = undefined;
+  }
+
+  private releaseReply(): void {
+    this.releaseBrokerReply();
     this.room?.giveBack();
-    this.reply = this.room = undefined;
+    this.room = undefined;
   }
 
   private endSpare(): void {

@@ -7,6 +7,7 @@ import { outputOf } from '../../../test/support/installed.js';
 import { missingForKafka } from '../../java-consumer.js';
 import { measureBacklog } from './backlog.js';
 import { measureChurn } from './churn.js';
+import { measureFarBroker } from './far-broker.js';
 import { measureLive } from './live.js';
 import { readOptions } from './options.js';
 import { measureOverload } from './overload.js';
@@ -38,4 +39,5 @@ const benchmarks = {
   quota: measureQuota,
   status: measureStatus,
 };
-await onScene(options, benchmarks[options.where]);
+if (options.where === 'far-broker') await measureFarBroker(options);
+else await onScene(options, benchmarks[options.where]);

@@ -16,6 +16,7 @@ const QUIET_RATE_MAX = 200;
 const LINGERS_MS = { backlog: '100', live: '5,100' };
 
 const CHURN_OPTIONS = ['seconds', 'against', 'set', 'variant', 'partitions'];
+const FAR_BROKER_OPTIONS = ['rounds', 'against', 'set', 'variant'];
 
 export interface Side {
   readonly name: string;
@@ -86,6 +87,7 @@ export function readOptions() {
     'live',
     'backlog',
     'churn',
+    'far-broker',
     'overload',
     'polling',
     'quota',
@@ -98,6 +100,11 @@ export function readOptions() {
   if (where === 'status' && values.direct) throw new Error('status asks a service, so leave out --direct.');
   if (where === 'churn' && Object.entries(values).some(([name, value]) => value && !CHURN_OPTIONS.includes(name)))
     throw new Error(`churn takes only --${CHURN_OPTIONS.join(', --')}.`);
+  if (
+    where === 'far-broker' &&
+    Object.entries(values).some(([name, value]) => value && !FAR_BROKER_OPTIONS.includes(name))
+  )
+    throw new Error(`far-broker takes only --${FAR_BROKER_OPTIONS.join(', --')}.`);
   const { fleet: isFleet, transactions: hasTransactions, direct: hasDirect, streams: hasStreams } = values;
   const codec = oneOf('--codec', values.codec ?? 'json', ['json', 'avro', 'protobuf']);
   const usualReaders = hasStreams || (where === 'backlog' && codec === 'json') ? 'java' : 'kcat';

@@ -17,6 +17,7 @@ import { randomUUID } from 'node:crypto';
 import { setMaxListeners } from 'node:events';
 import type { GroupStarts, NotedClient, StartNote, Uncommitted } from '../../catalog/groups/start-note.js';
 import { becomesCommit, notesOf, startsBelow } from '../../catalog/groups/start-rules.js';
+import type { StoredView } from '../../catalog/views/view.js';
 import { WALL_CLOCK } from '../../core/clock.js';
 import { asRefusal, Refusal } from '../../core/error-codes.js';
 import { REPLY_HELD_MS_MAX, UNWRITTEN_NOTES_AWAITED_MS } from '../../core/limits/start-limits.js';
@@ -65,13 +66,12 @@ export async function prepareAssignment(assigning: Assigning, assigned: Assigned
   setMaxListeners(0, late);
   const partitions = await filteredOf(floors, client, assigned, late);
   if (partitions.size === 0) return true;
-  const bases = await basesOf(floors, call, [...partitions.keys()]);
+  const topics = [...partitions.keys()];
+  const views = topics.flatMap((topic) => viewNamed(floors, topic) ?? []);
   const asked = new Map(partitions);
-  for (const [topic, base = topic] of bases) {
-    if (!isPrivate(floors, topic))
-      asked.set(base, [...new Set([...(asked.get(base) ?? []), ...partitions.get(topic)!])]);
-  }
-  const found = await readCommits(ask, member, asked);
+  for (const { name, topic: base } of views.filter((view) => !view.private))
+    asked.set(base, [...new Set([...(asked.get(base) ?? []), ...partitions.get(name)!])]);
+  const [bases, found] = await Promise.all([basesOf(call, topics, views), readCommits(ask, member, asked)]);
   const commits = new Map<string, PartitionCommit[]>();
   const prepared = Array.from(bases, async ([topic, base]) => {
     const changed = await prepareTopic({ ...assigning, ...assigned, topic, late }, base, found);
@@ -122,11 +122,10 @@ async function filteredOf(
  * client isn't told now.
  */
 async function basesOf(
-  { options: { policies, settings } }: Floors,
   call: ViewCall,
   topics: readonly string[],
+  views: readonly StoredView[],
 ): Promise<Map<string, string | undefined>> {
-  const views = topics.flatMap((topic) => policies.lastKafkaTopics(settings.stream)?.viewNamed(topic) ?? []);
   const found = await findBases(call, views);
   const bases = new Map<string, string | undefined>(topics.map((topic) => [topic, topic]));
   for (const { name, topic } of views) {
@@ -137,8 +136,8 @@ async function basesOf(
   return bases;
 }
 
-function isPrivate({ options: { policies, settings } }: Floors, topic: string): boolean {
-  return policies.lastKafkaTopics(settings.stream)?.viewNamed(topic)?.private === true;
+function viewNamed({ options: { policies, settings } }: Floors, topic: string): StoredView | undefined {
+  return policies.lastKafkaTopics(settings.stream)?.viewNamed(topic);
 }
 
 /** Returns what is to be committed. */
@@ -230,7 +229,7 @@ async function commitsOnBase(
   found: Found,
 ): Promise<ReadonlyMap<number, number | undefined> | undefined> {
   const { floors, topic, member, late } = preparing;
-  if (!isPrivate(floors, topic))
+  if (!viewNamed(floors, topic)?.private)
     return new Map(found.get(base)?.map((one) => [one.index, commitOf(one) ?? floorOf(one)]));
   const places = await ifTold(late, () => floors.options.placesOf(member.group, base).catch(asRefusal));
   if (places !== undefined && !(places instanceof Refusal)) return new Map([...places.floors, ...places.commits]);

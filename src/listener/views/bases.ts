@@ -36,13 +36,14 @@ export type FoundBase = Pick<Described, 'error'> & Partial<Pick<Described, 'part
 export const TRY_AGAIN = KAFKA_ERRORS.leaderNotAvailable;
 
 /**
- * Returns the bases by view name, and asks only for the topics that aren't in `known`. A deleted view is left out once
- * its empty topic is gone, because a new topic of that name is an ordinary one.
+ * Returns the bases by view name, and asks only for the topics that aren't in `known` or `knownToWinnow`. A deleted view
+ * is left out once its empty topic is gone, because a new topic of that name is an ordinary one.
  */
 export async function findBases(
   call: ViewCall,
   views: readonly StoredView[],
   known: readonly Described[] = [],
+  knownToWinnow?: ReadonlyMap<string | null, Described>,
 ): Promise<Map<string, FoundBase>> {
   const ofClient = new Map(known.map((topic) => [topic.name, topic]));
   const missing = [...new Set(views.flatMap(askedOfClient))].flatMap((name) => (ofClient.has(name) ? [] : { name }));
@@ -50,7 +51,8 @@ export async function findBases(
     ofClient.set(topic.name, topic);
   const isDescribed = ({ name }: StoredView): boolean => ofClient.get(name)?.error === KAFKA_ERRORS.none;
   const allowed = views.filter((view) => view.private && isDescribed(view)).map(({ topic }) => topic);
-  const ofWinnow = allowed.length > 0 ? await call.privateBases.describe(call.broker(), allowed) : undefined;
+  const ofWinnow =
+    allowed.length > 0 ? (knownToWinnow ?? (await call.privateBases.describe(call.broker(), allowed))) : undefined;
   const bases = new Map<string, FoundBase>();
   for (const view of views) {
     const own = ofClient.get(view.name);

@@ -1,22 +1,43 @@
-/** Answers ListOffsets and OffsetForLeaderEpoch for views from their bases, and holds back those of lost views. */
+/**
+ * Answers ListOffsets and OffsetForLeaderEpoch for views from their bases, and holds back those of lost views.
+ *
+ * Invariant: no answer is from a topic that has replaced the base. The question for the base's id follows the one for
+ * its offsets on the same connection, so the broker answers it later, but within the same round trip.
+ */
 import { isDeepStrictEqual } from 'node:util';
 import type { StoredView } from '../../catalog/views/view.js';
 import type { KafkaTopics } from '../../catalog/views/views.js';
+import { PROCESS_CLOCK } from '../../core/clock.js';
 import { speak } from '../../kafka/client/questions.js';
 import { KAFKA_ERRORS } from '../../kafka/protocol/error-codes.js';
 import type { ValueOf } from '../../kafka/protocol/fields.js';
-import { BrokenMessage } from '../../kafka/protocol/message-reader.js';
-import { CONSUMER_ID, LIST_OFFSETS, OFFSET_FOR_LEADER_EPOCH } from '../../kafka/protocol/messages.js';
+import { ifReadable } from '../../kafka/protocol/message-reader.js';
+import {
+  CONSUMER_ID,
+  LIST_OFFSETS,
+  METADATA_IDS_FROM,
+  OFFSET_FOR_LEADER_EPOCH,
+} from '../../kafka/protocol/messages.js';
 import { isAuthorized } from '../../kafka/protocol/operations.js';
 import type { GraceViews } from '../../run/groups/catalog-grace.js';
+import { LOOKUP_BYTES_MAX, RIGHTS_TRUSTED_MS } from '../limits.js';
 import type { NamedPartition } from '../pace.js';
 import type { Request } from '../request.js';
-import { findBases, forbiddenBase, TRY_AGAIN, type ViewCall } from './bases.js';
+import { findBases, forbiddenBase, type FoundBase, TRY_AGAIN, type ViewCall } from './bases.js';
 import { mayMislead } from './lost-views.js';
+import type { DescribedBases, Purpose } from './private-bases.js';
 
 /** In place of a time, these ask for offsets that a broker knows without a search. So does OffsetForLeaderEpoch. */
 export const [LOG_END, LOG_START] = [-1n, -2n];
 const KNOWN: ReadonlySet<bigint> = new Set([LOG_END, LOG_START]);
+
+/** A broker gives these only to a client that may describe the topic. */
+const ADMITTED: ReadonlySet<number> = new Set([
+  KAFKA_ERRORS.none,
+  KAFKA_ERRORS.notLeader,
+  KAFKA_ERRORS.olderLeaderEpoch,
+  KAFKA_ERRORS.newerLeaderEpoch,
+]);
 
 /** A partition in the reply to either request. Version 0 of ListOffsets has a list. */
 interface Answer {
@@ -28,6 +49,7 @@ interface Answer {
 
 type OffsetRequest = ValueOf<typeof LIST_OFFSETS.request>;
 type Asked = OffsetRequest['topics'][number]['partitions'][number];
+type AskedTopics = readonly { readonly name: string; readonly partitions: readonly Asked[] }[];
 
 /** A view whose base is asked, for the partitions below this number. */
 interface AskedView {
@@ -35,10 +57,14 @@ interface AskedView {
   readonly partitions: number;
 }
 
+/** The answers by the partitions of some views, and those views' bases by view name. */
+interface Found {
+  readonly answers: ReadonlyMap<string, object | undefined>;
+  readonly bases: ReadonlyMap<string, FoundBase>;
+}
+
 /** Sends the client's request with other topics, and returns those of the reply. */
-type AskOffsets = (
-  topics: readonly { readonly name: string; readonly partitions: readonly Asked[] }[],
-) => Promise<ValueOf<typeof LIST_OFFSETS.reply>['topics']>;
+type AskOffsets = (topics: AskedTopics) => Promise<ValueOf<typeof LIST_OFFSETS.reply>['topics']>;
 
 /**
  * `body` is the broker's answer to the request as it came. Returns undefined if that names no view. Without `catalog`
@@ -58,17 +84,15 @@ export async function askBases(
   const doubted = reply.topics.filter(({ partitions }) => mayBeEmpty(partitions)).map((topic) => topic.name);
   if (catalog !== undefined && views.length === 0 && doubted.length === 0) return undefined;
   const request = messages.request.read(call.request.body, version);
-  const askClient: AskOffsets = async (topics) => {
-    const sent = await call.forward(messages.request.write({ ...request, topics }, version));
-    return messages.reply.read(Buffer.from(sent), version).topics;
-  };
-  const ordinary = views.filter((view) => !view.private).map((view) => ({ view, partitions: Infinity }));
-  const answers = new Map([
-    ...(await answersFor(ordinary, request, askClient)),
-    ...(await answersFor(await allowedPrivate(call, views), request, ownAsker(call, messages, request))),
-  ]);
-  // This comes last, so that no answer can be from a topic that has replaced the base.
-  const bases = await findBases(call, views);
+  const isAdmitted = reply.topics.every(({ partitions }) => partitions.every(({ error }) => ADMITTED.has(error)));
+  const ordinaryViews = views.filter((view) => !view.private);
+  const privateViews = [...new Set(views)].filter((view) => view.private);
+  const found = [
+    await askOrdinary(call, request, ordinaryViews),
+    await askPrivate(call, request, privateViews, isAdmitted),
+  ];
+  const answers = new Map(found.flatMap((one) => [...one.answers]));
+  const bases = new Map(found.flatMap((one) => [...one.bases]));
   const others = catalog === undefined ? [] : doubted.filter((topic) => !bases.has(topic));
   const lost = await call.lostViews.withheld(others, call.request.clientId);
   const topics = reply.topics.map((topic) => {
@@ -84,15 +108,22 @@ export async function askBases(
   return messages.reply.write({ ...reply, topics }, version);
 }
 
-/** A request that can't be read names none, and is left to the broker. */
 export function offsetsAskedFor(request: Request): NamedPartition[] {
-  try {
-    const { topics } = messagesOf(request).request.read(request.body, request.version);
-    return topics.flatMap(({ name, partitions }) => partitions.map(({ index }) => ({ topic: name, index })));
-  } catch (thrown) {
-    if (thrown instanceof BrokenMessage) return [];
-    throw thrown;
-  }
+  return topicsOf(request).flatMap(({ name, partitions }) => partitions.map(({ index }) => ({ topic: name, index })));
+}
+
+/** True if the request is small, and the broker needs no search for it. */
+export function isQuickLookup(request: Request): boolean {
+  return request.header.length + request.body.length <= LOOKUP_BYTES_MAX && !isSearch(topicsOf(request));
+}
+
+/** A request that can't be read names none, and is left to the broker. */
+function topicsOf(request: Request): OffsetRequest['topics'] {
+  return ifReadable(() => messagesOf(request).request.read(request.body, request.version))?.topics ?? [];
+}
+
+function isSearch(topics: AskedTopics): boolean {
+  return topics.some(({ partitions }) => partitions.some(({ timeMs = LOG_END }) => !KNOWN.has(timeMs)));
 }
 
 function messagesOf({ name }: Request): typeof LIST_OFFSETS {
@@ -100,34 +131,89 @@ function messagesOf({ name }: Request): typeof LIST_OFFSETS {
   return (name === 'ListOffsets' ? LIST_OFFSETS : OFFSET_FOR_LEADER_EPOCH) as typeof LIST_OFFSETS;
 }
 
+async function askOrdinary(call: ViewCall, request: OffsetRequest, views: readonly StoredView[]): Promise<Found> {
+  const { version } = call.request;
+  const messages = messagesOf(call.request);
+  let bases: Found['bases'] | undefined;
+  const answers = await answersFor(views.map(whole), request, async (topics) => {
+    const body = messages.request.write({ ...request, topics }, version);
+    const [reply, found] = await Promise.all([call.forward(body), findBases(call, views)]);
+    bases = found;
+    return messages.reply.read(reply, version).topics;
+  });
+  return { answers, bases: bases ?? (await findBases(call, views)) };
+}
+
 /**
- * Returns the private views that the client may describe, and whose bases Winnow's client may read. All readers share the
- * login's connection, so it isn't asked for partitions that don't exist.
+ * All readers share the connection of Winnow's client, so it is asked only about partitions that exist, and only for a
+ * reader that may describe the view. If the broker's first reply has shown that right, the request `isAdmitted`. That
+ * only saves a check beforehand: what the reader gets still depends on Metadata.
  */
-async function allowedPrivate(call: ViewCall, views: readonly StoredView[]): Promise<AskedView[]> {
-  const asked = [...new Set(views)].filter((view) => view.private);
-  const bases = await findBases(call, asked);
-  const allowed: AskedView[] = [];
-  for (const view of asked) {
+async function askPrivate(
+  call: ViewCall,
+  request: OffsetRequest,
+  views: readonly StoredView[],
+  isAdmitted: boolean,
+): Promise<Found> {
+  if (views.length === 0) return { answers: new Map(), bases: new Map() };
+  const { privateBases } = call;
+  const baseOf = new Map(views.map(({ name, topic }) => [name, topic]));
+  const isKnown = ({ topic, index }: NamedPartition): boolean =>
+    !baseOf.has(topic) || privateBases.hadPartition(baseOf.get(topic)!, index);
+  const needsNoCheck = isAdmitted && offsetsAskedFor(call.request).every(isKnown);
+  const asked = needsNoCheck ? views.map(whole) : await allowedPrivate(call, views);
+  const baseNames = asked.map(({ view }) => view.topic);
+  let ofWinnow: DescribedBases | undefined;
+  const askWinnow: AskOffsets = async (topics) => {
+    const purpose = isSearch(topics) ? 'time' : 'offsets';
+    const [answered, described] = await Promise.all([
+      askAsWinnow(call, request, topics, purpose),
+      privateBases.describe(call.broker(), baseNames, purpose),
+    ]);
+    ofWinnow = described;
+    return answered;
+  };
+  const names = views.map(({ name }) => ({ name }));
+  const trustedUntilMs = PROCESS_CLOCK.nowMs() + RIGHTS_TRUSTED_MS;
+  const [answers, ofClient] = await Promise.all([
+    answersFor(asked, request, askWinnow),
+    call.ask(names, METADATA_IDS_FROM),
+  ]);
+  const bases = await findBases(call, views, PROCESS_CLOCK.nowMs() < trustedUntilMs ? ofClient : [], ofWinnow);
+  for (const view of views) {
     const base = bases.get(view.name);
-    if (base?.error !== KAFKA_ERRORS.none) continue;
-    if (isAuthorized(base.operations!, 'Read')) allowed.push({ view, partitions: base.partitions!.decode().length });
-    else forbiddenBase(call, view);
+    if (base?.error === KAFKA_ERRORS.none && !isAuthorized(base.operations!, 'Read'))
+      bases.set(view.name, forbiddenBase(call, view));
   }
-  return allowed;
+  return { answers, bases };
+}
+
+function whole(view: StoredView): AskedView {
+  return { view, partitions: Infinity };
+}
+
+/** Returns those of the private views that the client may describe, and that have their bases. */
+async function allowedPrivate(call: ViewCall, views: readonly StoredView[]): Promise<AskedView[]> {
+  const bases = await findBases(call, views);
+  return views.flatMap((view) => {
+    const base = bases.get(view.name);
+    return base?.error === KAFKA_ERRORS.none ? { view, partitions: base.partitions!.decode().length } : [];
+  });
 }
 
 /** Asks as a consumer, because a replica learns of records that aren't committed. No tagged field of the client's goes along. */
-function ownAsker(call: ViewCall, messages: typeof LIST_OFFSETS, request: OffsetRequest): AskOffsets {
+async function askAsWinnow(
+  call: ViewCall,
+  request: OffsetRequest,
+  bases: AskedTopics,
+  purpose: Purpose,
+): ReturnType<AskOffsets> {
   const { version } = call.request;
-  return async (bases) => {
-    const topics = bases.map((base) => ({ ...base, partitions: base.partitions.map((one) => ({ ...one, tags: [] })) }));
-    const asked = { ...request, replicaId: CONSUMER_ID, topics, tags: [] };
-    const question = speak(messages, version, version).question(asked, (reply) => reply.topics);
-    const isSearch = bases.some(({ partitions }) => partitions.some(({ timeMs = LOG_END }) => !KNOWN.has(timeMs)));
-    const answered = (await call.privateBases.askOffsets(call.broker(), question, isSearch)) ?? [];
-    return answered.filter(({ partitions }) => partitions.every(({ error }) => error !== KAFKA_ERRORS.topicForbidden));
-  };
+  const topics = bases.map((base) => ({ ...base, partitions: base.partitions.map((one) => ({ ...one, tags: [] })) }));
+  const asked = { ...request, replicaId: CONSUMER_ID, topics, tags: [] };
+  const question = speak(messagesOf(call.request), version, version).question(asked, (reply) => reply.topics);
+  const answered = (await call.privateBases.ask(call.broker(), question, purpose)) ?? [];
+  return answered.filter(({ partitions }) => partitions.every(({ error }) => error !== KAFKA_ERRORS.topicForbidden));
 }
 
 /** Returns the bases' answers, by the partitions of these views. */

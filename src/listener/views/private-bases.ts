@@ -10,6 +10,7 @@ import { addressText, type BrokerAddress } from '../../config/broker-url.js';
 import type { ListenerSettings } from '../../config/listener-settings.js';
 import { isListed } from '../../config/name-patterns.js';
 import type { Clock } from '../../core/clock.js';
+import { JointRequests } from '../../core/joint-requests.js';
 import { Cluster } from '../../kafka/client/cluster.js';
 import { type BrokerQuestion, METADATA_WITH_IDS } from '../../kafka/client/questions.js';
 import { BrokerFault } from '../../source/remote/retries.js';
@@ -18,6 +19,11 @@ import type { TopicMetadata } from '../topic-ids.js';
 
 const { metadataMsMax, offsetsMsMax, restMs } = PRIVATE_BASE_LIMITS;
 
+/** Each has a connection of its own, because a search for a time can be slow. */
+export type Purpose = 'metadata' | 'offsets' | 'time';
+
+export type DescribedBases = ReadonlyMap<string | null, TopicMetadata>;
+
 export class PrivateBases {
   readonly #settings: ListenerSettings;
   readonly #clock: Clock;
@@ -25,6 +31,9 @@ export class PrivateBases {
   readonly #cluster: Cluster;
   /** By connection: until when it isn't tried. Readers retry many times a second, and each try would be a login. */
   readonly #restsUntilMs = new Map<string, number>();
+  readonly #joint = new JointRequests<undefined, DescribedBases>(() => true);
+  /** By base, so the catalog bounds it. */
+  readonly #partitionCounts = new Map<string, number>();
   #isClosed = false;
 
   constructor(settings: ListenerSettings, clock: Clock, onFailure: (reason: string) => void) {
@@ -40,23 +49,27 @@ export class PrivateBases {
 
   /**
    * Returns the topics by name, each with Winnow's client's operations. Those that aren't listed or answered are
-   * missing.
+   * missing. The broker answers after all that was asked for this `purpose` before. Equal questions share a request.
    */
-  async describe(broker: BrokerAddress, names: readonly string[]): Promise<ReadonlyMap<string | null, TopicMetadata>> {
-    const topics = [...new Set(names)].filter((name) => this.isListed(name)).map((name) => ({ name }));
-    const asked = { topics, createsTopics: false, wantsTopicOperations: true };
-    const question = METADATA_WITH_IDS.question(asked, (reply) => reply.topics);
-    const found = topics.length === 0 ? [] : await this.#ask(broker, question, 'metadata', metadataMsMax);
-    return new Map(found?.map((topic) => [topic.name, topic]));
+  async describe(
+    broker: BrokerAddress,
+    names: readonly string[],
+    purpose: Purpose = 'metadata',
+  ): Promise<DescribedBases> {
+    const listed = [...new Set(names)].filter((name) => this.isListed(name));
+    if (listed.length === 0) return new Map();
+    return this.#joint.ask(`${addressText(broker)} ${purpose} ${listed.join()}`, undefined, async (all) => {
+      const asked = { topics: listed.map((name) => ({ name })), createsTopics: false, wantsTopicOperations: true };
+      const question = METADATA_WITH_IDS.question(asked, (reply) => reply.topics);
+      const found = new Map((await this.ask(broker, question, purpose))?.map((topic) => [topic.name, topic]));
+      for (const name of listed) this.#partitionCounts.set(name, found.get(name)?.partitions.decode().length ?? 0);
+      return all.map(() => found);
+    });
   }
 
-  /** A search for a time can be slow, so searches have a connection of their own, and other offsets have another. */
-  askOffsets<Answer>(
-    broker: BrokerAddress,
-    question: BrokerQuestion<Answer>,
-    isSearch: boolean,
-  ): Promise<Answer | undefined> {
-    return this.#ask(broker, question, isSearch ? 'time' : 'offsets', offsetsMsMax);
+  /** True if the base had that partition when it was last described. */
+  hadPartition(base: string, index: number): boolean {
+    return index >= 0 && index < (this.#partitionCounts.get(base) ?? 0);
   }
 
   close(): void {
@@ -64,12 +77,12 @@ export class PrivateBases {
     void this.#cluster.close();
   }
 
-  async #ask<Answer>(
+  async ask<Answer>(
     broker: BrokerAddress,
     question: BrokerQuestion<Answer>,
-    purpose: string,
-    waitMsMax: number,
+    purpose: Purpose,
   ): Promise<Answer | undefined> {
+    const waitMsMax = purpose === 'metadata' ? metadataMsMax : offsetsMsMax;
     const line = `${addressText(broker)} ${purpose}`;
     if (this.#isClosed || this.#clock.nowMs() < (this.#restsUntilMs.get(line) ?? -Infinity)) return undefined;
     let timer: NodeJS.Timeout | undefined;

@@ -403,3 +403,25 @@ describe('without the file', () => {
     expect(warnings.at(-1)).toContain("doesn't cover broker-1.winnow.example");
   });
 });
+
+test.each(['Produce', 'ListOffsets'] as const)(
+  'a login is renewed only after the replies to %s in flight',
+  async (name) => {
+    const broker = await startBroker({}, 100_000n);
+    const held: (() => void)[] = [];
+    broker.answers[name] = (request, socket) => void held.push(() => reply(socket, request, request.body));
+    const { clientOf, skipTime } = await listen(broker, plain('billing') + byCertificate('shop'));
+    const client = clientOf(billing);
+    const send = async (mark: number) => (await client.ask(name, 3, Buffer.from([0, 0, 0, 1, mark])))?.at(-1);
+    const replies = [send(1), send(2)];
+    await until(() => expect(held).toHaveLength(2));
+    skipTime(90_000);
+    replies.push(send(3), send(4));
+    await whoIs(clientOf(shop));
+    delete broker.answers[name];
+    for (const answer of held) answer();
+    expect(await Promise.all(replies)).toEqual([1, 2, 3, 4]);
+    const session = ['SaslHandshake', 'SaslAuthenticate', name, name];
+    expect(namesSent(broker)).toEqual([...session, 'DescribeAcls', ...session]);
+  },
+);

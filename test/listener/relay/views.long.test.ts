@@ -487,3 +487,23 @@ describe('DescribeConfigs', () => {
     expect([results.length, results[0]!.settings.decode()[0]!.value]).toEqual([names.length, '1000']);
   });
 });
+
+describe('requests that are sent at once', () => {
+  it("share the question for the base's id, which follows those for its offsets", async () => {
+    const times = Array.from({ length: 12 }, (_, at) => -1 - (at % 2));
+    client.socket.cork();
+    const answers = Promise.all(times.map((eu) => offsets({ eu })));
+    client.socket.uncork();
+    expect((await answers).flat()).toEqual(times.map((time) => 100 + time));
+    expect(sent('Metadata').length).toBeLessThan(4);
+    expect(broker.requests.at(-1)!.name).toBe('Metadata');
+    topics.get('orders')!.id = idOf(8);
+    expect(await offsets({ eu: -1 })).toEqual([-TRY_AGAIN]);
+  });
+
+  it('keep their order around writes to a view', async () => {
+    await metadata(['eu']);
+    const writes = [['plain'], ['plain'], ['eu'], ['plain'], ['eu', 'plain'], ['plain']].map((names) => produce(names));
+    expect(await Promise.all(writes)).toEqual([[0], [0], [READ_ONLY], [0], [READ_ONLY, 0], [0]]);
+  });
+});

@@ -63,6 +63,19 @@ describe.each(['true', 'false'])('a private view, with kafka.fetch_once = %s', (
     ]);
   });
 
+  it('checks the right once for offsets, and gives none as soon as it is revoked', async () => {
+    const { base, view, ann } = await published();
+    const checks = (): number => stage.broker.rightsAsked.filter((one) => one === `${LOGIN} ${base.name}`).length;
+    await endOf(ann);
+    const before = checks();
+    expect(await endOf(ann)).toMatchObject({ error: 0, offset: 3 });
+    expect(checks()).toBe(before + 1);
+    stage.broker.unreadable.add(`${LOGIN} ${base.name}`);
+    expect(await endOf(ann)).toMatchObject({ error: KAFKA_ERRORS.leaderNotAvailable, offset: -1 });
+    stage.broker.hidden.add(`ann ${view}`);
+    expect(await endOf(ann)).toMatchObject({ error: REFUSED.error, offset: -1 });
+  });
+
   it('opens neither its base nor another view of it in the same Fetch', async () => {
     const { base, view } = await published();
     const [ordinary, other] = [await base.view('b'), `other-${view}`];

@@ -1,0 +1,37 @@
+/** Finds the messages of one connection that move too slowly. Both of its sockets can read and write at the same time. */
+import { ConnectionFault } from './connection-fault.js';
+import { TRANSFER_STEP_BYTES, TRANSFER_STEP_MS_MAX } from './limits.js';
+import type { Transfer } from './message-socket.js';
+
+/** When a transfer was first seen, and when it last made a step. */
+interface Progress {
+  readonly sinceMs: number;
+  step: { readonly atMs: number; readonly moved: number };
+}
+
+/** These waits time out like transfers: for a client's first request, and for replies to one that has left. */
+export const FIRST_REQUEST: Transfer = { peer: 'client', length: 0, moved: 0 };
+export const LAST_REPLIES: Transfer = { peer: 'broker', length: 0, moved: 0 };
+
+export class TransferWatch {
+  readonly #timeoutMs: number;
+  readonly #seen = new WeakMap<Transfer, Progress>();
+
+  constructor(timeoutMs: number) {
+    this.#timeoutMs = timeoutMs;
+  }
+
+  /** `isInTheWay` says that others wait for memory which is held until this transfer ends. */
+  faultOf(transfer: Transfer, nowMs: number, isInTheWay: boolean): ConnectionFault | undefined {
+    const { peer, moved } = transfer;
+    const step = { atMs: nowMs, moved };
+    const progress = this.#seen.get(transfer) ?? { sinceMs: nowMs, step };
+    this.#seen.set(transfer, progress);
+    if (moved - progress.step.moved >= TRANSFER_STEP_BYTES) progress.step = step;
+    if (nowMs - progress.sinceMs >= this.#timeoutMs)
+      return new ConnectionFault(`the ${peer} took longer than kafka.transfer_timeout for one message`);
+    if (isInTheWay && nowMs - progress.step.atMs >= TRANSFER_STEP_MS_MAX)
+      return new ConnectionFault(`the ${peer} stalled in a message while kafka.buffer_max was used up`);
+    return undefined;
+  }
+}
