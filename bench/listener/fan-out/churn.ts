@@ -20,8 +20,8 @@ import { slotWish } from './workload.js';
 
 const MINUTE_MS = 60_000;
 /** A step that takes longer than its period delays the next, so a busy machine builds no queue. */
-const PERIODS_MS = { writes: 1000, groups: 3000, views: 10_000, searches: 3000 };
-const ROWS_PER_WRITE = 4;
+const PERIODS_MS = { writes: 2000, groups: 5000, views: 12_000, searches: 5000 };
+const ROWS_PER_WRITE = 8;
 const BACKLOG_RECORDS = 6000;
 const GROUP_MS_MAX = 2 * MINUTE_MS;
 /** Each is a deadline of the service, and in the next search the time after which the client hangs up. */

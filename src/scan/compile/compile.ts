@@ -76,7 +76,7 @@ const PREPARED_SCANS_MAX = 1024;
 const PREPARED_TEXTS_MAX = 2 * 1024 * 1024;
 
 /**
- * A program that hasn't run for this long gives way to new ones. Its weight leaves out its patterns, at over 1 MiB each,
+ * A program that hasn't run for this long gives way to new ones. Its weight leaves out its patterns, about 1 MiB each,
  * because the programs that do run must all fit.
  */
 const PROGRAM_IDLE_MS = 60_000;
