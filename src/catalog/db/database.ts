@@ -29,7 +29,7 @@ export interface Witness {
 /** `work` must await only its own statements, because other work waits for it and may share its transaction. */
 export interface Database {
   readonly witness: Witness;
-  /** Runs `work` on a consistent, read-only snapshot. */
+  /** Runs `work` on a consistent, read-only snapshot. If it fails in a snapshot that it shared, it may run again. */
   read<T>(work: (sql: Sql) => Promise<T>): Promise<T>;
   /** Runs `work` atomically. If it throws, its changes are rolled back and the error is rethrown. */
   write<T>(work: (sql: Sql) => Promise<T>): Promise<T>;

@@ -22,6 +22,9 @@ import { refuseClosed, withStatements, WriteQueue, type Writer } from './write-q
 /** Read connections per process, plus one for writing. All replicas share the server's limit (100 by default). */
 const READERS_MAX = 7;
 
+/** The most reads in one transaction. PostgreSQL answers so many in some tens of milliseconds. */
+const SHARED_READS_MAX = 128;
+
 /** How long a transaction keeps accepting more writes. It blocks other replicas meanwhile, but not this thread. */
 const SHARED_MS_MAX = 20;
 
@@ -67,6 +70,14 @@ export function openPostgres(url: string, warn?: (message: string) => void, foll
   });
 }
 
+/** A transaction that only reads. */
+interface Snapshot {
+  readonly connection: Promise<PostgresConnection>;
+  /** Those that haven't ended. */
+  reads: number;
+  isShared: boolean;
+}
+
 class PostgresDatabase implements Database {
   readonly witness: Witness = { home: async (sql) => textOf((await sql.rows(SELECT_HOME))[0]!, 'home') };
   readonly #readers: PostgresPool;
@@ -74,6 +85,10 @@ class PostgresDatabase implements Database {
   readonly #beginRead: string;
   readonly #queue: WriteQueue;
   readonly #names = new StatementNames();
+  /** How many have a connection or wait for one. */
+  #snapshots = 0;
+  /** The last one that waits because all connections are taken. */
+  #queued: Snapshot | undefined;
   #closed: Promise<unknown> | undefined;
 
   constructor(plan: PostgresPlan, warn: (message: string) => void) {
@@ -86,16 +101,15 @@ class PostgresDatabase implements Database {
     this.#queue = new WriteQueue(new PostgresWriter(this.#writers, this.#names, beginWrite(limits)), SHARED_MS_MAX);
   }
 
+  /**
+   * Reads that wait for a connection share one, and so its round trips. None joins a transaction that has begun, which
+   * could miss a commit that the caller knows of.
+   */
   async read<T>(work: (sql: Sql) => Promise<T>): Promise<T> {
     if (this.#closed !== undefined) refuseClosed();
-    const reader = new PostgresConnection(await this.#readers.connect(), this.#names);
-    reader.send(this.#beginRead);
-    try {
-      return await withStatements(reader, work);
-    } finally {
-      // Nobody has to wait for the end of a transaction that only read.
-      void reader.end();
-    }
+    if (this.#snapshots < READERS_MAX) return this.#readIn(this.#newSnapshot(), work);
+    if (this.#queued === undefined || this.#queued.reads === SHARED_READS_MAX) this.#queued = this.#newSnapshot();
+    return this.#readIn(this.#queued, work);
   }
 
   write<T>(work: (sql: Sql) => Promise<T>): Promise<T> {
@@ -112,10 +126,42 @@ class PostgresDatabase implements Database {
     this.#closed ??= this.#queue.close().then(() => Promise.all([this.#readers.end(), this.#writers.end()]));
     await this.#closed;
   }
+
+  #newSnapshot(): Snapshot {
+    const begin = async (): Promise<PostgresConnection> => {
+      const session = await this.#readers.connect().finally(() => {
+        if (this.#queued === snapshot) this.#queued = undefined;
+      });
+      const connection = new PostgresConnection(session, this.#names);
+      connection.send(this.#beginRead);
+      return connection;
+    };
+    const snapshot: Snapshot = { connection: begin(), reads: 0, isShared: false };
+    this.#snapshots += 1;
+    return snapshot;
+  }
+
+  async #readIn<T>(snapshot: Snapshot, work: (sql: Sql) => Promise<T>): Promise<T> {
+    snapshot.isShared = ++snapshot.reads > 1;
+    let connection: PostgresConnection | undefined;
+    try {
+      connection = await snapshot.connection;
+      return await withStatements(connection, work);
+    } catch (thrown) {
+      if (!snapshot.isShared || connection?.hasBadStatement !== true) throw thrown;
+    } finally {
+      // Nobody has to wait for the end of a transaction that only read.
+      if (--snapshot.reads === 0) void Promise.resolve(connection?.end()).then(() => (this.#snapshots -= 1));
+    }
+    // The bad statement may have been another read's.
+    return this.#readIn(this.#newSnapshot(), work);
+  }
 }
 
 /** A connection for the duration of one transaction. Statements are pipelined and answered in order. */
 class PostgresConnection implements Sql {
+  /** True once a statement has failed for its text or values. All later ones fail too. */
+  hasBadStatement = false;
   readonly #client: pg.PoolClient;
   readonly #names: StatementNames;
   readonly #isDirect: boolean;
@@ -186,6 +232,7 @@ class PostgresConnection implements Sql {
   #refusalOf(thrown: unknown): unknown {
     const refusal = refusalOf(thrown);
     this.#isBroken ||= refusal instanceof Refusal;
+    this.hasBadStatement ||= !(refusal instanceof Refusal);
     return refusal;
   }
 }

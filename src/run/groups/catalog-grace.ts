@@ -25,6 +25,9 @@ export const CATALOG_AWAY: Problem = {
   detail: "The catalog can't be reached, and catalog.grace covers only views that aren't private and hide no fields.",
 };
 
+/** They share their round trips. On SQLite, so many hold the main thread for a few milliseconds. */
+const LOOKUPS_AT_ONCE = 32;
+
 export interface GraceOptions {
   readonly graceMs: number;
   readonly stream: string;
@@ -199,12 +202,15 @@ export class CatalogGrace {
     const confirmed: Confirmation = async () => position;
     const topics = await policies.kafkaTopics(stream, confirmed);
     const filters = new Map<string, KafkaGroup>();
-    for (const view of topics.views) {
-      if (view.state !== 'active' || view.private) continue;
-      await share.yieldIfDue();
-      if (this.#timer === undefined) return undefined;
+    const load = async (view: StoredView): Promise<void> => {
       const found = policies.lastOfView(view) ?? (await policies.ofView(view, confirmed).catch(unlessUnavailable));
       if (found !== undefined && !hidesFields(found.entry.definition!.beside)) filters.set(view.name, found);
+    };
+    const views = topics.views.filter((view) => view.state === 'active' && !view.private);
+    for (let at = 0; at < views.length; at += LOOKUPS_AT_ONCE) {
+      await share.yieldIfDue();
+      if (this.#timer === undefined) return undefined;
+      await Promise.all(views.slice(at, at + LOOKUPS_AT_ONCE).map(load));
     }
     return new GraceViews(position, topics, filters);
   }

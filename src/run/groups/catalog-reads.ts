@@ -4,6 +4,7 @@
  *
  * Confirmations are counted separately from lookups, because they are the cost of using the policy cache.
  */
+import { setTimeout as delay } from 'node:timers/promises';
 import type { Catalog } from '../../catalog/catalog.js';
 import { Refusal, refuse } from '../../core/error-codes.js';
 import { CATALOG_ANSWER_MS_MAX, CATALOG_CONFIRM_MS_MAX } from '../../core/limits/read-limits.js';
@@ -22,25 +23,29 @@ export interface CatalogReadsOptions {
 /** Seconds after which a catalog that did not answer is worth asking again. */
 const RETRY_AFTER_S = 1;
 
+/** Each holds a connection to PostgreSQL for two round trips, so this leaves one of the seven to lookups. */
+const CONFIRMATIONS_MAX = 3;
+
+/** How long a confirmation waits for those that run. A catalog that answers sooner gets only one at a time. */
+const CONFIRMATION_GAP_MS = 10;
+
 export class CatalogReads {
   private readonly options: CatalogReadsOptions;
   /** The confirmation that was asked for, and hasn't begun yet. */
   private next: Promise<number | null> | undefined;
-  private running: Promise<number | null> = Promise.resolve(null);
+  private readonly running = new Set<Promise<unknown>>();
 
   constructor(options: CatalogReadsOptions) {
     this.options = options;
   }
 
   /**
-   * Returns the catalog's current position, or null if it doesn't answer in time. One confirmation runs at a time, and
+   * Returns the catalog's current position, or null if it doesn't answer in time. Few confirmations run at a time, and
    * all who come meanwhile share the next, so they can't crowd out other reads. None joins one that has begun, which
    * could miss a change that the caller knows of.
    */
   confirm(): Promise<number | null> {
-    return (this.next ??= this.running
-      .then(() => new Promise((resolve) => setImmediate(resolve)))
-      .then(() => (this.running = this.beginConfirmation())));
+    return (this.next ??= this.confirmInTurn());
   }
 
   /** Runs a lookup. Any refusal is made to point at `field`. */
@@ -70,15 +75,18 @@ export class CatalogReads {
     );
   }
 
-  private async beginConfirmation(): Promise<number | null> {
+  private async confirmInTurn(): Promise<number | null> {
+    const { running } = this;
+    if (running.size > 0) await Promise.race([...running, delay(CONFIRMATION_GAP_MS)]);
+    if (running.size === CONFIRMATIONS_MAX) await Promise.race(running);
+    await new Promise((resolve) => setImmediate(resolve));
     this.next = undefined;
     const { catalog, confirmMsMax = CATALOG_CONFIRM_MS_MAX } = this.options;
-    try {
-      return await this.ask('confirmation', confirmMsMax, () => catalog.position());
-    } catch (thrown) {
-      if (thrown instanceof Refusal) return null;
-      throw thrown;
-    }
+    const position = this.ask('confirmation', confirmMsMax, () => catalog.position())
+      .catch(() => null)
+      .finally(() => running.delete(position));
+    running.add(position);
+    return position;
   }
 
   /** Throws nothing but refusals. */

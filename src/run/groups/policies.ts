@@ -4,7 +4,7 @@
  *
  * Answers are cached, because groups are read far more often than they change. A cached answer is used only after
  * confirming that the catalog's position hasn't moved. One confirmation serves a whole request, and all
- * others that ask in the same turn of the event loop. A view's answer outlasts changes that don't concern that view.
+ * others that ask before it begins. A view's answer outlasts changes that don't concern that view.
  *
  * Invariants:
  * - A group runs unfiltered only if the catalog said so at its current position.
@@ -88,6 +88,10 @@ export class Policies {
   /** Each lives as long as its view's object, so the catalog's limits bound them. */
   private readonly viewAnswers = new WeakMap<StoredView, KafkaGroup>();
   private readonly stopLookups = new JointRequests<string, ListenerStops>((names) => names.length < LIST_PAGE_MAX);
+  /** All who shared a confirmation that failed also share the second try. */
+  private readonly positionAfter = onceForEach((_failed: ReturnType<Confirmation>) =>
+    this.reads.lookUp('', (catalog) => catalog.position()),
+  );
 
   constructor(options: PoliciesOptions) {
     this.clock = options.clock;
@@ -234,7 +238,8 @@ export class Policies {
 
   /** Gives a catalog that hasn't confirmed its position the longer time of a lookup. Throws `catalog_unavailable`. */
   async position(confirmed: Confirmation): Promise<number> {
-    return (await confirmed()) ?? this.reads.lookUp('', (catalog) => catalog.position());
+    const confirmation = confirmed();
+    return (await confirmation) ?? this.positionAfter(confirmation);
   }
 
   /** Returns the latest answer of {@link kafkaTopics} without asking the catalog. It may be out of date. */

@@ -247,3 +247,35 @@ it('a change that no standby confirmed is not "applied", however it is asked for
   }
   expect(await create(first)).toMatchObject({ status: 'applied', catalog_position: 1 });
 });
+
+describe('reads that wait for a connection', () => {
+  const NUMBERS = Array.from({ length: 300 }, (_, n) => n);
+
+  it('share few transactions, and each gets its own answer', async () => {
+    const database = databaseAt(server.createDatabase());
+    const select = "SELECT ?::int AS n, concat(pg_backend_pid(), ' ', now()) AS transaction";
+    const rows = (await Promise.all(NUMBERS.map((n) => database.read((sql) => sql.rows(select, n))))).flat();
+    expect(rows.map((row) => row['n'])).toEqual(NUMBERS);
+    expect(new Set(rows.map((row) => row['transaction'])).size).toBe(7 + 3);
+  });
+
+  it("don't fail for another's bad statement", async () => {
+    const database = databaseAt(server.createDatabase());
+    const reads = NUMBERS.map((n) => database.read((sql) => sql.rows('SELECT 1 / ?::int', n - 50)));
+    const outcomes = await Promise.allSettled(reads);
+    expect(NUMBERS.filter((n) => outcomes[n]!.status === 'rejected')).toEqual([50]);
+  });
+
+  it('see every commit that came before them', async () => {
+    const database = databaseAt(server.createDatabase());
+    await database.write((sql) => sql.run('CREATE TABLE numbers (n INTEGER)'));
+    const select = 'SELECT max(n) AS n, pg_sleep(0.01) FROM numbers';
+    const lags: Promise<number>[] = [];
+    for (const n of NUMBERS.slice(0, 50)) {
+      await database.write((sql) => sql.run('INSERT INTO numbers VALUES (?)', n));
+      const lagIn = async (sql: Sql): Promise<number> => n - Number((await sql.rows(select))[0]!['n']);
+      lags.push(...Array.from({ length: 10 }, () => database.read(lagIn)));
+    }
+    expect(Math.max(...(await Promise.all(lags)))).toBe(0);
+  });
+});
