@@ -23,6 +23,7 @@ const AGAINST_LOSS = [
   'listener/view-logs/log-end.long',
   'listener/view-logs/outages.long',
   'listener/view-logs/random-tables.long',
+  'listener/view-logs/distant-simulation.long',
   'listener/view-logs/simulation.long',
   'listener/view-logs/simulation.plain',
   'listener/view-logs/tenants.long',
@@ -41,6 +42,7 @@ const AGAINST_LOSS = [
   'integration/listener/restart.long',
   'integration/listener/tenant-groups.long',
   'integration/progress/differential.long',
+  'integration/progress/distant-differential.long',
   'integration/progress/return-together.long',
   'integration/tools/differential.long',
   // Searches and scans

@@ -5,7 +5,7 @@
 import { figure } from '../../../src/cli/terminal-text.js';
 import { inTurns } from '../../harness.js';
 import { BATCH_RECORDS } from '../stage.js';
-import { medianOf, printHead, printRow, rangeOf } from '../table.js';
+import { medianOf, printHead, printRow, rangeOf, ratiosOf } from '../table.js';
 import { delaysIn, type Outcome, rateNotes, runLive, verdictOf, warmUpBroker } from './live-run.js';
 import { allNs, percentile, type Reading, serviceNs } from './meter.js';
 import { readsDirectly, type Side } from './options.js';
@@ -16,6 +16,8 @@ interface Run extends Reading, Pick<Outcome, 'peakMiB' | 'unread' | 'notes'> {
   /** Sorted. */
   readonly delaysMs: Float64Array;
 }
+
+const p99Of = ({ delaysMs }: Run): number => percentile(delaysMs, 0.99);
 
 export async function measureLive(scene: Scene): Promise<void> {
   const { sides, viewCounts, rounds, recordsPerSecond, readers, stalled, records } = scene.options;
@@ -43,6 +45,8 @@ export async function measureLive(scene: Scene): Promise<void> {
       const side = sides[index]!;
       printSide(scene, side.tenants ?? count, side, runs, runsBySide[0]!);
       const ofSide = [...addedDelay(runs, directs), ...runs.flatMap((one) => one.notes)];
+      if (index > 0 && side.catalogDelayMs !== undefined)
+        ofSide.unshift(`p99 ÷ that of the first side: ${ratiosOf(runs.map(p99Of), runsBySide[0]!.map(p99Of))}.`);
       notes.push(...ofSide.map((note) => `Views: ${side.tenants ?? count}, ${side.name}. ${note}`));
     }
   }

@@ -30,6 +30,8 @@ export interface Side {
   readonly extraReader?: ExtraReader;
   /** Its own number of views, each for one tenant. */
   readonly tenants?: number;
+  /** Set if its catalog is in PostgreSQL, with this round trip. */
+  readonly catalogDelayMs?: number;
 }
 
 /** True if the readers get the whole topic, and filter for themselves. */
@@ -81,6 +83,8 @@ export function readOptions() {
       'cpu-limit': text,
       records: text,
       batch: text,
+      'catalog-delay': text,
+      'broker-delay': text,
     },
   });
   const where = oneOf('the benchmark', positionals.join(' '), [
@@ -105,6 +109,8 @@ export function readOptions() {
     Object.entries(values).some(([name, value]) => value && !FAR_BROKER_OPTIONS.includes(name))
   )
     throw new Error(`far-broker takes only --${FAR_BROKER_OPTIONS.join(', --')}.`);
+  if (where !== 'live' && (values['catalog-delay'] ?? values['broker-delay']) !== undefined)
+    throw new Error('--catalog-delay and --broker-delay are options of live.');
   const { fleet: isFleet, transactions: hasTransactions, direct: hasDirect, streams: hasStreams } = values;
   const codec = oneOf('--codec', values.codec ?? 'json', ['json', 'avro', 'protobuf']);
   const usualReaders = hasStreams || (where === 'backlog' && codec === 'json') ? 'java' : 'kcat';
@@ -171,7 +177,11 @@ export function readOptions() {
   const recordsPerSecond = integer('--rate', values.rate ?? (hasTenants ? '2000' : '10000'), 1);
   return {
     where,
-    sides: hasTenants ? tenantSides(sides, tenantCounts, values.private) : sides,
+    sides: atCatalogDelays(
+      hasTenants ? tenantSides(sides, tenantCounts, values.private) : sides,
+      values['catalog-delay'],
+    ),
+    brokerDelayMs: integer('--broker-delay', values['broker-delay'] ?? '0', 0),
     tenantCounts,
     isChangeFeed,
     arrivalMs: integer('--arrive', values.arrive ?? '0', 0),
@@ -201,6 +211,17 @@ export function readOptions() {
     records: integer('--records', values.records ?? (hasTenants ? '300000' : '600000'), 1000),
     batchRows: integer('--batch', values.batch ?? String(BATCH_RECORDS), 1, BATCH_ROWS_MAX),
   };
+}
+
+function atCatalogDelays(sides: readonly Side[], delays: string | undefined): Side[] {
+  return sides.flatMap((side) => {
+    if (delays === undefined || side.listener === undefined) return side;
+    return delays.split(',').map((ms) => ({
+      ...side,
+      name: `${side.name}, PostgreSQL at ${ms} ms`,
+      catalogDelayMs: integer('--catalog-delay', ms, 0),
+    }));
+  });
 }
 
 /** The other build comes first, with the first count, so that all are divided by it. Either all views are private or none. */

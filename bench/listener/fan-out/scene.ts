@@ -4,6 +4,8 @@ import { mkdtempSync, readdirSync, rmSync, statfsSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { figure } from '../../../src/cli/terminal-text.js';
+import { startDistantPostgres } from '../../../test/support/catalog/distant-postgres.js';
+import { startDelayingRelay } from '../../../test/support/delaying-relay.js';
 import { makeIdentity } from '../../../test/support/certificates.js';
 import { KafkaClient } from '../../../test/support/kafka/kafka-broker-client.js';
 import { freePorts } from '../../../test/support/free-ports.js';
@@ -65,18 +67,21 @@ export async function onScene(options: Options, work: (scene: Scene) => Promise<
   const folder = mkdtempSync(join(tmpdir(), 'winnow-listener-'));
   const started = new Set<{ stop(): Promise<void> | void }>();
   try {
-    const { hasLogins, hasTls, hasStreams } = options;
+    const { hasLogins, hasTls, hasStreams, brokerDelayMs } = options;
     // The tests' broker has only Java's quick compiler. That would overstate the cost of TLS and of derived topics.
     if (hasTls || hasStreams)
       process.env['_JAVA_OPTIONS'] = `-XX:TieredStopAtLevel=4 ${process.env['_JAVA_OPTIONS'] ?? ''}`;
     const tls = hasTls ? makeIdentity(folder, 'server', 2, ['localhost', '127.0.0.1']) : undefined;
-    const [guardedPort] = hasLogins || hasTls ? await freePorts(1) : [];
-    const server = await startKafkaBroker(
-      guardedPort === undefined ? PATIENT_BROKER : guardedBroker(guardedPort, hasLogins, tls),
-    );
+    const [guardedPort] = hasLogins || hasTls || brokerDelayMs > 0 ? await freePorts(1) : [];
+    const relay = brokerDelayMs > 0 ? await startDelayingRelay({ port: guardedPort! }) : undefined;
+    if (relay !== undefined) started.add(relay);
+    const server = await startKafkaBroker({
+      ...(guardedPort === undefined ? PATIENT_BROKER : guardedBroker(guardedPort, hasLogins, tls)),
+      ...(relay && { relays: { [guardedPort!]: relay.port } }),
+    });
     started.add(server);
     const { dataFolder } = server;
-    const address = guardedPort === undefined ? server.address : `localhost:${guardedPort}`;
+    const address = guardedPort === undefined ? server.address : `localhost:${relay?.port ?? guardedPort}`;
     const views = options.sides.flatMap((side) => wishesOf(options, side, Math.max(...options.viewCounts)));
     if (hasLogins)
       await grantRights(server.address, [...new Set(views.map(({ name }) => name))], options.where === 'status');
@@ -97,9 +102,18 @@ export async function onScene(options: Options, work: (scene: Scene) => Promise<
     const cycle = options.isChangeFeed ? changeFeedOf(options.tenantCounts) : cycleOf(options);
     const producer = await Producer.open(server.address, cycle, options);
     started.add({ stop: () => producer.close() });
-    const port = Number(address.split(':')[1]);
+    const port = guardedPort ?? Number(address.split(':')[1]);
     const producerSockets = new Set((await socketsAt([port])).map(({ name }) => name));
     const broker = { address, openAddress: server.address, port, pid: server.pid(), producerSockets };
+
+    const hasPostgres = options.sides.some(({ catalogDelayMs }) => catalogDelayMs !== undefined);
+    const postgres = hasPostgres ? await startDistantPostgres() : undefined;
+    if (postgres !== undefined) started.add(postgres);
+    const catalogSettings = options.sides.map(() => postgres?.newCatalog());
+    const setDelays = (brokerMs: number, catalogMs = 0): void => {
+      if (relay !== undefined) relay.roundTripMs = brokerMs;
+      if (postgres !== undefined) postgres.relay.roundTripMs = catalogMs;
+    };
 
     const viewsMade = new Map<string, number>();
     const open = async (side: Side, wishes: readonly Wish[]): Promise<OpenSide> => {
@@ -108,6 +122,8 @@ export async function onScene(options: Options, work: (scene: Scene) => Promise<
       const place = options.sides.findIndex(({ name, tenants }) => name === side.name && tenants === side.tenants);
       const catalog = join(folder, `catalog-${place}.db`);
       const listeners: Listener[] = [];
+      // Creating the views takes many round trips, and isn't measured.
+      setDelays(0);
       while (side.listener !== undefined && listeners.length < options.replicas) {
         const listener = await startListener(brokerUrl(address, hasLogins, tls), catalog, {
           ...side.listener,
@@ -115,6 +131,7 @@ export async function onScene(options: Options, work: (scene: Scene) => Promise<
             ...(registry && { WINNOW_SCHEMAS_REGISTRY_URL: registry.url }),
             ...(hasLogins && { WINNOW_KAFKA_FETCH_ONCE: 'true' }),
             ...(tls && { WINNOW_KAFKA_TLS_CERT: tls.cert, WINNOW_KAFKA_TLS_KEY: tls.key }),
+            ...catalogSettings[place],
             ...side.listener.settings,
           },
           nodeArguments: profiles ? ['--cpu-prof', `--cpu-prof-dir=${profiles}`] : (side.listener.nodeArguments ?? []),
@@ -124,6 +141,7 @@ export async function onScene(options: Options, work: (scene: Scene) => Promise<
         viewsMade.set(catalog, wishes.length);
         listeners.push(listener);
       }
+      setDelays(brokerDelayMs, side.catalogDelayMs);
       const isDirect = readsDirectly(side);
       const ownStreams = side.lingerMs === undefined ? undefined : streams;
       const isRewritten = side.hides === true;
@@ -250,6 +268,7 @@ export function topicText({ options, producer }: Scene): string {
     ...(replicas > 1 ? [`${replicas} replicas`] : []),
     ...(compression === 'none' ? [] : [compression]),
     ...(hasTransactions ? ['transactions'] : []),
+    ...(options.brokerDelayMs > 0 ? [`the broker at ${options.brokerDelayMs} ms`] : []),
     ...(options.hasTls ? ['TLS'] : []),
     ...(hasLogins ? ['SASL and ACLs'] : []),
   ].join(', ');

@@ -95,6 +95,8 @@ export class AdminBroker {
   nextId: string | undefined;
   /** What some nodes still believe. */
   readonly behind = new Map<number, Topics>();
+  /** How late its replies arrive. To lower it while some are on their way would reorder them. */
+  roundTripMs = 0;
   private readonly servers: Server[] = [];
   private readonly ports: number[] = [];
   private readonly sockets = new Map<Socket, BrokerCall['session']>();
@@ -346,6 +348,8 @@ export class AdminBroker {
   /** Like a broker, it takes up a request only when it has answered the one before. */
   private serve(socket: Socket, node: number): void {
     const session = { node, socket };
+    const send = (reply: Buffer): unknown =>
+      this.roundTripMs === 0 ? socket.write(reply) : setTimeout(() => socket.write(reply), this.roundTripMs);
     let left = Buffer.alloc(0);
     let answered: Promise<unknown> = Promise.resolve();
     this.sockets.set(
@@ -358,7 +362,7 @@ export class AdminBroker {
       left = Buffer.concat([left, chunk]);
       while (left.length >= 4 && left.length >= 4 + left.readInt32BE()) {
         const message = left.subarray(4, 4 + left.readInt32BE());
-        answered = answered.then(async () => socket.write(await this.replyTo(message, session)));
+        answered = answered.then(async () => send(await this.replyTo(message, session)));
         left = left.subarray(4 + message.length);
       }
     });

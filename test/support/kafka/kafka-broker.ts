@@ -34,6 +34,8 @@ export interface KafkaBrokerOptions {
   readonly isSecured?: boolean;
   /** More listeners on localhost, by name. */
   readonly ports?: Readonly<Record<string, { readonly port: number; readonly protocol: string }>>;
+  /** For some of those ports: the port of a relay before it, which the broker advertises in its place. */
+  readonly relays?: Readonly<Record<number, number>>;
   /** A Java file whose classes the settings may name. */
   readonly plugIn?: string | undefined;
   /** Makes this broker a further node in the cluster of that one, with the same certificate. */
@@ -81,6 +83,7 @@ export async function startKafkaBroker({
   settings = [],
   isSecured = false,
   ports = {},
+  relays,
   plugIn,
   joins,
 }: KafkaBrokerOptions = {}): Promise<KafkaBroker & { pid(): number }> {
@@ -94,11 +97,13 @@ export async function startKafkaBroker({
   listeners.push(...Object.entries(ports).map(([name, one]) => `${name}://localhost:${one.port}`));
   const protocols = Object.entries(ports).map(([name, { protocol }]) => `,${name}:${protocol}`);
   const controller = joins?.first.controller ?? `127.0.0.1:${controllerPort}`;
+  const advertised = listeners.map((one) => one.replace(/\d+$/, (bound) => String(relays?.[Number(bound)] ?? bound)));
   if (joins === undefined) listeners.push(`CONTROLLER://${controller}`);
   const own = [
     `process.roles=${joins === undefined ? 'broker,controller' : 'broker'}`,
     `node.id=${joins?.node ?? 1}`,
     `listeners=${listeners.join(',')}`,
+    ...(relays === undefined ? [] : [`advertised.listeners=${advertised.join(',')}`]),
     `listener.security.protocol.map=PLAINTEXT:PLAINTEXT,SECURE:SASL_SSL,CONTROLLER:PLAINTEXT${protocols.join('')}`,
     'inter.broker.listener.name=PLAINTEXT',
     'controller.listener.names=CONTROLLER',
