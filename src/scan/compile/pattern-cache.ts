@@ -7,7 +7,7 @@ import { RecentlyUsed } from '../../core/recently-used.js';
 import type { CompiledRegex, RegexEngine } from '../../filter/text/regex.js';
 
 /** About 40 patterns. To compile an ordinary one again takes a few milliseconds. */
-const KEPT_BYTES_MAX = 32 * 1024 * 1024;
+const KEPT_BYTES_MAX = 64 * 1024 * 1024;
 
 export class PatternCache implements RegexEngine {
   private readonly engine: RegexEngine;

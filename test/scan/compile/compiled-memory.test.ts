@@ -29,13 +29,13 @@ it('a program that no longer runs gives way to new ones, and one that runs stays
   expect(programOf(compiler, 'i+d') === idle).toBe(false);
 });
 
-it('the largest program compiles each pattern once, and then the cache keeps only what fits its memory', () => {
+it('checking the largest program compiles each pattern once, and then the cache keeps only what fits its memory', () => {
   const compile = vi.fn((pattern: string) => engine.compile(pattern, false));
   const compiler = new ScanCompiler({ ...engine, compile }, PROCESS_CLOCK);
   const patterns = Array.from({ length: 64 }, (_, n) => `a+${n}`);
   programOf(compiler, ...patterns, ...patterns);
-  programOf(compiler, patterns.at(-1)!);
+  compiler.regex.compile(patterns.at(-1)!, false);
   expect(compile).toHaveBeenCalledTimes(64);
-  programOf(compiler, patterns[0]!);
+  compiler.regex.compile(patterns[0]!, false);
   expect(compile).toHaveBeenCalledTimes(65);
 });
