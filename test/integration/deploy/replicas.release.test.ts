@@ -237,7 +237,7 @@ async function startTrial(entranceOf: (port: number) => Entrance) {
   const running = new Map<number, ServiceProcess>();
   onTestFinished(async () => void (await Promise.all([...running.values()].map((replica) => replica.stop()))));
 
-  async function startReplica(at: number): Promise<void> {
+  async function startReplica(at: number): Promise<ServiceProcess> {
     const replica = await scene.serve({
       ...entrance.settings,
       WINNOW_CATALOG_FILE: '',
@@ -249,6 +249,7 @@ async function startTrial(entranceOf: (port: number) => Entrance) {
       WINNOW_POOL_WORKERS: '1',
     });
     running.set(at, replica);
+    return replica;
   }
 
   async function killReplica(at: number): Promise<void> {
@@ -302,8 +303,9 @@ it.for([
     await note('one is killed');
 
     await load.during(async () => {
-      await startReplica(1);
+      const replica = await startReplica(1);
       await haproxy.expectReplica(1, 'UP');
+      await eventually(async () => expect(await fetchedBy(replica)).toBeGreaterThan(0));
     });
     await note('it is back');
 
