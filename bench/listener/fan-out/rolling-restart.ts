@@ -129,7 +129,8 @@ async function runSide(hasViews: boolean, plan: RestartPlan, defer: Defer): Prom
     }),
   );
   if (hasViews) {
-    const winnow = new Winnow({ address: `http://${HOSTS[0]}:${http}` });
+    // Each view would warn that Winnow may not list its ACLs.
+    const winnow = new Winnow({ address: `http://${HOSTS[0]}:${http}`, onWarning: () => {} });
     for (const topic of topics) await winnow.view(topic).create(TOPIC, cel`to == ${topic}`, { private: true });
   }
 
