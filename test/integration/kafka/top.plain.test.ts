@@ -11,7 +11,7 @@ import { sharedBroker } from '../../support/kafka/shared-broker.js';
 import { newFolder, removeFolders } from '../../support/scan/column-store.js';
 
 const PATIENT = { timeout: 60_000, interval: 50 };
-const RECORDS = 3000;
+const RECORDS = 500;
 const broker = sharedBroker();
 const kafkaAt = (address: string, clientId = 'app') => new kafkajs.Kafka({ brokers: [address], clientId, logLevel: 0 });
 const key = (name: string, grants: string) =>
@@ -37,17 +37,19 @@ it.each(['true', 'false'])('shows the costly view first, and a tenant only its o
   await admin.createTopics({ topics: [{ topic: base, numPartitions: 1 }], waitForLeaders: false });
   await vi.waitFor(() => admin.fetchTopicOffsets(base), PATIENT);
   const filters = { [cheap]: 'region == "eu"', [costly]: 'items.all(a, items.all(b, a + b >= 0))' };
+  let received = 0;
   for (const [topic, filter_text] of Object.entries(filters)) {
     await owner.view(topic).create(base, { dialect: 'cel', filter_text });
     const consumer = kafkaAt(kafkaAddress!, topic).consumer({ groupId: topic, maxWaitTimeInMs: 100 });
     onTestFinished(() => consumer.disconnect());
     await consumer.subscribe({ topic, fromBeginning: true });
-    await consumer.run({ eachBatch: async () => {} });
+    await consumer.run({ eachBatch: async ({ batch }) => void (received += batch.messages.length) });
   }
   const value = JSON.stringify({ region: 'eu', items: Array.from({ length: 60 }, (_, at) => at) });
   for (let sent = 0; sent < RECORDS; sent += 100)
     await producer.send({ topic: base, messages: Array.from({ length: 100 }, () => ({ value })) });
 
+  await vi.waitFor(() => expect(received).toBe(2 * RECORDS), PATIENT);
   const read = [costly, cheap].map((view) => ({ view, records_matched: RECORDS, connections: 1 }));
   await vi.waitFor(async () => expect((await owner.kafkaLoad()).views).toMatchObject(read), PATIENT);
   const { views, principals } = await owner.kafkaLoad();
