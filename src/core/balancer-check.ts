@@ -24,6 +24,8 @@ const COUNTS = /^(\d{1,4})\/(\d{1,4})$/;
 
 /** Returns undefined for any other request. */
 export function readBalancerCheck(headers: Readonly<Record<string, unknown>>): BalancerCheck | undefined {
+  // A check names no host. What an ingress or a sidecar passes on does, and comes from an address that clients share.
+  if (headers['host'] !== undefined) return undefined;
   const state = STATE.exec(String(headers['x-haproxy-server-state']));
   const counts = COUNTS.exec(String(headers['winnow-replicas']));
   if (state === null || counts === null) return undefined;

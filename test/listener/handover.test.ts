@@ -95,3 +95,9 @@ it.each([undefined, '', '1/0', '1/1', '1/99999', 'one/two'])('ignores a check wi
   const state = 'UP; address=192.0.2.11; port=; name=winnow-checks/replica-1; node=one';
   expect(readBalancerCheck({ 'x-haproxy-server-state': state, 'winnow-replicas': counts })).toBeUndefined();
 });
+
+it('ignores a check that an HTTP proxy has passed on', () => {
+  const check = { 'x-haproxy-server-state': 'UP; name=winnow-checks/replica-1;', 'winnow-replicas': '2/2' };
+  expect(readBalancerCheck(check)).toEqual({ replica: 1, replicas: 2, ready: 2, isChosen: true });
+  expect(readBalancerCheck({ ...check, host: 'winnow.example' })).toBeUndefined();
+});

@@ -32,6 +32,8 @@ const HOSTS = ['127.0.0.2', '127.0.0.3'];
 /** A bare relay stays away about as long as Winnow takes to start. */
 const RELAY_AWAY_MS = 4400;
 
+const LEADERS_MS_MAX = 60_000;
+
 type SideName = 'Winnow' | 'bare relay';
 type Defer = (stop: () => unknown) => void;
 
@@ -185,7 +187,9 @@ async function prepareTopics(address: string, written: string[], read: string[])
   };
   await admin.createAcls({ acl: [right] });
   // A write that finds only some partitions ready would be repeated for all.
-  for (const topic of written) await admin.fetchTopicOffsets(topic);
+  const endMs = performance.now() + LEADERS_MS_MAX;
+  const mayRetry = (thrown: unknown): unknown => (performance.now() < endMs ? pause(100) : Promise.reject(thrown));
+  for (const topic of written) while ((await admin.fetchTopicOffsets(topic).catch(mayRetry)) === undefined);
   await admin.disconnect();
   const producer = kafka.producer({ createPartitioner: kafkajs.Partitioners.DefaultPartitioner });
   await producer.connect();
