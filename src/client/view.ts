@@ -4,6 +4,7 @@
  */
 import type { FieldLists, GivenOptions } from '../core/options/filter-options.js';
 import type { DeliveryOptions } from '../core/options/view-options.js';
+import type { WhyReply, WhyRequest } from '../wire/view-why.js';
 import type { ViewCheck, ViewObject, ViewStatus } from '../wire/views.js';
 import { change, type ChangeOptions, definitionBody, type CheckedDefinition, type Warned } from './change.js';
 import type { Connection } from './connection.js';
@@ -114,6 +115,11 @@ export class View {
   /** Returns the view with its filter, problems, faults and groups. */
   status(): Promise<ViewStatus> {
     return this.connection.askAgain({ path: this.path });
+  }
+
+  /** Says for each group what became of one record. It needs `filter:read` on the view, and the right to search its base. */
+  why(record: WhyRequest): Promise<WhyReply> {
+    return this.connection.askAgain({ method: 'POST', path: `${this.path}/why`, body: record });
   }
 
   /** Consumers then get nothing, and keep their positions. */
