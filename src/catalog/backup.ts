@@ -21,6 +21,7 @@ import type { Database, Sql, SqlRow, SqlValue } from './db/database.js';
 import { beginEpoch, type NewEpoch } from './epochs.js';
 import {
   EPOCHS_SCHEMA,
+  HISTORY_SCHEMA,
   migrate,
   MIGRATIONS,
   readSchema,
@@ -46,6 +47,7 @@ const TABLES: Readonly<Record<string, readonly string[]>> = {
   catalog_epochs: ['epoch'],
   views: ['stream', 'name'],
   taken_topics: ['topic_id'],
+  view_changes: ['identity', 'number'],
 };
 
 /** The schema that added a table, unless that is the first. */
@@ -53,6 +55,7 @@ const ADDED_IN: Readonly<Record<string, number>> = {
   catalog_epochs: EPOCHS_SCHEMA,
   views: VIEWS_SCHEMA,
   taken_topics: TOPIC_NOTES_SCHEMA,
+  view_changes: HISTORY_SCHEMA,
 };
 
 /** Rows per query. Kept small because a revision can have tens of kilobytes. */

@@ -18,8 +18,9 @@ import type { GroupMember } from '../wire/group-status.js';
 import type { Assignment, HeartbeatRequest } from '../wire/members.js';
 import type { GroupFault } from '../wire/group-status.js';
 import type { ResolvedGroup, ResolvedRevision } from '../wire/policy.js';
+import type { OffsetSnapshot } from '../wire/view-history.js';
 import type { GroupStarts } from './groups/start-note.js';
-import type { TopicNotes, ViewName, StoredView, ViewTopics } from './views/view.js';
+import type { TopicNotes, ViewHistories, ViewName, StoredView, ViewTopics } from './views/view.js';
 
 /** The full name of a consumer group. */
 export interface GroupKey {
@@ -222,6 +223,8 @@ export interface Operation {
    * now, the operation throws `unavailable` and has no outcome, so a retry is checked afresh.
    */
   readonly checked_against?: string;
+  /** For `put_view`: what the view's history keeps with the change. It isn't compared on a retry. */
+  readonly snapshot?: OffsetSnapshot | undefined;
 }
 
 /** The final outcome of an operation. `result` is the changed object. */
@@ -417,6 +420,7 @@ export interface Catalog {
   readonly progress: GroupProgress;
   /** Keeps what the broker forgets about the empty topics of views. */
   readonly topicNotes: TopicNotes;
+  readonly history: ViewHistories;
   /** Keeps where Kafka groups start in partitions without a commit. */
   readonly starts: GroupStarts;
   /** Returns a number that grows with every change and epoch. This is cheap, and validates cached policies. */

@@ -55,10 +55,11 @@ import { readPolicy } from './groups/policy.js';
 import { resetOffset } from './groups/reset-offset.js';
 import { readRevision } from './revisions.js';
 import { type CatalogSettings, DEFAULT_SETTINGS } from './settings.js';
+import { sqlViewHistories } from './views/history.js';
 import { checkStillLast, readLastDelivery } from './views/last-delivery.js';
 import { readStreamTopics } from './views/stream-topics.js';
 import { sqlTopicNotes } from './views/topic-notes.js';
-import type { TopicNotes, StoredView } from './views/view.js';
+import type { TopicNotes, StoredView, ViewHistories } from './views/view.js';
 import { deleteView, putView, setViewPaused, setViewRate } from './views/view-mutations.js';
 import { readView, readViews } from './views/views.js';
 
@@ -78,6 +79,7 @@ export function sqlCatalog(
 class SqlCatalog implements Catalog {
   readonly progress: SqlGroupProgress;
   readonly topicNotes: TopicNotes;
+  readonly history: ViewHistories;
   readonly starts: SqlGroupStarts;
   readonly #database: Database;
   readonly #epochs: EpochGuard;
@@ -100,6 +102,7 @@ class SqlCatalog implements Catalog {
     };
     this.progress = new SqlGroupProgress(guarded, nowMicros);
     this.topicNotes = sqlTopicNotes(guarded, nowMicros);
+    this.history = sqlViewHistories(guarded, nowMicros);
     this.starts = new SqlGroupStarts(guarded, nowMicros);
     this.#outcomes = new OutcomeCache(settings.outcomes_cached);
   }
@@ -280,7 +283,7 @@ function rejectionOf(thrown: unknown): Problem | undefined {
 
 async function mutate(
   change: Change,
-  { mutation, located }: Operation,
+  { mutation, located, snapshot }: Operation,
 ): Promise<FilterWithGroups | Revision | GroupObject | ResetGroup | StoredView> {
   switch (mutation.kind) {
     case 'register':
@@ -312,7 +315,7 @@ async function mutate(
     case 'reset_offset':
       return resetOffset(change, mutation, located);
     case 'put_view':
-      return putView(change, mutation);
+      return putView(change, mutation, snapshot);
     case 'set_view_rate':
       return setViewRate(change, mutation);
     case 'set_view_paused':

@@ -5,6 +5,7 @@
 import type { FieldLists, GivenOptions } from '../core/options/filter-options.js';
 import type { DeliveryOptions } from '../core/options/view-options.js';
 import type { WhyReply, WhyRequest } from '../wire/view-why.js';
+import type { ViewHistory } from '../wire/view-history.js';
 import type { ViewCheck, ViewObject, ViewStatus } from '../wire/views.js';
 import { change, type ChangeOptions, definitionBody, type CheckedDefinition, type Warned } from './change.js';
 import type { Connection } from './connection.js';
@@ -120,6 +121,11 @@ export class View {
   /** Says for each group what became of one record. It needs `filter:read` on the view, and the right to search its base. */
   why(record: WhyRequest): Promise<WhyReply> {
     return this.connection.askAgain({ method: 'POST', path: `${this.path}/why`, body: record });
+  }
+
+  /** Returns the filters that the view has run, oldest first, with its groups' offsets at each change. */
+  history(): Promise<ViewHistory> {
+    return this.connection.askAgain({ path: `${this.path}/history` });
   }
 
   /** Consumers then get nothing, and keep their positions. */

@@ -176,6 +176,17 @@ const VIEW_TENANTS: readonly string[] = ['ALTER TABLE views ADD COLUMN tenant TE
 /** An earlier release leaves it as it is when it changes the view. */
 const VIEW_RATES: readonly string[] = ['ALTER TABLE views ADD COLUMN byte_rate BIGINT'];
 
+/** "entry" is JSON, and "bytes_through" is its size with that of all before it (`catalog/views/history.ts`). */
+const VIEW_HISTORIES: readonly string[] = [
+  `CREATE TABLE view_changes (
+    identity BIGINT NOT NULL,
+    number BIGINT NOT NULL,
+    bytes_through BIGINT NOT NULL,
+    entry TEXT NOT NULL,
+    PRIMARY KEY (identity, number)
+  )`,
+];
+
 export interface Migration {
   /** They must work in both databases. */
   readonly statements: readonly string[];
@@ -196,7 +207,7 @@ export const MIGRATIONS: readonly Migration[] = [
   { statements: GROUP_STARTS, oldest: 5 },
   { statements: VIEW_INDEXES, oldest: 5 },
   { statements: REVISION_AUTHORS, oldest: 5 },
-  { statements: [...START_FACTS, ...VIEW_TENANTS, ...VIEW_RATES], oldest: 5 },
+  { statements: [...START_FACTS, ...VIEW_TENANTS, ...VIEW_RATES, ...VIEW_HISTORIES], oldest: 5 },
 ];
 
 /** The first schema that has epochs. */
@@ -207,6 +218,9 @@ export const VIEWS_SCHEMA = 5;
 
 /** The first schema that has notes about their topics. */
 export const TOPIC_NOTES_SCHEMA = 6;
+
+/** The first schema that has their histories. */
+export const HISTORY_SCHEMA = 12;
 
 /** All releases read these tables to learn whether they may use the others, so they never change. */
 const SCHEMA_TABLES: readonly string[] = [

@@ -17,6 +17,7 @@ import { refuse } from '../../core/error-codes.js';
 import { FIELD_LIST_NAMES } from '../../core/options/filter-options.js';
 import { viewDeletion } from '../../core/remedy.js';
 import { viewKey } from '../../core/view-key.js';
+import type { OffsetSnapshot } from '../../wire/view-history.js';
 import type { Mutation, ViewUse } from '../catalog.js';
 import type { Change } from '../change.js';
 import type { Sql } from '../db/database.js';
@@ -28,6 +29,7 @@ import { textOf } from '../rows.js';
 import { checkFollowable, checkSameKind, followedIn } from './fault-views.js';
 import { renewFollowers } from './following.js';
 import { checkListsNamed } from './hiding.js';
+import { appendEntry, dropHistory } from './history.js';
 import { rememberDelivery } from './last-delivery.js';
 import { checkPrivateFilter, checkSamePrivacy, sealOf } from './privacy.js';
 import { checkSameForm } from './table-form.js';
@@ -43,7 +45,11 @@ const SAVE_VIEW = `INSERT INTO views (stream, name, base, base_id, topic_id, sta
   SET base = excluded.base, base_id = excluded.base_id, topic_id = excluded.topic_id, state = excluded.state,
     private_seal = excluded.private_seal, tenant = excluded.tenant, byte_rate = excluded.byte_rate`;
 
-export async function putView(change: Change, asked: Asked<'put_view'>): Promise<StoredView> {
+export async function putView(
+  change: Change,
+  asked: Asked<'put_view'>,
+  snapshot: OffsetSnapshot | undefined,
+): Promise<StoredView> {
   checkView(asked);
   const { sql } = change;
   const before = await findView(sql, asked);
@@ -66,7 +72,9 @@ export async function putView(change: Change, asked: Asked<'put_view'>): Promise
   const view = { ...asked, byte_rate, state: living?.state ?? 'active' };
   const isSame = living?.tenant?.condition === asked.tenant?.condition && byte_rate === rateBefore;
   if (chosen === undefined) return isSame ? living! : saveView(change, view);
-  await setBinding(change, kept ?? (await beginIdentity(change, key, '', current)), chosen);
+  const row = kept ?? (await beginIdentity(change, key, '', current));
+  const entry = { at_micros: change.nowMicros, author: change.author, snapshot };
+  await appendEntry(sql, row, await setBinding(change, row, chosen), { kind: kept ? 'change' : 'create', ...entry });
   await renewFollowers(change, asked);
   return saveView(change, view);
 }
@@ -102,13 +110,14 @@ export async function setViewRate(change: Change, asked: Asked<'set_view_rate'>)
   return (view.byte_rate ?? null) === byte_rate ? view : saveView(change, { ...view, byte_rate });
 }
 
-/** Drops the view's own filter, remembers what it delivered, and returns the view's last state. */
+/** Drops the view's own filter and its history, remembers what it delivered, and returns the view's last state. */
 export async function deleteView(change: Change, asked: Asked<'delete_view'>): Promise<StoredView> {
   let view = await readView(change.sql, asked);
   const group = viewKey(view.stream, view.name);
   if (view.state !== 'deleted') {
     change.make();
     await rememberDelivery(change.sql, view);
+    await dropHistory(change.sql, view);
     await deleteGroupFilter(change, { group });
     view = await saveView(change, { ...view, state: 'deleted', byte_rate: null });
   }

@@ -3,6 +3,7 @@
  * for a base topic and a filter. The filter is an ordinary binding under the view's key (`core/view-key.ts`).
  */
 import type { Binding, ViewTenant } from '../../wire/catalog.js';
+import type { HistoryEntry, OffsetSnapshot, RewindNote } from '../../wire/view-history.js';
 
 export const VIEW_STATES = ['active', 'paused', 'deleted'] as const;
 
@@ -34,6 +35,17 @@ export interface StoredView extends ViewName, ViewTopics {
   readonly binding?: Binding;
   readonly policy_generation: number;
   readonly changed_at: number;
+}
+
+/** The histories of living views (`history.ts`). For another name, both methods throw `not_found`. */
+export interface ViewHistories {
+  /** Oldest first, and never empty. It has all groups, authors and definitions, whoever asks. */
+  of(view: ViewName): Promise<HistoryEntry[]>;
+  /** Returns the number of the new entry. `snapshot` has the group's offsets before the rewind. */
+  noteRewind(
+    view: ViewName,
+    entry: { readonly author: string | undefined; readonly rewind: RewindNote; readonly snapshot?: OffsetSnapshot },
+  ): Promise<number>;
 }
 
 export interface TakeOver {

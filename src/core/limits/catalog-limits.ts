@@ -94,3 +94,14 @@ export const TOPICS_LISTED = 4096;
 
 /** A view's lowest byte rate, in bytes a second. A lower number was probably meant in another unit. */
 export const BYTE_RATE_MIN = 1024;
+
+/** The groups and bytes of one snapshot in a view's history. That is room for about 6,000 offsets. */
+export const SNAPSHOT_GROUPS_MAX = 100;
+export const SNAPSHOT_BYTES_MAX = 64 * 1024;
+
+/** One view's history. A change stays in it while it is undone and each group of a full snapshot is rewound. */
+export const HISTORY_ENTRIES_MAX = 128;
+export const HISTORY_BYTES_MAX = 8 * SNAPSHOT_BYTES_MAX;
+
+/** How long a change waits for its snapshot. That allows a new connection and five round trips to a distant broker. */
+export const SNAPSHOT_WAIT_MS_MAX = 2000;
