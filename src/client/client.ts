@@ -95,6 +95,7 @@ export type {
   PartitionWait,
   ViewReader,
 } from '../wire/group-status.js';
+export type { GroupSnapshot, HistoryEntry, OffsetSnapshot, ViewHistory } from '../wire/view-history.js';
 export type { FilterCheck, Finding } from '../wire/filter-request.js';
 export type {
   OffsetFall,

@@ -6,6 +6,16 @@ export const SAMPLE_HEADER = 'winnow-tenant-sample';
 /** Says that the view comes from a table with `tenants`. It is a header for the same reason. */
 export const TENANT_HEADER = 'winnow-tenant-view';
 
+/** Names a run of changes, whose histories may share one reading of the groups' offsets. */
+export const BATCH_HEADER = 'winnow-change-batch';
+
+export const BATCH_HEADERS = {
+  [BATCH_HEADER]: {
+    type: 'string',
+    description: "Any id. Changes with the same one share a recent reading of the groups' offsets for their histories.",
+  },
+};
+
 /** For the declarations of the routes that read them. */
 export const SAMPLE_HEADERS = {
   [TENANT_HEADER]: {

@@ -10,7 +10,8 @@ const OTHERS = {
   'only what the request brings, and schemas': 'validateFilter testFilter testGroupFilter listSchemas',
   'names, sizes, offsets and times': `listSources listTopics checkView heartbeat resetOffset getIndex buildIndex
     dropIndex copyViewOffsets recommitKafkaOffsets getKafkaLoad`,
-  "the consumers' lag and faults": 'listGroups getGroup getGroupById listViews getView getMetrics getStats',
+  "the consumers' lag and faults":
+    'listGroups getGroup getGroupById listViews getView getViewHistory getMetrics getStats',
   'the service itself': 'getCapabilities getMe getSignIn getLiveness getReadiness getOpenApi getKafkaListener',
 };
 

@@ -199,6 +199,12 @@ it('each kind of scan has all its figures for each pool size', { timeout: BENCHM
   expect(tablesIn(out)[0]).toEqual(Array(4 * 2).fill(expect.stringMatching(/^\| [^|]+ \| [13]( \| [\d.,]+){8} \|$/)));
 });
 
+it('two builds apply a table of tenants', { timeout: BENCHMARKS_MS_MAX }, async () => {
+  const small = ['--tenants', '5', '--kinds', 'strict', '--against', ROOT];
+  const { out } = await runBuilt([join(DIST, 'bench/apply.js'), ...small], BENCHMARKS_MS_MAX);
+  expect(tablesIn(out)[0]).toEqual(Array(6).fill(expect.stringMatching(/ build( \| [\d,]+ \| \d+\.\d\d){2} \|$/)));
+});
+
 it('the start-up of two builds is compared', async () => {
   const { out } = await runBuilt([join(DIST, 'bench/start-up.js'), '--rounds', '1', '--against', ROOT]);
   expect(tablesIn(out)[0]).toEqual(Array(4).fill(expect.stringMatching(/( \| [\d,]+){2} \| \d+\.\d\d \|$/)));

@@ -1,4 +1,5 @@
 /** The engine of a command, for tests that call its parts without starting it. */
+import { fail } from 'node:assert';
 import { loadConfig } from '../../src/config/load.js';
 import { PROCESS_CLOCK } from '../../src/core/clock.js';
 import { ScanPool } from '../../src/pool/scan-pool.js';
@@ -26,8 +27,8 @@ export async function startLocalEngine(folder: string, replyBytesMax: number, se
           ...options,
           workerUrl: new URL('../../dist/workers/scan-worker.js', import.meta.url),
           threadUrl: new URL('../../dist/src/pool/thread.js', import.meta.url),
-          onRestart: (reason) => expect.unreachable(reason),
-          onFault: (fault) => expect.unreachable(fault.message),
+          onRestart: (reason) => fail(reason),
+          onFault: (fault) => fail(fault.message),
         },
         warmUp,
       ),

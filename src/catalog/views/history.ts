@@ -30,7 +30,7 @@ type NewEntry = Pick<HistoryEntry, 'kind' | 'at_micros'> & {
 
 const SELECT_NEWEST = 'SELECT entry, bytes_through FROM view_changes WHERE identity = ? ORDER BY number DESC LIMIT ?';
 const SELECT_REVISION = `SELECT ${REVISION_COLUMNS} FROM filter_revisions WHERE filter_id = ? AND revision = ?`;
-const SELECT_OWN_REVISIONS = `SELECT ${REVISION_COLUMNS} FROM filter_revisions WHERE filter_id IN
+const SELECT_OWN_REVISIONS = `SELECT ${REVISION_COLUMNS} FROM filter_revisions WHERE filter_id =
   (SELECT id FROM filters WHERE owner_stream = ? AND owner_topic = ? AND owner_group = '' AND state <> 'dropped')
   AND created_at_micros > ? AND created_at_micros <= ? ORDER BY revision DESC LIMIT ${HISTORY_ENTRIES_MAX}`;
 
@@ -108,7 +108,8 @@ async function inferChanges(sql: Sql, group: GroupObject, last: Stored | undefin
   const newest = own.at(-1);
   if (newest === undefined || !isBound(newest, newest.created_at_micros))
     changes.push({ ...bound, at_micros: bound.bound_at_micros });
-  const isWhole = group.policy_generation - (last?.policy_generation ?? 0) === changes.length;
+  // An identity has generation 1 until its first binding.
+  const isWhole = group.policy_generation - (last?.policy_generation ?? 1) === changes.length;
   return changes.map((change, at) => ({
     number: (last?.number ?? 0) + at + 1,
     kind: last === undefined && at === 0 && isWhole ? 'create' : 'change',

@@ -113,6 +113,7 @@ export function viewLines(status: ViewStatus): string[] {
   const lines = definitionLines(status, [
     ...warnings.map((one): PrintedMember => [labelOf(one), `${one.reason}. ${one.hint}`]),
     ['revision', revisionText(status)],
+    ['in use', inUseText(status)],
     ['address', status.address],
     ...faultMembers(status),
     ...fetchingMembers(status),
@@ -135,6 +136,12 @@ function revisionText({ revision }: ViewStatus): string | undefined {
   const { revision: number, created_at_micros, created_by, filter_id } = revision;
   const made = `${number}, made ${timeText(created_at_micros)}${created_by ? ` by ${created_by}` : ''}`;
   return number === 1 ? made : `${made}. For the others: winnow filter show ${filter_id}`;
+}
+
+/** A view can return to an old revision, so this may be later than the revision's time. */
+function inUseText({ name, binding }: ViewStatus): string | undefined {
+  const history = commandText('winnow view history', [name]);
+  return binding && `since ${timeText(binding.bound_at_micros)}. For all changes: ${history}`;
 }
 
 /** The part of {@link viewLines} that tells why a group is behind. */

@@ -35,6 +35,7 @@ import { grantLines } from './view-access.js';
 import { type CopyArguments, copyOffsets, copyOptions } from './view-copy.js';
 import { type DeleteArguments, deleteOptions, deleteView } from './view-delete.js';
 import { chosenFaults, chosenViewFilter, newViewFilter, viewChoiceOptions } from './view-filter.js';
+import { showHistory } from './view-history.js';
 import { rethrowWithViews } from './view-slips.js';
 import { definitionLines, isServed, VIEW_HEADINGS, viewLines, viewRow } from './view-status.js';
 
@@ -133,6 +134,7 @@ export function register(program: Command): void {
     );
   serviceCommand(parent, 'list', 'list views with their filters and what stops them').action(list);
   command('show', 'show a view with its filter, counts, problems, and the lag of its groups', show);
+  command('history', "list a view's changes, with its groups' offsets at each", showHistory);
   command('pause', 'stop a view from delivering records', async ({ view, name }) => [
     await view.pause(),
     [`View ${name} is paused. Its consumers wait, and keep their positions.`],

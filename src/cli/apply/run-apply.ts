@@ -1,6 +1,6 @@
 /** The work of `winnow apply` and `winnow export`, and what they print. */
 import { randomUUID } from 'node:crypto';
-import { SAMPLE_HEADER, TENANT_HEADER } from '../../wire/tenant-sample.js';
+import { BATCH_HEADER, SAMPLE_HEADER, TENANT_HEADER } from '../../wire/tenant-sample.js';
 import { EXIT_DONE, type ServiceAccess, type ServiceArguments } from '../admin/service-command.js';
 import { besides, type CheckArguments, decide, findingsOf, worthTelling } from '../check/check-first.js';
 import { keyboardFor } from '../check/question.js';
@@ -42,9 +42,11 @@ export async function exportCatalog(access: ServiceAccess, { json }: ServiceArgu
 }
 
 export async function applyFile(service: ServiceAccess, file: string, options: ApplyArguments): Promise<number> {
+  const batch = { [BATCH_HEADER]: randomUUID() };
   const access = {
     ...service,
-    sampling: service.connection.withHeaders({ [SAMPLE_HEADER]: randomUUID(), [TENANT_HEADER]: 'true' }),
+    connection: service.connection.withHeaders(batch),
+    sampling: service.connection.withHeaders({ ...batch, [SAMPLE_HEADER]: randomUUID(), [TENANT_HEADER]: 'true' }),
   };
   const { output } = access;
   const { dryRun, json, prune = false } = options;

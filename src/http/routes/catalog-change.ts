@@ -6,7 +6,7 @@
  * - Every refusal includes the operation id, so that a client can retry without applying the change twice.
  * - A rejected change is returned as a problem, with the HTTP status of its code.
  */
-import type { FilterWithGroups, Mutation, OperationOutcome, StoredOffset } from '../../catalog/catalog.js';
+import type { FilterWithGroups, Mutation, Operation, OperationOutcome, StoredOffset } from '../../catalog/catalog.js';
 import { isRuledOut, type Action, type Resource } from '../../core/access/permission.js';
 import { Refusal } from '../../core/error-codes.js';
 import { viewKey } from '../../core/view-key.js';
@@ -30,6 +30,7 @@ export interface WantedChange {
   readonly locate?: () => Promise<StoredOffset | null>;
   /** Becomes the operation's `checked_against`. */
   readonly checkedAgainst?: string | undefined;
+  readonly snapshot?: Operation['snapshot'];
 }
 
 /** Returns the `headers` and the `reply` of a route that calls {@link applyChange}, with this example outcome. */
@@ -71,7 +72,7 @@ export function callerOf({ trace }: RouteCall): string {
 /** Applies a change and returns its outcome. */
 export async function applyChange(
   call: RouteCall,
-  { operationId: inBody, actions, resource, permitMore, mutation, locate, checkedAgainst }: WantedChange,
+  { operationId: inBody, actions, resource, permitMore, mutation, locate, checkedAgainst, snapshot }: WantedChange,
 ): Promise<OperationOutcome> {
   const { request, trace, catalog } = call;
   const operation_id = operationIdOf(request, inBody);
@@ -84,6 +85,7 @@ export async function applyChange(
       caller: callerOf(call),
       author: trace.caller?.name,
       mutation: wanted,
+      snapshot,
       ...(positions === undefined ? {} : { if_changed_at: positions }),
       ...(checkedAgainst === undefined ? {} : { checked_against: checkedAgainst }),
       ...(isNew ? { located: await locate() } : {}),

@@ -29,6 +29,7 @@ import { definitionIn, visibleEntry } from './groups.js';
 import { checkGuarded, checkSwitchable, permitPublishing } from './private-views.js';
 import { ADMIN, changeView, kafkaOf, livingView, permit, storedView, viewOf } from './view-call.js';
 import { permitFollowing, viewToFollow, viewUseOf, withTableForm, withText } from './view-filter.js';
+import { snapshotFor } from './view-history.js';
 import { tenantAfter } from './view-tenant.js';
 import { withMoreWarnings, withWarnings } from './warnings.js';
 
@@ -87,8 +88,11 @@ export async function putView(call: RouteCall, body: PutViewRequest, isReplacing
     throw clearance;
   }
   const guards = { permitMore: permitOnBase, checkedAgainst: clearance.mark };
-  const save: Save = ({ base_id, topic_id }) =>
-    changeView(call, operationId, ADMIN, { kind: 'put_view', ...view, topic, base_id, topic_id, ...use }, guards);
+  const save: Save = async ({ base_id, topic_id }) => {
+    const mutation = { kind: 'put_view', ...view, topic, base_id, topic_id, ...use } as const;
+    const snapshot = first ? undefined : await snapshotFor(call, mutation);
+    return changeView(call, operationId, ADMIN, mutation, { ...guards, snapshot });
+  };
   const outcome = await (living ? save(living) : createView(call, topic, use, save));
   const entry = faults_of === undefined ? await ifThere(() => visibleEntry(call, wanted)) : undefined;
   const ofGroups = living || faults_of !== undefined ? [] : await baseGroupNotes(call, view.name, topic);

@@ -23,7 +23,7 @@ export function changeView(
   operationId: string | number | undefined,
   actions: readonly Action[],
   mutation: Extract<Mutation, ViewName>,
-  guards?: Pick<WantedChange, 'permitMore' | 'checkedAgainst'>,
+  guards?: Pick<WantedChange, 'permitMore' | 'checkedAgainst' | 'snapshot'>,
 ): Promise<OperationOutcome> {
   const resource = viewKey(mutation.stream, mutation.name);
   return applyChange(call, { operationId, actions, resource, mutation, ...guards });

@@ -6,7 +6,7 @@ import type { Action } from '../../core/access/permission.js';
 import { refuse } from '../../core/error-codes.js';
 import { LIST_QUERY } from '../../wire/catalog.js';
 import { CopyOffsetsRequestSchema, OffsetCopySchema } from '../../wire/offset-copy.js';
-import { SAMPLE_HEADERS } from '../../wire/tenant-sample.js';
+import { BATCH_HEADERS, SAMPLE_HEADERS } from '../../wire/tenant-sample.js';
 import * as wire from '../../wire/views.js';
 import { checkNewView } from '../check/name-findings.js';
 import { type RouteCall, type RouteGroup, route } from '../route.js';
@@ -21,6 +21,7 @@ import { RECOMMIT_ROUTE } from './recommit.js';
 import { SATELLITES } from './openapi-examples.js';
 import { putView } from './put-view.js';
 import { ADMIN, changeView, DELETE, kafkaOf, MOVE, permit, storedView, viewOf } from './view-call.js';
+import { VIEW_HISTORY_ROUTE } from './view-history.js';
 import { listViews } from './view-list.js';
 import { statusesOf } from './view-status.js';
 import { skipViewRecord } from './view-stops.js';
@@ -89,9 +90,10 @@ export const VIEWS: RouteGroup = {
       body: wire.PutViewRequestSchema,
       examples: [{ topic: VIEW.topic, ...SATELLITES, operation_id: '1015' }],
       ...PUT_CHANGE,
-      headers: { ...PUT_CHANGE.headers, ...SAMPLE_HEADERS },
+      headers: { ...PUT_CHANGE.headers, ...SAMPLE_HEADERS, ...BATCH_HEADERS },
       handle: (call) => putView(call, call.body, flagOf('replace', call.query.replace)),
     }),
+    VIEW_HISTORY_ROUTE,
     route({
       ...ofView(MANAGE_VIEW),
       id: 'checkView',

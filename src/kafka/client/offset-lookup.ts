@@ -86,6 +86,8 @@ export interface GroupPlaces {
 export interface Assignments {
   /** By topic, then by group: the partitions that its members have now. */
   readonly assigned: Map<string, Map<string, Set<number>>>;
+  /** The groups that have members on any topic, or whose members the broker didn't show. */
+  readonly running: Set<string>;
   /** Why some groups may be missing. */
   refusal?: Refusal;
 }
@@ -307,19 +309,24 @@ export class KafkaOffsetLookup implements OffsetLookup {
   }
 
   async #findAssignments(): Promise<Assignments> {
-    const found: Assignments = { assigned: new Map() };
+    const found: Assignments = { assigned: new Map(), running: new Set() };
     const askFor = async (node: BrokerAddress, names: readonly string[]): Promise<void> => {
       // Clients choose the size of what is described. A reply that is too large must not cost the lag too.
       const ask: AskBroker = (question) => this.#ask(node, question, 'members');
-      for (const { group, error, members } of await askGroups(ask, names)) {
+      for (const { group, error, members, state } of await askGroups(ask, names)) {
         if (error !== KAFKA_ERRORS.none) found.refusal ??= this.#refusal(error);
+        else if (members.length === 0 && state !== 'Dead') found.running.delete(group);
         for (const { name, partitions } of members.flatMap(({ assigned = [] }) => assigned)) {
           const groups = groupsOn(found.assigned, name);
           for (const id of partitions) groups.set(group, (groups.get(group) ?? new Set<number>()).add(id));
         }
       }
     };
-    const refusal = await this.#forGroups(({ state }) => state !== 'Empty', askFor);
+    const mayRun = ({ group, state }: ListedGroup): boolean => {
+      if (state !== 'Empty') found.running.add(group);
+      return state !== 'Empty';
+    };
+    const refusal = await this.#forGroups(mayRun, askFor);
     return { ...found, ...(refusal && { refusal }) };
   }
 

@@ -101,9 +101,11 @@ const ANY_KEY = 'getCapabilities getMe getSignIn getOperation getLiveness getRea
 /** These name no topic. Lists leave out what the caller may not see. */
 const TRIALS = 'validateFilter testFilter listViews getKafkaLoad';
 const BROWSING = `${TRIALS} listSources listTopics listSchemas listGroups`;
-const SEARCHING = 'scan search listFields previewFilter diffFilters getGroup getGroupById getOffsets getView';
+const SEARCHING =
+  'scan search listFields previewFilter diffFilters getGroup getGroupById getOffsets getView getViewHistory';
 const WATCHING =
   'getGroup getGroupById getGroupFilter testGroupFilter getFilter listRevisions getView checkView checkFilter ' +
+  'getViewHistory ' +
   'getOffsets resetOffset acknowledge heartbeat leaveGroup skipViewRecord copyViewOffsets';
 const CHANGING =
   'createGroup deleteGroup configureGroup removeGroupFilter reviseGroupFilter previewGroupFilter skipRecord ' +

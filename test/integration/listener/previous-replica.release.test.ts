@@ -130,6 +130,18 @@ it("the old replica keeps a view's byte rate when it changes the filter", async 
   expect(await scene.winnow.view(name).status()).toMatchObject({ byte_rate: 2048, binding: { revision: 2 } });
 });
 
+it("a change through the old replica is in the view's history, with unknown offsets", async () => {
+  const { name } = await scene.view(await scene.topic());
+  await new Winnow({ address: old.address }).view(name).change({ dialect: 'cel', filter: 'n > 1' });
+  await scene.winnow.view(name).change({ dialect: 'cel', filter: 'n > 2' });
+  const { changes } = await scene.winnow.view(name).history();
+  expect(changes.map(({ revision, inferred, snapshot }) => [revision, inferred, snapshot?.groups])).toEqual([
+    [1, undefined, []],
+    [2, true, undefined],
+    [3, undefined, []],
+  ]);
+});
+
 describe('while both serve', () => {
   it.each([
     ['old', 'new'],

@@ -13,6 +13,7 @@ import type {
   Revision,
   StoredOffset,
 } from '../../../src/catalog/catalog.js';
+import { sqlViewHistories } from '../../../src/catalog/views/history.js';
 import { sqlTopicNotes } from '../../../src/catalog/views/topic-notes.js';
 import { SqlGroupProgress } from '../../../src/catalog/groups/group-progress.js';
 import { SqlGroupStarts } from '../../../src/catalog/groups/group-starts.js';
@@ -46,6 +47,7 @@ export function revisionOf(more: Partial<Revision> = {}, entry: object = { filte
 export class FakeCatalog implements Catalog {
   readonly progress = new SqlGroupProgress({ read: unasked, write: unasked }, unasked);
   readonly topicNotes = sqlTopicNotes({ read: unasked, write: unasked }, () => 0);
+  readonly history = sqlViewHistories({ read: unasked, write: unasked }, unasked);
   readonly starts = new SqlGroupStarts({ read: unasked, write: unasked }, unasked);
   /** Where it stands; every change by a test raises it. */
   at = 1;
