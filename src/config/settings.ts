@@ -306,7 +306,7 @@ export const SETTINGS = {
         'How long fetches wait after a restart, in case two programs share a client id. Keep it above the ' +
         'heartbeat interval.',
     }),
-    handover_time: duration('30s', {
+    handover_time: duration('60s', {
       min: 0,
       max: '10m',
       doc: 'The longest time for [moving connections](operating/replicas.md#restarts-and-upgrades) to other replicas.',

@@ -15,8 +15,11 @@ import type { Clock } from '../core/clock.js';
 /** Connections move in steps that are this far apart, in ms. */
 const STEP_MS = 250;
 
-/** The least that a step moves. A connection costs about 20 ms of CPU time, so this takes under half a core. */
-const STEP_CONNECTIONS_MIN = 5;
+/**
+ * The least that a step moves. librdkafka opens up to three connections for one that it loses, and each costs us and the
+ * broker about 20 ms of CPU time. So this takes up to half a core of each.
+ */
+const STEP_CONNECTIONS_MIN = 2;
 
 /** So many connections can all come back within a second, and aren't worth a slower stop. */
 const FEW_CONNECTIONS = 20;
@@ -121,7 +124,7 @@ export class Handover implements Balanced {
 
   #step(): void {
     const steps = Math.max(1, (this.#endMs - this.#clock.nowMs()) / STEP_MS);
-    let turns = Math.max(STEP_CONNECTIONS_MIN, this.#due.size / steps);
+    let turns = Math.max(STEP_CONNECTIONS_MIN, Math.floor(this.#due.size / steps));
     for (const connection of this.#due) {
       if (turns <= 0 && !connection.needsOneReplica) continue;
       this.#due.delete(connection);

@@ -61,7 +61,7 @@ it('waits until HAProxy has noticed, and then spreads many connections evenly ov
 it('gives another balancer 5 s, but lets no client wait that needs one replica', async () => {
   const handover = handoverWith({ behind_balancer: true });
   const [views, groups] = [open(handover, 100), open(handover, 50, { needsOneReplica: true })];
-  expect([await timeToLeave(handover), views[0]]).toEqual([9000, 5000]);
+  expect([await timeToLeave(handover), views[0]]).toEqual([15_000, 5000]);
   expect(groups).toEqual(Array(50).fill(0));
 });
 
@@ -74,7 +74,7 @@ it("gives another replica's brokers back gradually, on the word of their own bal
   expect(foreign).toEqual([]);
   handover.noteCheck(BALANCER, BOTH_READY);
   await vi.runAllTimersAsync();
-  expect([own, foreign[0], foreign[99]]).toEqual([[], 250, 5000]);
+  expect([own, foreign[0], foreign[99]]).toEqual([[], 250, 12_500]);
 });
 
 it.each([

@@ -46,7 +46,7 @@ listener:
   externalTrafficPolicy: ''
   serviceAnnotations: {}
   # The longest time that a pod takes to move its connections to other pods, after drainSeconds.
-  handoverSeconds: 30
+  handoverSeconds: 60
 
 # Puts HAProxy before the listener, so that the replicas divide the brokers between them. Without it, every replica
 # fetches every record. It makes the replicas a StatefulSet, and hides the consumers' addresses, which the filters of

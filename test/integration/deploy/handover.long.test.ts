@@ -14,6 +14,6 @@ async function expectMovedBack(turn: number, ended: readonly string[]): Promise<
 it('groups move to the standby and back without a rebalance or a wrong record', { timeout: 400_000 }, async () => {
   const [figures] = await restartBehindHaproxy({ groups: GROUPS, sides: ['Winnow'], settle: expectMovedBack });
   expect(figures).toMatchObject({ rebalances: 0, missing: 0, repeated: 0, foreign: 0, cut: 0 });
-  // All but the last 20 connections have moved at 20 a second.
+  // All but the last 20 connections have moved at 8 a second.
   expect(figures!.longestStopMs).toBeGreaterThan(2000);
 });

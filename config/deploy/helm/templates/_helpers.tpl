@@ -160,7 +160,7 @@ KEY_file counts as KEY.
 
 {{/* An upgrade with --reuse-values may lack the value. */}}
 {{- define "winnow.handoverSeconds" -}}
-{{ dig "handoverSeconds" 30 .Values.listener | int }}
+{{ dig "handoverSeconds" 60 .Values.listener | int }}
 {{- end }}
 
 {{/* Takes the root and a port of the pods, and returns its node port, or nothing. */}}
