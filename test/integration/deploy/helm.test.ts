@@ -245,6 +245,15 @@ it.each([
   expect(await helm(['template', 'winnow', option, `image.tag=${tag}`])).toContain(`registry.example/winnow:${tag}"`);
 });
 
+it.each([{ image: { tag: '0.6.0' } }, { ...SQLITE_VALUES, image: { tag: 'pinned' } }])(
+  'writes no setting at which an older image would exit: $image.tag',
+  async (values) => {
+    const settings = find(await render(values), 'ConfigMap').data['winnow.toml'];
+    expect(settings).toContain('advertised_host');
+    expect(settings).not.toMatch(/handover_time|behind_balancer|advertised_ports/);
+  },
+);
+
 it('advertises the node ports that the Service has', async () => {
   const nodePorts = { 9192: 30092, 9193: 30093, 9194: 30094, 9195: 30095 };
   const objects = await render({ listener: { serviceType: 'NodePort', advertisedHost: 'nodes.example', nodePorts } });

@@ -184,9 +184,12 @@ KEY_file counts as KEY.
   {{- $mapped := list }}
   {{- range $port, $outer := .Values.listener.nodePorts }}{{ $mapped = append $mapped (printf "%s=%d" $port (int $outer)) }}{{ end }}
   {{- with $mapped }}{{ $_ := set $own.kafka "advertised_ports" . }}{{ end }}
-  {{- $_ := set $own.kafka "handover_time" (print (include "winnow.handoverSeconds" .) "s") }}
+  {{- /* An image before 0.7.0 exits at the next two settings, so they are written only where they matter. */}}
+  {{- $isOld := list .Values.image.tag | join "" | regexMatch "^v?0[.][0-6]([.-]|$)" }}
+  {{- $seconds := include "winnow.handoverSeconds" . }}
+  {{- if not (or $isOld (eq $seconds "30")) }}{{ $_ := set $own.kafka "handover_time" (print $seconds "s") }}{{ end }}
   {{- /* HAProxy makes itself known, and a pod with SQLite has no successor until it has stopped. */}}
-  {{- if not (or (include "winnow.hasHaproxy" .) (has "catalog_file" (include "winnow.given" . | fromJsonArray))) }}
+  {{- if not (or $isOld (include "winnow.hasHaproxy" .) (has "catalog_file" (include "winnow.given" . | fromJsonArray))) }}
     {{- $_ := set $own.kafka "behind_balancer" true }}
   {{- end }}
 {{- end }}
