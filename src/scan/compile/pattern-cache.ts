@@ -12,6 +12,8 @@ const KEPT_BYTES_MAX = 64 * 1024 * 1024;
 export class PatternCache implements RegexEngine {
   private readonly engine: RegexEngine;
   private readonly kept = new RecentlyUsed<CompiledRegex>(PATTERNS_PER_WORKER_MAX, Infinity);
+  /** Finds trimmed patterns that a program still has. Otherwise each further program would get its own copies. */
+  private readonly trimmed = new RecentlyUsed<WeakRef<CompiledRegex>>(PATTERNS_PER_WORKER_MAX, Infinity);
 
   constructor(engine: RegexEngine) {
     this.engine = engine;
@@ -20,7 +22,8 @@ export class PatternCache implements RegexEngine {
   /** Returns the compiled pattern. Throws what the engine throws; failures aren't cached. */
   compile(pattern: string, caseInsensitive: boolean): CompiledRegex {
     const key = patternKey(pattern, caseInsensitive);
-    const compiled = this.kept.get(key) ?? this.engine.compile(pattern, caseInsensitive);
+    const compiled =
+      this.kept.get(key) ?? this.trimmed.get(key)?.deref() ?? this.engine.compile(pattern, caseInsensitive);
     this.kept.set(key, compiled, compiled.memoryBytes ?? 0);
     return compiled;
   }
@@ -29,9 +32,13 @@ export class PatternCache implements RegexEngine {
     return this.engine.compileBriefly(pattern);
   }
 
-  /** Call this between programs. Within one, filters with the same pattern would each get their own copy. */
+  /** Call this between programs. A weak reference holds its pattern until the task ends, so this bounds how many. */
   trim(): void {
-    this.kept.trim(KEPT_BYTES_MAX);
+    for (const key of this.kept.keys()) {
+      if (this.kept.totalWeight <= KEPT_BYTES_MAX) return;
+      this.trimmed.set(key, new WeakRef(this.kept.get(key)!), 0);
+      this.kept.delete(key);
+    }
   }
 
   /** Patterns kept now. */
