@@ -21,6 +21,8 @@ export class RateAccount {
   readonly #clock: Clock;
   /** By connection: the paid bytes at which it has its turn. */
   readonly #turns = new Map<object, number>();
+  /** Those that have got records. Any other may lack the right to, and must not shrink their replies. */
+  readonly #served = new Set<object>();
   #rate: number;
   #sentBytes = 0;
   /** It runs ahead of what was sent by at most one second's bytes. */
@@ -35,8 +37,9 @@ export class RateAccount {
   }
 
   /** The size of a reply with which all connections have a turn about once a second. */
-  get shareBytes(): number {
-    return Math.min(Math.max(Math.ceil(this.#rate / this.#turns.size), SHARE_BYTES_MIN), this.#rate);
+  shareBytesOf(connection: object): number {
+    const sharers = this.#served.has(connection) ? this.#served : this.#turns;
+    return Math.min(Math.max(Math.ceil(this.#rate / sharers.size), SHARE_BYTES_MIN), this.#rate);
   }
 
   get isThrottled(): boolean {
@@ -52,6 +55,7 @@ export class RateAccount {
 
   leave(connection: object): void {
     this.#turns.delete(connection);
+    this.#served.delete(connection);
   }
 
   msUntilTurnOf(connection: object): number {
@@ -63,7 +67,9 @@ export class RateAccount {
   noteSent(connection: object, bytes: number): void {
     this.#pay();
     this.#sentBytes += bytes;
-    if (bytes > 0 && this.#turns.has(connection)) this.#turns.set(connection, this.#sentBytes);
+    if (bytes === 0 || !this.#turns.has(connection)) return;
+    this.#turns.set(connection, this.#sentBytes);
+    this.#served.add(connection);
   }
 
   noteThrottled(): void {

@@ -90,14 +90,14 @@ export class Throttle {
   /** A Fetch has no limit for a topic. So beside other topics, a view's partitions split its share. */
   #limited(request: FetchRequest): FetchRequest {
     if (this.#topicCount === 1) {
-      const { shareBytes } = this.#accounts.values().next().value!;
+      const shareBytes = this.#accounts.values().next().value!.shareBytesOf(this);
       const [bytesMin, bytesMax] = [Math.min(request.bytesMin, shareBytes), Math.min(request.bytesMax, shareBytes)];
       return { ...request, bytesMin, bytesMax };
     }
     const counts = new Map<string, number>();
     for (const { topic } of request.partitions) counts.set(topic, (counts.get(topic) ?? 0) + 1);
     const partitions = request.partitions.map((one) => {
-      const shareBytes = this.#accounts.get(one.topic)?.shareBytes ?? Infinity;
+      const shareBytes = this.#accounts.get(one.topic)?.shareBytesOf(this) ?? Infinity;
       return { ...one, bytesMax: Math.min(one.bytesMax, Math.ceil(shareBytes / counts.get(one.topic)!)) };
     });
     return { ...request, partitions };
