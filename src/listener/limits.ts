@@ -14,6 +14,12 @@ export const SMALL_MESSAGE_BYTES = 32 * KIB;
  */
 export const OVERLAPPING_MAX = { relayed: 256, lookup: 32 } as const;
 
+/**
+ * A request that overlaps may wait long behind a slow one. So it gets memory only within this share of
+ * `kafka.buffer_max`, and the rest stays for other connections.
+ */
+export const OVERLAPPING_SHARE = 1 / 2;
+
 /** The largest request for offsets that overlaps. Its reply is at most twice that. One for a partition has about 100. */
 export const LOOKUP_BYTES_MAX = KIB;
 

@@ -56,6 +56,11 @@ export class MessageMemory {
     return this.counted - this.reserved > (this.waiters.size > 0 ? this.reserved : this.bytesMax);
   }
 
+  /** True if nobody waits, and these bytes would leave no more than `share` of the bound in use. */
+  fitsWithin(share: number, bytes: number): boolean {
+    return this.waiters.size === 0 && this.counted + bytes <= share * this.bytesMax;
+  }
+
   /** Calls `grant` at once if there is room, or else later. Returns a function that gives up waiting. */
   borrow(length: number, grant: (pooled: PooledBuffer) => void): () => void {
     if (length > SMALL_MESSAGE_BYTES) return this.wait(() => this.lendLarge(length), grant);

@@ -27,6 +27,8 @@ export interface MessageSocketOptions<Socket> {
   readonly memory: MessageMemory;
   /** A new socket should use `receiver`: large messages then get to their memory without a new buffer for each read. */
   open(receiver: Receiver): Socket;
+  /** Returns what a large message must wait for before it asks for memory. That must not reject. */
+  holdBack?(length: number): Promise<void> | undefined;
 }
 
 /** A message that is partly read or written. */
@@ -51,11 +53,11 @@ export class MessageSocket<Socket extends Duplex = Duplex> {
   readonly socket: Socket;
   /** The socket's first error, for the log. */
   error: NodeJS.ErrnoException | undefined;
+  writing: Transfer | undefined;
   private readonly options: MessageSocketOptions<Socket>;
   private readonly lengthField = Buffer.alloc(LENGTH_BYTES);
   private unread: Buffer = NO_BYTES;
   private reading: Reading | undefined;
-  private writing: Transfer | undefined;
 
   constructor(options: MessageSocketOptions<Socket>) {
     this.options = options;
@@ -205,8 +207,13 @@ export class MessageSocket<Socket extends Duplex = Duplex> {
       reading.transfer = { peer, length, moved: 0 };
       this.consume();
     };
-    if (reading.mayWait) reading.stopWaiting = memory.borrow(length, grant);
-    else grant(memory.borrowNow(length));
+    if (!reading.mayWait) return grant(memory.borrowNow(length));
+    const borrow = (): void => {
+      if (this.reading === reading) reading.stopWaiting = memory.borrow(length, grant);
+    };
+    const held = length > SMALL_MESSAGE_BYTES ? this.options.holdBack?.(length) : undefined;
+    if (held === undefined) borrow();
+    else void held.then(borrow);
   }
 
   private stopReading(): void {

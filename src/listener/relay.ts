@@ -14,7 +14,7 @@ import type { LoginTable } from '../config/logins-file.js';
 import { clientAddress } from '../core/dual-stack.js';
 import { LOGIN_APIS } from '../kafka/protocol/apis.js';
 import { SASL_AUTHENTICATE, SASL_LIFE_FROM } from '../kafka/protocol/messages.js';
-import { KEEP_ALIVE_MS, ROOM_BYTES_MIN, ROOM_SHARE_MAX, SMALL_MESSAGE_BYTES } from './limits.js';
+import { KEEP_ALIVE_MS, OVERLAPPING_SHARE, ROOM_BYTES_MIN, ROOM_SHARE_MAX, SMALL_MESSAGE_BYTES } from './limits.js';
 import { failureOf } from './broker-failure.js';
 import { BrokerQuestions } from './broker-questions.js';
 import type { BrokerSocket } from './broker-socket.js';
@@ -73,8 +73,6 @@ export class Relay {
   private fetchCall: (FetchCall & { body: Buffer }) | undefined;
   /** The request that is taken up, until it is answered or in the pipeline. */
   private request: Request | undefined;
-  /** The size of the request that waits for room in the pipeline. */
-  private waitingBytes = 0;
   /** The memory of the broker's reply whose turn it is. */
   private reply: PooledBuffer | undefined;
   private room: { readonly bytes: number; giveBack(): void } | undefined;
@@ -117,7 +115,12 @@ export class Relay {
     });
     this.watch = new TransferWatch(context.settings.transfer_timeout);
     socket.setNoDelay(true).setKeepAlive(true, KEEP_ALIVE_MS);
-    this.client = new MessageSocket({ peer: 'client', memory: context.requests, open: () => socket });
+    this.client = new MessageSocket({
+      peer: 'client',
+      memory: context.requests,
+      open: () => socket,
+      holdBack: (bytes) => (context.requests.fitsWithin(OVERLAPPING_SHARE, bytes) ? undefined : this.pipeline.answered),
+    });
     socket.on('close', () => this.endIfAbandoned());
   }
 
@@ -181,7 +184,9 @@ export class Relay {
     if (transfers.length === 0 && this.client.socket.destroyed) transfers.push(LAST_REPLIES);
     const isScarce = requests.isScarce || replies.isScarce || filtered.isScarce;
     for (const transfer of transfers) {
-      const isInTheWay = isScarce && Math.max(transfer.length, this.waitingBytes) > SMALL_MESSAGE_BYTES;
+      // A broker reads no request until it has answered the one before.
+      if (transfer === this.upstream.broker?.writing && !this.pipeline.isEmpty) this.watch.excuse(transfer, nowMs);
+      const isInTheWay = isScarce && transfer.length > SMALL_MESSAGE_BYTES;
       const fault = this.watch.faultOf(transfer, nowMs, isInTheWay);
       if (fault !== undefined) this.end(fault);
     }
@@ -218,11 +223,7 @@ export class Relay {
       const request = readRequest(message.bytes);
       this.identify(request);
       const overlap = HANDLING[request.name].overlap?.(request);
-      if (!this.pipeline.isEmpty) {
-        this.waitingBytes = message.bytes.length;
-        await this.pipeline.roomFor(overlap);
-        this.waitingBytes = 0;
-      }
+      if (!this.pipeline.isEmpty) await this.pipeline.roomFor(overlap);
       if (this.isOver || (this.isReplyLost && hasReply(request))) return;
       this.request = overlap === 'lookup' ? readRequest(Buffer.from(message.bytes)) : request;
       const parts = await this.answer(this.request, message, overlap);

@@ -21,6 +21,12 @@ export class TransferWatch {
     this.#timeoutMs = timeoutMs;
   }
 
+  /** The time up to now counts as no stall, but still towards `kafka.transfer_timeout`. */
+  excuse(transfer: Transfer, nowMs: number): void {
+    const progress = this.#seen.get(transfer);
+    if (progress !== undefined) progress.step = { atMs: nowMs, moved: transfer.moved };
+  }
+
   /** `isInTheWay` says that others wait for memory which is held until this transfer ends. */
   faultOf(transfer: Transfer, nowMs: number, isInTheWay: boolean): ConnectionFault | undefined {
     const { peer, moved } = transfer;

@@ -1,7 +1,8 @@
 /** A client that sends requests without waiting for replies, and a mock broker that answers when the test says so. */
-import { beforeEach, expect, it, onTestFinished } from 'vitest';
+import { beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 import { HANDLING } from '../../../src/listener/handling.js';
 import { OVERLAPPING_MAX } from '../../../src/listener/limits.js';
+import { Relay } from '../../../src/listener/relay.js';
 import { readRequest } from '../../../src/listener/request.js';
 import { framed, int32, listenTo, MIB, MockBroker, RawClient, reply, requestOf, text, until } from './stage.js';
 
@@ -132,4 +133,40 @@ it('delivers the replies that came before the broker closed', async () => {
   for (const answer of held.slice(0, 2)) answer();
   for (const socket of broker.sockets) socket.end();
   expect(await replies).toEqual([0, 1, undefined]);
+});
+
+it('leaves memory to others while large requests wait behind slow ones', async () => {
+  const { port, listener } = await listenTo(broker, { buffer_max: '1 MiB' });
+  const large = Buffer.alloc(400_000);
+  const waiting = marksTo(3).map(async () => {
+    const client = new RawClient(port);
+    return (await Promise.all([send(client, 1), client.ask('CreateTopics', 2, large)]))[1]?.length;
+  });
+  await expectHeld(port, 3);
+  expect(listener.heldBytes).toBeLessThan(MIB / 2);
+  expect(await new RawClient(port).ask('CreateTopics', 2, large)).toHaveLength(large.length);
+  answerAll();
+  expect(await Promise.all(waiting)).toEqual(marksTo(3).map(() => large.length));
+});
+
+it("doesn't take a write that waits behind a slow one for a stall, while memory is scarce", async () => {
+  const { port, listener, skipTime, warnings } = await listenTo(broker);
+  const client = new RawClient(port);
+  const first = send(client, 1);
+  await expectHeld(port, 1);
+  for (const socket of broker.sockets) socket.pause();
+  const second = send(client, 1, 15 * MIB);
+  await until(() => expect(client.socket.writableLength).toBe(0));
+  const checks = vi.spyOn(Relay.prototype, 'checkProgress');
+  onTestFinished(() => checks.mockRestore());
+  const giveBack = listener.pools.filtered.count(1024 * MIB);
+  for (const ms of [0, 0, 3000, 3000]) {
+    skipTime(ms);
+    checks.mockClear();
+    await until(() => expect(checks).toHaveBeenCalled());
+  }
+  giveBack();
+  answerAll();
+  for (const socket of broker.sockets) socket.resume();
+  expect([await first, await second, warnings]).toEqual([[0], [0], []]);
 });
