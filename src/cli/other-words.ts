@@ -15,6 +15,9 @@ const ANSWERS: readonly (readonly [answer: string, words: readonly string[]])[] 
   ['Did you mean create?', ['view add', 'view new']],
   ['Did you mean show?', ['view get', 'view describe', 'view status']],
   ['Did you mean change?', ['view update', 'view edit', 'view alter']],
+  ['Did you mean undo?', ['view revert', 'view rollback', 'view restore']],
+  ['Did you mean rewind?', ['view reset', 'view replay', 'view seek']],
+  ['Did you mean history?', ['view log', 'view revisions']],
   ['Did you mean delete?', ['view remove', 'view rm', 'view drop']],
   ['The expression needs no flag: winnow grep EXPRESSION INPUT', ['grep --where', 'grep --filter', 'grep -e']],
   [

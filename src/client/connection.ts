@@ -269,7 +269,7 @@ export class Connection {
 /** A POST may also be a question, such as a scan. Skips, acknowledgments and copies need no operation id. */
 function isChange({ method = 'GET', path, headers = {} }: Ask): boolean {
   return method === 'POST'
-    ? 'idempotency-key' in headers || /\/(?:skip|acks|copy-offsets|recommit)$/.test(path)
+    ? 'idempotency-key' in headers || /\/(?:skip|acks|copy-offsets|recommit|rewind)$/.test(path)
     : method !== 'GET';
 }
 

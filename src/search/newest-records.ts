@@ -24,9 +24,14 @@ const WINDOW_GROWTH = 4;
 
 const PLANS = { preview: planPreview, diff: planDiff, fields: planFields, trial: planTrial };
 
+/** With `from_offset`: reading ends here, or `max_examined` offsets on. Only the service itself sets it. */
+interface RangeEnd {
+  readonly endOffset?: number;
+}
+
 /** A request with the name of its route. */
 export type SampleRequest = {
-  [Kind in keyof typeof PLANS]: [kind: Kind, request: Parameters<(typeof PLANS)[Kind]>[0]];
+  [Kind in keyof typeof PLANS]: [kind: Kind, request: Parameters<(typeof PLANS)[Kind]>[0] & RangeEnd];
 }[keyof typeof PLANS];
 
 /**
@@ -54,12 +59,12 @@ export function explainRange<Answer extends RangeRead>(
 
 async function explainTopic<Answer extends RangeRead>(
   runner: Runner,
-  request: RangeRequest & Pick<SearchedLog, 'view'>,
+  request: RangeRequest & Pick<SearchedLog, 'view'> & RangeEnd,
   plan: (input: RangeInput) => ExplainPlan,
   asker: SampleAsker,
   gone: AbortSignal,
 ): Promise<Answer> {
-  const { source, store, broker, view, isolation, partition_id, from_offset } = request;
+  const { source, store, broker, view, isolation, partition_id, from_offset, endOffset } = request;
   if (source === undefined)
     refuse('invalid_request', 'Name the topic in `source`, as in a scan.', { field: '/source' });
   if (from_offset !== undefined && partition_id === undefined) {
@@ -75,8 +80,9 @@ async function explainTopic<Answer extends RangeRead>(
   else {
     const [origin, from] = [sample.cover({ partition: partition_id! }), offsetOf(from_offset, '/from_offset')];
     sample.noteHeldBack(origin, ranges.partitions[0]!);
+    const end = endOffset !== undefined && { end: Math.min(endOffset, from + sample.recordsLeft) };
     await sample.read([
-      { place: { ...log, partition_id: partition_id! }, origin, from, recordsMax: sample.recordsLeft },
+      { place: { ...log, partition_id: partition_id! }, origin, from, ...end, recordsMax: sample.recordsLeft },
     ]);
   }
   await view?.confirm();

@@ -74,6 +74,7 @@ beforeAll(async () => {
   await done(GROUP, { operation_id: '1' }, 'PUT');
   await done(`${GROUP}/filter`, { ...LARGE, operation_id: '2' }, 'PUT');
   await done('/v1/views/large', { topic: 'orders', private: true, ...LARGE, operation_id: '3' }, 'PUT');
+  stage.broker.commits.set('billing', 'large');
 });
 afterAll(() => stage.stop());
 beforeEach(() => void lines());
@@ -93,6 +94,7 @@ describe('each route that reads', () => {
       { broker: 'kafka', records: 2 },
     ],
     putView: ['/v1/views/big', { topic: 'orders', private: true, ...LARGE, operation_id: '4' }, { records: 0 }, 'PUT'],
+    rewindViewGroups: ['/v1/views/large/rewind', { groups: ['billing'], to_change: 1, dry_run: true }, { counted: 1 }],
     skipRecord: [`${GROUP}/offsets/skip`, { store: 'shop', partition_id: 0, offset: 6 }, { records: 0, counted: 1 }],
   };
 

@@ -23,6 +23,7 @@ import {
   unless,
   withService,
 } from './service-command.js';
+import { rethrowWithViewAdvice } from './view-slips.js';
 import { aligned, cut, shown } from '../terminal-text.js';
 
 const DESCRIPTION_WIDTH = 48;
@@ -174,7 +175,9 @@ async function list({ winnow, output }: ServiceAccess, { name, state, json }: Li
 async function show(access: ServiceAccess, name: string, options: ShowArguments): Promise<number> {
   const { filters } = access.winnow;
   const { output } = access;
-  const id = await filterIdOf(filters, name);
+  const id = await filterIdOf(filters, name).catch((thrown: unknown) =>
+    rethrowWithViewAdvice(thrown, { ...access, name, options }),
+  );
   if (options.revision !== undefined) {
     const number = countOf(options.revision, '--revision');
     const [found] = await filters.revisions(id, { page_size: 1, before_id: number + 1 });

@@ -47,6 +47,7 @@ import {
   statusMembers,
   statusOf,
 } from './group-status.js';
+import { rethrowWithViewAdvice } from './view-slips.js';
 
 interface GenerationArguments extends ServiceArguments {
   readonly generation?: string;
@@ -172,7 +173,11 @@ export function register(program: Command): void {
     )
     .option('--broker <name>', 'broker in which to find them')
     .action((...[s, t, g, options]: [...Names, ResetArguments]) =>
-      withService('group reset', options, (access) => reset(access, [s, t, g], options)),
+      withService('group reset', options, (access) =>
+        reset(access, [s, t, g], options).catch((thrown: unknown) =>
+          rethrowWithViewAdvice(thrown, { ...access, name: t, options }, g),
+        ),
+      ),
     );
   skipCommand(command('skip', 'move a group past the one record that stops it'));
   command('ack', 'acknowledge a partition up to an offset; the stored offset never goes back')

@@ -9,12 +9,15 @@ import type { Connection } from '../../client/connection.js';
 import { socketCodeOf } from '../../client/network/fault.js';
 import type { Winnow } from '../../client/winnow.js';
 import { saysUnknownRequest } from '../../core/older-services.js';
+import { commandText, shellWord } from '../../core/shell-word.js';
 import { type CommandOutput, EXIT_TROUBLE, guarded, problemLines, STANDARD_OUTPUT } from '../command-output.js';
 import { addOptions } from '../help.js';
 import { aligned, shown } from '../terminal-text.js';
 
 /** Exit code of a command that has no verdict to give. */
 export const EXIT_DONE = 0;
+
+const DEFAULT_ADDRESS = 'http://127.0.0.1:7373';
 
 /** The options as the command line and the environment give them. */
 export interface ServiceArguments {
@@ -33,9 +36,18 @@ export interface ServiceAccess {
 }
 
 export function addressOption(): Option {
-  return new Option('--address <url>', 'where the service listens')
-    .env('WINNOW_ADDRESS')
-    .default('http://127.0.0.1:7373');
+  return new Option('--address <url>', 'where the service listens').env('WINNOW_ADDRESS').default(DEFAULT_ADDRESS);
+}
+
+/** A command to paste that calls the same service. It leaves out `--token` and a password, which are secrets. */
+export function commandFor(
+  { address, tokenFile }: ServiceArguments,
+  ...[command, names, ...flags]: Parameters<typeof commandText>
+): string {
+  if (address !== DEFAULT_ADDRESS || process.env['WINNOW_ADDRESS'] !== undefined)
+    flags.push(`--address ${shellWord(address.replace(/\/\/[^/]*@/, '//'))}`);
+  if (tokenFile) flags.push(`--token-file ${shellWord(tokenFile)}`);
+  return commandText(command, names, ...flags);
 }
 
 /** Returns the options that say where the service is, and who calls it. */

@@ -24,11 +24,14 @@ import {
 import { definitionOf } from './saved-filter.js';
 
 export function viewChoiceOptions(command: Command): Command {
-  widenOption(choiceOptions(command)).option(
+  return optionFlags(consentOptions(choiceOptions(command)), ({ scope }) => scope === 'view');
+}
+
+export function consentOptions(command: Command): Command {
+  return widenOption(command).option(
     '--leave-tenant',
     "say that a tenant's view is to be that no longer, and may get other tenants' records",
   );
-  return optionFlags(command, ({ scope }) => scope === 'view');
 }
 
 /** Returns undefined without `--faults-of`. */

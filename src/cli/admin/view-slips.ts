@@ -1,14 +1,15 @@
 /**
- * Helps with the name of a view that isn't there.
+ * Helps with the name of a view that isn't there, and with commands that don't suit a view.
  *
  * Invariant: every name comes from the caller's own list of views, so none is a view that it may not see.
  */
 import type { ServiceError } from '../../client/errors.js';
 import { refuse } from '../../core/error-codes.js';
 import { saysUnknownView } from '../../core/older-services.js';
+import { shellWord } from '../../core/shell-word.js';
 import { nearestWord } from '../../filter/dialect/nearest-word.js';
 import type { ViewStatus } from '../../wire/views.js';
-import { allOf, type ServiceAccess, unless } from './service-command.js';
+import { allOf, commandFor, type ServiceAccess, type ServiceArguments, unless } from './service-command.js';
 
 /** More names would be a list, and `winnow view list` prints that. */
 const NAMED_MAX = 5;
@@ -28,6 +29,38 @@ export async function rethrowWithViews(thrown: unknown, { winnow }: ServiceAcces
   if (isMissing) refuse('not_found', `${missing} ${hint ?? '"winnow view list" shows the views.'}`);
   if (hint === undefined) throw thrown;
   refuse('forbidden', `None of the views that you may see is ${JSON.stringify(name)}. ${hint}\n${message}`);
+}
+
+type SlipCall = ServiceAccess & { readonly name: string; readonly options: ServiceArguments };
+
+/** For `view change --revision` without a filter. Revisions and changes have different numbers. */
+export async function refuseBareRevision({ winnow, name, options }: SlipCall, revision: string): Promise<never> {
+  const changes = (await unless(winnow.view(name).history()))?.changes.filter(({ kind }) => kind !== 'rewind') ?? [];
+  const filterId = changes.at(-1)?.filter_id;
+  const found = changes.slice(0, -1).findLast((one) => one.filter_id === filterId && String(one.revision) === revision);
+  const advice = found
+    ? `To go back to that revision: ${commandFor(options, 'winnow view undo', [name], `--to ${found.number}`)}`
+    : `For what "winnow view undo" can restore: ${commandFor(options, 'winnow view history', [name])}`;
+  refuse('invalid_request', `--revision goes with --saved. ${advice}`);
+}
+
+/** Throws the failure of a command on a saved filter, or on the catalog's `group`, again. It says if `name` is a view. */
+export async function rethrowWithViewAdvice(
+  thrown: unknown,
+  { winnow, name, options }: SlipCall,
+  group?: string,
+): Promise<never> {
+  const { code, problem } = thrown as Partial<ServiceError>;
+  const mayBeView = code === 'not_found' || (code === 'unavailable' && problem !== undefined);
+  if (!mayBeView || (await unless(winnow.view(name).status()))?.binding === undefined) throw thrown;
+  const history = commandFor(options, 'winnow view history', [name]);
+  if (group === undefined) refuse('not_found', `${name} is a view, not a saved filter. For its filters: ${history}`);
+  const rewind = commandFor(options, 'winnow view rewind', [name], `--group=${shellWord(group)}`, '--to-change NUMBER');
+  refuse(
+    'not_found',
+    `${name} is a view, so Kafka has its groups' offsets, and kafka-consumer-groups resets them at Winnow's address.\n` +
+      `After a wrong filter, a reset to a time can miss records. Find the change's number: ${history}\nThen run: ${rewind}`,
+  );
 }
 
 function hintAt(name: string, views: readonly ViewStatus[]): string | undefined {

@@ -34,10 +34,13 @@ import {
 import { grantLines } from './view-access.js';
 import { type CopyArguments, copyOffsets, copyOptions } from './view-copy.js';
 import { type DeleteArguments, deleteOptions, deleteView } from './view-delete.js';
+import { differenceMembers } from './view-difference.js';
 import { chosenFaults, chosenViewFilter, newViewFilter, viewChoiceOptions } from './view-filter.js';
 import { showHistory } from './view-history.js';
-import { rethrowWithViews } from './view-slips.js';
+import { rewind, type RewindArguments, rewindOptions } from './view-rewind.js';
+import { refuseBareRevision, rethrowWithViews } from './view-slips.js';
 import { definitionLines, isServed, VIEW_HEADINGS, viewLines, viewRow } from './view-status.js';
+import { undo, type UndoArguments, undoOptions } from './view-undo.js';
 
 const EXAMPLES = `
 Examples:
@@ -53,6 +56,8 @@ Examples:
   winnow view change eu-orders --where 'region in ["eu", "uk"]'
   winnow view change eu-orders --fault-policy drop
   winnow view change analytics --keep id,total,region --widen
+  winnow view undo eu-orders
+  winnow view rewind eu-orders --group billing --to-change 2 --dry-run
   winnow view skip eu-orders --partition 0 --offset 41`;
 
 const LISTS_HELP = `
@@ -62,7 +67,8 @@ that stay. A list that you leave out is kept, and --hide '' removes one.`;
 const BYTE_RATE = ['--byte-rate <size>', 'most bytes a second from each replica, such as 5MiB, or none'] as const;
 
 /** The options of all these commands. Each has only those that it declares. */
-interface ViewArguments extends ServiceArguments, ChoiceArguments, CopyArguments, DeleteArguments {
+interface ViewArguments
+  extends ServiceArguments, ChoiceArguments, CopyArguments, DeleteArguments, UndoArguments, RewindArguments {
   readonly topic?: string;
   readonly private?: true;
   readonly leaveTenant?: true;
@@ -122,6 +128,8 @@ export function register(program: Command): void {
     // It is taken only to say how a view becomes private.
     .addOption(new Option('--private').hideHelp())
     .addHelpText('after', LISTS_HELP);
+  undoOptions(command('undo', 'give a view the definition that it had before', undo));
+  rewindOptions(command('rewind', 'take stopped groups back to where they stood at a change', rewind));
   const about = "try a view's filter on the newest records; with a new filter, show which records would come and go";
   viewPreviewOptions(filterOptions(serviceCommand(parent, 'preview', about).argument('<name>', 'name of the view')))
     .option('--filter <file>', 'file with the new filter, - for standard input')
@@ -216,6 +224,7 @@ async function change(call: ViewCall): Promise<Result> {
     ]);
   const isOwn = options.saved === undefined;
   const isSameFilter = isOwn && !hasFilter(file, options) && !hasOptions(options) && !options.resetOptions;
+  if (isSameFilter && options.revision !== undefined) await refuseBareRevision(call, options.revision);
   if (byteRate !== undefined && isSameFilter && !leaveTenant)
     return described(call, { ...(await view.setByteRate(byteRate)), check: { findings: [] } }, () => [
       'Its filter is unchanged.',
@@ -250,19 +259,21 @@ async function change(call: ViewCall): Promise<Result> {
   const reach = changed.private ? ['A reader that goes back also gets the old records that now match.'] : [];
   const isRekeyed = filter.hash?.length && status.problems.some(({ code }) => code === 'hash_secret');
   const hashes = isRekeyed ? ["The view now has this service's secret, so its hashes differ from earlier ones."] : [];
-  return described(call, changed, () => [left + APPLIES_FROM_NOW, ...reach, ...hashes]);
+  return described(call, changed, () => [left + APPLIES_FROM_NOW, ...reach, ...hashes], status);
 }
 
 /** The change has been made, so the command succeeds even if the caller may not read the status. */
 async function described(
-  { view }: ViewCall,
+  call: ViewCall,
   { check, ...reply }: Warned<ViewObject> & { readonly check: Pick<FilterCheck, 'findings'> },
   lastLines: (status: ViewObject & Partial<ViewStatus>) => readonly string[],
+  before?: ViewStatus,
 ): Promise<Result> {
-  const status: ViewObject & Partial<ViewStatus> = (await unless(view.status())) ?? (reply as ViewObject);
+  const status: ViewObject & Partial<ViewStatus> = (await unless(call.view.status())) ?? (reply as ViewObject);
+  const difference = before && (await differenceMembers(call, before, status.revision, check.findings));
   return [
     { ...reply, address: status.address, access: status.access },
-    [...definitionLines(status, [], check.findings), '', ...lastLines(status)],
+    [...definitionLines(status, difference, check.findings), '', ...lastLines(status)],
   ];
 }
 

@@ -18,3 +18,8 @@ export function deliveryIn(options: object = {}): DeliveryOptions {
 export function withoutLists<Options extends object>(options: Options): Omit<Options, keyof DeliveryOptions> {
   return Object.fromEntries(Object.entries(options).filter(([name]) => !NAMES.has(name))) as Options;
 }
+
+/** The options with which a diff counts a view's matches. A malformed record is no match, and must not end the count. */
+export function countingOptions(options: Readonly<Record<string, unknown>>): object {
+  return { ...withoutLists(options), ...(options['fault_policy'] === 'stop' && { fault_policy: 'drop' }) };
+}

@@ -10,6 +10,8 @@ export const READING_ROUTES: ReadonlySet<string> = new Set([
   'diffFilters',
   'previewGroupFilter',
   'checkFilter',
+  // Its dry run counts matches.
+  'rewindViewGroups',
   // Under `views.strict`, it runs the checks.
   'putView',
   // Its answer tells which record matches next.

@@ -23,6 +23,7 @@ import { putView } from './put-view.js';
 import { ADMIN, changeView, DELETE, kafkaOf, MOVE, permit, storedView, viewOf } from './view-call.js';
 import { VIEW_HISTORY_ROUTE } from './view-history.js';
 import { listViews } from './view-list.js';
+import { REWIND_ROUTE } from './view-rewind.js';
 import { statusesOf } from './view-status.js';
 import { skipViewRecord } from './view-stops.js';
 
@@ -171,6 +172,7 @@ export const VIEWS: RouteGroup = {
           fateOf(flagOf('delete_topic', delete_topic), flagOf('give_back', give_back)),
         ),
     }),
+    REWIND_ROUTE,
     KAFKA_ROUTE,
     KAFKA_LOAD_ROUTE,
     RECOMMIT_ROUTE,

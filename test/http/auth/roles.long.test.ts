@@ -106,7 +106,7 @@ const SEARCHING =
 const WATCHING =
   'getGroup getGroupById getGroupFilter testGroupFilter getFilter listRevisions getView checkView checkFilter ' +
   'getViewHistory ' +
-  'getOffsets resetOffset acknowledge heartbeat leaveGroup skipViewRecord copyViewOffsets';
+  'getOffsets resetOffset acknowledge heartbeat leaveGroup skipViewRecord copyViewOffsets rewindViewGroups';
 const CHANGING =
   'createGroup deleteGroup configureGroup removeGroupFilter reviseGroupFilter previewGroupFilter skipRecord ' +
   'changeFilter dropFilter reviseFilter setRevisionState putView changeView deleteView';

@@ -122,6 +122,8 @@ it('every route answers its first example request with its example reply', async
   await saveView(service, PAST_VIEW);
   broker.commits.set('billing', VIEW.topic);
   await check('copyViewOffsets', 'recommitKafkaOffsets', 'skipViewRecord', 'deleteView');
+  broker.commits.set('billing', VIEW.name);
+  await check('rewindViewGroups');
 
   // These replies are too long to show, so their examples are excerpts. A search has only frames.
   expect([...unchecked.keys()]).toEqual(['search', 'getMetrics', 'getStats', 'getOpenApi']);

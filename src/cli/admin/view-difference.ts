@@ -1,0 +1,34 @@
+/** Says what a change of a view has replaced. The labels are short, so that the other lines keep their columns. */
+import type { FilterDefinition, Revision } from '../../client/change.js';
+import { countingOptions } from '../../core/options/view-options.js';
+import type { Finding } from '../../wire/filter-request.js';
+import type { ViewStatus } from '../../wire/views.js';
+import { figure } from '../terminal-text.js';
+import { type PrintedMember, type ServiceAccess, type ServiceArguments, unless } from './service-command.js';
+
+/** Call it after the change, so that a slow sample doesn't delay that. `findings` are those of its check. */
+export async function differenceMembers(
+  { winnow, options }: ServiceAccess & { readonly options: ServiceArguments },
+  { stream, topic, revision: old }: ViewStatus,
+  next: Revision | undefined,
+  findings: readonly Finding[],
+): Promise<PrintedMember[]> {
+  if (options.json === true || old === undefined || next === undefined) return [];
+  if (old.filter_id === next.filter_id && old.revision === next.revision) return [];
+  const changed = Object.keys({ ...old.beside, ...next.beside })
+    .filter((option) => String(old.beside[option]) !== String(next.beside[option]))
+    .map((option) => (option in old.beside ? `${option}=${String(old.beside[option])}` : `no ${option}`));
+  const was: PrintedMember = ['was', old.filter_text + (changed.length > 0 ? `, with ${changed.join(', ')}` : '')];
+  // What has kept the check from the records would make the command wait a second time.
+  const diff = findings.some(({ level, reason }) => level === 'unchecked' && /^(?:records|topic)_/.test(reason))
+    ? undefined
+    : await unless(winnow.filters.diff(counting(old), counting(next), { source: { stream, topic }, broker: stream }));
+  if (diff === undefined) return [was, ['drops', "unknown, because recent records couldn't be compared"]];
+  const { only_a, only_b, both, examined } = diff;
+  const share = `${figure(only_a.count)} of the ${figure(only_a.count + both.count)} matches`;
+  return [was, ['drops', `${share} in ${figure(examined)} recent records, and adds ${figure(only_b.count)}`]];
+}
+
+function counting({ dialect, filter_text: filter, beside }: Revision): FilterDefinition {
+  return { ...countingOptions(beside), dialect, filter };
+}

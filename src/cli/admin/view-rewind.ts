@@ -1,0 +1,80 @@
+/** `winnow view rewind`: takes stopped Kafka groups back to where a wrong filter began. */
+import { type Command, Option } from 'commander';
+import { refuse } from '../../core/error-codes.js';
+import type { Rewind, RewindCounts, RewindRequest, RewoundGroup, RewoundPartition } from '../../wire/view-rewind.js';
+import { countOf } from '../command-output.js';
+import { aligned, figure, shown } from '../terminal-text.js';
+import { printWarnings } from '../warnings.js';
+import type { ServiceAccess, ServiceArguments } from './service-command.js';
+
+export interface RewindArguments extends ServiceArguments {
+  readonly toChange: string;
+  readonly autoOffsetReset?: RewindRequest['auto_offset_reset'];
+  readonly dryRun?: true;
+}
+
+interface RewindCall extends ServiceAccess {
+  readonly name: string;
+  readonly options: RewindArguments & { readonly group: string | readonly string[] };
+}
+
+const BASIS_TEXTS: Readonly<Record<RewoundPartition['basis'], string>> = {
+  commit: 'its commit then',
+  floor: 'where it began',
+  log_start: 'the log start',
+  log_end: 'the log end then',
+  kept: 'left as it is',
+  none: 'no commit to move',
+};
+
+export function rewindOptions(command: Command): Command {
+  const reset = "the consumers' setting, for partitions that had no commit; default: as seen, or else earliest";
+  return command
+    .requiredOption('--group <id>', 'a stopped Kafka group; can be repeated', (id, ids?: string[]) => [
+      ...(ids ?? []),
+      id,
+    ])
+    .requiredOption('--to-change <number>', 'the first wrong change, as "winnow view history" numbers it')
+    .addOption(new Option('--auto-offset-reset <policy>', reset).choices(['earliest', 'latest']))
+    .option('--dry-run', 'count the missed and the repeated records, and change nothing');
+}
+
+/** Returns what `--json` prints, and the lines for a person. A dry run that finds an obstacle fails as the rewind would. */
+export async function rewind(call: RewindCall): Promise<[reply: object, lines: string[]]> {
+  const { connection, output, name, options } = call;
+  const body = {
+    groups: options.group,
+    to_change: countOf(options.toChange, '--to-change'),
+    auto_offset_reset: options.autoOffsetReset,
+    dry_run: options.dryRun,
+  };
+  const path = `/v1/views/${encodeURIComponent(name)}/rewind`;
+  const reply = await connection.askAgain<Rewind>({ method: 'POST', path, body });
+  printWarnings(output, reply.warnings);
+  const lines = [...tableOf(reply), '', ...reply.groups.map((group) => shown(outcomeOf(group)))];
+  if (reply.obstacles.length === 0) return [reply, options.dryRun ? [...lines, 'Nothing was changed.'] : lines];
+  for (const line of options.json === true ? [JSON.stringify(reply)] : lines) output.out(line);
+  refuse('conflict', `The rewind would be refused. ${reply.obstacles.join(' ')}`);
+}
+
+function tableOf({ groups }: Rewind): string[] {
+  const rows = groups.flatMap(({ group, partitions }) =>
+    partitions.map(({ partition_id, before = '-', offset = '-', basis }) =>
+      [shown(group), partition_id, before, offset, BASIS_TEXTS[basis]].map(String),
+    ),
+  );
+  return aligned([['group', 'partition', 'before', 'after', 'from'], ...rows], [0, 4]);
+}
+
+function outcomeOf({ group, partitions, counts }: RewoundGroup): string {
+  if (partitions.every(({ offset, before }) => offset === before)) return `The group ${group} stays where it is.`;
+  return `The group ${group} ${counts === undefined ? 'has gone back. Start its consumers.' : countsText(counts)}`;
+}
+
+function countsText({ missed, repeated, uncounted, is_estimate }: RewindCounts): string {
+  return (
+    `would get ${figure(missed)} missed and ${figure(repeated)} repeated records` +
+    (uncounted > 0 ? `, and the matches among ${figure(uncounted)} offsets that weren't counted.` : '.') +
+    (is_estimate ? " That is an estimate, because its commits don't prove which records it got." : '')
+  );
+}

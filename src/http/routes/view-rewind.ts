@@ -1,0 +1,81 @@
+/** The route that takes groups back to a change. Winnow commits with its own login, so the caller needs `offset:store`. */
+import { checkGroupKey } from '../../catalog/naming.js';
+import { MANAGE_VIEW, maySeeView } from '../../core/access/caller.js';
+import { PROCESS_CLOCK } from '../../core/clock.js';
+import { rewindGroups, type Rewinding } from '../../views/rewind.js';
+import * as wire from '../../wire/view-rewind.js';
+import { route, type RouteCall } from '../route.js';
+import { whoOf } from './catalog-change.js';
+import { VIEW } from './catalog-examples.js';
+import { COUNTING_MS_MAX, countRewind } from './rewind-counts.js';
+import { kafkaOf, livingView, MOVE, permit, viewOf } from './view-call.js';
+
+export const REWIND_ROUTE = route({
+  id: 'rewindViewGroups',
+  method: 'POST',
+  url: '/v1/views/:name/rewind',
+  label: 'views',
+  params: { name: VIEW.name },
+  access: MOVE,
+  before: (call) => permit(call, MOVE, viewOf(call).name),
+  summary: 'Take stopped Kafka groups back to where they stood at a change of the view',
+  body: wire.RewindRequestSchema,
+  examples: [{ groups: ['billing'], to_change: 1, auto_offset_reset: 'earliest' }],
+  reply: {
+    description: 'Where each group goes on.',
+    schema: wire.RewindSchema,
+    example: {
+      groups: [
+        {
+          group: 'billing',
+          partitions: [0, 1, 2].map((partition_id) => ({ partition_id, before: 1, offset: 0, basis: 'log_start' })),
+        },
+      ],
+      warnings: [
+        {
+          pointer: '',
+          reason: 'not_undone',
+          hint: 'The view runs the filter of change 1. If it is wrong, undo it before consumers start.',
+        },
+      ],
+      obstacles: [],
+    },
+  },
+  handle: ({ body, ...call }) => rewindView(call, body),
+});
+
+async function rewindView(call: RouteCall, request: wire.RewindRequest): Promise<wire.Rewind> {
+  const endsAtMs = PROCESS_CLOCK.nowMs() + COUNTING_MS_MAX;
+  const view = await livingView(call);
+  const { stream, name } = view;
+  // Refusals name the base.
+  if (!maySeeView(call.trace.caller, view)) permit(call, MANAGE_VIEW, name);
+  for (const group of request.groups) {
+    checkGroupKey({ stream, topic: name, group });
+    call.trace.permit(MOVE, { stream, topic: name, group });
+  }
+  const warnings: wire.Rewind['warnings'] = [];
+  const job: Rewinding = {
+    admin: kafkaOf(call).admin,
+    catalog: call.catalog(),
+    view,
+    history: await call.catalog().history.of(view),
+    request,
+    author: call.trace.caller?.name,
+    warn: (reason, hint) => void warnings.push({ pointer: '', reason, hint }),
+    log: (fields) => call.log.info({ ...whoOf(call), stream, view: name, ...fields }, 'group rewound'),
+  };
+  const { plans, obstacles } = await rewindGroups(job);
+  const groups: wire.RewoundGroup[] = [];
+  for (const plan of plans) {
+    // Each group gets its share of the time that is left.
+    const nowMs = PROCESS_CLOCK.nowMs();
+    const untilMs = nowMs + (endsAtMs - nowMs) / (plans.length - groups.length);
+    groups.push({
+      group: plan.group,
+      partitions: plan.partitions.map(({ ranges: _ranges, isEstimate: _estimate, lacksPolicy: _lacks, ...one }) => one),
+      ...(request.dry_run && { counts: await countRewind(call, job, plan, untilMs) }),
+    });
+  }
+  return { groups, warnings, obstacles };
+}
