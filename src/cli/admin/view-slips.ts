@@ -47,20 +47,20 @@ export async function refuseBareRevision({ winnow, name, options }: SlipCall, re
 /** Throws the failure of a command on a saved filter, or on the catalog's `group`, again. It says if `name` is a view. */
 export async function rethrowWithViewAdvice(
   thrown: unknown,
-  { winnow, name, options }: SlipCall,
+  { winnow, output, name, options }: SlipCall,
   group?: string,
 ): Promise<never> {
   const { code, problem } = thrown as Partial<ServiceError>;
-  const mayBeView = code === 'not_found' || (code === 'unavailable' && problem !== undefined);
+  const mayBeView = problem !== undefined && (code === 'not_found' || code === 'conflict' || code === 'unavailable');
   if (!mayBeView || (await unless(winnow.view(name).status()))?.binding === undefined) throw thrown;
   const history = commandFor(options, 'winnow view history', [name]);
   if (group === undefined) refuse('not_found', `${name} is a view, not a saved filter. For its filters: ${history}`);
   const rewind = commandFor(options, 'winnow view rewind', [name], `--group=${shellWord(group)}`, '--to-change NUMBER');
-  refuse(
-    'not_found',
-    `${name} is a view, so Kafka has its groups' offsets, and kafka-consumer-groups resets them at Winnow's address.\n` +
-      `After a wrong filter, a reset to a time can miss records. Find the change's number: ${history}\nThen run: ${rewind}`,
-  );
+  output.error(`${name} is a view. After a wrong filter, a reset to a time can miss records. Instead run: ${rewind}`);
+  output.error(`For the number of the change: ${history}`);
+  // That refusal has Kafka's command for the reset.
+  if (code === 'conflict') throw thrown;
+  refuse('conflict', "Nothing was moved, because Kafka has the offsets. Give kafka-consumer-groups Winnow's address.");
 }
 
 function hintAt(name: string, views: readonly ViewStatus[]): string | undefined {

@@ -112,8 +112,9 @@ it('after two wrong changes, undo and its command bring every match, as many as 
   expect(await command('show')).not.toContain('fell to 0');
   expect(service.lines.filter(({ message }) => String(message).includes('fell to 0'))).toEqual([]);
   expect((await paste(undone)).out.match(/stays where it is/g)).toHaveLength(3);
-  for (const { group, counts } of groups) {
-    const [before, again] = [got.get(group)!, await read(group)];
+  const reread = await Promise.all(groups.map(({ group }) => read(group)));
+  for (const [at, { group, counts }] of groups.entries()) {
+    const [before, again] = [got.get(group)!, reread[at]!];
     const missed = again.filter((record) => !before.has(record));
     expect(missed.length).toBeGreaterThan(0);
     expect([...before, ...missed].toSorted()).toEqual(matches.toSorted());
