@@ -201,6 +201,7 @@ async function startWithCatalog(config: Config, options: ServiceOptions, renewal
     address: () => kafka!.address,
     load: () => kafka!.usage.load.report(),
     openView: (view: StoredView, reader: ViewReader) => openView(runtime!, policies!, view, reader),
+    filterOf: (...asked: Parameters<KafkaSide['filterOf']>) => filterOf(runtime!, ...asked),
   };
   const isRunning = () => runtime !== undefined && runtime.pool.workers > 0 && !runtime.runner.stopped.aborted;
   const app = await buildApp({
@@ -359,7 +360,7 @@ function brokerSideOf(
   policies: Policies,
   log: Logger,
   stopped: AbortSignal,
-): Omit<KafkaSide, 'grace' | 'matchLag' | 'isTrial' | 'address' | 'load' | 'openView'> {
+): Omit<KafkaSide, 'grace' | 'matchLag' | 'isTrial' | 'address' | 'load' | 'openView' | 'filterOf'> {
   const cluster = new Cluster('kafka.broker', settings.broker, ADMIN_ANSWER_MS_MAX);
   const admin = new TopicAdmin(cluster, settings.broker, stopped);
   const topics = () => policies.kafkaTopics(settings.stream);
@@ -484,6 +485,15 @@ async function openView(
   const broker = runner.logs.broker(view.stream).remote;
   const runPass = runner.runPass.bind(runner, shard);
   return ViewSource.of(view, { clock: PROCESS_CLOCK, fetched, costly, policies, broker, mayReadBase, runPass });
+}
+
+async function filterOf(
+  { runner, fetched, fetchFilter: { costly } }: Runtime,
+  ...[entry, base, shard]: Parameters<KafkaSide['filterOf']>
+): ReturnType<KafkaSide['filterOf']> {
+  const { ViewFilter } = await import('./listener/by-name/view-filter.js');
+  const runPass = runner.runPass.bind(runner, shard);
+  return new ViewFilter(entry, base, { clock: PROCESS_CLOCK, fetched, costly, runPass });
 }
 
 function liveFiguresOf(

@@ -43,6 +43,7 @@ const AGAINST_LOSS = [
   'integration/listener/per-client.long',
   'integration/listener/restart.long',
   'integration/listener/tenant-groups.long',
+  'integration/listener/why.long',
   'integration/progress/differential.long',
   'integration/progress/distant-differential.long',
   'integration/progress/return-together.long',
@@ -125,6 +126,7 @@ const AGAINST_LEAKS = [
   'scan/compare/random-pairs.long',
   'views/private-views.long',
   'views/strict.long',
+  'views/why.long',
   // That these tests notice a leak
   'mutants/mutants.long',
 ];

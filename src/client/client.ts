@@ -107,6 +107,7 @@ export type {
   ViewProblem,
   ViewStatus,
 } from '../wire/views.js';
+export type { WhyGroup, WhyReply, WhyRequest, WhyVerdict } from '../wire/view-why.js';
 export type { KafkaLoad, LoadRow } from '../wire/kafka-load.js';
 export type { DeclaredField, Field, FieldsReply, FieldsRequest, TopValue } from '../wire/browse/fields.js';
 export type { Source, TopicEntry, TopicPartition } from '../wire/browse/topics.js';

@@ -15,6 +15,7 @@ import type { Metrics } from '../metrics/metrics.js';
 import type { Balanced } from '../core/balancer-check.js';
 import type { CatalogGrace } from '../run/groups/catalog-grace.js';
 import type { GroupMonitor } from '../status/group-monitor.js';
+import type { FateFinder, ResolvedEntry } from '../status/record-fate.js';
 import type { MatchLag } from '../status/match-lag.js';
 import type { RemoteView } from '../run/logs/logs.js';
 import type { Runner } from '../run/runner.js';
@@ -82,6 +83,8 @@ export interface KafkaSide {
   readonly isTrial: boolean;
   /** Returns a view as a log, for one request. Throws `conflict` if it is paused or deleted. */
   openView(view: StoredView, reader: ViewReader): Promise<RemoteView>;
+  /** Returns any revision as the listener would run it on `base`. */
+  filterOf(entry: ResolvedEntry, base: string, shard: string): Promise<FateFinder>;
 }
 
 export interface ViewReader {

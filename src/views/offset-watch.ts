@@ -6,6 +6,7 @@
  * Invariant: a known offset was committed by the group, perhaps a few seconds before its last commit. So a group that
  * is moved back to it may get some records twice, but misses none.
  */
+import type { GroupStarts } from '../catalog/groups/start-note.js';
 import type { GroupChange, KnownGroup, KnownOffset, TopicNotes, StoredView } from '../catalog/views/view.js';
 import { asRefusal, Refusal } from '../core/error-codes.js';
 import { NOTES_PER_WRITE } from '../core/limits/status-limits.js';
@@ -13,12 +14,14 @@ import { commandText, shellWord } from '../core/shell-word.js';
 import type { Commits } from '../kafka/client/questions.js';
 import type { TopicReaders } from '../kafka/client/offset-lookup.js';
 import type { OffsetFall } from '../wire/views.js';
+import { withTrails } from './group-trail.js';
 
 const CAUSE =
   "Unless someone reset it on purpose, a consumer has the broker's address in bootstrap.servers. At the broker, a view is an empty topic.";
 
 export interface WatchOptions {
   readonly notes: TopicNotes;
+  readonly starts: GroupStarts;
   warn(fields: object, message: string): void;
 }
 
@@ -33,7 +36,7 @@ interface Followed extends GroupChange {
  * moves its groups to 0.
  */
 export async function watchOffsets(
-  { notes, warn }: WatchOptions,
+  { notes, starts, warn }: WatchOptions,
   views: readonly StoredView[],
   askReaders: () => Promise<TopicReaders>,
 ): Promise<readonly KnownGroup[]> {
@@ -45,7 +48,8 @@ export async function watchOffsets(
   // The broker is asked second, so that its answer is never older than the note that it replaces.
   const readers = await askReaders().catch(asRefusal);
   if (readers instanceof Refusal) return [];
-  const all = living.flatMap((view) => followGroups(view, known.get(view.topic_id)!, readers));
+  const followed = living.flatMap((view) => followGroups(view, known.get(view.topic_id)!, readers));
+  const all = await withTrails(followed, starts, readers);
   const changed = all.filter(({ before, offsets }) => JSON.stringify(before) !== JSON.stringify(offsets));
   for (let at = 0; at < changed.length; at += NOTES_PER_WRITE) {
     const saved = await notes.noteGroups(changed.slice(at, at + NOTES_PER_WRITE)).catch(asRefusal);

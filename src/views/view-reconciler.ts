@@ -42,7 +42,7 @@ export interface ReconcilerOptions {
   readonly privateProblems: PrivateProblems;
   readonly filterProblems: Pick<FilterProblems, 'of'>;
   readonly expiry: Pick<ExpiryWatch, 'round' | 'restMs'>;
-  readonly catalog: Pick<Catalog, 'apply' | 'topicNotes'>;
+  readonly catalog: Pick<Catalog, 'apply' | 'topicNotes' | 'starts'>;
   /** Must be cheap while the catalog doesn't change. */
   views(): Promise<readonly StoredView[]>;
   info(fields: object, message: string): void;
@@ -104,7 +104,8 @@ export class ViewReconciler {
   /** Notes the offsets that groups have on the views, logs those that fell to 0, and returns what is known. */
   follow(views: readonly StoredView[], readers?: () => Promise<TopicReaders>): Promise<readonly KnownGroup[]> {
     const { admin, catalog, warn } = this.#options;
-    return watchOffsets({ notes: catalog.topicNotes, warn }, views, readers ?? (() => admin.offsetLookup().readers()));
+    const options = { notes: catalog.topicNotes, starts: catalog.starts, warn };
+    return watchOffsets(options, views, readers ?? (() => admin.offsetLookup().readers()));
   }
 
   /** Forgets a deleted view, unless it has changed since it was read. */

@@ -33,7 +33,9 @@ const GroupAnswerSchema = Type.Object({
   ),
   detail: Type.String({ description: "The answer in words. It doesn't repeat `verdicts`." }),
   commit: Type.Optional({ ...Uint53, description: 'The next offset that the group would read after a restart.' }),
-  verdicts: Type.Array(VerdictSchema, { description: 'Of each filter that can have run for this group, oldest first.' }),
+  verdicts: Type.Array(VerdictSchema, {
+    description: 'Of each filter that can have run for this group, oldest first.',
+  }),
 });
 
 export const WhyReplySchema = Type.Object(

@@ -88,6 +88,11 @@ describe('each route that reads', () => {
     previewFilter: ['/v1/filters/preview', { ...LARGE, ...orders, max_records: 3 }, { records: 3, counted: 7 }],
     diffFilters: ['/v1/filters/diff', { a: LARGE, b: ALL, ...orders }, { records: 0, counted: 10 }],
     previewGroupFilter: [`${GROUP}/filter/preview`, { store: 'shop' }, { group: 'packing', records: 10 }],
+    explainViewRecord: [
+      '/v1/views/large/why',
+      { partition_id: 0, offset: 1 },
+      { view: 'large', records: 0, counted: 1 },
+    ],
     checkFilter: [
       '/v1/filters/check',
       { view: 'next', topic: 'orders', ...LARGE, sample: { max_records: 2 } },

@@ -37,6 +37,7 @@ beforeEach(async () => {
     expiry: { round: async () => {}, restMs: 0 },
     catalog: {
       topicNotes: new FakeCatalog().topicNotes,
+      starts: new FakeCatalog().starts,
       apply: async ({ mutation, if_changed_at }) => {
         changes.push([mutation, if_changed_at]);
         return {} as OperationOutcome;

@@ -66,6 +66,9 @@ export interface KnownOffset {
   readonly partition: number;
   readonly offset: number;
   readonly hasFallen?: true;
+  /** Where the group was seen to start, and when its commit was seen to go back (`views/group-trail.ts`). */
+  readonly began?: number;
+  readonly resets?: readonly { readonly to: number; readonly atMicros: number }[];
 }
 
 /** The offsets of a group on the empty topic with this id, by ascending partition. */

@@ -41,6 +41,7 @@ import { rewind, type RewindArguments, rewindOptions } from './view-rewind.js';
 import { refuseBareRevision, rethrowWithViews } from './view-slips.js';
 import { definitionLines, isServed, VIEW_HEADINGS, viewLines, viewRow } from './view-status.js';
 import { undo, type UndoArguments, undoOptions } from './view-undo.js';
+import { registerWhy } from './view-why.js';
 
 const EXAMPLES = `
 Examples:
@@ -51,6 +52,7 @@ Examples:
   winnow view create analytics --topic orders --keep id,total --hash user.email --private
   winnow view create eu --topic cdc --where 'after.eu' --as-table debezium
   winnow view create analytics-faults --faults-of analytics
+  winnow view why eu-orders --where 'id == 42'
   winnow view preview eu-orders
   winnow view preview eu-orders --where 'region in ["eu", "uk"]'
   winnow view change eu-orders --where 'region in ["eu", "uk"]'
@@ -140,6 +142,7 @@ export function register(program: Command): void {
         previewView(access, name, names, options).catch((thrown: unknown) => rethrowWithViews(thrown, access, name)),
       ),
     );
+  registerWhy(parent);
   serviceCommand(parent, 'list', 'list views with their filters and what stops them').action(list);
   command('show', 'show a view with its filter, counts, problems, and the lag of its groups', show);
   command('history', "list a view's changes, with its groups' offsets at each", showHistory);

@@ -23,7 +23,7 @@ export function runningService(given: ServiceArguments): ToolService {
       refuse(thrown.retryable ? 'unavailable' : 'invalid_request', thrown.message);
     }
   };
-  return { clientFor, visits: [visit], ...(token && { check: checkKeyCounts }) };
+  return { clientFor, visits: [visit], mayHaveViews: true, ...(token && { check: checkKeyCounts }) };
 }
 
 /** A service that was started without its keys ignores ours, and would show the assistant everything. */

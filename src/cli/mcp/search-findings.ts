@@ -15,7 +15,7 @@ import type { Findings } from './replies.js';
 import type { Session } from './tool.js';
 
 /** Many hosts give a call up after 30 or 60 seconds. */
-const DEADLINE_MS = 20_000;
+export const DEADLINE_MS = 20_000;
 
 /** A wrong codec makes every record broken. The totals count them all, and a few show why. */
 const EXAMPLES_MAX = 5;

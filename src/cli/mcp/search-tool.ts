@@ -101,6 +101,6 @@ export const SEARCH: Tool<typeof INPUT> = {
   },
 };
 
-function timeOf(text: string, name: string): Date {
+export function timeOf(text: string, name: string): Date {
   return new Date(Number(microsOf(text, name, WALL_CLOCK.unixMs()) / 1000n));
 }

@@ -10,6 +10,7 @@ import { SEARCH } from './search-tool.js';
 import { ToolArguments } from './tool-arguments.js';
 import type { Session, Tool } from './tool.js';
 import { TOPICS } from './topics-tool.js';
+import { VIEW_WHY } from './view-why-tool.js';
 
 const TOOLS: readonly Tool[] = [TOPICS, FIELDS, SEARCH, RECORD, WHY_NO_MATCH];
 
@@ -32,7 +33,8 @@ function newServer(session: Session): McpServer {
     { instructions: INSTRUCTIONS, maxToolInputElements: VALUES_MAX },
   );
   const replies = new Replies(session.replyBytesMax);
-  for (const tool of TOOLS) {
+  const tools: readonly Tool[] = session.mayHaveViews ? [...TOOLS, VIEW_WHY] : TOOLS;
+  for (const tool of tools) {
     const { name, title, description } = tool;
     const input = new ToolArguments(tool);
     server.registerTool(

@@ -34,6 +34,8 @@ export interface ToolService {
   readonly visits: readonly (() => Promise<void>)[];
   /** True if the tools start even though a visit shows a mistake. */
   readonly mayLackServers?: boolean;
+  /** Only a running service has a catalog. */
+  readonly mayHaveViews?: boolean;
 }
 
 /** What the command was given. */

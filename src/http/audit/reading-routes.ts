@@ -8,6 +8,7 @@ export const READING_ROUTES: ReadonlySet<string> = new Set([
   'listFields',
   'previewFilter',
   'diffFilters',
+  'explainViewRecord',
   'previewGroupFilter',
   'checkFilter',
   // Its dry run counts matches.

@@ -10,6 +10,7 @@ import { BATCH_HEADERS, SAMPLE_HEADERS } from '../../wire/tenant-sample.js';
 import * as wire from '../../wire/views.js';
 import { checkNewView } from '../check/name-findings.js';
 import { type RouteCall, type RouteGroup, route } from '../route.js';
+import { WHY_ROUTE } from '../why/why-route.js';
 import { change } from './catalog-change.js';
 import { PAST_VIEW, VIEW, VIEW_STATUS } from './catalog-examples.js';
 import { flagOf, listQueryOf } from './catalog-request.js';
@@ -116,6 +117,7 @@ export const VIEWS: RouteGroup = {
       ...change('1016', 15, { ...VIEW, state: 'paused', changed_at: 15 }),
       handle: ({ body, ...call }) => patchView(call, body),
     }),
+    WHY_ROUTE,
     route({
       ...ofView(MOVE),
       id: 'skipViewRecord',

@@ -9,9 +9,11 @@ import { refuse } from '../../core/error-codes.js';
 import { BROKER_CHUNK_BYTES, VIEW_FAULTS_MAX } from '../../core/limits/broker-limits.js';
 import { WINDOW_WORK_MAX } from '../../core/limits/expression-limits.js';
 import { DEADLINE_MS_DEFAULT } from '../../core/limits/limits.js';
+import { REASON_NAMES } from '../../core/record/verdict.js';
 import { FetchedBatches, progressBatch } from '../../kafka/client/fetched-batches.js';
 import { type FetchJob, type FetchPassReply, MARK_FETCHED_AT, MARK_LAST_OFFSET } from '../../scan/fetch/fetch-task.js';
 import { type OwnerTerms, STEP_CELLS, STEP_LAST_KEPT } from '../../scan/fetch/fetch-task.js';
+import type { FateFinder, RecordFate } from '../../status/record-fate.js';
 import type { ResolvedEntry } from '../../scan/plan/plan-resolved.js';
 import type { LogChunk, RecordFault } from '../../source/remote/log-chunk.js';
 import type { FetchedSchemas, MetSchemas } from '../../run/fetched-schemas.js';
@@ -32,7 +34,7 @@ export interface ViewFilterDeps {
 /** Kafka's value for a leader epoch or a time that isn't known. */
 const NONE = -1;
 
-export class ViewFilter implements MatchFinder {
+export class ViewFilter implements MatchFinder, FateFinder {
   readonly #entry: ResolvedEntry;
   readonly #base: string;
   readonly #deps: ViewFilterDeps;
@@ -85,7 +87,16 @@ export class ViewFilter implements MatchFinder {
       throw thrown;
     }
     const { next, bytesLeft } = made.unjudged;
-    return { next, isWaiting: bytesLeft > 0, hasLeftOut: made.hasLeftOut };
+    return { next, isWaiting: bytesLeft > 0, hasLeftOut: made.leftOut !== undefined };
+  }
+
+  async fateOf(stored: LogChunk, partition: number, offset: number, signal: AbortSignal): Promise<RecordFate> {
+    const made = new ViewBatches(stored, offset);
+    const met = this.#deps.fetched?.metIn(this.#base);
+    const terms = { skips: [], room: BROKER_CHUNK_BYTES, isFirst: true, lastOffset: offset };
+    while (made.wantsMore && made.unjudged.next <= offset) await this.#pass(made, partition, terms, met, signal);
+    const isPassed = made.unjudged.next > offset;
+    return { isDelivered: made.length > 0, stop: isPassed ? undefined : made.stop, leftOut: made.leftOut };
   }
 
   async #pass(
@@ -131,7 +142,8 @@ class ViewBatches {
   readonly faults: RecordFault[] = [];
   length = 0;
   work = 0;
-  hasLeftOut = false;
+  /** The reason of the first record that was left out. */
+  leftOut: string | undefined;
   readonly #parts: Uint8Array[] = [];
   #lastKept = -1;
   #end: FetchPassReply['end'] = null;
@@ -144,6 +156,10 @@ class ViewBatches {
     return this.#end?.damage ?? this.unjudged.damage;
   }
 
+  get stop(): RecordFate['stop'] {
+    return this.damage === undefined ? this.#end?.fault : { reason: 'source_corrupt', detail: this.damage };
+  }
+
   get wantsMore(): boolean {
     const goesOn = this.#end === null || this.#end.wanted !== undefined;
     return goesOn && this.damage === undefined && this.unjudged.bytesLeft > 0 && this.faults.length < VIEW_FAULTS_MAX;
@@ -151,7 +167,7 @@ class ViewBatches {
 
   add({ bytes, cells, starts, end, leftOut, faults = [], work = 0 }: FetchPassReply): void {
     this.work += work;
-    this.hasLeftOut ||= leftOut.length > 0;
+    if (leftOut.length > 0) this.leftOut ??= REASON_NAMES[leftOut[0]!];
     this.#end = end;
     if (starts[0] === starts[1]) return;
     const step = cells.subarray(starts[1]! - STEP_CELLS);

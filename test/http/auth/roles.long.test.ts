@@ -116,7 +116,7 @@ describe.each([
   {
     role: 'owner',
     anywhere: `${BROWSING} listFilters`,
-    inside: `${SEARCHING} ${WATCHING} ${CHANGING}`,
+    inside: `${SEARCHING} ${WATCHING} ${CHANGING} explainViewRecord`,
     withAll: 'createFilter listGroupFilters getKafkaListener recommitKafkaOffsets',
   },
   {

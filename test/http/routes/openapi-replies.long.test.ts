@@ -117,6 +117,7 @@ it('every route answers its first example request with its example reply', async
   broker.nextId = VIEW.topic_id;
   await check('putView', 'getView', 'listViews', 'getKafkaListener', 'getKafkaLoad', 'checkView', 'changeView');
   await check('getViewHistory');
+  await check('explainViewRecord');
   await stickView(catalog, VIEW.name);
   broker.nextId = PAST_VIEW.topic_id;
   await saveView(service, PAST_VIEW);

@@ -1,0 +1,156 @@
+/**
+ * Says what became of one record for each group of a view (docs/guides/on-call.md).
+ *
+ * Invariant: nothing is read, and no refusal names the base, unless the caller may search the base.
+ */
+import { noteDigest } from '../../catalog/groups/start-note.js';
+import { beginsAtFloor } from '../../catalog/groups/start-rules.js';
+import type { StoredView } from '../../catalog/views/view.js';
+import { roleFor } from '../../core/access/role.js';
+import { asRefusal, refuse } from '../../core/error-codes.js';
+import { viewKey } from '../../core/view-key.js';
+import { listed } from '../../views/topic-groups.js';
+import type { HistoryEntry } from '../../wire/view-history.js';
+import type { WhyGroup, WhyReply, WhyRequest, WhyVerdict } from '../../wire/view-why.js';
+import type { ViewStatus } from '../../wire/views.js';
+import type { RouteCall } from '../route.js';
+import { mayReadBase } from '../routes/named-view.js';
+import { kafkaOf, livingView } from '../routes/view-call.js';
+import { statusesOf } from '../routes/view-status.js';
+import { type AskedRecord, findRecord, type StoredRecord, tryRevision } from './base-record.js';
+import { type Candidate, candidatesOf, type GroupPlace } from './candidates.js';
+import { answerOf, answerWithoutRecord, type GroupFacts } from './group-answer.js';
+
+const LOST: WhyVerdict = { verdict: 'unknown', detail: 'The history lacks an earlier filter.' };
+
+const UNSEEN =
+  'The filter has changed, and Winnow records no deliveries. Another revision may have run after a seek or a brief ' +
+  'reset, or for a consumer that crashed or uses assign().';
+
+/** A revision that fails with one of these would fail again, as after a new hash secret or a deleted schema. */
+const LASTING_CODES: ReadonlySet<string> = new Set(['conflict', 'unsupported', 'invalid_request', 'not_found']);
+
+export async function explainRecord(call: RouteCall, { partition_id, offset, group }: WhyRequest): Promise<WhyReply> {
+  const view = await livingView(call);
+  const { stream, topic, name } = view;
+  const subject = { stream, topic, broker: stream, view: name, filter_digest: view.binding?.digest };
+  call.trace.audit.asks([subject]);
+  if (!mayReadBase(call, view)) {
+    const advice = `Ask for the role ${roleFor('searcher', { stream, topic: 'BASE' })} with its name in place of BASE.`;
+    refuse(
+      'forbidden',
+      `This tells of records that the view hides, so you must be allowed to read its base. ${advice}`,
+    );
+  }
+  const asked = { call, view, partition: partition_id, offset };
+  const { stored, ...found } = await findRecord(asked);
+  call.trace.audit.note(subject, 0, stored ? 1 : 0);
+  const status = (await statusesOf(call, kafkaOf(call), [view]))[0]!;
+  const places = await placesOf(asked, status, group);
+  const notes = status.groups_problem ? [`Groups may be missing. ${status.groups_problem.detail}`] : [];
+  const head = { topic, partition_id, offset, ...found };
+  if (stored === undefined) {
+    const groups = places.map((place) => ({ ...named(place), ...answerWithoutRecord(offset, place.commit) }));
+    return { ...head, groups, notes };
+  }
+  // The history is read after the commits, so it has every filter that led to them.
+  const history = await historyOf(call, view);
+  const verdictsOf = await verdictLookup(stored);
+  const now = (await verdictsOf(history.slice(-1)))[0]!;
+  const groups: WhyGroup[] = [];
+  for (const place of places) {
+    const { all, latest, wentBack } = candidatesOf(history, place, stored);
+    const facts = { ...place, wentBack, all: await verdictsOf(all), latest: await verdictsOf(latest) };
+    groups.push({ ...named(place), ...answerOf({ ...head, status, now }, facts) });
+  }
+  if (groups.length > 0 && history.some(({ kind }) => kind === 'change')) notes.push(UNSEEN);
+  return { ...head, now, groups, notes };
+}
+
+function named({ group, commit }: GroupPlace): Pick<WhyGroup, 'group' | 'commit'> {
+  return { group, ...(commit !== undefined && { commit }) };
+}
+
+async function placesOf(
+  { call, view, partition }: AskedRecord,
+  status: ViewStatus,
+  only: string | undefined,
+): Promise<(GroupPlace & Pick<GroupFacts, 'began'>)[]> {
+  const readers = status.groups.filter(({ group }) => only === undefined || group === only);
+  if (only !== undefined && readers.length === 0) refuseGroup(status, only);
+  const { topicNotes, starts } = call.catalog();
+  const watched = new Map((await topicNotes.groupsOf([view.topic_id])).map(({ group, offsets }) => [group, offsets]));
+  const notes = await starts.ofGroups(readers.map(({ group }) => noteDigest(view.stream, group)));
+  const atFloor = notes.filter(
+    (note) => note.topic === view.name && note.partition === partition && beginsAtFloor(note),
+  );
+  const lateOwners = new Set(atFloor.map(({ owner }) => owner));
+  return readers.map(({ group, partitions, problem }) => {
+    const { stored_offset, floor, lag } =
+      partitions.find(({ partition_id }) => partition_id === partition) ??
+      refuse('unavailable', `The commit of the group ${group} isn't known. ${problem?.detail ?? 'Try again.'}`);
+    const { began, resets = [] } = watched.get(group)?.find((one) => one.partition === partition) ?? {};
+    if (floor !== undefined)
+      return { group, commit: undefined, began: lateOwners.has(noteDigest(view.stream, group)) ? floor : undefined };
+    // A status shows a commit of 0 only by its lag.
+    return {
+      group,
+      commit: (stored_offset ?? lag) === undefined ? undefined : (stored_offset ?? -1) + 1,
+      began,
+      resets,
+    };
+  });
+}
+
+function refuseGroup({ name, groups, groups_problem }: ViewStatus, group: string): never {
+  if (groups_problem) refuse('unavailable', `The view's groups aren't known. ${groups_problem.detail}`);
+  const others = groups.length === 0 ? '' : ` It is read by ${listed(groups.map((one) => one.group))}.`;
+  const detail = `Winnow sees no offset and no member of the group ${JSON.stringify(group)} on the view ${name}.`;
+  refuse('not_found', detail + others, { field: '/group' });
+}
+
+/** A view of faults runs the filter of another view, whose changes leave no trace in its own history. */
+async function historyOf(call: RouteCall, view: StoredView): Promise<readonly HistoryEntry[]> {
+  const { history } = call.catalog();
+  const own = await history.of(view);
+  if (view.faults_of === undefined) return own;
+  const followed = await history.of({ stream: view.stream, name: view.faults_of });
+  const lastChange = (entries: typeof own): HistoryEntry => entries.findLast(({ rewind }) => !rewind) ?? entries[0]!;
+  const [ours, theirs] = [lastChange(own), lastChange(followed)];
+  const { number, filter_id, revision } = ours;
+  const { at_micros, definition } = theirs;
+  const first: HistoryEntry =
+    at_micros <= ours.at_micros ? ours : { number, kind: 'change', at_micros, filter_id, revision };
+  const since = own.filter((entry) => entry.at_micros > first.at_micros);
+  // SAFETY: the other view runs this revision now, so it isn't dropped.
+  return [first, ...since].map((entry) => ({ ...entry, definition: definition! }));
+}
+
+/** Tries each revision once, and only if a group can have met it. */
+async function verdictLookup(record: StoredRecord): Promise<(some: readonly Candidate[]) => Promise<WhyVerdict[]>> {
+  const { call, view, partition, offset } = record;
+  const { skips } = await call.catalog().progress.listenerStops(viewKey(view.stream, view.name));
+  const isSkipped = skips.get(partition)?.includes(offset) === true;
+  const known = new Map<string, WhyVerdict>();
+  const verdictOf = async ({ filter_id, revision, definition }: HistoryEntry): Promise<WhyVerdict> => {
+    const name = `Revision ${revision}${filter_id === view.binding?.filter_id ? '' : ` of filter ${filter_id}`}`;
+    if (!known.has(name)) {
+      const found: WhyVerdict = definition
+        ? await tryRevision(record, definition, isSkipped).catch(unknownIfLasting)
+        : { verdict: 'unknown', detail: 'was dropped.' };
+      known.set(name, { ...found, filter_id, revision, detail: `${name} ${found.detail}` });
+    }
+    return known.get(name)!;
+  };
+  return async (candidates) => {
+    const verdicts = new Set<WhyVerdict>();
+    for (const one of candidates) verdicts.add(one === null ? LOST : await verdictOf(one));
+    return [...verdicts];
+  };
+}
+
+function unknownIfLasting(thrown: unknown): WhyVerdict {
+  const { code, problem } = asRefusal(thrown);
+  if (!LASTING_CODES.has(code)) throw thrown;
+  return { verdict: 'unknown', detail: `can't run now. ${problem.detail}` };
+}

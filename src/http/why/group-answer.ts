@@ -1,0 +1,103 @@
+/**
+ * Turns a group's place and its filters' verdicts into one answer.
+ *
+ * Invariant: no sentence says that a consumer has got a record. Winnow knows only commits, and can miss a reset.
+ */
+import { commandText } from '../../core/shell-word.js';
+import type { WhyGroup, WhyReply, WhyVerdict } from '../../wire/view-why.js';
+import type { ViewStatus } from '../../wire/views.js';
+
+export interface RecordFacts extends Pick<WhyReply, 'partition_id' | 'offset' | 'record'> {
+  readonly status: Pick<ViewStatus, 'name' | 'state' | 'revision' | 'problems' | 'partitions'>;
+  readonly now: WhyVerdict;
+}
+
+export interface GroupFacts {
+  readonly commit: number | undefined;
+  /** Where the group was seen to start, unless that was the log's start. */
+  readonly began: number | undefined;
+  /** These three are as in `Candidates`. */
+  readonly all: readonly WhyVerdict[];
+  readonly latest: readonly WhyVerdict[];
+  readonly wentBack: boolean;
+}
+
+type Answer = Pick<WhyGroup, 'answer' | 'detail' | 'verdicts'>;
+
+export function answerOf(record: RecordFacts, group: GroupFacts): Answer {
+  const own = answerIfVisible(record, group);
+  if (record.record !== 'aborted' || own.answer === 'rejected' || own.answer === 'left_out') return own;
+  const aborted = 'Its transaction was aborted, so a read_committed consumer never gets it.';
+  return { ...own, answer: 'aborted', detail: `${aborted} With read_uncommitted, Java's default: ${own.detail}` };
+}
+
+export function answerWithoutRecord(offset: number, commit: number | undefined): Answer {
+  const detail = `The group has ${offset < (commit ?? 0) ? '' : 'not '}committed past this offset.`;
+  return { answer: 'no_record', detail, verdicts: [] };
+}
+
+function answerIfVisible(record: RecordFacts, group: GroupFacts): Answer {
+  const { offset, now } = record;
+  const { commit, began = 0, wentBack } = group;
+  const isPast = offset < (commit ?? 0);
+  if (offset < began && (isPast || commit === undefined) && !wentBack) {
+    const detail = `The group was seen to start on this view at offset ${began}, and wasn't seen to go back since.`;
+    return { answer: 'before_start', detail, verdicts: [] };
+  }
+  if (!isPast && now.verdict === 'stops') return { ...pending(record, group), verdicts: [now] };
+  // No consumer gets past a record while the filter stops at it.
+  const [all, latest] = [group.all.filter(goesOn), group.latest.filter(goesOn)];
+  if (all.every(({ verdict }) => verdict === 'rejected' || verdict === 'left_out')) return withheld(all, now, group);
+  const isSelected = ({ verdict, as_delete }: WhyVerdict): boolean =>
+    verdict === 'selected' && as_delete === latest[0]!.as_delete;
+  if (latest.length === 0 || !latest.every(isSelected)) return uncertain(record, group);
+  if (!isPast) return { ...pending(record, group), verdicts: latest };
+  const detail =
+    'It is selected, and the group has committed past it. So it was sent, unless the group began after it, or a ' +
+    'reset or a seek jumped over it.';
+  return { answer: 'selected', detail, verdicts: latest };
+}
+
+function goesOn({ verdict }: WhyVerdict): boolean {
+  return verdict !== 'stops';
+}
+
+function withheld(verdicts: WhyVerdict[], now: WhyVerdict, group: GroupFacts): Answer {
+  const since = now.verdict === 'selected' ? ' The present filter selects it, for a consumer that goes back.' : '';
+  if (verdicts.length === 0) {
+    const detail = `The filter stops at it, but the group is past it. So it was skipped, or the group was moved.${since}`;
+    return { answer: 'left_out', detail, verdicts: [...group.all] };
+  }
+  const isRejected = verdicts.at(-1)!.verdict === 'rejected';
+  const detail = `Going by the commits that Winnow saw, it is ${isRejected ? 'rejected' : 'left out'} for this group.${since}`;
+  return { answer: isRejected ? 'rejected' : 'left_out', detail, verdicts };
+}
+
+function uncertain({ offset }: RecordFacts, { all, commit = 0, wentBack }: GroupFacts): Answer {
+  const cause = all.some(({ verdict }) => verdict === 'unknown')
+    ? "A filter that Winnow can't try may have run on it."
+    : wentBack
+      ? 'The group has gone back, so any of these filters may have run on it.'
+      : "The filter was changed, and the commits don't tell whether the group had read this far.";
+  const rest = offset < commit ? '' : ' The group has yet to commit it, so after a restart the present filter decides.';
+  return { answer: 'uncertain', detail: cause + rest, verdicts: [...all] };
+}
+
+function pending(record: RecordFacts, { commit, began, wentBack }: GroupFacts): Omit<Answer, 'verdicts'> {
+  const { status, partition_id, offset } = record;
+  const fault = status.partitions.find((one) => one.partition_id === partition_id && one.stuck)?.last_fault;
+  const before = wentBack ? ' The group has gone back, so it may have read it before.' : '';
+  if (fault !== undefined && (commit ?? began ?? 0) <= fault.offset && fault.offset <= offset) {
+    const where = fault.offset === offset ? 'this very record' : `offset ${fault.offset}, before this record`;
+    const advice = `For the way past it, run: ${commandText('winnow view show', [status.name])}`;
+    return { answer: 'stuck', detail: `The view is stuck at ${where} (${fault.reason}).${before} ${advice}` };
+  }
+  const sentences = [
+    commit === undefined ? 'The group has no commit in this partition.' : "The group's commit is not past it.",
+    `A consumer may have read it without committing.${before}`,
+    status.state === 'paused' && 'The view is paused.',
+    status.revision?.enabled === false && "The view's revision is paused.",
+    ...status.problems.map(({ detail }) => detail),
+  ];
+  return { answer: 'not_read', detail: sentences.filter(Boolean).join(' ') };
+}
