@@ -26,6 +26,7 @@ import type { GroupStatus, Membership, PlaceRisks, ViewFigures, ViewReader } fro
 import type { PlainPage } from '../scan/pages/plain-page.js';
 import type { Asker, Rights } from '../run/run-request.js';
 import type { Runner } from '../run/runner.js';
+import { furtherSide } from './further-side.js';
 import type { GroupTallies } from './group-tallies.js';
 import {
   committedFigures,
@@ -224,7 +225,12 @@ export class LagMeasurement {
         }),
       );
       const readsBase = (baseCommits?.size ?? 0) > 0;
-      const reader: ViewReader = { group, ...(readsBase && { reads_base: true }), ...figures };
+      const onBase = { commits: baseCommits ?? NONE, floors: baseFloors };
+      const reader: ViewReader = {
+        group,
+        ...(readsBase && { reads_base: true, ...furtherSide(places, onBase) }),
+        ...figures,
+      };
       groups.push(this.#options.withExpiry(reader, view.name, group));
     }
     const refusal = readers.refusal ?? running.refusal;

@@ -54,7 +54,7 @@ async function rightsText(
     ...(lacks.group ? [`${groupRight(rightsKind, 'Read')} on the group ${group}`] : []),
     ...(lacks.topic ? [`${admin.right('Read')} on the topic ${topic}`] : []),
   ];
-  const fact = `To commit, Winnow's principal in kafka.broker needs ${rights.join(' and ')}.`;
+  const fact = `To commit, ${admin.who} needs ${rights.join(' and ')}.`;
   const onGroup = lacks.group ? `--group=${shellWord(group)} ` : '';
   const grant = onGroup + grantOptions((await askOwnPrincipal(admin)).name, ['Read']);
   return hasAcls(rightsKind) ? `${fact} ${admin.advice('acls', lacks.topic ? topic : undefined, grant)}` : fact;

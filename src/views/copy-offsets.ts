@@ -11,6 +11,8 @@ import type { StoredView } from '../catalog/views/view.js';
 import { Refusal, refuse } from '../core/error-codes.js';
 import { listedPartitions } from '../core/partition-list.js';
 import { shellWord } from '../core/shell-word.js';
+import type { Commits } from '../kafka/client/questions.js';
+import { commitOf } from '../kafka/floor.js';
 import { KAFKA_ERRORS } from '../kafka/protocol/error-codes.js';
 import type { CopiedPartition, CopyOffsetsRequest, OffsetCopy } from '../wire/offset-copy.js';
 import type { Warning } from '../wire/warnings.js';
@@ -24,26 +26,33 @@ const OTHER_WAY = ', or copy to a new group id';
 
 type Side = OffsetCopy['to'];
 type Sides = Pick<OffsetCopy, 'from' | 'to'>;
-type Planned = PlannedOffset & Pick<CopiedPartition, 'partition_id'>;
+type Planned = PlannedOffset & Pick<CopiedPartition, 'partition_id'> & { readonly fellFrom?: number | undefined };
 
-export function sidesOf(view: StoredView, request: CopyOffsetsRequest): Sides {
+export interface CopiedView extends Pick<StoredView, 'name' | 'topic'> {
+  /** Commits that the source is known to have had. Where one is above 0 and the source is now at 0, it has fallen. */
+  readonly earlier: Commits;
+}
+
+export function sidesOf(view: Pick<StoredView, 'name' | 'topic'>, request: CopyOffsetsRequest): Sides {
   const { group, to_group = group, to_base } = request;
   const [from, to] = to_base ? [view.name, view.topic] : [view.topic, view.name];
   return { from: { topic: from, group }, to: { topic: to, group: to_group } };
 }
 
-/** `onWritten` hears of the partitions that have changed, even if others then fail. */
+/**
+ * The caller has checked the two topics. `onWritten` hears of the partitions that have changed, even if others then
+ * fail.
+ */
 export async function copyOffsets(
   admin: TopicAdmin,
-  view: StoredView,
+  view: CopiedView,
   request: CopyOffsetsRequest,
   onWritten: (partitions: readonly CopiedPartition[]) => void,
 ): Promise<OffsetCopy> {
   const { from, to } = sidesOf(view, request);
-  await checkTopics(admin, view, to);
   const plan = await planOf(admin, view, request);
   const changes = plan.filter(({ offset, before }) => offset !== before);
-  const obstacles = await obstaclesTo(admin, { from, to }, changes, request);
+  const obstacles = [...fallTexts(plan, from, request), ...(await obstaclesTo(admin, { from, to }, changes, request))];
   const sourceRuns = from.group !== to.group && (await admin.offsetsOf(from.group).hasMembers());
   if (request.dry_run !== true) {
     if (obstacles.length > 0) refuse('conflict', `Nothing was copied. ${obstacles.join(' ')}`);
@@ -54,7 +63,7 @@ export async function copyOffsets(
 }
 
 /** An offset counts the records of one log, so both topics must be those that the view was created with. */
-async function checkTopics(admin: TopicAdmin, view: StoredView, to: Side): Promise<void> {
+export async function checkTopics(admin: TopicAdmin, view: StoredView, to: Side): Promise<void> {
   const [own, base] = await admin.topics([view.name, view.topic], [view.topic_id, view.base_id]);
   const advice = `Allow it ${admin.right('Describe')} there.`;
   for (const [name, topic] of [
@@ -73,7 +82,7 @@ async function checkTopics(admin: TopicAdmin, view: StoredView, to: Side): Promi
     );
 }
 
-async function planOf(admin: TopicAdmin, view: StoredView, request: CopyOffsetsRequest): Promise<Planned[]> {
+async function planOf(admin: TopicAdmin, view: CopiedView, request: CopyOffsetsRequest): Promise<Planned[]> {
   const { from, to } = sidesOf(view, request);
   const read = ({ group, topic }: Side) => admin.offsetsOf(group).read(topic);
   const [source, destination] = await Promise.all([read(from), read(to)]);
@@ -86,8 +95,23 @@ async function planOf(admin: TopicAdmin, view: StoredView, request: CopyOffsetsR
   return partitions.map((range, partition_id) => {
     if (range instanceof Refusal) throw range;
     const facts = { source: source.get(partition_id), destination: destination.get(partition_id), range };
-    return { partition_id, ...planOffset(facts, request.auto_offset_reset) };
+    const earlier = view.earlier.get(partition_id) ?? 0;
+    const hasFallen = earlier > 0 && facts.source !== undefined && commitOf(facts.source) === 0;
+    const fellFrom = hasFallen && request.if_fallen !== 'copy' ? earlier : undefined;
+    return { partition_id, fellFrom, ...planOffset({ ...facts, fellFrom }, request.auto_offset_reset) };
   });
+}
+
+/** A reset on purpose looks like a fall, and its records must not be skipped. So the user chooses. */
+function fallTexts(plan: readonly Planned[], from: Side, request: CopyOffsetsRequest): string[] {
+  const fallen = plan.filter(({ fellFrom }) => fellFrom !== undefined);
+  const [first] = fallen;
+  if (first === undefined || request.if_fallen !== undefined) return [];
+  return [
+    `The group's offset on ${from.topic} fell to 0 in ${listed(fallen)}, as when a consumer reads a view at the ` +
+      `broker. In partition ${first.partition_id} it had reached ${first.fellFrom}. To go on from the earlier commits, ` +
+      'add --if-fallen restore, or "if_fallen" in the request. If it was reset on purpose, add --if-fallen copy.',
+  ];
 }
 
 /** The advice on rights comes last, because it ends in a command. */
@@ -153,7 +177,7 @@ function earliestAdvice(partitions: readonly Planned[], to: Side, request: CopyO
   if (request.dry_run === true) return 'copy with --auto-offset-reset earliest.';
   const where = `${to.topic}:${partitions.map(({ partition_id }) => partition_id).join()}`;
   return (
-    "give kafka-consumer-groups the address of Winnow's listener, and: " +
+    `give kafka-consumer-groups the address of ${request.to_base === true ? 'the broker' : "Winnow's listener"}, and: ` +
     `--group=${shellWord(to.group)} --topic ${shellWord(where)} --reset-offsets --to-earliest --execute`
   );
 }
@@ -214,7 +238,12 @@ function warningsOf(
   return warnings;
 }
 
-function inReply({ metadata: _metadata, isRaised: _isRaised, ...partition }: Planned): CopiedPartition {
+function inReply({
+  metadata: _metadata,
+  isRaised: _isRaised,
+  fellFrom: _fellFrom,
+  ...partition
+}: Planned): CopiedPartition {
   return partition;
 }
 

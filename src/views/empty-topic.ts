@@ -140,8 +140,7 @@ async function adopt(admin: TopicAdmin, size: TopicSize, saving: Saving<unknown>
   const { id, limit } = await checkAdoptable(admin, size, saving.before);
   if (isWriteLock(limit)) return { id };
   await saving.noteTakeOver(id, { formerLimit: limit });
-  const advice = admin.advice('configs', name, `--alter --add-config ${LOCK}`);
-  check(await admin.setWriteLimit(name, WRITE_LOCK), 'stop writes to', name, advice);
+  check(await admin.setWriteLimit(name, WRITE_LOCK), 'stop writes to', name, lockAdvice(admin, name));
   return { id, undo: () => admin.setWriteLimit(name, limit) };
 }
 
@@ -214,6 +213,10 @@ export async function deleteTopic(admin: TopicAdmin, { name, topic_id }: StoredV
   const verdict = await admin.delete(name, topic_id);
   if (verdict.error === KAFKA_ERRORS.unknownTopicId) return;
   check(verdict, 'delete', name, `The view is deleted all the same. ${admin.advice('topics', name, '--delete')}`);
+}
+
+export function lockAdvice(admin: TopicAdmin, name: string): string {
+  return admin.advice('configs', name, `--alter --add-config ${LOCK}`);
 }
 
 export function growAdvice(admin: TopicAdmin, { name, partitions }: TopicSize): string {

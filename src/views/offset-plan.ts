@@ -14,6 +14,8 @@ export interface PartitionFacts {
   readonly source: StoredOffset | undefined;
   readonly destination: StoredOffset | undefined;
   readonly range: Pick<Range, 'start' | 'end'>;
+  /** The commit to take in place of the source's, which has fallen to 0. */
+  readonly fellFrom?: number | undefined;
 }
 
 export interface PlannedOffset extends Omit<CopiedPartition, 'partition_id'> {
@@ -41,7 +43,8 @@ export function hasPlace(stored: StoredOffset): boolean {
   return (commitOf(stored) ?? floorOf(stored)) !== undefined;
 }
 
-function placeOf({ source, destination, range }: PartitionFacts, policy: ResetPolicy): PlannedOffset {
+function placeOf({ source, destination, range, fellFrom }: PartitionFacts, policy: ResetPolicy): PlannedOffset {
+  if (fellFrom !== undefined) return { offset: fellFrom, basis: 'before_fall' };
   const commit = source && commitOf(source);
   if (commit !== undefined) return { offset: commit, basis: 'commit', metadata: metadataOf(source!) };
   // An `earliest` group began below its floor, and may not have got there.

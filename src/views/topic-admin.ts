@@ -13,7 +13,7 @@ import { METADATA_WITH_IDS, OUTLINE, speak, topicsNamed, VERSIONS } from '../kaf
 import type { BrokerQuestion, TopicOutline } from '../kafka/client/questions.js';
 import { KafkaOffsetLookup } from '../kafka/client/offset-lookup.js';
 import { answersOf, TOPIC_RESOURCE, WRITE_LIMIT, WRITE_LOCK } from '../kafka/client/view-topics.js';
-import { type WriteLimit, writeLimitsOf, writtenTopics } from '../kafka/client/view-topics.js';
+import { isWriteLock, type WriteLimit, writeLimitsOf, writtenTopics } from '../kafka/client/view-topics.js';
 import * as admin from '../kafka/protocol/admin-messages.js';
 import { KAFKA_ERRORS } from '../kafka/protocol/error-codes.js';
 import type { ValueOf } from '../kafka/protocol/fields.js';
@@ -82,11 +82,19 @@ function matchesTopic({ name, patternType }: AclAnswer['resources'][number], top
 export class TopicAdmin {
   readonly broker: BrokerSettings;
   readonly rightsKind: RightsKind;
+  /** What messages call the login. */
+  readonly who: string;
   readonly #cluster: Cluster;
   readonly #signal: AbortSignal;
   readonly #aclRequests = new JointRequests<string, AclAnswer>(() => true);
 
-  constructor(cluster: Cluster, broker: BrokerSettings, stopped: AbortSignal) {
+  constructor(
+    cluster: Cluster,
+    broker: BrokerSettings,
+    stopped: AbortSignal,
+    who = "Winnow's principal in kafka.broker",
+  ) {
+    this.who = who;
     this.#cluster = cluster;
     this.broker = broker;
     this.rightsKind = rightsKindOf(broker);
@@ -242,6 +250,12 @@ export class TopicAdmin {
 
   async writeLimit(name: string): Promise<WriteLimit> {
     return (await this.#ask(writeLimitsOf([name])))[0]!;
+  }
+
+  /** Returns those of the topics that are known to accept writes. */
+  async unlocked(names: readonly string[]): Promise<ReadonlySet<string>> {
+    const limits = names.length === 0 ? [] : await this.#ask(writeLimitsOf(names));
+    return new Set(limits.flatMap(({ name, error, limit }) => (error || isWriteLock(limit) ? [] : name)));
   }
 
   async setWriteLimit(name: string, value: string | null, isTrial = false): Promise<TopicAnswer> {

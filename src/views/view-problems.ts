@@ -4,7 +4,7 @@ import { type Remedy, viewDeletion } from '../core/remedy.js';
 import type { TopicOutline } from '../kafka/client/questions.js';
 import { KAFKA_ERRORS } from '../kafka/protocol/error-codes.js';
 import type { ViewProblem } from '../wire/views.js';
-import { declined, growAdvice } from './empty-topic.js';
+import { declined, growAdvice, lockAdvice } from './empty-topic.js';
 import { isGone, type TopicAdmin, type TopicAnswer } from './topic-admin.js';
 
 /** A view with the topics that now have its name and that of its base. */
@@ -47,6 +47,11 @@ export function* mismatchesOf(
   } else if (own.error) yield { code: 'unknown', detail: declined('describe', name, own) };
 }
 
+export function lockProblem(admin: TopicAdmin, name: string): ViewProblem {
+  const what = `Someone has changed the settings of the topic ${name}, so it accepts writes that no reader of the view gets.`;
+  return { code: 'topic_unlocked', detail: `${what} ${lockAdvice(admin, name)}` };
+}
+
 /** For a topic that isn't known to be empty. */
 export function recordsProblem(
   admin: TopicAdmin,
@@ -63,7 +68,9 @@ export function recordsProblem(
   }
   const detail =
     `Someone has written to the topic ${name}, and the view doesn't deliver those records. Copy any that you need. ` +
-    `Then delete the topic, and with it the groups' offsets. ${admin.advice('topics', name, '--delete')}`;
+    "Only a new topic ends this problem, and deleting this one deletes the groups' offsets. So first stop the groups " +
+    'and copy their offsets to the base, as docs/operating/leaving.md shows. Copy them back once you have created the ' +
+    `view again. In between, delete the topic. ${admin.advice('topics', name, '--delete')}`;
   return { code: 'topic_has_records', detail };
 }
 

@@ -22,10 +22,13 @@ import type { FilterProblems } from './filter-problems.js';
 import { watchOffsets } from './offset-watch.js';
 import type { PrivateProblems } from './private-problems.js';
 import { isGone, type TopicAdmin, type TopicSize } from './topic-admin.js';
-import { mismatchesOf, recordsProblem, type Sighting } from './view-problems.js';
+import { lockProblem, mismatchesOf, recordsProblem, type Sighting } from './view-problems.js';
 
 /** Small beside the 5 minutes that Java's client takes to notice a new partition. */
 const ROUND_MS = 3000;
+
+/** About a minute. Locks seldom go, and a broker logs each question about settings that it denies. */
+const ROUNDS_PER_LOCK_CHECK = 20;
 
 /**
  * Kafka tells the commits of all groups or none, which takes long on a large cluster. So the watch rests 19 times as
@@ -57,6 +60,9 @@ export class ViewReconciler {
   readonly #options: ReconcilerOptions;
   /** The problems of the last round. The log names each only when it appears. */
   #logged: ReadonlySet<string> = new Set();
+  /** The names of the views in which the last round found no lock. */
+  #unlocked: ReadonlySet<string> = new Set();
+  #rounds = 0;
 
   constructor(options: ReconcilerOptions) {
     this.#options = options;
@@ -82,7 +88,10 @@ export class ViewReconciler {
     ]);
   }
 
-  /** Costs one question to the broker while all is well, two if some views are private, and none if there are no views. */
+  /**
+   * Mostly costs one question to the broker while all is well, two if some views are private, and none if there are no
+   * views.
+   */
   async round(): Promise<void> {
     const views = await this.#options.views();
     const problems = await this.#problemsOf(views, false);
@@ -132,6 +141,19 @@ export class ViewReconciler {
     }
   }
 
+  /** Most rounds ask only whether the locks that were missing are back. */
+  async #unlockedAmong(all: readonly Sighting[], isForStatus: boolean): Promise<ReadonlySet<string>> {
+    const { admin } = this.#options;
+    const names = all.flatMap(({ view, own }) =>
+      view.state !== 'deleted' && own.id === view.topic_id ? view.name : [],
+    );
+    if (isForStatus) return admin.unlocked(names);
+    this.#rounds += 1;
+    const isDue = this.#rounds % ROUNDS_PER_LOCK_CHECK === 0;
+    this.#unlocked = await admin.unlocked(names.filter((name) => isDue || this.#unlocked.has(name)));
+    return this.#unlocked;
+  }
+
   async #problemsOf(views: readonly StoredView[], isForStatus: boolean): Promise<ViewProblem[][]> {
     const { admin, privateProblems, filterProblems } = this.#options;
     if (views.length === 0) return [];
@@ -147,6 +169,7 @@ export class ViewReconciler {
         if (view.state === 'deleted' && isGone(own, view.topic_id)) await this.forget(view);
       const sought = all.flatMap(({ view, own }) => (isForStatus && own.id === view.topic_id ? [view.name] : []));
       const written = await admin.written(sought);
+      const unlocked = await this.#unlockedAmong(all, isForStatus);
       const guarded = new Set(views.filter((view) => view.private && view.state !== 'deleted'));
       const ofBases = await privateProblems.of(
         Array.from(guarded, ({ topic }) => topic),
@@ -163,6 +186,7 @@ export class ViewReconciler {
         const ofBase = guarded.has(one.view) ? ofBases.get(topic)! : [];
         const problems =
           state === 'deleted' ? [] : [...mismatchesOf(admin, one, refusals.get(name)), ...ofBase, ...ofFilters[at]!];
+        if (unlocked.has(name)) problems.push(lockProblem(admin, name));
         const isDoubtful = sought.includes(name) && written.get(name) !== false;
         return isDoubtful ? [...problems, recordsProblem(admin, one.view, written.get(name))] : problems;
       });

@@ -174,6 +174,9 @@ const { lag, problem, stuck, last_fault } = SHARED_MEMBERS;
 const ViewReaderSchema = Type.Object({
   group: Type.String(),
   reads_base: Type.Optional(Type.Literal(true, { description: 'The group has commits on the base too.' })),
+  further_on: Type.Optional(
+    words(['view', 'base'], 'With `reads_base`: the side that has a newer commit, and is behind in no partition.'),
+  ),
   lag,
   problem,
   partitions: Type.Array(Type.Object({ ...OFFSET_MEMBERS, lag, problem })),

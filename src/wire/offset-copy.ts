@@ -14,6 +14,12 @@ export const CopyOffsetsRequestSchema = Type.Object(
     auto_offset_reset: Type.Optional(
       words(['earliest', 'latest'], "The consumers' setting. With it, partitions without a commit get an offset too."),
     ),
+    if_fallen: Type.Optional(
+      words(
+        ['restore', 'copy'],
+        'Where a commit on the view fell to 0: take the one before, or the 0. Default: refuse.',
+      ),
+    ),
     overwrite: flag('If true, replaces commits that differ.'),
     dry_run: flag('If true, changes nothing.'),
   },
@@ -25,7 +31,7 @@ const CopiedPartitionSchema = Type.Object({
   offset: Type.Optional({ ...Uint53, description: 'The next record to read. Absent if the group gets no commit.' }),
   before: Type.Optional({ ...Uint53, description: 'The commit that the destination had.' }),
   basis: words(
-    ['commit', 'floor', 'log_start', 'log_end', 'kept', 'none'],
+    ['commit', 'floor', 'log_start', 'log_end', 'kept', 'none', 'before_fall'],
     "Where `offset` comes from. `kept` is the destination's own commit.",
   ),
 });

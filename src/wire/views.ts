@@ -114,6 +114,7 @@ const ViewProblemSchema = Type.Object({
       'topic_missing',
       'topic_replaced',
       'topic_has_records',
+      'topic_unlocked',
       'topic_too_small',
       'topic_too_large',
       'base_forbidden',

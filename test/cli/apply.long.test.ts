@@ -317,6 +317,21 @@ it('lists what the file lacks, and prunes all of it but empty topics and groups 
   expect(await applied('[views.large]\ntopic = "orders"\nfilter = "a == 1"')).toContain('create [views.large]');
 });
 
+it.each([
+  ['--prune', () => apply('[groups.s.t.other]', '--prune', '--strict')],
+  [
+    'group delete',
+    () => runHere(['group', 'delete', 's', 't', 'g', '--strict', '--address', service.address, '--token', 'ops']),
+  ],
+])("%s with --strict deletes a group's stored offsets only without members, and prints them", async (_, remove) => {
+  await applied(`[groups.s.t.other]\n${own('g', 'a == 1')}`);
+  await group('g').reset(0, 5);
+  const members = vi.spyOn(catalog, 'members').mockResolvedValue([{ member_id: 'm', partitions: [0] }]);
+  expect(await remove()).toMatchObject({ code: 2, error: expect.stringContaining('group_runs') });
+  members.mockRestore();
+  expect(await remove()).toMatchObject({ code: 0, error: expect.stringContaining('partition:offset: 0:5.') });
+});
+
 it("refuses before any change what the catalog can't do", async () => {
   await applied(WHOLE);
   broker.add('other');

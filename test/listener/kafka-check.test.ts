@@ -94,7 +94,10 @@ async function check(scene: Scene) {
     members: [{ clientId, clientHost: 'h' }],
   }));
   const findings: KafkaFindings = { problems: [], warnings: [] };
-  return { readers: await checkReaders(settings, inKafka, access, findings), ...findings };
+  return {
+    readers: await checkReaders(settings, inKafka, access, findings, { addresses: [{ host: 'b', port: 1 }] }),
+    ...findings,
+  };
 }
 
 describe('views', () => {
@@ -124,11 +127,15 @@ describe('views', () => {
     ]);
   });
 
-  it('have a warning for a group that reads the base too', async () => {
-    const groups = [{ group: 'g', reads_base: true as const, partitions: [] }];
+  it.each([
+    [{ further_on: 'view' }, /--bootstrap-server b:1 --group=g --delete-offsets --topic t$/],
+    [{ further_on: 'base' }, /--bootstrap-server b:1 --group=g --delete-offsets --topic v$/],
+    [{}, /keep both for now\.$/],
+  ] as const)('have advice for the older commits of a group that reads the base too: %o', async (side, advice) => {
+    const groups = [{ group: 'g', reads_base: true as const, ...side, partitions: [] }];
     const { warnings, readers } = await check({ views: [{ groups }], members: { g: 'id' } });
     expect(warnings).toEqual([expect.stringContaining('Group g has commits on both t and its view v')]);
-    expect(warnings[0]).toMatch(/kafka-consumer-groups .* --group=g --delete-offsets --topic t$/);
+    expect(warnings[0]).toMatch(advice);
     expect(readers).toContainEqual({ kind: 'group', name: 'g', receives: 'everything' });
   });
 

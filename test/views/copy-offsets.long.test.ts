@@ -223,3 +223,15 @@ it('floors are not upgraded while a replica of an earlier release may run', asyn
   probe.mockResolvedValue('gone');
   expect(await upgrade()).toMatchObject({ code: 0 });
 });
+
+it.each([
+  [[5, 9, 7], 'view'],
+  [[5, 2, -1], 'base'],
+  [[5, 6, 7], undefined],
+  [[9, 2, 7], undefined],
+  [[9, 9, -1], undefined],
+])('with 5, 6 and 7 on the base and %j on the view, the side that is further on is %s', async (offsets, side) => {
+  broker.stored.set(`billing ${name}`, offsets);
+  const [reader] = (await clientOf('owner').view(name).status()).groups;
+  expect([reader!.reads_base, reader!.further_on]).toEqual([true, side]);
+});

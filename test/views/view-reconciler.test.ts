@@ -85,6 +85,18 @@ it("doesn't grow a topic for a base that was created again", async () => {
   expect([broker.topics.get('eu')!.partitions, warnings]).toMatchObject([3, [{ code: 'base_replaced' }]]);
 });
 
+it('notices a lock that was removed at the broker within 20 rounds, and its return in the next', async () => {
+  for (const state of ['active', 'deleted'] as const) {
+    addView(state, state);
+    broker.alter(state, { limit: null });
+  }
+  for (let round = 0; round < 21; round += 1) await reconciler.round();
+  expect([[...reconciler.broken], warnings]).toMatchObject([['active'], [{ code: 'topic_unlocked' }]]);
+  broker.alter('active', { limit: '1' });
+  await reconciler.round();
+  expect([...reconciler.broken]).toEqual([]);
+});
+
 it('names the views that are broken, but none that it could not check', async () => {
   for (const name of ['sound', 'gone']) addView(name);
   broker.topics.delete('gone');

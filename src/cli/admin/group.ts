@@ -12,7 +12,10 @@ import { pathNamed } from '../../client/group-address.js';
 import type { ConsumerGroup, ResetTo } from '../../client/group.js';
 import type { TopicOptions } from '../../client/winnow.js';
 import { refuse } from '../../core/error-codes.js';
-import { type CheckArguments, checkFirst } from '../check/check-first.js';
+import { type CheckArguments, checkFirst, checkOptions, decide } from '../check/check-first.js';
+import { groupDeletionFindings } from '../check/group-deletion.js';
+import { keyboardFor } from '../check/question.js';
+import { printWarnings } from '../warnings.js';
 import { countOf } from '../command-output.js';
 import { GROUP_ADVISER } from '../faults.js';
 import { type FilterArguments, hasFilter, refuseWithoutFilter } from '../filter-options.js';
@@ -128,16 +131,23 @@ export function register(program: Command): void {
     (...[s, t, g, options]: [...Names, ServiceArguments]) =>
       changeGroup('release', [s, t, g], options, (one) => one.filter().release()),
   );
-  command('delete', 'delete a group with its offsets and its own filter')
+  checkOptions(command('delete', 'delete a group with its offsets and its own filter'))
     .option('--only-filter', 'delete its own filter only: the group reads unfiltered')
-    .action((...[s, t, g, options]: [...Names, ServiceArguments & { readonly onlyFilter?: boolean }]) =>
-      changeGroup(
-        'delete',
-        [s, t, g],
-        options,
-        (one) => (options.onlyFilter === true ? one.filter().delete() : one.delete()),
-        options.onlyFilter === true ? undefined : deletedLines,
-      ),
+    .action(
+      (...[s, t, g, options]: [...Names, ServiceArguments & CheckArguments & { readonly onlyFilter?: boolean }]) =>
+        changeGroup(
+          'delete',
+          [s, t, g],
+          options,
+          async (one, { winnow, output }) => {
+            if (options.onlyFilter === true) return one.filter().delete();
+            const findings = await groupDeletionFindings(winnow, [s, t, g]);
+            printWarnings(output, findings);
+            await decide(findings, options, keyboardFor());
+            return one.delete();
+          },
+          options.onlyFilter === true ? undefined : deletedLines,
+        ),
     );
   recordOptions(command('test', "run a group's filter on one record and explain every node")).action(
     (...[s, t, g, options]: [...Names, ServiceArguments & RecordArguments]) =>

@@ -14,7 +14,6 @@ import {
   VERSIONS,
 } from '../../kafka/client/questions.js';
 import { APIS_BY_KEY } from '../../kafka/protocol/apis.js';
-import { rightsKindOf } from '../../kafka/rights-kind.js';
 import { addressText, type BrokerAddress, readAddress, readBrokerUrl } from '../../config/broker-url.js';
 import { anchorBrokerUrl, type BrokerSettings, NOT_KAFKA } from '../../config/broker-url.js';
 import { hasStreams } from '../../config/remote-url.js';
@@ -100,7 +99,7 @@ export async function checkListener(
     for (const [nodeId, address] of nodes) groups.push(await visitNode(listener, nodeId, address, settings, findings));
     // Without the service's file, only the login that is given for the listener hints at the kind of rights.
     const known = settings.broker ?? entrance;
-    const readers = await checkReaders(settings, groups.flat(), access, findings, rightsKindOf(known));
+    const readers = await checkReaders(settings, groups.flat(), access, findings, known);
     if (seen !== undefined) {
       const topics = [...new Set(readers.flatMap(({ topic, view }) => (view === undefined ? (topic ?? []) : [])))];
       for (let at = 0; at < topics.length; at += TOPICS_PER_QUESTION)

@@ -7,11 +7,12 @@
 import type { KafkaGroup } from '../../kafka/client/group-members.js';
 import { lostViewAdvice } from '../../kafka/client/view-topics.js';
 import { KAFKA_ERRORS } from '../../kafka/protocol/error-codes.js';
-import { groupRight, type RightsKind } from '../../kafka/rights-kind.js';
+import { groupRight, type RightsKind, rightsKindOf } from '../../kafka/rights-kind.js';
 import type { Revision } from '../../client/change.js';
 import { WinnowError } from '../../client/errors.js';
 import type { SavedFilters } from '../../client/filters.js';
 import type { Winnow } from '../../client/winnow.js';
+import { addressText, type BrokerSettings } from '../../config/broker-url.js';
 import { clientEntry } from '../../config/name-patterns.js';
 import type { ListenerSettings } from '../../config/listener-settings.js';
 import { hidesFields } from '../../core/options/filter-options.js';
@@ -20,6 +21,7 @@ import { BASE_POINTER } from '../../views/base-acls.js';
 import { listed } from '../../views/topic-groups.js';
 import type { KafkaSummary } from '../../wire/capabilities.js';
 import type { GroupStatus } from '../../wire/group-status.js';
+import type { ViewStatus } from '../../wire/views.js';
 import { groupSubject, readerProblems, riskWarnings } from './group-status.js';
 import { fallbackWarning, repeatedFetches } from './kafka-fetching.js';
 import type { Delivery, KafkaFindings, ReaderDelivery } from './kafka-report.js';
@@ -56,14 +58,14 @@ export async function checkReaders(
   inKafka: readonly KafkaGroup[],
   access: ServiceAccess,
   findings: KafkaFindings,
-  rightsKind: RightsKind = 'acls',
+  broker: BrokerSettings,
 ): Promise<ReaderDelivery[]> {
   const { winnow } = access;
   try {
     // A service from before views, or without a listener, has none.
     const { readers: ofViews = [], isAnyHiding = false } =
-      (await unless(viewReaders(winnow, inKafka, findings), 'not_found', 'unsupported')) ?? {};
-    const ofGroups = await groupReaders(stream, inKafka, ofViews, access, findings, rightsKind);
+      (await unless(viewReaders(winnow, inKafka, findings, broker), 'not_found', 'unsupported')) ?? {};
+    const ofGroups = await groupReaders(stream, inKafka, ofViews, access, findings, rightsKindOf(broker));
     const readers = [...ofViews, ...ofGroups];
     // A view is the same for every client, so the client ids of a group that reads only views don't matter.
     const names = new Set(ofGroups.map(({ name }) => name));
@@ -119,6 +121,7 @@ async function viewReaders(
   winnow: Winnow,
   inKafka: readonly KafkaGroup[],
   { problems, warnings }: KafkaFindings,
+  broker: BrokerSettings,
 ): Promise<{ readers: ReaderDelivery[]; isAnyHiding: boolean }> {
   const readers: ReaderDelivery[] = [];
   const told = new Set<string>();
@@ -154,10 +157,7 @@ async function viewReaders(
       readers.push({ kind: 'group', name, topic, view, ...delivery, ...(reads_base && { reads_base }) });
       // After a skip, the commits on the base are the only record of what the group has missed.
       if (reads_base && !reader.may_miss?.some(({ reason }) => reason === 'skipped_at_switch'))
-        warnings.push(
-          `Group ${name} has commits on both ${topic} and its view ${view}. If it reads both, as a pattern of topics may, it gets each match twice. ` +
-            `If it has moved to the view for good, delete its old commits: kafka-consumer-groups --bootstrap-server BROKER --group=${shellWord(name)} --delete-offsets --topic ${shellWord(topic)}`,
-        );
+        warnings.push(bothSidesText(status, reader, broker));
       // A commit of 0 alone proves nothing, because a floor on a young topic becomes one.
       const isAtZero =
         running.has(name) &&
@@ -173,6 +173,23 @@ async function viewReaders(
     }
   }
   return { readers, isAnyHiding };
+}
+
+/** Offers to delete only the side that is behind. After a fall to 0, the view only seems to be. */
+function bothSidesText(
+  { name, topic }: ViewStatus,
+  { group, further_on, fell_to_zero }: ViewStatus['groups'][number],
+  { addresses, login, tls }: BrokerSettings,
+): string {
+  const fact = `Group ${group} has commits on both ${topic} and its view ${name}. If it reads both, as a pattern of topics may, it gets each match twice.`;
+  if (further_on === undefined || fell_to_zero !== undefined)
+    return `${fact} Neither side is known to be the older one, so keep both for now.`;
+  const [newer, older] = further_on === 'view' ? [name, topic] : [topic, name];
+  const how = (login ?? tls) ? ', with your credentials in --command-config FILE' : '';
+  return (
+    `${fact} It is further on in ${newer}. If it stays there for good, delete its old commits${how}: kafka-consumer-groups ` +
+    `--bootstrap-server ${shellWord(addressText(addresses[0]!))} --group=${shellWord(group)} --delete-offsets --topic ${shellWord(older)}`
+  );
 }
 
 async function groupReaders(

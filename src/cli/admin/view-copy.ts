@@ -2,15 +2,18 @@
 import { type Command, Option } from 'commander';
 import { refuse } from '../../core/error-codes.js';
 import type { CopiedPartition, CopyOffsetsRequest, OffsetCopy } from '../../wire/offset-copy.js';
+import type { ClusterArguments } from '../input/cluster-option.js';
 import { aligned, shown } from '../terminal-text.js';
 import { printWarnings } from '../warnings.js';
 import type { ServiceAccess, ServiceArguments } from './service-command.js';
 
-export interface CopyArguments extends ServiceArguments {
+export interface CopyArguments extends ServiceArguments, Pick<ClusterArguments, 'commandConfig'> {
   readonly group: string;
   readonly toGroup?: string;
   readonly toBase?: true;
   readonly autoOffsetReset?: CopyOffsetsRequest['auto_offset_reset'];
+  readonly base?: string;
+  readonly ifFallen?: CopyOffsetsRequest['if_fallen'];
   readonly overwrite?: true;
   readonly dryRun?: true;
 }
@@ -27,15 +30,20 @@ const BASIS_TEXTS: Readonly<Record<CopiedPartition['basis'], string>> = {
   log_end: 'the log end',
   kept: 'left as it is',
   none: 'no commit',
+  before_fall: 'its commit before it fell to 0',
 };
 
 export function copyOptions(command: Command): Command {
   const reset = "the consumers' setting; with it, partitions without a commit get an offset too";
+  const fallen = 'where a commit on the view fell to 0: restore the one before, or copy the 0';
   return command
     .requiredOption('--group <id>', 'the Kafka group whose offsets are copied')
     .option('--to-base', 'copy from the view back to its base')
+    .option('--base <topic>', 'with --to-base, use only the broker: kafka://HOST:PORT/TOPIC or CLUSTER/TOPIC')
+    .option('--command-config <file>', 'connect as this client.properties or kcat file says; --base is then a topic')
     .option('--to-group <id>', 'give the offsets to this group instead')
     .addOption(new Option('--auto-offset-reset <policy>', reset).choices(['earliest', 'latest']))
+    .addOption(new Option('--if-fallen <choice>', fallen).choices(['restore', 'copy']))
     .option('--overwrite', 'replace the commits that the group has there already')
     .option('--dry-run', 'print the offsets and what would stop the copy, and change nothing');
 }
@@ -43,17 +51,23 @@ export function copyOptions(command: Command): Command {
 /** Returns what `--json` prints, and the lines for a person. A dry run that finds an obstacle fails as the copy would. */
 export async function copyOffsets(call: CopyCall): Promise<[reply: object, lines: string[]]> {
   const { connection, output, name, options } = call;
-  const { group, toGroup, toBase, autoOffsetReset, overwrite, dryRun } = options;
+  const { group, toGroup, toBase, autoOffsetReset, ifFallen, overwrite, dryRun, base } = options;
+  if (base === undefined && options.commandConfig !== undefined)
+    refuse('invalid_request', '--command-config needs --base.');
   const body = {
     group,
     to_group: toGroup,
     to_base: toBase,
     auto_offset_reset: autoOffsetReset,
+    if_fallen: ifFallen,
     overwrite,
     dry_run: dryRun,
-  };
+  } as CopyOffsetsRequest;
   const path = `/v1/views/${encodeURIComponent(name)}/copy-offsets`;
-  const copy = await connection.askAgain<OffsetCopy>({ method: 'POST', path, body });
+  const copy =
+    base === undefined
+      ? await connection.askAgain<OffsetCopy>({ method: 'POST', path, body })
+      : await (await import('./view-copy-direct.js')).copyAtBroker(name, base, body, options);
   printWarnings(output, copy.warnings);
   if (copy.obstacles.length === 0) return [copy, [...tableOf(copy), '', shown(outcomeOf(copy, dryRun === true))]];
   for (const line of options.json === true ? [JSON.stringify(copy)] : tableOf(copy)) output.out(line);

@@ -3,6 +3,7 @@ import type { Command } from 'commander';
 import { listsIn } from '../../catalog/views/hiding.js';
 import type { View } from '../../client/view.js';
 import { hidesFields, rewritesRecords } from '../../core/options/filter-options.js';
+import { runningFinding } from '../../core/running-groups.js';
 import { commandText } from '../../core/shell-word.js';
 import type { Finding } from '../../wire/filter-request.js';
 import type { ViewStatus } from '../../wire/views.js';
@@ -59,10 +60,13 @@ async function checkedStatus({ view, options, output }: DeleteCall): Promise<Vie
   const findings: Finding[] = [];
   const status = await view.status().catch((thrown: Error & { readonly code?: string }) => {
     if (thrown.code === 'not_found' || thrown.code === 'unsupported') throw thrown;
-    const hint = `Couldn't check whether another Winnow has this view. ${thrown.message}`;
+    const hint = `Couldn't check whether another Winnow has this view, or consumers still run. ${thrown.message}`;
     return void findings.push({ level: 'unchecked', pointer: '', reason: 'name_not_checked', hint });
   });
   if (status?.topic_warning !== undefined) findings.push({ level: 'mistake', ...status.topic_warning });
+  // The service itself refuses to give back the topic of a running group.
+  const running = options.deleteTopic && status && runningFinding(status.groups, status.groups_problem);
+  if (running) findings.push(running);
   printWarnings(output, findings, undefined);
   await decide(findings, options, keyboardFor());
   return status;
@@ -75,8 +79,9 @@ async function deleteWithTopic(
   const { deleteTopic = false, giveBack = false } = options;
   const deleted = await view.delete({ deleteTopic, giveBack });
   const done = `View ${name} is deleted.`;
-  if (deleted.warnings !== undefined) return [deleted, [done, ...deleted.warnings.map(({ hint }) => shown(hint))]];
-  if (deleteTopic || giveBack) return [deleted, [`${done} Its empty topic and the groups' offsets are gone.`]];
+  const told = deleted.warnings?.map(({ hint }) => shown(hint)) ?? [];
+  if (told.length > 0 && !deleteTopic) return [deleted, [done, ...told]];
+  if (deleteTopic || giveBack) return [deleted, [`${done} Its empty topic and the groups' offsets are gone.`, ...told]];
   if (status?.topic_warning?.reason === 'other_winnow')
     return [deleted, [`${done} Its topic stays on the broker, because it may be the view of another Winnow.`]];
   const again = (option: string): string => commandText('winnow view delete', [name], option);

@@ -111,7 +111,9 @@ export function register(program: Command): void {
             file: this.args[1],
             options,
           }).catch((thrown: unknown) =>
-            verb === 'create' ? Promise.reject(thrown) : rethrowWithViews(thrown, access, name),
+            verb === 'create' || options.base !== undefined
+              ? Promise.reject(thrown)
+              : rethrowWithViews(thrown, access, name),
           );
           for (const line of options.json === true ? [JSON.stringify(reply)] : lines) access.output.out(line);
           return EXIT_DONE;

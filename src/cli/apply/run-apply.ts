@@ -3,6 +3,7 @@ import { randomUUID } from 'node:crypto';
 import { BATCH_HEADER, SAMPLE_HEADER, TENANT_HEADER } from '../../wire/tenant-sample.js';
 import { EXIT_DONE, type ServiceAccess, type ServiceArguments } from '../admin/service-command.js';
 import { besides, type CheckArguments, decide, findingsOf, worthTelling } from '../check/check-first.js';
+import { groupDeletionFindings } from '../check/group-deletion.js';
 import { keyboardFor } from '../check/question.js';
 import { readText } from '../command-output.js';
 import { figure } from '../terminal-text.js';
@@ -60,6 +61,10 @@ export async function applyFile(service: ServiceAccess, file: string, options: A
     ...sizeFindings((prune ? wanted : new Map([...held.entries, ...wanted])).values(), steps),
   ];
   for (const [heading, finding] of ofWhole) findings.set(heading, [...findings.get(heading)!, finding]);
+  for (const { heading, before, after } of steps) {
+    if (after === undefined && held.entries.get(heading)?.hasOffsets)
+      findings.set(heading, await groupDeletionFindings(access.winnow, before!.names));
+  }
   const keyboard = keyboardFor(file);
   const printer = new Printer(output, new Map([...held.entries, ...wanted, ...former]));
   const mayGoOn = async (): Promise<void> => {

@@ -13,6 +13,7 @@ import {
   type ViewStatus,
   type Winnow,
 } from '../../client/client.js';
+import { runningFinding } from '../../core/running-groups.js';
 import { definitionOf } from '../deliver/definition.js';
 import { FilterDiff } from '../deliver/filter-diff.js';
 import { groupOf, tenantText } from '../deliver/target.js';
@@ -39,6 +40,9 @@ type ConfirmProps = ConfirmationProps &
   Pick<DialogProps, 'title' | 'children' | 'isWide'> &
   DialogAction & { readonly done: string };
 
+/** What `run` returns if its dialog has more to show. */
+const STAYS_OPEN = Symbol('stays open');
+
 /** Skips and pauses take no `If-Match`, so all ask first. If `run` returns a text, that replaces `done`. */
 function Confirm({ status, onEnd, done, title, children, isWide = false, ...action }: ConfirmProps): VNode {
   const { winnow } = useSession();
@@ -47,7 +51,7 @@ function Confirm({ status, onEnd, done, title, children, isWide = false, ...acti
     if (now.changed_at !== status.changed_at)
       throw new Error(`Nothing was done, because ${nameOf(status)} has changed meanwhile. Cancel, and look again.`);
     const said = await action.run();
-    onEnd(typeof said === 'string' ? said : done);
+    if (said !== STAYS_OPEN) onEnd(typeof said === 'string' ? said : done);
   };
   return (
     <Dialog title={title} isWide={isWide} onClose={() => onEnd()} action={{ ...action, run }}>
@@ -187,12 +191,28 @@ export function DeleteDialog(asked: ConfirmationProps<ViewStatus>): VNode {
   const [fate, setFate] = useState<'delete' | 'give back' | undefined>(
     isDeleted && !topic_warning ? (taken_over ? 'give back' : 'delete') : undefined,
   );
-  const run = async (): Promise<string> => {
+  const [removed, setRemoved] = useState<readonly string[]>([]);
+  const running = runningFinding(asked.status.groups, asked.status.groups_problem);
+  const run = async (): Promise<string | typeof STAYS_OPEN> => {
+    // Consumers may have started or stopped since the dialog was opened.
+    const runsNow = fate === 'delete' && runningFinding((await winnow.view(name).status()).groups);
+    if (runsNow && runsNow.level === 'mistake') throw new Error(`Nothing was deleted. ${runsNow.hint}`);
     const options = { deleteTopic: fate === 'delete', giveBack: fate === 'give back', ifChangedAt: changed_at };
     const { warnings = [] } = await winnow.view(name).delete(options);
+    const offsets = warnings.filter(({ reason }) => reason === 'offsets_removed').map(hintOf);
+    setRemoved(offsets);
+    if (offsets.length > 0) return STAYS_OPEN;
     if (fate !== undefined || warnings.some(({ reason }) => reason === 'topic_given_back')) go('views');
     return ['Deleted.', ...warnings.map(hintOf)].join(' ');
   };
+  if (removed.length > 0)
+    return (
+      <Dialog title={`${name} is deleted`} onClose={() => go('views')}>
+        {removed.map((text) => (
+          <p key={text}>{text}</p>
+        ))}
+      </Dialog>
+    );
   const choice = (own: typeof fate, label: string): VNode => (
     <label>
       <input type="checkbox" checked={fate === own} onChange={() => setFate(fate === own ? undefined : own)} /> {label}
@@ -221,6 +241,7 @@ export function DeleteDialog(asked: ConfirmationProps<ViewStatus>): VNode {
       {choice('delete', 'Also delete its empty topic')}
       {choice('give back', 'Make its empty topic an ordinary one')}
       {fate && topic_warning && <Note text={topic_warning.hint} isMistake />}
+      {fate && running && <Note text={running.hint} />}
       <p class={fate ? 'note warn' : 'note'}>{fate ? notes[fate] : taken_over ? taken : kept}</p>
     </Confirm>
   );

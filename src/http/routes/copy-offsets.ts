@@ -5,7 +5,7 @@
 import { checkGroupKey } from '../../catalog/naming.js';
 import { refuseMissingView } from '../../catalog/views/views.js';
 import { MANAGE_VIEW, maySeeView } from '../../core/access/caller.js';
-import { copyOffsets, sidesOf } from '../../views/copy-offsets.js';
+import { checkTopics, copyOffsets, sidesOf } from '../../views/copy-offsets.js';
 import type { CopyOffsetsRequest, OffsetCopy } from '../../wire/offset-copy.js';
 import type { RouteCall } from '../route.js';
 import { whoOf } from './catalog-change.js';
@@ -22,7 +22,12 @@ export async function copyViewOffsets(call: RouteCall, request: CopyOffsetsReque
     checkGroupKey({ stream, ...side });
     call.trace.permit(MOVE, { stream, ...side });
   }
-  return copyOffsets(kafkaOf(call).admin, view, request, (partitions) =>
+  const { admin } = kafkaOf(call);
+  await checkTopics(admin, view, to);
+  const known = request.to_base ? await call.catalog().topicNotes.groupsOf([view.topic_id]) : [];
+  const offsets = known.find(({ group }) => group === from.group)?.offsets ?? [];
+  const earlier = new Map(offsets.map(({ partition, offset }) => [partition, offset]));
+  return copyOffsets(admin, { ...view, earlier }, request, (partitions) =>
     call.log.info({ ...whoOf(call), stream, view: name, from, to, partitions }, 'offsets copied'),
   );
 }

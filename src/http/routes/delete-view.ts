@@ -4,6 +4,7 @@ import type { StoredView } from '../../catalog/views/view.js';
 import { refuse } from '../../core/error-codes.js';
 import { checkDeletable, deleteTopic, isThere } from '../../views/empty-topic.js';
 import { checkGivable, giveBack, giveBackIfUnused, givenBack, type Giving } from '../../views/give-back.js';
+import { removedOffsets } from '../../views/removed-offsets.js';
 import type { Warning } from '../../wire/warnings.js';
 import type { RouteCall } from '../route.js';
 import { firstOutcome, whoOf } from './catalog-change.js';
@@ -36,12 +37,16 @@ export async function deleteView(
   }
   // A retry gets its first outcome, even if the view has been created again since.
   if (view.changed_at !== deleted.changed_at) return outcome;
-  if (fate !== 'delete')
-    return warned(await (fate === 'give_back' ? giveBack : giveBackIfUnused)(givingOf(call), view));
+  const giving = givingOf(call);
+  if (fate === 'unsaid') return warned(await giveBackIfUnused(giving, view));
+  const removed = await removedOffsets(giving, view, (group, offsets) =>
+    call.log.info({ ...whoOf(call), stream: view.stream, view: view.name, group, offsets }, 'removing offsets'),
+  );
+  if (fate === 'give_back') return warned([...(await giveBack(giving, view)), ...removed]);
   await checkDeletable(admin, view);
   await deleteTopic(admin, view);
   await reconciler.forget(view);
-  return outcome;
+  return warned(removed);
 }
 
 export function fateOf(deletes: boolean, givesBack: boolean): TopicFate {

@@ -78,6 +78,12 @@ export const ALTER_CONFIGS = api('IncrementalAlterConfigs', {
   reply: { throttleMs: int32(), results: list(struct({ ...OUTCOME, ...RESOURCE })) },
 });
 
+/** The older request, which removes every setting that it doesn't name. */
+export const REPLACE_CONFIGS = api('AlterConfigs', {
+  request: { resources: list(struct({ ...RESOURCE, settings: list(struct(SETTING)) })), isTrial: boolean() },
+  reply: { throttleMs: int32(), results: list(struct({ ...OUTCOME, ...RESOURCE })) },
+});
+
 const ACL = struct({ principal: string(), host: string(), operation: int8(), permissionType: int8() });
 export const DESCRIBE_ACLS = api('DescribeAcls', {
   /** Null stands for any. */

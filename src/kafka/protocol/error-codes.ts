@@ -23,6 +23,7 @@ export const KAFKA_ERRORS = {
   /** For a topic that is to grow: it has as many already. */
   invalidPartitions: 37,
   notController: 41,
+  policyViolation: 44,
   /** The broker has no authorizer. */
   securityDisabled: 54,
   notAttempted: 55,

@@ -13,6 +13,7 @@ import type { CatalogGrace } from '../../run/groups/catalog-grace.js';
 import type { Confirmation, Policies } from '../../run/groups/policies.js';
 import { VIEWS_CONFIRM_MS_MAX } from '../limits.js';
 import { findBases, type ViewCall } from './bases.js';
+import { refuseUnlocking } from './lock-edits.js';
 import { askBases } from './offsets.js';
 import type { showBases } from './partitions.js';
 import { type Refused, type refuseProduce, viewsWritten } from './refusals.js';
@@ -43,6 +44,12 @@ export class ViewRequests {
     const views = viewsWritten(call, (await this.recent()) ?? last).filter(({ name }) => bases.has(name));
     for (const view of views) call.warn(view, `a producer was refused, because ${view.name} is a view`);
     return views.length === 0 ? undefined : refuse(call, views);
+  }
+
+  /** The same for an edit of settings. It goes by the catalog's last answer. */
+  refusalOfEdit(call: ViewCall): Promise<Refused | undefined> | undefined {
+    const last = this.source.lastKafkaTopics(this.stream);
+    return last?.views.length ? refuseUnlocking(call, last) : undefined;
   }
 
   /** Returns the reply for the client, or undefined if the broker's is right. */

@@ -36,8 +36,26 @@ it('keeps a topic that has offsets, says so, and gives it back when asked again'
   await expectAccessible(page);
   await expectBrief(page, 'view-give-back');
   await dialog.getByRole('button', { name: 'Delete' }).click();
+  await dialog.getByText('0:0, 1:0, 2:7').waitFor();
+  await dialog.getByRole('button', { name: 'Close' }).click();
   await page.getByRole('heading', { name: 'Views', exact: true }).waitFor();
   expect([broker.topics.get('retry')!.limit, broker.offsets.get('billing')]).toEqual(['5000', [0, 0, 0]]);
+});
+
+it("deletes a group's offsets only once it has stopped, and shows them", async () => {
+  await takeOver('busy', [0, 0, 9]);
+  const page = await stage.open('view', { name: 'busy' });
+  const dialog = page.getByRole('dialog');
+  await page.getByRole('button', { name: 'Delete' }).click();
+  await dialog.getByLabel('Also delete its empty topic').check();
+  broker.running.add('billing');
+  await dialog.getByRole('button', { name: 'Delete' }).click();
+  await dialog.getByText('Nothing was deleted. Consumers of the group billing still run').waitFor();
+  expect(broker.topics.has('busy')).toBe(true);
+  broker.running.clear();
+  await dialog.getByRole('button', { name: 'Delete' }).click();
+  await dialog.getByText('0:0, 1:0, 2:9').waitFor();
+  expect(broker.topics.has('busy')).toBe(false);
 });
 
 it('shows a group that fell to 0 with the command that restores it', async () => {

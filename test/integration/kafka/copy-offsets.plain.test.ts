@@ -12,6 +12,7 @@ import { runHere } from '../../cli/run-here.js';
 import { serviceWith, stopServices, type TestService } from '../../support/http-service.js';
 import { sharedBroker } from '../../support/kafka/shared-broker.js';
 import { newFolder, removeFolders } from '../../support/scan/column-store.js';
+import type { Message } from '../listener/definitions.js';
 import { Connection } from '../private-views/connection.js';
 
 const PATIENT = { timeout: 60_000, interval: 50 };
@@ -251,4 +252,118 @@ it("a topic that is given back keeps no floor, whose commit counts the base's re
   await commit(view, [1, 'winnow:2@1']);
   expect(await command('delete', view, '--give-back')).toMatchObject({ code: 0 });
   expect(await storedOn(view)).toEqual(['0', '0']);
+});
+
+/** The service's address has no such routes, so a request to it would fail. */
+const copyAtBroker = (from: string, to: string, ...words: string[]) =>
+  runHere([
+    'view',
+    'copy-offsets',
+    from,
+    '--group',
+    group,
+    '--to-base',
+    '--base',
+    `kafka://${broker.address}/${to}`,
+    '--address',
+    `${service.address}/down`,
+    ...words,
+  ]);
+
+it('an offset that fell to 0 is copied only as the user says', async () => {
+  await write(0, 'x.x');
+  await create();
+  await commit(view, [3], [0]);
+  await command('show', view);
+  await commit(view, [0]);
+  expect(await copy('--to-base', '--overwrite')).toMatchObject(ended(2, 'fell to 0 in partition 0,.* reached 3'));
+  expect(await storedOn(base)).toEqual(['-1', '-1']);
+  await copy('--to-base', '--if-fallen', 'restore');
+  expect(await storedOn(base)).toEqual(['3', '0']);
+  expect(await copyAtBroker(view, base, '--overwrite')).toMatchObject(ended(2, 'reached 3'));
+  expect(await copyAtBroker(view, base, '--overwrite', '--if-fallen', 'copy')).toMatchObject(ended(0, 'at_zero'));
+  expect(await storedOn(base)).toEqual(['0', '0']);
+});
+
+it.each([
+  ['latest', [0, 'winnow:2@0'], '2'],
+  ['latest', [-1, 'winnow:2'], '2'],
+  ['earliest', [0, 'winnow:2@0'], '0'],
+] as const)('with only the broker and %s, the floor %j becomes the commit %s', async (policy, floor, offset) => {
+  await write(0, 'x.x');
+  await write(1, '..x');
+  await create();
+  await commit(view, [1, 'mine'], floor);
+  expect(await copyAtBroker(view, base, '--auto-offset-reset', policy)).toMatchObject(ended(0, 'every field'));
+  expect(await storedOn(base)).toEqual(['1 mine', offset]);
+});
+
+it("with only the broker, nothing is copied between topics that don't fit", async () => {
+  await write(0, 'x');
+  await create();
+  await commit(view, [5]);
+  expect(await copyAtBroker(view, base)).toMatchObject(ended(2, 'offset 5 of partition 0'));
+  expect(await copyAtBroker(base, view)).toMatchObject(ended(2, 'records of its own'));
+  expect(await copyAtBroker(view, `no-${base}`)).toMatchObject(ended(2, `no-${base}`));
+  expect(await copyAtBroker(view, '')).toMatchObject(ended(2, 'Give --base as'));
+  expect(await storedOn(base)).toEqual(['-1', '-1']);
+});
+
+it('--strict keeps the offsets of a group that reads the view, and prints them once it has left', async () => {
+  await write(0, 'x.x');
+  await write(1, '..');
+  await create();
+  await commit(view, [3]);
+  const remove = () => command('delete', view, '--delete-topic', '--strict');
+  const onView = await startConsumer(await listenerAddress(), view);
+  expect(await remove()).toMatchObject(ended(2, `group_runs.*${group}`));
+  await onView.stopAfter();
+  await copy('--to-base');
+  await startConsumer(broker.address, base);
+  expect(await remove()).toMatchObject({ code: 0, out: expect.stringContaining('0:3, 1:2 (floor).') });
+});
+
+async function listenerAddress(): Promise<string> {
+  return (JSON.parse((await command('show', view, '--json')).out) as { address: string }).address;
+}
+
+it("the listener refuses only the edits that remove a view's lock, and the status reports one at the broker", async () => {
+  await create();
+  const [listener, direct] = [new Connection(await listenerAddress()), new Connection(broker.address)];
+  onTestFinished(() => [listener, direct].forEach((one) => one.close()));
+  await listener.ask('Metadata', { Topics: [{ Name: view }] }, 8);
+  const edit = (ResourceName: string, ...Configs: Message[]) => ({ ResourceType: 2, ResourceName, Configs });
+  const [retention, lock] = [
+    { Name: 'retention.ms', Value: '999999999' },
+    { Name: 'max.message.bytes', Value: '1' },
+  ];
+  const POLICY_VIOLATION = 44;
+  for (const [api, settings, error] of [
+    ['AlterConfigs', [retention, lock], 0],
+    ['IncrementalAlterConfigs', [retention], 0],
+    ['AlterConfigs', [retention], POLICY_VIOLATION],
+    ['IncrementalAlterConfigs', [{ ...lock, Value: '5000' }], POLICY_VIOLATION],
+    ['IncrementalAlterConfigs', [{ ...lock, ConfigOperation: 1 }], POLICY_VIOLATION],
+  ] as const) {
+    for (const version of [0, undefined]) {
+      const { message } = await listener.ask(
+        api,
+        { Resources: [edit(base, retention), edit(view, ...settings)] },
+        version,
+      );
+      expect(message['Responses']).toMatchObject([
+        { ResourceName: base, ErrorCode: 0 },
+        { ResourceName: view, ErrorCode: error, ...(error && { ErrorMessage: expect.stringContaining(base) }) },
+      ]);
+    }
+  }
+  const shown = async () => (await command('show', view)).out;
+  expect(await shown()).toMatch(/^state +ok$/m);
+  await direct.ask('AlterConfigs', { Resources: [edit(view, retention)] });
+  await vi.waitFor(
+    async () => expect(await shown()).toMatch(/topic_unlocked[^]*--add-config max.message.bytes=1/),
+    PATIENT,
+  );
+  await listener.ask('IncrementalAlterConfigs', { Resources: [edit(view, lock)] });
+  await vi.waitFor(async () => expect(await shown()).toMatch(/^state +ok$/m), PATIENT);
 });

@@ -273,7 +273,10 @@ export class AdminBroker {
     }));
     this.on(groups.DESCRIBE_GROUPS, (asked) => ({ groups: asked.groups.map((group) => ({ group })) }));
     this.on(groups.CONSUMER_GROUP_DESCRIBE, (asked) => ({
-      groups: asked.groups.map((group) => ({ group, members: this.running.has(group) ? [{ memberId: 'm' }] : [] })),
+      groups: asked.groups.map((group) => ({
+        group,
+        members: this.running.has(group) ? [{ memberId: 'm', topics: [this.commits.get(group) ?? ''] }] : [],
+      })),
     }));
     this.on(OFFSET_COMMIT, ({ group, topics }) => ({
       topics: topics.map(({ name, partitions }) => {

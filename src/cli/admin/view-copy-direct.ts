@@ -1,0 +1,80 @@
+/**
+ * `winnow view copy-offsets --to-base --base …` needs only the broker, which has the commits and floors of both topics.
+ *
+ * Only the catalog knows a view's base, and the commits from before a fall to 0. So this checks that the named base
+ * fits, and takes the group's commits there as what it had reached.
+ */
+import { hasStreams } from '../../config/remote-url.js';
+import { Refusal, refuse } from '../../core/error-codes.js';
+import { ADMIN_ANSWER_MS_MAX } from '../../core/limits/broker-limits.js';
+import { listedPartitions } from '../../core/partition-list.js';
+import { Cluster } from '../../kafka/client/cluster.js';
+import { isWriteLock } from '../../kafka/client/view-topics.js';
+import { copyOffsets } from '../../views/copy-offsets.js';
+import { TopicAdmin } from '../../views/topic-admin.js';
+import type { CopyOffsetsRequest, OffsetCopy } from '../../wire/offset-copy.js';
+import type { Warning } from '../../wire/warnings.js';
+import { brokerOf } from '../input/broker-argument.js';
+import type { ClusterArguments } from '../input/cluster-option.js';
+
+export async function copyAtBroker(
+  name: string,
+  base: string,
+  request: CopyOffsetsRequest,
+  options: ClusterArguments,
+): Promise<OffsetCopy> {
+  if (request.to_base !== true) refuse('invalid_request', '--base needs --to-base. Only the service copies to a view.');
+  const given = brokerOf(base, options);
+  const settings = given?.brokers[given.broker];
+  if (given?.topic === undefined || given.partition !== undefined || settings === undefined || hasStreams(settings))
+    refuse('invalid_request', 'Give --base as kafka://HOST:PORT/TOPIC, CLUSTER/TOPIC, or TOPIC with --command-config.');
+  const { topic } = given;
+  const cluster = new Cluster(given.broker, settings, ADMIN_ANSWER_MS_MAX);
+  try {
+    const admin = new TopicAdmin(cluster, settings, new AbortController().signal, 'your principal');
+    await checkFit(admin, name, topic, request.group);
+    const { commits: earlier } = await admin.offsetLookup().places(request.group, topic);
+    const copy = await copyOffsets(admin, { name, topic, earlier }, request, () => {});
+    return { ...copy, warnings: [...copy.warnings, ...doubtsOf(copy)] };
+  } finally {
+    await cluster.close();
+  }
+}
+
+async function checkFit(admin: TopicAdmin, name: string, topic: string, group: string): Promise<void> {
+  const misfit = (why: string): never =>
+    refuse('conflict', `Nothing was copied, because ${name} doesn't seem to be a view of ${topic}: ${why}.`);
+  const lookup = admin.offsetLookup();
+  const own = await lookup.ranges({ topic: name, isCommitted: false }, {});
+  const hasRecords = own.partitions.some((range) => !(range instanceof Refusal) && range.end > 0);
+  if (hasRecords && !isWriteLock((await admin.writeLimit(name)).limit))
+    misfit("it has records of its own. Check the names, and that the address is the broker's");
+  const { commits, floors } = await lookup.places(group, name);
+  // The ends are asked for second, so that no commit is newer than they are.
+  const { partitions } = await lookup.ranges({ topic, isCommitted: false }, {});
+  for (const [partition, offset] of [...commits, ...floors]) {
+    const range = partitions[partition];
+    if (range instanceof Refusal) throw range;
+    if (range === undefined || offset > range.end)
+      misfit(`the group is at offset ${offset} of partition ${partition}, which ${topic} doesn't have`);
+  }
+}
+
+function* doubtsOf({ from, to, partitions }: OffsetCopy): Generator<Warning> {
+  yield {
+    pointer: '',
+    reason: 'base_not_checked',
+    hint:
+      `The broker doesn't know whether ${to.topic} is the base of ${from.topic}, or whether that view is private. ` +
+      'On the base, consumers get every record and every field.',
+  };
+  const atZero = partitions.flatMap((one) => (one.basis === 'commit' && one.offset === 0 ? one.partition_id : []));
+  if (atZero.length === 0) return;
+  yield {
+    pointer: '',
+    reason: 'at_zero',
+    hint:
+      `The group is at offset 0 in ${listedPartitions(atZero)}. If a consumer has read the view at the broker, it has ` +
+      'overwritten the commits there, and all records come again. Only the service knows the earlier ones.',
+  };
+}
