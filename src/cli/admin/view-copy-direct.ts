@@ -44,6 +44,9 @@ export async function copyAtBroker(
 async function checkFit(admin: TopicAdmin, name: string, topic: string, group: string): Promise<void> {
   const misfit = (why: string): never =>
     refuse('conflict', `Nothing was copied, because ${name} doesn't seem to be a view of ${topic}: ${why}.`);
+  const names = [name, topic];
+  const unseen = names[(await admin.topics(names)).findIndex(({ error }) => error)];
+  if (unseen !== undefined) misfit(`the broker has no topic ${unseen} that you may describe`);
   const lookup = admin.offsetLookup();
   const own = await lookup.ranges({ topic: name, isCommitted: false }, {});
   const hasRecords = own.partitions.some((range) => !(range instanceof Refusal) && range.end > 0);
