@@ -51,6 +51,7 @@ export {
   type ViewFaults,
   type ViewFilter,
   type ViewLists,
+  type ViewStatusOptions,
 } from './view.js';
 export { Me, type GroupRights, type ViewRights } from './me.js';
 export { ReaderBuilder, type MemberOptions, type Start } from './reader-builder.js';

@@ -114,8 +114,8 @@ export class View {
   }
 
   /** Returns the view with its filter, problems, faults and groups. */
-  status(): Promise<ViewStatus> {
-    return this.connection.askAgain({ path: this.path });
+  status(options?: ViewStatusOptions): Promise<ViewStatus> {
+    return askStatus(this.connection, this.path, options);
   }
 
   /** Says for each group what became of one record. It needs `filter:read` on the view, and the right to search its base. */
@@ -184,4 +184,24 @@ export function wideningOf(options: Pick<ChangeViewOptions, 'widen' | 'leaveTena
 
 function bodyOf(filter: ViewFilter | ViewLists | ViewFaults): object {
   return 'filter' in filter ? definitionBody(filter) : filter;
+}
+
+export interface ViewStatusOptions {
+  /** Gives each group its `match_lag`, where the service can measure it. That can take 5 s longer. */
+  readonly matchLag?: boolean;
+}
+
+/** A service up to 0.6.0 refuses the parameter `match_lag`, and is asked again without it. */
+export async function askStatus<Reply>(
+  connection: Connection,
+  path: string,
+  options?: ViewStatusOptions,
+): Promise<Reply> {
+  if (!options?.matchLag) return connection.askAgain({ path });
+  try {
+    return await connection.askAgain({ path: `${path}${path.includes('?') ? '&' : '?'}match_lag=true` });
+  } catch (thrown) {
+    if ((thrown as { code?: string }).code !== 'invalid_request') throw thrown;
+    return connection.askAgain({ path });
+  }
 }

@@ -24,7 +24,7 @@ import { withRepeatedReads } from './repeated-reads.js';
 import { type ScanEnd, scanPages } from './scan.js';
 import { Search, type SearchOptions } from './search.js';
 import { type OptionNames, warnOfUnknownOptions } from './unknown-options.js';
-import { View } from './view.js';
+import { askStatus, View, type ViewStatusOptions } from './view.js';
 
 const OPTIONS: OptionNames<WinnowOptions> = {
   address: true,
@@ -126,10 +126,10 @@ export class Winnow {
   }
 
   /** Yields the views that this caller may see, by name. A deleted view is listed while its empty topic exists. */
-  views(): AsyncGenerator<ViewStatus> {
+  views(options?: ViewStatusOptions): AsyncGenerator<ViewStatus> {
     return listed(this.connection, async (after?: string) => {
       const path = `/v1/views${queryText({ page_size: LIST_PAGE_MAX, after })}`;
-      const page = await this.connection.askAgain<ViewList>({ path });
+      const page = await askStatus<ViewList>(this.connection, path, options);
       return [page.views, page.next_after];
     });
   }

@@ -1,5 +1,5 @@
 /**
- * Measures all groups and views when the metrics are scraped (docs/contract/catalog.md §8).
+ * Measures all groups and views when the metrics are scraped, or a status wants match lags (docs/contract/catalog.md §8).
  *
  * Invariants:
  * - A slow or failed catalog or log never fails a scrape.
@@ -19,6 +19,7 @@ import {
   SCRAPE_OVERDUE_MS,
   SCRAPE_REST_FACTOR,
   SCRAPE_WAIT_MS,
+  STATUS_LIST_MS,
 } from '../core/limits/status-limits.js';
 import { viewKey } from '../core/view-key.js';
 import { type GaugeSeries, GroupFigures } from '../metrics/group-figures.js';
@@ -47,6 +48,8 @@ export class GroupGauges {
   readonly #running: RunningGroups;
   /** Resolves when the latest round has ended or has been waited for long enough. */
   #waited: Promise<void> | undefined;
+  /** The same for a status, which also waits for a long search. */
+  #searched: Promise<void> | undefined;
   /** Infinite while a round runs. */
   #dueAtMs = -Infinity;
   /** Those of the last round that succeeded. */
@@ -69,8 +72,7 @@ export class GroupGauges {
   async refresh(): Promise<void> {
     const { catalog, isCatalogUp, clock, metrics, kafka } = this.#options;
     if (catalog === undefined) return;
-    if (clock.nowMs() >= this.#dueAtMs)
-      this.#waited = withinWait(new Promise((release, fail) => void this.#round(catalog, release).catch(fail)));
+    this.#beginIfDue(catalog);
     const [isUp = true] = await Promise.all([isCatalogUp?.(), this.#waited]);
     const nowMs = clock.nowMs();
     const isTrusted = isUp && nowMs <= Math.min(this.#staleAtMs, this.#lateAtMs);
@@ -87,6 +89,22 @@ export class GroupGauges {
       catalog_up: [[{}, Number(isUp)]],
       catalog_grace_left_seconds: [[{}, kafka?.grace && Math.ceil(kafka.grace.leftMs / 1000)]],
     });
+  }
+
+  /** Shares the rounds of the scrapes and their rests, so any number of callers costs no more than those. */
+  async refreshMatchLags(): Promise<void> {
+    const { catalog, kafka } = this.#options;
+    if (catalog === undefined || kafka?.matchLag === undefined) return;
+    this.#beginIfDue(catalog);
+    await this.#searched;
+  }
+
+  #beginIfDue(catalog: Catalog): void {
+    if (this.#options.clock.nowMs() < this.#dueAtMs) return;
+    const released = new Promise<void>((release, fail) => {
+      this.#searched = withinWait(this.#round(catalog, release).catch(fail), STATUS_LIST_MS);
+    });
+    this.#waited = withinWait(released);
   }
 
   /** The listener may know of views that no round has seen. */
@@ -198,9 +216,9 @@ async function* withProgress(
   }
 }
 
-/** Resolves to undefined if a scrape can't wait any longer. */
-function withinWait<Result>(result: Promise<Result>): Promise<Result | undefined> {
+/** Resolves to undefined if the caller can't wait any longer. */
+function withinWait<Result>(result: Promise<Result>, waitMs = SCRAPE_WAIT_MS): Promise<Result | undefined> {
   let timer: NodeJS.Timeout | undefined;
-  const isLate = new Promise<undefined>((resolve) => (timer = setTimeout(resolve, SCRAPE_WAIT_MS, undefined)));
+  const isLate = new Promise<undefined>((resolve) => (timer = setTimeout(resolve, waitMs, undefined)));
   return Promise.race([result, isLate]).finally(() => clearTimeout(timer));
 }

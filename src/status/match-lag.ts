@@ -19,6 +19,7 @@ import {
   MATCH_PARTITIONS_MAX,
   MATCH_SAVED_MS_MAX,
   MATCH_SEARCH_MS_MIN,
+  MATCH_SHOWN_AGE_MS_MAX,
   MATCH_WARNING_REPEAT_MS,
   SCRAPE_REST_FACTOR,
 } from '../core/limits/status-limits.js';
@@ -64,6 +65,8 @@ interface Reader {
   readonly topic: string;
   /** By partition. */
   readonly cursors: readonly MatchCursor[];
+  readonly unread: readonly Range[];
+  readonly view: StoredView | undefined;
 }
 
 export class MatchLag {
@@ -76,6 +79,11 @@ export class MatchLag {
   /** Below 0 if the last fetches were larger than what was left. */
   #bytesLeft = 0;
   #fetches = 0;
+  /** The groups of views whose search came to an end in the last measurement, by {@link readerKey}. */
+  readonly #settled = new Map<
+    string,
+    { readonly lag: number; readonly unread: readonly Range[]; readonly atMs: number }
+  >();
   #measuredAtMs = -Infinity;
   #warnedAtMs = -Infinity;
 
@@ -103,7 +111,27 @@ export class MatchLag {
       for (const reader of found) readers.push(reader);
     }
     await this.#search(readers, gone);
-    return gone.aborted ? [] : readers.map((reader) => [reader.labels, this.#lagOf(reader)]);
+    this.#settled.clear();
+    if (gone.aborted) return [];
+    return readers.map((reader) => {
+      const { labels, view, cursors, unread } = reader;
+      const lag = this.#lagOf(reader);
+      if (view !== undefined && lag !== undefined && !cursors.some(({ wantsMore }) => wantsMore))
+        this.#settled.set(readerKey(view, labels['group']!), { lag, unread, atMs: this.#measuredAtMs });
+      return [labels, lag];
+    });
+  }
+
+  /**
+   * Returns the last figure of a group that now has `unread` ahead. Unlike a series, it is never a guess: there is none
+   * while the search goes on, or if the view has another filter or the group has gone back since.
+   */
+  lastOf(view: StoredView, group: string, unread: readonly Range[]): number | undefined {
+    const last = this.#settled.get(readerKey(view, group));
+    if (last === undefined || this.#options.clock.nowMs() - last.atMs > MATCH_SHOWN_AGE_MS_MAX) return undefined;
+    if (unread.some(({ start }, partition) => start < (last.unread[partition]?.start ?? Infinity))) return undefined;
+    const records = unread.reduce((sum, { start, end }) => sum + end - start, 0);
+    return Math.min(last.lag, records);
   }
 
   /** Moves the cursors to the commits of now. Another filter has other cursors, which begin at the commits. */
@@ -125,7 +153,7 @@ export class MatchLag {
         return cursor;
       });
       this.#cursors.set(version + group, cursors, cursors.length);
-      return { labels: { ...namesOf(key), group }, topic, cursors };
+      return { labels: { ...namesOf(key), group }, topic, cursors, unread: ranges, view };
     });
   }
 
@@ -189,6 +217,10 @@ export class MatchLag {
     this.#warnedAtMs = nowMs;
     this.#options.warn({ ...names, detail }, 'the match lag is not measured');
   }
+}
+
+function readerKey({ name, policy_generation }: StoredView, group: string): string {
+  return `${name} ${policy_generation} ${group}`;
 }
 
 /** Returns one walk for each partition in which some group has lag. */

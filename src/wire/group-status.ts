@@ -178,6 +178,7 @@ const ViewReaderSchema = Type.Object({
     words(['view', 'base'], 'With `reads_base`: the side that has a newer commit, and is behind in no partition.'),
   ),
   lag,
+  match_lag: Figure('Only on request: the lag from the first waiting match on, measured within the last minute.'),
   problem,
   partitions: Type.Array(Type.Object({ ...OFFSET_MEMBERS, lag, problem })),
   ...PlaceRisksSchema.properties,

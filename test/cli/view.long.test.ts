@@ -162,8 +162,8 @@ it('show and list give the lag that is known beside a partition without a commit
     { partition_id: 4, problem },
   ];
   const grown = { ...(await status()), groups: [{ group: 'g', problem, partitions }] };
-  expect(viewLines(grown).at(-1)).toMatch(/g, lag 100; no commit yet on partition 4$/);
-  expect(viewRow(grown)[3]).toBe('100');
+  expect(viewLines(grown).at(-1)).toMatch(/g, lag not measured \(all records: 100; no commit yet on partition 4\)$/);
+  expect(viewRow(grown)[3]).toBe('<=100');
 });
 
 it('show says how to find out why nothing matched, and blames no codec for one broken record', async () => {
@@ -199,7 +199,7 @@ it('show has counts, waits, problems and lag, and list gives no highest lag whil
     waiting: [{ partition_id: 1, offset: 4, reason: 'schema_pending', detail: 'slow' }],
     problems: [{ code: 'topic_too_small', detail: 'Grow it.' }],
     groups: [
-      { group: 'a\u001b', lag: 7, partitions: [] },
+      { group: 'a\u001b', lag: 104, match_lag: 7, partitions: [] },
       { group: 'b', problem: { code: 'unavailable', detail: 'No leader.' }, partitions: [] },
     ],
   };
@@ -208,7 +208,7 @@ it('show has counts, waits, problems and lag, and list gives no highest lag whil
       'problem Grow it.',
       'left out  2 foreign_codec (of 9 examined)',
       'waits partition 1 at 4: schema_pending: slow',
-      'group a\\u001b, lag 7',
+      'group a\\u001b, lag 7 (all records: 104)',
       'group b, lag unknown: No leader.',
     ]),
   );

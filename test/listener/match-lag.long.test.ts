@@ -1,6 +1,6 @@
 /** The lag from a group's first waiting match on (docs/contract/lag.md), against a mock cluster. */
 import { afterEach, describe, expect, it, onTestFinished } from 'vitest';
-import { cel } from '../../src/client/client.js';
+import { cel, Winnow } from '../../src/client/client.js';
 import { MATCH_RECHECK_MS } from '../../src/core/limits/status-limits.js';
 import { ask, serviceWith, stat, type TestService } from '../support/http-service.js';
 import { releaseTest } from '../support/release-test.js';
@@ -54,6 +54,37 @@ async function replica(env: Record<string, string> = {}): Promise<TestService> {
   onTestFinished(() => service.close());
   return service;
 }
+
+describe("the match lag in a view's status", () => {
+  async function shown(view: string, { address }: TestService = stage.service): Promise<(number | undefined)[]> {
+    const { groups } = await new Winnow({ address }).view(view).status({ matchLag: true });
+    return [groups[0]!.lag, groups[0]!.match_lag];
+  }
+
+  it('needs no scrape, and is not 0 once the group has gone back or the filter has changed', async () => {
+    const base = stage.base();
+    const view = await base.view('a');
+    base.write('a...');
+    commit('g', view, 1);
+    stage.skipTime(SCRAPE_INTERVAL_MS);
+    expect(await shown(view)).toEqual([3, 0]);
+    commit('g', view, 0);
+    expect((await shown(view))[1]).toBeOneOf([undefined, 4]);
+    commit('g', view, 1);
+    await new Winnow({ address: stage.service.address }).view(view).change(cel`true`);
+    expect((await shown(view))[1]).toBeOneOf([undefined, 3]);
+    stage.skipTime(SCRAPE_INTERVAL_MS);
+    expect(await shown(view)).toEqual([3, 3]);
+  });
+
+  it.each(['0', '1'])('is absent if %s bytes a second are too few to end the search', async (rate) => {
+    const base = stage.base();
+    const view = await base.view('a');
+    for (let batch = 0; batch < 10; batch += 1) base.write('.'.repeat(1000));
+    commit('g', view, 1);
+    expect(await shown(view, await replica({ WINNOW_KAFKA_MATCH_LAG_RATE: rate }))).toEqual([9999, undefined]);
+  });
+});
 
 describe('the match lag', () => {
   it('is 0 among rejected records, and counts from a match on until that is committed', async () => {

@@ -47,7 +47,10 @@ async function find({ winnow, output }: ServiceAccess, name: string, { json }: S
   const views: ViewStatus[] = [];
   for (const view of all.filter((one) => one.groups.some(({ group }) => group === name))) {
     // Only the status of a single view has the members of its groups.
-    const readers = [...((await unless(winnow.view(view.name).status()))?.groups ?? []), ...view.groups];
+    const readers = [
+      ...((await unless(winnow.view(view.name).status({ matchLag: true })))?.groups ?? []),
+      ...view.groups,
+    ];
     views.push({ ...view, groups: [readers.find(({ group }) => group === name)!] });
   }
   const lines =

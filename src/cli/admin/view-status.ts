@@ -3,8 +3,10 @@ import { listsIn, withoutLists } from '../../catalog/views/hiding.js';
 import { hidesFields } from '../../core/options/filter-options.js';
 import { deliveryIn } from '../../core/options/view-options.js';
 import { commandText, shellWord } from '../../core/shell-word.js';
+import { shownLag } from '../../core/shown-lag.js';
 import { TOPIC_ACTIONS } from '../../kafka/rights-kind.js';
 import type { Finding } from '../../wire/filter-request.js';
+import type { ViewReader } from '../../wire/group-status.js';
 import type { ViewObject, ViewStatus } from '../../wire/views.js';
 import { cut, figure, shown } from '../terminal-text.js';
 import { labelOf } from '../warnings.js';
@@ -33,20 +35,31 @@ const STOPPING: readonly string[] = ['topic_missing', 'broker_too_old', 'hash_se
 
 export function viewRow(status: ViewStatus): string[] {
   const { name, topic, groups, groups_problem, revision, faults_of } = status;
-  const lags = groups.flatMap((reader) => knownLag(reader) ?? []);
   return [
     name,
     topic,
     groups_problem === undefined ? String(groups.length) : '-',
-    groups_problem === undefined && lags.length === groups.length && lags.length > 0
-      ? String(lags.reduce((a, b) => Math.max(a, b)))
-      : '-',
+    groups_problem === undefined ? highestLagText(groups) : '-',
     stateText(status) +
       (status.private ? ', private' : '') +
       (status.byte_rate ? `, at most ${figure(status.byte_rate)} B/s` : '') +
       (revision && hidesFields(revision.beside) ? ', hides fields' : ''),
     cut(shown(faults_of ? `faults of ${faults_of}` : (revision?.filter_text ?? '-')), FILTER_CHARACTERS_SHOWN),
   ];
+}
+
+/** Where the match lag isn't measured, the plain lag stands in as a bound, unless it is 0. */
+function highestLagText(groups: readonly ViewReader[]): string {
+  const lags = groups.map((reader) => shownLag(reader) ?? (knownLag(reader) || NaN));
+  if (lags.length === 0 || lags.includes(NaN)) return '-';
+  const highest = lags.reduce((a, b) => Math.max(a, b));
+  return groups.some((reader) => shownLag(reader) === highest) ? String(highest) : `<=${highest}`;
+}
+
+/** For example `0 (all records: 104)`. */
+function matchLagText(reader: ViewReader): string {
+  const [matches, all] = [String(shownLag(reader) ?? 'not measured'), lagText(reader)];
+  return matches === all || knownLag(reader) === undefined ? all : `${matches} (all records: ${all})`;
 }
 
 function stateText(view: ViewObject & Partial<ViewStatus>, findings: readonly Finding[] = []): string {
@@ -156,7 +169,7 @@ export function readerLines(status: ViewStatus): string[] {
 
 function groupMembers(status: ViewStatus): PrintedMember[] {
   return status.groups.flatMap((reader): PrintedMember[] => [
-    ['group', `${reader.group}, lag ${lagText(reader)}`],
+    ['group', `${reader.group}, lag ${matchLagText(reader)}`],
     ...riskLines(reader),
     ['warning', reader.fell_to_zero?.detail],
     ['command', reader.fell_to_zero?.command],

@@ -167,7 +167,7 @@ export function register(program: Command): void {
 function list(options: ServiceArguments): Promise<void> {
   return withService('view list', options, async ({ winnow, output }) => {
     const rows = [VIEW_HEADINGS];
-    for await (const status of winnow.views()) {
+    for await (const status of winnow.views({ matchLag: true })) {
       if (options.json === true) output.out(JSON.stringify(status));
       else rows.push(viewRow(status));
     }
@@ -294,7 +294,7 @@ async function skip({ view, options }: ViewCall): Promise<Result> {
 }
 
 async function show(call: ViewCall): Promise<Result> {
-  const status = await call.view.status().catch(async (error: unknown) => {
+  const status = await call.view.status({ matchLag: true }).catch(async (error: unknown) => {
     const isLost =
       (error as { code?: string }).code === 'not_found' && lostViewsIn(await summaryOf(call)).has(call.name);
     if (isLost) refuse('not_found', lostViewText(call.name));

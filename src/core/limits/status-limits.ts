@@ -66,6 +66,9 @@ export const MATCH_SEARCH_MS_MIN = SCRAPE_WAIT_MS / 2;
 /** A waiting match, or a partition that failed, is read again after this time. So it costs one batch a minute. */
 export const MATCH_RECHECK_MS = 60_000;
 
+/** A view's status has no older match lag. It is longer than the rest between two rounds over thousands of views. */
+export const MATCH_SHOWN_AGE_MS_MAX = 60_000;
+
 /** How often the log says that a match lag is missing. The cause, such as a missing right, often stays. */
 export const MATCH_WARNING_REPEAT_MS = 600_000;
 

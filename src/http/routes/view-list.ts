@@ -23,7 +23,12 @@ interface OpenList {
 /** By the `after` of their next page. */
 const openListsOf = onceForEach<KafkaSide, RecentlyUsed<OpenList>>(() => new RecentlyUsed(LISTS_FOLLOWED, Infinity));
 
-export async function listViews(call: RouteCall, after: string, pageSize: number): Promise<ViewList> {
+export async function listViews(
+  call: RouteCall,
+  after: string,
+  pageSize: number,
+  hasMatchLag: boolean,
+): Promise<ViewList> {
   const kafka = kafkaOf(call);
   const left = (await kafka.topics()).views.filter((view) => view.name > after && maySeeView(call.trace.caller, view));
   const [lists, nowMs] = [openListsOf(kafka), call.clock.nowMs()];
@@ -31,7 +36,11 @@ export async function listViews(call: RouteCall, after: string, pageSize: number
   lists.delete(after);
   const isReused = open !== undefined && nowMs < open.untilMs;
   const list = isReused ? open : { lookup: kafka.admin.offsetLookup(), untilMs: nowMs + LIST_COMMITS_AGE_MS_MAX };
-  const views = await statusesOf(call, kafka, left.slice(0, pageSize), { kafkaGroups: list.lookup, isReused });
+  const views = await statusesOf(call, kafka, left.slice(0, pageSize), {
+    kafkaGroups: list.lookup,
+    isReused,
+    hasMatchLag,
+  });
   if (left.length <= pageSize) return { views };
   const next_after = views.at(-1)!.name;
   lists.set(next_after, list, 0);

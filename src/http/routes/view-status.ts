@@ -23,6 +23,7 @@ import { tenantWarnings } from './view-tenant.js';
 
 interface StatusOptions extends Pick<LagOptions, 'kafkaGroups'> {
   readonly hasMembers?: boolean;
+  readonly hasMatchLag?: boolean;
   /** True if `kafkaGroups` has its answers from an earlier request. */
   readonly isReused?: boolean;
 }
@@ -32,9 +33,10 @@ export async function statusesOf(
   call: RouteCall,
   kafka: KafkaSide,
   views: readonly StoredView[],
-  { hasMembers = false, kafkaGroups, isReused = false }: StatusOptions = {},
+  { hasMembers = false, hasMatchLag = false, kafkaGroups, isReused = false }: StatusOptions = {},
 ): Promise<ViewStatus[]> {
   const { admin, reconciler, address, settings } = kafka;
+  if (hasMatchLag) await call.groupGauges.refreshMatchLags();
   const lags = lagMeasurementOf(call, { gone: call.trace.gone, groupMsMax: STATUS_LIST_MS, kafkaGroups });
   await call.groupMonitor?.saved();
   const measured = async (
@@ -46,6 +48,12 @@ export async function statusesOf(
     const figures = await lags.ofView(progress, view);
     const names = hasMembers ? figures.groups.map(({ group }) => group) : [];
     const members = await lags.kafkaMembers(view.stream, view.name, names);
+    const unread = await lags.unreadOf(view.stream, view.topic, hasMatchLag ? figures.groups : [], view.name);
+    const groups = figures.groups.map((reader, at) => {
+      const ranges = unread.get(reader.group);
+      const match_lag = ranges && kafka.matchLag?.lastOf(view, reader.group, ranges);
+      return { ...reader, ...members[at], ...(match_lag !== undefined && { match_lag }) };
+    });
     const topic_warning = deletionWarning(
       view.name,
       origin ?? (isTakenOver ? 'made' : undefined),
@@ -64,7 +72,7 @@ export async function statusesOf(
         }),
       ...(runs && { validate: validationOf(runs.options, runs.beside['validate']) }),
       ...figures,
-      groups: figures.groups.map((reader, at) => ({ ...reader, ...members[at] })),
+      groups,
     };
   };
   const mayManage = (topic: ViewName): boolean => MANAGE_VIEW.some((action) => may(call, action, topic));

@@ -47,6 +47,8 @@ async function patchView(call: RouteCall, body: wire.ChangeViewRequest): Promise
   return changeView(call, operation_id, ADMIN, { kind: 'set_view_rate', ...viewOf(call), byte_rate }, { permitMore });
 }
 
+const MATCH_LAG = { type: 'boolean', description: 'If true, groups get `match_lag`. That can take 5 s longer.' };
+
 const PUT_CHANGE = change('1015', 14, VIEW);
 
 export const VIEWS: RouteGroup = {
@@ -63,24 +65,28 @@ export const VIEWS: RouteGroup = {
       query: {
         page_size: LIST_QUERY.page_size,
         after: { type: 'string', description: 'The `next_after` of the previous page.' },
+        match_lag: MATCH_LAG,
       },
       reply: {
         description: 'The views that the caller may see.',
         schema: wire.ViewListSchema,
         example: { views: [VIEW_STATUS] },
       },
-      handle: ({ query: { after = '', ...query }, ...call }) => listViews(call, after, listQueryOf(query).page_size),
+      handle: ({ query: { after = '', match_lag, ...query }, ...call }) =>
+        listViews(call, after, listQueryOf(query).page_size, flagOf('match_lag', match_lag)),
     }),
     route({
       ...ofView(SEE_VIEW),
       id: 'getView',
       method: 'GET',
       summary: 'Get a view with its problems, faults and groups',
+      query: { match_lag: MATCH_LAG },
       reply: { description: 'The view.', schema: wire.ViewStatusSchema, example: VIEW_STATUS },
       handle: async (call) => {
         const view = (await storedView(call)) ?? refuseMissingView(viewOf(call).name);
         if (!maySeeView(call.trace.caller, view)) permit(call, MANAGE_VIEW, view.name);
-        return (await statusesOf(call, kafkaOf(call), [view], { hasMembers: true }))[0];
+        const hasMatchLag = flagOf('match_lag', call.query.match_lag);
+        return (await statusesOf(call, kafkaOf(call), [view], { hasMembers: true, hasMatchLag }))[0];
       },
     }),
     route({

@@ -184,7 +184,7 @@ describe('while both serve', () => {
       for (const address of [old.address, scene.httpAddress])
         await eventually(async () => {
           const shown = await say(command, { WINNOW_ADDRESS: address }, 'view', 'show', view.name);
-          expect(shown).toMatch(new RegExp(`^group +${view.name}, lag 3`, 'm'));
+          expect(shown).toMatch(new RegExp(`^group +${view.name}, lag (3$|3;|.*all records: 3)`, 'm'));
         });
   });
 
