@@ -204,3 +204,8 @@ describe('the branches of a filter', () => {
       expect(digestOf(writeBranches(edited))).toBeUndefined();
   });
 });
+
+it('writes brackets around each branch that has several conditions, unless it is the only one', () => {
+  const written = ['a && b || (c && d) || e', 'a && b'].map((text) => writeBranches(readBranches(text, new Map())!));
+  expect(written).toEqual(['(a && b) || (c && d) || e', 'a && b']);
+});

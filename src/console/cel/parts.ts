@@ -36,6 +36,13 @@ export function joinFilter({ joiner, parts }: Parts): string {
   return parts.length === 1 ? parts[0]! : parts.map((part) => operandOf(part, ['?'])).join(` ${joiner} `);
 }
 
+/** Writes `a && b || c` as `(a && b) || c`. */
+export function withBracketedBranches(text: string): string {
+  const split = splitFilter(text);
+  if (split?.joiner !== '||') return text;
+  return joinFilter({ joiner: '||', parts: split.parts.map((part) => operandOf(part, ['&&'])) });
+}
+
 /** Takes away one pair of brackets around the whole text. `(a) && (b)` has no such pair. */
 export function withoutBrackets(text: string): string {
   const inner = text.slice(1, -1);

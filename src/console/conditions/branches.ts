@@ -5,7 +5,7 @@
  * - A row keeps its text until that row is edited.
  * - No branch is empty. "All of nothing" would select every record, so a branch goes with its last row.
  */
-import { joinFilter, splitFilter, withoutBrackets } from '../cel/parts.js';
+import { joinFilter, splitFilter, withBracketedBranches, withoutBrackets } from '../cel/parts.js';
 import { BLANK, type Condition, readCondition, writeCondition } from './condition.js';
 import { kindsFor, type KnownFields } from './field-offers.js';
 
@@ -41,13 +41,10 @@ function rowTextsOf(branch: string): readonly string[] {
   return split?.joiner === '&&' && split.parts.length > 1 ? split.parts : [branch];
 }
 
-/**
- * Without a branch, the text is empty. Branches get no brackets, as in the text that the service stores, so a
- * comparison with that text marks only the edit.
- */
+/** Without a branch, the text is empty. */
 export function writeBranches(branches: Branches): string {
   const parts = branches.map((rows) => joinFilter({ joiner: '&&', parts: rows.map(({ text }) => text) }));
-  return joinFilter({ joiner: '||', parts });
+  return withBracketedBranches(joinFilter({ joiner: '||', parts }));
 }
 
 /** Adds an unfinished row. A `branch` after the last one is made for it. */

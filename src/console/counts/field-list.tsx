@@ -8,14 +8,14 @@ import { otherThan, presenceOf } from '../cel/paths.js';
 import { FindBox, moveFocus, SignButton } from '../parts/controls.js';
 import { countText, counted, heldBackText, shareText, sumOf, tornText } from '../parts/format.js';
 import { Loaded, Notes } from '../parts/states.js';
-import type { Load } from '../parts/use-load.js';
 import { escaped } from '../records/hidden.js';
 import { Coverage } from './coverage.js';
 import { type FieldFigures, figuresOf, isCountable, isLikeId, leadingFields, TOPIC_PATH } from './listed-fields.js';
 import type { ShownCounts } from './use-counts.js';
+import type { FieldSample } from './use-sample.js';
 
 interface FieldListProps {
-  readonly sample: Load<FieldsReply | undefined>;
+  readonly sample: FieldSample;
   /** Undefined if the search has ended without a match. The sample's values then help to write a better filter. */
   readonly shown: ShownCounts | undefined;
   /** True if the search selects every record of one topic. */
@@ -66,7 +66,10 @@ function Fields({ reply, ...props }: FieldListProps & { reply: FieldsReply }): V
     return counts && figuresOf(field, counts);
   };
   const leading = useMemo(() => leadingFields(reply), [reply]);
-  const all = [...new Set([...leading, ...fieldsOf(reply)])];
+  const isAbsent = ({ path }: KnownField): boolean =>
+    !isOfSample && total > 0 && shown.counts.fields.get(path)?.present === 0;
+  const all = [...new Set([...leading.filter((field) => !isAbsent(field)), ...fieldsOf(reply)])];
+  const { matchesError } = props.sample;
   const found = all.filter(({ path }) => path.toLowerCase().includes(wanted.trim().toLowerCase()));
   return (
     <>
@@ -82,7 +85,9 @@ function Fields({ reply, ...props }: FieldListProps & { reply: FieldsReply }): V
         )}
         <SignButton sign="↻" label="Sample again" onClick={props.sample.reload} />
       </div>
-      <Notes texts={gapsOf(reply)} />
+      <Notes
+        texts={[...gapsOf(reply), matchesError && `Fields of the matches may be missing. ${matchesError.message}`]}
+      />
       {/* The list is one stop for Tab, so that the records after it are near. */}
       <div role="toolbar" aria-label="Fields and values" aria-orientation="vertical" onKeyDown={moveFocus}>
         <ul class="bare">

@@ -8,18 +8,27 @@ import { type Load, useLoad } from '../parts/use-load.js';
 import { LIMITS } from '../search/run.js';
 import { placeIn, type SearchScope } from '../search/scope.js';
 import { TOPIC_PATH } from './listed-fields.js';
+import { useMatchFields } from './match-fields.js';
 
 /** Each takes a request that reads up to 1,000 records. */
 const SAMPLED_TOPICS_MAX = 8;
+
+export interface FieldSample extends Load<FieldsReply | undefined> {
+  /** Why it may lack fields that only the matches have. */
+  readonly matchesError: Error | undefined;
+}
 
 export function useSample(
   scope: SearchScope,
   rows: readonly SearchRecord[],
   codec: FilterDefinition['codec'],
-): Load<FieldsReply | undefined> {
+): FieldSample {
   const { winnow } = useSession();
   const replies = useMemo(() => new Map<string, FieldsReply>(), [codec]);
-  const found = new Set('topic' in scope ? [scope.topic] : rows.slice(0, LIMITS.pageRows).map(({ topic }) => topic!));
+  const firstRows = useMemo(() => rows.slice(0, LIMITS.pageRows), [rows]);
+  const fieldsIn = (topic: string, range?: object): Promise<FieldsReply> =>
+    winnow.fields({ ...membersOf(placeIn(scope, topic)), ...(codec && { codec }), ...range });
+  const found = new Set('topic' in scope ? [scope.topic] : firstRows.map(({ topic }) => topic!));
   const topics = [...found].slice(0, SAMPLED_TOPICS_MAX).toSorted();
   const load = useLoad(
     async (signal) => {
@@ -27,7 +36,7 @@ export function useSample(
       for (const topic of topics) {
         signal.throwIfAborted();
         if (replies.has(topic)) continue;
-        replies.set(topic, await winnow.fields({ ...membersOf(placeIn(scope, topic)), ...(codec && { codec }) }));
+        replies.set(topic, await fieldsIn(topic));
       }
       const samples = topics.map((topic) => replies.get(topic)!);
       return 'topic' in scope || samples.length === 0 ? samples[0] : joined(samples);
@@ -38,7 +47,10 @@ export function useSample(
     replies.clear();
     load.reload();
   };
-  return { ...load, reload };
+  const { value, error } = useMatchFields(load.value, firstRows, ({ topic = topics[0]!, partition, offset }) =>
+    fieldsIn(topic, { partition_id: partition, from_offset: offset, max_examined: 1 }),
+  );
+  return { ...load, value, matchesError: error, reload };
 }
 
 /** A field that several topics have is described by one of them. */

@@ -4,11 +4,12 @@ import { useMemo, useState } from 'preact/hooks';
 import { type FilterDefinition, ServiceError, type ViewFilter } from '../../client/client.js';
 import { hidesFields } from '../../core/options/filter-options.js';
 import { deliveryIn } from '../../core/options/view-options.js';
+import { withBracketedBranches } from '../cel/parts.js';
 import { Fold } from '../parts/controls.js';
 import { Dialog } from '../parts/dialog.js';
 import type { ShownPlace } from '../parts/place.js';
 import { useSession } from '../parts/session.js';
-import { Loaded, Notes, Problem } from '../parts/states.js';
+import { Loaded, Notes, Problem, Remark } from '../parts/states.js';
 import { useLoad } from '../parts/use-load.js';
 import { BeforeAndAfter } from './before-after.js';
 import { definitionOf, listsOf, optionsText, readRevision, textOf, withOptionsOf, withoutLists } from './definition.js';
@@ -16,7 +17,7 @@ import { ShownDiff } from './filter-diff.js';
 import { DraftEditor, isShownInEditor, lackOf, useTrial } from './filter-draft.js';
 import { afterChecks, type FindingsTarget, leavesTenant, ShownFindings, toldBy, useFindings } from './findings.js';
 import { TextChange } from './revisions.js';
-import { Outlook } from './sample.js';
+import { gapsOf, Outlook } from './sample.js';
 import { TableChoice, type TableChoiceName } from './table-choice.js';
 import {
   checkTargetOf,
@@ -88,7 +89,6 @@ export function ChangeFilterDialog({
     onChanged();
   };
   const notes = [
-    present.tenant && tenantText(present.tenant),
     !saved && present.savedAs && `The ${name} will no longer run the saved filter ${present.savedAs}.`,
     present.revision?.enabled === false && 'Its present revision is paused. The change ends that pause.',
     present.state === 'paused' && 'The view stays paused.',
@@ -104,6 +104,7 @@ export function ChangeFilterDialog({
       isFixed={!!saved}
     >
       <Notes texts={notes} />
+      {present.tenant && <Remark text={tenantText(present.tenant)} />}
       <p>
         The new filter applies from each consumer's position on. Nothing is read again.
         {isPrivate && ` They get all its matches, even without an ACL on ${present.topic}.`}
@@ -149,9 +150,9 @@ export function ReviewDialog(props: ReviewProps): VNode {
   // The dialog doesn't edit what a view hides. After a conflict, `start` has what someone else has hidden meanwhile.
   const delivery = { ...deliveryIn(start), ...(as_table && { as_table }) };
   const after = useMemo(() => ({ ...withoutLists(draft), ...delivery }), [draft, JSON.stringify(delivery)]);
-  const text = textOf(after);
-  const isSame =
-    !isFixed && before !== undefined && textOf(before) === text && optionsText(before) === optionsText(after);
+  const [old, now] = [before && comparable(before), comparable(after)];
+  const text = textOf(now);
+  const isSame = !isFixed && old !== undefined && textOf(old) === text && optionsText(old) === optionsText(after);
   const lack = isSame ? 'This is the present filter. Edit it to see which records would come and go.' : lackOf(after);
   const { check, diff, preview } = useTrial(place, before, after, !lack);
   const findings = useFindings(checked, check.value ? after : undefined);
@@ -163,12 +164,14 @@ export function ReviewDialog(props: ReviewProps): VNode {
   return (
     <Dialog {...dialog} isWide action={afterChecks(action, findings)}>
       {!isFixed && <DraftEditor label="New filter" place={place} draft={after} onChange={setAfter} />}
-      {text !== '' && <TextChange before={before} after={after} />}
+      {text !== '' && <TextChange before={old} after={now} />}
       {isView && !isFixed && <TableChoice findings={findings} chosen={delivery.as_table} onChoose={setForm} />}
       <ShownFindings findings={findings} />
       {lack && <p class="muted">{lack}</p>}
       {check.error && !isInEditor && <Problem error={check.error} retry={check.reload} />}
-      {!lack && !check.error && !leavesTenant(findings.error) && <ShownDiff {...{ place, before, after, diff }} />}
+      {!lack && !check.error && !leavesTenant(findings.error) && (
+        <ShownDiff {...{ place, before, after, diff }} moreGaps={preview.value && gapsOf(preview.value)} />
+      )}
       {check.value && hidesFields(listsOf(after)) && (
         <Fold title="A record before and after hiding">
           <BeforeAndAfter check={findings} />
@@ -178,6 +181,7 @@ export function ReviewDialog(props: ReviewProps): VNode {
       <Outlook
         told={toldBy(findings)}
         filter={after}
+        isCompared
         isView={isView === true}
         isPrivate={isPrivate}
         preview={check.value && !diff.error ? preview : undefined}
@@ -185,4 +189,9 @@ export function ReviewDialog(props: ReviewProps): VNode {
       />
     </Dialog>
   );
+}
+
+/** The service stores a filter without the brackets that the conditions write, so those must not show as a change. */
+function comparable(filter: FilterDefinition): FilterDefinition {
+  return filter.dialect === 'cel' ? { ...filter, filter: withBracketedBranches(textOf(filter)) } : filter;
 }

@@ -1,14 +1,15 @@
 /** Shows which of a topic's newest records would come and go if one filter took the place of another. */
 import type { VNode } from 'preact';
 import type { FilterDefinition, SavedFilters } from '../../client/client.js';
-import { bytesText, counted, countText } from '../parts/format.js';
+import { hidesFields } from '../../core/options/filter-options.js';
+import { bytesText, counted, countText, shareText } from '../parts/format.js';
 import { type ShownPlace, recordText, searchHref } from '../parts/place.js';
 import { type Session, useSession } from '../parts/session.js';
 import { Notes } from '../parts/states.js';
 import { type Load, useLoad } from '../parts/use-load.js';
 import { TopicReader } from '../records/topic-reader.js';
 import { Visible } from '../records/value-text.js';
-import { EVERY_RECORD, forSample, searchParamsOf } from './definition.js';
+import { EVERY_RECORD, forSample, listsOf, searchParamsOf } from './definition.js';
 import { gapsOf, rangeOf, readSample, sampleText } from './sample.js';
 
 export type Diff = Awaited<ReturnType<SavedFilters['diff']>>;
@@ -38,20 +39,23 @@ interface ShownDiffProps extends FilterDiffProps {
   readonly diff: Load<Diff>;
   /** Also gives examples of what both filters deliver. */
   readonly showsKept?: boolean;
+  /** What another sample of the same records lacks. All gaps share one notice. */
+  readonly moreGaps?: ReturnType<typeof gapsOf> | undefined;
 }
 
-export function ShownDiff({ place, before, after, diff, showsKept }: ShownDiffProps): VNode {
+export function ShownDiff({ place, before, after, diff, showsKept, moreGaps = [] }: ShownDiffProps): VNode {
   if (diff.error) return <Notes texts={[`It is unknown which records would come and go. ${diff.error.message}`]} />;
   if (!diff.value || !place) return <p class="loading">Comparing the newest records…</p>;
   const { examined, only_a, only_b, both } = diff.value;
-  const gaps = gapsOf(diff.value);
-  if (examined === 0) return <Notes texts={['The sample has no record to compare the filters on.', ...gaps]} />;
+  const gaps = [...new Set([...gapsOf(diff.value), ...moreGaps])].filter(Boolean).join(' ');
+  if (examined === 0) return <Notes texts={[`The sample has no record to compare the filters on. ${gaps}`]} />;
   return (
     <section class="stack" aria-label="Records that would come and go">
       <p>
-        Of {sampleText(diff.value)} in {place.topic}, both filters deliver {countText(both.count)}.
+        Of {sampleText(diff.value)} in {place.topic}, both filters deliver {countText(both.count)}. The new one delivers{' '}
+        <b>{shareText(both.count + only_b.count, examined)}</b>.
       </p>
-      <Notes texts={gaps} />
+      <Notes texts={[gaps]} />
       {showsKept && <Side verb="stay" part={both} place={place} filter={after} />}
       <Side verb="come" part={only_b} place={place} filter={after} />
       <Side verb="go" part={only_a} place={place} filter={before} />
@@ -71,6 +75,8 @@ function Side({ verb, part, place, filter = EVERY_RECORD }: SideProps): VNode {
   const { winnow } = useSession();
   const examples = (part.example_places ?? []).slice(0, EXAMPLES_SHOWN);
   const texts = useLoad(async () => {
+    // The stored text would suggest that consumers get the hidden fields.
+    if (hidesFields(listsOf(filter))) return examples.map(() => 'Open it to see the stored record.');
     const reader = new TopicReader(winnow, place, filter);
     const all: string[] = [];
     for (const { partition = 0, offset } of examples) {

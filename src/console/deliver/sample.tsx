@@ -77,13 +77,16 @@ interface OutlookProps {
   readonly preview: Load<Preview> | undefined;
   /** The hints that the dialog shows elsewhere. */
   readonly told: readonly string[];
+  /** True if a comparison tells the share of matches and what the sample lacks. */
+  readonly isCompared?: boolean;
   /** Without it, the policy can't be chosen. */
   readonly onPolicy: ((policy: FaultPolicyName) => void) | undefined;
   /** More to read, which is folded. */
   readonly children?: ComponentChildren;
 }
 
-export function Outlook({ filter, isView, isPrivate, preview, told, onPolicy, children }: OutlookProps): VNode {
+export function Outlook(props: OutlookProps): VNode {
+  const { filter, isView, isPrivate, preview, told, isCompared = false, onPolicy, children } = props;
   const { value, error } = preview ?? {};
   const policy = policyOf(useSession(), filter);
   const choices = POLICY_CHOICES.filter(
@@ -93,7 +96,7 @@ export function Outlook({ filter, isView, isPrivate, preview, told, onPolicy, ch
   return (
     <>
       {error && <Notes texts={[`The filter wasn't tried on records. ${error.message}`]} />}
-      {value && <Delivered preview={value} policy={policy ?? 'drop'} parsesAll={parsesAll} told={told} />}
+      {value && <Delivered preview={value} policy={policy ?? 'drop'} {...{ parsesAll, told, isCompared }} />}
       {preview && !value && !error && <p class="loading">Trying the filter on the newest records…</p>}
       {policy && onPolicy && (
         <label class="row">
@@ -112,14 +115,14 @@ export function Outlook({ filter, isView, isPrivate, preview, told, onPolicy, ch
   );
 }
 
-interface DeliveredProps extends Pick<OutlookProps, 'told'> {
+interface DeliveredProps extends Pick<OutlookProps, 'told' | 'isCompared'> {
   readonly preview: Preview;
   readonly policy: FaultPolicyName;
   readonly parsesAll: boolean;
 }
 
 /** A sample parses every record, so it may count broken ones that the consumer's filter would never parse. */
-function Delivered({ preview, policy, parsesAll, told }: DeliveredProps): VNode {
+function Delivered({ preview, policy, parsesAll, told, isCompared }: DeliveredProps): VNode {
   const { examined, matched, dropped, unevaluated_count: passed, left_out = {}, hints = [], warnings = [] } = preview;
   const reasons = reasonsText(left_out);
   const rejected = sumOf(Object.values(left_out)) - dropped;
@@ -131,6 +134,7 @@ function Delivered({ preview, policy, parsesAll, told }: DeliveredProps): VNode 
   const untold = [...warnings.map(({ hint }) => hint), ...hints].filter((hint) => !told.includes(hint));
   const why = reasons && ` (${reasons})`;
   const unjudged = fates.length > 0 && `The filter can't evaluate some sampled records${why}: ${fates.join(', and ')}.`;
+  if (isCompared) return <Notes texts={[unjudged, ...untold]} />;
   return (
     <>
       {examined === 0 ? (

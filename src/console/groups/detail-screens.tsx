@@ -23,9 +23,10 @@ import { DeleteDialog, PauseDialog, RateDialog, ReleaseDialog, type Watched } fr
 import { Badges, Members, Partitions, Risks, Tiles } from './figures.js';
 import { PreviewDialog } from './preview-dialog.js';
 import { ResetDialog } from './reset-dialog.js';
-import { faultsOf, isPrivateView, isView, lagOfGroup, lagText, type GroupOrViewStatus } from './standing.js';
+import { faultsOf, isPrivateView, isView, lagOfReader, lagText, type GroupOrViewStatus } from './standing.js';
 import { Troubles } from './troubles.js';
 import { FaultsOf, HiddenFields, RecordsLink, TenantAndTable } from './view-content.js';
+import { History } from './view-history.js';
 import { placeOfStatus, NO_FILTER_READ, rightsOn, statusOf, targetOf } from './watched.js';
 
 const REFRESH_MS = 2_000;
@@ -187,6 +188,11 @@ function Body(watched: Watched): VNode {
               <Access view={status} />
             </Section>
           )}
+          {revision && isView(status) && (
+            <Section title="History" isFolded>
+              <History view={status} />
+            </Section>
+          )}
           {revision && maySeeAll && (
             <Section title="Revisions" isFolded>
               <Revisions
@@ -257,12 +263,12 @@ function Readers({ status, ask, onEnd }: Watched & { status: ViewStatus }): VNod
           open={areFew || (reader.fell_to_zero ?? reader.may_miss) !== undefined}
         >
           <summary>
-            <b>{reader.group}</b> · lag {lagText(lagOfGroup(reader))}
+            <b>{reader.group}</b> · lag {lagText(lagOfReader(reader))}
           </summary>
           {reader.reads_base && <p class="muted">It also has offsets on {status.topic}.</p>}
           {reader.fell_to_zero && <FallToZero {...reader.fell_to_zero} />}
           <Risks of={reader} />
-          <Partitions of={reader} isInKafka />
+          <Partitions of={reader} isInKafka lagHeading="All records left" />
           <div class="row">
             <Members of={reader} />
             <button onClick={() => reset(reader)}>Reset</button>

@@ -6,12 +6,21 @@ import type { Membership, PartitionStatus, ViewFetching, ViewReader, ViewStatus 
 import { Fold } from '../parts/controls.js';
 import { bytesText, counted, countText, reasonsText, shareText, UNAVAILABLE } from '../parts/format.js';
 import { Notes } from '../parts/states.js';
-import { isPrivateView, isView, lagOf, lagText, leftOutOf, statesOf, type GroupOrViewStatus } from './standing.js';
+import {
+  isPrivateView,
+  isView,
+  lagOf,
+  lagText,
+  leftOutOf,
+  NO_MATCH_LAG,
+  statesOf,
+  type GroupOrViewStatus,
+} from './standing.js';
 
 /** About two minutes of refreshes. */
 const LAGS_KEPT = 60;
 
-export const NOT_SERVED = 'No Kafka client has read it from this Winnow server.';
+const NOT_SERVED = 'No Kafka client has read it from this Winnow server.';
 
 export function Badges({ status }: { status: GroupOrViewStatus }): VNode {
   return (
@@ -28,16 +37,12 @@ export function Tiles({ status }: { status: GroupOrViewStatus }): VNode {
   const { listener } = status;
   const lag = lagOf(status);
   const isInKafka = isView(status) || status.offsets_in_kafka === true;
-  const matches = isView(status) ? undefined : status.estimated_matches_left;
   return (
     <section class="stack" aria-label="Figures">
       <div class="tiles">
         <Tile title={isView(status) ? 'Highest lag' : 'Lag'} figure={lagText(lag)}>
           <LagLine status={status} />
-          {lag.missing ??
-            (matches === undefined
-              ? 'All records, not only matches'
-              : `Matches among them: about ${countText(matches)}`)}
+          {lag.missing ?? (lag.isBound ? NO_MATCH_LAG : lagMeaning(status))}
         </Tile>
         {(isInKafka || listener) && (
           <Tile title="Bytes saved" figure={bytesText(listener?.bytes_avoided)}>
@@ -57,6 +62,12 @@ export function Tiles({ status }: { status: GroupOrViewStatus }): VNode {
   );
 }
 
+function lagMeaning(status: GroupOrViewStatus): string {
+  if (isView(status)) return 'From the first waiting match on';
+  const matches = status.estimated_matches_left;
+  return matches === undefined ? 'All records, not only matches' : `Matches among them: about ${countText(matches)}`;
+}
+
 function AboutFigures({ status, isInKafka }: { status: GroupOrViewStatus; isInKafka: boolean }): VNode {
   const { examined = 0, unvalidated } = status;
   const fetching = isView(status) ? status.fetching : undefined;
@@ -66,7 +77,9 @@ function AboutFigures({ status, isInKafka }: { status: GroupOrViewStatus; isInKa
         All but the lag count since this Winnow server started, and a new filter resets "Left out". A record counts each
         time that a consumer fetches it.
       </p>
-      {isInKafka && <p>Some clients, such as kcat, commit only up to their last match, so some lag stays.</p>}
+      {isInKafka && (
+        <p>Some clients, such as kcat, commit only up to their last match, so some records stay uncommitted.</p>
+      )}
       {fetching && fetching.mode !== 'off' && (
         <p>
           {fetching.bytes_fetched === undefined
@@ -109,8 +122,9 @@ function Tile({ title, figure, children }: { title: string; figure: string; chil
 function LagLine({ status }: { status: GroupOrViewStatus }): VNode {
   const seen = useRef<readonly number[]>([]);
   const lags = useMemo(() => {
-    const { count, missing } = lagOf(status);
-    seen.current = count === undefined || missing !== undefined ? [] : [...seen.current, count].slice(-LAGS_KEPT);
+    const { count, missing, isBound } = lagOf(status);
+    seen.current =
+      count === undefined || missing !== undefined || isBound ? [] : [...seen.current, count].slice(-LAGS_KEPT);
     return seen.current;
   }, [status]);
   const top = lags.reduce((most, lag) => Math.max(most, lag), 1);
@@ -165,9 +179,10 @@ interface PartitionsProps {
   readonly of: Pick<Partition, 'problem'> & { partitions: readonly Partition[] };
   /** Kafka commits the next offset to read, and Winnow stores the last one that is done. */
   readonly isInKafka: boolean;
+  readonly lagHeading?: string;
 }
 
-export function Partitions({ of, isInKafka }: PartitionsProps): VNode {
+export function Partitions({ of, isInKafka, lagHeading = 'Lag' }: PartitionsProps): VNode {
   if (of.partitions.length === 0)
     return <p class="muted">{`Partitions: ${UNAVAILABLE}. ${of.problem?.detail ?? ''}`}</p>;
   const stored = isInKafka ? 'Committed' : 'Done up to';
@@ -175,7 +190,7 @@ export function Partitions({ of, isInKafka }: PartitionsProps): VNode {
     <table class="partitions cards" aria-label="Partitions">
       <thead>
         <tr>
-          {['Partition', stored, 'End', 'Lag'].map((heading) => (
+          {['Partition', stored, 'End', lagHeading].map((heading) => (
             <th class="figure">{heading}</th>
           ))}
           <th>Notes</th>
@@ -198,7 +213,7 @@ export function Partitions({ of, isInKafka }: PartitionsProps): VNode {
               <td class="figure" data-label="End">
                 {end_offset ?? UNAVAILABLE}
               </td>
-              <td class="figure" data-label="Lag">
+              <td class="figure" data-label={lagHeading}>
                 {countText(lag)}
               </td>
               <td class="muted">

@@ -2,20 +2,25 @@
  * Sums up the status of a view or group: its states, its lag, and its place in the list. Unknown is never "ok" or 0.
  */
 import type { GroupStatus, ViewReader, ViewStatus } from '../../client/client.js';
+import { shownLag } from '../../core/shown-lag.js';
 import { countText, sumOf, UNAVAILABLE } from '../parts/format.js';
 
 export type GroupOrViewStatus = GroupStatus | ViewStatus;
 
-interface State {
+export interface State {
   readonly label: string;
   readonly tone: 'bad' | 'warn' | 'good' | 'plain';
 }
 
 /** With `missing`, which says why, `count` is only the part that is known. */
-interface Lag {
+export interface Lag {
   readonly count: number | undefined;
   readonly missing?: string | undefined;
+  /** True if `count` has all records, because the match lag isn't measured. */
+  readonly isBound?: boolean;
 }
+
+export const NO_MATCH_LAG = "It isn't measured whether matches wait.";
 
 export function isView(status: GroupOrViewStatus): status is ViewStatus {
   return 'name' in status;
@@ -33,7 +38,7 @@ export function keyOf(status: GroupOrViewStatus): string {
   return JSON.stringify([isView(status), status.stream, status.topic, nameOf(status)]);
 }
 
-export function lagOfGroup({ lag, problem, partitions }: Pick<ViewReader, 'lag' | 'problem' | 'partitions'>): Lag {
+function lagOfGroup({ lag, problem, partitions }: Pick<ViewReader, 'lag' | 'problem' | 'partitions'>): Lag {
   if (lag !== undefined) return { count: lag };
   if (partitions.length > 0 && partitions.every((one) => one.problem?.code === 'no_commit'))
     return { count: undefined };
@@ -42,19 +47,31 @@ export function lagOfGroup({ lag, problem, partitions }: Pick<ViewReader, 'lag' 
   return { count, missing: problem?.detail ?? "It wasn't measured." };
 }
 
+/** The lag of a view's group counts from its first waiting match. */
+export function lagOfReader(reader: ViewReader): Lag {
+  const count = shownLag(reader);
+  if (count !== undefined) return { count };
+  if (reader.lag) return { count: reader.lag, isBound: true };
+  const all = lagOfGroup(reader);
+  return all.count === undefined ? all : { count: undefined, missing: all.missing ?? NO_MATCH_LAG };
+}
+
 /** A view has the highest lag of its groups. */
 export function lagOf(status: GroupOrViewStatus): Lag {
   if (!isView(status)) return lagOfGroup(status);
-  const lags = status.groups.map(lagOfGroup);
-  const known = lags.flatMap(({ count }) => count ?? []);
-  return {
-    count: known.length === 0 ? undefined : known.reduce((most, one) => Math.max(most, one)),
-    missing: status.groups_problem?.detail ?? lags.find(({ missing }) => missing !== undefined)?.missing,
-  };
+  return highestOf([{ count: undefined, missing: status.groups_problem?.detail }, ...status.groups.map(lagOfReader)]);
 }
 
-export function lagText({ count, missing }: Lag): string {
+/** If one is missing, the result is a lower bound, to which the upper bounds add nothing. */
+export function highestOf(lags: readonly Lag[]): Lag {
+  const missing = lags.find((lag) => lag.missing !== undefined)?.missing;
+  const known = lags.filter(({ count, isBound }) => count !== undefined && !(missing && isBound));
+  return { count: undefined, ...known.toSorted((a, b) => b.count! - a.count!)[0], missing };
+}
+
+export function lagText({ count, missing, isBound }: Lag): string {
   if (count === undefined) return missing === undefined ? 'no commits' : UNAVAILABLE;
+  if (isBound) return `at most ${countText(count)}`;
   return missing === undefined ? countText(count) : `at least ${countText(count)}`;
 }
 
@@ -103,8 +120,8 @@ export function worstFirst(all: readonly GroupOrViewStatus[]): GroupOrViewStatus
 }
 
 /** Keeps the order of the keys in `held`. New ones follow. */
-export function inHeldOrder(all: readonly GroupOrViewStatus[], held: readonly string[]): GroupOrViewStatus[] {
-  const rest = new Map(all.map((status) => [keyOf(status), status]));
+export function inHeldOrder<Row extends { key: string }>(all: readonly Row[], held: readonly string[]): Row[] {
+  const rest = new Map(all.map((row) => [row.key, row]));
   const kept = held.flatMap((key) => rest.get(key) ?? []);
   for (const key of held) rest.delete(key);
   return [...kept, ...rest.values()];

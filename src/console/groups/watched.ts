@@ -12,7 +12,7 @@ export function targetOf(status: GroupOrViewStatus): DeliveryTarget {
 }
 
 export async function statusOf(winnow: Winnow, target: DeliveryTarget): Promise<GroupOrViewStatus> {
-  if (target.kind === 'view') return winnow.view(target.name).status();
+  if (target.kind === 'view') return winnow.view(target.name).status({ matchLag: true });
   const { stream, topic, group } = target;
   for await (const status of winnow.groups({ stream, topic, group })) return status;
   // The list doesn't say why it lacks a group. If there is no such group, this throws.

@@ -20,6 +20,7 @@ import { type Position, TopicReader } from './topic-reader.js';
 import { type Picked, ValueMenu } from './value-menu.js';
 import { Visible } from './value-text.js';
 import { storedBytes } from './values.js';
+import { WhyDialog } from './why-dialog.js';
 
 interface RecordPanelProps extends Position {
   readonly place: ShownPlace;
@@ -126,7 +127,10 @@ export function RecordPanel(props: RecordPanelProps): VNode {
 
 function Facts({ record, place }: { record: SearchRecord; place: ShownPlace }): VNode {
   const { partition, offset, payload_bytes: size, payload_json: json, payload_base64: stored, cut } = record;
-  const mayExport = useSession().me.info.may_export;
+  const { may_export: mayExport, kafka, grants } = useSession().me.info;
+  const [asksWhy, setAsksWhy] = useState(false);
+  const mayHaveViews = place.kind === 'broker' && place.name === kafka?.stream;
+  const mayAskWhy = mayHaveViews && (grants?.permissions.some((one) => one.startsWith('filter:read:')) ?? true);
   const id = record.schema_id ?? record.schema_guid;
   const own = searchHref(place, { record: recordText(record) });
   const save = (content: BlobPart, ending: string): void =>
@@ -156,7 +160,13 @@ function Facts({ record, place }: { record: SearchRecord; place: ShownPlace }): 
             Save bytes
           </button>
         )}
+        {mayAskWhy && (
+          <button class="quiet" onClick={() => setAsksWhy(true)}>
+            Who got it, and why?
+          </button>
+        )}
       </div>
+      {asksWhy && <WhyDialog topic={place.topic} {...{ partition, offset }} onClose={() => setAsksWhy(false)} />}
     </div>
   );
 }

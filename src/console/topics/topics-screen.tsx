@@ -18,6 +18,9 @@ import { ViewBadge } from './view-badge.js';
 /** A cluster may have 100,000 topics. A table of this many rows is still drawn between two keystrokes. */
 const ROWS_AT_ONCE = 200;
 
+/** More views than this would crowd the topics out, so they are listed on demand. */
+const VIEWS_LISTED_MAX = 10;
+
 export function TopicsScreen({ params }: { params: Params }): VNode {
   const source = clusterOf(params);
   const sought = params['q'] ?? '';
@@ -91,7 +94,11 @@ function SourceTopics({ source, sought }: { source: Source; sought: string }): V
   const topics = useLoad(() => listOf(winnow.topics(source, { offsets: false })), []);
   const [rows, setRows] = useState(ROWS_AT_ONCE);
   const nameOf = ({ stream, topic }: TopicEntry): string => (stream === source.name ? topic : `${stream}/${topic}`);
-  const fitting = topics.value?.filter((one) => nameOf(one).toLowerCase().includes(sought.trim().toLowerCase())) ?? [];
+  const [showsViews, setShowsViews] = useState(false);
+  const named = topics.value?.filter((one) => nameOf(one).toLowerCase().includes(sought.trim().toLowerCase())) ?? [];
+  const [views, plain] = [named.filter(({ is_view }) => is_view), named.filter(({ is_view }) => !is_view)];
+  const foldsViews = !showsViews && views.length > VIEWS_LISTED_MAX && plain.length > 0;
+  const fitting = foldsViews ? plain : named;
   return (
     <section>
       <SearchAll source={source} topics={topics.value ?? []} />
@@ -132,6 +139,11 @@ function SourceTopics({ source, sought }: { source: Source; sought: string }): V
           )
         }
       </Loaded>
+      {foldsViews && (
+        <button class="quiet" onClick={() => setShowsViews(true)}>
+          Show {counted(views.length, 'view')} too
+        </button>
+      )}
       {fitting.length > rows && (
         <button class="quiet" onClick={() => setRows(rows + ROWS_AT_ONCE)}>
           Show more of {counted(fitting.length, 'topic')}

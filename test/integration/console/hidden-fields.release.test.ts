@@ -136,6 +136,7 @@ it("shows and copies a view's lists, and keeps them when its filter changes", as
   const dialog = page.getByRole('dialog');
   await retype(dialog.getByRole('textbox', { name: 'New filter' }), 'id == 1');
   await dialog.getByRole('heading', { name: '1 record would come' }).waitFor();
+  await dialog.getByText('Open it to see the stored record.').first().waitFor();
   await expectBrief(page, 'hiding-change');
   await dialog.getByText('A record before and after hiding').click();
   await expectSoon(() => afterIn(dialog).innerText()).toContain('"us"');
