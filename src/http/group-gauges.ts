@@ -13,6 +13,7 @@ import { Refusal } from '../core/error-codes.js';
 import { LIST_PAGE_MAX } from '../core/limits/catalog-limits.js';
 import {
   MATCH_SEARCH_MS_MIN,
+  MATCH_SHOWN_AGE_MS_MAX,
   ROUND_GROWTH,
   ROUND_LATE_MS,
   ROUND_MS_MIN,
@@ -48,7 +49,7 @@ export class GroupGauges {
   readonly #running: RunningGroups;
   /** Resolves when the latest round has ended or has been waited for long enough. */
   #waited: Promise<void> | undefined;
-  /** The same for a status, which also waits for a long search. */
+  /** The same for a status without recent figures, which also waits for a long search. */
   #searched: Promise<void> | undefined;
   /** Infinite while a round runs. */
   #dueAtMs = -Infinity;
@@ -93,10 +94,11 @@ export class GroupGauges {
 
   /** Shares the rounds of the scrapes and their rests, so any number of callers costs no more than those. */
   async refreshMatchLags(): Promise<void> {
-    const { catalog, kafka } = this.#options;
+    const { catalog, clock, kafka } = this.#options;
     if (catalog === undefined || kafka?.matchLag === undefined) return;
+    const areRecent = clock.nowMs() - (this.#measuredAtMs ?? -Infinity) < MATCH_SHOWN_AGE_MS_MAX / 2;
     this.#beginIfDue(catalog);
-    await this.#searched;
+    await (areRecent ? this.#waited : this.#searched);
   }
 
   #beginIfDue(catalog: Catalog): void {

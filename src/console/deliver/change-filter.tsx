@@ -170,7 +170,7 @@ export function ReviewDialog(props: ReviewProps): VNode {
       {lack && <p class="muted">{lack}</p>}
       {check.error && !isInEditor && <Problem error={check.error} retry={check.reload} />}
       {!lack && !check.error && !leavesTenant(findings.error) && (
-        <ShownDiff {...{ place, before, after, diff }} moreGaps={preview.value && gapsOf(preview.value)} />
+        <ShownDiff {...{ place, before, after, diff }} showsShare moreGaps={preview.value && gapsOf(preview.value)} />
       )}
       {check.value && hidesFields(listsOf(after)) && (
         <Fold title="A record before and after hiding">

@@ -39,11 +39,12 @@ interface ShownDiffProps extends FilterDiffProps {
   readonly diff: Load<Diff>;
   /** Also gives examples of what both filters deliver. */
   readonly showsKept?: boolean;
+  readonly showsShare?: boolean;
   /** What another sample of the same records lacks. All gaps share one notice. */
   readonly moreGaps?: ReturnType<typeof gapsOf> | undefined;
 }
 
-export function ShownDiff({ place, before, after, diff, showsKept, moreGaps = [] }: ShownDiffProps): VNode {
+export function ShownDiff({ place, before, after, diff, showsKept, showsShare, moreGaps = [] }: ShownDiffProps): VNode {
   if (diff.error) return <Notes texts={[`It is unknown which records would come and go. ${diff.error.message}`]} />;
   if (!diff.value || !place) return <p class="loading">Comparing the newest records…</p>;
   const { examined, only_a, only_b, both } = diff.value;
@@ -52,8 +53,8 @@ export function ShownDiff({ place, before, after, diff, showsKept, moreGaps = []
   return (
     <section class="stack" aria-label="Records that would come and go">
       <p>
-        Of {sampleText(diff.value)} in {place.topic}, both filters deliver {countText(both.count)}. The new one delivers{' '}
-        <b>{shareText(both.count + only_b.count, examined)}</b>.
+        Of {sampleText(diff.value)} in {place.topic}, both filters deliver {countText(both.count)}.
+        {showsShare && ` The new one delivers ${shareText(both.count + only_b.count, examined)}.`}
       </p>
       <Notes texts={[gaps]} />
       {showsKept && <Side verb="stay" part={both} place={place} filter={after} />}

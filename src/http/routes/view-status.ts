@@ -36,7 +36,7 @@ export async function statusesOf(
   { hasMembers = false, hasMatchLag = false, kafkaGroups, isReused = false }: StatusOptions = {},
 ): Promise<ViewStatus[]> {
   const { admin, reconciler, address, settings } = kafka;
-  if (hasMatchLag) await call.groupGauges.refreshMatchLags();
+  if (hasMatchLag && !isReused) await call.groupGauges.refreshMatchLags();
   const lags = lagMeasurementOf(call, { gone: call.trace.gone, groupMsMax: STATUS_LIST_MS, kafkaGroups });
   await call.groupMonitor?.saved();
   const measured = async (

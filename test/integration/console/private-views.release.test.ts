@@ -71,7 +71,7 @@ async function openViewWith(name: string, more: Partial<ViewStatus>): Promise<Pa
   const json = { ...(await statusOf(name)), ...more };
   const page = await openView(name);
   await page.getByRole('region', { name: 'Filter' }).waitFor();
-  await page.route(`**/v1/views/${name}`, (route) => route.fulfill({ json }));
+  await page.route(`**/v1/views/${name}?*`, (route) => route.fulfill({ json }));
   await page.reload();
   return page;
 }

@@ -37,6 +37,14 @@ beforeAll(async () => {
   }
 }, 180_000);
 
+it('gives each tenant that has its matches the lag 0 in `view list`', async () => {
+  const list = async (): Promise<string> => (await runHere(['view', 'list', '--address', stage.address])).out;
+  const upToDate = async (): Promise<number | undefined> =>
+    (await list()).match(/^orders-t\d+ +orders +1 +0 /gm)?.length;
+  // On a busy machine the first search takes several measurements.
+  await expect.poll(upToDate, { interval: 5000, timeout: 110_000 }).toBe(999);
+});
+
 it('folds tenants into one row, and counts, narrows and sorts them', async () => {
   const consumer = await Consumer.open(
     (await stage.winnow.view('large-orders').status()).address,
@@ -62,8 +70,6 @@ it('folds tenants into one row, and counts, narrows and sorts them', async () =>
   await expectTidy(page, 'tenants-listed');
   await page.getByRole('button', { name: 'paused: 1' }).click();
   await expectSoon(first('tbody a')).toEqual(['orders-t40']);
-  const { out } = await runHere(['view', 'list', '--address', stage.address]);
-  expect(out.match(/^orders-t\d+ +orders +1 +0 /gm)).toHaveLength(999);
 });
 
 it('keeps the views out of the list of topics until they are asked for', async () => {

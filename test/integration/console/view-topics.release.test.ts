@@ -99,7 +99,7 @@ it('says how the base is fetched, what the broker was spared, and why a view has
   // The mock cluster has no records to fetch.
   const status = await stage.winnow.view('us').status();
   const answer = async (fetching: ViewFetching): Promise<void> => {
-    await page.route('**/v1/views/us', (route) => route.fulfill({ json: { ...status, fetching } }));
+    await page.route('**/v1/views/us?*', (route) => route.fulfill({ json: { ...status, fetching } }));
     await page.reload();
   };
   await answer({ mode: 'once', bytes_fetched: 2e9, bytes_spared: 18e9 });
