@@ -45,7 +45,7 @@ export function Tiles({ status }: { status: GroupOrViewStatus }): VNode {
           {lag.missing ?? (lag.isBound ? NO_MATCH_LAG : lagMeaning(status))}
         </Tile>
         {(isInKafka || listener) && (
-          <Tile title="Bytes saved" figure={bytesText(listener?.bytes_avoided)}>
+          <Tile title="Bytes saved" figure={bytesText(listener?.bytes_avoided ?? 0)}>
             {listener === undefined
               ? NOT_SERVED
               : `${shareText(listener.bytes_avoided, listener.bytes_examined)} of ${bytesText(listener.bytes_examined)}. ` +
