@@ -263,11 +263,11 @@ it('advertises the node ports that the Service has', async () => {
 });
 
 it('gives a pod time to drain and stop, and lets a node be drained even with one replica', async () => {
-  const objects = await render({ drainSeconds: 30, listener: { handoverSeconds: 60 } });
+  const objects = await render({ drainSeconds: 30, listener: { handoverSeconds: 90 } });
   const { containers, terminationGracePeriodSeconds } = podOf(objects).spec;
   expect(containers[0].lifecycle.preStop.exec.command).toEqual(['sleep', '30']);
-  expect(terminationGracePeriodSeconds).toBeGreaterThan(30 + 60 + SHUTDOWN_GRACE_MS / 1000);
-  expect(find(objects, 'ConfigMap').data['winnow.toml']).toMatch(/behind_balancer = true.*handover_time = "60s"/s);
+  expect(terminationGracePeriodSeconds).toBeGreaterThan(30 + 90 + SHUTDOWN_GRACE_MS / 1000);
+  expect(find(objects, 'ConfigMap').data['winnow.toml']).toMatch(/behind_balancer = true.*handover_time = "90s"/s);
   expect(podOf(objects).metadata.labels).toMatchObject(find(objects, 'PodDisruptionBudget').spec.selector.matchLabels);
   expect(find(await render({ replicas: 1 }), 'PodDisruptionBudget')).toBeUndefined();
 });

@@ -187,7 +187,7 @@ KEY_file counts as KEY.
   {{- /* An image before 0.7.0 exits at the next two settings, so they are written only where they matter. */}}
   {{- $isOld := list .Values.image.tag | join "" | regexMatch "^v?0[.][0-6]([.-]|$)" }}
   {{- $seconds := include "winnow.handoverSeconds" . }}
-  {{- if not (or $isOld (eq $seconds "30")) }}{{ $_ := set $own.kafka "handover_time" (print $seconds "s") }}{{ end }}
+  {{- if not (or $isOld (eq $seconds "60")) }}{{ $_ := set $own.kafka "handover_time" (print $seconds "s") }}{{ end }}
   {{- /* HAProxy makes itself known, and a pod with SQLite has no successor until it has stopped. */}}
   {{- if not (or $isOld (include "winnow.hasHaproxy" .) (has "catalog_file" (include "winnow.given" . | fromJsonArray))) }}
     {{- $_ := set $own.kafka "behind_balancer" true }}
