@@ -7,6 +7,8 @@ import { cel, Winnow } from '../../src/client/client.js';
 import { LIST_GROUPS } from '../../src/kafka/protocol/group-messages.js';
 import { withinLimits } from '../../src/views/offset-snapshots.js';
 import { runHere } from '../cli/run-here.js';
+import { CatalogScene } from '../support/catalog/catalog-scene.js';
+import { newCatalog } from '../support/catalog/catalog.js';
 import { serviceWith, stopServices, type TestService } from '../support/http-service.js';
 import { AdminBroker } from '../support/kafka/admin-broker.js';
 import { newFolder, removeFolders } from '../support/scan/column-store.js';
@@ -32,6 +34,7 @@ class HangingBroker extends AdminBroker {
   }
 }
 
+const { catalog, remove: removeCatalog } = await newCatalog();
 let broker: HangingBroker;
 let service: TestService;
 let name: string;
@@ -48,15 +51,11 @@ beforeAll(async () => {
   const keys = Object.entries(KEYS).map(
     ([key, grants]) => `${key} sha256:${createHash('sha256').update(key).digest('hex')} ${grants}`,
   );
-  service = await serviceWith({
-    ...broker.env,
-    WINNOW_AUTH_KEYS: keys.join(),
-    WINNOW_CATALOG_FILE: join(newFolder(), 'catalog.db'),
-    WINNOW_KAFKA_PRIVATE_BASES: 'orders',
-  });
+  service = await serviceWith({ ...broker.env, WINNOW_AUTH_KEYS: keys.join() }, { catalog });
 });
 afterAll(async () => {
   await stopServices();
+  await removeCatalog();
   broker.stop();
   removeFolders();
 });
@@ -98,7 +97,13 @@ it('shows definitions, authors and groups only to those who may see them', async
     snapshot: { groups: [{ group: 'audit' }], incomplete: expect.stringContaining('may not see all groups') },
   });
   await expect(lastAs('one-group')).rejects.toMatchObject({ code: 'forbidden' });
-  await viewAs('owner', 'eu-private').create('orders', EU, { private: true });
+  const view = await catalog.view('kafka', name);
+  await catalog.history.noteRewind(view, { author: 'owner', rewind: { group: 'billing', to_change: 2, offsets: [0] } });
+  expect((await run('view', 'history', name)).out).toMatch(/moved +billing back to change 2: 0:0/);
+  expect(JSON.stringify(await viewAs('not-billing').history())).not.toContain('billing');
+  const definition = await catalog.revision(view.binding!.filter_id, 1);
+  const closed = { ...view, name: 'eu-private', topic_id: 'a'.repeat(32), private: true } as const;
+  await new CatalogScene(catalog).done({ kind: 'put_view', ...closed, use: { definition } });
   await expect(lastAs('reader', 'eu-private')).rejects.toMatchObject({ code: 'forbidden' });
 });
 
@@ -122,7 +127,8 @@ it('the changes of one apply share a reading, and each gets its own groups', asy
   const table = (view: string) => `[views."${view}"]\ntopic = "orders"\nfilter = "total > 5"\n`;
   writeFileSync(file, `${table(name)}${table('of-{tenant}')}tenant_field = "org"\ntenants = ["a", "b"]`);
   broker.roundTripMs = 30;
-  expect(await run('apply', file, '--yes')).toMatchObject({ code: 0 });
+  const { code, error } = await run('apply', file, '--yes');
+  expect(code, error).toBe(0);
   const entries = await Promise.all([name, 'of-a', 'of-b'].map((view) => lastAs('owner', view)));
   expect(entries.map(({ snapshot }) => snapshot!.groups.length)).toEqual([2, 0, 0]);
   expect(new Set(entries.map(({ snapshot }) => snapshot!.at_micros)).size).toBeLessThan(3);
