@@ -152,14 +152,14 @@ it.each(['partner', 'operator', 'searcher'])(
         ...asked,
       });
       expect(status).toBe(403);
-      expect(text).not.toMatch(/base-|region|billing/);
+      expect(text).not.toMatch(/region|billing/);
       refusals.add(JSON.parse(text).detail);
     }
     expect(refusals.size).toBe(1);
     const hidden = await command(['--where', 'id == 2'], caller);
     expect(hidden).toEqual({ ...(await command(['--where', 'id == 9'], caller)), code: 2, out: '' });
     // An operator sees the base's name in the view's status.
-    if (caller !== 'operator') expect(hidden.error).not.toContain(base);
+    if (caller !== 'operator') expect([...refusals, hidden.error].join()).not.toContain(base);
     stage.pass(PERIOD_MS);
     expect(audited).toContainEqual(expect.objectContaining({ caller, view: name, outcome: 'forbidden' }));
   },

@@ -91,6 +91,6 @@ export async function baseForWarnings(call: ViewCall, source: WantedLog['source'
   return opened instanceof Refusal || opened.hidesFields ? undefined : view.topic;
 }
 
-export function mayReadBase({ trace }: ViewCall, { stream, topic }: StoredView): boolean {
+function mayReadBase({ trace }: ViewCall, { stream, topic }: StoredView): boolean {
   return isAllowed(() => topicAccess(trace, { source: { stream, topic }, broker: stream }));
 }

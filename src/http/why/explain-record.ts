@@ -1,12 +1,12 @@
 /**
  * Says what became of one record for each group of a view (docs/guides/on-call.md).
  *
- * Invariant: nothing is read, and no refusal names the base, unless the caller may search the base.
+ * Invariant: nothing is read unless the caller may search the base.
  */
 import { noteDigest } from '../../catalog/groups/start-note.js';
 import { beginsAtFloor } from '../../catalog/groups/start-rules.js';
 import type { StoredView } from '../../catalog/views/view.js';
-import { roleFor } from '../../core/access/role.js';
+import { topicAccess } from '../../core/access/scan-access.js';
 import { asRefusal, refuse } from '../../core/error-codes.js';
 import { viewKey } from '../../core/view-key.js';
 import { listed } from '../../views/topic-groups.js';
@@ -14,7 +14,6 @@ import type { HistoryEntry } from '../../wire/view-history.js';
 import type { WhyGroup, WhyReply, WhyRequest, WhyVerdict } from '../../wire/view-why.js';
 import type { ViewStatus } from '../../wire/views.js';
 import type { RouteCall } from '../route.js';
-import { mayReadBase } from '../routes/named-view.js';
 import { kafkaOf, livingView } from '../routes/view-call.js';
 import { statusesOf } from '../routes/view-status.js';
 import { type AskedRecord, findRecord, type StoredRecord, tryRevision } from './base-record.js';
@@ -35,13 +34,8 @@ export async function explainRecord(call: RouteCall, { partition_id, offset, gro
   const { stream, topic, name } = view;
   const subject = { stream, topic, broker: stream, view: name, filter_digest: view.binding?.digest };
   call.trace.audit.asks([subject]);
-  if (!mayReadBase(call, view)) {
-    const advice = `Ask for the role ${roleFor('searcher', { stream, topic: 'BASE' })} with its name in place of BASE.`;
-    refuse(
-      'forbidden',
-      `This tells of records that the view hides, so you must be allowed to read its base. ${advice}`,
-    );
-  }
+  // The refusal names the base, which `filter:read` on the view shows anyway.
+  topicAccess(call.trace, { source: { stream, topic }, broker: stream });
   const asked = { call, view, partition: partition_id, offset };
   const { stored, ...found } = await findRecord(asked);
   call.trace.audit.note(subject, 0, stored ? 1 : 0);
