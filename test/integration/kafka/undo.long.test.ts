@@ -30,6 +30,7 @@ beforeAll(async () => {
     WINNOW_KAFKA_LISTEN: '127.0.0.1:0',
     WINNOW_KAFKA_BROKER: broker.address,
     WINNOW_KAFKA_SETTLE_TIME: '0ms',
+    WINNOW_LIMITS_MAX_EXAMINED: '50',
     WINNOW_CATALOG_FILE: join(newFolder(), 'catalog.db'),
   });
   admin = kafkaAt(broker.address).admin();
@@ -99,7 +100,7 @@ it('after two wrong changes, undo and its command bring every match, as many as 
   await consume(behind, prompt);
   await command('change', '--where', 'total > 50');
   // More than one diff reads.
-  await write([...Array.from({ length: 10_100 }, (_, at) => [1, 20, 70][at % 3]!), 900]);
+  await write([...Array.from({ length: 60 }, (_, at) => [1, 20, 70][at % 3]!), 900]);
   await consume(behind, late, prompt);
   const undone = await command('undo', '--to', '1');
   await write([20]);
