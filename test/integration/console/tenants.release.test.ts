@@ -42,8 +42,8 @@ it('gives each tenant that has its matches the lag 0 in `view list`', async () =
   const upToDate = async (): Promise<number | undefined> =>
     (await list()).match(/^orders-t\d+ +orders +1 +0 /gm)?.length;
   // On a busy machine the first search takes several measurements.
-  await expect.poll(upToDate, { interval: 5000, timeout: 110_000 }).toBe(999);
-});
+  await expect.poll(upToDate, { interval: 5000, timeout: 240_000 }).toBe(999);
+}, 250_000);
 
 it('folds tenants into one row, and counts, narrows and sorts them', async () => {
   const consumer = await Consumer.open(
