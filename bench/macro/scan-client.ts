@@ -20,10 +20,12 @@ export interface ReplyFrame {
 }
 
 export class ScanClient {
-  private readonly agent = new Agent({ keepAlive: true, maxSockets: 1 });
+  private readonly agent: Agent;
   private readonly address: string;
 
-  constructor(address: string) {
+  /** An `https` address needs an agent of `node:https`. */
+  constructor(address: string, agent: Agent = new Agent({ keepAlive: true, maxSockets: 1 })) {
+    this.agent = agent;
     this.address = address;
   }
 

@@ -1,0 +1,72 @@
+/** Scans of one inline segment of Kafka batches, which each return one page with the 5 % of the orders that match. */
+import { encodeMsgpack } from '../../src/wire/msgpack.js';
+import { kafkaBatch } from '../../test/support/kafka/kafka-writer.js';
+import { CODECS } from '../../test/support/kafka/producer-codecs.js';
+import { celOf, expectOrders, selectShare, shareOf } from '../costs/selection.js';
+import { ORDERS } from '../datasets/orders.js';
+import { scanRequest } from '../macro/scan-client.js';
+
+export interface InlineLoad {
+  readonly name: string;
+  readonly records: number;
+  /** Of one round. A count, not a time, so that a busy machine warms the code as much as an idle one. */
+  readonly requests: number;
+  readonly warmUpRounds: number;
+  readonly batchRecords?: number;
+  readonly callers?: number;
+  readonly isJson?: boolean;
+  readonly isZstd?: boolean;
+  readonly isTls?: boolean;
+}
+
+/** About 16 kB, a Java producer's default `batch.size`. */
+const BATCH_RECORDS = 28;
+const SHARE = shareOf(5);
+
+const SMALL = { records: BATCH_RECORDS, requests: 800, warmUpRounds: 5 };
+const MEDIUM = { records: 16 * BATCH_RECORDS, requests: 300, warmUpRounds: 5 };
+const LARGE = { records: 256 * BATCH_RECORDS, requests: 40, warmUpRounds: 3 };
+
+export const LOADS: readonly InlineLoad[] = [
+  { name: 'MessagePack 16 kB', ...SMALL },
+  { name: 'MessagePack 256 kB', ...MEDIUM },
+  { name: 'MessagePack 4 MB', ...LARGE },
+  { name: 'JSON 16 kB', ...SMALL, isJson: true },
+  { name: 'JSON 256 kB', ...MEDIUM, isJson: true },
+  { name: 'JSON 4 MB', ...LARGE, isJson: true },
+  { name: '4 MB in one batch', ...LARGE, batchRecords: LARGE.records },
+  { name: '4 MB before zstd', ...LARGE, isZstd: true },
+  { name: '4 MB through a TLS proxy', ...LARGE, isTls: true },
+  { name: '4 MB, four callers', ...LARGE, callers: 4 },
+];
+
+export function bodyOf(load: InlineLoad): Uint8Array {
+  const segment = segmentOf(load);
+  const request = scanRequest({
+    pages: 1,
+    filters: [{ id: 'share', dialect: 'cel', filter_text: celOf(SHARE) }],
+    segments: [{ format: 'kafka', bytes: load.isJson ? segment.toString('base64') : segment }],
+  });
+  return load.isJson ? Buffer.from(JSON.stringify(request)) : encodeMsgpack(request);
+}
+
+/** Throws unless each page has exactly the matching orders. */
+export function checkPages({ records, isJson }: InlineLoad, pages: readonly Buffer[]): void {
+  const expected = selectShare(SHARE, records);
+  if (expected.count === 0) throw new Error('No order matches, so an empty page would pass.');
+  for (const page of pages) expectOrders(isJson ? payloadsIn(page) : [page], expected);
+}
+
+function segmentOf({ records, batchRecords = BATCH_RECORDS, isZstd }: InlineLoad): Buffer {
+  const all = Array.from({ length: records }, (_, index) => ({ value: ORDERS.record(index).payload }));
+  const codec = isZstd ? { codec: CODECS.zstd } : {};
+  const batches: Uint8Array[] = [];
+  for (let baseOffset = 0; baseOffset < records; baseOffset += batchRecords)
+    batches.push(kafkaBatch({ baseOffset, records: all.slice(baseOffset, baseOffset + batchRecords), ...codec }));
+  return Buffer.concat(batches);
+}
+
+function payloadsIn(page: Buffer): Buffer[] {
+  const { records } = JSON.parse(page.toString()) as { records: { payload: string }[] };
+  return records.map(({ payload }) => Buffer.from(payload, 'base64'));
+}
