@@ -9,16 +9,23 @@
  * Invariant: on every route, more than a small body is read only while the request holds a slot.
  */
 import type { FastifyInstance, FastifyRequest } from 'fastify';
+import { IncomingMessage } from 'node:http';
 import type { Readable } from 'node:stream';
 import { copyBytes } from '../core/copy-bytes.js';
 import { Refusal, type Problem } from '../core/error-codes.js';
+import { freeBytes } from '../core/free-bytes.js';
 import { SHARED_BODY_BYTES_MIN, SMALL_BODY_BYTES_MAX, WORKER_BODY_BYTES_MIN } from '../core/limits/service-limits.js';
-import { readJsonBody } from '../wire/body.js';
+import type { BodyMemory } from '../run/body-memory.js';
+import { type BodyTask, readJsonBody, runBodyTask } from '../wire/body.js';
+import { roomNeededBy } from '../wire/cut-segments.js';
 import { readMsgpackBody } from '../wire/msgpack-body.js';
 import { JSON_TYPE, MSGPACK_TYPE } from './accept.js';
 import type { AppOptions } from './app-options.js';
 import { unsupportedMediaType } from './problem-reply.js';
 import type { RequestTrace } from './trace.js';
+
+/** Smaller chunks are cheaper to leave to the garbage collector. */
+const FREED_CHUNK_BYTES_MIN = 8 * 1024;
 
 /** Registers readers for JSON and MessagePack and removes all others. `begin` is called just before a body is read. */
 export function addBodyReaders(
@@ -26,8 +33,15 @@ export function addBodyReaders(
   { config: { http }, runner }: Pick<AppOptions, 'config' | 'runner'>,
   begin: (request: FastifyRequest) => void,
 ): void {
-  const readJson = (bytes: Uint8Array, { shard, gone }: RequestTrace): unknown =>
-    bytes.length < WORKER_BODY_BYTES_MIN ? readJsonBody(bytes) : runner().parseBody(bytes, shard, gone);
+  const readJson = async (bytes: Buffer, { shard, gone, bodyMemory }: RequestTrace): Promise<unknown> => {
+    const roomBytes = bodyMemory === undefined ? 0 : roomNeededBy(bytes);
+    const task: BodyTask = { kind: 'body', bytes, room: roomBytes > 0 ? bodyMemory?.take(roomBytes) : undefined };
+    const readHere = (): unknown => (task.room === undefined ? readJsonBody(bytes) : runBodyTask(task));
+    // If this throws, no memory goes back: a worker that is being killed may still write to it.
+    const body = bytes.length < WORKER_BODY_BYTES_MIN ? readHere() : await runner().parseBody(task, shard, gone);
+    bodyMemory?.giveBack(bytes);
+    return body;
+  };
   const readers = [
     { type: JSON_TYPE, limit: http.json_body_max, read: readJson, isShared: false },
     { type: MSGPACK_TYPE, limit: http.msgpack_body_max, read: readMsgpackBody, isShared: true },
@@ -40,7 +54,7 @@ export function addBodyReaders(
       if (announced > limit) throw new Refusal(tooLarge(limit, announced));
       const { trace } = request;
       const { stopped } = runner();
-      const bytes = new BodyBytes(announced, isShared && announced >= SHARED_BODY_BYTES_MIN);
+      const bytes = new BodyBytes(announced, isShared && announced >= SHARED_BODY_BYTES_MIN, trace.bodyMemory);
       const admit = async (): Promise<void> => {
         trace.slot ??= await runner().admitUpload(trace, trace.gone);
         // The reply may have closed just after the slot was granted. Nothing else would release it then.
@@ -55,6 +69,9 @@ export function addBodyReaders(
           if (bytes.length > limit || !(await readBody(body, bytes, limit, stopped)))
             throw new Refusal(tooLarge(limit, bytes.length));
         }
+      } catch (thrown) {
+        trace.bodyMemory?.release();
+        throw thrown;
       } finally {
         // Drain what is left of a refused body.
         body.resume();
@@ -83,27 +100,32 @@ class BodyBytes {
   length = 0;
   private readonly announcedBytes: number;
   private readonly isShared: boolean;
-  private memory: Uint8Array = new Uint8Array(0);
+  private readonly pooled: BodyMemory | undefined;
+  private memory: Buffer = Buffer.alloc(0);
 
   /** Workers can read inline segments in place if the memory `isShared`. A chunked body announces 0 bytes. */
-  constructor(announcedBytes: number, isShared: boolean) {
+  constructor(announcedBytes: number, isShared: boolean, pooled: BodyMemory | undefined) {
     this.announcedBytes = announcedBytes;
     this.isShared = isShared;
+    this.pooled = pooled;
   }
 
   add(chunk: Buffer): void {
     const end = this.length + chunk.byteLength;
     if (end > this.memory.byteLength) {
       const size = Math.max(this.announcedBytes, end, 2 * this.length);
-      const larger = this.isShared ? new Uint8Array(new SharedArrayBuffer(size)) : Buffer.allocUnsafe(size);
-      larger.set(this.whole());
+      const larger =
+        this.pooled?.take(size) ??
+        (this.isShared ? Buffer.from(new SharedArrayBuffer(size)) : Buffer.allocUnsafe(size));
+      copyBytes(this.whole(), larger, 0);
+      this.pooled?.giveBack(this.memory);
       this.memory = larger;
     }
     copyBytes(chunk, this.memory, this.length);
     this.length = end;
   }
 
-  whole(): Uint8Array {
+  whole(): Buffer {
     return this.memory.subarray(0, this.length);
   }
 }
@@ -122,6 +144,8 @@ function readBody(body: Readable, bytes: BodyBytes, limit: number, stopped: Abor
     };
     const onData = (chunk: Buffer): void => {
       bytes.add(chunk);
+      // PERF: the next chunk then gets the same memory, and no collection becomes due.
+      if (chunk.length >= FREED_CHUNK_BYTES_MIN && ownsChunks(body)) freeBytes(chunk);
       if (bytes.length > limit) settle(false);
     };
     const onEnd = (): void => settle(true);
@@ -138,6 +162,14 @@ function readBody(body: Readable, bytes: BodyBytes, limit: number, stopped: Abor
     stopped.addEventListener('abort', onStop, { once: true });
     body.on('data', onData).on('end', onEnd).on('close', onClose).resume();
   });
+}
+
+/**
+ * Node's parser copies each chunk out of the socket's buffer, so no other request shares it. But an injected request
+ * passes on its caller's buffers, and another listener, such as a tracing agent, may keep what it sees.
+ */
+function ownsChunks(body: Readable): boolean {
+  return body instanceof IncomingMessage && body.listenerCount('data') === 1;
 }
 
 function tooLarge(limit: number, given: number): Problem {

@@ -16,6 +16,7 @@ import type { Config } from '../config/load.js';
 import type { Clock, WallClock } from '../core/clock.js';
 import type { Problem } from '../core/error-codes.js';
 import type { Metrics } from '../metrics/metrics.js';
+import type { BodyMemory } from '../run/body-memory.js';
 import type { Asker, Rights, ScanSlot } from '../run/run-request.js';
 import { statusOf } from '../wire/problem.js';
 import type { SchemaList } from '../wire/schema-list.js';
@@ -58,6 +59,8 @@ export class RequestTrace implements RequestAtWork {
    * over.
    */
   slot: ScanSlot | null = null;
+  /** Set by a route that releases it. A closed reply doesn't, because a worker may still use the body. */
+  bodyMemory: BodyMemory | undefined;
 
   /** Throws `forbidden` unless the caller has the permission right now. Call it again before every slice. */
   readonly permit: PermissionCheck;

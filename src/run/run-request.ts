@@ -8,6 +8,7 @@ import type { PartitionPlace, ScanQuery } from '../scan/plan/query.js';
 import type { ReplyEncoding, ScanSpec, SegmentSpec } from '../scan/plan/spec.js';
 import type { StoreGrants } from '../source/files/links.js';
 import type { FetchedLog } from '../source/remote/log-reading.js';
+import type { BodyMemory } from './body-memory.js';
 import type { OwnSchemas } from './fetched-schemas.js';
 import type { CheckOwner } from './groups/policies.js';
 import type { RegistryRights } from './registries.js';
@@ -40,6 +41,8 @@ export interface RunRequest extends Pick<Asker, 'baseOfView'> {
   readonly slot: ScanSlot;
   readonly rights: Rights | undefined;
   readonly query: ScanQuery;
+  /** Has the query's inline segments. The caller releases it after the scan. */
+  readonly bodyMemory?: BodyMemory | undefined;
   readonly requestId: string;
   readonly encoding: ReplyEncoding;
   /** Frames instead of a single page. */
@@ -94,7 +97,7 @@ export interface Asker {
 
 /**
  * A planned scan with its inline bytes in shared memory. It doesn't keep the request body alive, unless the body is
- * itself in shared memory and consists mostly of those bytes.
+ * itself in shared memory and consists mostly of those bytes, or `BodyMemory` counts the rest.
  */
 export interface PreparedScan {
   readonly planned: PlannedScan;

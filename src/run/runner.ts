@@ -34,6 +34,7 @@ import type {
 } from '../scan/task.js';
 import { CONTROL_CELLS } from '../scan/task.js';
 import { readingUpTo } from '../source/remote/log-reading.js';
+import type { BodyTask } from '../wire/body.js';
 import type { TestReply, TestRequest, ValidateReply, ValidateRequest } from '../wire/filter-request.js';
 import { notChecked } from '../wire/not-checked.js';
 import { CallerLimits } from './caller-limits.js';
@@ -204,11 +205,11 @@ export class Runner {
   }
 
   /**
-   * Has a worker parse a JSON body, which leaves `bytes` empty. The caller holds a slot. Like a slice, it waits for its
-   * turn without a limit: the request's deadline is in the body.
+   * Has a worker parse a JSON body, which may leave its bytes empty. The caller holds a slot. Like a slice, it waits for
+   * its turn without a limit: the request's deadline is in the body.
    */
-  async parseBody(bytes: Uint8Array, shard: string, gone: AbortSignal): Promise<unknown> {
-    const { ok: body } = await this.onTurn({ kind: 'body', bytes }, shard, Infinity, gone);
+  async parseBody(task: BodyTask, shard: string, gone: AbortSignal): Promise<unknown> {
+    const { ok: body } = await this.onTurn(task, shard, Infinity, gone);
     return gone.aborted ? refuseClientGone() : body;
   }
 
@@ -296,7 +297,7 @@ export class Runner {
     const { planned, inlinePermit } = await this.place(
       { ...plan, spec },
       registry,
-      { shard: slot.shard, rights },
+      { shard: slot.shard, rights, bodyMemory: run.bodyMemory },
       gone,
     );
     const reading = fetching && readingUpTo(query.end, fetching.reading);
@@ -428,7 +429,7 @@ export class Runner {
   private async place(
     plan: ScanPlan,
     registry: Registry,
-    { shard, rights }: Pick<Asker, 'shard' | 'rights'>,
+    { shard, rights, bodyMemory }: Pick<Asker, 'shard' | 'rights'> & Pick<RunRequest, 'bodyMemory'>,
     gone: AbortSignal,
     ...more: FilterTextSpec[]
   ): Promise<PreparedScan> {
@@ -446,7 +447,8 @@ export class Runner {
     const planned = {
       spec: schemas === undefined ? spec : { ...spec, schemas, ...(name !== undefined && { registry: name }) },
       scanKey: String(this.scans),
-      inline: inSharedMemory(plan.inline, bytes),
+      inline: bodyMemory?.keep(plan.inline, bytes) ?? inSharedMemory(plan.inline, bytes),
+      bodyMemory,
       deadlineAtMs,
       bounds: this.options.bounds,
       shard,

@@ -37,6 +37,7 @@ import type { ChunkWanted, LogChunk } from '../source/remote/log-chunk.js';
 import type { LogReading } from '../source/remote/log-reading.js';
 import { packedForThread } from '../wire/msgpack.js';
 import { abortedBy } from './abort.js';
+import type { BodyMemory } from './body-memory.js';
 import { compileMsOf, schemaCompileMs } from './compile-time.js';
 import { acquire } from './acquire.js';
 import { metSchemas, type OwnSchemas } from './fetched-schemas.js';
@@ -49,6 +50,8 @@ export interface PlannedScan {
   /** Unique in the process. Workers cache the compiled scan under this key. */
   readonly scanKey: string;
   readonly inline: readonly InlineBytes[];
+  /** It is abandoned if a worker is lost, whose thread may go on reading `inline`. */
+  readonly bodyMemory?: BodyMemory | undefined;
   /** Fetches chunks of the log, if the scan reads from a broker. */
   readonly log?: Pick<LogReading, 'next'> | undefined;
   /** The log's first chunk, if it was fetched ahead. */
@@ -158,7 +161,10 @@ export async function driveSlices<Result>(
         if (scan.mayRead?.() === false) return { problem: REVOKED };
         const told = met === undefined ? task : { ...task, registry, answers: met.answers };
         const extraMs = (met?.compileMs ?? 0) + (task.kind === 'trial' ? schemaCompileMs(schemasOf(task)) : 0);
-        return await pool.run<T>(told, compileMs + extraMs, (silent) => (driver.lostWorker = silent));
+        return await pool.run<T>(told, compileMs + extraMs, (silent) => {
+          driver.lostWorker = silent;
+          scan.bodyMemory?.abandon();
+        });
       } finally {
         turn.permit.release(clock.nowMs());
       }

@@ -6,10 +6,12 @@
  * JSON text, which a worker parses exactly. Duplicate members are refused. `check.ts` validates the shape afterwards.
  */
 import { decodeBase64 } from '../core/base64.js';
+import { Refusal } from '../core/error-codes.js';
 import { readJsonBytes } from '../core/json/exact-json.js';
 import { NumberedMembers } from '../core/json/numbered-members.js';
 import { plainJson, type PlainJson } from '../core/json/plain-json.js';
 import { SEGMENTS_PER_SCAN_MAX } from '../core/limits/limits.js';
+import { CUT_MARK, cutSegments } from './cut-segments.js';
 
 /** Pointers of the members that stay JSON text. */
 const EXACT_POINTER = /^(?:\/filters\/\d+|\/a|\/b)?\/filter$|^\/(?:record|input_schema|output_schema)$/;
@@ -20,10 +22,12 @@ const EXACT_POINTER = /^(?:\/filters\/\d+|\/a|\/b)?\/filter$|^\/(?:record|input_
  */
 const EXACT_POINTER_LENGTH_MAX = 64;
 
-/** Has a worker read a large JSON body. The body's whole buffer moves to that worker. */
+/** Has a worker read a large JSON body. The body's whole buffer moves to that worker, unless it is shared. */
 export interface BodyTask {
   readonly kind: 'body';
   readonly bytes: Uint8Array;
+  /** Takes the decoded segments, and has the length that `roomNeededBy` gives. By default they get new shared memory. */
+  readonly room?: Uint8Array | undefined;
 }
 
 /** True if the member at `pointer` is kept as JSON text. */
@@ -47,19 +51,45 @@ export function readJsonBody(bytes: Uint8Array): PlainJson {
 }
 
 /**
- * Like {@link readJsonBody}, but inline segments become bytes in shared memory, as in a large MessagePack body.
+ * Like {@link readJsonBody}, but inline segments become bytes, as in a MessagePack body.
  * Invalid ones stay as they are, so that a request's faults are found in the same order whatever its size.
  */
-export function runBodyTask({ bytes }: BodyTask): unknown {
-  const body = readJsonBody(bytes) as { segments?: ({ bytes?: unknown } | null)[] } | null;
-  const segments = body?.segments;
-  if (!Array.isArray(segments) || segments.length > SEGMENTS_PER_SCAN_MAX) return body;
-  for (const segment of segments) {
-    if (typeof segment?.bytes === 'string') segment.bytes = decodeBase64(segment.bytes, sharedBuffer) ?? segment.bytes;
+export function runBodyTask({ bytes, room }: BodyTask): unknown {
+  const quick = room && readAroundSegments(bytes, room);
+  if (quick !== undefined) return quick;
+  let usedBytes = 0;
+  const allocate = (length: number): Buffer =>
+    room ? bufferOf(room).subarray(usedBytes, (usedBytes += length)) : Buffer.from(new SharedArrayBuffer(length));
+  const body = readJsonBody(bytes);
+  for (const segment of segmentsIn(body)) {
+    if (typeof segment?.bytes === 'string') segment.bytes = decodeBase64(segment.bytes, allocate) ?? segment.bytes;
   }
   return body;
 }
 
-function sharedBuffer(length: number): Buffer {
-  return Buffer.from(new SharedArrayBuffer(length));
+/** The fast reader. It returns undefined for anything unusual, so that the ordinary one words every refusal. */
+export function readAroundSegments(bytes: Uint8Array, room: Uint8Array): unknown {
+  const cut = cutSegments(bufferOf(bytes), bufferOf(room));
+  if (cut === undefined) return undefined;
+  try {
+    const body = readJsonBody(cut.rest);
+    const marked = segmentsIn(body).filter((segment) => segment?.bytes === CUT_MARK);
+    if (marked.length !== cut.segments.length) return undefined;
+    for (const [at, segment] of marked.entries()) segment!.bytes = cut.segments[at];
+    // The search misses a name that has an escape.
+    return segmentsIn(body).some((segment) => typeof segment?.bytes === 'string') ? undefined : body;
+  } catch (thrown) {
+    if (thrown instanceof Refusal) return undefined;
+    throw thrown;
+  }
+}
+
+/** The body's shape isn't checked yet. Too many segments count as none, since the check will refuse them. */
+function segmentsIn(body: unknown): ({ bytes?: unknown } | null)[] {
+  const segments = (body as { segments?: unknown } | null)?.segments;
+  return Array.isArray(segments) && segments.length <= SEGMENTS_PER_SCAN_MAX ? segments : [];
+}
+
+function bufferOf({ buffer, byteOffset, length }: Uint8Array): Buffer {
+  return Buffer.from(buffer, byteOffset, length);
 }

@@ -103,7 +103,7 @@ function firstInvalidUtf8(bytes: Uint8Array): number {
   while (at < bytes.length) {
     const first = bytes[at]!;
     const length = first < 0x80 ? 1 : first < 0xe0 ? 2 : first < 0xf0 ? 3 : 4;
-    if (!isUtf8(bytes.subarray(at, at + length))) return at;
+    if (length > 1 && !isUtf8(bytes.subarray(at, at + length))) return at;
     at += length;
   }
   return at;

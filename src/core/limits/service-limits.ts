@@ -43,8 +43,17 @@ export const SHARED_BODY_BYTES_MIN = 256 * KIB;
  */
 export const WORKER_BODY_BYTES_MIN = 256 * KIB;
 
+/** The largest body whose memory is used again. A larger one would push everything else out of the pool. */
+export const POOLED_BODY_BYTES_MAX = 32 * MIB;
+
 /**
- * A scan keeps the request body only if inline segments make up at least this share of it. Otherwise they are copied
+ * The pooled memory that all running scans may keep beyond their inline segments: an eighth of the default budget for
+ * those, which is what the pool adds to new memory. It is counted apart, so that it never makes a scan wait.
+ */
+export const BODY_SPARE_BYTES_MAX = 32 * MIB;
+
+/**
+ * Any other body is kept only if inline segments make up at least this share of it. Otherwise they are copied
  * out, because admission counts only the segments and not the rest of the body.
  */
 export const SHARED_BODY_SEGMENTS_SHARE_MIN = 0.9;

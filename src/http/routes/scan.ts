@@ -9,6 +9,7 @@
 import { Refusal, refuse } from '../../core/error-codes.js';
 import { PAGES_DEFAULT } from '../../core/limits/limits.js';
 import type { RefusalListener } from '../../status/group-monitor.js';
+import { BodyMemory } from '../../run/body-memory.js';
 import type { PreparedScan, RunRequest, ScanQuery, ScanSlot } from '../../run/run-request.js';
 import { BeginFrameSchema, EndFrameSchema, ErrorFrameSchema, ProgressFrameSchema } from '../../wire/reply-frames.js';
 import { PageFrameSchema, PageSchema } from '../../wire/page.js';
@@ -125,7 +126,10 @@ export const SCANS: RouteGroup = {
             await held.onRefusal?.(thrown);
             throw thrown;
           })
-          .finally(() => held.slot.release());
+          .finally(() => {
+            call.trace.bodyMemory?.release();
+            held.slot.release();
+          });
       },
     }),
     SEARCH,
@@ -144,6 +148,7 @@ async function takeSlot({ request, reply, trace, runner }: RouteCall): Promise<v
   trace.slot = await runner().admit(trace.shard, trace.arrivedAtMs, trace.gone, trace.callerId);
   // The client disconnected while it was queued, so send no reply.
   if (trace.slot === null) reply.hijack();
+  else trace.bodyMemory = new BodyMemory();
 }
 
 /** A scan that waits for records gives its slot back, and puts a new one into `held` afterwards. */
@@ -165,6 +170,7 @@ async function prepare(
     rights: trace.rights,
     baseOfView: trace.baseOfView,
     query,
+    bodyMemory: trace.bodyMemory,
     requestId: trace.requestId,
     encoding,
     framed,

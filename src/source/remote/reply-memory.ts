@@ -1,6 +1,6 @@
 /**
- * Allocates the shared memory for brokers' replies. Memory that is given back is used again, because new memory costs a
- * page fault for every 4 KiB. The rest is freed in time.
+ * Allocates the shared memory for brokers' replies and scans' bodies. Memory that is given back is used again, because
+ * new memory costs a page fault for every 4 KiB. The rest is freed in time.
  *
  * Shared memory doesn't make V8 collect garbage. Replies that lived long enough to need a full collection would pile up
  * to gigabytes, for example while many searches run. Ordinary buffers do count, so a large one is allocated to start a
@@ -16,7 +16,7 @@ const GROWTH_BYTES_MAX = 64 * MIB;
 const CHECK_BYTES = 16 * MIB;
 
 /** The allocator has smaller blocks at hand anyway. */
-const REUSED_BYTES_MIN = 64 * 1024;
+export const REUSED_BYTES_MIN = 64 * 1024;
 
 /** New memory is this much larger than asked, because replies to equal requests differ by a batch or so. */
 const SPARE_SHARE = 1 / 8;
