@@ -44,6 +44,9 @@ export type FeedStatus = 0 | 1 | 2 | 3 | 4;
  */
 const READ_BYTES_MIN = 64 * 1024;
 
+/** Only a larger batch uses more of the read buffer. Kafka's default limit for a batch is 1 MiB plus 12 bytes. */
+const ORDINARY_BYTES = 1088 * 1024;
+
 export class BatchFeed {
   /** Segment position of the current batch, or of the next one once all its frames are written. */
   position = 0;
@@ -94,7 +97,7 @@ export class BatchFeed {
 
   /** Starts at `mark`, like the cursor's `open`. Returns false if the segment is damaged. */
   open(source: SegmentSource, reader: BatchReader, options: CursorOptions, mark: CursorMark): boolean {
-    this.#loaded ??= new LoadedBytes(new ReadBuffer(this.#kernel?.packed.length, this.#kernel, 'packed'));
+    this.#loaded ??= new LoadedBytes(new ReadBuffer(ORDINARY_BYTES, this.#kernel, 'packed'));
     this.#loaded.open(source);
     this.#reader = reader;
     this.#options = options;

@@ -126,11 +126,12 @@ export const CBOR_WIDE_CELLS_AT: usize = CBOR_WIDE_KEYS_AT + CBOR_WIDE_KEYS_BYTE
 export const CBOR_WIDE_CELLS_BYTES: usize = 2 * PAYLOAD_BYTES;
 
 /**
- * Holds the stored bytes of segments whose batches must be unpacked into the read buffer, one at a time. Kafka's
- * default batch limit is 1 MiB plus 12 bytes.
+ * Holds the stored bytes of segments whose batches must be unpacked into the read buffer, one at a time. It has room
+ * for as many records as UNPACKED, with their batch's header. It has no more, because a worker keeps each page that it
+ * has used. Ordinary batches use only its start (`src/source/batch-feed.ts`).
  */
 export const PACKED_AT: usize = CBOR_WIDE_CELLS_AT + CBOR_WIDE_CELLS_BYTES;
-export const PACKED_BYTES: usize = 1088 * KIB;
+export const PACKED_BYTES: usize = 8256 * KIB;
 
 /**
  * Segment bytes are read into this buffer, and the walkers work on it. It has room for the
