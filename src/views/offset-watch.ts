@@ -49,7 +49,7 @@ export async function watchOffsets(
   const readers = await askReaders().catch(asRefusal);
   if (readers instanceof Refusal) return [];
   const followed = living.flatMap((view) => followGroups(view, known.get(view.topic_id)!, readers));
-  const all = await withTrails(followed, starts, readers);
+  const all = await withTrails(followed, starts);
   const changed = all.filter(({ before, offsets }) => JSON.stringify(before) !== JSON.stringify(offsets));
   for (let at = 0; at < changed.length; at += NOTES_PER_WRITE) {
     const saved = await notes.noteGroups(changed.slice(at, at + NOTES_PER_WRITE)).catch(asRefusal);

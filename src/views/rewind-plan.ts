@@ -5,6 +5,7 @@
  * - No commit moves forwards, and a partition without a commit gets none. The present filter applies from its floor.
  * - Whatever is unknown leads further back, so it can only repeat records.
  */
+import type { KnownOffset } from '../catalog/views/view.js';
 import { refuse } from '../core/error-codes.js';
 import type { Range } from '../source/remote/remote-log.js';
 import type { HistoryEntry } from '../wire/view-history.js';
@@ -21,6 +22,8 @@ export interface RewindFacts {
   readonly firstFloor?: number | undefined;
   /** A group that has switched from the base began at its commit or floor there. */
   readonly placeOnBase?: number | undefined;
+  /** What was seen of the group between the entries. */
+  readonly trail?: Pick<KnownOffset, 'began' | 'resets'> | undefined;
 }
 
 /** Offsets that the group has passed under the filter of `entry`. */
@@ -99,11 +102,22 @@ function retrace(
     [running, start] = [entry, entry.rewind?.offsets[facts.partition] ?? found.offset];
     if (start < lowest.offset) lowest = { ...found, offset: start };
   }
+  // A replay under a wrong filter has missed matches too, and may have caught up before the next entry.
+  const since = entries[0]!.snapshot?.at_micros ?? 0;
+  const until = entries.findLast(({ kind }) => kind !== 'rewind')?.at_micros ?? 0;
+  for (const { to, atMicros } of facts.trail?.resets ?? []) {
+    if (atMicros < since || atMicros > until || to >= lowest.offset) continue;
+    const entry = entries.findLast(({ at_micros }) => at_micros <= atMicros) ?? entries[0]!;
+    passed.push({ start: to, end: lowest.offset, entry });
+    [lowest, isEstimate] = [{ offset: to, basis: 'commit' }, true];
+  }
   return { lowest, passed: [...passed, { start, end: commit, entry: running }], isEstimate };
 }
 
 function placeAt(entry: HistoryEntry, facts: RewindFacts): Place {
-  const { group, partition, logStart, policy, firstFloor, placeOnBase = Infinity } = facts;
+  const { group, partition, logStart, policy, firstFloor, trail } = facts;
+  // The offsets may have been copied from another group.
+  const placeOnBase = Math.min(facts.placeOnBase ?? Infinity, trail?.began ?? Infinity);
   if (!knowsGroup(entry, group)) return { offset: logStart, basis: 'log_start' };
   const { groups, end_offsets } = entry.snapshot!;
   const seen = groups.find((one) => one.group === group);
@@ -111,7 +125,7 @@ function placeAt(entry: HistoryEntry, facts: RewindFacts): Place {
   if (offset !== undefined && !seen!.floor_partitions?.includes(partition)) return { offset, basis: 'commit' };
   // An `earliest` group begins below its floor.
   if (policy === 'latest') {
-    if (offset !== undefined) return { offset, basis: 'floor' };
+    if (offset !== undefined) return { offset: Math.min(offset, trail?.began ?? offset), basis: 'floor' };
     if (firstFloor !== undefined) return { offset: Math.min(firstFloor, placeOnBase), basis: 'floor' };
     // Only a group that came later can't have begun before this end.
     if (seen === undefined && end !== undefined)

@@ -20,6 +20,7 @@ import type { Range } from '../source/remote/remote-log.js';
 import type { HistoryEntry } from '../wire/view-history.js';
 import type { RewindRequest } from '../wire/view-rewind.js';
 import { causeOf, obstaclesToCommit } from './commit-obstacles.js';
+import { editKnownOffsets, knownOffsetsOf } from './group-trail.js';
 import { hasPlace } from './offset-plan.js';
 import { changeNumbered, haveSameFilter, knowsGroup, type PlannedRewind, planRewind } from './rewind-plan.js';
 import type { TopicAdmin } from './topic-admin.js';
@@ -88,6 +89,8 @@ async function planOf(job: Rewinding, group: string, ranges: readonly Range[]): 
   const notes = await catalog.starts.ofGroup(noteDigest(view.stream, group), view.name);
   const floors = new Map(notes.filter(beginsAtFloor).map(({ partition, floor }) => [partition, floor]));
   const startsEarlier = notes.some(({ state }) => startsBelow(state));
+  const known = await knownOffsetsOf(catalog.topicNotes, { topicId: view.topic_id, group });
+  const trails = new Map(known.map((one) => [one.partition, one]));
   const onBase = await admin.offsetsOf(group).read(view.topic);
   const stored = await admin.offsetsOf(group).read(view.name);
   const partitions = ranges.map(({ start: logStart }, partition) => {
@@ -100,8 +103,16 @@ async function planOf(job: Rewinding, group: string, ranges: readonly Range[]): 
       policy: request.auto_offset_reset ?? seen,
       firstFloor: floors.get(partition),
       placeOnBase: placeOf(onBase.get(partition)),
+      trail: trails.get(partition),
     });
   });
+  const fallen = known.map(({ partition }) => partition).filter((partition) => partitions[partition]?.before === 0);
+  if (fallen.length > 0)
+    job.warn(
+      'fell_to_zero',
+      `The offset of ${group} fell to 0 in ${listedPartitions(fallen)}, so it gets all matches there. If you restore ` +
+        'it as "winnow view show" advises, rewind it again afterwards.',
+    );
   return { group, partitions, places: ranges.map((_, partition) => placeOf(stored.get(partition)) ?? null) };
 }
 
@@ -164,13 +175,10 @@ async function forgetOffsets(
 ): Promise<void> {
   const zeros = new Set(partitions.filter((one) => isMoved(one) && one.offset === 0).map((one) => one.partition_id));
   if (zeros.size === 0) return;
-  // A try fails only if a watch has noted new commits meanwhile, and a stopped group makes none.
-  for (let tries = 0; tries < 3; tries++) {
-    const before = (await topicNotes.groupsOf([topicId])).find((one) => one.group === group)?.offsets ?? [];
-    const offsets = [...more, ...before.filter(({ partition }) => !zeros.has(partition))];
-    if (before.length + offsets.length === 0) return;
-    if ((await topicNotes.noteGroups([{ topicId, group, before, offsets }])).length > 0) return;
-  }
+  await editKnownOffsets(topicNotes, { topicId, group }, (before) => [
+    ...more,
+    ...before.filter(({ partition }) => !zeros.has(partition)),
+  ]);
 }
 
 function isMoved({ offset, before }: PlannedRewind): boolean {

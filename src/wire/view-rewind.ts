@@ -49,7 +49,7 @@ export const RewindSchema = Type.Object(
     groups: Type.Array(RewoundGroupSchema),
     warnings: Type.Array(WarningsSchema.items, {
       description:
-        '`not_undone`, `offsets_unknown`, `start_unknown`, `no_commit`, `below_log_start`, `count_cut_off` or `not_noted`.',
+        '`not_undone`, `offsets_unknown`, `start_unknown`, `no_commit`, `below_log_start`, `fell_to_zero`, `count_cut_off` or `not_noted`.',
     }),
     obstacles: Type.Array(Type.String(), { description: 'Only a dry run has any: why the rewind would be refused.' }),
   },

@@ -49,6 +49,8 @@ it.each<[string, Step, Partial<RewindFacts>, object]>([
   ['a later start', LATE, {}, { offset: 5, lacksPolicy: true }],
   ['a later start at the end', LATE, { policy: 'latest', placeOnBase: 70 }, { offset: 50, isEstimate: true }],
   ['a later switch from the base', LATE, { policy: 'latest', firstFloor: 60, placeOnBase: 20 }, { offset: 20 }],
+  ['a later copy from another group', LATE, { policy: 'latest', trail: { began: 20 } }, { offset: 20 }],
+  ['a later copy below its floor', FLOOR, { policy: 'latest', trail: { began: 20 } }, { offset: 20 }],
   ['unknown offsets', { revision: 2 }, {}, { offset: 10, ranges: '10-80:2 80-90:1', isEstimate: true }],
   ['a cut snapshot', { revision: 2, snapshot: CUT }, { policy: 'latest' }, { offset: 10 }],
   ['a lower commit now', at(2, 30), { commit: 20 }, { offset: 20, basis: 'kept', ranges: '' }],
@@ -74,4 +76,12 @@ it("takes what was read after the group's own rewind as delivered, and ignores t
   });
   expect(plan([at(2, 30), at(1, 80), rewind('g')]).ranges).toBe('30-80:1 80-90:1');
   expect(plan([at(2, 30), at(1, 80), rewind('other')]).ranges).toBe('30-80:2 80-90:1');
+});
+
+it('repeats a replay that caught up under the wrong filter, but none from before or after it', () => {
+  const wrong = { revision: 2, at_micros: 100, snapshot: { ...at(2, 30).snapshot!, at_micros: 90 } };
+  const steps = [wrong, { ...at(1, 90), at_micros: 200 }];
+  const resetAt = (atMicros: number) => plan(steps, { trail: { resets: [{ to: 15, atMicros }] } });
+  expect([80, 95, 150, 210].map((atMicros) => resetAt(atMicros).offset)).toEqual([30, 15, 15, 30]);
+  expect(resetAt(150)).toMatchObject({ ranges: '15-30:2 30-90:2', isEstimate: true });
 });

@@ -6,7 +6,9 @@ import type { GroupSnapshot, HistoryEntry } from '../../src/wire/view-history.js
 const MINUTE = 60_000_000;
 
 function entry(number: number, more: Partial<HistoryEntry> = {}): HistoryEntry {
-  return { number, kind: 'change', at_micros: number * MINUTE, filter_id: 1, revision: number, ...more };
+  const at_micros = number * MINUTE;
+  const fresh = more.snapshot && { snapshot: { ...more.snapshot, at_micros } };
+  return { number, kind: 'change', at_micros, filter_id: 1, revision: number, ...more, ...fresh };
 }
 
 function at(commit: number, more: Partial<GroupSnapshot> = {}, end = 100): Partial<HistoryEntry> {
@@ -54,4 +56,16 @@ it('a rewind is exact, but a reset may have gone further back than it was seen',
   expect(revisionsOf([...changed, rewind(40)], 0, seen)).toEqual(['1 2', '2']);
   expect(revisionsOf([...changed, rewind(60)], 0, seen)).toEqual(['1', '1']);
   expect(revisionsOf(changed, 0, seen)).toEqual(['1 2', '1 2']);
+});
+
+it('a group may have started between an old snapshot and its change', () => {
+  const late = (one: HistoryEntry): HistoryEntry => ({ ...one, at_micros: one.at_micros + MINUTE / 2 });
+  expect(revisionsOf([CREATED, late(entry(2, at(50)))])).toEqual(['1 2', '1 2']);
+  expect(revisionsOf([CREATED, late(entry(2, { snapshot: NOBODY }))])).toEqual(['1 2', '1 2']);
+  expect(revisionsOf([late(entry(1, { kind: 'create', snapshot: NOBODY }))])).toEqual(['1', '1']);
+});
+
+it("without offsets, a producer's fast clock doesn't rule the old filter out", () => {
+  expect(revisionsOf([CREATED, entry(2)], 7 * MINUTE)[0]).toBe('1 2');
+  expect(revisionsOf([CREATED, entry(2)], 63 * MINUTE)[0]).toBe('2');
 });

@@ -5,7 +5,9 @@
 import { checkGroupKey } from '../../catalog/naming.js';
 import { refuseMissingView } from '../../catalog/views/views.js';
 import { MANAGE_VIEW, maySeeView } from '../../core/access/caller.js';
+import { asRefusal } from '../../core/error-codes.js';
 import { checkTopics, copyOffsets, sidesOf } from '../../views/copy-offsets.js';
+import { editKnownOffsets, knownOffsetsOf, withCopiedStarts } from '../../views/group-trail.js';
 import type { CopyOffsetsRequest, OffsetCopy } from '../../wire/offset-copy.js';
 import type { RouteCall } from '../route.js';
 import { whoOf } from './catalog-change.js';
@@ -24,10 +26,15 @@ export async function copyViewOffsets(call: RouteCall, request: CopyOffsetsReque
   }
   const { admin } = kafkaOf(call);
   await checkTopics(admin, view, to);
-  const known = request.to_base ? await call.catalog().topicNotes.groupsOf([view.topic_id]) : [];
-  const offsets = known.find(({ group }) => group === from.group)?.offsets ?? [];
+  const { topicNotes } = call.catalog();
+  const onView = { topicId: view.topic_id, group: (request.to_base ? from : to).group };
+  const offsets = request.to_base ? await knownOffsetsOf(topicNotes, onView) : [];
   const earlier = new Map(offsets.map(({ partition, offset }) => [partition, offset]));
-  return copyOffsets(admin, { ...view, earlier }, request, (partitions) =>
+  const copy = await copyOffsets(admin, { ...view, earlier }, request, (partitions) =>
     call.log.info({ ...whoOf(call), stream, view: name, from, to, partitions }, 'offsets copied'),
   );
+  // The offsets are copied, so a note that fails must not fail the request.
+  if (!request.to_base && !request.dry_run)
+    await editKnownOffsets(topicNotes, onView, (known) => withCopiedStarts(known, copy.partitions)).catch(asRefusal);
+  return copy;
 }

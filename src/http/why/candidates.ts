@@ -12,6 +12,15 @@ import type { HistoryEntry } from '../../wire/view-history.js';
 /** A change takes effect a moment after its time, and a producer's clock differs a little from ours. */
 const CHANGE_MICROS_MAX = 1_000_000;
 
+/** Without the log's end, all rests on the producer's clock. By default, Kafka 4 lets that be an hour ahead. */
+const AHEAD_MICROS_MAX = 3_600_000_000;
+
+/**
+ * By default, an empty classic group waits this long for its first assignment. After an older snapshot, it may have
+ * read.
+ */
+const FRESH_MICROS_MAX = 3_000_000;
+
 /** The watch of offsets looks every 3 s, so it sees a rewind well within this time. */
 const WATCH_MICROS_MAX = 10_000_000;
 
@@ -74,7 +83,8 @@ export function candidatesOf(history: readonly HistoryEntry[], place: GroupPlace
 /** The end was read before the change, so only its time tells whether a later record came in between. */
 function mayHaveExisted({ offset, timeMicros }: TimedRecord, then: Sighting, next: Sighting | undefined): boolean {
   if (offset < Math.max(then.end ?? 0, then.commit ?? 0)) return true;
-  return offset < (next?.end ?? Infinity) && timeMicros <= then.atMicros + CHANGE_MICROS_MAX;
+  const margin = then.end === undefined && !then.isReset ? AHEAD_MICROS_MAX : CHANGE_MICROS_MAX;
+  return offset < (next?.end ?? Infinity) && timeMicros <= then.atMicros + margin;
 }
 
 function sightingsOf(history: readonly HistoryEntry[], place: GroupPlace, partition: number): Sighting[] {
@@ -86,12 +96,14 @@ function sightingsOf(history: readonly HistoryEntry[], place: GroupPlace, partit
     const seen = snapshot?.groups.find(({ group }) => group === place.group);
     const isKnown = seen !== undefined || (snapshot !== undefined && snapshot.incomplete === undefined && !isOthers);
     const commit = seen?.floor_partitions?.includes(partition) ? 0 : (seen?.offsets[partition] ?? 0);
+    // Before its creation, nobody could start to read the view.
+    const isStale = kind === 'change' && atMicros - (snapshot?.at_micros ?? 0) > FRESH_MICROS_MAX;
     return [
       {
         atMicros,
         ran: [history[at - 1] ?? null, ...(entry.after_gap ? [null] : [])],
         commit: isKnown ? commit : undefined,
-        isRunning: seen?.has_members ?? !isKnown,
+        isRunning: isStale || (seen?.has_members ?? !isKnown),
         end: snapshot?.end_offsets[partition] ?? undefined,
         rewoundTo: isOthers ? undefined : (rewind?.offsets[partition] ?? undefined),
       },

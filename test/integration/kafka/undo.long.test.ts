@@ -84,6 +84,21 @@ async function paste(out: string, ...more: string[]) {
 
 const dryRun = async (out: string) => JSON.parse((await paste(out, '--dry-run', '--json')).out) as Rewind;
 
+/** The answer of `why` for partition 0. */
+const whyAt = async (offset: number) =>
+  /\(commit \d+\): (.*)/.exec(await command('why', '--partition', '0', '--offset', `${offset}`))![1];
+
+/** Commits in both partitions, at the broker, and lets Winnow look. */
+async function commit(topic: string, offset: number): Promise<void> {
+  const partitions = [0, 1].map((partition) => ({ partition, offset: `${offset}` }));
+  const consumer = kafkaAt(broker.address).consumer({ groupId: view, maxWaitTimeInMs: 20 });
+  await consumer.subscribe({ topic: base });
+  await consumer.run({ autoCommit: false, eachMessage: async () => {} });
+  await consumer.commitOffsets(partitions.map((one) => ({ topic, ...one })));
+  await consumer.disconnect();
+  await command('show');
+}
+
 it('after two wrong changes, undo and its command bring every match, as many as the dry run has counted', async () => {
   const [behind, late, prompt] = [`-it's $behind ${view}`, `late-${view}`, `prompt-${view}`];
   const got = new Map([behind, late, prompt].map((group) => [group, new Set<string>()]));
@@ -171,4 +186,30 @@ it('a dry run says what retention has taken, and what it could not count', async
   });
   await paste(undone);
   expect((await read(view, 'latest')).toSorted()).toEqual(['0:3', '0:4', '1:1', '1:2', '1:3', '1:4']);
+});
+
+it('a rewind covers a replay under the wrong filter, and why follows it', async () => {
+  await write([20, 20, 20]);
+  await commit(base, 3);
+  await command('copy-offsets', '--group', view);
+  expect(await whyAt(1)).toBe("before the group's start");
+  await command('change', '--where', 'total > 500');
+  await write([20, 900]);
+  await commit(view, 1);
+  await read(view);
+  const undone = await command('undo');
+  expect(await whyAt(3)).toBe('rejected');
+  await paste(undone);
+  expect(await whyAt(3)).toBe('not read yet');
+  expect((await read(view)).toSorted()).toEqual(matches.filter((one) => !one.endsWith(':0')).toSorted());
+  expect([await whyAt(1), await whyAt(3)]).toEqual(Array(2).fill('selected and committed past'));
+  await commit(view, 0);
+  expect((await paste(undone)).error).toContain('rewind it again afterwards');
+});
+
+it('equal commits on the view and its base are not taken for a late start', async () => {
+  await write([20]);
+  await commit(base, 1);
+  await commit(view, 1);
+  expect(await whyAt(0)).toBe('selected and committed past');
 });
