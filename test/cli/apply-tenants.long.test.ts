@@ -294,7 +294,9 @@ describe('a byte rate', () => {
     });
     await applied(table());
     expect(await statusOf('cedar')).not.toHaveProperty('byte_rate');
-    for (const wrong of [0, 5, -1, '1 MB', true])
+    for (const wrong of [-1, '1 MB', true])
+      expect(await refused(table({ byte_rate: wrong }))).toContain("byte_rate can't be read as a size");
+    for (const wrong of [0, 5])
       expect(await refused(table({ byte_rate: wrong }))).toContain('byte_rate must be at least 1024');
   });
 

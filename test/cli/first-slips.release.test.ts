@@ -109,7 +109,7 @@ it.each([
   expect([code, error]).toEqual([2, expect.stringMatching(`Port ${port} of 127.0.0.1 is in use.*${variable}`)]);
 });
 
-it('says once that it tries again, and then how to start a service', async () => {
+it('says once that it tries again, and then how to start a service or to bypass it', async () => {
   const gone = createServer();
   await once(gone.listen(0, '127.0.0.1'), 'listening');
   const { port } = gone.address() as AddressInfo;
@@ -117,4 +117,9 @@ it('says once that it tries again, and then how to start a service', async () =>
   const { code, error } = await run('view', 'list', '--address', `http://127.0.0.1:${port}`);
   expect([code, error.match(/Trying again/g)]).toEqual([2, ['Trying again']]);
   expect(error).toMatch(/"winnow serve" starts a service\..*--address.*\n$/);
+  const copy = ['view', 'copy-offsets', 'v', '--group', 'g', '--address', `http://127.0.0.1:${port}`];
+  const [toBase, toView] = await Promise.all([run(...copy, '--to-base'), run(...copy)]);
+  expect([toBase.code, toView.code]).toEqual([2, 2]);
+  expect(toBase.error).toContain('add --base kafka://');
+  expect(toView.error).not.toContain('--base');
 });

@@ -130,6 +130,7 @@ describe('views', () => {
   it.each([
     [{ further_on: 'view' }, /--bootstrap-server b:1 --group=g --delete-offsets --topic t$/],
     [{ further_on: 'base' }, /--bootstrap-server b:1 --group=g --delete-offsets --topic v$/],
+    [{ further_on: 'base' }, /copy-offsets" before it returns to v\. If it stays in t for good/],
     [{}, /keep both for now\.$/],
   ] as const)('have advice for the older commits of a group that reads the base too: %o', async (side, advice) => {
     const groups = [{ group: 'g', reads_base: true as const, ...side, partitions: [] }];

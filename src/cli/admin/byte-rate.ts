@@ -10,5 +10,6 @@ export function byteRateOf(given: unknown, name: string): number | null | undefi
   const rate = readSize(given);
   if (rate !== undefined && rate >= BYTE_RATE_MIN) return rate;
   const forms = 'a number, a size such as "5 MiB" (KiB, MiB, GiB), or "none"';
-  refuse('invalid_request', `${name} must be at least ${BYTE_RATE_MIN} bytes a second. Give ${forms}.`);
+  const fault = rate === undefined ? "can't be read as a size" : `must be at least ${BYTE_RATE_MIN} bytes a second`;
+  refuse('invalid_request', `${name} ${fault}. Give ${forms}.`);
 }

@@ -187,7 +187,8 @@ function bothSidesText(
   const [newer, older] = further_on === 'view' ? [name, topic] : [topic, name];
   const how = (login ?? tls) ? ', with your credentials in --command-config FILE' : '';
   return (
-    `${fact} It is further on in ${newer}. If it stays there for good, delete its old commits${how}: kafka-consumer-groups ` +
+    `${fact} It is further on in ${newer}, so it needs "winnow view copy-offsets" before it returns to ${older}. ` +
+    `If it stays in ${newer} for good, delete its old commits${how}: kafka-consumer-groups ` +
     `--bootstrap-server ${shellWord(addressText(addresses[0]!))} --group=${shellWord(group)} --delete-offsets --topic ${shellWord(older)}`
   );
 }

@@ -33,6 +33,8 @@ const BASIS_TEXTS: Readonly<Record<CopiedPartition['basis'], string>> = {
   before_fall: 'its commit before it fell to 0',
 };
 
+const BYPASS_ADVICE = 'While Winnow is down, add --base kafka://BROKER:PORT/BASE. The copy then needs only the broker.';
+
 export function copyOptions(command: Command): Command {
   const reset = "the consumers' setting; with it, partitions without a commit get an offset too";
   const fallen = 'where a commit on the view fell to 0: restore the one before, or copy the 0';
@@ -63,13 +65,18 @@ export async function copyOffsets(call: CopyCall): Promise<[reply: object, lines
     overwrite,
     dry_run: dryRun,
   } as CopyOffsetsRequest;
+  const offerBypass = async (thrown: unknown): Promise<never> => {
+    const { ConnectionError } = await import('../../client/errors.js');
+    if (toBase && thrown instanceof ConnectionError) output.error(`winnow view copy-offsets: ${BYPASS_ADVICE}`);
+    throw thrown;
+  };
   const path = `/v1/views/${encodeURIComponent(name)}/copy-offsets`;
   const copy =
     base === undefined
-      ? await connection.askAgain<OffsetCopy>({ method: 'POST', path, body })
+      ? await connection.askAgain<OffsetCopy>({ method: 'POST', path, body }).catch(offerBypass)
       : await (await import('./view-copy-direct.js')).copyAtBroker(name, base, body, options);
   printWarnings(output, copy.warnings);
-  if (copy.obstacles.length === 0) return [copy, [...tableOf(copy), '', shown(outcomeOf(copy, dryRun === true))]];
+  if (copy.obstacles.length === 0) return [copy, [...tableOf(copy), '', shown(outcomeOf(copy, options))]];
   for (const line of options.json === true ? [JSON.stringify(copy)] : tableOf(copy)) output.out(line);
   refuse('conflict', `The copy would be refused. ${copy.obstacles.join(' ')}`);
 }
@@ -81,10 +88,11 @@ function tableOf({ partitions }: OffsetCopy): string[] {
   return aligned([['partition', 'before', 'after', 'from'], ...rows], [3]);
 }
 
-function outcomeOf({ to, partitions }: OffsetCopy, isDryRun: boolean): string {
+function outcomeOf({ to, partitions }: OffsetCopy, { dryRun, toBase }: CopyArguments): string {
   if (partitions.every(({ offset, before }) => offset === before))
     return `Nothing to copy: the group ${to.group} has these offsets on ${to.topic} already.`;
-  return isDryRun
+  const address = toBase ? "the broker's address" : "the listener's address";
+  return dryRun
     ? `The group ${to.group} would get these offsets on ${to.topic}. Nothing was changed.`
-    : `The group ${to.group} now has these offsets on ${to.topic}. Start its consumers with that topic.`;
+    : `The group ${to.group} now has these offsets on ${to.topic}. Start its consumers with that topic and ${address}.`;
 }

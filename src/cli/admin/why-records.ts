@@ -33,8 +33,8 @@ export interface WhyFindings {
 }
 
 export const NOTHING_FOUND =
-  'No record in the searched range of the base matches. Check the names of the fields. Retention or compaction may ' +
-  'also have deleted it.';
+  'No record in the searched range of the base matches. Check the names of the fields and the types of the values. ' +
+  'Retention or compaction may also have deleted it.';
 
 export async function askWhy(winnow: Winnow, question: WhyQuestion): Promise<WhyFindings> {
   const { view, partition, offset, filter, since, group } = question;
