@@ -1,11 +1,13 @@
 /** Compares two builds or two benchmark results, and works out whether each difference exceeds the noise. */
-import { type CaseResult, type Spread, spreadOf } from './harness.js';
+import { type Spread, spreadOf } from './harness.js';
 import type { BenchReport } from './report.js';
+
+type Results = Pick<BenchReport, 'results' | 'figures'>;
 
 /** The results of both builds from one turn. */
 export interface Turn {
-  readonly a: BenchReport;
-  readonly b: BenchReport;
+  readonly a: Results;
+  readonly b: Results;
 }
 
 export interface Compared {
@@ -19,14 +21,17 @@ export interface Compared {
   readonly verdict: 'same' | 'better' | 'worse' | 'more' | 'less';
 }
 
-/** Compares the time per record of judged sides, each turn's median; at least two turns, for the noise. */
+/** Compares the figures, and the time per record of judged sides. It takes two turns to know the noise. */
 export function compareTurns(turns: readonly Turn[], band: number): Compared[] {
-  const keys = turns[0]!.a.results.map(keyOf).filter((key) => turns.every(({ b }) => timeOf(b, key) !== undefined));
-  return keys.map((key) => {
-    const times = turns.map(({ a, b }) => ({ a: timeOf(a, key)!, b: timeOf(b, key)! }));
-    const change = spreadOf(times.map((time) => time.b / time.a)).median;
-    const noise = Math.max(band, unrest(times.map((time) => time.a)), unrest(times.map((time) => time.b)));
-    return { key, change, noise, verdict: verdictOn(change, noise, 'less is better') };
+  const { results, figures } = turns[0]!.b;
+  return [...results, ...figures].flatMap((one): Compared[] => {
+    const key = keyOf(one);
+    const before = turns.flatMap(({ a }) => medianIn(a, key) ?? []);
+    if (before.length < turns.length) return [];
+    const after = turns.map(({ b }) => medianIn(b, key)!);
+    const change = spreadOf(after.map((value, turn) => value / before[turn]!)).median;
+    const noise = Math.max(band, unrest(before), unrest(after));
+    return [{ key, change, noise, verdict: verdictOn(change, noise, 'ratio' in one ? 'less is better' : 'neither') }];
   });
 }
 
@@ -45,14 +50,14 @@ export function compareReports(a: BenchReport, b: BenchReport, band: number): Co
 }
 
 /** One row each, those that differ first. */
-export function comparedMarkdown(compared: readonly Compared[]): string {
+export function comparedMarkdown(compared: readonly Compared[], heading = 'B against A'): string {
   const order = [...compared].sort((a, b) => Number(a.verdict === 'same') - Number(b.verdict === 'same'));
   const percent = (value: number): string => `${(100 * value).toFixed(1)} %`;
   const rows = order.map(({ key, change, noise, verdict }) => {
     const sign = change >= 1 ? '+' : '−';
     return `| ${key} | ${sign}${percent(Math.abs(change - 1))} | ±${percent(noise)} | ${verdict} |`;
   });
-  return ['| case | B against A | noise | verdict |', '|---|---|---|---|', ...rows].join('\n');
+  return [`| case | ${heading} | noise | verdict |`, '|---|---|---|---|', ...rows].join('\n');
 }
 
 type Goal = 'less is better' | 'more is better' | 'neither';
@@ -76,12 +81,12 @@ function valueOf(one: Measured): Spread {
 
 function goodOf(one: Measured): Goal {
   if ('ratio' in one) return one.kind === 'speedup' ? 'more is better' : 'less is better';
-  if (one.bar === null) return 'neither';
-  return one.bar.kind === 'at least' ? 'more is better' : 'less is better';
+  return 'neither';
 }
 
-function timeOf({ results }: BenchReport, key: string): number | undefined {
-  return results.find((one: CaseResult) => keyOf(one) === key)?.sides[0]!.nsPerRecord.median;
+function medianIn({ results, figures }: Results, key: string): number | undefined {
+  const isIt = (one: Measured): boolean => keyOf(one) === key;
+  return (results.find(isIt)?.sides[0]!.nsPerRecord ?? figures.find(isIt)?.value)?.median;
 }
 
 /** The median step from one value to the next, as a share: what a thing differs from itself. */

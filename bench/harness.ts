@@ -30,7 +30,7 @@ export type Engine = EngineName;
 export interface Case {
   /** Unique together with `engine`. */
   readonly name: string;
-  /** The engine of the judged side, whose bar this is. */
+  /** The engine of the judged side. */
   readonly engine: Engine;
   /** Records and bytes that one run passes over, for the per-record and MB/s columns. */
   readonly size: () => { readonly records: number; readonly bytes: number };
@@ -38,10 +38,6 @@ export interface Case {
   readonly sides: () => Sides | Promise<Sides>;
   /** How the ratio is formed: `speedup` = time of the second ÷ time of the first, `cost` = the inverse. */
   readonly ratio: 'speedup' | 'cost';
-  /** The bar of the ratio, if the case has one: at least (speedup) or at most (cost). */
-  readonly bar?: number;
-  /** A bar of the judged side's median time itself, for the few that are stated in nanoseconds a record. */
-  readonly nsPerRecordMax?: number;
   /**
    * True where both sides do all their work on this thread: then its processor time is taken, which a busy machine
    * disturbs least. Else the clock.
@@ -68,10 +64,6 @@ export interface CaseResult {
   readonly engine: Engine;
   readonly ratio: Spread;
   readonly kind: 'speedup' | 'cost';
-  readonly bar: number | null;
-  readonly nsPerRecordMax: number | null;
-  /** Judged by the medians; null where there is no bar, or the run is too small to judge. */
-  readonly met: boolean | null;
   readonly checksum: number | null;
   readonly sides: readonly SideResult[];
 }
@@ -147,18 +139,9 @@ export async function measure(one: Case, rounds: number, warmups: number): Promi
     engine: one.engine,
     ratio,
     kind: one.ratio,
-    bar: one.bar ?? null,
-    nsPerRecordMax: one.nsPerRecordMax ?? null,
-    met: isMet(one, ratio.median, results[0]!.nsPerRecord.median),
     checksum,
     sides: results,
   };
-}
-
-function isMet({ ratio, bar, nsPerRecordMax }: Case, median: number, nsPerRecord: number): boolean | null {
-  if (nsPerRecordMax !== undefined) return nsPerRecord <= nsPerRecordMax;
-  if (bar === undefined) return null;
-  return ratio === 'speedup' ? median >= bar : median <= bar;
 }
 
 /** The results as a Markdown table, one row a case. */
@@ -169,19 +152,13 @@ export function toMarkdown(results: readonly CaseResult[]): string {
       .join(' · ');
     const { median, min, max } = result.ratio;
     const ratio = `${median.toFixed(2)}× (${min.toFixed(2)}–${max.toFixed(2)})`;
-    return `| ${result.name} | ${result.engine} | ${ratio} | ${barText(result)} | ${sides} | ${result.checksum?.toString(16) ?? '–'} |`;
+    return `| ${result.name} | ${result.engine} | ${ratio} | ${sides} | ${result.checksum?.toString(16) ?? '–'} |`;
   });
   return [
-    '| case | engine | median ratio (min–max) | bar | sides, median per record | checksum |',
-    '|---|---|---|---|---|---|',
+    '| case | engine | median ratio (min–max) | sides, median per record | checksum |',
+    '|---|---|---|---|---|',
     ...rows,
   ].join('\n');
-}
-
-function barText({ kind, bar, nsPerRecordMax, met }: CaseResult): string {
-  const verdict = met === null ? '' : met ? ' met' : ' missed';
-  if (nsPerRecordMax !== null) return `≤ ${nsPerRecordMax} ns${verdict}`;
-  return bar === null ? '–' : `${kind === 'speedup' ? '≥' : '≤'} ${bar}${verdict}`;
 }
 
 function nanoseconds(value: number): string {

@@ -1,29 +1,40 @@
 /**
- * `npm run bench` runs every case and prints Markdown tables. `--json FILE` also writes the results as JSON.
+ * `npm run bench` runs every case, in turn with the last release, and prints Markdown tables. bench/README.md describes
+ * the options.
  *
  * Each part runs in its own process, because one case changes how V8 optimizes the next, and a real service runs only
  * one engine. `--smoke` runs one round on tiny data in this process. It shows that the benchmarks work; its ratios mean
- * nothing and are not compared with targets.
+ * nothing.
  *
- * `--only TEXT` selects by name, `--engine NAME` by engine, and `--rounds N` sets the number of measured rounds. A
- * missed target is only printed, since the machine may be busy. A checksum mismatch fails the command.
+ * A slower case is only printed, since the machine may be busy. A checksum mismatch fails the command.
  */
-import { execFileSync } from 'node:child_process';
+import { spawnSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { cpus, tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
+import { cachedRelease } from '../test/support/build-release.js';
+import { type Compared, comparedMarkdown, compareTurns } from './comparison.js';
+import { inTurns } from './harness.js';
 import { measureFairness } from './macro/fairness.js';
 import { measureCostRank } from './micro/cost-rank.js';
 import { type Part, type PartResult, partsAt } from './micro/parts.js';
+import { integer } from './option-values.js';
 import { type BenchReport, reportMarkdown } from './report.js';
+
+const LAST_RELEASE = { version: '0.6.0', commit: '2df398ad' };
+const THIS_BUILD = join(import.meta.dirname, '../..');
+/** A smaller difference is never reported. */
+const BAND = 0.05;
 
 const { values: options } = parseArgs({
   options: {
     smoke: { type: 'boolean', default: false },
     only: { type: 'string', default: '' },
     engine: { type: 'string', default: '' },
+    against: { type: 'string' },
+    alone: { type: 'boolean', default: false },
+    turns: { type: 'string', default: '3' },
     json: { type: 'string' },
     rounds: { type: 'string', default: '5' },
     /** For the processes started here: the one part to run; its result goes to `--json`. */
@@ -39,21 +50,38 @@ const run = {
   only: options.only,
 };
 const parts = partsAt(scale);
+const turnCount = integer('--turns', options.turns, 2);
+const otherName = options.against ?? LAST_RELEASE.version;
+const compared: Compared[] = [];
 
 if (options.part !== undefined) {
   const part = parts.find(({ key }) => key === options.part)!;
   writeFileSync(options.json!, JSON.stringify(await part.run(run)));
 } else {
-  const report = await runAll();
+  const report = await runAll(await otherBuild());
   console.log(reportMarkdown(report));
+  if (compared.length > 0) console.log(`\n${comparedMarkdown(compared, `time or figure against ${otherName}`)}`);
   if (options.json !== undefined) writeFileSync(options.json, `${JSON.stringify(report, null, 2)}\n`);
 }
 
-async function runAll(): Promise<BenchReport> {
+async function otherBuild(): Promise<string | undefined> {
+  if (options.alone) return undefined;
+  if (options.against !== undefined) return resolve(options.against);
+  if (options.smoke) return undefined;
+  console.error(`Comparing with ${otherName}, which is built on first use.`);
+  try {
+    return join(await cachedRelease(LAST_RELEASE.commit), '../../../..');
+  } catch (cause) {
+    const advice = 'Give a built checkout with --against DIR, or compare nothing with --alone.';
+    throw new Error(`Building ${otherName} failed. It needs git's history and npm's registry. ${advice}`, { cause });
+  }
+}
+
+async function runAll(other: string | undefined): Promise<BenchReport> {
   const done: PartResult[] = [];
   for (const part of parts) {
     if (!part.names.some((name) => name.includes(options.only)) || !part.key.startsWith(options.engine)) continue;
-    const result = options.smoke ? unjudged(await part.run(run)) : inOwnProcess(part);
+    const result = await (other === undefined ? runAlone(part) : runInTurns(part, other));
     done.push(result);
     for (const { name, engine, ratio } of result.results) {
       process.stderr.write(`${name} (${engine}): ${ratio.median.toFixed(2)}×\n`);
@@ -79,24 +107,42 @@ function isWanted(name: string): boolean {
   return name.includes(options.only) && options.engine === '';
 }
 
-function inOwnProcess({ key }: Part): PartResult {
+async function runAlone(part: Part): Promise<PartResult> {
+  return options.smoke ? part.run(run) : inOwnProcess(part, THIS_BUILD);
+}
+
+/** Adds to `compared`, and returns this build's first turn. */
+async function runInTurns(part: Part, other: string): Promise<PartResult> {
+  const sides = [() => inOwnProcess(part, THIS_BUILD), () => inOtherBuild(part, other)];
+  const [ours = [], theirs = []] = await inTurns(sides, turnCount, async (side) => side());
+  const turns = ours.map((b, turn) => ({ a: theirs[turn]!, b }));
+  compared.push(...compareTurns(turns, BAND));
+  return { ...ours[0]!, leftOut: [...new Set([...ours, ...theirs].flatMap(({ leftOut = [] }) => leftOut))] };
+}
+
+/** Another build may lack a case, or have been built without `--bench`. */
+function inOtherBuild(part: Part, checkout: string): PartResult {
+  try {
+    return inOwnProcess(part, checkout);
+  } catch (thrown) {
+    const { message } = thrown as Error;
+    const reason = /^\w*Error.*/m.exec(message)?.[0] ?? message;
+    return { results: [], figures: [], leftOut: [`"${part.key}" of ${otherName} (${reason})`] };
+  }
+}
+
+function inOwnProcess({ key }: Part, checkout: string): PartResult {
   const folder = mkdtempSync(join(tmpdir(), 'winnow-bench-part-'));
   try {
     const json = join(folder, 'part.json');
     const args = ['--part', key, '--only', options.only, '--rounds', options.rounds, '--json', json];
-    execFileSync(process.execPath, [...process.execArgv, fileURLToPath(import.meta.url), ...args], {
-      stdio: ['ignore', 'ignore', 'inherit'],
-    });
+    if (options.smoke) args.push('--smoke');
+    const command = [...process.execArgv, join(checkout, 'dist/bench/main.js'), ...args];
+    const { status, signal, stderr } = spawnSync(process.execPath, command, { encoding: 'utf8' });
+    if (status !== 0) throw new Error(`"${key}" ended with ${status ?? signal}.\n${stderr}`);
+    process.stderr.write(stderr);
     return JSON.parse(readFileSync(json, 'utf8')) as PartResult;
   } finally {
     rmSync(folder, { recursive: true });
   }
-}
-
-function unjudged({ results, figures, ...rest }: PartResult): PartResult {
-  return {
-    ...rest,
-    results: results.map((result) => ({ ...result, met: null })),
-    figures: figures.map((figure) => ({ ...figure, met: null })),
-  };
 }

@@ -29,12 +29,12 @@ export function readReport(path: string): BenchReport {
   return report as BenchReport;
 }
 
-export function reportMarkdown({ node, processor, rounds, smoke, ...parts }: BenchReport): string {
+export function reportMarkdown({ node, processor, rounds, ...parts }: BenchReport): string {
   const sections = [`Node ${node}, ${processor}, ${rounds} rounds`];
   if (parts.results.length > 0) sections.push(toMarkdown(parts.results));
   if (parts.figures.length > 0) sections.push(figuresMarkdown(parts.figures));
   for (const name of parts.leftOut ?? []) sections.push(`Left out: ${name}.`);
-  if (parts.costRank !== null) sections.push(costRankText(parts.costRank, smoke));
+  if (parts.costRank !== null) sections.push(costRankText(parts.costRank));
   if (parts.fairness !== null) sections.push(fairnessText(parts.fairness));
   return sections.join('\n\n');
 }

@@ -2,7 +2,7 @@
  * `node dist/bench/kafka-files/main.js OTHER` times scans of Kafka's files in this build and in the built checkout OTHER.
  *
  * Each side is a service with one worker and no columns. Both verify checksums, return offsets, and take turns in every
- * round. A ratio is the CPU time of OTHER's process divided by this build's. OTHER always validates every record.
+ * round. A ratio is the CPU time of OTHER's process divided by this build's.
  */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -44,8 +44,7 @@ interface Scan {
   readonly hasHeaders?: true;
   readonly title: string;
   readonly filter: FilterDocument;
-  /** The least ratios with `candidates` and with `all`. */
-  readonly bars: { readonly candidates?: number; readonly all?: number };
+  readonly validations: readonly string[];
 }
 
 const FEW = { title: '5 %', filter: selectivityFilter(5) };
@@ -55,17 +54,17 @@ const BY_HEADER = {
   codec: 'headers_only',
   expr: { header: { key: 'unit', op: 'eq', value: { kind: 'string', value: 'unit-7' } } },
 };
-const NO_LOSS = { candidates: 0.95 };
+const BOTH = ['candidates', 'all'];
 const SCANS: readonly Scan[] = [
-  { ...FEW, codec: 'none', bars: { candidates: 4, all: 1.6 } },
-  { ...FEW, codec: 'lz4', bars: { candidates: 2.7, all: 1.6 } },
-  { ...FEW, codec: 'snappy', bars: { candidates: 2.7, all: 1.6 } },
-  { ...FEW, codec: 'zstd', bars: { candidates: 1.5, all: 1.25 } },
-  { ...FEW, codec: 'gzip', bars: { candidates: 1.5, all: 1.25 } },
-  { ...FEW, codec: 'none', hasHeaders: true, bars: { candidates: 4, all: 1.6 } },
-  { codec: 'none', title: '100 %', filter: selectivityFilter(100), bars: NO_LOSS },
-  { codec: 'none', title: 'a negation', filter: NEGATION, bars: NO_LOSS },
-  { codec: 'none', hasHeaders: true, title: 'a header filter', filter: BY_HEADER, bars: NO_LOSS },
+  { ...FEW, codec: 'none', validations: BOTH },
+  { ...FEW, codec: 'lz4', validations: BOTH },
+  { ...FEW, codec: 'snappy', validations: BOTH },
+  { ...FEW, codec: 'zstd', validations: BOTH },
+  { ...FEW, codec: 'gzip', validations: BOTH },
+  { ...FEW, codec: 'none', hasHeaders: true, validations: BOTH },
+  { codec: 'none', title: '100 %', filter: selectivityFilter(100), validations: ['candidates'] },
+  { codec: 'none', title: 'a negation', filter: NEGATION, validations: ['candidates'] },
+  { codec: 'none', hasHeaders: true, title: 'a header filter', filter: BY_HEADER, validations: ['candidates'] },
 ];
 const WARMUPS = 3;
 
@@ -93,11 +92,14 @@ async function compareAll(ours: ServiceProcess, theirs: ServiceProcess): Promise
   const results: CaseResult[] = [];
   const size = () => ({ records: values.length, bytes: values.reduce((sum, { length }) => sum + length, 0) });
   for (const scan of SCANS) {
-    for (const [validate, bar] of Object.entries(scan.bars)) {
+    for (const validate of scan.validations) {
       const name = `Kafka file (${logName(scan)}), ${scan.title}, ${validate}`;
       if (!name.includes(options.only)) continue;
-      const sides = (): Sides => [sideOf('this', ours, scan, { validate }), sideOf('other', theirs, scan, {})];
-      const one = { name, engine: 'kernel', ratio: 'speedup', bar, size, sides } as const;
+      const sides = (): Sides => [
+        sideOf('this', ours, scan, { validate }),
+        sideOf('other', theirs, scan, { validate }),
+      ];
+      const one = { name, engine: 'kernel', ratio: 'speedup', size, sides } as const;
       results.push(await measure(one, Number(options.rounds), WARMUPS));
     }
   }

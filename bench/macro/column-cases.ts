@@ -18,12 +18,11 @@ import { LOG } from './services.js';
 
 const groupFilter = (name: string): FilterDocument => ORBIT_GROUPS.find((group) => group.name === name)!.filter;
 
-/** `gain` is the goal for a scan with columns. */
 const FILTERS = [
-  { name: 'payload field, 0.1 %', filter: selectivityFilter(0.1), gain: 11.2 },
-  { name: 'payload field, 5 %', filter: selectivityFilter(5), gain: 4.6 },
-  { name: 'five conditions, 0.2 %', filter: groupFilter('safe-mode-entered'), gain: 20.8 },
-  { name: 'headers only, 0.9 %', filter: groupFilter('thruster-alarms'), gain: 3.8 },
+  { name: 'payload field, 0.1 %', filter: selectivityFilter(0.1) },
+  { name: 'payload field, 5 %', filter: selectivityFilter(5) },
+  { name: 'five conditions, 0.2 %', filter: groupFilter('safe-mode-entered') },
+  { name: 'headers only, 0.9 %', filter: groupFilter('thruster-alarms') },
 ];
 
 /** Ranges of one field, spread over its values, that together select about 5 %. Each has two comparisons. */
@@ -37,17 +36,15 @@ function ranges(count: number): FilterDocument[] {
 }
 
 const CASES = [
-  ...FILTERS.map(({ name, filter, gain }) => ({
+  ...FILTERS.map(({ name, filter }) => ({
     name: `columns from disk: ${name}`,
     documents: [filter],
     ratio: 'speedup' as const,
-    bar: gain,
   })),
   ...FILTERS.map(({ name, filter }) => ({
     name: `columns missing: ${name}`,
     documents: [filter],
     ratio: 'cost' as const,
-    bar: 1.05,
   })),
   ...[1, 16, 100, 160].map((count) => ({
     name: `columns for ranges: ${count} of one field, 5 %`,

@@ -17,27 +17,16 @@ import { LOG, type Services } from './services.js';
 const SCANS_AT_ONCE = 4;
 const FILTER = selectivityFilter(5);
 
-/** What the service has to keep of the loop's speed, and gain from a second worker. The bars are the kernel's. */
-const BARS: Record<Engine, { readonly overHttp?: number; readonly twoWorkers?: number }> = {
-  kernel: { overHttp: 0.75, twoWorkers: 1.8 },
-  walker: {},
-};
-
-/** What a scan may cost with a full catalog, of what it costs without one. */
-const WITH_GROUPS_MAX = 1.05;
-
 export function scanCases(services: Services): Case[] {
   const { records } = services;
   const segment = once(() => segmentBytes(orbitDataset(), 'iggy', records));
   const cases = ENGINES.flatMap((engine): Case[] => {
-    const { overHttp, twoWorkers } = BARS[engine];
     return [
       {
         name: 'stored segment over HTTP at 5 %, against the scan loop in process',
         engine,
         size: () => ({ records, bytes: services.logBytes }),
         ratio: 'speedup',
-        ...(overHttp === undefined ? {} : { bar: overHttp }),
         sides: async () => [
           httpSide('HTTP, one worker', await services.with(engine, 1), 1),
           framesSide(engine, 'in process', segment(), FILTER),
@@ -48,7 +37,6 @@ export function scanCases(services: Services): Case[] {
         engine,
         size: () => ({ records: records * SCANS_AT_ONCE, bytes: services.logBytes * SCANS_AT_ONCE }),
         ratio: 'speedup',
-        ...(twoWorkers === undefined ? {} : { bar: twoWorkers }),
         sides: async () => [
           httpSide('two workers', await services.with(engine, 2), SCANS_AT_ONCE),
           httpSide('one worker', await services.with(engine, 1), SCANS_AT_ONCE),
@@ -69,8 +57,7 @@ function groupsCase(services: Services, engine: Engine): Case {
     engine,
     size: () => ({ records, bytes: services.logBytes }),
     ratio: 'cost',
-    bar: WITH_GROUPS_MAX,
-    // By the processor time of the services: what others on the machine add to the clock is more than the bar.
+    // By the processor time of the services: what others on the machine add to the clock hides the difference.
     sides: async () => {
       const withCatalog = await services.withGroups(engine, groups, FILTER);
       const without = await services.with(engine, 1);

@@ -12,10 +12,6 @@ import { filterEntry, inlineBody, PageReader, STORED_JOB, STORED_SEGMENTS } from
 import { ScanClient, scanBody } from './scan-client.js';
 import type { Services } from './services.js';
 
-/** Bars of the kernel; the walker's figures are reported only. */
-const MAIN_THREAD_PERCENT_MAX = 15;
-const INLINE_MB_PER_SECOND_MIN = 250;
-
 /** `scale` 1 is the real size. `rounds` are those of the figures that have a spread. */
 export async function serviceFigures(
   engine: Engine,
@@ -56,7 +52,6 @@ async function mainThreadShare(engine: Engine, service: ServiceProcess, rounds: 
     engine,
     '%',
     spreadOf(shares),
-    bar(engine, 'at most', MAIN_THREAD_PERCENT_MAX),
   );
 }
 
@@ -133,7 +128,6 @@ async function inlineBodies(
       engine,
       'MB',
       spreadOf(perCpuSecond),
-      bar(engine, 'at least', INLINE_MB_PER_SECOND_MIN),
     ),
     figure('inline 16 MiB bodies at 5 %, one at a time, request to reply', engine, 'MB/s', spreadOf(perSecond)),
   ];
@@ -172,10 +166,6 @@ function peakMemory(engine: Engine, service: ServiceProcess, name: string): Figu
 
 function usage({ pid }: ServiceProcess): ProcessUsage {
   return usageOf(pid)!;
-}
-
-function bar(engine: Engine, kind: 'at least' | 'at most', value: number): Figure['bar'] {
-  return engine === 'kernel' ? { kind, value } : null;
 }
 
 function one(value: number) {

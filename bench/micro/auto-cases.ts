@@ -32,15 +32,13 @@ const REGISTRY: SchemaAnswers = {
 interface Rival {
   readonly name: string;
   readonly options: Partial<FilterEntry>;
-  readonly bar: number;
   readonly prefix: Uint8Array;
 }
 
-const JSON_RIVAL: Rival = { name: 'json', options: { codec: 'json' }, bar: 1.05, prefix: Uint8Array.of() };
+const JSON_RIVAL: Rival = { name: 'json', options: { codec: 'json' }, prefix: Uint8Array.of() };
 const AVRO_RIVAL: Rival = {
   name: 'avro with a listed id',
   options: { codec: 'avro', schema_refs: [ORBIT_SCHEMA_IDS.avro] },
-  bar: 1.1,
   prefix: Uint8Array.of(0, 0, 0, 0, ORBIT_SCHEMA_IDS.avro),
 };
 
@@ -91,7 +89,6 @@ function autoCase(what: string, rival: Rival, dataset: () => Dataset, records: n
     engine: 'kernel',
     size: () => ({ records, bytes: log().byteLength }),
     ratio: 'cost',
-    bar: rival.bar,
     sides: () => [side('auto', { codec: 'auto' }), side(rival.name, rival.options)],
   };
 }
@@ -111,7 +108,6 @@ function glueCase({ codec, source, indexes }: Framed, what: string, expression: 
     engine: 'kernel',
     size: () => ({ records, bytes: glue().byteLength }),
     ratio: 'cost',
-    bar: 1.15,
     sides: () => [side('Glue', glue(), `glue:${GLUE_UUID}`), side('Confluent', confluent(), 1)],
   };
 }

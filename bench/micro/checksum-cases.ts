@@ -18,7 +18,6 @@ export function checksumCases(scale: number): Case[] {
     engine,
     size: () => ({ records, bytes: segment().byteLength }),
     ratio: 'cost',
-    ...(engine === 'kernel' ? { bar: 1.05 } : {}),
     sides: () => [
       sliceSide(engine, 'with checksums', segment(), filters, { verify_checksums: true }),
       sliceSide(engine, 'without', segment(), filters),

@@ -23,9 +23,6 @@ import { bringerOf, stretchesOf } from '../stretches.js';
 import { SELECTED, verdictOf } from '../../src/core/record/verdict.js';
 import { encodeHeaders } from '../../src/segment/header-encode.js';
 
-/** What the engine that serves by default has to reach against the library. */
-const BARS: Record<BinaryCodec, number> = { cbor: 18, avro: 9, protobuf: 12 };
-
 const TITLES: Record<BinaryCodec, string> = { cbor: 'CBOR', avro: 'Avro', protobuf: 'Protobuf' };
 
 const FILTERS: readonly (readonly [name: string, filter: FilterDocument])[] = [
@@ -45,7 +42,6 @@ export function codecCases(scale: number): Case[] {
         engine,
         size,
         ratio: 'speedup',
-        ...(engine === ENGINES[0] ? { bar: BARS[codec] } : {}),
         sides: () => [
           codecSide(engine, codec, payloads(), filter),
           peerSide(codec, payloads(), filter),

@@ -24,9 +24,6 @@ import { inlineSource } from '../../src/source/inline.js';
 import { ReadBuffer } from '../../src/source/read-buffer.js';
 import { NO_HEAD } from '../../test/support/segment/no-head.js';
 
-/** Least ρ, over at least forty filters. */
-const COST_RANK_BAR = 0.8;
-
 const READER = { verifyChecksums: false, partitionId: 0, baseOffset: 0, sealed: true };
 
 export interface RankedFilter {
@@ -66,16 +63,15 @@ export function measureCostRank(scale: number, rounds: number, warmups: number):
   return { rho, filters: filters.sort((a, b) => a.nsPerRecord - b.nsPerRecord) };
 }
 
-/** The result in one sentence and, by class, what the filters took. `isSmoke`: nothing is judged. */
-export function costRankText({ rho, filters }: CostRank, isSmoke: boolean): string {
-  const verdict = isSmoke ? '' : rho >= COST_RANK_BAR ? ' met' : ' missed';
+/** The result in one sentence and, by class, what the filters took. */
+export function costRankText({ rho, filters }: CostRank): string {
   const classes = ['headers', 'indexed', 'decode', 'heavy'].map((costClass) => {
     const times = filters.filter((one) => one.costClass === costClass).map(({ nsPerRecord }) => nsPerRecord);
     const { median, min, max } = spreadOf(times);
     return `${costClass} ${median.toFixed(0)} ns (${min.toFixed(0)}–${max.toFixed(0)}, ${times.length})`;
   });
   return [
-    `Cost score against time per record, ${filters.length} filters: ρ = ${rho.toFixed(3)} (bar ≥ ${COST_RANK_BAR}${verdict}).`,
+    `Cost score against time per record, ${filters.length} filters: ρ = ${rho.toFixed(3)}.`,
     `By class, median (range, filters): ${classes.join(' · ')}.`,
   ].join('\n');
 }

@@ -23,7 +23,6 @@ export function headerCases(scale: number): Case[] {
       engine,
       size,
       ratio: 'speedup',
-      ...(engine === 'kernel' ? { bar: 60 } : {}),
       unlikeWork: true,
       sides: () => [
         framesSide(engine, 'frames and headers', segment(), HEADERS_ONLY),
@@ -35,7 +34,6 @@ export function headerCases(scale: number): Case[] {
       engine,
       size,
       ratio: 'cost',
-      ...(engine === 'kernel' ? { nsPerRecordMax: 45 } : {}),
       sides: () => [
         headerBlocksSide(engine, 'header blocks', segment(), HEADERS_ONLY),
         framesSide(engine, 'frames and headers', segment(), HEADERS_ONLY),

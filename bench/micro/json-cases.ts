@@ -8,15 +8,9 @@ import { ENGINES, kernelOf } from '../programs.js';
 import type { Dataset } from '../datasets/dataset.js';
 import { ORBIT_GROUPS, selectivityFilter, type FilterDocument } from '../datasets/orbit-filters.js';
 import { type OrbitOptions, orbitDataset } from '../datasets/orbit.js';
-import { shapeDataset, type ShapeName } from '../datasets/shapes.js';
+import { shapeDataset } from '../datasets/shapes.js';
 import { REVIEW_QUEUE } from '../datasets/webhook-groups.js';
 import { webhooksDataset } from '../datasets/webhooks.js';
-
-/** What an engine has to reach against the baseline, by kind of record; a shape that is not named has no bar. */
-const SPEEDUP_BARS: Record<Engine, Partial<Record<'change' | 'webhook' | ShapeName, number>>> = {
-  kernel: { change: 12, webhook: 10, tiny: 4.5, document: 15 },
-  walker: {},
-};
 
 const SHAPES = ['tiny', 'document', 'numbers', 'escapes', 'deep', 'wide', 'long-text'] as const;
 
@@ -33,14 +27,13 @@ export function jsonCases(scale: number): Case[] {
   const webhooks = once(() => payloadsOf(webhooksDataset(), sized(3_290)));
   const shapes = SHAPES.map((shape) => [shape, once(() => shapePayloads(shapeDataset(shape), sized))] as const);
   return ENGINES.flatMap((engine): Case[] => {
-    const bars = SPEEDUP_BARS[engine];
     return [
       ...[0.1, 5, 50].map((percent) =>
-        against(engine, `orbit JSON, one payload filter, ${percent} %`, plain, selectivityFilter(percent), bars.change),
+        against(engine, `orbit JSON, one payload filter, ${percent} %`, plain, selectivityFilter(percent)),
       ),
-      against(engine, 'orbit JSON, safe mode entered (0.2 %)', plain, SAFE_MODE, bars.change),
-      against(engine, 'webhooks JSON, one filter', webhooks, REVIEW_QUEUE, bars.webhook),
-      ...shapes.map(([shape, payloads]) => against(engine, `${shape} records`, payloads, idBelow(25), bars[shape])),
+      against(engine, 'orbit JSON, safe mode entered (0.2 %)', plain, SAFE_MODE),
+      against(engine, 'webhooks JSON, one filter', webhooks, REVIEW_QUEUE),
+      ...shapes.map(([shape, payloads]) => against(engine, `${shape} records`, payloads, idBelow(25))),
       costsNoMore(engine, 'orbit JSON with spaces, against without', plain, selectivityFilter(5), spaced),
       // The filter is one whose records are never the broken ones.
       costsNoMore(engine, 'orbit JSON with 1 % malformed, against without', plain, SAFE_MODE, broken),
@@ -64,24 +57,17 @@ function idBelow(count: number): FilterDocument {
   return document({ pred: { field: 'id', op: 'lt', value: { kind: 'int', value: count } } });
 }
 
-function against(
-  engine: Engine,
-  name: string,
-  payloads: () => Payloads,
-  filter: FilterDocument,
-  bar: number | undefined,
-): Case {
+function against(engine: Engine, name: string, payloads: () => Payloads, filter: FilterDocument): Case {
   return {
     size: () => sizeOf(payloads()),
     name,
     engine,
     ratio: 'speedup',
-    ...(bar === undefined ? {} : { bar }),
     sides: () => [engineSide(engine, engine, payloads(), filter), naiveSide(payloads(), filter), parseSide(payloads())],
   };
 }
 
-/** The same records in another dress: what they cost more. The bar is the kernel's. */
+/** The same records in another dress: what they cost more. */
 function costsNoMore(
   engine: Engine,
   name: string,
@@ -94,13 +80,12 @@ function costsNoMore(
     name,
     engine,
     ratio: 'cost',
-    ...(engine === 'kernel' ? { bar: 1.15 } : {}),
     sides: () => [engineSide(engine, 'dressed', dressed(), filter), engineSide(engine, 'plain', plain(), filter)],
   };
 }
 
 /**
- * What validating costs compared with moving the bytes once: a copy's time ÷ the walk's time. The bar is the kernel's.
+ * What validating costs compared with moving the bytes once: a copy's time ÷ the walk's time.
  */
 function validation(engine: Engine, orbit: () => Payloads): Case {
   return {
@@ -108,7 +93,6 @@ function validation(engine: Engine, orbit: () => Payloads): Case {
     name: 'orbit JSON, validation alone, as a share of a copy',
     engine,
     ratio: 'speedup',
-    ...(engine === 'kernel' ? { bar: 0.08 } : {}),
     unlikeWork: true,
     sides: () => [
       validateSide(engine, orbit()),
@@ -135,7 +119,6 @@ function textLeaves(engine: Engine, plain: () => Payloads, stamped: () => Payloa
     name: `orbit JSON, one more ${name} leaf, against the same scan without it`,
     engine,
     ratio: 'cost',
-    bar: 1.5,
     unlikeWork: true,
     sides: (): Sides => [
       engineSide(engine, `with ${name}`, payloads(), document({ all: [base, leaf] })),

@@ -6,17 +6,11 @@ import { ORBIT_GROUPS, selectivityFilter, type FilterDocument } from '../dataset
 import { ORBIT_CARGO, ORBIT_SLOTS, orbitDataset } from '../datasets/orbit.js';
 import { sharedSegmentBytes } from '../datasets/write.js';
 import { verdictsSide } from '../frames.js';
-import { type Case, type Engine, once } from '../harness.js';
+import { type Case, once } from '../harness.js';
 import { ENGINES } from '../programs.js';
 import { sliceSide } from '../slices.js';
 
 const EQUALITIES = 1000;
-
-/** How many times one filter's pass may cost, by engine. */
-const BARS: Record<Engine, { readonly groups: number; readonly sixteen: number; readonly equalities: number }> = {
-  kernel: { groups: 1.5, sixteen: 1.6, equalities: 4 },
-  walker: { groups: 1.5, sixteen: 2.5, equalities: 4 },
-};
 
 /** `scale` 1 is the real size; the smoke run passes a small fraction. */
 export function manyCases(scale: number): Case[] {
@@ -26,28 +20,26 @@ export function manyCases(scale: number): Case[] {
   const groups = [group, ...ORBIT_GROUPS.map(({ filter }) => filter).filter((filter) => filter !== group)];
   const equalities = equalityFilters();
   return ENGINES.flatMap((engine): Case[] => {
-    const bars = BARS[engine];
     return [
-      manyAgainstOne('orbit, four groups in one pass, against one payload filter', groups, bars.groups),
-      manyAgainstOne('orbit, 16 filters over 8 paths, against one', SIXTEEN, bars.sixteen),
+      manyAgainstOne('orbit, four groups in one pass, against one payload filter', groups),
+      manyAgainstOne('orbit, 16 filters over 8 paths, against one', SIXTEEN),
       {
-        ...manyAgainstOne('orbit, 16 filters over 8 paths, verdicts only, against one', SIXTEEN, bars.sixteen),
+        ...manyAgainstOne('orbit, 16 filters over 8 paths, verdicts only, against one', SIXTEEN),
         sides: () => [
           verdictsSide(engine, '16 filters', new Uint8Array(segment()), SIXTEEN, 1),
           verdictsSide(engine, 'the first alone', new Uint8Array(segment()), [SIXTEEN[0]!], 1),
         ],
       },
-      manyAgainstOne('orbit, 1,000 equality filters, against one', equalities, bars.equalities),
+      manyAgainstOne('orbit, 1,000 equality filters, against one', equalities),
     ];
 
-    function manyAgainstOne(name: string, filters: readonly FilterDocument[], bar: number): Case {
+    function manyAgainstOne(name: string, filters: readonly FilterDocument[]): Case {
       return {
         name,
         engine,
         size: () => ({ records, bytes: segment().byteLength }),
         ratio: 'cost',
         isOneThread: true,
-        bar,
         sides: () => [
           sliceSide(engine, `${filters.length} filters`, segment(), filters),
           sliceSide(engine, 'the first alone', segment(), [filters[0]!]),

@@ -15,8 +15,7 @@ function steady(value: number): Spread {
 
 function caseOf(name: string, ratio: Spread, kind: CaseResult['kind'], nsPerRecord = 100): CaseResult {
   const sides = ['judged', 'other'].map((side) => ({ name: side, nsPerRecord: steady(nsPerRecord), mbPerSecond: 1 }));
-  const verdict = { bar: null, nsPerRecordMax: null, met: null, checksum: null };
-  return { name, engine: 'walker', ratio, kind, ...verdict, sides };
+  return { name, engine: 'walker', ratio, kind, checksum: null, sides };
 }
 
 function reportOf(results: readonly CaseResult[], figures: BenchReport['figures'] = []): BenchReport {
@@ -44,15 +43,11 @@ describe('two results', () => {
     expect(verdictsOf(before, after)).toEqual({ 'near (walker)': 'same', 'restless (walker)': 'same' });
   });
 
-  it('call a figure better or worse only where it has a bar', () => {
-    const figures = (value: number) => [
-      figure('share', 'walker', '%', steady(value), { kind: 'at most', value: 15 }),
-      figure('memory', 'walker', 'MiB', steady(value)),
-    ];
-    expect(verdictsOf(reportOf([], figures(10)), reportOf([], figures(20)))).toEqual({
-      'share (walker)': 'worse',
-      'memory (walker)': 'more',
-    });
+  it('call a figure more or less, also in turns', () => {
+    const withMemory = (mib: number) => reportOf([], [figure('memory', 'walker', 'MiB', steady(mib))]);
+    const turn = { a: withMemory(10), b: withMemory(20) };
+    expect(verdictsOf(turn.b, turn.a)).toEqual({ 'memory (walker)': 'less' });
+    expect(compareTurns([turn, turn], BAND)).toMatchObject([{ change: 2, verdict: 'more' }]);
   });
 
   it('leave out what only one of them has', () => {

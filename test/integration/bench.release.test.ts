@@ -44,7 +44,7 @@ it(
       expect(ofCatalog, store).toHaveLength(4);
     }
     for (const row of cases!) expect(row).toMatch(/\| \d+\.\d\d× \(/);
-    const [, filters] = /^Cost score against time per record, (\d+) filters: ρ = -?\d\.\d{3} /m.exec(out)!;
+    const [, filters] = /^Cost score against time per record, (\d+) filters: ρ = -?\d\.\d{3}\./m.exec(out)!;
     expect(Number(filters)).toBeGreaterThanOrEqual(40);
     expect(out).toMatch(
       /^A narrow scan beside 16 wide ones .*: p99 [\d.]+ ms .* worst gap between progress frames [\d.]+ ms/m,
@@ -58,13 +58,26 @@ it(
 );
 
 it('two builds are compared in turn', async () => {
-  const args = ['--smoke', '--only', 'tiny', '--rounds', '2'];
-  const { out } = await runBuilt([join(DIST, 'bench/compare.js'), ROOT, ROOT, ...args]);
+  const args = ['--smoke', '--only', 'tiny', '--turns', '2', '--against', ROOT];
+  const { out } = await runBuilt([join(DIST, 'bench/main.js'), ...args]);
   expect(
-    tablesIn(out)[0]!
+    tablesIn(out)[1]!
       .map((row) => row.split(' | ')[0])
       .sort(),
   ).toEqual(['| tiny records (kernel)', '| tiny records (walker)']);
+});
+
+it('a case that the other build cannot run is named', async () => {
+  const args = ['--smoke', '--only', 'tiny', '--engine', 'kernel', '--turns', '2', '--against', folder];
+  const { out } = await runBuilt([join(DIST, 'bench/main.js'), ...args]);
+  expect(out).toContain(`Left out: "kernel: tiny records" of ${folder} (Error: Cannot find module`);
+});
+
+it('inline scans are compared with another build and the floor', { timeout: BENCHMARKS_MS_MAX }, async () => {
+  const args = ['--smoke', '--against', ROOT, '--only', 'JSON 16', '--only', 'zstd', '--only', 'TLS'];
+  const { out } = await runBuilt([join(DIST, 'bench/inline/main.js'), ...args], BENCHMARKS_MS_MAX);
+  expect(tablesIn(out)[0]).toHaveLength(9);
+  expect(out.match(/ \| other build( \| [\d.]+){10} \|$/gm)).toHaveLength(3);
 });
 
 it('the pages of two builds are compared', async () => {
