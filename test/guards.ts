@@ -99,6 +99,9 @@ const AGAINST_LEAKS = [
   'listener/view-logs/private-views.long',
   'listener/view-logs/revocation.plain',
   'listener/view-logs/rights.long',
+  // Memory that callers use in turn
+  'fuzz/json-bodies.long',
+  'http/reused-bodies.long',
   // Revoked keys, logins and authorities
   'config/pem-files.long',
   'http/auth/renewed-access.long',
