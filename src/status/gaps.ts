@@ -147,14 +147,12 @@ export class Gaps {
 
   #add(place: FilteredPartition, isCommitted: boolean, gaps: Gap[], gap: Readonly<Gap>, logStart: number): void {
     if (gaps.some((one) => covers(one, gap))) return;
-    const joining = gaps.filter((one) => one.epoch === gap.epoch && one.from <= gap.next && gap.from <= one.next);
-    const joined = joining[0] ?? { ...gap };
-    for (const one of [gap, ...joining]) {
-      joined.from = Math.min(joined.from, one.from);
-      joined.next = Math.max(joined.next, one.next);
-      joined.epochFrom = Math.min(joined.epochFrom, one.epochFrom);
-      joined.abortedIn = Math.min(joined.abortedIn, one.abortedIn);
+    let grown: Gap | undefined;
+    for (const one of gaps) {
+      if (one.epoch === gap.epoch && one.from <= gap.next && gap.from <= one.next)
+        grown = grown === undefined ? widen(one, gap) : widen(grown, one);
     }
+    const joined = grown ?? { ...gap };
     const earlier = gaps.find((one) => one.epoch < gap.epoch && one.from < gap.from && gap.from <= one.next);
     remove(gaps, (one) => covers(joined, one) || one.next < logStart);
     if (gaps.length === GAPS_PER_PARTITION) {
@@ -165,7 +163,7 @@ export class Gaps {
     }
     gaps.push(joined);
     // Once retention has deleted the earlier epoch, no leader can confirm it any more.
-    if (earlier !== undefined && joining.length === 0)
+    if (earlier !== undefined && grown === undefined)
       this.confirm(place, isCommitted, earlier.from).catch((fault) => this.#options.onFault(fault));
   }
 }
@@ -184,8 +182,19 @@ function covers(outer: Readonly<Gap>, inner: Readonly<Gap>): boolean {
   return outer.from <= inner.from && inner.next <= outer.next && inner.epoch <= outer.epoch;
 }
 
+function widen(gap: Gap, by: Readonly<Gap>): Gap {
+  gap.from = Math.min(gap.from, by.from);
+  gap.next = Math.max(gap.next, by.next);
+  gap.epochFrom = Math.min(gap.epochFrom, by.epochFrom);
+  gap.abortedIn = Math.min(gap.abortedIn, by.abortedIn);
+  return gap;
+}
+
+/** PERF: it runs for each partition of each reply, and `splice` would make an array. */
 function remove(gaps: Gap[], isGone: (gap: Gap) => boolean): void {
-  for (let at = gaps.length - 1; at >= 0; at--) if (isGone(gaps[at]!)) gaps.splice(at, 1);
+  let kept = 0;
+  for (const gap of gaps) if (!isGone(gap)) gaps[kept++] = gap;
+  while (gaps.length > kept) gaps.pop();
 }
 
 /** PERF: each reply looks its partitions up twice, and a new text would have to be joined and hashed each time. */
@@ -195,6 +204,7 @@ function keyOf({ entry, id, partition }: FilteredPartition): string {
   const keys = lastKeysOf(entry);
   if (keys.id !== id) keys.byPartition.clear();
   keys.id = id;
-  if (!keys.byPartition.has(partition)) keys.byPartition.set(partition, `${partition} ${id} ${versionOf(entry)}`);
-  return keys.byPartition.get(partition)!;
+  let key = keys.byPartition.get(partition);
+  if (key === undefined) keys.byPartition.set(partition, (key = `${partition} ${id} ${versionOf(entry)}`));
+  return key;
 }

@@ -77,7 +77,7 @@ export class FetchServing {
    * stands in for a catalog that is away.
    */
   async serve(fetching: Fetching, answered: readonly Chunk[], graced?: GraceViews): Promise<Served> {
-    const { request, turns, stretches, watch } = fetching;
+    const { request, turns, stretches, gaps, watch } = fetching;
     watch.noteStep('checking topic');
     if (answered.some(({ fetched }) => fetched.records.length > 0)) turns.noteRecords();
     const served: Served = new Map();
@@ -121,7 +121,11 @@ export class FetchServing {
         served.set(asked, { ...served.get(asked)!, highWatermark: asked.offset, lastStableOffset: asked.offset });
       }
     }
-    selected = await withJumps(fetching, selected, served);
+    const jumps = selected.map(([chunk, selection]) =>
+      isOutOfRange(chunk) ? gaps.jumpIntoLog(fetching, chunk, selection) : gaps.jumpAhead(fetching, chunk, selection),
+    );
+    if (jumps.some((jump) => jump !== undefined))
+      selected = withJumps(selected, await Promise.all(jumps.map(async (jump) => jump)), served);
     if (selected.length === 0) return served;
     for (const [route, records] of await this.#fill(fetching, selected, served))
       noteDelivered(fetching.call, route, selections.get(route)!, records);
@@ -317,13 +321,7 @@ export class FetchServing {
 }
 
 /** Adds the jumps over known gaps, and leaves out the partitions that stay out of range. */
-async function withJumps(fetching: Fetching, selected: Selected[], served: Served): Promise<Selected[]> {
-  const { gaps } = fetching;
-  const asked = selected.map(([chunk, selection]) =>
-    isOutOfRange(chunk) ? gaps.jumpIntoLog(fetching, chunk, selection) : gaps.jumpAhead(fetching, chunk, selection),
-  );
-  if (asked.every((jump) => jump === undefined)) return selected;
-  const jumps = await Promise.all(asked.map(async (jump) => jump));
+function withJumps(selected: readonly Selected[], jumps: readonly (Jump | undefined)[], served: Served): Selected[] {
   return selected.flatMap(([chunk, selection], at): Selected[] => {
     const jump = jumps[at];
     if (jump === undefined) return isOutOfRange(chunk) ? [] : [[chunk, selection]];
