@@ -77,6 +77,13 @@ export function duration(fallback: string, bounds: Bounded): Setting<number> {
   });
 }
 
+/** The same setting, which also takes `auto`. */
+export function orAuto<Value>(setting: Setting<Value>): Setting<Value | 'auto'> {
+  const read = (given: unknown, key: string): Value | 'auto' | SettingFault =>
+    given === 'auto' ? given : setting.read(given, key);
+  return { ...setting, range: `\`auto\`, ${setting.range}`, read };
+}
+
 /** It may be empty only if its default is. Messages don't repeat it, so it may be a secret. */
 export function text(fallback: string, described: Described): Setting<string> {
   const mayBeEmpty = fallback === '';

@@ -47,6 +47,7 @@ import {
   integer,
   list,
   type NamedEntries,
+  orAuto,
   path,
   type Setting,
   shown,
@@ -338,14 +339,16 @@ export const SETTINGS = {
         'of `kafka.broker` reads for its consumers. `*` stands for any text. That principal must use SASL, or a ' +
         'certificate if `kafka.logins_file` is set.',
     }),
-    tail_interval: duration('20ms', {
-      min: 0,
-      max: '1s',
-      doc:
-        'Shortest time between two fetches at the ends of bases, for `kafka.fetch_once` and private views. ' +
-        'A longer one saves CPU time, and adds about half of itself to the median latency. Many partitions or readers ' +
-        'lengthen it, the more so the busier the main thread is.',
-    }),
+    tail_interval: orAuto(
+      duration('auto', {
+        min: 0,
+        max: '1s',
+        doc:
+          'Shortest time between two fetches at the ends of bases, for `kafka.fetch_once` and private views. ' +
+          'A longer one saves CPU time, and adds about half of itself to the median latency. Many partitions or readers ' +
+          'lengthen it, the more so the busier the main thread is. `auto` is 20ms, and less while few records arrive.',
+      }),
+    ),
     cache_max: size('64 MiB', {
       min: '1 MiB',
       max: '2 GiB',

@@ -27,6 +27,12 @@ it('follows the file or a variable, whatever the login', () => {
   expect(listenerOf('broker:9092', '', { WINNOW_KAFKA_FETCH_ONCE: 'false' }).fetch_once).toBe(false);
 });
 
+it('tells an interval that is set from the default', () => {
+  const lines = ['', 'tail_interval = "auto"', 'tail_interval = "20ms"'];
+  expect(lines.map((line) => listenerOf(SASL, line).tail_interval)).toEqual(['auto', 'auto', 20]);
+  expect(listenerOf(SASL, '', { WINNOW_KAFKA_TAIL_INTERVAL: '20ms' }).tail_interval).toBe(20);
+});
+
 it('takes an interval of 0, and refuses values beyond the bounds', () => {
   expect(listenerOf(SASL, 'tail_interval = "0ms"')).toMatchObject({ tail_interval: 0, cache_max: 64 * 1024 * 1024 });
   expect(() => listenerOf(SASL, 'fetch_once = "yes"\ntail_interval = "2s"\ncache_max = "1 KiB"')).toThrow(

@@ -122,6 +122,15 @@ export const EMPTY_REPLIES_PER_TURN_MIN = 4;
  */
 export const ROUND_PARTITIONS = 100;
 
+/** `kafka.tail_interval = "auto"` under load. A round then has enough records to be worth its fixed cost. */
+export const AUTO_INTERVAL_MS = 20;
+
+/**
+ * With fewer records and fewer replies a second than this, `auto` is shorter in proportion. That allows at most about 110
+ * rounds a second. Unlike the main thread's load, it means the same on a slow machine.
+ */
+export const AUTO_FULL_RATE = 250;
+
 /** Rounds take their whole rest if the main thread is busy for this share of the time. What remains is for bursts and backlogs. */
 export const ROUND_FULL_LOAD = 0.8;
 

@@ -6,6 +6,8 @@
  */
 import type { EventLoopUtilization } from 'node:perf_hooks';
 import {
+  AUTO_FULL_RATE,
+  AUTO_INTERVAL_MS,
   LOAD_SAMPLE_MS,
   READERS_FULL_LOAD,
   ROUND_FULL_LOAD,
@@ -31,20 +33,31 @@ export class RoundRest {
   readonly #readTimes: () => LoopTimes;
   #times: LoopTimes;
   #load = ROUND_FULL_LOAD;
+  /** The records or replies since the last sample, and those in a second. */
+  #traffic = 0;
+  #rate = 0;
 
   constructor(readTimes: () => LoopTimes = () => performance.eventLoopUtilization()) {
     this.#readTimes = readTimes;
     this.#times = readTimes();
   }
 
-  /** `intervalMs` is `kafka.tail_interval`. */
-  msAfter({ replies, partitions, crowdReaders }: RoundSize, intervalMs: number): number {
-    if (intervalMs === 0) return 0;
+  /** Call it for each round that brings records. */
+  noteTraffic(records: number, replies: number): void {
+    this.#traffic += Math.max(records, replies);
+  }
+
+  /** `interval` is `kafka.tail_interval`. */
+  msAfter({ replies, partitions, crowdReaders }: RoundSize, interval: number | 'auto'): number {
+    if (interval === 0) return 0;
     this.#sampleLoad();
+    const intervalMs = interval === 'auto' ? AUTO_INTERVAL_MS : interval;
+    const busyShare = Math.max(Math.min(this.#rate / AUTO_FULL_RATE, 1), this.#shareAt(ROUND_FULL_LOAD));
+    const leastMs = interval === 'auto' ? intervalMs * busyShare : intervalMs;
     const forPartitionsMs = intervalMs * Math.sqrt(partitions / ROUND_PARTITIONS) * this.#shareAt(ROUND_FULL_LOAD);
     const forReadersMs =
       Math.max(replies * ROUND_MS_PER_REPLY, crowdReaders * ROUND_MS_PER_READER) * this.#shareAt(READERS_FULL_LOAD);
-    return Math.max(intervalMs, Math.min(Math.max(forPartitionsMs, forReadersMs), ROUND_WAIT.waitMs));
+    return Math.max(leastMs, Math.min(Math.max(forPartitionsMs, forReadersMs), ROUND_WAIT.waitMs));
   }
 
   #shareAt(fullLoad: number): number {
@@ -59,5 +72,7 @@ export class RoundRest {
     if (allMs < LOAD_SAMPLE_MS) return;
     this.#times = times;
     this.#load = (this.#load + activeMs / allMs) / 2;
+    this.#rate = (this.#rate + (1000 * this.#traffic) / allMs) / 2;
+    this.#traffic = 0;
   }
 }

@@ -13,7 +13,7 @@ import type { FilteringOptions } from '../fetch-options.js';
 import type { Base } from './base.js';
 import type { BatchMemory } from './batch-memory.js';
 import type { Filling } from './filling.js';
-import { type KeptLog, wake } from './kept-log.js';
+import { type KeptLog, type Piece, wake } from './kept-log.js';
 import { CROWD_READERS_MIN, ROUND_CONNECTIONS, TAIL_IDLE_MS } from './limits.js';
 import type { LogFetcher, WantedLog } from './log-fetch.js';
 import { RoundRest, type RoundSize } from './round-rest.js';
@@ -91,6 +91,7 @@ export class Rounds {
     const { block, pieces } = await this.#fetcher.fetch(wanted, `end ${connection}`, true);
     // An empty answer has had its rest at the broker.
     if (pieces.size > 0) {
+      this.#rest.noteTraffic(offsetsIn(pieces.values()), size.replies);
       this.#beginRest({ ...size, crowdReaders: crowdReadersOf(pieces.keys()) });
       this.#filtering += 1;
       await this.#filling.fillRound(pieces);
@@ -152,6 +153,12 @@ export class Rounds {
       wanted.sort((one, other) => one.log.turnAtMs - other.log.turnAtMs || 0);
     return wanted;
   }
+}
+
+function offsetsIn(pieces: Iterable<Piece>): number {
+  let offsets = 0;
+  for (const { from, next } of pieces) offsets += next - from;
+  return offsets;
 }
 
 function crowdReadersOf(logs: Iterable<KeptLog>): number {

@@ -6,11 +6,15 @@ import { publicNames } from './public-names.js';
 
 const ROOT = join(import.meta.dirname, '../../..');
 
-/** Defaults that 0.3.0 changed. The limits refuse nothing that they allowed, and clients get only codecs that they have. */
+/**
+ * Defaults that have changed. The limits refuse nothing that they allowed, clients get only codecs that they have, and no
+ * record waits longer.
+ */
 const CHANGED = new Map([
   ['setting catalog.definitions = 1024', 'setting catalog.definitions = 16384'],
   ['setting catalog.group_identities = 4096', 'setting catalog.group_identities = 16384'],
   ['setting kafka.compression = "none"', 'setting kafka.compression = "auto"'],
+  ['setting kafka.tail_interval = "20ms"', 'setting kafka.tail_interval = "auto"'],
 ]);
 
 /** Commands that send their filter to a service have always refused these flags. They still say why, but no help lists them. */

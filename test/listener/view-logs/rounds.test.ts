@@ -41,3 +41,23 @@ it('a thousand readers keep their whole rest while the main thread is half busy'
 it('rounds never rest if kafka.tail_interval is 0', () => {
   expect(restsAt([100], 0)).toEqual([0]);
 });
+
+it.each([
+  ['auto is short at 100 records a second', 'auto', 1, 1, 0.1, 8],
+  ['auto is as short on a machine that is three times slower', 'auto', 1, 1, 0.3, 8],
+  ['auto is whole with many records, even on a fast machine', 'auto', 10, 1, 0.05, 20],
+  ['auto is whole if few records make many replies', 'auto', 1, 10, 0.1, 20],
+  ['auto is whole if other work fills the main thread', 'auto', 1, 1, 0.9, 20],
+  ['an interval that is set is never shortened', 20, 1, 1, 0.1, 20],
+] as const)('%s', (_name, interval, records, replies, load, expectedMs) => {
+  const times = { active: 0, idle: 0 };
+  const rest = new RoundRest(() => ({ ...times }));
+  let restMs = 0;
+  for (let round = 0; round < 300; round++) {
+    times.active += 10 * load;
+    times.idle += 10 * (1 - load);
+    rest.noteTraffic(records, replies);
+    restMs = rest.msAfter({ replies, partitions: 6, crowdReaders: 0 }, interval);
+  }
+  expect(Math.round(restMs)).toBe(expectedMs);
+});
