@@ -10,6 +10,15 @@ import { BUNDLE, ROOT } from './paths.js';
 
 const SOURCE = join(ROOT, 'src/console');
 
+/** The console never reads as a group's member, but the bundler can't drop what a method of the client names. */
+const WITHOUT_GROUP_READER: Plugin = {
+  name: 'without-group-reader',
+  load: {
+    filter: { id: /src[\\/]client[\\/]reader\.ts$/ },
+    handler: () => 'export function GroupReader() { throw new Error("The console is built without GroupReader."); }',
+  },
+};
+
 /** Returns the paths of all files that went into it. Rejects on any warning of the bundler. */
 export async function writeConsole(): Promise<string[]> {
   const sheets = new Map<string, string>();
@@ -18,7 +27,7 @@ export async function writeConsole(): Promise<string[]> {
     input: join(SOURCE, 'main.tsx'),
     platform: 'browser',
     tsconfig: join(SOURCE, 'tsconfig.json'),
-    plugins: [styleSheets(sheets)],
+    plugins: [styleSheets(sheets), WITHOUT_GROUP_READER],
     checks: { pluginTimings: false },
     onLog: (level, log, report) => report(level === 'warn' ? 'error' : level, log),
     write: false,

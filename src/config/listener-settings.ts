@@ -171,7 +171,10 @@ function readAdvertisedPorts(
     const [, inner = 0, outer = 0] = /^(\d{1,5})=(\d{1,5})$/.exec(entry)?.map(Number) ?? [];
     if (inner < 1 || outer < 1 || outer > 65_535)
       fail(`expected BOUND_PORT=ADVERTISED_PORT, such as 9192=30092, given ${shown(entry)}`);
-    else if (!bound.includes(inner)) fail(`${shown(entry)} must begin with a port of kafka.listen or kafka.ports`);
+    else if (!bound.includes(inner))
+      fail(
+        `${shown(entry)} must begin with a port of kafka.listen or kafka.ports. For a broker, add NODE=PORT to kafka.ports`,
+      );
     else if (ports.has(inner)) fail(`${inner} is named twice`);
     else ports.set(inner, outer);
   }

@@ -26,11 +26,11 @@ import type { GroupStatus, Membership, PlaceRisks, ViewFigures, ViewReader } fro
 import type { PlainPage } from '../scan/pages/plain-page.js';
 import type { Asker, Rights } from '../run/run-request.js';
 import type { Runner } from '../run/runner.js';
-import { furtherSide } from './further-side.js';
 import type { GroupTallies } from './group-tallies.js';
 import {
   committedFigures,
   type Figures,
+  furtherSide,
   type KnownPlaces,
   membershipOf,
   placeFactsOf,

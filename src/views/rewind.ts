@@ -59,7 +59,7 @@ export async function rewindGroups(job: Rewinding): Promise<{ plans: GroupPlan[]
   const obstacles: string[] = [];
   for (const group of groups) {
     const { ofMembers, ofRights } = await obstaclesToCommit(admin, { group, topic: view.name });
-    obstacles.push(...ofMembers, ...ofRights);
+    for (const obstacle of [...ofMembers, ...ofRights]) obstacles.push(obstacle);
     if (![...(await admin.offsetsOf(group).read(view.name)).values()].some(hasPlace))
       obstacles.push(`The group ${group} has no offsets on ${view.name}. Check its name, or leave it out.`);
   }

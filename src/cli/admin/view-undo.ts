@@ -11,7 +11,7 @@ import type { Revision } from '../../client/change.js';
 import type { View, ViewFilter } from '../../client/view.js';
 import { askForAction } from '../../core/access/advice.js';
 import { refuse } from '../../core/error-codes.js';
-import { rewritesRecords, tableFormOf } from '../../core/options/filter-options.js';
+import { type FieldLists, rewritesRecords, tableFormOf } from '../../core/options/filter-options.js';
 import { shellWord } from '../../core/shell-word.js';
 import { viewKey } from '../../core/view-key.js';
 import { changeNumbered, haveSameFilter } from '../../views/rewind-plan.js';
@@ -107,6 +107,9 @@ function filterOf({ number, definition }: HistoryEntry, present: Revision, optio
       'conflict',
       `Change ${number} has no ${lost.join(' or ')}, so it shows more. If that is meant, add --widen.`,
     );
+  const bared = baredFields(present.beside, beside);
+  if (bared.length > 0 && !options.widen)
+    refuse('conflict', `Change ${number} may show more: ${shown(bared.join(', '))}. If that is meant, add --widen.`);
   return {
     // Only a text takes lists, and the service's present secret.
     ...(rewritesRecords(beside) ? presentOf(definition) : { filter_id, revision }),
@@ -115,13 +118,20 @@ function filterOf({ number, definition }: HistoryEntry, present: Revision, optio
   };
 }
 
+/** Nobody types the lists of an undo, so it mustn't show a field unasked. */
+function baredFields({ keep = [], hide = [], hash = [] }: FieldLists, next: FieldLists): string[] {
+  const masked = [...hide, ...hash.filter((field) => !next.hash?.includes(field))];
+  const added = keep.length === 0 ? [] : (next.keep ?? []).filter((field) => !keep.includes(field));
+  return [...masked, ...added].filter((field) => !next.hide?.includes(field));
+}
+
 function recoveryLines({ groups, groups_problem }: ViewStatus, wrong: HistoryEntry, command: string): string[] {
   if (groups.length === 0 && groups_problem === undefined)
     return ['No group has offsets on it, so none needs a rewind.'];
   const { number, snapshot } = wrong;
   const hadCommits = ({ group }: { group: string }): boolean => {
     const seen = snapshot?.groups.find((one) => one.group === group);
-    if (seen === undefined || seen.floor_partitions?.length) return false;
+    if (seen === undefined || seen.floor_partitions?.length || snapshot!.end_offsets.length === 0) return false;
     return snapshot!.end_offsets.every((_, partition) => typeof seen.offsets[partition] === 'number');
   };
   return [

@@ -72,7 +72,8 @@ export function candidatesOf(history: readonly HistoryEntry[], place: GroupPlace
     const mayHaveRead = isReset
       ? from <= offset || offset < commit || isRunning
       : from <= offset && (offset < commit || isRunning);
-    if (mayHaveRead && mayHaveExisted(record, sighting, sightings[at + 1])) all.push(...sighting.ran);
+    if (mayHaveRead && mayHaveExisted(record, sighting, sightings[at + 1]))
+      for (const one of sighting.ran) all.push(one);
     from = rewoundTo ?? sighting.commit ?? from;
     if (from <= offset && (!isRunning || rewoundTo !== undefined)) latestAt = all.length;
     wentBack ||= isReset || (rewoundTo ?? Infinity) <= offset;

@@ -26,7 +26,7 @@ import {
 } from '../../support/scan/scan-model.js';
 import { Seeded } from '../../support/random/seeded.js';
 
-const CHAINS = fuzzScale(1_200);
+const CHAINS = fuzzScale(2_400);
 const SCANS_MIN = fuzzScale(2_000);
 const HITS_MIN = fuzzScale(50);
 const SEED = fuzzSeed(20_261_130);
