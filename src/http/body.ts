@@ -16,7 +16,7 @@ import { Refusal, type Problem } from '../core/error-codes.js';
 import { freeBytes } from '../core/free-bytes.js';
 import { SHARED_BODY_BYTES_MIN, SMALL_BODY_BYTES_MAX, WORKER_BODY_BYTES_MIN } from '../core/limits/service-limits.js';
 import type { BodyMemory } from '../run/body-memory.js';
-import { type BodyTask, readJsonBody, runBodyTask } from '../wire/body.js';
+import { type BodyTask, readJsonBody, runBodyTask, segmentsIn } from '../wire/body.js';
 import { roomNeededBy } from '../wire/cut-segments.js';
 import { readMsgpackBody } from '../wire/msgpack-body.js';
 import { JSON_TYPE, MSGPACK_TYPE } from './accept.js';
@@ -37,10 +37,17 @@ export function addBodyReaders(
     const roomBytes = bodyMemory === undefined ? 0 : roomNeededBy(bytes);
     const task: BodyTask = { kind: 'body', bytes, room: roomBytes > 0 ? bodyMemory?.take(roomBytes) : undefined };
     const readHere = (): unknown => (task.room === undefined ? readJsonBody(bytes) : runBodyTask(task));
-    // If this throws, no memory goes back: a worker that is being killed may still write to it.
-    const body = bytes.length < WORKER_BODY_BYTES_MIN ? readHere() : await runner().parseBody(task, shard, gone);
-    bodyMemory?.giveBack(bytes);
-    return body;
+    try {
+      const body = bytes.length < WORKER_BODY_BYTES_MIN ? readHere() : await runner().parseBody(task, shard, gone);
+      bodyMemory?.giveBack(bytes);
+      // Such a scan may wait for long, and nothing would count its room.
+      if (segmentsIn(body).length === 0) bodyMemory?.release();
+      return body;
+    } catch (thrown) {
+      // After any other failure no memory goes back: a worker that is being killed may still write to it.
+      if (thrown instanceof Refusal && thrown.code === 'invalid_request') bodyMemory?.release();
+      throw thrown;
+    }
   };
   const readers = [
     { type: JSON_TYPE, limit: http.json_body_max, read: readJson, isShared: false },
@@ -100,7 +107,7 @@ class BodyBytes {
   length = 0;
   private readonly announcedBytes: number;
   private readonly isShared: boolean;
-  private readonly pooled: BodyMemory | undefined;
+  readonly pooled: BodyMemory | undefined;
   private memory: Buffer = Buffer.alloc(0);
 
   /** Workers can read inline segments in place if the memory `isShared`. A chunked body announces 0 bytes. */
@@ -144,8 +151,9 @@ function readBody(body: Readable, bytes: BodyBytes, limit: number, stopped: Abor
     };
     const onData = (chunk: Buffer): void => {
       bytes.add(chunk);
-      // PERF: the next chunk then gets the same memory, and no collection becomes due.
-      if (chunk.length >= FREED_CHUNK_BYTES_MIN && ownsChunks(body)) freeBytes(chunk);
+      // PERF: the next chunk then gets the same memory, and no collection becomes due. Without the pool, only those
+      // collections free the shared memory of earlier bodies.
+      if (bytes.pooled !== undefined && chunk.length >= FREED_CHUNK_BYTES_MIN && ownsChunks(body)) freeBytes(chunk);
       if (bytes.length > limit) settle(false);
     };
     const onEnd = (): void => settle(true);

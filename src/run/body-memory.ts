@@ -10,7 +10,7 @@
  */
 import { BODY_SPARE_BYTES_MAX, POOLED_BODY_BYTES_MAX } from '../core/limits/service-limits.js';
 import type { InlineBytes } from '../source/inline.js';
-import { replyMemory, REUSED_BYTES_MIN, reuseReplyMemory } from '../source/remote/reply-memory.js';
+import { newMemory, replyMemory, REUSED_BYTES_MIN, reuseReplyMemory } from '../source/remote/reply-memory.js';
 
 /** Like the pool, this count belongs to the process. */
 let allSpareBytes = 0;
@@ -23,7 +23,7 @@ export class BodyMemory {
   /** Returns memory that isn't cleared. Workers can see it, unless it is small. */
   take(bytes: number): Buffer {
     if (bytes < REUSED_BYTES_MIN) return Buffer.allocUnsafe(bytes);
-    if (bytes > POOLED_BODY_BYTES_MAX) return Buffer.from(new SharedArrayBuffer(bytes));
+    if (bytes > POOLED_BODY_BYTES_MAX) return Buffer.from(newMemory(bytes));
     const memory = replyMemory(bytes);
     this.#borrowed.add(memory.buffer);
     return memory;
@@ -39,7 +39,9 @@ export class BodyMemory {
     const [memory] = this.#borrowed;
     if (memory === undefined) return undefined;
     const spareBytes = memory.byteLength - bytes;
-    if (bytes === 0 || allSpareBytes + spareBytes > BODY_SPARE_BYTES_MAX) return void this.abandon();
+    // Base64 in a MessagePack body is decoded into ordinary memory, which each slice would copy.
+    const areShared = segments.every(({ buffer }) => buffer instanceof SharedArrayBuffer);
+    if (bytes === 0 || !areShared || allSpareBytes + spareBytes > BODY_SPARE_BYTES_MAX) return void this.abandon();
     this.#spareBytes += spareBytes;
     allSpareBytes += spareBytes;
     return segments as readonly InlineBytes[];

@@ -57,6 +57,9 @@ export function readJsonBody(bytes: Uint8Array): PlainJson {
 export function runBodyTask({ bytes, room }: BodyTask): unknown {
   const quick = room && readAroundSegments(bytes, room);
   if (quick !== undefined) return quick;
+  // A refusal may leave so little garbage that this thread would keep hundreds of shared bodies. Ordinary memory counts
+  // toward a collection, and takes no pages while it isn't written.
+  if (bytes.buffer instanceof SharedArrayBuffer) Buffer.allocUnsafeSlow(bytes.length);
   let usedBytes = 0;
   const allocate = (length: number): Buffer =>
     room ? bufferOf(room).subarray(usedBytes, (usedBytes += length)) : Buffer.from(new SharedArrayBuffer(length));
@@ -85,7 +88,7 @@ export function readAroundSegments(bytes: Uint8Array, room: Uint8Array): unknown
 }
 
 /** The body's shape isn't checked yet. Too many segments count as none, since the check will refuse them. */
-function segmentsIn(body: unknown): ({ bytes?: unknown } | null)[] {
+export function segmentsIn(body: unknown): ({ bytes?: unknown } | null)[] {
   const segments = (body as { segments?: unknown } | null)?.segments;
   return Array.isArray(segments) && segments.length <= SEGMENTS_PER_SCAN_MAX ? segments : [];
 }

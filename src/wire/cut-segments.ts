@@ -7,6 +7,7 @@
 import { randomUUID } from 'node:crypto';
 import { decodeBase64 } from '../core/base64.js';
 import { SEGMENTS_PER_SCAN_MAX } from '../core/limits/limits.js';
+import { WORKER_BODY_BYTES_MIN } from '../core/limits/service-limits.js';
 
 /** No caller can send it, because it never leaves the process. */
 export const CUT_MARK: string = randomUUID();
@@ -39,7 +40,8 @@ export interface CutBody {
 
 /** Returns the most bytes that a body's segments can have, or 0 if it doesn't seem to have any. */
 export function roomNeededBy(body: Buffer): number {
-  return body.includes(NAME) ? Math.ceil(body.length * 0.75) : 0;
+  // PERF: searching 8 MiB with many quotes would stop the main thread for 50 to 125 ms.
+  return body.length >= WORKER_BODY_BYTES_MIN || body.includes(NAME) ? Math.ceil(body.length * 0.75) : 0;
 }
 
 /** Decodes into `room`, and leaves `body` as it is. Returns undefined if anything is unusual. */

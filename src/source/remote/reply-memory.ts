@@ -67,7 +67,8 @@ function takeFree(at: number): SharedArrayBuffer {
   return memory;
 }
 
-function newMemory(bytes: number): SharedArrayBuffer {
+/** Returns memory that isn't used again, but is freed in time. */
+export function newMemory(bytes: number): SharedArrayBuffer {
   uncheckedBytes += bytes;
   if (uncheckedBytes >= CHECK_BYTES) collectIfGrown();
   return new SharedArrayBuffer(bytes);

@@ -1,0 +1,55 @@
+/** Shared memory doesn't make V8 collect garbage. Bodies that don't go back to the pool must not pile up all the same. */
+import { afterAll, afterEach, beforeAll, expect, it, vi } from 'vitest';
+import { POOLED_BODY_BYTES_MAX, WORKER_BODY_BYTES_MIN } from '../../src/core/limits/service-limits.js';
+import { ScanPool } from '../../src/pool/scan-pool.js';
+import { BodyMemory } from '../../src/run/body-memory.js';
+import { encodeMsgpack } from '../../src/wire/msgpack.js';
+import { ask, scanBody, serviceWith, stopServices, type TestService } from '../support/http-service.js';
+
+const MIB = 1024 * 1024;
+const SENT_MIB = 512;
+
+let service: TestService;
+beforeAll(async () => {
+  service = await serviceWith({});
+});
+afterEach(() => void vi.restoreAllMocks());
+afterAll(stopServices);
+
+it.each([
+  ['that a worker refuses', '/v1/scan', 'json', 8 * MIB],
+  ['that are too large for the pool', '/v1/scan', 'msgpack', POOLED_BODY_BYTES_MAX + 1],
+  ['of a route without the pool', '/v1/filters/preview', 'msgpack', 16 * MIB],
+])('bodies %s are freed in time', { timeout: 60_000 }, async (_, path, encoding, bytes) => {
+  const request = { path, headers: { 'content-type': `application/${encoding}` }, body: Buffer.alloc(bytes, 0xc1) };
+  let [lowMib, growthMib] = [Infinity, 0];
+  for (let sent = 0; sent < SENT_MIB * MIB; sent += bytes) {
+    expect((await ask(service, request)).status).toBe(400);
+    const usedMib = process.memoryUsage().arrayBuffers / MIB;
+    lowMib = Math.min(lowMib, usedMib);
+    growthMib = Math.max(growthMib, usedMib - lowMib);
+  }
+  expect(growthMib).toBeLessThan(SENT_MIB * 0.6);
+});
+
+it("a segment that is base64 in MessagePack isn't copied for each slice", async () => {
+  const run = vi.spyOn(ScanPool.prototype, 'run');
+  const segments = [{ format: 'ndjson', bytes: btoa('{"b":1}\n'.repeat(10_000)) }];
+  const body = Buffer.from(encodeMsgpack(JSON.parse(scanBody({ segments }))));
+  expect((await ask(service, { headers: { 'content-type': 'application/msgpack' }, body })).status).toBe(200);
+  const [inline] = run.mock.calls.flatMap(([task]) => (task.kind === 'slice' ? task.inline : []));
+  expect((ArrayBuffer.isView(inline) ? inline.buffer : inline) instanceof SharedArrayBuffer).toBe(true);
+});
+
+it("the main thread doesn't search a large JSON body", async () => {
+  const includes = vi.spyOn(Buffer.prototype, 'includes');
+  expect((await ask(service, { body: '"'.repeat(WORKER_BODY_BYTES_MIN) })).status).toBe(400);
+  expect(includes.mock.contexts.some((bytes) => (bytes as Buffer).length >= WORKER_BODY_BYTES_MIN)).toBe(false);
+});
+
+it('a JSON body without segments keeps no room for them once it is parsed', async () => {
+  const take = vi.spyOn(BodyMemory.prototype, 'take');
+  const body = '{"type":"bytes"}'.padEnd(WORKER_BODY_BYTES_MIN);
+  for (let round = 0; round < 4; round += 1) expect((await ask(service, { body })).status).toBe(400);
+  expect(new Set(take.mock.results.map(({ value }) => value.buffer)).size).toBe(2);
+});
