@@ -85,6 +85,16 @@ it('removes a list only with --widen, and restores lists and options', async () 
   expect(await running()).toEqual(hiding);
 });
 
+it.each([
+  [{ hide: ['card'] }, { hide: ['card', 'phone'] }],
+  [{ keep: ['a', 'phone'] }, { keep: ['a'] }],
+])('goes back to %j from %j only with --widen', async (earlier, later) => {
+  for (const lists of [earlier, later]) await view.change({ ...cel`a == 1`, ...lists });
+  expect(await undo()).toMatchObject(refusal('may show more: phone.*--widen'));
+  await undo('--widen');
+  expect((await running()).beside).toMatchObject(earlier);
+});
+
 it("keeps a tenant's view to its tenant", async () => {
   await fetch(`${service.address}/v1/views/${name}?replace=true`, {
     method: 'PUT',
