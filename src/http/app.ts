@@ -107,7 +107,7 @@ export async function buildApp(options: AppOptions): Promise<FastifyInstance> {
     await guard.admit(request, reply);
   });
   app.setErrorHandler((error, request, reply) => {
-    if (!options.runner().stopped.aborted) connections.linger(request.raw);
+    if (!options.runner().stopped.aborted) connections.linger(request.raw, reply.getHeader('connection') === 'close');
     const problem = problemOfError(error);
     if (problem !== undefined) return replyWithProblem(request, reply, problem);
     const { requestId, route, gone } = request.trace;

@@ -103,13 +103,14 @@ export class Connections {
   }
 
   /**
-   * Keeps reading a refused request that said `Connection: close`, until its body has arrived or timed out. Node would
+   * Keeps reading a refused request whose connection is to close, until its body has arrived or timed out. Node would
    * close at once, and a client that reads only after it has sent everything, such as Python's urllib, would get a
    * broken pipe instead of the reply.
    */
-  linger(request: IncomingMessage): void {
+  linger(request: IncomingMessage, isLastReply: boolean): void {
     const { socket, headers, complete } = request;
-    if (complete || headers.expect !== undefined || headers.connection?.toLowerCase() !== 'close') return;
+    const isClosing = isLastReply || headers.connection?.toLowerCase() === 'close';
+    if (complete || headers.expect !== undefined || !isClosing) return;
     const close = socket.destroySoon.bind(socket);
     // Node calls this after the last reply of a connection.
     socket.destroySoon = (): void => {

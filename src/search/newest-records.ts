@@ -9,6 +9,7 @@ import { PROCESS_CLOCK } from '../core/clock.js';
 import { refuse } from '../core/error-codes.js';
 import { checkLogName } from '../run/logs/logs.js';
 import type { Runner } from '../run/runner.js';
+import { expressionEntry } from '../scan/plan/expression-entry.js';
 import { planFields } from '../scan/plan/plan-fields.js';
 import { offsetOf } from '../scan/plan/plan-offset.js';
 import { type ExplainPlan, planDiff, planPreview, type RangeInput } from '../scan/plan/plan-preview.js';
@@ -18,6 +19,9 @@ import type { FieldsReply } from '../wire/browse/fields.js';
 import type { Origin, RangeRead, RangeRequest } from '../wire/preview.js';
 import { type LogRanges, rangesOf, type SearchedLog } from './ranges.js';
 import { type SamplePart, type PartRead, Sample, type SampleAsker } from './sample.js';
+
+/** The filter for a look at the records themselves. */
+export const EVERY_RECORD = expressionEntry('true');
 
 /** A window without a record is followed by one this many times as wide. A million offsets take ten steps. */
 const WINDOW_GROWTH = 4;

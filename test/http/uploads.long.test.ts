@@ -73,11 +73,11 @@ it('a chunked body over the limit is refused, and gives its slot back', async ()
   expect((await ask(service, { path: VALIDATE, body: LARGE_FILTER })).status).toBe(200);
 });
 
-it('a refused client that said "Connection: close" can send the rest of its body', async () => {
+it.each(['close', 'keep-alive'])('a refused client that said "%s" can send the rest of its body', async (wish) => {
   // More than the system's buffers take.
   const body = Buffer.alloc(16 << 20);
   const socket = connect({ port: service.port, host: '127.0.0.1', allowHalfOpen: true });
-  const headers = `Host: a\r\nConnection: close\r\nContent-Type: application/json\r\nContent-Length: ${body.length}`;
+  const headers = `Host: a\r\nConnection: ${wish}\r\nContent-Type: application/json\r\nContent-Length: ${body.length}`;
   socket.write(`POST ${VALIDATE} HTTP/1.1\r\n${headers}\r\n\r\n`);
   let reply = '';
   socket.on('data', (bytes) => (reply += bytes.toString()));

@@ -10,17 +10,14 @@ import { asRefusal, refuse } from '../../core/error-codes.js';
 import { VIEW_FETCH_BYTES } from '../../core/limits/broker-limits.js';
 import { withoutLists } from '../../core/options/view-options.js';
 import { faultText } from '../../core/record/fault-advice.js';
-import { EXPRESSIONS } from '../../filter/dialect/dialects.js';
 import { printedId } from '../../kafka/client/questions.js';
 import { runnableEntryOf } from '../../run/definition.js';
-import { explainRange } from '../../search/newest-records.js';
+import { EVERY_RECORD, explainRange } from '../../search/newest-records.js';
 import type { LogChunk, ResolvedEntry } from '../../status/record-fate.js';
 import type { FunnelNodeReply, PreviewReply, PreviewRequest } from '../../wire/preview.js';
 import type { WhyReply, WhyVerdict } from '../../wire/view-why.js';
 import type { RouteCall } from '../route.js';
 import { kafkaOf } from '../routes/view-call.js';
-
-const EVERY_RECORD = { dialect: EXPRESSIONS.name, filter_text: 'true' } as const;
 
 export interface AskedRecord {
   readonly call: RouteCall;
