@@ -75,7 +75,7 @@ describe.each(testDatabases())('%s', (_name, databases) => {
       const group = { stream: 'kafka', topic, group: `g${at}` };
       await scene.done({ kind: 'configure_group', group, use, create: { source_generation: '' } });
       if (at >= VIEWS) return;
-      broker.add(name, { partitions: PARTITIONS });
+      broker.add(name, { partitions: PARTITIONS, limit: '1' });
       broker.commits.set(`reader${at}`, name);
       const ids = { base_id: broker.topics.get(topic)!.id, topic_id: broker.topics.get(name)!.id };
       await scene.done({ kind: 'put_view', stream: 'kafka', name, topic, ...ids, use });

@@ -20,7 +20,7 @@ export const REWIND_ROUTE = route({
   before: (call) => permit(call, MOVE, viewOf(call).name),
   summary: 'Take stopped Kafka groups back to where they stood at a change of the view',
   body: wire.RewindRequestSchema,
-  examples: [{ groups: ['billing'], to_change: 1, auto_offset_reset: 'earliest' }],
+  examples: [{ groups: ['billing'], to_change: 1, auto_offset_reset: 'earliest', dry_run: true }],
   reply: {
     description: 'Where each group goes on.',
     schema: wire.RewindSchema,

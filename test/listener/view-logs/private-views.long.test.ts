@@ -27,6 +27,8 @@ describe.each(['true', 'false'])('a private view, with kafka.fetch_once = %s', (
     const base = stage.base();
     const view = `for-${base.name}`;
     await stage.winnow.view(view).create(base.name, only('a'), { private: true });
+    // The view's history has asked for the base's offsets.
+    stage.broker.offsetsAsked.length = 0;
     base.write('aba');
     stage.broker.hidden.add(`ann ${base.name}`);
     return { base, view, ann: await stage.open({ [view]: 0 }, { user: 'ann' }) };
