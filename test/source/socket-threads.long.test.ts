@@ -135,7 +135,7 @@ describe.each([false, true])('a socket on a thread (TLS: %s)', (hasTls) => {
     void socket.read();
     await until(() => {
       broker?.write('x');
-      expect(socket.transfer?.moved).toBeGreaterThan(MIB);
+      expect(socket.transfers[0]?.moved).toBeGreaterThan(MIB);
     });
     socket.destroy();
     expect(memory.heldBytes).toBe(2 * MIB);

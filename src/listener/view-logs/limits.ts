@@ -40,6 +40,9 @@ export const BUDGET_DOUBLES_MS = 50_000;
 /** Throttling divides a budget in use by at most this, because its cause may be another client's short burst. */
 export const BUDGET_CUT_MAX = 4;
 
+/** A shorter throttle time costs readers less than a round's rest, and isn't worth a minute of slow backlogs. */
+export const BUDGET_THROTTLE_MS_MIN = 5;
+
 /** A backlog asks for this many seconds of the budget at once. Less would waste more on batches that are cut. */
 export const BUDGET_FETCH_S = 0.25;
 

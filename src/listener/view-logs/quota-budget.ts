@@ -14,7 +14,7 @@
  */
 import type { Clock } from '../../core/clock.js';
 import { BUDGET_CUT_MAX, BUDGET_DEBT_S, BUDGET_DOUBLES_MS, BUDGET_FETCH_S, BUDGET_SHARE } from './limits.js';
-import { QUOTA_WINDOW_MS, THROTTLED_BYTES_MIN, TRICKLE_MS, TRICKLE_MS_MAX } from './limits.js';
+import { BUDGET_THROTTLE_MS_MIN, QUOTA_WINDOW_MS, THROTTLED_BYTES_MIN, TRICKLE_MS, TRICKLE_MS_MAX } from './limits.js';
 
 const WINDOW_S = QUOTA_WINDOW_MS / 1000;
 
@@ -77,8 +77,10 @@ export class QuotaBudget {
     this.#paidAtMs = Math.min(paidAtMs, nowMs + 1000 * BUDGET_DEBT_S);
     if (isBacklog)
       this.#trickleAtMs = nowMs + Math.min(TRICKLE_MS * Math.max(bytes / THROTTLED_BYTES_MIN, 1), TRICKLE_MS_MAX);
+    // An empty window says nothing about the quota. The Fetch may just have been too large for it.
+    if (throttleMs < BUDGET_THROTTLE_MS_MIN || this.#windowBytes() < THROTTLED_BYTES_MIN) return;
     // All throttling within one window has the same cause.
-    if (throttleMs > 0 && nowMs - this.#backlogAtMs < QUOTA_WINDOW_MS && nowMs - this.#cutAtMs >= QUOTA_WINDOW_MS)
+    if (nowMs - this.#backlogAtMs < QUOTA_WINDOW_MS && nowMs - this.#cutAtMs >= QUOTA_WINDOW_MS)
       this.#cut(throttleMs, nowMs);
   }
 

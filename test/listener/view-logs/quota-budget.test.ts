@@ -128,3 +128,14 @@ describe.each([10, 11])('at a broker that keeps %i whole samples', (samples) => 
     expect(backlog).toBeGreaterThan(6);
   });
 });
+
+it("doesn't take a first Fetch that was too large for a quota of nothing", () => {
+  const budget = new QuotaBudget({ nowMs: () => 0 });
+  budget.allowance();
+  budget.noteReply(20, 3000, true);
+  expect(budget.rate).toBe(Infinity);
+  budget.noteReply(3_000_000, 0, true);
+  budget.noteReply(20, 1000, true);
+  expect(budget.rate).toBeGreaterThan(150_000);
+  expect(budget.rate).toBeLessThan(300_000);
+});
