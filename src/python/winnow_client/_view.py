@@ -8,7 +8,7 @@ from ._errors import refusal
 from ._filter import Filter, members_of
 from ._topic import Topic
 from ._trial import Envelope, Payload, Sample
-from ._wire import Json, path_of
+from ._wire import NULL, Json, path_of
 
 _FIELD_LISTS = ("keep", "hide", "hash")
 _VIEW_OPTIONS = (*_FIELD_LISTS, "hash_context", "as_table")
@@ -62,7 +62,8 @@ class View:
 
     def set_byte_rate(self, byte_rate: int | None, *, operation_id: OperationId | None = None) -> Json:
         """Limit the bytes a second that each replica sends to all its Kafka consumers. `None` removes the limit."""
-        return self._connection.change("PATCH", self._path, {"byte_rate": byte_rate}, operation_id)
+        body = {"byte_rate": NULL if byte_rate is None else byte_rate}
+        return self._connection.change("PATCH", self._path, body, operation_id)
 
     def delete(self, *, delete_topic: bool = False, operation_id: OperationId | None = None) -> Json:
         """Delete the view. `delete_topic` also deletes its empty topic, and with that its groups' offsets."""

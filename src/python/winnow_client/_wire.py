@@ -27,9 +27,14 @@ def decode(text: str | bytes, parse_float: FloatParser = exact_number) -> Any:
     return json.loads(text, parse_float=parse_float)
 
 
+# Stands for a member that is sent as null, where None would leave it out.
+NULL = object()
+
+
 def encode(body: Mapping[str, object]) -> bytes:
     """Write a request's body, with bytes as base64. Its own members are left out if they are None."""
-    return json.dumps(without_none(body), default=_plain_value_of, allow_nan=False).encode()
+    members = {name: None if value is NULL else value for name, value in without_none(body).items()}
+    return json.dumps(members, default=_plain_value_of, allow_nan=False).encode()
 
 
 def without_none(members: Mapping[str, object]) -> Json:

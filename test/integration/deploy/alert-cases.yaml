@@ -312,7 +312,10 @@ tests:
       - { series: 'winnow_kafka_connections{instance="a"}', values: 50x15 90x10 50x25 }
       - { series: 'winnow_kafka_connections_max{instance="a"}', values: 100x50 }
       - { series: 'winnow_kafka_connections_refused_total{instance="a", reason="broker_unreachable"}', values: 0+9x50 }
-      - { series: 'winnow_kafka_connections_refused_total{instance="a", reason="broker_closed"}', values: 0 3x29 4+1x20 }
+      - {
+          series: 'winnow_kafka_connections_refused_total{instance="a", reason="broker_closed"}',
+          values: 0 3x29 4+1x20,
+        }
     promql_expr_test:
       - { expr: 'count_over_time(ALERTS{alertstate="firing"}[15m])', eval_time: 15m, exp_samples: [] }
       - expr: *firing

@@ -365,6 +365,10 @@ it('leads the listener through HAProxy to a Service for each replica, which serv
   const haproxy = find(objects, 'Deployment', 'winnow-haproxy').spec.template;
   podOf(plain).spec.containers[0].readinessProbe.initialDelaySeconds = 15;
   expect(find(objects, 'Service', 'winnow-0').spec.publishNotReadyAddresses).toBe(true);
+  // HAProxy makes itself known, so the settings and their checksum differ by one line.
+  const [settings, plainSettings] = [objects, plain].map((all) => find(all, 'ConfigMap', 'winnow').data['winnow.toml']);
+  expect(settings).toBe(plainSettings.replace(/ *behind_balancer = true\n/, ''));
+  podOf(plain).metadata.annotations['checksum/settings'] = expect.any(String);
   expect([replicas, find(objects, 'Deployment')]).toEqual([podOf(plain), undefined]);
 
   const names = ['winnow-0', 'winnow-1', 'winnow-2'];
