@@ -1,4 +1,4 @@
-# docs/internals/dependencies.md#updates says what is updated by hand, and why.
+# docs/internals/development.md#updates says what is updated by hand, and why.
 version: 2
 updates:
   - package-ecosystem: npm

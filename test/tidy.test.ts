@@ -351,11 +351,11 @@ describe('the import table', () => {
     expect(faults).toEqual([]);
   });
 
-  it('has every runtime library of npm, Python and Rust in dependencies.md', () => {
+  it('has every runtime library of npm, Python and Rust in development.md', () => {
     const read = (path: string): string => readFileSync(join(ROOT, path), 'utf8');
     const python = /^dependencies = \[[^\]]*/m.exec(read('src/python/pyproject.toml'))![0].match(/(?<=")[\w-]+/g)!;
     const rust = /\[dependencies\].*?\n\[/s.exec(read('src/rust/Cargo.toml'))![0].match(/^[\w-]+/gm)!;
-    const page = read('docs/internals/dependencies.md');
+    const page = read('docs/internals/development.md');
     const libraries = [...Object.keys(LIBRARY_HOME), ...python, ...rust];
     expect(libraries.filter((name) => !page.includes(`\`${name}\``))).toEqual([]);
   });

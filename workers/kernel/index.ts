@@ -4,6 +4,8 @@
  * The kernel is written in AssemblyScript, which has TypeScript's syntax and is compiled to WebAssembly with SIMD by
  * `npm run build`. It works in place on fixed regions of one memory (see `layout.ts`), often on many records per call.
  * All lasting state is in those regions.
+ *
+ * Two instances must not share a memory, because they would overwrite each other's static data.
  */
 export {
   AVRO_IMAGE_AT,

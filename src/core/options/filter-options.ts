@@ -5,6 +5,10 @@
  * Each is declared here and nowhere else. The request schemas, the client's types, the flags, the keys of `apply`, what
  * the catalog saves, what a continuation is bound to and the table in the docs all follow from its row. To add one,
  * append a row, and read it where it acts: `fault_policy` arrives there as `filterOptions.faultPolicy`.
+ *
+ * A new row has `saved: 'unlessDefault'`. For one language, use `scope: 'own'` and name it in that language's
+ * `OptionRules.members`. With the scope `all` or `view` it is a member of the `FilterTextSpec` instead. `grep` gets
+ * only the flags of the headings `reading` and `hiding`.
  */
 import { CODEC_NAMES, PAYLOAD_CODECS } from '../codecs.js';
 import { SCHEMAS_PER_SCAN_MAX } from '../limits/limits.js';

@@ -7,6 +7,10 @@
  * (`scanned-ranges.ts`), and one that can't wait is polled.
  *
  * Invariant: a method throws a `Refusal`, or the reason of its caller's signal.
+ *
+ * A new log answers in place of all stores if `startRuntime` or `startService` gets it in `inputs`, as in
+ * `test/run/own-log.test.ts`. To serve it beside them, add it to `Logs.of`. The list in `src/http/routes/topics.ts`,
+ * `defaultLogOf` and `findLog` take their names from the configuration.
  */
 import { Refusal } from '../../core/error-codes.js';
 import type { LogState, ReaderPlace } from '../../core/same-log.js';

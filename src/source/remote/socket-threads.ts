@@ -6,6 +6,8 @@
  * - A thread starts only when a socket needs it.
  * - It keeps the process alive exactly while it has a socket, as that socket would on the main thread.
  * - If it dies, its sockets fail like lost connections, but only once it can't write into shared memory any more.
+ *
+ * All scans share one connection for their fetches from a Kafka broker, so they use at most one thread for each broker.
  */
 import type { SecureContextOptions } from 'node:tls';
 import type { Worker } from 'node:worker_threads';

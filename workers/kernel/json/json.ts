@@ -1,6 +1,15 @@
 /**
  * The entry point of the JSON kernel (docs/contract/codecs.md §2). For each payload in a batch, it validates the
  * bytes (`json-bitmaps.ts`) and fills the slots (`json-values.ts`).
+ *
+ * Traps:
+ * - A string's backslash can be in the next 64-byte block.
+ * - The last duplicate key wins, so a failed test doesn't allow an early exit.
+ * - Reads go up to 64 bytes past a record. Pad the read buffer and mask the tail.
+ * - Nesting can reach 127 levels, which doesn't fit a 64-bit stack.
+ * - Control bytes next to a scalar can make a token loop spin forever. Fuzz with a timeout.
+ * - Node's parser is not a reference on its own. Decoding repairs invalid UTF-8, and `JSON.parse` accepts lone
+ *   surrogates and rounds integers above 2^53.
  */
 import { FRAME_ROWS, FRAMES_AT, READ_BUFFER_AT } from '../layout';
 import { isSpace, mapPayload } from './json-bitmaps';

@@ -8,6 +8,9 @@
  * A format is never approved if its schema could hide the wanted text, as an enum does. With `validate: "all"`, the
  * kernel rules out only valid records. It can't validate Avro or Protobuf for that if an expression or a pattern could
  * fault, or if a path may lead into an `Any`.
+ *
+ * It may search only for what a match requires. Negations are unsafe, and so is a plain search for a number's digits,
+ * or for `"op":"u"`, which a space would break. Escapes can hide a string too.
  */
 import type { Kernel, Prefilter, SchemaValidator } from '../../../core/kernel.js';
 import { SoughtText } from '../../text/sought-text.js';
