@@ -48,7 +48,18 @@ export function sectionOf(page: string, heading: string): string {
 }
 
 export function blocksOf(page: string): Block[] {
-  return [...read(page).matchAll(BLOCK)].map(([, language, file, source, text]) => ({
+  return blocksIn(read(page));
+}
+
+/** Returns the blocks between a heading of the second level and the next such heading. */
+export function blocksUnder(page: string, heading: string): Block[] {
+  const [, rest] = read(page).split(`\n## ${heading}\n`);
+  if (rest === undefined) throw new Error(`${page} has no heading "${heading}"`);
+  return blocksIn(rest.split('\n## ')[0]!);
+}
+
+function blocksIn(markdown: string): Block[] {
+  return [...markdown.matchAll(BLOCK)].map(([, language, file, source, text]) => ({
     language: language!,
     file,
     source,

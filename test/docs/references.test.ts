@@ -51,18 +51,10 @@ it.each(PAGES)("%s never fetches the stranger's package that is named winnow on 
   expect(read(page).match(fetches)).toBeNull();
 });
 
-it('the index links to every page, and that of the contracts to every contract', () => {
-  const missingFrom = (index: string, pages: readonly string[]): string[] => {
-    const linked = linksOf(index).map(({ path }) => path);
-    return pages.filter((page) => page.startsWith('docs/') && page !== index && !linked.includes(page));
-  };
-  expect(missingFrom('docs/README.md', [...GUIDES, 'docs/contract/README.md'])).toEqual([]);
-  expect(
-    missingFrom(
-      'docs/contract/README.md',
-      PAGES.filter((page) => !GUIDES.includes(page)),
-    ),
-  ).toEqual([]);
+it('the index links to every page', () => {
+  const index = 'docs/README.md';
+  const linked = linksOf(index).map(({ path }) => path);
+  expect(PAGES.filter((page) => page.startsWith('docs/') && page !== index && !linked.includes(page))).toEqual([]);
 });
 
 it("settings, deployment files and the forge's files point to pages and headings that exist", () => {
@@ -79,7 +71,7 @@ it.each([
   ['authentication', 'operating/access-control.md'],
   ['authorization', 'operating/access-control.md'],
   ['RBAC', 'operating/access-control.md'],
-  ['mTLS', 'guides/client-certificates.md'],
+  ['mTLS', 'guides/kafka-listener.md'],
   ['PII', 'guides/hide-fields.md'],
   ['masking', 'guides/hide-fields.md'],
   ['proxy', 'guides/kafka-listener.md'],
@@ -87,7 +79,7 @@ it.each([
   ['throughput', 'operating/performance.md'],
   ['high availability', 'operating/replicas.md'],
   ['multi-tenancy', 'guides/multi-tenancy.md'],
-  ['troubleshooting', 'guides/check-the-listener.md'],
+  ['troubleshooting', 'guides/on-call.md'],
 ])('a search of the index for "%s" leads to %s', (term, page) => {
   expect(read('docs/README.md')).toMatch(new RegExp(`${term}.*\\(${page}\\)`, 'i'));
 });

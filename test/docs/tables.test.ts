@@ -56,7 +56,7 @@ describe('the documentation', () => {
   });
 
   it('gives previews their limits', () => {
-    const line = read('docs/contract/previews.md')
+    const line = read('docs/reference/command-line.md')
       .split('\n')
       .find((text) => text.startsWith('A preview examines at most'))!;
     expect([...line.matchAll(/\d[\d,]*/g)].map(([number]) => Number(number.replaceAll(',', '')))).toEqual([

@@ -1,9 +1,10 @@
-/** The script and the rules of docs/guides/alert-on-matches.md, with a broker, the node exporter and Prometheus. */
+/** The script and the rules of docs/guides/recipes.md, with a broker, the node exporter and Prometheus. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
+import { blocksUnder } from '../../docs/pages.js';
 import { MAIN, winnow } from '../../support/command.js';
 import { freePorts } from '../../support/free-ports.js';
 import { endingWithUs, findNodeExporter, findOnPath } from '../../support/installed.js';
@@ -11,7 +12,7 @@ import { sharedBroker } from '../../support/kafka/shared-broker.js';
 import { eventually, receivedBy, Scene, type Topic } from '../listener/scene.js';
 import { Recipe } from './recipe.js';
 
-const PAGE = 'docs/guides/alert-on-matches.md';
+const BLOCKS = blocksUnder('docs/guides/recipes.md', "Alert on a view's matches");
 const [MATCH, OTHER, BROKEN] = ['{"level":"alarm"}', '{"level":"info"}', '{"level":"alarm"'];
 const MINUTE_MS = 60_000;
 const SLOW = { timeout: 300_000 };
@@ -39,7 +40,7 @@ async function follow() {
   const base = await scene.topic(2);
   const view = await scene.view(base);
   const replacements = { '127.0.0.1:9192': scene.address, '/var/lib/prometheus/node-exporter': '.' };
-  const recipe = new Recipe(PAGE, { ...replacements, 'safe-mode': view.name });
+  const recipe = new Recipe(BLOCKS, { ...replacements, 'safe-mode': view.name });
   const [exporter, prometheus] = (await freePorts(2)).map((port) => `127.0.0.1:${port}`);
   const textfiles = ['--collector.disable-defaults', '--collector.textfile', '--collector.textfile.directory=.'];
   start(recipe.folder, findNodeExporter()!, [`--web.listen-address=${exporter}`, ...textfiles]);
@@ -140,12 +141,12 @@ it('a count that fails or is cut off gives no rate, and the next good one does',
 it("the broker's address, where the view is an empty topic, gives no count", async () => {
   const view = await scene.view(await scene.topic());
   const replacements = { '127.0.0.1:9192': scene.broker.address, '/var/lib/prometheus/node-exporter': '.' };
-  const ended = await new Recipe(PAGE, replacements).run(`bash count-matches.sh ${view.name}`);
+  const ended = await new Recipe(BLOCKS, replacements).run(`bash count-matches.sh ${view.name}`);
   expect(ended).toMatchObject({ code: 2, error: expect.stringContaining("a view's empty topic") });
 });
 
 it('two machines that count give one rate, and an old count raises the second alert', async () => {
-  const recipe = new Recipe(PAGE);
+  const recipe = new Recipe(BLOCKS);
   // Both count 40 matches each minute, and stop after the tenth.
   const series = ['a', 'b'].flatMap((instance) => [
     { series: `view_matches_5m{view="safe-mode", instance="${instance}"}`, values: '40x20' },

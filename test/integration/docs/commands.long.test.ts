@@ -72,8 +72,7 @@ async function startKafka(): Promise<Replacement[]> {
   const values = fleet.text.trimEnd().split('\n');
   await client.createTopic('changes');
   // Pages write to these. Kafka's default would create them, but the tests' brokers don't.
-  for (const topic of ['fleet', 'shop.orders', 'shop.payments', 'shop.logs', 'shop.customers'])
-    await client.createTopic(topic);
+  for (const topic of ['fleet', 'shop.orders', 'shop.payments', 'shop.customers']) await client.createTopic(topic);
   for (const topic of ['purchases', 'refunds', 'sales']) await client.createTopic(topic);
   await client.produce({ topic: 'changes', records: values.map((value) => ({ value })) });
   // Records become visible in the broker's folder when the checkpoint includes them.

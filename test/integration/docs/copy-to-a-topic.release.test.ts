@@ -1,9 +1,9 @@
-/** Kafka Connect copies a view with the filter and the files of docs/guides/copy-to-a-topic.md. */
+/** Kafka Connect copies a view with the filter and the files of docs/guides/recipes.md. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { Kafka, type KafkaMessage, logLevel, type Message } from 'kafkajs';
 import { afterAll, expect, it, onTestFinished, vi } from 'vitest';
-import { blocksOf, read } from '../../docs/pages.js';
+import { blocksUnder } from '../../docs/pages.js';
 import { newCatalog } from '../../support/catalog/catalog.js';
 import { winnow } from '../../support/command.js';
 import { serviceWith, stopServices } from '../../support/http-service.js';
@@ -13,7 +13,7 @@ import { startKafkaBroker } from '../../support/kafka/kafka-broker.js';
 import { newFolder, removeFolders, writeUnder } from '../../support/scan/column-store.js';
 import { INSTALLS } from '../clients/installs.js';
 
-const PAGE = 'docs/guides/copy-to-a-topic.md';
+const BLOCKS = blocksUnder('docs/guides/recipes.md', 'Copy matches to another topic');
 const [BASE, VIEW, COPY, CHOSEN] = ['changes', 'safe-changes', 'copy.safe-changes', 'retries'];
 const WAIT = { timeout: 150_000, interval: 200 };
 
@@ -95,7 +95,8 @@ it('committed matches arrive once with their stored bytes, also in a chosen topi
     WINNOW_KAFKA_BROKER: broker.address,
   };
   const { address } = await serviceWith(env, { catalog });
-  const filter = /--where '(.*)'/.exec(read(PAGE))![1]!;
+  const texts = BLOCKS.map(({ text }) => text);
+  const filter = /--where '(.*)'/.exec(texts.join(''))![1]!;
   const made = await winnow([
     'view',
     'create',
@@ -111,9 +112,9 @@ it('committed matches arrive once with their stored bytes, also in a chosen topi
   expect(made).toMatchObject({ code: 0, error: '' });
   const listener = (JSON.parse(made.out) as { address: string }).address;
 
-  const [worker, copy, rename] = blocksOf(PAGE)
-    .filter(({ text }) => /^[\w.]+=/.test(text))
-    .map(({ text }) => text.replace('localhost:9092', broker.address).replace('127.0.0.1:9192', listener));
+  const [worker, copy, rename] = texts
+    .filter((text) => /^[\w.]+=/.test(text))
+    .map((text) => text.replace('localhost:9092', broker.address).replace('127.0.0.1:9192', listener));
   const folder = newFolder();
   writeUnder(folder, 'worker.properties', worker!);
   writeUnder(folder, 'copy.properties', copy!);

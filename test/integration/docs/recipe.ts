@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { onTestFinished } from 'vitest';
-import { blocksOf } from '../../docs/pages.js';
+import { type Block, blocksOf } from '../../docs/pages.js';
 import { type Ended, MAIN } from '../../support/command.js';
 
 export class Recipe {
@@ -15,11 +15,12 @@ export class Recipe {
   /** The page's blocks that are neither a file nor an output, in their order. */
   readonly commands: string[] = [];
 
-  /** `replacements` has the test's own text for each address, name or folder of the page. */
-  constructor(page: string, replacements: Readonly<Record<string, string>> = {}) {
+  /** `page` is a path, or some of a page's blocks. `replacements` has the test's own addresses, names and folders. */
+  constructor(page: string | readonly Block[], replacements: Readonly<Record<string, string>> = {}) {
     onTestFinished(() => rmSync(this.folder, { recursive: true }));
     this.writeProgram('winnow', `exec "${process.execPath}" "${MAIN}" "$@"`);
-    for (const { file, language, text: inPage } of blocksOf(page)) {
+    const blocks = typeof page === 'string' ? blocksOf(page) : page;
+    for (const { file, language, text: inPage } of blocks) {
       const inTest = Object.entries(replacements).reduce((all, [from, to]) => all.replaceAll(from, to), inPage);
       if (file !== undefined) writeFileSync(join(this.folder, file), inTest);
       else if (language !== 'text') this.commands.push(inTest);

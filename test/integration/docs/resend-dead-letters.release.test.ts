@@ -1,12 +1,13 @@
-/** kcat sends dead letters again with the script of docs/guides/resend-dead-letters.md. kafkajs writes and reads them. */
+/** kcat sends dead letters again with the script of docs/guides/recipes.md. kafkajs writes and reads them. */
 import { randomBytes } from 'node:crypto';
 import { Kafka, type KafkaMessage, logLevel, type Message, Partitioners } from 'kafkajs';
 import { expect, it, onTestFinished, vi } from 'vitest';
+import { blocksUnder } from '../../docs/pages.js';
 import { findOnPath } from '../../support/installed.js';
 import { sharedBroker } from '../../support/kafka/shared-broker.js';
 import { Recipe } from './recipe.js';
 
-const PAGE = 'docs/guides/resend-dead-letters.md';
+const BLOCKS = blocksUnder('docs/guides/recipes.md', 'Replay a dead-letter queue (DLQ)');
 const PARTITIONS = 5;
 const WAIT = { timeout: 90_000, interval: 200 };
 
@@ -49,7 +50,7 @@ async function follow(letters: readonly Letter[]) {
     eachMessage: async ({ partition, message: { key, value, headers = {} } }) =>
       void copies.push({ partition, key, value, headers }),
   });
-  const recipe = new Recipe(PAGE, { 'localhost:9092': address, orders: topic });
+  const recipe = new Recipe(BLOCKS, { 'localhost:9092': address, orders: topic });
   const [choose, send, dropHeaders] = recipe.commands as [string, string, string];
   expect(await recipe.run(choose)).toMatchObject({ code: 0 });
   return {

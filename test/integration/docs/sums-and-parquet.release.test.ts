@@ -1,17 +1,17 @@
-/** The pipes of docs/guides/sums-and-parquet.md into DuckDB, with hard values and with searches that break off. */
+/** The pipes of docs/guides/recipes.md into DuckDB, with hard values and with searches that break off. */
 import { appendFileSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { expect, it, onTestFinished } from 'vitest';
-import { blocksOf } from '../../docs/pages.js';
+import { blocksUnder } from '../../docs/pages.js';
 import { writeDuckdb } from '../../setup/duckdb.js';
 import { MAIN } from '../../support/command.js';
 import { KafkaClient } from '../../support/kafka/kafka-broker-client.js';
 import { sharedBroker } from '../../support/kafka/shared-broker.js';
 import { Recipe } from './recipe.js';
 
-const PAGE = 'docs/guides/sums-and-parquet.md';
-const SHOWN = blocksOf(PAGE).flatMap(({ language, text }) => (language === 'text' ? [text] : []));
+const BLOCKS = blocksUnder('docs/guides/recipes.md', 'Sums, percentiles and Parquet');
+const SHOWN = BLOCKS.flatMap(({ language, text }) => (language === 'text' ? [text] : []));
 /** More rows than DuckDB samples, which is 20,480. */
 const ROWS = 50_000;
 
@@ -20,7 +20,7 @@ function sale(total: string, id = '1', region = 'eu'): string {
 }
 
 function follow(replacements: Record<string, string> = {}) {
-  const recipe = new Recipe(PAGE, replacements);
+  const recipe = new Recipe(BLOCKS, replacements);
   writeDuckdb(recipe.folder);
   const [start, sum, parquet] = recipe.commands as [string, string, string];
   return { recipe, start, sum, parquet, input: join(recipe.folder, 'sales.ndjson') };
