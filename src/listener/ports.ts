@@ -1,6 +1,9 @@
 /**
  * Opens the listener's ports, and knows to which broker each port or server name leads.
  *
+ * Server names match in upper or lower case, and a missing or foreign one leads to any broker. A dead broker's port
+ * stays open, because only a try shows that it is back.
+ *
  * Invariants:
  * - A broker's port or name follows from its node id and the settings alone. Clients keep addresses over our restart,
  *   and replicas behind one name must agree. Only with port 0 in `listen` does every broker get a free port.

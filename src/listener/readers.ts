@@ -3,6 +3,11 @@
  * a client id and a user. It names its group on one connection and fetches on others, and it may really be two
  * programs.
  *
+ * A client is served at once if its exact id is listed, or if its connection or Java's default id proves its group. So
+ * is one that joins or asks for offsets, except within `settle_time` of our start or of a broker's failure. One that
+ * returns with only a heartbeat, a commit or FindCoordinator waits that long, and so does one that has left another
+ * group. A pattern stays in force where the group has no filter, so Flink gets no more after its first commit.
+ *
  * Invariants:
  * - Only connections that a broker has accepted change what is known.
  * - A connection that has read for one group never reads for another.

@@ -18,6 +18,8 @@
  *
  * A note's `evidence` is for the status, and changes no resume offset. A partition with a commit has a note, `committed`,
  * only if the status may have to warn of it.
+ *
+ * A floor without a note gets a resume offset.
  */
 import { RESUME_AFTER_START_MS, RESUME_MS_MAX } from '../../core/limits/start-limits.js';
 import { EVIDENCE, type NotedAssignment, type Start, type StartNote, type Uncommitted } from './start-note.js';

@@ -1,6 +1,9 @@
 /**
  * Knows where one group is stuck under one policy, and which faults it may skip. The catalog has both, so they outlast
  * a restart and reach every replica. What the group waits for and leaves out is known only to this one.
+ *
+ * Other replicas don't know that a view's reader keeps trying a record here. So their readers further on can hide that
+ * stop for about 2 s in each minute.
  */
 import type { ListenerStops, NotedReader } from '../../catalog/catalog.js';
 import type { Problem } from '../../core/error-codes.js';

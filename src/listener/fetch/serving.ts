@@ -1,6 +1,9 @@
 /**
  * Turns the partitions that a broker has sent into those that a client gets (docs/contract/kafka-fetches.md).
  *
+ * A partition that the broker hasn't answered for has the high watermark −1. librdkafka, and so `kcat -e`, would take
+ * its own position there for the end.
+ *
  * Invariants:
  * - The filter is looked up after the broker has answered. So a record that was written after a change of the filter is
  *   never judged by the old one, however long the broker waited for it. `catalog.grace` is the one exception.

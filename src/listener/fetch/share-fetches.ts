@@ -1,6 +1,9 @@
 /**
  * Answers ShareFetch requests (docs/contract/kafka-fetches.md).
  *
+ * Only the replica that met an unknown schema can go on by itself, and only until it restarts. Any other would have to
+ * acquire the record to learn its schema's id, and could use up its deliveries.
+ *
  * Invariants:
  * - An offset stays in the acquired ranges only if it was judged. The client acknowledges an acquired offset without a
  *   record as a gap, and the broker never delivers it again.

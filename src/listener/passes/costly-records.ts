@@ -5,6 +5,8 @@
  * write each record's offset to shared memory while they judge it. For example, a pass over 40 to 59 fails, and then two
  * cautious ones fail at 52. From then on, 52 is a `too_large` fault of that filter, and isn't judged.
  *
+ * Each replica finds such a record anew, also after a restart, at a cost of three to five workers for each filter.
+ *
  * Invariants:
  * - One failure proves nothing, because a worker can be lost for other reasons.
  * - A record is known by its batch's checksum too. Another that gets its offset, as after a truncation, is judged.

@@ -5,6 +5,8 @@
  * For example, A reads at 40 and B at 9,000. Their log is asked for at 40 and at 9,000 in turns. If B is
  * only a few fetches ahead, A gets longer turns, so that they meet and share all further fetches.
  *
+ * Partitions take turns, because many brokers read only one remote partition for each Fetch.
+ *
  * Invariants:
  * - The view that has got the fewest bytes comes first, so more partitions or consumers buy a view no more.
  * - Nothing is fetched that no reader has lately asked for.

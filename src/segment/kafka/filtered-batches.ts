@@ -6,6 +6,8 @@
  * magic 0 and 1 become batches of magic 2.
  *
  * A few records compress badly. So a *joined* batch has the matches of several compressed batches.
+ *
+ * A marker is a transactional COMMIT of 78 bytes, with a producer id that nobody has. librdkafka's has no record.
  */
 import {
   AUTO_PACKED_BYTES_MIN,
