@@ -17,8 +17,9 @@ import { newRunner } from '../support/scan/scan-harness.js';
 import { read, sectionOf } from './pages.js';
 
 const FILTERS = 'docs/reference/filters.md';
+const LASER = 'docs/contract/laser-filter.md';
 const HTTP = 'docs/reference/http.md';
-const LIMITS = sectionOf(HTTP, 'Budgets') + sectionOf('docs/contract/laser-filter.md', 'Limits');
+const LIMITS = sectionOf(HTTP, 'Budgets') + sectionOf(LASER, 'Limits');
 
 /** Returns the code spans in the first column of a section's table, without its header. */
 function namesIn(page: string, heading: string): string[] {
@@ -215,7 +216,7 @@ describe('the documentation', () => {
   });
 
   it('shows laser nodes that compile', () => {
-    const nodes = [...read(FILTERS).matchAll(/`(\{"(?:pred|pred_as|present|absent|header|text)": .*?\})`/g)].map(
+    const nodes = [...read(LASER).matchAll(/`(\{"(?:pred|pred_as|present|absent|header|text)": .*?\})`/g)].map(
       ([, node]) => node!,
     );
     expect(nodes.length).toBeGreaterThanOrEqual(6);
