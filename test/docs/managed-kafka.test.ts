@@ -1,11 +1,11 @@
-/** The guide to managed Kafka has URLs that Winnow accepts and recognises, and the policies that it prints. */
+/** The section on managed Kafka has URLs that Winnow accepts and recognises, and the policies that it prints. */
 import { expect, it } from 'vitest';
 import { type BrokerSettings, readBrokerUrl } from '../../src/config/broker-url.js';
 import { rightsKindOf } from '../../src/kafka/rights-kind.js';
 import { loginPolicy, readingPolicy } from '../../src/views/iam-policy.js';
 import { blocksOf } from './pages.js';
 
-const blocks = blocksOf('docs/guides/managed-kafka.md');
+const blocks = blocksOf('docs/reference/supported-systems.md');
 const textsIn = (wanted: string) => blocks.filter(({ language }) => language === wanted).map(({ text }) => text);
 const brokers = textsIn('text').flatMap((text) => text.trim().split('\n').map(readBrokerUrl));
 

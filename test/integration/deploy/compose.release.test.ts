@@ -10,7 +10,7 @@ import { read } from '../../docs/pages.js';
 import { freePorts } from '../../support/free-ports.js';
 import { KAFKA_VERSION, startKafkaBroker } from '../../support/kafka/kafka-broker.js';
 import { TEST_SETTINGS } from '../../support/test-settings.js';
-import { DEPLOY, Host, PAGE_BLOCKS, run, serve, type Variables } from './host.js';
+import { blockWith, DEPLOY, Host, PAGE_BLOCKS, run, serve, type Variables } from './host.js';
 
 interface Container {
   readonly image?: string;
@@ -53,7 +53,7 @@ it('has settings with which a consumer on the host reads a view', async () => {
   const variables = Object.fromEntries(asWritten.map(([name, value]) => [name, onLoopback(value!)]));
   const { address } = await serve(['winnow', 'serve'], host.withWinnow({ ...variables, ...TEST_SETTINGS }));
 
-  const [, commands] = PAGE_BLOCKS[0]!.text.split(/^docker compose up.*\n/m);
+  const [, commands] = blockWith('docker compose up').split(/^docker compose up.*\n/m);
   for (const [used] of commands!.matchAll(/127\.0\.0\.1:\d+/g))
     expect([kafka.ports, winnow.ports].join()).toContain(used);
   const script = onLoopback(commands!.replace('docker compose exec winnow ', ''));

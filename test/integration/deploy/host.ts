@@ -15,6 +15,11 @@ export const PAGE_BLOCKS = ['deploy', 'kubernetes', 'monitoring'].flatMap((page)
   blocksOf(`docs/operating/${page}.md`),
 );
 
+/** Returns the text of the first of those blocks that contains `words`. */
+export function blockWith(words: string): string {
+  return PAGE_BLOCKS.find(({ text }) => text.includes(words))!.text;
+}
+
 export type Variables = Readonly<Record<string, string>>;
 export type Command = readonly string[];
 
@@ -87,6 +92,6 @@ export class Host {
 
   /** Makes the files of docs/operating/deploy.md "Keys" in the root. */
   async makeKeys(): Promise<void> {
-    await run(['bash', '-ec', PAGE_BLOCKS.find(({ language }) => language === 'sh')!.text], { cwd: this.root });
+    await run(['bash', '-ec', blockWith('> continuation_keys')], { cwd: this.root });
   }
 }

@@ -9,7 +9,7 @@ import { loadConfig } from '../../../src/config/load.js';
 import { SHUTDOWN_GRACE_MS } from '../../../src/core/limits/service-limits.js';
 import { read } from '../../docs/pages.js';
 import { TEST_SETTINGS } from '../../support/test-settings.js';
-import { DEPLOY, Host, PAGE_BLOCKS, run, serve, statusOf } from './host.js';
+import { blockWith, DEPLOY, Host, run, serve, statusOf } from './host.js';
 
 const UNIT = read('config/deploy/winnow.service').replaceAll('%n', 'winnow.service');
 
@@ -32,7 +32,7 @@ it('starts a service, reloads its keys and stops it', async () => {
   const host = new Host();
   await host.makeKeys();
   const [prometheus, operator] = host.read('auth_keys').split('\n');
-  const settings = host.local(PAGE_BLOCKS.find(({ language }) => language === 'toml')!.text);
+  const settings = host.local(blockWith('keys = []'));
   const allow = (key: string): void => host.write('/etc/winnow/winnow.toml', settings.replace('[]', `["${key}"]`));
   allow(operator!);
   host.write('/etc/winnow/continuation-keys', host.read('continuation_keys'));
