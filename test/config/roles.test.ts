@@ -82,7 +82,7 @@ it.each([
 });
 
 it('the manual lists the grants of each role', () => {
-  const page = read('docs/contract/access.md');
+  const page = read('docs/operating/access-control.md');
   const listed = (word: string): string[] => {
     const row = page.split('\n').find((line) => line.startsWith(`| \`${word}\` |`))!;
     const cell = row.split(' | ').at(-1)!;

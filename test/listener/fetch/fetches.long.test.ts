@@ -1,8 +1,8 @@
 /** What a client sees in replies to Fetch (docs/contract/kafka-fetches.md). */
-import { readFileSync } from 'node:fs';
 import { setTimeout } from 'node:timers/promises';
 import { gzipSync } from 'node:zlib';
 import { describe, expect, it, vi } from 'vitest';
+import { sectionOf } from '../../docs/pages.js';
 import { GROUP, refusalOf } from '../../support/catalog/catalog-scene.js';
 import { FakeRegistry, FilterStage } from '../../support/kafka/fetch-filter-stage.js';
 import { batchOf, FetchStage, partitionsOf, savedOf, seenIn, TOPIC } from './stage.js';
@@ -24,7 +24,7 @@ async function endNamedFilter(stage: FetchStage, kind: 'archive' | 'drop'): Prom
   await stage.scene.done({ kind, filter_id: 1 });
 }
 
-describe('the table "Never widened"', () => {
+describe('a partition that cannot be filtered', () => {
   const cases: Record<string, (stage: FetchStage) => unknown> = {
     "The group isn't known yet, as after a restart": (stage) => (stage.reader = { is: 'unknown' }),
     'One client id is in two groups': (stage) => (stage.reader = UNCLEAR),
@@ -94,22 +94,44 @@ describe('the table "Never widened"', () => {
     'The next batch is damaged': (stage) => (stage.logs = [batchOf('xx').fill(7, 70)]),
   };
   const codes: Record<string, number> = { waits: 0, 'gets `INVALID_GROUP_ID`': 24, 'gets `UNKNOWN_TOPIC_ID`': 100 };
-  const table = readFileSync('docs/contract/kafka-fetches.md', 'utf8')
-    .split('\n\n')
-    .find((one) => one.startsWith('| Case | The client |'))!;
-  const rows = table
-    .split('\n')
-    .slice(2)
-    .map((line) => line.slice(2, -2).split(' | ') as [string, string, string]);
+  const rows: [name: string, sees: string, reason: string][] = [
+    ["The group isn't known yet, as after a restart", 'waits', 'group_unknown'],
+    ['One client id is in two groups', 'gets `INVALID_GROUP_ID`', 'group_unclear'],
+    ['The group becomes unclear while the broker waits', 'gets `INVALID_GROUP_ID`', 'group_unclear'],
+    ["The topic's id isn't known yet", 'gets `UNKNOWN_TOPIC_ID`', 'topic_unknown'],
+    ['The view is paused', 'waits', 'view_paused'],
+    ['The view is deleted', 'waits', 'view_deleted'],
+    ["The view's base was deleted, or created again", 'waits', 'base_replaced'],
+    ['The catalog fails', 'waits', 'catalog_unavailable'],
+    ["The catalog doesn't answer in time", 'waits', 'catalog_unavailable'],
+    ['The catalog fails, and the group had no filter', 'waits', 'catalog_unavailable'],
+    ['With `kafka.require_filter`, the group is not in the catalog', 'waits', 'filter_failed'],
+    ['With `kafka.require_filter`, the group has lost its filter', 'waits', 'filter_failed'],
+    ['The revision is paused', 'waits', 'revision_disabled'],
+    ["The filter can't be compiled", 'waits', 'filter_failed'],
+    ['No worker can run the filter', 'waits', 'filter_failed'],
+    ["The workers' queue is full, or gives no turn in time", 'waits', 'overloaded'],
+    ["A filter in `kafka.clients` doesn't exist", 'waits', 'filter_failed'],
+    ['A filter in `kafka.clients` is archived', 'waits', 'filter_failed'],
+    ['A filter in `kafka.clients` is dropped', 'waits', 'filter_failed'],
+    ["The schema registry hasn't answered for the next record", 'waits', 'schema_pending'],
+    ['The next record is a fault, and the policy is `stop`', 'waits', 'stuck'],
+    ['The next batch is damaged', 'waits', 'stuck'],
+  ];
 
-  it('has the cases that are tested', () => expect(rows.map(([name]) => name)).toEqual(Object.keys(cases)));
+  it('has an outcome for each case', () => expect(rows.map(([name]) => name)).toEqual(Object.keys(cases)));
+
+  it('has a reason that the manual explains', () => {
+    const section = sectionOf('docs/contract/kafka-progress.md', 'When a partition waits');
+    for (const [, , reason] of rows) expect(section).toContain(`\`${reason}\``);
+  });
 
   it.each(rows)('%s: the client %s', async (name, sees, reason) => {
     const registry = Object.assign(new FakeRegistry(), { isDown: true });
     const stage = await FetchStage.open(
       undefined,
       '',
-      reason === '`schema_pending`' ? new FilterStage({}, registry) : undefined,
+      reason === 'schema_pending' ? new FilterStage({}, registry) : undefined,
     );
     expect(await stage.read(0)).toEqual([[1, 3]]);
     await cases[name]!(stage);
@@ -118,8 +140,8 @@ describe('the table "Never widened"', () => {
     }
     expect(partitionsOf(stage.forwarded.at(-1)!), 'the broker is not asked again at once').toEqual([]);
     const counted = (await stage.metrics.snapshot())['winnow_kafka_withheld_total']!.filter(({ value }) => value! > 0);
-    expect(counted.map(({ labels }) => `\`${labels['reason']}\``)).toEqual([reason]);
-    expect(reason === '`stuck`' ? stage.events : stage.warnings).toHaveLength(1);
+    expect(counted.map(({ labels }) => labels['reason'])).toEqual([reason]);
+    expect(reason === 'stuck' ? stage.events : stage.warnings).toHaveLength(1);
   });
 });
 
