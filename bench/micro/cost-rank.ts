@@ -1,6 +1,6 @@
 /**
  * Does the cost score rank filters as the clock does? Nanoseconds per record of many filters over the same `orbit`
- * records, headers included, and Spearman's ρ between score and time (docs/contract/scan-protocol.md §2, `cost`).
+ * records, headers included, and Spearman's ρ between score and time.
  *
  * Filters run in turn within a round, in passes short enough to fit between two interruptions; the time of a filter is
  * the median of its rounds. The engine is the default one.

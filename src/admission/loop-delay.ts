@@ -1,7 +1,6 @@
 /**
- * Load shedding, the second line of defence after slots and queues (docs/contract/scan-protocol.md §4). When the event
- * loop itself lags, new scans are refused so that running ones can finish. The caller passes in the delays and the
- * time.
+ * Load shedding, the second line of defence after slots and queues. When the event loop itself lags, new scans are
+ * refused so that running ones can finish. The caller passes in the delays and the time.
  *
  * The median delay over a period decides. A single stall, such as parsing a large body, is over by the time it is
  * noticed. The loop is overloaded only if most of its iterations are late.

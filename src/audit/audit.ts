@@ -1,5 +1,5 @@
 /**
- * Adds up who has read what, and writes it as lines (docs/contract/audit.md). A consumer that fetches 100 times a
+ * Adds up who has read what, and writes it as lines (docs/operating/audit.md). A consumer that fetches 100 times a
  * second gets one line within a second of its first fetch, and then one for each `audit.period`.
  *
  * Invariants:

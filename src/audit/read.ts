@@ -1,4 +1,4 @@
-/** What a line of the audit says about a read (docs/contract/audit.md). The members have the names of the line's. */
+/** What a line of the audit says about a read (docs/operating/audit.md). The members have the names of the line's. */
 
 /** Who reads. */
 export interface Reader {

@@ -1,5 +1,5 @@
 /**
- * Describes a change for the service's log (docs/contract/audit.md). It runs in the change's transaction, so
+ * Describes a change for the service's log (docs/operating/audit.md). It runs in the change's transaction, so
  * the line has the filter that this very change saved, bound or removed.
  */
 import { namesOf, viewKey } from '../core/view-key.js';

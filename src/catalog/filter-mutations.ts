@@ -14,7 +14,7 @@ import { checkDescription, checkFilterName } from './naming.js';
 import { checkBytes, type Encoded, encodeDefinition, insertRevision, readRevision } from './revisions.js';
 import { filterOf, integerOf } from './rows.js';
 
-/** Ids are u32 (docs/contract/catalog.md §1). */
+/** Ids are u32. */
 const FILTER_ID_MAX = 2 ** 32 - 1;
 
 export async function register(

@@ -11,7 +11,7 @@ import type { ViewName, ViewTopics } from './views/view.js';
 /** PostgreSQL can't store U+0000. UTF-8 can't encode unpaired surrogates, so two such names could collide. */
 const UNSTORABLE = /[\0\p{Surrogate}]/u;
 
-/** The limit for a source generation (docs/contract/scan-protocol.md §1). */
+/** The limit for a source generation. */
 const GENERATION_BYTES_MAX = 128;
 
 /** Throws `invalid_request` for an invalid filter name (docs/contract/catalog.md §1). */

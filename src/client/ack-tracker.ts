@@ -1,5 +1,5 @@
 /**
- * Tracks which offset a reader may store for one partition (docs/contract/catalog.md §7). It knows only offsets: no
+ * Tracks which offset a reader may store for one partition (docs/contract/clients.md §4). It knows only offsets: no
  * network, time or records.
  *
  * Pages are added in reading order, but records may be finished in any order. `done` is the offset up to which every

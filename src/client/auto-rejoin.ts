@@ -1,5 +1,5 @@
 /**
- * Decides which new policy a reader with `autoRejoin` accepts, and tells the application (docs/contract/catalog.md §7).
+ * Decides which new policy a reader with `autoRejoin` accepts, and tells the application (docs/contract/clients.md §4).
  *
  * Invariant: no page of a new policy is handed out or stored before the application has heard of that policy.
  */

@@ -1,5 +1,5 @@
 /**
- * Sends changes to the catalog (docs/contract/catalog.md §2, §7). Each change has its own operation id, so the service
+ * Sends changes to the catalog (docs/contract/catalog.md §2). Each change has its own operation id, so the service
  * applies it once however often it arrives.
  */
 import { refuse } from '../core/error-codes.js';

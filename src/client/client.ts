@@ -1,5 +1,5 @@
 /**
- * The exports of `winnow/client` (docs/contract/catalog.md §7). The client needs only `fetch`, not Node.
+ * The exports of `winnow/client` (docs/contract/clients.md). The client needs only `fetch`, not Node.
  *
  * `cel`, `laser`, `net` and `iii` build filters in those languages.
  */

@@ -1,5 +1,5 @@
 /**
- * Calls one service over HTTP (docs/contract/scan-protocol.md §3, docs/contract/catalog.md §7). It sends and parses
+ * Calls one service over HTTP (docs/contract/scan-protocol.md §3, docs/contract/clients.md §1). It sends and parses
  * JSON, turns refusals into errors, and retries temporary failures. No other part of the client uses the network.
  *
  * Invariants: an incomplete reply is an error, never a short answer. Every attempt of a change has the same operation

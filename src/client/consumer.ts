@@ -1,5 +1,5 @@
 /**
- * Reads a group and stores its progress automatically (docs/contract/catalog.md §7).
+ * Reads a group and stores its progress automatically (docs/contract/clients.md §4).
  *
  * A record counts as handled when the application has got it and asks for more, or when its handler returns. If an
  * error or a `break` interrupts the handling, the record is delivered again, even by the same consumer.

@@ -1,5 +1,5 @@
 /**
- * The errors that the client throws (docs/contract/catalog.md §7). Each has a class and one of the service's error
+ * The errors that the client throws (docs/contract/clients.md §6). Each has a class and one of the service's error
  * codes. Match on `code`: `instanceof` fails if a process has two copies of this package.
  *
  * `retryable` means that the same call may succeed later. The client has already retried it by then.

@@ -1,5 +1,5 @@
 /**
- * Manages the filter of one consumer group, which applies to all its consumers (docs/contract/catalog.md §2, §7).
+ * Manages the filter of one consumer group, which applies to all its consumers (docs/contract/catalog.md §2).
  *
  * A group that has used a filter takes a different one only with `replace`, so that no stored offset comes to cover two
  * selections of records by accident.

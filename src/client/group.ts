@@ -1,5 +1,5 @@
 /**
- * A consumer group (docs/contract/catalog.md §7). It is set up once, and consumers then need only its name.
+ * A consumer group (docs/contract/clients.md §4). It is set up once, and consumers then need only its name.
  * Constructing this object doesn't call the service.
  */
 import {

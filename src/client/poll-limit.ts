@@ -1,4 +1,6 @@
-/** How long a member's program may keep a record in hand, and who hears when it doesn't (docs/contract/catalog.md §7). */
+/**
+ * How long a member's program may keep a record in hand, and who hears when it doesn't (docs/contract/clients.md §4).
+ */
 import type { GroupAddress } from './group-address.js';
 
 /** Called when a member has left its group, with the partitions that it had. If it throws, the next read throws. */

@@ -1,6 +1,4 @@
-/**
- * Collects and checks the options of a group reader (docs/contract/catalog.md §7). It does no I/O.
- */
+/** Collects and checks the options of a group reader (docs/contract/clients.md §4). It does no I/O. */
 import { LEASE_MS_DEFAULT, LEASE_MS_MAX, LEASE_MS_MIN } from '../core/limits/catalog-limits.js';
 import { COUNT_DEFAULT, COUNT_MAX, MAX_REPLY_BYTES_DEFAULT, MAX_REPLY_BYTES_MAX } from '../core/limits/limits.js';
 import { changeWarningFor, type PolicyChangeHandler } from './auto-rejoin.js';

@@ -1,5 +1,5 @@
 /**
- * Reads a consumer group's records from several partitions in turn (docs/contract/catalog.md §7).
+ * Reads a consumer group's records from several partitions in turn (docs/contract/clients.md §4).
  *
  * Records may be finished in any order, by any number of tasks. The reader stores the offset up to which all returned
  * records are done. After a restart it gets every unfinished record again, and perhaps some finished ones.

@@ -1,5 +1,5 @@
 /**
- * Decides what a consumer does when one of its partitions can't go on (docs/contract/catalog.md §7).
+ * Decides what a consumer does when one of its partitions can't go on (docs/contract/clients.md §4).
  *
  * Invariant: the other partitions are read in the meantime, and the application hears of the error.
  */

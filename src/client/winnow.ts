@@ -1,5 +1,5 @@
 /**
- * The client's entry point: one service with its streams, topics and groups (docs/contract/catalog.md §7). Only
+ * The client's entry point: one service with its streams, topics and groups (docs/contract/clients.md). Only
  * asynchronous methods call the service.
  */
 import { LIST_PAGE_MAX } from '../core/limits/catalog-limits.js';

@@ -1,6 +1,6 @@
 /**
  * Encodes JSON for the service: bytes as base64, and integers beyond ±(2^53−1) as decimal text
- * (docs/contract/scan-protocol.md). It avoids Node's `Buffer`, so that it runs wherever `fetch` does.
+ * (docs/reference/http.md "Encodings"). It avoids Node's `Buffer`, so that it runs wherever `fetch` does.
  */
 
 /** Bytes turned into characters at a time: more arguments than this overflow the stack of some engines. */

@@ -1,5 +1,5 @@
 /**
- * Keeps the blocks of columns for a service, on the main thread (docs/contract/columns.md).
+ * Keeps the blocks of columns for a service, on the main thread (docs/operating/performance.md "Columns").
  *
  * Invariants:
  * - No result depends on it. A block that is missing, late or lost only means that the records are read.

@@ -1,6 +1,6 @@
 /**
  * What the service does with columns: it follows the slices of scans, and answers `/v1/index`
- * (docs/contract/columns.md).
+ * (docs/operating/performance.md "Columns").
  */
 import type { ColumnReport } from '../scan/columns/exchange.js';
 import { Refusal, refuse } from '../core/error-codes.js';

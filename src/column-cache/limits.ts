@@ -1,4 +1,4 @@
-/** The limits on keeping and building blocks of columns (docs/contract/columns.md), each with its reason. */
+/** The limits on keeping and building blocks of columns, each with its reason. */
 
 const KIB = 1024;
 const MIB = 1024 * KIB;

@@ -1,5 +1,5 @@
 /**
- * Parses API keys, and the roles and grants of a key or a group (docs/contract/catalog.md §5).
+ * Parses API keys, and the roles and grants of a key or a group (docs/operating/access-control.md).
  *
  * Invariants:
  * - Only what is listed is granted. An empty list means nothing, and "everything" must be written as `*`.

@@ -1,6 +1,6 @@
 /**
  * Reads `auth.groups` and `auth.clients`, which give roles and grants to the groups or the program in a provider's token
- * (docs/operating/access-control.md). Each is a table and not a list, because a name can hold any character: an LDAP
+ * (docs/operating/single-sign-on.md). Each is a table and not a list, because a name can hold any character: an LDAP
  * name has commas and spaces. A variable gives the table as JSON.
  */
 import { type Grant, joinGrants } from '../core/access/grant.js';

@@ -1,4 +1,4 @@
-/** Reads the `kafka` section: the settings of the Kafka listener (docs/contract/kafka-listener.md). */
+/** Reads the `kafka` section: the settings of the Kafka listener (docs/guides/kafka-listener.md). */
 import { isIPv6 } from 'node:net';
 import { isLoopback } from '../core/loopback.js';
 import { type BrokerAddress, type BrokerSettings, NOT_KAFKA, readAddress, readBrokerUrl } from './broker-url.js';

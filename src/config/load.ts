@@ -1,6 +1,6 @@
 /**
  * Builds the frozen configuration from TOML text and `WINNOW_<SECTION>_<KEY>` variables
- * (docs/contract/scan-protocol.md §5). The caller reads that file and the environment.
+ * (docs/reference/configuration.md). The caller reads that file and the environment.
  *
  * Invariants:
  * - A variable overrides the file, and the file overrides the default.

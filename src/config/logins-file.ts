@@ -1,6 +1,6 @@
 /**
  * Reads `kafka.logins_file`, which gives the subject of each client's certificate a login at the broker
- * (docs/contract/kafka-listener.md, "Logins for certificates"):
+ * (docs/guides/kafka-listener.md "Mutual TLS"):
  *
  *   ["CN=billing,O=Example"]
  *   sasl = "scram-sha-512"

@@ -1,4 +1,6 @@
-/** Says which brokers and stores have a schema registry of their own (docs/contract/registry.md, "Which registry"). */
+/**
+ * Says which brokers and stores have a schema registry of their own (docs/guides/schema-registry.md "Which registry").
+ */
 import type { ListenerSettings } from './listener-settings.js';
 import type { Settings } from './settings.js';
 

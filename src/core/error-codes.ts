@@ -1,6 +1,6 @@
 /**
  * The table of error codes, with each one's HTTP status and whether a retry can help
- * (docs/contract/scan-protocol.md §3).
+ * (docs/reference/http.md "Errors").
  *
  * Within a thread, errors are thrown as a `Refusal` that carries a plain `Problem`. Only the `Problem` crosses threads
  * or goes on the wire, because an error object loses its fields on the way. Match on `code`, never on the class. A

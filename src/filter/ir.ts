@@ -221,9 +221,8 @@ export interface Span {
 }
 
 /**
- * Selects every record without reading its headers or payload, so it never faults (`unfiltered` in
- * docs/contract/catalog.md §3). No language can express it. It is only used if the catalog says that a group has no
- * filter.
+ * Selects every record without reading its headers or payload, so it never faults. No language can express it. It is
+ * only used if the catalog says that a group has no filter.
  */
 export const EVERYTHING: LoweredFilter = {
   digest: '',
@@ -257,7 +256,7 @@ export function readsNames({ codec, findsSchemas }: LoweredFilter): boolean {
   return takesSchemas(codec) || (codec === 'json' && findsSchemas === true);
 }
 
-/** True if the filter sees what a packed value holds (docs/contract/packed-values.md). Only `cel` does. */
+/** True if the filter sees what a packed value holds (docs/contract/typed-values.md). Only `cel` does. */
 export function unpacks({ findsSchemas }: LoweredFilter): boolean {
   return findsSchemas === true;
 }

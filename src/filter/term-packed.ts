@@ -1,6 +1,7 @@
 /**
- * Says whether the truth of a leaf rests on a part of the record that stayed packed (docs/contract/packed-values.md §4).
- * Such a leaf is unknown. Both evaluators first judge it on what can be seen, and then ask here.
+ * Says whether the truth of a leaf rests on a part of the record that stayed packed
+ * (docs/contract/typed-values.md "Records that stay packed"). Such a leaf is unknown. Both evaluators first judge it on
+ * what can be seen, and then ask here.
  *
  * | the leaf | example | stands if it is |
  * |---|---|---|

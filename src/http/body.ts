@@ -1,5 +1,5 @@
 /**
- * Reads request bodies up to a size limit and decodes them by content type (docs/contract/scan-protocol.md).
+ * Reads request bodies up to a size limit and decodes them by content type (docs/reference/http.md "Encodings").
  *
  * We don't use Fastify's reader, for three reasons:
  * - An oversized body should get an error reply, not a closed connection. The server drains the rest afterwards.

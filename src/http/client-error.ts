@@ -1,6 +1,6 @@
 /**
  * Answers errors at the HTTP level: bad syntax (400), a request that is too slow (408) and oversized headers (431). See
- * docs/contract/scan-protocol.md §3.
+ * docs/reference/http.md "Errors".
  *
  * The reply is written directly to the socket, because there may be no reply object yet.
  */

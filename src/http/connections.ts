@@ -1,6 +1,5 @@
 /**
- * Limits the number of connections, sets their timeouts and tracks the open requests on each
- * (docs/contract/scan-protocol.md §3, §5).
+ * Limits the number of connections, sets their timeouts and tracks the open requests on each.
  *
  * Invariant: a malformed request is counted and logged exactly once, like any other. It keeps its request id if it
  * already has one, and otherwise gets a new one. A connection that stays silent counts as a timed-out request.

@@ -1,5 +1,5 @@
 /**
- * The service's log: JSON lines on standard error (docs/contract/scan-protocol.md §5). This is the only file that
+ * The service's log: JSON lines on standard error (docs/operating/monitoring.md). This is the only file that
  * imports pino.
  *
  * Standard output is reserved for other programs to read, such as the `listening` line or a command's result.

@@ -1,6 +1,5 @@
 /**
- * Decides whether a load balancer should send clients to this replica (docs/operating/run-the-service.md, "Health
- * checks").
+ * Decides whether a load balancer should send clients to this replica (docs/operating/deploy.md "Health checks").
  *
  * A catalog that is only down doesn't count. All replicas may share the outage, and they can still serve what needs no
  * catalog. But `catalog.grace` says how long a replica may do without it, so it counts from then on.

@@ -1,6 +1,6 @@
 /**
  * The state of one request: its id, caller, shard, arrival time and outcome, and whether the client is still connected.
- * It produces the request's metrics, its log line and the audit of a refusal (docs/contract/scan-protocol.md §5).
+ * It produces the request's metrics, its log line and the audit of a refusal.
  *
  * Invariant: a request is counted and logged exactly once, when its reply closes for any reason.
  */

@@ -1,4 +1,4 @@
-/** Tells the audit what one connection has read, and what it was refused (docs/contract/audit.md). */
+/** Tells the audit what one connection has read, and what it was refused (docs/operating/audit.md). */
 import type { Audit } from '../audit/audit.js';
 import type { Read } from '../audit/read.js';
 import { KAFKA_ERRORS } from '../kafka/protocol/error-codes.js';

@@ -1,4 +1,4 @@
-/** The Kafka listener (docs/contract/kafka-listener.md): accepts connections, gives each a relay, and shuts down. */
+/** The Kafka listener (docs/guides/kafka-listener.md): accepts connections, gives each a relay, and shuts down. */
 import type { Socket } from 'node:net';
 import type { Audit } from '../audit/audit.js';
 import { BrokenMessage } from '../kafka/protocol/message-reader.js';

@@ -1,6 +1,6 @@
 /**
  * Slows down clients that seek or ask for offsets without pause, so that they can't fill the main thread, the workers
- * or the login's connections (docs/contract/kafka-fetches.md).
+ * or the login's connections (docs/guides/kafka-listener.md "Limits").
  *
  * Each connection has an *allowance* for each partition. A request beyond it waits in one *line* for the whole listener.
  * For example, a consumer that seeks 30 times in a row waits 20 ms for each of the last 10. Five such consumers wait

@@ -1,5 +1,5 @@
 /**
- * Knows which group each client reads for (docs/contract/kafka-listener.md, "Which filter"). A client is an address,
+ * Knows which group each client reads for (docs/guides/kafka-listener.md "Which filter"). A client is an address,
  * a client id and a user. It names its group on one connection and fetches on others, and it may really be two
  * programs.
  *

@@ -1,4 +1,4 @@
-/** What a reader can be waiting for, in words for an operator (docs/contract/kafka-fetches.md, "Stuck readers"). */
+/** What a reader can be waiting for, in words for an operator. */
 
 const SEE_POOL = 'It is used up, as the gauge kafka_memory_held_bytes shows for the pool';
 

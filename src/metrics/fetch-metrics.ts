@@ -1,6 +1,6 @@
 /**
- * Counts the fetches through the Kafka listener, in all and by group or view (docs/contract/kafka-listener.md). Those
- * that examined the most bytes get series.
+ * Counts the fetches through the Kafka listener, in all and by group or view. Those that examined the most bytes get
+ * series.
  */
 import { LISTENER_GROUP_LABELS_MAX, LISTENER_GROUPS_KEPT } from '../core/limits/fetch-limits.js';
 import { PARTITION_LABELS_MAX } from '../core/limits/status-limits.js';

@@ -1,5 +1,5 @@
 /**
- * Asks Apicurio's own API for what its Confluent-compatible one can't tell (docs/contract/registry.md).
+ * Asks Apicurio's own API for what its Confluent-compatible one can't tell (docs/guides/schema-registry.md).
  *
  * Apicurio numbers contents and versions separately, and the compatible API takes only one kind of id for the whole
  * server. It also drops the group of a reference. Version 2 of the own API is used, because Apicurio 2 and 3 both have

@@ -1,5 +1,5 @@
 /**
- * Asks AWS Glue's schema registry (docs/contract/registry.md, "AWS Glue"). One action answers every question, so
+ * Asks AWS Glue's schema registry (docs/guides/schema-registry.md "AWS Glue"). One action answers every question, so
  * a policy needs no other.
  *
  * Glue has no subjects. AWS's serializer names a schema after its topic, so the schema `orders` stands for the subject

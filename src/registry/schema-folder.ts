@@ -1,5 +1,5 @@
 /**
- * The registry of writer schemas: a folder that is read once at startup (docs/contract/scan-protocol.md §1).
+ * The registry of writer schemas: a folder that is read once at startup (docs/reference/payloads.md).
  *
  * Invariants:
  * - Subfolders, special files and unexpected names are errors. The number and size of the files are limited.

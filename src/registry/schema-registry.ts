@@ -1,5 +1,5 @@
 /**
- * The schemas of a registry, fetched on first use (docs/contract/registry.md).
+ * The schemas of a registry, fetched on first use (docs/guides/schema-registry.md).
  *
  * A name never changes its schema, so the cache needs no expiry. Callers share a fetch, and it goes on if they stop
  * waiting. So even a consumer whose deadline is shorter than the fetch gets its schema on a later try.

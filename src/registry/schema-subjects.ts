@@ -1,6 +1,6 @@
 /**
  * Asks a registry under which subjects a schema id is registered, which tells whose schema it is
- * (docs/contract/access.md, "Schemas").
+ * (docs/operating/access-control.md "Schemas").
  *
  * Invariant: a list that was accepted is never asked for again, so a registry that is down holds up no reader that has
  * begun. Any other list is asked for again soon, because a schema can join a subject at any time. So is an empty one,

@@ -1,6 +1,5 @@
 /**
- * Lets callers await a semaphore (docs/contract/scan-protocol.md §4). The semaphores themselves are plain counters;
- * this file adds the timers and promises.
+ * Lets callers await a semaphore. The semaphores themselves are plain counters; this file adds the timers and promises.
  */
 import type { FairSemaphore, SemaphoreRefusal, Permit } from '../admission/fair-semaphore.js';
 import type { Clock } from '../core/clock.js';

@@ -1,7 +1,4 @@
-/**
- * The extra time that a task gets for compiling, on top of `slice.kill_after`, before its worker is killed
- * (docs/contract/scan-protocol.md §4).
- */
+/** The extra time that a task gets for compiling, on top of `slice.kill_after`, before its worker is killed. */
 import { CEL_COMPILE_MS_PER_KIB } from '../core/limits/expression-limits.js';
 import { FILTER_COMPILE_MS_MAX, SCHEMA_COMPILE_MS_PER_MIB } from '../core/limits/limits.js';
 import type { CompareTask, SchemaAnswers, ValidateTask, WorkerTask } from '../scan/task.js';

@@ -1,5 +1,5 @@
 /**
- * Gets the workers the schemas that only the schema registry has (docs/contract/scan-protocol.md §1).
+ * Gets the workers the schemas that only the schema registry has (docs/guides/schema-registry.md).
  *
  * The ids that a filter lists are fetched before any record is read, and reach the workers like the request's own. Any
  * other schema is fetched when a worker meets a record that names it.

@@ -1,5 +1,5 @@
 /**
- * Chooses the schema registry of a request (docs/contract/registry.md, "Which registry").
+ * Chooses the schema registry of a request (docs/guides/schema-registry.md "Which registry").
  *
  * Invariants:
  * - A request has one registry. Ids collide between registries, so a miss never tries another.

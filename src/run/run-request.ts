@@ -52,7 +52,8 @@ export interface RunRequest extends Pick<Asker, 'baseOfView'> {
   /** If true, the reply has the warnings about the filters that the request sends. */
   readonly wantsWarnings?: true;
   /**
-   * Checked before every slice. Once it returns false, the scan ends with `forbidden` (docs/contract/catalog.md §5).
+   * Checked before every slice. Once it returns false, the scan ends with `forbidden`
+   * (docs/operating/access-control.md).
    */
   readonly mayRead?: () => boolean;
   /** Called with the owner of each revision that the request names. Throws to refuse. */

@@ -1,5 +1,5 @@
 /**
- * Keeps a caller to the schemas of its own topics (docs/contract/access.md, "Schemas").
+ * Keeps a caller to the schemas of its own topics (docs/operating/access-control.md "Schemas").
  *
  * A caller can name a schema in two ways: in a filter that it sends, and in bytes that it sends. The runner brings
  * both here. Stored records and saved filters name their own schemas, and nothing limits them.

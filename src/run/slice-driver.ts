@@ -1,6 +1,6 @@
 /**
- * Hands the slices of one run to the workers (docs/contract/scan-protocol.md §4). Scans, previews and diffs all go
- * through it, and the warm-up scan builds its task here. They differ only in what they do with a slice's reply.
+ * Hands the slices of one run to the workers. Scans, previews and diffs all go through it, and the warm-up scan builds
+ * its task here. They differ only in what they do with a slice's reply.
  *
  * Invariants:
  * - Each slice waits for a turn and gives it back when the worker answers. A run has no worker between slices.
@@ -120,7 +120,7 @@ export interface SliceDriver {
   fetchChunk(wanted: ChunkWanted | undefined): Promise<Problem | undefined>;
 }
 
-/** The caller lost permission, before the scan or during it (docs/contract/catalog.md §5). */
+/** The caller lost permission, before the scan or during it (docs/operating/access-control.md). */
 export const REVOKED: Problem = {
   code: 'forbidden',
   detail: 'Your API key or token no longer allows reading this source. It may have expired or been revoked.',

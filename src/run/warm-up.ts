@@ -1,6 +1,6 @@
 /**
- * A tiny scan that each worker runs before the service reports ready (docs/contract/scan-protocol.md §5). It covers the
- * whole path, from compiling a filter to encoding a page.
+ * A tiny scan that each worker runs before the service reports ready. It covers the whole path, from compiling a filter
+ * to encoding a page.
  */
 import type { Clock } from '../core/clock.js';
 import { DEADLINE_MS_MAX, PROGRESS_MS_CAP } from '../core/limits/limits.js';

@@ -1,5 +1,5 @@
 /**
- * The budgets of one response (docs/contract/scan-protocol.md §1). Each filter gets the full amount.
+ * The budgets of one response (docs/reference/http.md "Budgets"). Each filter gets the full amount.
  *
  * Running out of budget is a stop, never an error. The first record of a response is always examined, so a budget
  * smaller than one record still makes progress.

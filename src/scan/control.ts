@@ -1,6 +1,6 @@
 /**
  * Decides when a pass must pause or stop. It checks the cancel flag, the deadline and the bounds of the slice
- * (docs/contract/scan-protocol.md §1 "Stops", docs/contract/scan-protocol.md §4).
+ * (docs/contract/scan-protocol.md §1 "Stops").
  *
  * The cancel flag is in shared memory, because a busy loop reads no messages. A check costs more than a cheap record,
  * so it happens before the first record of a slice and then only every N records or M bytes. One record can be

@@ -1,5 +1,5 @@
 /**
- * The counters of one slice, which the main thread adds to the metrics (docs/contract/scan-protocol.md §6).
+ * The counters of one slice, which the main thread adds to the metrics.
  *
  * They always add up: examined = matched + rejected + unevaluated + dropped, and bytes examined = bytes returned +
  * bytes avoided (the main thread derives the last). Reasons and codecs come from fixed sets, so they are safe as

@@ -1,6 +1,5 @@
 /**
- * Times the stages of a slice for the `stage_seconds` metric (docs/contract/scan-protocol.md §6), without a cost per
- * record.
+ * Times the stages of a slice for the `stage_seconds` metric, without a cost per record.
  *
  * Long reads and page encodings are rare, so each is timed. Decoding a record, or reading one alone, takes about a
  * microsecond, and reading the clock twice would add a tenth to that. So one in sixteen is timed and counted sixteen times.

@@ -37,7 +37,7 @@ import type { TrialFound, TrialTerms } from './trial/trial-task.js';
 
 export type { RegistrySchema, SchemaAnswers, SchemaName };
 
-/** Bounds of one slice (docs/contract/scan-protocol.md §4). */
+/** Bounds of one slice. */
 export interface SliceBounds {
   readonly recordsMax: number;
   readonly bytesMax: number;
@@ -179,7 +179,7 @@ export interface PageOut {
   readonly end?: { readonly offset: number; readonly logIdentity: string };
 }
 
-/** Counters of one slice, added to the metrics by the main thread (docs/contract/scan-protocol.md §6). */
+/** Counters of one slice, added to the metrics by the main thread. */
 export interface SliceCounters {
   recordsScanned: number;
   bytesScanned: number;
@@ -423,8 +423,8 @@ export interface SchemaTask {
 }
 
 /**
- * Lists a partition in a store for at most `timeMaxMs` (docs/contract/catalog.md §3 "Partition stores",
- * docs/contract/logs.md §2). The reply has the partition, or how far the listing got.
+ * Lists a partition in a store for at most `timeMaxMs` (docs/contract/logs.md §2). The reply has the partition, or how
+ * far the listing got.
  */
 export interface ListTask {
   readonly kind: 'list';

@@ -59,7 +59,7 @@ export const STALLED_MS = 2000;
 export const ROOMS_PER_SEARCH = 8;
 
 /**
- * What all searches share. Two thirds of it give one search its full room. docs/operating/sizing.md has the whole
+ * What all searches share. Two thirds of it give one search its full room. docs/operating/performance.md has the whole
  * sum.
  */
 export const SEARCHES_BYTES_MAX = 192 * MIB;

@@ -1,5 +1,5 @@
 /**
- * Measures the topics of a broker or a store (docs/contract/topics.md).
+ * Measures the topics of a broker or a store (docs/contract/logs.md §7).
  *
  * Invariant: a figure that isn't known is absent, and so is every sum that it is a part of.
  */

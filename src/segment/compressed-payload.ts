@@ -1,4 +1,7 @@
-/** Unpacks a payload that its producer compressed, with the codecs of Kafka's batches (docs/contract/packed-values.md §1). */
+/**
+ * Unpacks a payload that its producer compressed, with the codecs of Kafka's batches
+ * (docs/contract/typed-values.md "Compressed payloads").
+ */
 import { type Inflate, inflateSync } from 'node:zlib';
 import { UNPACKED_PAYLOAD_BYTES_MAX } from '../core/limits/limits.js';
 import { compressedStart, type Compression, compressionOf } from '../core/record/compression.js';

@@ -1,6 +1,7 @@
 /**
  * Remembers how this replica's Kafka listener reads each topic that it filters: once with its own login, or through the
- * connections of its clients (docs/contract/kafka-fetches.md). The status and `winnow kafka check` show it.
+ * connections of its clients (docs/guides/kafka-listener.md "Fetching once"). The status and `winnow kafka check` show
+ * it.
  *
  * Invariant: a note costs a lookup or two, because every fetch leaves one.
  */

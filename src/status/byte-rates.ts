@@ -1,5 +1,5 @@
 /**
- * Counts what this replica has sent of each view that has a byte rate (docs/contract/kafka-fetches.md, "Byte rates").
+ * Counts what this replica has sent of each view that has a byte rate (docs/contract/kafka-progress.md "Byte rates").
  *
  * A reply is sent first, and paid for afterwards, so a batch of any size gets through. A connection has its next turn
  * once all is paid that the view had sent up to its last reply, or up to its arrival.

@@ -1,7 +1,7 @@
 /**
  * Remembers the ranges in which a filter delivers nothing, so that nobody has to read them again
- * (docs/contract/kafka-fetches.md, "Gaps"). For example, replies for 10 to 30 with a match at 14, and for 30 to 50 without
- * one, leave the gap from 15 to 50.
+ * (docs/contract/kafka-progress.md "Gaps"). For example, replies for 10 to 30 with a match at 14, and for 30 to 50
+ * without one, leave the gap from 15 to 50.
  *
  * Invariants:
  * - A gap lies in one history of its partition. Two join at once only if their last batches have the same leader epoch,

@@ -1,6 +1,6 @@
 /**
  * What this replica has seen of each group's reads, through HTTP or the Kafka listener: the records that were left out,
- * the partitions that wait, and what the catalog doesn't keep about a fault (docs/contract/lag.md).
+ * the partitions that wait, and what the catalog doesn't keep about a fault (docs/operating/monitoring.md).
  *
  * Invariant: a tally belongs to one policy of a group, so a filter that was fixed starts without the old one's counts.
  */

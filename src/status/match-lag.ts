@@ -1,6 +1,6 @@
 /**
- * Measures the lag of Kafka groups from their first waiting match on (docs/contract/lag.md). Some clients commit
- * only behind a match, so their plain lag never returns to 0.
+ * Measures the lag of Kafka groups from their first waiting match on (docs/operating/monitoring.md). Some clients
+ * commit only behind a match, so their plain lag never returns to 0.
  *
  * It reads the log from each commit to the first match, and remembers how far nothing matched. It passes over this
  * replica's gaps and adds to them, but needs no listener: it works without consumers, and knows all partitions.

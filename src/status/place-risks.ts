@@ -1,6 +1,7 @@
 /**
  * Says where a Kafka group that reads through a filter could miss matches at its next start or rebalance
- * (docs/contract/lag.md). Kafka doesn't know a group's `auto.offset.reset`, so each warning says whom it concerns.
+ * (docs/operating/monitoring.md). Kafka doesn't know a group's `auto.offset.reset`, so each warning says whom it
+ * concerns.
  */
 import type { StartNote } from '../catalog/groups/start-note.js';
 import { becomesCommit, unreadOf } from '../catalog/groups/start-rules.js';

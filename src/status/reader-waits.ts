@@ -1,6 +1,6 @@
 /**
  * Knows where the readers of groups and views wait in this replica's Kafka listener, and for how long
- * (docs/contract/kafka-fetches.md, "Stuck readers"). It needs no catalog, so it also works while that is away.
+ * (docs/contract/kafka-progress.md "When a partition waits"). It needs no catalog, so it also works while that is away.
  *
  * Invariants:
  * - A wait belongs to an offset, not to a connection. So a client that connects again goes on with its wait.

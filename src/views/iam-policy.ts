@@ -1,5 +1,5 @@
 /**
- * Writes the IAM policies that stand in place of `kafka-acls` on Amazon MSK (docs/guides/managed-kafka.md).
+ * Writes the IAM policies that stand in place of `kafka-acls` on Amazon MSK (docs/reference/supported-systems.md).
  *
  * Invariants:
  * - Each action comes with those that AWS lists as required for it. For ReadData that is AlterGroup, even for a login

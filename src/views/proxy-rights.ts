@@ -1,6 +1,6 @@
 /**
  * Says where a client's rights through the listener differ from those that it has at the broker
- * (docs/contract/kafka-listener.md, "Security"). The start-up log and `winnow kafka check` use the same words.
+ * (docs/guides/kafka-listener.md "Security"). The start-up log and `winnow kafka check` use the same words.
  *
  * Invariant: nothing here delays or fails the start of the service.
  */

@@ -1,5 +1,5 @@
 /**
- * Says what Winnow can't check where a cloud's roles give rights (docs/contract/views.md, "Where roles decide").
+ * Says what Winnow can't check where a cloud's roles give rights (docs/contract/views.md "Its ACLs").
  *
  * Invariant: this is a note, in a member of its own. No change to the cluster ends it, so it must stop nothing, and
  * clients up to 0.4.0 take a warning that they don't know for a mistake.

@@ -1,5 +1,5 @@
 /**
- * Decodes JSON request bodies to plain values (docs/contract/scan-protocol.md). `msgpack-body.ts` does the same for
+ * Decodes JSON request bodies to plain values (docs/reference/http.md "Encodings"). `msgpack-body.ts` does the same for
  * MessagePack.
  *
  * No precision is lost. Integers beyond ±(2^53−1) become decimal strings. Filters, test records and JSON Schemas stay

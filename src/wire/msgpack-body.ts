@@ -1,5 +1,5 @@
 /**
- * Decodes MessagePack request bodies to plain values (docs/contract/scan-protocol.md).
+ * Decodes MessagePack request bodies to plain values (docs/reference/http.md "Encodings").
  *
  * We have our own reader because the body must be read exactly:
  * - Keys must be strings, duplicate keys are refused, and strings must be valid UTF-8.

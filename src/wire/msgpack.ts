@@ -1,5 +1,5 @@
 /**
- * Encodes and decodes MessagePack (docs/contract/scan-protocol.md). Only this file imports the library.
+ * Encodes and decodes MessagePack (docs/reference/http.md "Encodings"). Only this file imports the library.
  *
  * Bytes are written as `bin`, and integers in their shortest form. The library would write an integer beyond 32 bits as
  * a double, so we pass those as bigints.

@@ -1,5 +1,5 @@
 /**
- * The basic types used in request and reply schemas (docs/contract/scan-protocol.md).
+ * The basic types used in request and reply schemas (docs/reference/http.md "Encodings").
  *
  * The same schemas validate requests and appear in `/openapi.json`. The planner checks two things that JSON Schema
  * can't express: lengths in bytes, and the range of a 64-bit number given as a string.

@@ -1,4 +1,4 @@
-/** The sample that the checks of many tenants' views share (docs/contract/apply.md "One sample for all tenants"). */
+/** The sample that the checks of many tenants' views share. */
 
 /** Names the sample. An earlier release would refuse a member of the body, but ignores a header. */
 export const SAMPLE_HEADER = 'winnow-tenant-sample';

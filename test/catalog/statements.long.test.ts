@@ -1,4 +1,4 @@
-/** No change of the catalog walks through a table: its cost does not grow with what is saved (docs/contract/catalog.md §2). */
+/** No change of the catalog walks through a table: its cost does not grow with what is saved. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

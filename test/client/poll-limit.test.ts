@@ -1,4 +1,4 @@
-/** A member whose program stops reading, and one without partitions (docs/contract/catalog.md §7). */
+/** A member whose program stops reading, and one without partitions (docs/contract/clients.md §4). */
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { Commit, type ConsumerOptions, PartitionLostError, type WinnowRecord } from '../../src/client/client.js';
 import { logOf, stagedGroup } from '../support/client/simulated-group.js';

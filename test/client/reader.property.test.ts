@@ -1,6 +1,6 @@
 /**
- * What a reader promises (docs/contract/catalog.md §7), over random logs that grow, page sizes, finish orders, lost and repeated messages,
- * restarts of the service and crashes of the reader:
+ * What a reader promises (docs/contract/clients.md §4), over random logs that grow, page sizes, finish orders, lost and
+ * repeated messages, restarts of the service and crashes of the reader:
  *
  * - every matching record is delivered at least once, in order within its partition;
  * - the stored offset never passes a record that was not finished;

@@ -1,6 +1,6 @@
 /**
- * The reader of a group over a simulated service: what it promises about deliveries and stored offsets (docs/contract/catalog.md §7), case by
- * case; `reader.property.test.ts` has the random ones.
+ * The reader of a group over a simulated service: what it promises about deliveries and stored offsets
+ * (docs/contract/clients.md §4), case by case; `reader.property.test.ts` has the random ones.
  */
 import { describe, expect, it } from 'vitest';
 import { logOf, stagedGroup as staged } from '../support/client/simulated-group.js';

@@ -1,4 +1,4 @@
-/** Measures the memory that columns take, against the bounds in docs/contract/columns.md. */
+/** Measures the memory that columns take, against the bounds in docs/operating/performance.md "Memory". */
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { BUILD_PLANS_BYTES_MAX, BUILDS_QUEUED_MAX, COLD_BLOCKS_MAX } from '../../src/column-cache/limits.js';
 import { BuildQueue } from '../../src/column-cache/build-queue.js';

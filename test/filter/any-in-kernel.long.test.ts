@@ -1,4 +1,7 @@
-/** When a `google.protobuf.Any` is unpacked, and when it is left to the kernel (docs/contract/packed-values.md §2). */
+/**
+ * When a `google.protobuf.Any` is unpacked, and when it is left to the kernel
+ * (docs/contract/typed-values.md "Protobuf's Any").
+ */
 import { describe, expect, it, vi } from 'vitest';
 import { Adapter } from '../../src/codec/adapter.js';
 import { decodeUnpacked } from '../../src/codec/protobuf/any.js';

@@ -1,5 +1,5 @@
 /**
- * A fourth filter language, as docs/internals/add-a-language.md shows it: with one line in the list it runs everywhere.
+ * A fourth filter language, as docs/internals/architecture.md shows it: with one line in the list it runs everywhere.
  */
 import { expect, test, vi } from 'vitest';
 import { DIALECTS, dialectTable } from '../../src/filter/dialect/dialects.js';

@@ -1,4 +1,4 @@
-/** Compressed values, `google.protobuf.Any` and windowed keys (docs/contract/packed-values.md), in every engine. */
+/** Compressed values, `google.protobuf.Any` and windowed keys (docs/contract/typed-values.md), in every engine. */
 import { describe, expect, it } from 'vitest';
 import type { SchemaSource } from '../../src/codec/schema-source.js';
 import type { FilterOptions } from '../../src/filter/dialect/compiled-filter.js';

@@ -1,4 +1,4 @@
-/** What `/readyz` says about the broker and the catalog (docs/operating/run-the-service.md, "Health checks"). */
+/** What `/readyz` says about the broker and the catalog (docs/operating/deploy.md "Health checks"). */
 import { afterEach, expect, it, onTestFinished } from 'vitest';
 import { loadConfig } from '../../src/config/load.js';
 import { Refusal } from '../../src/core/error-codes.js';

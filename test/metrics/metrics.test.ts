@@ -8,7 +8,7 @@ import { Metrics } from '../../src/metrics/metrics.js';
 import type { SliceFigures, StatSeries } from '../../src/metrics/metrics.js';
 import { REFUSAL_REASONS } from '../../src/admission/fair-semaphore.js';
 
-/** The names of docs/contract/scan-protocol.md §6, and the last two for docs/contract/catalog.md §3. */
+/** Names that programs rely on (docs/reference/metrics.md). */
 const CONTRACT_NAMES = [
   'requests_total',
   'request_seconds',

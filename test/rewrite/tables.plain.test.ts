@@ -1,6 +1,6 @@
 /**
- * What a view with `as_table` makes of each record (docs/contract/tables.md). avsc and protobufjs write the expected
- * bytes.
+ * What a view with `as_table` makes of each record (docs/guides/copy-part-of-a-table.md). avsc and protobufjs write the
+ * expected bytes.
  */
 import { gzipSync } from 'node:zlib';
 import avro from 'avsc';

@@ -1,5 +1,5 @@
 /**
- * Partitions of a store (docs/contract/catalog.md §3): which files are its segments, which of them a scan opens, and that no name leads out
+ * Partitions of a store: which files are its segments, which of them a scan opens, and that no name leads out
  * of the store or into another partition.
  */
 import { mkdirSync, mkdtempSync, realpathSync, rmSync, symlinkSync, unlinkSync, writeFileSync } from 'node:fs';

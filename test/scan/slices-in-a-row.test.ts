@@ -1,6 +1,6 @@
 /**
- * Slices that run as one while nobody waits for the worker (docs/contract/scan-protocol.md §4): where they end all the same, and that it
- * shows in nothing else.
+ * Slices that run as one while nobody waits for the worker: where they end all the same, and that it shows in nothing
+ * else.
  */
 import { describe, expect, test } from 'vitest';
 import { request } from '../support/scan/number-scans.js';

@@ -1,6 +1,6 @@
 /**
- * Where a read of a Kafka partition begins (docs/contract/logs.md §2): near the wanted record by the broker's indexes, and never
- * behind it, whatever the indexes hold.
+ * Where a read of a Kafka partition begins: near the wanted record by the broker's indexes, and never behind it,
+ * whatever the indexes hold.
  */
 import { mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

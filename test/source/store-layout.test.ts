@@ -1,6 +1,6 @@
 /**
- * Where a partition lies under a store (docs/contract/logs.md §1): the layouts of Kafka, Iggy and our own, what looks like
- * another's, and what a broker keeps there and nobody may read.
+ * Where a partition lies under a store (docs/reference/configuration.md "Stores"): the layouts of Kafka, Iggy and our
+ * own, what looks like another's, and what a broker keeps there and nobody may read.
  */
 import { mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

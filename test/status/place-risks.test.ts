@@ -1,4 +1,4 @@
-/** Where a Kafka group could miss matches, and what its floors mean for its lag (docs/contract/lag.md). */
+/** Where a Kafka group could miss matches, and what its floors mean for its lag (docs/operating/monitoring.md). */
 import { describe, expect, it } from 'vitest';
 import { Refusal } from '../../src/core/error-codes.js';
 import { committedFigures, placeFactsOf, unreadRange } from '../../src/status/kafka-lag.js';

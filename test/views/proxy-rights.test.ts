@@ -1,4 +1,4 @@
-/** What Winnow says about rights that don't pass a proxy (docs/contract/kafka-listener.md, "Security"). */
+/** What Winnow says about rights that don't pass a proxy (docs/guides/kafka-listener.md "Security"). */
 import { describe, expect, it } from 'vitest';
 import type { BrokerSettings } from '../../src/config/broker-url.js';
 import type { Cluster } from '../../src/kafka/client/cluster.js';

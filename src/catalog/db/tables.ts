@@ -1,6 +1,6 @@
 /**
- * The catalog's first schema, in SQL that both databases accept (docs/contract/catalog.md §1). Don't edit it: change
- * tables by adding a migration in `migrations.ts`.
+ * The catalog's first schema, in SQL that both databases accept. Don't edit it: change tables by adding a migration in
+ * `migrations.ts`.
  *
  * Integers are BIGINT, booleans are SMALLINT 0 or 1, and text is compared by bytes. Every lookup has an index. Released
  * or dropped things are marked by NULL or by `state`, never by a magic number.

@@ -1,6 +1,7 @@
 /**
- * Keeps the skips of groups that read through the Kafka listener (docs/contract/kafka-fetches.md). Kafka has their
- * offsets, so a skip can't move one. It is a permission instead: to drop that record if it stops the filter.
+ * Keeps the skips of groups that read through the Kafka listener
+ * (docs/contract/kafka-progress.md "Faults and large records"). Kafka has their offsets, so a skip can't move one. It
+ * is a permission instead: to drop that record if it stops the filter.
  */
 import { refuse } from '../../core/error-codes.js';
 import { SKIPS_PER_GROUP_MAX } from '../../core/limits/fetch-limits.js';

@@ -1,4 +1,4 @@
-/** Keeps a view from losing `as_table` by accident (docs/contract/views.md, "Changing a table's view"). */
+/** Keeps a view from losing `as_table` by accident (docs/contract/views.md "Routes"). */
 import { refuse } from '../../core/error-codes.js';
 import { type GivenOptions, tableFormOf } from '../../core/options/filter-options.js';
 

@@ -1,6 +1,6 @@
 /**
  * `winnow kafka check` tries the Kafka listener as a client would, and says what each reader receives
- * (docs/guides/check-the-listener.md). It changes nothing and fetches no record.
+ * (docs/guides/on-call.md "Run the check"). It changes nothing and fetches no record.
  *
  * Exit codes: 0 no problem, 1 it found one, 2 the configuration or the command line is wrong.
  */

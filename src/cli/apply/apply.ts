@@ -1,6 +1,6 @@
 /**
  * `winnow apply` and `winnow export` keep saved filters, groups and views in a TOML file
- * (docs/contract/apply.md).
+ * (docs/guides/multi-tenancy.md "Filters in git").
  *
  * Exit codes: 0 success, 1 there were changes and `--exit-code` was given, 2 a refusal or an unreachable service.
  */

@@ -1,6 +1,6 @@
 /**
- * Reads and writes entries as TOML (docs/contract/apply.md). The names are in the headings, so TOML itself
- * refuses a duplicate, unless it comes from a list of tenants.
+ * Reads and writes entries as TOML (docs/guides/multi-tenancy.md "Filters in git"). The names are in the headings, so
+ * TOML itself refuses a duplicate, unless it comes from a list of tenants.
  *
  * Invariant: equal entries are written as equal text.
  */

@@ -1,6 +1,6 @@
 /**
- * Plans the steps that make a catalog equal to a file (docs/contract/apply.md). Planning only reads, and refuses
- * all that it can tell would fail.
+ * Plans the steps that make a catalog equal to a file (docs/guides/multi-tenancy.md "Filters in git"). Planning only
+ * reads, and refuses all that it can tell would fail.
  *
  * Invariants:
  * - A group gets its filter in the change that creates it, and loses one only with `prune`.

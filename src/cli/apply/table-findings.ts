@@ -1,4 +1,4 @@
-/** Checks what only a whole table with `tenants`, or the whole file, can show (docs/contract/apply.md "Tenants"). */
+/** Checks what only a whole table with `tenants`, or the whole file, can show (docs/contract/filter-check.md). */
 import { readingOptionsOf } from '../../core/options/filter-options.js';
 import { FETCH_TEXTS_CACHED_MAX } from '../../core/limits/fetch-filter-limits.js';
 import type { Winnow } from '../../client/winnow.js';

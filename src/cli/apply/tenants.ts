@@ -1,5 +1,5 @@
 /**
- * Expands one table with `tenants` to a table for each tenant (docs/contract/apply.md "Tenants").
+ * Expands one table with `tenants` to a table for each tenant (docs/guides/multi-tenancy.md).
  *
  * Invariant: no two of those views deliver the same record. Their values differ and have one type, each filter requires
  * its value, and whatever delivers a record that the filter hasn't selected is refused.

@@ -1,5 +1,6 @@
 /**
- * Chooses from the start of a text whether its records are its lines or its JSON values (docs/reference/inputs.md).
+ * Chooses from the start of a text whether its records are its lines or its JSON values
+ * (docs/reference/grep.md "JSON").
  *
  * Lines are the default, because a broken line costs only itself. A first line that is cut off can look like the start
  * of a document, but the third line gives it away: it begins a value where a comma would have to be.

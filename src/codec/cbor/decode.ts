@@ -1,6 +1,6 @@
 /**
  * The obvious CBOR decoder. It turns a whole payload into a `Value`, or returns why it can't
- * (docs/contract/codecs.md; docs/contract/lenient-cbor.md).
+ * (docs/contract/codecs.md).
  *
  * It is meant to be read next to the contract. Tests compare the walkers with it, so it shares no code with them. It
  * checks the size first and then reports the first error in reading order. Depth is checked before a value's first

@@ -1,7 +1,7 @@
 /**
  * The MessagePack decoder. It turns a whole payload into a `Value`, or returns why it can't
- * (docs/reference/payloads.md). The kernel doesn't read this codec, so programs use this decoder too, through the
- * adapter.
+ * (docs/contract/codecs.md "MessagePack"). The kernel doesn't read this codec, so programs use this decoder too,
+ * through the adapter.
  *
  * Its rules follow lenient CBOR. It checks the size first and then reports the first error in reading order.
  *

@@ -1,5 +1,6 @@
 /**
- * Unpacks each `google.protobuf.Any` of a payload whose type the schema knows (docs/contract/packed-values.md §2).
+ * Unpacks each `google.protobuf.Any` of a payload whose type the schema knows
+ * (docs/contract/typed-values.md "Protobuf's Any").
  *
  * Such an `Any` becomes a wrapper: its first member is the message that it holds, and its own fields follow. Any other
  * stays the plain message that it is, and its place is noted.

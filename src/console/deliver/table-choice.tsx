@@ -1,4 +1,4 @@
-/** Offers `as_table` for a view of a change feed (docs/contract/tables.md). */
+/** Offers `as_table` for a view of a change feed (docs/guides/copy-part-of-a-table.md). */
 import type { VNode } from 'preact';
 import { useRef } from 'preact/hooks';
 import type { OptionType } from '../../core/options/filter-options.js';

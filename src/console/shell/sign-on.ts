@@ -1,6 +1,6 @@
 /**
  * Keeps a person signed in through the identity provider: it leaves for the provider, takes its reply, renews the token
- * and signs out (docs/reference/console.md).
+ * and signs out (docs/guides/console.md "Signing in").
  *
  * Invariants:
  * - Tokens and the link stay in this tab's `sessionStorage`. Of the link, only the fragment is kept, so it can't lead

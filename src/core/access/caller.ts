@@ -1,6 +1,6 @@
 /**
  * A caller's grants, and what they allow it to do with a consumer group and its filter
- * (docs/contract/catalog.md §5). The client asks the same functions, so its answers agree with the routes.
+ * (docs/operating/access-control.md). The client asks the same functions, so its answers agree with the routes.
  *
  * The check runs on every route, again inside the transaction of a change, and before every slice of a read. It caches
  * nothing, because a token can expire or a key can be revoked in between.

@@ -1,6 +1,6 @@
 /**
- * Permissions on consumer groups and their filters (docs/contract/catalog.md §5). Each one allows or denies an action
- * on `STREAM/TOPIC/GROUP`.
+ * Permissions on consumer groups and their filters (docs/operating/access-control.md). Each one allows or denies an
+ * action on `STREAM/TOPIC/GROUP`.
  *
  * Invariants:
  * - Everything is forbidden unless granted, and a denial overrides every grant.

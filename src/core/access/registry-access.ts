@@ -1,5 +1,5 @@
 /**
- * Says which of a caller's grants count for a schema registry (docs/contract/access.md, "Schemas").
+ * Says which of a caller's grants count for a schema registry (docs/operating/access-control.md "Schemas").
  *
  * Invariant: a grant counts only if it is for a broker or store that uses the registry. So `searcher:dev/*` tells
  * nothing about the schemas of `prod`, whatever a request calls its records.

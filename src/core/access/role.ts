@@ -1,7 +1,7 @@
 /**
- * The three roles (docs/contract/access.md). A role is only a name for grants: `searcher:kafka/orders*` is
- * replaced by the words of {@link grantsOfRole} when it is read. No check asks for a role, but `scan-access.ts`
- * keeps a role's `store:` and `broker:` grants to its topics.
+ * The three roles (docs/operating/access-control.md "Roles"). A role is only a name for grants:
+ * `searcher:kafka/orders*` is replaced by the words of {@link grantsOfRole} when it is read. No check asks for a role,
+ * but `scan-access.ts` keeps a role's `store:` and `broker:` grants to its topics.
  */
 import { escapedName, readPattern } from './grant-pattern.js';
 import type { Action } from './permission.js';

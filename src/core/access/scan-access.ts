@@ -1,6 +1,6 @@
 /**
- * Checks that a caller may read what a scan asks for (docs/contract/catalog.md §5). The check runs before planning and
- * again before every slice, because a permission can end during a scan.
+ * Checks that a caller may read what a scan asks for (docs/operating/access-control.md). The check runs before planning
+ * and again before every slice, because a permission can end during a scan.
  *
  * The rules:
  * - An inline filter or a revision could select everything, so it needs the scope `scan` on the topic. A revision also

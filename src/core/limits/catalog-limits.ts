@@ -25,7 +25,7 @@ export const CATALOG_LIMITS = {
 export const PAST_VIEWS_BYTES_MAX = 16 * MIB;
 export const PAST_VIEW_BYTES_MIN = 4096;
 
-/** Outcomes of operations that are kept in memory, by default; 0 keeps none (docs/contract/catalog.md §2). */
+/** Outcomes of operations that are kept in memory, by default; 0 keeps none. */
 export const OUTCOMES_CACHED = 256;
 
 /**

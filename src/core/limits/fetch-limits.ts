@@ -1,4 +1,4 @@
-/** The limits of fetches through the Kafka listener, each with its reason (docs/contract/kafka-fetches.md). */
+/** The limits of fetches through the Kafka listener, each with its reason. */
 
 /** How long a partition that can't be served is left out. Each new try costs a lookup and a read at the broker. */
 export const PAUSE_MS = 1000;

@@ -1,4 +1,4 @@
-/** Limits on the gaps that a replica remembers (docs/contract/kafka-fetches.md, "Gaps"). */
+/** Limits on the gaps that a replica remembers (docs/contract/kafka-progress.md "Gaps"). */
 
 /** For one filter in one partition: the gap at the log's end, the one that was found last, and the two longest. */
 export const GAPS_PER_PARTITION = 4;

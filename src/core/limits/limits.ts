@@ -273,10 +273,7 @@ export const PROTOBUF_PLAN_WORDS_MAX = 4 * MIB;
 /** The longest name of a Protobuf message, in UTF-8 bytes: four times the longest file name. */
 export const MESSAGE_TYPE_BYTES_MAX = 1024;
 
-/**
- * The most filters in one scan (docs/contract/scan-protocol.md §1). It keeps the progress table, which crosses threads
- * twice per slice, under 1 MiB.
- */
+/** The most filters in one scan. It keeps the progress table, which crosses threads twice per slice, under 1 MiB. */
 export const FILTERS_PER_SCAN_MAX = 4096;
 
 /**
@@ -294,10 +291,10 @@ export const JSON_VALUES_MAX = 1_500_000;
 /** The most digits of an integer literal that is read exactly. 39 digits cover 128 bits; nothing here needs more. */
 export const INTEGER_DIGITS_MAX = 39;
 
-/** Delivered records per page and filter (docs/contract/scan-protocol.md §1). */
+/** Delivered records per page and filter (docs/reference/http.md "Budgets"). */
 export const COUNT_MAX = 1000;
 
-/** The default budgets of a request (docs/contract/scan-protocol.md §1). The configured caps can lower them. */
+/** The default budgets of a request (docs/reference/http.md "Budgets"). The configured caps can lower them. */
 export const COUNT_DEFAULT = 100;
 export const MAX_REPLY_BYTES_DEFAULT = 1 * MIB;
 export const MAX_EXAMINED_DEFAULT = 100_000;
@@ -346,18 +343,18 @@ export const PATTERNS_PER_SCAN_MAX = 64;
 export const PATTERNS_PER_WORKER_MAX = 256;
 
 /**
- * Stored frame bytes per page (docs/contract/scan-protocol.md §1): eight times the default page, and one eighth of a
+ * Stored frame bytes per page (docs/reference/http.md "Budgets"): eight times the default page, and one eighth of a
  * slow client's 64 MiB.
  */
 export const MAX_REPLY_BYTES_MAX = 8 * MIB;
 
 /**
- * Deadline of a scan from arrival (docs/contract/scan-protocol.md §1): what an idle proxy in between commonly
+ * Deadline of a scan from arrival (docs/reference/http.md "Budgets"): what an idle proxy in between commonly
  * tolerates.
  */
 export const DEADLINE_MS_MAX = 60_000;
 
-/** Pages per filter in one response (docs/contract/scan-protocol.md §1). */
+/** Pages per filter in one response (docs/reference/http.md "Budgets"). */
 export const PAGES_MAX = 10_000;
 
 /**

@@ -1,6 +1,6 @@
 /**
- * Limits on reading by group or revision and on listing partitions in a store (docs/contract/catalog.md §3), each with
- * its reason. Most other limits are in `limits.ts`.
+ * Limits on reading by group or revision and on listing partitions in a store, each with its reason. Most other limits
+ * are in `limits.ts`.
  */
 
 /** The default and largest number of cached policies. At a few KiB each, they take about 10 MiB and 640 MiB. */

@@ -1,4 +1,4 @@
-/** Bounds on talking to a schema registry (docs/contract/registry.md). */
+/** Bounds on talking to a schema registry (docs/guides/schema-registry.md). */
 import { SCHEMA_BYTES_MAX } from './limits.js';
 
 /** A reply holds the schema as a JSON string, whose escapes can double it, and some metadata. */

@@ -5,18 +5,17 @@ const KIB = 1024;
 const MIB = 1024 * KIB;
 
 /**
- * How many records a preview or diff examines (docs/contract/scan-protocol.md §2). The oracle takes 10–50 µs per 1 KiB
- * record, so the default takes well under a second and the maximum at most a few. Both run in slices, so other scans
- * get their turns.
+ * How many records a preview or diff examines. The oracle takes 10–50 µs per 1 KiB record, so the default takes well
+ * under a second and the maximum at most a few. Both run in slices, so other scans get their turns.
  */
 export const PREVIEW_EXAMINED_DEFAULT = 1_000;
 export const PREVIEW_EXAMINED_MAX = 10_000;
 
-/** Records that a preview returns (docs/contract/scan-protocol.md §2): 100 of 4 KiB of text are 400 KiB of reply. */
+/** Records that a preview returns: 100 of 4 KiB of text are 400 KiB of reply. */
 export const PREVIEW_RECORDS_DEFAULT = 20;
 export const PREVIEW_RECORDS_MAX = 100;
 
-/** Payload bytes of a returned record that a preview shows as text (docs/contract/scan-protocol.md §2). */
+/** Payload bytes of a returned record that a preview shows as text. */
 export const PREVIEW_TEXT_BYTES = 4096;
 
 /** The largest JSON body. A worker parses it in one turn at 50–100 MB/s, so in about a tenth of a second. */

@@ -222,7 +222,7 @@ export function hidesFields(lists: FieldLists): boolean {
   return FIELD_LIST_NAMES.some((name) => (lists[name]?.length ?? 0) > 0);
 }
 
-/** How a view tells its readers that a row has left (docs/contract/tables.md). */
+/** How a view tells its readers that a row has left (docs/guides/copy-part-of-a-table.md). */
 export type TableForm = Exclude<OptionType<'as_table'>, 'none'>;
 
 /** `as_table` under its name in requests and the catalog, or under that in our own code. */

@@ -1,4 +1,7 @@
-/** The names by which codecs, filters and commands speak of a `google.protobuf.Any` (docs/contract/packed-values.md §2). */
+/**
+ * The names by which codecs, filters and commands speak of a `google.protobuf.Any`
+ * (docs/contract/typed-values.md "Protobuf's Any").
+ */
 
 /** The member that names a held message's type, as in Protobuf's JSON. */
 export const TYPE_MEMBER = '@type';

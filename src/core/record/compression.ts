@@ -1,5 +1,6 @@
 /**
- * Recognises a payload that its producer compressed (docs/contract/packed-values.md §1). It allocates nothing.
+ * Recognises a payload that its producer compressed (docs/contract/typed-values.md "Compressed payloads"). It allocates
+ * nothing.
  *
  *     payload  [00 id(4) [00]] compressed      a registry's prefix may stay outside, with the index of Protobuf's first message
  *              | 03 05 uuid(16) zlib        AWS Glue's frame

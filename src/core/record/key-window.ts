@@ -1,6 +1,6 @@
 /**
- * The window that Kafka Streams appends to a serialized key (docs/contract/packed-values.md §3). Times are milliseconds
- * since 1970, and all numbers are big-endian.
+ * The window that Kafka Streams appends to a serialized key (docs/contract/typed-values.md "Keys with a window"). Times
+ * are milliseconds since 1970, and all numbers are big-endian.
  *
  *     time window                  key start(8)
  *     session window               key end(8) start(8)

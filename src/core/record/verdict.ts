@@ -33,11 +33,17 @@ export const UNKNOWN_SCHEMA = 9;
 export const SCHEMA_PENDING = 10;
 /** MISSING_SCHEMA as a fault of the data, which it is for `cel`. The two have the same name. */
 export const MISSING_SCHEMA_FAULT = 11;
-/** The verdict rests on a value that can't be unpacked. Such a record is foreign (docs/contract/packed-values.md §4). */
+/**
+ * The verdict rests on a value that can't be unpacked. Such a record is foreign
+ * (docs/contract/typed-values.md "Records that stay packed").
+ */
 export const PACKED = 12;
 /** A match has a value that `keep`, `hide` or `hash` can't be applied to (docs/contract/hidden-fields.md). */
 export const NOT_REWRITABLE = 13;
-/** The rest are for views with `as_table` (docs/contract/tables.md). This is an update or a delete without `before`. */
+/**
+ * The rest are for views with `as_table` (docs/guides/copy-part-of-a-table.md). This is an update or a delete without
+ * `before`.
+ */
 export const NO_OLD_ROW = 14;
 export const NOT_CHANGE_EVENT = 15;
 /** A tested column has Debezium's placeholder. */

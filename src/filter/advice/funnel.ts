@@ -1,6 +1,6 @@
 /**
- * The funnel of a preview answers "why did nothing match?" (docs/contract/scan-protocol.md §2). It counts the results
- * at each node of a filter, under the same short-circuit evaluation that a scan uses.
+ * The funnel of a preview answers "why did nothing match?" (docs/guides/search-a-topic.md "The funnel"). It counts the
+ * results at each node of a filter, under the same short-circuit evaluation that a scan uses.
  *
  * The funnel only observes the reference evaluator. Judging and counting are separate steps, because a record that
  * stops a page must not be counted.

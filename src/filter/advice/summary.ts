@@ -1,4 +1,4 @@
-/** Summarises what a filter reads and costs, for the reply of `validate` (docs/contract/scan-protocol.md §2). */
+/** Summarises what a filter reads and costs, for the reply of `validate`. */
 import { forEachLeaf, type Predicate, readsHeaders, readsPayload, sourcesOf } from '../ir.js';
 import { type FilterCost, filterCost } from './cost.js';
 import { sourceText } from './labels.js';

@@ -1,4 +1,4 @@
-/** The filter languages, one per line, for the table in `dialects.ts` (docs/internals/add-a-language.md). */
+/** The filter languages, one per line, for the table in `dialects.ts` (docs/internals/architecture.md). */
 export { laser } from './laser/dialect.js';
 export { net } from './net/dialect.js';
 export { iii } from './iii/dialect.js';

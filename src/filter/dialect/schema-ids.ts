@@ -1,6 +1,5 @@
 /**
- * Resolves the writer schema ids that a filter refers to (docs/contract/scan-protocol.md §3,
- * docs/contract/codecs.md §2).
+ * Resolves the writer schema ids that a filter refers to (docs/contract/codecs.md §2).
  *
  * An unknown id is refused if the filter is going to read records, and is a warning if it is only being validated. A
  * schema of another codec is always a warning.

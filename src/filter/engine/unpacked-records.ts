@@ -1,5 +1,5 @@
 /**
- * Judges a record whose payload is compressed on what it holds (docs/contract/packed-values.md §1).
+ * Judges a record whose payload is compressed on what it holds (docs/contract/typed-values.md "Compressed payloads").
  *
  * That takes a second program, without the kernel, which is compiled for the first such record. So the record as it is
  * stored stays as the other languages see it, and records that aren't compressed pay nothing.

@@ -1,4 +1,4 @@
-/** Takes the filter of a view with `as_table` apart, by what each of its conditions reads (docs/contract/tables.md). */
+/** Takes the filter of a view with `as_table` apart, by what each of its conditions reads. */
 import type { Path } from '../../core/record/path.js';
 import { EVERYTHING, forEachLeaf, type Leaf, type Predicate, sourcesOf } from '../ir.js';
 

@@ -1,6 +1,6 @@
 /**
- * The verdict of a view with `as_table` (docs/contract/tables.md). It is put together from those of ordinary filters, the
- * view's *parts*, so either evaluator can give it.
+ * The verdict of a view with `as_table` (docs/guides/copy-part-of-a-table.md). It is put together from those of
+ * ordinary filters, the view's *parts*, so either evaluator can give it.
  *
  * Invariants: it depends on one record only. A row is deleted only if every part that was asked could judge the record.
  */

@@ -1,4 +1,6 @@
-/** Lets `search` look into fields of bytes that are compressed (docs/contract/packed-values.md §1). */
+/**
+ * Lets `search` look into fields of bytes that are compressed (docs/contract/typed-values.md "Compressed payloads").
+ */
 import type { RecordDecoders } from '../../codec/schema-decoders.js';
 import { compressionOf } from '../../core/record/compression.js';
 import type { SoughtText } from './sought-text.js';

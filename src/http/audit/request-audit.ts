@@ -1,5 +1,5 @@
 /**
- * Tells the audit what one request has read, and what it was refused (docs/contract/audit.md). Every read over HTTP
+ * Tells the audit what one request has read, and what it was refused (docs/operating/audit.md). Every read over HTTP
  * passes through here.
  *
  * Invariants:

@@ -1,5 +1,5 @@
 /**
- * Authenticates callers and checks their scopes (docs/contract/scan-protocol.md §3).
+ * Authenticates callers and checks their scopes (docs/operating/access-control.md).
  *
  * Callers send an API key or a token as `Authorization: Bearer …`. If neither keys nor tokens are configured,
  * everything is allowed. That is the default on loopback; on other addresses it must be configured explicitly.

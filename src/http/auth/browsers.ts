@@ -1,5 +1,5 @@
 /**
- * Keeps foreign web pages away from a service that asks for no key (docs/contract/logins.md).
+ * Keeps foreign web pages away from a service that asks for no key (docs/operating/access-control.md "Browsers").
  *
  * A page can send requests to another origin, which then carry its `Origin`. Or it can point its own DNS name at the
  * service, and only `Host` shows that. Programs use any name, so `Host` counts only if a browser sent it.

@@ -1,6 +1,6 @@
 /**
  * What the service knows of its OpenID Connect provider: the metadata and the current keys
- * (docs/contract/logins.md).
+ * (docs/operating/single-sign-on.md).
  *
  * jose's own remote key set won't do here. It drops known keys in an outage, asks a provider that is down once for each
  * token, and calls a new key unknown while it cools down.

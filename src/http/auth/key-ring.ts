@@ -1,6 +1,6 @@
 /**
- * The current API keys and rights of groups and clients (docs/contract/catalog.md §5). All can be replaced while the
- * service runs. What is removed stops working at once, even for requests in progress.
+ * The current API keys and rights of groups and clients (docs/operating/access-control.md). All can be replaced while
+ * the service runs. What is removed stops working at once, even for requests in progress.
  *
  * Invariants:
  * - Keys are compared as hashes, in constant time.

@@ -1,6 +1,6 @@
 /**
  * Says which schemas belong to a key or token for some topics or views of the listener's cluster
- * (docs/contract/access.md, "Schemas"). Winnow reads the registry with its own login, so without a limit a
+ * (docs/operating/access-control.md "Schemas"). Winnow reads the registry with its own login, so without a limit a
  * key for one view would learn the fields of every topic.
  *
  * | The schema's subjects             | A caller that reads topics | One that reads a private view, but not its base |

@@ -1,5 +1,5 @@
 /**
- * Verifies the tokens of the OpenID Connect provider, and reads who sent them (docs/contract/logins.md).
+ * Verifies the tokens of the OpenID Connect provider, and reads who sent them (docs/operating/single-sign-on.md).
  *
  * Invariants:
  * - Only signatures with a public key that the provider publishes count. Keys and key URLs inside a token are ignored.

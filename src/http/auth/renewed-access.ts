@@ -1,6 +1,6 @@
 /**
  * Keeps `auth.keys`, `auth.groups`, `auth.clients` and `auth.jwt_key` current while the service runs
- * (docs/contract/logins.md).
+ * (docs/operating/access-control.md "Renew certificates and keys").
  *
  * Invariants:
  * - A fault in one of them doesn't hold back the others, and a faulty key doesn't keep a removed key alive.

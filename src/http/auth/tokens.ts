@@ -1,6 +1,6 @@
 /**
- * Verifies the JSON Web Tokens of `auth.jwt_*` and reads their grants (docs/contract/scan-protocol.md §3). Those of
- * single sign-on are in `provider-tokens.ts`.
+ * Verifies the JSON Web Tokens of `auth.jwt_*` and reads their grants (docs/operating/access-control.md "Tokens").
+ * Those of single sign-on are in `provider-tokens.ts`.
  *
  * Invariants:
  * - Only the configured algorithm is accepted, and all keys are checked against it at startup. A token's header can't

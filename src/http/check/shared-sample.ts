@@ -1,6 +1,5 @@
 /**
- * Lets the requests that name one sample share what the checks read from the broker
- * (docs/contract/apply.md "One sample for all tenants").
+ * Lets the requests that name one sample share what the checks read from the broker.
  *
  * Invariant: a result goes only to the caller for whom it was made, and only for SAMPLE_MS_MAX.
  */

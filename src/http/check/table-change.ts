@@ -1,4 +1,6 @@
-/** Says what a change of a view does to its readers' tables (docs/contract/views.md, "Changing a table's view"). */
+/**
+ * Says what a change of a view does to its readers' tables (docs/guides/copy-part-of-a-table.md "Change the filter").
+ */
 import { tableFormOf } from '../../core/options/filter-options.js';
 import type { Finding } from '../../wire/filter-request.js';
 import { mistake, note } from './finding.js';

@@ -1,6 +1,6 @@
 /**
- * Tries the views of many tenants on one sample (docs/contract/apply.md "One sample for all tenants"). It tries their
- * filter with any tenant in place of one, so a leak in the records of a single tenant is found too.
+ * Tries the views of many tenants on one sample. It tries their filter with any tenant in place of one, so a leak in
+ * the records of a single tenant is found too.
  *
  * Invariants:
  * - The service itself derives that filter from the view's, so a request can't borrow the findings of another.

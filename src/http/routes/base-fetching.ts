@@ -1,5 +1,5 @@
 /**
- * Says for a view's status how this replica fetches its base (docs/contract/views.md).
+ * Says for a view's status how this replica fetches its base (docs/guides/kafka-listener.md "Fetching once").
  *
  * The listener meets a missing right or an old broker only when someone reads. So the status asks the broker too, and
  * shows it before.

@@ -10,10 +10,7 @@ import type { GroupKey, ListQuery } from '../../catalog/catalog.js';
 import { LIST_PAGE_MAX } from '../../core/limits/catalog-limits.js';
 import { refuse } from '../../core/error-codes.js';
 
-/**
- * The longest stream, topic or group name in UTF-8 bytes. Scans have the same limit
- * (docs/contract/scan-protocol.md §1).
- */
+/** The longest stream, topic or group name in UTF-8 bytes. Scans have the same limit. */
 export const GROUP_NAME_BYTES_MAX = 255;
 
 /** The default `page_size` of a list. */

@@ -1,4 +1,4 @@
-/** The routes that show, build and delete columns (docs/operating/columns.md). */
+/** The routes that show, build and delete columns (docs/operating/performance.md "Columns"). */
 import {
   IndexBuildRequestSchema,
   IndexBuiltSchema,

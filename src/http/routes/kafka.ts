@@ -1,4 +1,4 @@
-/** The route that tells `winnow kafka check` about the listener (docs/contract/kafka-listener.md). */
+/** The route that tells `winnow kafka check` about the listener (docs/guides/kafka-listener.md). */
 import { asRefusal, Refusal, refuse } from '../../core/error-codes.js';
 import { certificateRights } from '../../views/proxy-rights.js';
 import type { TopicAdmin } from '../../views/topic-admin.js';

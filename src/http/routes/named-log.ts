@@ -1,4 +1,4 @@
-/** Checks the store or broker that a reset, skip or heartbeat names, or finds it (docs/contract/catalog.md §5). */
+/** Checks the store or broker that a reset, skip or heartbeat names, or finds it (docs/operating/access-control.md). */
 import { actionGrant, askFor, brokerGrantFor, roleToSearch, storeGrantFor } from '../../core/access/advice.js';
 import { mayDo } from '../../core/access/caller.js';
 import { type Grant, partsOf } from '../../core/access/grant.js';

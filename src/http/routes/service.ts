@@ -1,7 +1,4 @@
-/**
- * The routes about the service itself: capabilities, the caller, health, metrics and the OpenAPI document
- * (docs/contract/scan-protocol.md §5).
- */
+/** The routes about the service itself: capabilities, the caller, health, metrics and the OpenAPI document. */
 import { kafkaMechanismOf } from '../../config/broker-url.js';
 import { budgetCaps } from '../../config/load.js';
 import { mayDoSomewhere, SEE_VIEW } from '../../core/access/caller.js';

@@ -1,6 +1,6 @@
 /**
  * The routes that show what there is to search: sources, their topics, and the fields of records
- * (docs/contract/topics.md).
+ * (docs/contract/logs.md §7).
  */
 import { type Caller, mayDo } from '../../core/access/caller.js';
 import { isHeadGranted } from '../../core/access/grant-pattern.js';

@@ -1,4 +1,4 @@
-/** Puts the status of views together, from the catalog, the broker and this replica (docs/contract/views.md, "Status"). */
+/** Puts the status of views together, from the catalog, the broker and this replica. */
 import type { ViewProgress } from '../../catalog/catalog.js';
 import { inView, validationOf } from '../../catalog/selection.js';
 import { notPrivateWarning } from '../../catalog/views/hiding.js';

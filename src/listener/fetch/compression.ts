@@ -1,4 +1,4 @@
-/** Chooses how a client's filtered batches may be compressed (docs/contract/kafka-fetches.md). */
+/** Chooses how a client's filtered batches may be compressed (docs/contract/kafka-progress.md "Compression"). */
 import type { ListenerSettings } from '../../config/listener-settings.js';
 import type { Compression } from '../../scan/fetch/fetch-task.js';
 import type { FetchCall } from '../exchange.js';

@@ -1,6 +1,6 @@
 /**
- * Asks the broker for more than the client's limits where a filter keeps little, because every fetch has a fixed cost
- * (docs/contract/kafka-fetches.md). The client's reply keeps its limits, so what doesn't fit is fetched again.
+ * Asks the broker for more than the client's limits where a filter keeps little, because every fetch has a fixed cost.
+ * The client's reply keeps its limits, so what doesn't fit is fetched again.
  *
  * Invariant: a size comes from one read, and serves only the fetch that goes on from there. So after a seek, an error
  * or a fetch without records, the broker gets the client's own limits.

@@ -1,5 +1,5 @@
 /**
- * Judges what came of one Fetch for each of its partitions (docs/contract/kafka-fetches.md, "Stuck readers").
+ * Judges what came of one Fetch for each of its partitions.
  *
  * | The reader                                             | waits             |
  * |--------------------------------------------------------|-------------------|

@@ -1,5 +1,5 @@
 /**
- * Answers Fetch requests: decides what is asked for, and which answers count (docs/contract/kafka-fetches.md).
+ * Answers Fetch requests: decides what is asked for, and which answers count (docs/contract/kafka-progress.md).
  *
  * Invariants:
  * - A request is routed by what the catalog said last, and the routes are confirmed after the broker has answered. So

@@ -1,6 +1,6 @@
 /**
- * One connection's use of the replica's gaps (docs/contract/kafka-fetches.md, "Gaps"). A *jump* stands in for a pass that
- * has rejected everything up to a gap's end, so the client moves on as it always does (progress.ts).
+ * One connection's use of the replica's gaps (docs/contract/kafka-progress.md "Gaps"). A *jump* stands in for a pass
+ * that has rejected everything up to a gap's end, so the client moves on as it always does (progress.ts).
  *
  * Invariant: it comes after the broker has answered for the client's own offset and epoch, and after the checks of its
  * rights and its filter. The only error that it replaces is that of an offset below the log's start.

@@ -1,6 +1,5 @@
 /**
- * Gets the answers for one Fetch from its two sources: view logs, and the client's connection for all else
- * (docs/contract/kafka-fetches.md).
+ * Gets the answers for one Fetch from its two sources: view logs, and the client's connection for all else.
  *
  * Invariants:
  * - The broker has answered on the client's connection before anything is returned. It closes one that hasn't logged in.

@@ -1,5 +1,5 @@
 /**
- * Keeps a connection that polls without waiting from filling the main thread (docs/contract/kafka-fetches.md).
+ * Keeps a connection that polls without waiting from filling the main thread (docs/contract/kafka-progress.md).
  *
  * Invariants:
  * - A reply with records or progress is never held.

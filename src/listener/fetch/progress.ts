@@ -1,5 +1,5 @@
 /**
- * Moves a client past rejected records (docs/contract/kafka-fetches.md). One that hides control batches gets a marker.
+ * Moves a client past rejected records (docs/contract/kafka-progress.md). One that hides control batches gets a marker.
  * For any other, its connection remembers how far nothing matched, and asks the broker from there.
  *
  * That is the client's position, and not a cache like the replica's gaps. Those can be evicted by other readers, and need

@@ -1,6 +1,6 @@
 /**
- * Decides whether a Fetch whose reply would have no match reads on (docs/contract/kafka-fetches.md). Java's `poll` returns
- * without records for such a reply, and many programs take that for the end of the topic.
+ * Decides whether a Fetch whose reply would have no match reads on (docs/contract/kafka-progress.md). Java's `poll`
+ * returns without records for such a reply, and many programs take that for the end of the topic.
  *
  * The listener does what the client would do next: it keeps the markers, and answers the same Fetch from behind them. For
  * example, a Fetch at 0 finds nothing up to 400, then nothing up to 800, and then replies with the match at 900.

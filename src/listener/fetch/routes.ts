@@ -1,5 +1,5 @@
 /**
- * Decides what a topic in a Fetch stands for (docs/contract/kafka-fetches.md). `gate.ts` then says who may read it.
+ * Decides what a topic in a Fetch stands for. `gate.ts` then says who may read it.
  *
  * Invariants:
  * - A view is read from its base and under its own filter, whoever the reader is.

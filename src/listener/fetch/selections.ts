@@ -1,5 +1,5 @@
 /**
- * Finds out which records of a topic a reader gets (docs/contract/kafka-fetches.md).
+ * Finds out which records of a topic a reader gets (docs/guides/kafka-listener.md "Which filter").
  *
  * Invariant: a reader gets everything only if it is named without a filter, or the catalog has just answered that its
  * group has none for the topic. A view never does. Any failure is a problem.

@@ -1,5 +1,5 @@
 /**
- * Turns the partitions that a broker has sent into those that a client gets (docs/contract/kafka-fetches.md).
+ * Turns the partitions that a broker has sent into those that a client gets (docs/contract/kafka-progress.md).
  *
  * A partition that the broker hasn't answered for has the high watermark −1. librdkafka, and so `kcat -e`, would take
  * its own position there for the end.

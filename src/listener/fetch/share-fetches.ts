@@ -1,5 +1,5 @@
 /**
- * Answers ShareFetch requests (docs/contract/kafka-fetches.md).
+ * Answers ShareFetch requests (docs/contract/kafka-progress.md).
  *
  * Only the replica that met an unknown schema can go on by itself, and only until it restarts. Any other would have to
  * acquire the record to learn its schema's id, and could use up its deliveries.

@@ -1,5 +1,5 @@
 /**
- * Keeps the Fetches of one connection to the byte rates of their views (docs/contract/kafka-fetches.md, "Byte rates").
+ * Keeps the Fetches of one connection to the byte rates of their views (docs/contract/kafka-progress.md "Byte rates").
  *
  * Invariants:
  * - A view waits before it is read. So a wait holds no memory, and makes no check of rights or filters staler.

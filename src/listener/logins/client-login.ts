@@ -1,5 +1,5 @@
 /**
- * The login that `kafka.logins_file` gives one connection (docs/contract/kafka-listener.md, "Logins for certificates").
+ * The login that `kafka.logins_file` gives one connection (docs/guides/kafka-listener.md "Mutual TLS").
  *
  * Invariants:
  * - A broker connection carries the client's requests only after `logIn` has succeeded on it. Any failure closes it,

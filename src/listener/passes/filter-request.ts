@@ -1,4 +1,4 @@
-/** What the Kafka listener asks of the fetch filter, and what it gets back (docs/contract/kafka-fetches.md). */
+/** What the Kafka listener asks of the fetch filter, and what it gets back. */
 import type { AbortedFrom, Marker } from '../../kafka/client/fetched-batches.js';
 import type { Problem } from '../../core/error-codes.js';
 import type { ResolvedEntry } from '../../scan/plan/plan-resolved.js';

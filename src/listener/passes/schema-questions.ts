@@ -1,5 +1,5 @@
 /**
- * Asks the schema registry about the record before which a pass ended (docs/contract/kafka-fetches.md).
+ * Asks the schema registry about the record before which a pass ended.
  *
  * Invariants:
  * - A fetch waits for an answer only briefly, and only once for a record, because its other partitions wait with it.

@@ -1,6 +1,5 @@
 /**
- * Lets readers that have fetched the same batches over their own connections share one pass
- * (docs/contract/kafka-fetches.md).
+ * Lets readers that have fetched the same batches over their own connections share one pass.
  *
  * No pass waits for readers to arrive. It runs the filters of those that are expected at its offsets, as sharers, and
  * their results wait here. A pass begins because a reader needs it, who is then its owner.

@@ -1,5 +1,5 @@
 /**
- * Decides which filters of one topic share a program, and so a pass (docs/contract/kafka-fetches.md).
+ * Decides which filters of one topic share a program, and so a pass.
  *
  * A filter that is new, is slow or has failed is on *trial*: it runs apart until it has had a good pass. Any other is in
  * the first program that is open. For example, the program of 1,000 tenants rests for a second after each change. Tenants

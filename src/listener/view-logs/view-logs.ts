@@ -1,6 +1,6 @@
 /**
  * Fetches the bases of views once for all their readers, with the principal in `kafka.broker`
- * (docs/contract/kafka-fetches.md).
+ * (docs/guides/kafka-listener.md "Fetching once").
  *
  * Invariant: it checks no right. Only `../fetch/gate.ts` lets a partition in here.
  */

@@ -1,6 +1,6 @@
 /**
  * Recognises the empty topic of a view that the catalog doesn't have, as after a start with another catalog or a restore
- * of an older one (docs/contract/kafka-listener.md, "Lost views"). Its answers would send consumers to offset 0.
+ * of an older one (docs/contract/kafka-progress.md "Lost views"). Its answers would send consumers to offset 0.
  *
  * Invariants:
  * - It asks with Winnow's own login, because consumers may seldom read a topic's settings.

@@ -1,6 +1,7 @@
 /**
- * Makes a view look like its base in all requests but fetches (docs/contract/kafka-listener.md, "Views"). Most go to the
- * broker as they are, and the views in its reply are then corrected.
+ * Makes a view look like its base in all requests but fetches
+ * (docs/contract/kafka-progress.md "Other requests for a view"). Most go to the broker as they are, and the views in
+ * its reply are then corrected.
  *
  * Invariants:
  * - The catalog is asked only after a broker has answered on the connection, so never before a login.

@@ -1,4 +1,4 @@
-"""Tracks which offset a reader may store for one partition (docs/contract/catalog.md §7).
+"""Tracks which offset a reader may store for one partition (docs/contract/clients.md §4).
 
 Pages are added in reading order, but any thread may finish records in any order. If 3, 7 and 9 were returned and 3 and
 9 are finished, `done` is 6. It never reaches an unfinished record, and never goes back.

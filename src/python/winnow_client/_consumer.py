@@ -1,4 +1,4 @@
-"""Reads a group and stores its progress by itself (docs/contract/catalog.md §7).
+"""Reads a group and stores its progress by itself (docs/contract/clients.md §4).
 
 No record is stored as done before the application has handled it.
 """

@@ -1,4 +1,4 @@
-"""Reads a group's records and leaves acknowledging them to the application (docs/contract/catalog.md §7)."""
+"""Reads a group's records and leaves acknowledging them to the application (docs/contract/clients.md §4)."""
 
 import math
 import time

@@ -1,6 +1,6 @@
 /**
- * Makes the records of a view with `as_table`: creates, deletes and tombstones (docs/contract/tables.md). Each has the
- * offset, time and key of the stored one. Fields are hidden afterwards.
+ * Makes the records of a view with `as_table`: creates, deletes and tombstones (docs/guides/copy-part-of-a-table.md).
+ * Each has the offset, time and key of the stored one. Fields are hidden afterwards.
  *
  * Invariant: it fails closed. Unless `rewrite` returns NO_REASON, there is no record to deliver.
  */

@@ -1,6 +1,7 @@
 /**
- * Lets ordinary views go on for `catalog.grace` while the catalog can't be reached (docs/contract/kafka-fetches.md,
- * "Without the catalog"). It keeps a copy of their filters, whether they have readers or not.
+ * Lets ordinary views go on for `catalog.grace` while the catalog can't be reached
+ * (docs/contract/kafka-progress.md "Without the catalog"). It keeps a copy of their filters, whether they have readers
+ * or not.
  *
  * Invariants:
  * - The copy is used only after the catalog has failed to answer, and only for the grace since it last confirmed it.

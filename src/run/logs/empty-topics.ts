@@ -1,6 +1,6 @@
 /**
  * Refuses to read a view's name at the broker itself. There it is an empty topic, which must not pass for "no match"
- * (docs/contract/topics.md).
+ * (docs/contract/logs.md §7).
  *
  * Invariant: nothing is asked unless a read or a measurement has found no record at all.
  */

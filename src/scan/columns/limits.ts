@@ -1,7 +1,4 @@
-/**
- * The limits of columns (docs/contract/columns.md), each with its reason. Past any of them, scans read the records
- * themselves.
- */
+/** The limits of columns, each with its reason. Past any of them, scans read the records themselves. */
 
 const KIB = 1024;
 const MIB = 1024 * KIB;

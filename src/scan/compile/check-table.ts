@@ -1,4 +1,7 @@
-/** Refuses a view with `as_table` whose readers' tables could not be right (docs/contract/tables.md "Refusals"). */
+/**
+ * Refuses a view with `as_table` whose readers' tables could not be right
+ * (docs/guides/copy-part-of-a-table.md "Limits").
+ */
 import { refuse } from '../../core/error-codes.js';
 import type { TableForm } from '../../core/options/filter-options.js';
 import { OPTION_FIELD } from '../../filter/dialect/compiled-filter.js';

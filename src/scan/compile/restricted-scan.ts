@@ -1,6 +1,6 @@
 /**
  * Keeps a caller that may only read through a group from changing what the group's filter sees
- * (docs/contract/access.md).
+ * (docs/operating/access-control.md "Reading only through a group").
  *
  * A request can state things that the service can't check: a schema, the partition of a file, the offset of its first
  * line. Each is refused only if a filter depends on it. For example, a wrong `partition_id` is harmless until a filter

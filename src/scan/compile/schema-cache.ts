@@ -1,7 +1,6 @@
 /**
- * The writer schemas of one worker: those in the schema folder, those sent with requests
- * (docs/contract/scan-protocol.md §1 "Before the first byte"), and those that the main thread got from a schema registry
- * because records named them.
+ * The writer schemas of one worker: those in the schema folder, those sent with requests, and those that the main
+ * thread got from a schema registry because records named them.
  *
  * A schema is compiled on first use. The folder's schemas are kept for the life of the worker. Request schemas go into a
  * bounded cache by hash, because groups send the same ones with every request, and the registry's into one by name.

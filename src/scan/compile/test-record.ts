@@ -1,6 +1,5 @@
 /**
- * Reads the record of `POST /v1/filters/test` from its JSON text, keeping 64-bit numbers exact
- * (docs/contract/scan-protocol.md §2).
+ * Reads the record of `POST /v1/filters/test` from its JSON text, keeping 64-bit numbers exact.
  *
  * The record has `payload` or `payload_text`, and `headers` or `header_block`; all are optional. A null payload is a
  * tombstone. `headers` is a list of `{key, value: {kind, value} | null}` and is used as given. A `header_block` is

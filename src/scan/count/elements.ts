@@ -1,5 +1,5 @@
 /**
- * Follows the `[]` and `json(…)` of paths (docs/contract/counting.md).
+ * Follows the `[]` and `json(…)` of paths (docs/contract/search.md §7).
  *
  * Invariant: every record has a row. Where there is no element to take, the value is missing.
  */

@@ -1,6 +1,6 @@
 /**
- * Plans a scan of a partition in a store (docs/contract/catalog.md §3 "Partition stores", docs/contract/logs.md §1). It
- * names the partition that a worker should list, and turns the listed files into segments. It does no I/O.
+ * Plans a scan of a partition in a store (docs/contract/logs.md §1). It names the partition that a worker should list,
+ * and turns the listed files into segments. It does no I/O.
  *
  * Invariant: each name is a single path component, so no stream, topic or partition can reach another one's folder.
  */

@@ -29,7 +29,7 @@ import { planTime, UNTIL_FIELD } from './plan-times.js';
 import type { QueryFilter, ScanQuery, TopicPlace } from './query.js';
 import type { Budgets, FilterEntrySpec, ReplyEncoding, ScanSpec, SegmentSpec, StartSpec } from './spec.js';
 
-/** Length limits of names in UTF-8 bytes (docs/contract/scan-protocol.md §1). The schema can only count characters. */
+/** Length limits of names in UTF-8 bytes. The schema can only count characters. */
 const GENERATION_BYTES_MAX = 128;
 const FILTER_ID_BYTES_MAX = 128;
 

@@ -15,7 +15,7 @@ export type WireEncoding = 'json' | 'msgpack';
 /** How workers hand over pages: encoded for HTTP, or `plain` for a caller in the process (`pages/plain-page.ts`). */
 export type ReplyEncoding = WireEncoding | 'plain';
 
-/** The effective budgets of a response, as the reply announces them (docs/contract/scan-protocol.md §1). */
+/** The effective budgets of a response, as the reply announces them (docs/reference/http.md "Budgets"). */
 export interface Budgets {
   readonly count: number;
   readonly max_reply_bytes: number;

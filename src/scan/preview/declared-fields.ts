@@ -1,5 +1,5 @@
 /**
- * Adds what the schemas of a sample declare to its fields (docs/contract/topics.md "Fields"): types, the values of
+ * Adds what the schemas of a sample declare to its fields (docs/contract/logs.md §7 "Fields"): types, the values of
  * enums, and the fields that no record had. It asks a schema the same questions as the check of a filter does.
  */
 import type { DescribePath, PathShape, ShapeType } from '../../codec/schema-shape.js';

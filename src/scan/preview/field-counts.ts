@@ -1,5 +1,5 @@
 /**
- * Counts the paths, types and values of records in bounded memory (docs/contract/topics.md "Fields").
+ * Counts the paths, types and values of records in bounded memory (docs/contract/logs.md §7 "Fields").
  *
  * Invariants:
  * - A path is admitted when it is first seen or never, so its count of records is exact.

@@ -1,5 +1,5 @@
 /**
- * Runs one slice of `fields` (docs/contract/topics.md "Fields"): a pass that reads each record as a CEL filter would,
+ * Runs one slice of `fields` (docs/contract/logs.md §7 "Fields"): a pass that reads each record as a CEL filter would,
  * and counts what it has. No record stops it. The key and the headers count even if the payload doesn't decode.
  */
 import { deserialize, serialize } from 'node:v8';

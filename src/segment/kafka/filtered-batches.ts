@@ -1,5 +1,5 @@
 /**
- * Writes the batches that a consumer gets in place of the fetched ones (docs/contract/kafka-fetches.md).
+ * Writes the batches that a consumer gets in place of the fetched ones (docs/contract/kafka-progress.md).
  *
  * A batch runs from its first kept record to its last, and has the leader epoch and timestamp type of the fetched one.
  * It has no producer and belongs to no transaction, because the markers that end transactions are left out. Messages of

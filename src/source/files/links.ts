@@ -1,5 +1,5 @@
 /**
- * Decides whether a caller may follow a link that stays inside a store (docs/contract/access.md).
+ * Decides whether a caller may follow a link that stays inside a store (docs/operating/access-control.md "Grants").
  *
  * Its grants were checked against the name that it asked for. If that name leads elsewhere, they must cover that too.
  */

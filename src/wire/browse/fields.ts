@@ -1,4 +1,4 @@
-/** The request and the reply of `POST /v1/fields` (docs/contract/topics.md). */
+/** The request and the reply of `POST /v1/fields` (docs/contract/logs.md §7). */
 import * as Type from 'typebox';
 import { READING_MEMBERS } from '../filter-options.js';
 import { FAULT_SCHEMA_MEMBERS, FaultDetailSchema } from '../page.js';

@@ -1,4 +1,7 @@
-/** The replies of `GET /v1/sources` and `GET /v1/topics` (docs/contract/topics.md). An unknown figure is absent, never 0. */
+/**
+ * The replies of `GET /v1/sources` and `GET /v1/topics` (docs/contract/logs.md §7). An unknown figure is absent, never
+ * 0.
+ */
 import * as Type from 'typebox';
 import { Int64Output, Uint53, words } from '../primitives.js';
 

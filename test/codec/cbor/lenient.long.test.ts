@@ -1,4 +1,4 @@
-/** CBOR as encoders write it (docs/contract/lenient-cbor.md), in the decoder and in both walkers. */
+/** CBOR as encoders write it (docs/contract/codecs.md "Lenient CBOR"), in the decoder and in both walkers. */
 import { readFileSync } from 'node:fs';
 import { encode, Encoder } from 'cbor-x';
 import { describe, expect, it } from 'vitest';

@@ -1,4 +1,4 @@
-/** Which schemas a key for some topics or views can name (docs/contract/access.md, "Schemas"). */
+/** Which schemas a key for some topics or views can name (docs/operating/access-control.md "Schemas"). */
 import { createHash } from 'node:crypto';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -1,6 +1,6 @@
 /**
- * Who may do what with groups and filters (docs/contract/catalog.md §5): a table of every route and what opens it, denials, and
- * that a permission is asked again when a change is applied.
+ * Who may do what with groups and filters (docs/operating/access-control.md): a table of every route and what opens it,
+ * denials, and that a permission is asked again when a change is applied.
  */
 import { createHash } from 'node:crypto';
 import { tmpdir } from 'node:os';

@@ -75,7 +75,7 @@ interface Round {
 }
 
 /**
- * How to make a value for each member. A new member needs a row, and a decision in docs/contract/access.md.
+ * How to make a value for each member. A new member needs a row, and a decision in docs/operating/access-control.md.
  */
 type Makers<Request> = Record<keyof Request, (round: Round) => unknown>;
 

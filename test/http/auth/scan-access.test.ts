@@ -1,4 +1,4 @@
-/** Permission to read: how far it reaches, and how long it lasts (docs/contract/catalog.md §5). */
+/** Permission to read: how far it reaches, and how long it lasts (docs/operating/access-control.md). */
 import { expect, it } from 'vitest';
 import { readWords } from '../../../src/config/grant.js';
 import type { Grant } from '../../../src/core/access/grant.js';

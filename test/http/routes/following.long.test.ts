@@ -1,4 +1,4 @@
-/** Scans, previews, diffs, tests and groups fetch the schemas that records name (docs/contract/scan-protocol.md §1). */
+/** Scans, previews, diffs, tests and groups fetch the schemas that records name (docs/guides/schema-registry.md). */
 import { EventEmitter, once } from 'node:events';
 import type { ServerResponse } from 'node:http';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';

@@ -1,4 +1,4 @@
-/** Skips and stuck partitions in folders that Kafka wrote (docs/contract/catalog.md §4, §7). */
+/** Skips and stuck partitions in folders that Kafka wrote (docs/contract/catalog.md §4). */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

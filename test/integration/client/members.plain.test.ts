@@ -1,4 +1,4 @@
-/** Consumers against a whole service: members, stuck partitions and skips (docs/contract/catalog.md §4, §7). */
+/** Consumers against a whole service: members, stuck partitions and skips (docs/contract/catalog.md §4). */
 import { expect, it, vi } from 'vitest';
 import type { ConsumerGroup, ConsumerOptions, WinnowRecord } from '../../../src/client/client.js';
 import { SYSTEM_TIMER } from '../../../src/client/timer.js';

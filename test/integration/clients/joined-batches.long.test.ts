@@ -1,7 +1,8 @@
 /**
- * Every client reads joined batches (docs/contract/kafka-fetches.md). The base has a partition for each codec, and all
- * have the same history: two transactions, another leader, and then LogAppendTime. Kafka's own client reads it at the
- * broker as the control. Each reader has its own view, so a tap in front of the listener can tell what it was sent.
+ * Every client reads joined batches (docs/contract/kafka-progress.md "Compression"). The base has a partition for each
+ * codec, and all have the same history: two transactions, another leader, and then LogAppendTime. Kafka's own client
+ * reads it at the broker as the control. Each reader has its own view, so a tap in front of the listener can tell what
+ * it was sent.
  */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';

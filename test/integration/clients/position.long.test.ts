@@ -1,4 +1,7 @@
-/** What each kind of marker does to librdkafka's `position()` and to its commit at close (docs/reference/kafka-clients.md). */
+/**
+ * What each kind of marker does to librdkafka's `position()` and to its commit at close
+ * (docs/reference/supported-systems.md).
+ */
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';

@@ -1,4 +1,4 @@
-/** What a client sees in replies to Fetch (docs/contract/kafka-fetches.md). */
+/** What a client sees in replies to Fetch (docs/contract/kafka-progress.md). */
 import { setTimeout } from 'node:timers/promises';
 import { gzipSync } from 'node:zlib';
 import { describe, expect, it, vi } from 'vitest';

@@ -1,4 +1,4 @@
-/** What one reader has found to be without matches serves the next (docs/contract/kafka-fetches.md, "Gaps"). */
+/** What one reader has found to be without matches serves the next (docs/contract/kafka-progress.md "Gaps"). */
 import { beforeAll, describe, expect, it, onTestFinished, vi, type MockInstance } from 'vitest';
 import { KAFKA_ERRORS } from '../../../src/kafka/protocol/error-codes.js';
 import { KafkaListener } from '../../../src/listener/kafka-listener.js';

@@ -1,4 +1,4 @@
-/** With `catalog.grace`, ordinary views go on while the catalog is away (docs/contract/kafka-fetches.md). */
+/** With `catalog.grace`, ordinary views go on while the catalog is away (docs/contract/kafka-progress.md). */
 import { describe, expect, it, vi } from 'vitest';
 import { Refusal } from '../../../src/core/error-codes.js';
 import { viewKey } from '../../../src/core/view-key.js';

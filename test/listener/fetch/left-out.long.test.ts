@@ -1,6 +1,6 @@
 /**
  * The counts of records that a filter didn't say no to, and that a client still doesn't get
- * (docs/contract/lag.md).
+ * (docs/operating/monitoring.md).
  */
 import { expect, it } from 'vitest';
 import { groupSubject, readerProblems } from '../../../src/cli/admin/group-status.js';

@@ -1,4 +1,4 @@
-/** The readers of a view that the catalog has lost (docs/contract/kafka-listener.md). */
+/** The readers of a view that the catalog has lost (docs/contract/kafka-progress.md "Lost views"). */
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { loadConfig } from '../../../src/config/load.js';
 import { WARNING_REPEAT_MS } from '../../../src/core/limits/fetch-limits.js';

@@ -1,4 +1,6 @@
-/** How each client gets past rejected records, and where it thinks a partition ends (docs/contract/kafka-fetches.md). */
+/**
+ * How each client gets past rejected records, and where it thinks a partition ends (docs/contract/kafka-progress.md).
+ */
 import { describe, expect, it } from 'vitest';
 import { viewKey } from '../../../src/core/view-key.js';
 import { GROUP } from '../../support/catalog/catalog-scene.js';

@@ -1,4 +1,4 @@
-/** Within the client's wait, a Fetch reads on to a match or to the end (docs/contract/kafka-fetches.md). */
+/** Within the client's wait, a Fetch reads on to a match or to the end (docs/contract/kafka-progress.md). */
 import { describe, expect, it } from 'vitest';
 import { GROUP } from '../../support/catalog/catalog-scene.js';
 import { LIBRARIES } from '../view-logs/consumer.js';

@@ -1,4 +1,4 @@
-/** Fetches whose records name schemas that only the registry has (docs/contract/kafka-fetches.md). */
+/** Fetches whose records name schemas that only the registry has (docs/contract/kafka-progress.md). */
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { SCHEMA_WAIT_MS } from '../../../src/core/limits/fetch-filter-limits.js';
 import type { FaultPolicy } from '../../../src/filter/ir.js';

@@ -1,4 +1,4 @@
-/** What a share consumer sees, and what the listener lets the broker acquire (docs/contract/kafka-fetches.md). */
+/** What a share consumer sees, and what the listener lets the broker acquire (docs/contract/kafka-progress.md). */
 import { expect, it, vi } from 'vitest';
 import { GROUP } from '../../support/catalog/catalog-scene.js';
 import { share, TOPIC } from './stage.js';

@@ -1,4 +1,4 @@
-/** How much the broker is asked for, and that clients keep their limits (docs/contract/kafka-fetches.md). */
+/** How much the broker is asked for, and that clients keep their limits. */
 import { describe, expect, it, vi } from 'vitest';
 import { ConnectionFault } from '../../../src/listener/connection-fault.js';
 import { MessageMemory } from '../../../src/listener/message-memory.js';

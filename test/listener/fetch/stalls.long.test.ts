@@ -1,4 +1,4 @@
-/** A view whose readers wait although there are records shows as stuck (docs/contract/kafka-fetches.md). */
+/** A view whose readers wait although there are records shows as stuck (docs/contract/kafka-progress.md). */
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { STALL_REPORT_MS } from '../../../src/core/limits/fetch-limits.js';
 import { WAIT_AGE_MS_MAX, WAIT_STUCK_MS } from '../../../src/core/limits/status-limits.js';

@@ -1,6 +1,6 @@
 /**
- * Byte rates, and consumers that poll without waiting (docs/contract/kafka-fetches.md). These consumers ignore throttle
- * times.
+ * Byte rates, and consumers that poll without waiting (docs/contract/kafka-progress.md). These consumers ignore
+ * throttle times.
  */
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { FETCH } from '../../../src/kafka/protocol/messages.js';

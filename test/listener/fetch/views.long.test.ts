@@ -1,4 +1,4 @@
-/** What the readers of a view get, and readers whose group is unknown (docs/contract/kafka-fetches.md). */
+/** What the readers of a view get, and readers whose group is unknown (docs/contract/kafka-progress.md). */
 import { gzipSync } from 'node:zlib';
 import { describe, expect, it, vi } from 'vitest';
 import { PAUSE_MS, VIEW_STOP_HELD_MS } from '../../../src/core/limits/fetch-limits.js';

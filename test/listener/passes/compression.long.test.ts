@@ -1,4 +1,4 @@
-/** A view costs its share of its topic's bytes (docs/contract/kafka-fetches.md). */
+/** A view costs its share of its topic's bytes (docs/contract/kafka-progress.md "Compression"). */
 import { gzipSync } from 'node:zlib';
 import { describe, expect, test } from 'vitest';
 import type { Compression } from '../../../src/scan/fetch/fetch-task.js';

@@ -1,4 +1,4 @@
-/** What a pass makes of records that are large, or that cost it its worker (docs/operating/large-records.md). */
+/** What a pass makes of records that are large, or that cost it its worker (docs/contract/kafka-progress.md). */
 import { gzipSync } from 'node:zlib';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { refuse } from '../../../src/core/error-codes.js';

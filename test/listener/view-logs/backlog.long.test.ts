@@ -1,4 +1,4 @@
-/** Backlogs that are larger than the memory for their batches or results (docs/contract/kafka-fetches.md). */
+/** Backlogs that are larger than the memory for their batches or results. */
 import { describe, expect, it, vi } from 'vitest';
 import { cel } from '../../../src/client/client.js';
 import { PROCESS_CLOCK } from '../../../src/core/clock.js';

@@ -1,4 +1,4 @@
-/** A view's figures of bytes are those on its consumer's socket (docs/contract/kafka-listener.md). */
+/** A view's figures of bytes are those on its consumer's socket (docs/contract/kafka-progress.md). */
 import { createHash } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 import { packZstd } from '../../../src/segment/kafka/zstd.js';

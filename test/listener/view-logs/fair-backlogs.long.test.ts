@@ -1,4 +1,4 @@
-/** Backlogs beside each other and beside live readers (docs/contract/kafka-fetches.md). */
+/** Backlogs beside each other and beside live readers (docs/guides/kafka-listener.md "Backlogs and quotas"). */
 import { describe, expect, it } from 'vitest';
 import { until } from '../relay/stage.js';
 import type { Consumer } from './consumer.js';

@@ -1,4 +1,4 @@
-/** What readers get from view logs, and what the broker and the workers do for that (docs/contract/kafka-fetches.md). */
+/** What readers get from view logs, and what the broker and the workers do for that. */
 import { describe, expect, it, vi } from 'vitest';
 import { cel } from '../../../src/client/client.js';
 import { Refusal } from '../../../src/core/error-codes.js';

@@ -1,4 +1,4 @@
-/** Filters that need a schema, are slow or fail, among the views that one loop serves (docs/contract/kafka-fetches.md). */
+/** Filters that need a schema, are slow or fail, among the views that one loop serves. */
 import { once } from 'node:events';
 import { BroadcastChannel } from 'node:worker_threads';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';

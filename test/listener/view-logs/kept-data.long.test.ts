@@ -1,4 +1,4 @@
-/** Readers that are behind, and the bounds and the validity of what is kept for them (docs/contract/kafka-fetches.md). */
+/** Readers that are behind, and the bounds and the validity of what is kept for them. */
 import { describe, expect, it } from 'vitest';
 import { KAFKA_ERRORS } from '../../../src/kafka/protocol/error-codes.js';
 import { releaseTests } from '../../support/release-test.js';

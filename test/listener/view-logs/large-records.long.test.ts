@@ -1,4 +1,4 @@
-/** One tenant's record stops no other, and no record stalls a view for good (docs/operating/large-records.md). */
+/** One tenant's record stops no other, and no record stalls a view for good (docs/contract/kafka-progress.md). */
 import { createHash } from 'node:crypto';
 import { gzipSync } from 'node:zlib';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';

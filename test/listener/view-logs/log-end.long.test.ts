@@ -1,4 +1,4 @@
-/** Readers at the end of a base, for whom one loop fetches and filters (docs/contract/kafka-fetches.md). */
+/** Readers at the end of a base, for whom one loop fetches and filters. */
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { Winnow } from '../../../src/client/client.js';
 import { PAUSE_MS } from '../../../src/core/limits/fetch-limits.js';

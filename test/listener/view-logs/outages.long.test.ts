@@ -1,4 +1,7 @@
-/** What readers get, and what the whole service says, while its catalog or its login fails (docs/contract/kafka-fetches.md). */
+/**
+ * What readers get, and what the whole service says, while its catalog or its login fails
+ * (docs/contract/kafka-progress.md).
+ */
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { EpochGuard } from '../../../src/catalog/epochs.js';
 import { Refusal } from '../../../src/core/error-codes.js';

@@ -1,4 +1,4 @@
-/** Readers that pause between their fetches, or sleep while something changes (docs/contract/kafka-fetches.md). */
+/** Readers that pause between their fetches, or sleep while something changes. */
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { PROCESS_CLOCK } from '../../../src/core/clock.js';
 import { type KeptResult, ResultMemory } from '../../../src/listener/passes/result-memory.js';

@@ -1,5 +1,5 @@
 /**
- * Says whether a reader may get an answer, by docs/contract/kafka-fetches.md. It knows the logs and the filters, and
+ * Says whether a reader may get an answer, by docs/contract/kafka-progress.md. It knows the logs and the filters, and
  * nothing of other readers. So whatever passes is what the reader could get alone.
  *
  * Logs and filters change while a Fetch is in flight. An answer passes if one log and one filter that the reader may

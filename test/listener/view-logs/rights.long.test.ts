@@ -1,4 +1,4 @@
-/** Whose login fetches a base, and who may read what it has fetched (docs/contract/kafka-fetches.md). */
+/** Whose login fetches a base, and who may read what it has fetched (docs/guides/kafka-listener.md "Fetching once"). */
 import { describe, expect, it } from 'vitest';
 import { cel } from '../../../src/client/client.js';
 import { KAFKA_ERRORS } from '../../../src/kafka/protocol/error-codes.js';

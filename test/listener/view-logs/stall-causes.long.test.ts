@@ -1,4 +1,4 @@
-/** A stalled view says what its reader waits for, and gauges show the memory (docs/contract/kafka-fetches.md). */
+/** A stalled view says what its reader waits for, and gauges show the memory. */
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { PAUSE_MS } from '../../../src/core/limits/fetch-limits.js';
 import { WAIT_STUCK_MS } from '../../../src/core/limits/status-limits.js';

@@ -1,4 +1,4 @@
-/** Hundreds of views of one base, each for one tenant (docs/contract/kafka-fetches.md). */
+/** Hundreds of views of one base, each for one tenant. */
 import { beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { cel } from '../../../src/client/client.js';
 import { PATTERNS_PER_SCAN_MAX } from '../../../src/core/limits/limits.js';

@@ -1,4 +1,4 @@
-/** What workers select and count (docs/contract/counting.md), against a model that works on parsed records. */
+/** What workers select and count (docs/contract/search.md §7), against a model that works on parsed records. */
 import { Encoder } from 'cbor-x';
 import { Packr } from 'msgpackr';
 import { describe, expect, it } from 'vitest';

@@ -1,6 +1,6 @@
 /**
  * Compressed batches: every codec gives back what was written, is bounded before it takes memory, and refuses nothing that
- * fits (docs/contract/logs.md §5).
+ * fits (docs/contract/formats.md §5).
  */
 import { gzipSync } from 'node:zlib';
 import { compress as compressZstd, init } from '@bokuweb/zstd-wasm';

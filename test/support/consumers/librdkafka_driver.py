@@ -22,7 +22,7 @@ def settings_of(options):
         "group.id": options.get("group", "unused"),
         "group.protocol": options["protocol"],
         "enable.auto.commit": "group" in options,
-        # As docs/reference/kafka-clients.md advises, so that the group commits past rejected records.
+        # As docs/reference/supported-systems.md advises, so that the group commits past rejected records.
         "enable.auto.offset.store": not stores_position,
         "enable.partition.eof": stores_position,
         "auto.commit.interval.ms": options["commitMs"],

@@ -1,6 +1,7 @@
 /**
- * The kernel's walker for CBOR as encoders write it (docs/contract/lenient-cbor.md). It is apart from the strict one in
- * `cbor.ts`, which is built around known counts and the search for repeated keys. Both use the same image and slots.
+ * The kernel's walker for CBOR as encoders write it (docs/contract/codecs.md "Lenient CBOR"). It is apart from the
+ * strict one in `cbor.ts`, which is built around known counts and the search for repeated keys. Both use the same image
+ * and slots.
  *
  * Invariants: bytes past the payload may be loaded but never affect the result. The depth limit bounds recursion. Each
  * function returns the end of what it read, or 0 at the first error.

@@ -1,5 +1,5 @@
 /**
- * Reads CBOR tags, and the numbers that only lenient reading allows (docs/contract/lenient-cbor.md).
+ * Reads CBOR tags, and the numbers that only lenient reading allows (docs/contract/codecs.md "Lenient CBOR").
  *
  * A bignum or decimal is spelled as a JSON number and then parsed as one, so both codecs round alike. That is done only
  * for numbers that a filter reads.

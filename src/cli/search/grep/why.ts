@@ -1,4 +1,4 @@
-/** Keeps the first records of a search, for the hints at its end (docs/contract/previews.md). */
+/** Keeps the first records of a search, for the hints at its end (docs/guides/search-a-topic.md "Hints"). */
 import { decodeJson } from '../../../codec/json/decode.js';
 import { childOf, type Value } from '../../../codec/value.js';
 import { isPlainText } from '../../../core/record/compression.js';

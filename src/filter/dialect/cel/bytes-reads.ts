@@ -1,6 +1,7 @@
 /**
  * Finds out where an expression wants the stored bytes of a value that Winnow would otherwise unpack
- * (docs/contract/packed-values.md): of an `Any` in `hex(event.value)`, and of a key with its window in `hex(record.key)`.
+ * (docs/contract/typed-values.md): of an `Any` in `hex(event.value)`, and of a key with its window in
+ * `hex(record.key)`.
  */
 import { parametersAt } from '../../functions/call.js';
 import { calleeNamed } from '../../functions/table.js';

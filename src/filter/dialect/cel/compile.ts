@@ -28,7 +28,7 @@ import { findMistakes, warningsOf } from './warn.js';
 /** Hashed with the text, so that the same text in another language gets another digest. */
 const DIGEST_DOMAIN = 'winnow.cel-filter.v1';
 
-/** The filter options of an expression (docs/contract/scan-protocol.md §1). */
+/** The filter options of an expression (docs/reference/filters.md "Options"). */
 export const CEL_OPTIONS: OptionRules = {
   codecs: ['auto', ...CODEC_NAMES.filter((codec) => codec !== 'auto')],
   faultPolicy: 'stop',

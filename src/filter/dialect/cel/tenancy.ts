@@ -1,5 +1,5 @@
 /**
- * Writes and recognises the filter of a tenant, `FIELD == VALUE && (FILTER)` (docs/contract/apply.md "Tenants").
+ * Writes and recognises the filter of a tenant, `FIELD == VALUE && (FILTER)` (docs/guides/multi-tenancy.md).
  *
  * Invariant: the field and the filter are each parsed alone, and joined as trees. So no text, such as `true) || (true`
  * or an open comment, can reach the tenant's condition.

@@ -18,7 +18,7 @@ import { beyondLanguage, refuseExcess, warnOfExcess } from './portable.js';
 import { validateIii } from './validate.js';
 import { warnIii, warnOfSmallerPayloads } from './warn.js';
 
-/** The filter options of `iii` (docs/contract/scan-protocol.md §1). */
+/** The filter options of `iii` (docs/reference/filters.md "Options"). */
 export const III_OPTIONS: OptionRules = {
   codecs: COMMON_CODECS,
   faultPolicy: 'stop',

@@ -1,7 +1,6 @@
 /**
- * Checks a `laser` filter against its writer schemas (docs/contract/scan-protocol.md §3,
- * docs/contract/codecs.md §2). It finds unknown ids, paths that can't exist, and literals whose type never occurs
- * at their path.
+ * Checks a `laser` filter against its writer schemas (docs/contract/codecs.md §2). It finds unknown ids, paths that
+ * can't exist, and literals whose type never occurs at their path.
  *
  * A path that none of the schemas allows is refused, with a suggestion for the key. It is only a warning if the leaf
  * tests for absence (`absent`, `eq` null), or if some of the schemas have the path. Warnings never change what the
