@@ -29,6 +29,7 @@ export const REWIND_ROUTE = route({
         {
           group: 'billing',
           partitions: [0, 1, 2].map((partition_id) => ({ partition_id, before: 1, offset: 0, basis: 'log_start' })),
+          counts: { missed: 0, repeated: 0, uncounted: 0, is_estimate: false },
         },
       ],
       warnings: [
