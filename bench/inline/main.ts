@@ -21,7 +21,7 @@ const SETTINGS = { ...PATIENT_SETTINGS, WINNOW_LOG_LEVEL: 'info' };
 
 const { values } = parseArgs({
   options: {
-    against: { type: 'string' },
+    against: { type: 'string', multiple: true, default: [] },
     only: { type: 'string', multiple: true, default: [''] },
     rounds: { type: 'string', default: '3' },
     set: { type: 'string', multiple: true, default: [] },
@@ -56,7 +56,7 @@ function newFolderIn(parent: string, name: string): string {
 
 /** This build comes first, and the floor last. */
 function serversOf(nodeArguments: readonly string[]): Server[] {
-  const others = values.against === undefined ? [] : [resolve(values.against, 'dist/src/cli/main.js')];
+  const others = values.against.map((checkout) => resolve(checkout, 'dist/src/cli/main.js'));
   return [
     { name: 'this build', start: () => startService(ownSettings, nodeArguments) },
     ...others.map((main) => ({ name: 'other build', start: () => startService(SETTINGS, [], main) })),

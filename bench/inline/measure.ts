@@ -25,6 +25,20 @@ export interface Round {
   readonly peakMiB: number;
 }
 
+interface Side {
+  readonly pid: number;
+  readonly callers: readonly (() => Promise<Buffer>)[];
+  check(replies: readonly Buffer[]): void;
+}
+
+interface Call {
+  readonly reply: Buffer;
+  readonly latencyMs: number;
+}
+
+/** A virtual machine's speed can halve from one second to the next. With short turns, that reaches all sides alike. */
+const TURN_REQUESTS = 20;
+
 /** Returns the rounds of each server, and when the warm-up ended, on the clock of profiles. */
 export async function measureLoad(
   load: InlineLoad,
@@ -36,28 +50,27 @@ export async function measureLoad(
   const folder = mkdtempSync(join(tmpdir(), 'winnow-bench-inline-'));
   const cleanUps: (() => unknown)[] = [() => rmSync(folder, { recursive: true })];
   try {
-    const runs: (() => Promise<Round>)[] = [];
-    for (const server of servers) runs.push(await open(server));
-    await inTurns(runs, load.warmUpRounds, (run) => run());
+    const sides: Side[] = [];
+    for (const server of servers) sides.push(await open(server));
+    for (let round = 0; round < load.warmUpRounds; round++) await timeRound(sides, load.requests);
     const warmAtUs = Number(process.hrtime.bigint() / 1000n);
-    return { roundsByServer: await inTurns(runs, rounds, (run) => run()), warmAtUs };
+    const measured: Round[][] = [];
+    while (measured.length < rounds) measured.push(await timeRound(sides, load.requests));
+    return { roundsByServer: sides.map((_, at) => measured.map((round) => round[at]!)), warmAtUs };
   } finally {
     await Promise.all(cleanUps.map(async (cleanUp) => cleanUp()));
   }
 
-  async function open({ start, isFloor }: Server): Promise<() => Promise<Round>> {
+  async function open({ start, isFloor }: Server): Promise<Side> {
     const { address, pid, stop } = await start();
     cleanUps.push(stop);
     const newClient = load.isTls ? await startProxy(new URL(address).port) : () => new ScanClient(address);
     const clients = Array.from({ length: load.callers ?? 1 }, newClient);
     cleanUps.push(...clients.map((client) => () => client.close()));
-    return async () => {
-      const replies: Buffer[] = [];
-      const callers = clients.map((client) => async () => replies.push(await client.post(body, type, type)));
-      const round = await timeRound(pid, callers, load.requests);
-      if (isFloor) checkFloor(body, replies);
-      else checkPages(load, replies);
-      return round;
+    return {
+      pid,
+      callers: clients.map((client) => () => client.post(body, type, type)),
+      check: (replies) => (isFloor ? checkFloor(body, replies) : checkPages(load, replies)),
     };
   }
 
@@ -70,27 +83,38 @@ export async function measureLoad(
   }
 }
 
-async function timeRound(pid: number, callers: readonly (() => Promise<unknown>)[], requests: number): Promise<Round> {
-  const before = usageOf(pid);
-  if (before === null) throw new Error('Reading the CPU time of threads needs Linux.');
-  const latenciesMs: number[] = [];
+/** CPU time is read around the whole round, so it includes the garbage that a side collects after its turn. */
+async function timeRound(sides: readonly Side[], requests: number): Promise<Round[]> {
+  const usagesBefore = sides.map(({ pid }) => usageOf(pid));
+  if (usagesBefore.includes(null)) throw new Error('Reading the CPU time of threads needs Linux.');
+  const turnCount = Math.ceil(requests / TURN_REQUESTS);
+  const turns = await inTurns(sides, turnCount, (side) => takeTurn(side, Math.min(requests, TURN_REQUESTS)));
+  const usagesAfter = sides.map(({ pid }) => usageOf(pid));
+  return sides.map(({ check }, at) => {
+    const [before, after, calls] = [usagesBefore[at]!, usagesAfter[at]!, turns[at]!.flat()];
+    check(calls.map(({ reply }) => reply));
+    return {
+      allThreadsMs: (after.allThreadsMs - before.allThreadsMs) / calls.length,
+      mainThreadMs: (after.mainThreadMs - before.mainThreadMs) / calls.length,
+      latenciesMs: calls.map(({ latencyMs }) => latencyMs),
+      peakMiB: after.peakRssBytes / 2 ** 20,
+    };
+  });
+}
+
+async function takeTurn({ callers }: Side, requests: number): Promise<Call[]> {
+  const calls: Call[] = [];
   let unsent = requests;
   await Promise.all(
     callers.map(async (call) => {
       while (unsent-- > 0) {
         const sentAt = performance.now();
-        await call();
-        latenciesMs.push(performance.now() - sentAt);
+        const reply = await call();
+        calls.push({ reply, latencyMs: performance.now() - sentAt });
       }
     }),
   );
-  const after = usageOf(pid)!;
-  return {
-    allThreadsMs: (after.allThreadsMs - before.allThreadsMs) / requests,
-    mainThreadMs: (after.mainThreadMs - before.mainThreadMs) / requests,
-    latenciesMs,
-    peakMiB: after.peakRssBytes / 2 ** 20,
-  };
+  return calls;
 }
 
 function checkFloor(body: Uint8Array, replies: readonly Buffer[]): void {
