@@ -14,9 +14,14 @@ import type { Readable } from 'node:stream';
 import { copyBytes } from '../core/copy-bytes.js';
 import { Refusal, type Problem } from '../core/error-codes.js';
 import { freeBytes } from '../core/free-bytes.js';
-import { SHARED_BODY_BYTES_MIN, SMALL_BODY_BYTES_MAX, WORKER_BODY_BYTES_MIN } from '../core/limits/service-limits.js';
+import {
+  SHARED_BODY_BYTES_MIN,
+  SMALL_BODY_BYTES_MAX,
+  WORKER_BODY_BYTES_MIN,
+  WORKER_SEGMENTS_BYTES_MIN,
+} from '../core/limits/service-limits.js';
 import type { BodyMemory } from '../run/body-memory.js';
-import { type BodyTask, readJsonBody, runBodyTask, segmentsIn } from '../wire/body.js';
+import { type BodyTask, readAroundSegments, readJsonBody, runBodyTask, segmentsIn } from '../wire/body.js';
 import { roomNeededBy } from '../wire/cut-segments.js';
 import { readMsgpackBody } from '../wire/msgpack-body.js';
 import { JSON_TYPE, MSGPACK_TYPE } from './accept.js';
@@ -36,9 +41,9 @@ export function addBodyReaders(
   const readJson = async (bytes: Buffer, { shard, gone, bodyMemory }: RequestTrace): Promise<unknown> => {
     const roomBytes = bodyMemory === undefined ? 0 : roomNeededBy(bytes);
     const task: BodyTask = { kind: 'body', bytes, room: roomBytes > 0 ? bodyMemory?.take(roomBytes) : undefined };
-    const readHere = (): unknown => (task.room === undefined ? readJsonBody(bytes) : runBodyTask(task));
     try {
-      const body = bytes.length < WORKER_BODY_BYTES_MIN ? readHere() : await runner().parseBody(task, shard, gone);
+      let body = readIfCheap(task);
+      if (body === undefined) body = await runner().parseBody(task, shard, gone);
       bodyMemory?.giveBack(bytes);
       // Such a scan may wait for long, and nothing would count its room.
       if (segmentsIn(body).length === 0) bodyMemory?.release();
@@ -88,6 +93,14 @@ export function addBodyReaders(
       return whole.byteLength === 0 && request.routeOptions.config.route?.mayLackBody ? undefined : read(whole, trace);
     });
   }
+}
+
+/** Returns undefined if a worker must read the body. */
+function readIfCheap(task: BodyTask): unknown {
+  const { bytes, room } = task;
+  if (bytes.length < WORKER_BODY_BYTES_MIN) return room === undefined ? readJsonBody(bytes) : runBodyTask(task);
+  if (room === undefined || bytes.length >= WORKER_SEGMENTS_BYTES_MIN) return undefined;
+  return readAroundSegments(bytes, room, SMALL_BODY_BYTES_MAX);
 }
 
 /** True for a compressed body and for a charset other than UTF-8. */

@@ -71,8 +71,8 @@ export function runBodyTask({ bytes, room }: BodyTask): unknown {
 }
 
 /** The fast reader. It returns undefined for anything unusual, so that the ordinary one words every refusal. */
-export function readAroundSegments(bytes: Uint8Array, room: Uint8Array): unknown {
-  const cut = cutSegments(bufferOf(bytes), bufferOf(room));
+export function readAroundSegments(bytes: Uint8Array, room: Uint8Array, restBytesMax?: number): unknown {
+  const cut = cutSegments(bufferOf(bytes), bufferOf(room), restBytesMax);
   if (cut === undefined) return undefined;
   try {
     const body = readJsonBody(cut.rest);

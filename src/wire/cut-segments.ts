@@ -45,7 +45,7 @@ export function roomNeededBy(body: Buffer): number {
 }
 
 /** Decodes into `room`, and leaves `body` as it is. Returns undefined if anything is unusual. */
-export function cutSegments(body: Buffer, room: Buffer): CutBody | undefined {
+export function cutSegments(body: Buffer, room: Buffer, restBytesMax: number = REST_BYTES_MAX): CutBody | undefined {
   const rest: Buffer[] = [];
   const segments: Buffer[] = [];
   let [restFrom, restBytes, usedBytes, names] = [0, body.length, 0, 0];
@@ -65,7 +65,7 @@ export function cutSegments(body: Buffer, room: Buffer): CutBody | undefined {
     restBytes -= end - start;
     at = restFrom = end;
   }
-  if (restBytes > REST_BYTES_MAX) return undefined;
+  if (restBytes > restBytesMax) return undefined;
   return { rest: Buffer.concat([...rest, body.subarray(restFrom)]), segments };
 }
 

@@ -20,7 +20,19 @@ it('judges every group of four, alone, first and last', () => {
   expect(texts.filter(isMisread)).toEqual([]);
 });
 
-it('finds a wrong character on either side of the border between two pieces', () => {
+it('judges every character of Latin-1 at every place, alone and four times', () => {
+  const text = 'QUJD'.repeat(20);
+  const runs = Array.from({ length: 256 }, (_, code) => String.fromCharCode(code)).flatMap((one) => [
+    one,
+    one.repeat(4),
+  ]);
+  const texts = runs.flatMap((run) =>
+    Array.from(text, (_, at) => text.slice(0, at) + run + text.slice(at + run.length)),
+  );
+  expect(texts.filter(isMisread)).toEqual([]);
+});
+
+it('finds a wrong character anywhere in a long text', () => {
   const text = Buffer.alloc(50_000, 'Winnow\xff', 'latin1').toString('base64');
   for (const at of [0, 32_767, 32_768, 65_535, 65_536, text.length - 5]) {
     const misread = CHARACTERS.filter((one) => isMisread(text.slice(0, at) + one + text.slice(at + 1)));

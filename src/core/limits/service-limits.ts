@@ -42,6 +42,12 @@ export const SHARED_BODY_BYTES_MIN = 256 * KIB;
  */
 export const WORKER_BODY_BYTES_MIN = 256 * KIB;
 
+/**
+ * A JSON body below this size needs no worker if nearly all of it is inline segments. Decoding them costs the main
+ * thread about as much as the extra turn, and searching a hostile body of this size takes under 10 ms.
+ */
+export const WORKER_SEGMENTS_BYTES_MIN = 512 * KIB;
+
 /** The largest body whose memory is used again. A larger one would push everything else out of the pool. */
 export const POOLED_BODY_BYTES_MAX = 32 * MIB;
 
