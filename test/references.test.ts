@@ -6,10 +6,10 @@ import { expect, it } from 'vitest';
 const ROOT = resolve(import.meta.dirname, '..');
 const textOf = (path: string): string => readFileSync(join(ROOT, path), 'utf8');
 
-function filesOf(folders: readonly string[], ending: string): string[] {
+function filesOf(folders: readonly string[], ending: RegExp): string[] {
   return folders
     .flatMap((folder) => readdirSync(join(ROOT, folder), { recursive: true }).map((name) => `${folder}/${name}`))
-    .filter((path) => path.endsWith(ending) && path !== 'test/references.test.ts');
+    .filter((path) => ending.test(path) && path !== 'test/references.test.ts');
 }
 
 /** A page, then any number of sections, each with or without headings in quotes: `docs/a.md §1 "Stops", §4`. */
@@ -27,7 +27,7 @@ function isThere(page: string, places: string): boolean {
 }
 
 it('every reference in the code points to a heading that exists', () => {
-  const faults = filesOf(['src', 'workers', 'test', 'bench', 'examples'], '.ts').flatMap((path) => {
+  const faults = filesOf(['src', 'workers', 'test', 'bench', 'examples'], /\.(tsx?|py|rs)$/).flatMap((path) => {
     const text = textOf(path).replaceAll(/\n\s*(\*|\/\/) /g, ' ');
     const wrong = [...text.matchAll(REFERENCE)].filter(([, page, places]) => !isThere(page!, places!));
     const withoutPage = text.replaceAll(REFERENCE, '').matchAll(/§(?<!RFC \d+,? §)\d.{0,30}/g);
@@ -37,7 +37,7 @@ it('every reference in the code points to a heading that exists', () => {
 });
 
 it('every file of the repository that the docs name exists', () => {
-  const faults = filesOf(['docs'], '.md').flatMap((page) =>
+  const faults = filesOf(['docs'], /\.md$/).flatMap((page) =>
     [...textOf(page).matchAll(/`((?:src|workers|test|bench|config)\/[a-z0-9/.-]*)`/g)]
       .filter(([, path]) => !existsSync(join(ROOT, path!)))
       .map(([, path]) => `${page}: ${path}`),

@@ -1,7 +1,6 @@
 /**
- * Every setting, declared once (docs/contract/scan-protocol.md §5). The loader and the type `Config` follow from these
- * tables, and `npm run generate` writes `config/default.toml` and the table in `docs/reference/configuration.md` from
- * them.
+ * Every setting, declared once. The loader and the type `Config` follow from these tables, and `npm run generate`
+ * writes `config/default.toml` and the table in `docs/reference/configuration.md` from them.
  *
  * Code uses the operator's names, such as `config.http.headers_timeout`. Sizes are bytes and durations milliseconds.
  * Section names contain no underscore, so `WINNOW_<SECTION>_<KEY>` is unambiguous. Rules between several settings are
@@ -125,7 +124,7 @@ export const SETTINGS = {
     engine: choice('auto', {
       of: ENGINE_CHOICES,
       doc:
-        'The [engine](operating/run-the-service.md#engines) that reads records. ' +
+        'The [engine](operating/deploy.md#engines) that reads records. ' +
         '`auto` picks `kernel` if the machine has SIMD. `walker` gives the same results many times slower.',
     }),
   },
@@ -205,7 +204,7 @@ export const SETTINGS = {
     max_payload_bytes: size('1 MiB', {
       min: '1 KiB',
       max: PAYLOAD_BYTES_CEILING,
-      doc: 'Largest payload that filters read. A larger one is a `too_large` fault. In the Kafka listener they read [at least 16 MiB](operating/large-records.md).',
+      doc: 'Largest payload that filters read. A larger one is a `too_large` fault. In the Kafka listener they read [at least 16 MiB](contract/kafka-progress.md#faults-and-large-records).',
     }),
   },
   continuation: {
@@ -250,8 +249,8 @@ export const SETTINGS = {
       read: (given: unknown) => readGroupGrants(given, 'group'),
       range: `at most ${GROUPS_MAX}`,
       doc:
-        "A table that gives [roles](operating/access-control.md#roles-for-groups) to the groups in a provider's " +
-        'token. A variable gives it as JSON.',
+        'A table that gives [roles](operating/single-sign-on.md#2-name-the-provider-and-give-roles) to the ' +
+        "groups in a provider's token. A variable gives it as JSON.",
     },
     clients: {
       fallback: '',
@@ -269,7 +268,7 @@ export const SETTINGS = {
   kafka: {
     listen: text('', {
       range: '`HOST:PORT`',
-      doc: 'Address of the [Kafka listener](contract/kafka-listener.md), such as `127.0.0.1:9192`. Empty turns it off.',
+      doc: 'Address of the [Kafka listener](guides/kafka-listener.md), such as `127.0.0.1:9192`. Empty turns it off.',
     }),
     broker: text('', {
       isSecret: true,
@@ -361,7 +360,7 @@ export const SETTINGS = {
       max: '1 GiB',
       doc:
         'Most bytes a second that a replica fetches to measure the ' +
-        '[match lag](operating/scale-consumers.md), which needs `kafka.fetch_once`. 0 turns it off.',
+        '[match lag](operating/monitoring.md#the-match-lag), which needs `kafka.fetch_once`. 0 turns it off.',
     }),
     tls_cert: path('file', { doc: 'The PEM certificate that clients see. Empty turns TLS off.' }),
     tls_key: path('file', { doc: 'Its PEM key.' }),
@@ -402,7 +401,7 @@ export const SETTINGS = {
   },
   columns: {
     enabled: flag(true, {
-      doc: 'Keeps [columns](operating/columns.md) of sealed segments, so that later scans skip most records.',
+      doc: 'Keeps [columns](operating/performance.md#columns) of sealed segments, so that later scans skip most records.',
     }),
     memory_max: size('64 MiB', {
       min: '16 KiB',
