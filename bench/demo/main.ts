@@ -1,5 +1,5 @@
 /**
- * `npm run demo` shows what a filter does for one consumer, and checks every record that arrives. It needs only Node.
+ * `npm run demo` shows the scan service at work, and checks every record that arrives. It needs only Node.
  *
  *   --orbit N      records in the topic
  *   --folder DIR   where the topic is written; it stays there for the commands that the demo suggests
@@ -14,11 +14,12 @@ import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { checkGroups } from './groups.js';
 import { showListener } from './listener.js';
-import { showNextCommands, tellStory } from './story.js';
+import { nextCommands } from './next-commands.js';
+import { say, tellStory } from './story.js';
 
 const WITHOUT_BROKER = `
-A view gives a filter a topic's name, so Kafka consumers can read it. That needs a broker: with Java and Maven,
-"npm run demo -- --broker 20000" starts one and shows a view.`;
+"npm run demo -- --ui" opens the console. "npm run demo -- --broker 20000" shows a Kafka
+consumer that reads a filtered view of a topic, which needs Java and Maven.`;
 
 try {
   const { values: options } = parseArgs({
@@ -40,7 +41,7 @@ try {
   await tellStory(folder, records);
   if (webhooks > 0) await checkGroups(records, webhooks);
   if (brokerRecords === 0) console.log(WITHOUT_BROKER);
-  showNextCommands(folder);
+  say('The demo has stopped its service. Try next:', nextCommands(folder));
 } catch (thrown) {
   console.error(`The demo failed: ${reasonOf(thrown)}`);
   process.exitCode = 1;

@@ -8,19 +8,19 @@ import { PATIENT_SETTINGS, startService } from '../service-process.js';
 export const SILENCE_MS = 600_000;
 
 /**
- * Starts a service with a new catalog and these stores, and stops it after `work`.
+ * Starts a service with a new catalog and these settings, and stops it after `work`.
  *
  * `work` must not block its thread, so compute what to expect before. A blocked thread doesn't notice that the service
  * has closed an idle connection, and its next `fetch` fails on that connection.
  */
 export async function withService<Result>(
-  stores: Record<string, string>,
+  settings: Record<string, string>,
   work: (address: string) => Promise<Result>,
 ): Promise<Result> {
   const folder = mkdtempSync(join(tmpdir(), 'winnow-demo-'));
   try {
     const catalog = join(folder, 'catalog.db');
-    const service = await startService({ ...PATIENT_SETTINGS, ...stores, WINNOW_CATALOG_FILE: catalog });
+    const service = await startService({ ...PATIENT_SETTINGS, ...settings, WINNOW_CATALOG_FILE: catalog });
     const result = await work(service.address).catch(async (thrown: unknown) => {
       // If the service has died, that is the cause.
       await service.stop().catch((cause: unknown) => Promise.reject(new Error((thrown as Error).message, { cause })));

@@ -1,156 +1,135 @@
 /**
- * The demo's story: a topic, a group with a filter, what its consumer receives, and what that saves.
+ * The demo's story, which follows the README's diagram: a request, its pages, the workers, admission and the metrics.
  *
- * The consumer's records are compared, byte for byte, with those that `JSON.parse` and plain JavaScript select.
+ * Invariant: every result that it prints comes from the service. It throws if a record or a status is wrong.
  */
-import { mkdirSync, writeFileSync } from 'node:fs';
-import { dirname, join, relative } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { json } from 'node:stream/consumers';
 import { aligned, figure, percent } from '../../src/cli/terminal-text.js';
-import { Winnow } from '../../src/client/winnow.js';
-import { kafkaBatch } from '../../test/support/kafka/kafka-writer.js';
-import { orbitDataset } from '../datasets/orbit.js';
-import { SILENCE_MS, withService } from './service.js';
+import { ALL_PAGES, bodyLines, type OpenScan, openScan, type Page, STREAM_TYPE, streamPages } from './scans.js';
+import { withService } from './service.js';
+import { bytesOf, compare, satelliteOf, TOPIC, type TopicRecord, writeTopic } from './topic.js';
 
-interface TopicRecord {
-  readonly offset: number;
-  readonly payload: Uint8Array;
-}
+const QUIET_SHARD = 'broker-1';
+const BUSY_SHARD = 'broker-2';
+const PAGES_SHOWN = 6;
+const BAR_WIDTH = 20;
+const METRICS_SHOWN = [
+  'winnow_records_total{outcome="matched"}',
+  'winnow_records_total{outcome="rejected"}',
+  'winnow_bytes_avoided_total',
+  'winnow_admission_refused_total{reason="shard_full"}',
+];
 
-interface Satellite {
-  readonly id: number;
-  readonly mode: string;
-  readonly fuel: number;
-}
-
-const TOPIC = 'fleet';
-const SEGMENT = `${TOPIC}-0/00000000000000000000.log`;
-const FILTER = 'after.mode == "safe"';
-const BATCH_RECORDS = 100;
-const RECORDS_SHOWN = 4;
-/** A reader retries for ever, but the demo ends after this many failures in a row. */
-const RETRIES_MAX = 10;
-
-/** Writes `count` records below `folder`, and reads them as a group. Throws if a record differs. */
+/** Writes `count` records below `folder`, starts a service, and scans them. */
 export async function tellStory(folder: string, count: number): Promise<void> {
-  const dataset = orbitDataset();
-  const records = Array.from({ length: count }, (_, offset) => ({ offset, payload: dataset.record(offset).payload }));
-  const expected = records.filter((record) => satelliteOf(record).mode === 'safe');
-  writeSegment(join(folder, SEGMENT), records);
-  say(`1. The Kafka topic "${TOPIC}" has ${figure(count)} changes to satellites, as JSON. It begins:`, table(records));
-  say('2. The group "alerts" wants only satellites in safe mode, so it gets this filter:', [FILTER]);
-
-  const stores = { WINNOW_STORES_KAFKA: `kafka ${folder}` };
-  const { received, storedOffset } = await withService(stores, consume);
-  compare(expected, received);
-  if (storedOffset !== count - 1) throw new Error(`The group stored offset ${storedOffset}, not ${count - 1}.`);
-  say('3. Its consumer reads the topic through Winnow, and receives:', table(received));
-
-  const [all, sent] = [bytesOf(records), bytesOf(received)];
-  const savings = [
-    ['', 'records', 'payload bytes'],
-    ['in the topic', figure(count), figure(all)],
-    ['received', figure(received.length), figure(sent)],
-    ['saved', percent(count - received.length, count), percent(all - sent, all)],
-  ];
-  say('4. The rest was never sent:', [
-    ...aligned(savings, [0]),
-    '',
-    `The group's offset is ${figure(storedOffset)}, the topic's last record, so nothing is read twice.`,
-    'Checked: the consumer received exactly the matching records, byte for byte.',
-  ]);
-}
-
-/** The commands use paths, because `winnow` isn't on the `PATH` of a new clone. */
-export function showNextCommands(folder: string): void {
-  const winnow = `node ${pathToPaste(fileURLToPath(new URL('../../src/cli/main.js', import.meta.url)))}`;
-  const segment = pathToPaste(join(folder, SEGMENT));
-  say('Try next:', [
-    '# Print the first three records that match a filter of your own.',
-    `${winnow} grep -m 3 'after.fuel < 10' ${segment}`,
-    '',
-    '# See which part of a filter rejects most records.',
-    `${winnow} preview --where '${FILTER} && after.fuel < 100' ${segment}`,
-    '',
-    '# Start the service, and open its console at http://127.0.0.1:7373. A scan names this topic with',
-    `#   "store": "kafka", "source": {"stream": "kafka", "topic": "${TOPIC}"}, "partition_id": 0`,
-    `WINNOW_STORES_KAFKA=${quoted(folder)} WINNOW_CATALOG_FILE=${quoted(join(folder, 'catalog.db'))} ${winnow} serve`,
-  ]);
-}
-
-function writeSegment(path: string, records: readonly TopicRecord[]): void {
-  const batches: Uint8Array[] = [];
-  for (let baseOffset = 0; baseOffset < records.length; baseOffset += BATCH_RECORDS) {
-    const batch = records.slice(baseOffset, baseOffset + BATCH_RECORDS);
-    batches.push(kafkaBatch({ baseOffset, records: batch.map(({ payload }) => ({ value: payload })) }));
-  }
-  mkdirSync(dirname(path), { recursive: true });
-  writeFileSync(path, Buffer.concat(batches));
-}
-
-/** Creates the group, and reads and acknowledges to the end of the topic. */
-async function consume(address: string): Promise<{ received: TopicRecord[]; storedOffset: number | undefined }> {
-  const failures: Error[] = [];
-  const winnow = new Winnow({ address, silenceMs: SILENCE_MS, onRetry: (error) => failures.push(error) });
-  const group = winnow.stream('kafka').topic(TOPIC, { store: 'kafka' }).consumerGroup('alerts');
-  await group.create({ filter: { dialect: 'cel', filter: FILTER } });
-  const received: TopicRecord[] = [];
-  const reader = group.reader().partition(0).build();
-  while (!reader.isAtEnd) {
-    if (failures.length > RETRIES_MAX) throw failures.at(-1)!;
-    const page = await reader.nextPage({ timeoutMs: 100 });
-    if (page === undefined) continue;
-    failures.length = 0;
-    received.push(...page.records);
-    await reader.ackPage(page);
-  }
-  await reader.close();
-  return { received, storedOffset: (await group.offsets()).get(0) };
-}
-
-function compare(expected: readonly TopicRecord[], received: readonly TopicRecord[]): void {
-  const nameOf = (record: TopicRecord | undefined): string => (record ? `offset ${record.offset}` : 'nothing more');
-  for (let index = 0; index < Math.max(expected.length, received.length); index += 1) {
-    const [wanted, got] = [expected[index], received[index]];
-    if (wanted === undefined || got?.offset !== wanted.offset) {
-      throw new Error(`The consumer received ${nameOf(got)} where it should receive ${nameOf(wanted)}.`);
-    }
-    if (Buffer.compare(wanted.payload, got.payload) !== 0) {
-      throw new Error(`The record at ${nameOf(got)} arrived with other bytes than the topic has.`);
-    }
-  }
-}
-
-function satelliteOf({ payload }: TopicRecord): Satellite {
-  return (JSON.parse(new TextDecoder().decode(payload)) as { after: Satellite }).after;
-}
-
-function bytesOf(records: readonly TopicRecord[]): number {
-  return records.reduce((sum, { payload }) => sum + payload.length, 0);
-}
-
-/** A few fields of the first records. */
-function table(records: readonly TopicRecord[]): string[] {
-  const rows = records.slice(0, RECORDS_SHOWN).map((record) => {
-    const { id, mode, fuel } = satelliteOf(record);
-    return [record.offset, id, mode, fuel, record.payload.length].map(String);
+  const { records, expected } = writeTopic(folder, count);
+  const settings = { WINNOW_STORES_KAFKA: `kafka ${folder}`, WINNOW_ADMISSION_SCANS_PER_SHARD: '2' };
+  await withService(settings, async (address) => {
+    console.log(`\nThe demo has started Winnow at ${address}, and plays two brokers that call it.`);
+    console.log(`The topic "${TOPIC}" is a Kafka segment file with ${figure(count)} changes to satellites, as JSON.`);
+    showRequest();
+    await showPages(address, records, expected);
+    await showWorkers(address);
+    await showAdmission(address);
+    await showMetrics(address);
   });
-  const more = records.length - rows.length;
-  return [
-    ...aligned([['offset', 'after.id', 'after.mode', 'after.fuel', 'bytes'], ...rows], [2]),
-    ...(more > 0 ? [`… and ${figure(more)} more`] : []),
-  ];
 }
 
-function say(heading: string, lines: readonly string[]): void {
+export function say(heading: string, lines: readonly string[]): void {
   console.log(`\n${heading}\n\n${lines.map((line) => `   ${line}`.trimEnd()).join('\n')}`);
 }
 
-/** npm runs a script in the root of the clone, and names the user's own folder in `INIT_CWD`. */
-function pathToPaste(path: string): string {
-  return quoted(relative(process.env['INIT_CWD'] ?? process.cwd(), path));
+function showRequest(): void {
+  say(`1. A broker asks for the satellites in safe mode: all pages, with up to ${ALL_PAGES.count} records each.`, [
+    'POST /v1/scan',
+    `Winnow-Shard: ${QUIET_SHARD}`,
+    `Accept: ${STREAM_TYPE}`,
+    ...bodyLines(ALL_PAGES),
+  ]);
 }
 
-function quoted(text: string): string {
-  return /^[\w./-]+$/.test(text) ? text : `'${text.replaceAll("'", String.raw`'\''`)}'`;
+async function showPages(address: string, records: TopicRecord[], expected: TopicRecord[]): Promise<void> {
+  const pages: Page[] = [];
+  for await (const page of streamPages(address, QUIET_SHARD)) pages.push(page);
+  const received = pages.flatMap((page) => page.records);
+  compare(expected, received);
+
+  const rows = pages.map(({ records: matches, examined, next_scan_offset: next = 0, stop }, at) => {
+    const bar = '#'.repeat(Math.floor((BAR_WIDTH * next) / records.length)).padEnd(BAR_WIDTH, '.');
+    return [...[at + 1, examined, matches.length, next].map(figure), bar, stop];
+  });
+  if (rows.length > PAGES_SHOWN) rows.splice(PAGES_SHOWN - 2, rows.length - PAGES_SHOWN + 1, ['…']);
+  const saved = percent(bytesOf(records) - bytesOf(received), bytesOf(records));
+  say('2. The matches stream back in pages. Each says exactly how far the scan has come.', [
+    ...aligned([['page', 'examined', 'matched', 'next_scan_offset', 'progress', 'stop'], ...rows], [4, 5]),
+    '',
+    ...(rows.some((row) => row.includes('flushed'))
+      ? ['The first page is "flushed" early, so the caller has a match at once.']
+      : []),
+    ...received.slice(0, 1).map(firstMatchLine),
+    `${figure(received.length)} of ${figure(records.length)} records arrived, so ${saved} of the payload bytes were never sent.`,
+    'Checked: they are the records that plain JavaScript selects, byte for byte.',
+  ]);
+}
+
+function firstMatchLine(record: TopicRecord): string {
+  const { id, mode, fuel } = satelliteOf(record);
+  return `The first match is at offset ${record.offset}: satellite ${id}, mode "${mode}", fuel ${fuel}.`;
+}
+
+async function showWorkers(address: string): Promise<void> {
+  const valueOf = await readMetrics(address);
+  const rows = [
+    ['worker threads', figure(valueOf('winnow_workers{state="idle"}') + valueOf('winnow_workers{state="busy"}'))],
+    ['slices of this scan', figure(valueOf('winnow_slice_seconds_count'))],
+    ['milliseconds in all', figure(Math.round(1000 * valueOf('winnow_slice_seconds_sum')))],
+  ];
+  say('3. A Piscina pool did the filtering, in short slices so that scans can take turns.', aligned(rows, [0]));
+}
+
+async function showAdmission(address: string): Promise<void> {
+  const rows: string[][] = [];
+  const finish = async (shard: string, name: string, status: number, open?: OpenScan): Promise<void> => {
+    rows.push([shard, name, await outcomeOf(open ?? (await openScan(address, shard)), status)]);
+  };
+  const slow = new Map<string, OpenScan>();
+  for (const name of ['scan A', 'scan B']) {
+    const scan = await openScan(address, BUSY_SHARD);
+    if (!scan.isAdmitted) throw new Error('A shard with a free slot was refused.');
+    slow.set(name, scan);
+    rows.push([BUSY_SHARD, name, 'admitted; the demo holds back its body, so it keeps its slot']);
+  }
+  await finish(BUSY_SHARD, 'scan C', 429);
+  await finish(QUIET_SHARD, 'scan D', 200);
+  for (const [name, scan] of slow) await finish(BUSY_SHARD, `${name} goes on`, 200, scan);
+  await finish(BUSY_SHARD, 'scan C again', 200);
+  say(
+    '4. Each broker is a shard, here with two slots. A busy one gets 429, and the other goes on.',
+    aligned(rows, [0, 1, 2]),
+  );
+}
+
+/** Sends the scan, and describes its reply. Throws if that has another status. */
+async function outcomeOf(scan: OpenScan, status: number): Promise<string> {
+  const reply = await scan.send();
+  const { matched, detail = '' } = (await json(reply)) as { matched?: number; detail?: string };
+  if (reply.statusCode !== status) throw new Error(`A scan got ${reply.statusCode}, not ${status}. ${detail}`.trim());
+  const result = matched === undefined ? `Retry-After: ${reply.headers['retry-after']}` : `${matched} matched`;
+  return `${reply.statusCode} ${reply.statusMessage}, ${result}`;
+}
+
+async function showMetrics(address: string): Promise<void> {
+  const valueOf = await readMetrics(address);
+  const rows = METRICS_SHOWN.map((series) => [series, figure(valueOf(series))]);
+  say('5. GET /metrics has counted all these scans for Prometheus.', aligned(rows, [0]));
+}
+
+/** Scrapes the service once, and returns a look-up by series. */
+async function readMetrics(address: string): Promise<(series: string) => number> {
+  const lines = (await (await fetch(`${address}/metrics`)).text()).split('\n');
+  return (series) => {
+    const line = lines.find((one) => one.startsWith(`${series} `));
+    if (line === undefined) throw new Error(`The service has no metric ${series}.`);
+    return Number(line.slice(series.length));
+  };
 }

@@ -11,8 +11,9 @@ import { HELP_LAYOUT } from './help.js';
 import { withWordMeant } from './other-words.js';
 
 const ABOUT = `Winnow finds and filters records in event logs: Kafka and Iggy topics, JSON
-lines and other files. It searches them from here, and gives Kafka consumers
-views, which hold only the records that match a filter.
+lines and other files. It searches them from here, scans them for brokers and
+programs over HTTP, and gives Kafka consumers views, which hold only the
+records that match a filter.
 
 Examples:
   winnow grep 'level == "error"' app.ndjson
@@ -22,6 +23,7 @@ Examples:
 const WHICH_COMMAND = `
 Where to start:
   To find records, use grep, or ui for the same in your browser.
+  To scan over HTTP, start serve, and open its page /docs.
   To give consumers only the matches, start serve, and then run view create.
   If a filter matches too little or too much, use preview.
 
@@ -38,7 +40,7 @@ const COMMANDS_BY_TASK: Readonly<Record<string, Readonly<Record<string, LoadComm
     fields: () => import('./browse/fields.js'),
     mcp: () => import('./mcp/mcp.js'),
   },
-  'Give Kafka consumers a view:': {
+  'Run the service, and make views:': {
     serve: () => import('./admin/serve.js'),
     view: () => import('./admin/view.js'),
     apply: () => import('./apply/apply.js'),
@@ -54,7 +56,7 @@ const COMMANDS_BY_TASK: Readonly<Record<string, Readonly<Record<string, LoadComm
     login: () => import('./login/login.js'),
     logout: async () => ({ register: (await import('./login/login.js')).registerLogout }),
   },
-  'Run the service:': {
+  'Check and maintain the service:': {
     config: () => import('./admin/config.js'),
     kafka: () => import('./admin/kafka.js'),
     catalog: () => import('./admin/catalog.js'),

@@ -12,6 +12,9 @@ export const NDJSON_TYPE = 'application/x-ndjson';
 export const MSGPACK_FRAMES_TYPE = 'application/vnd.winnow.frames+msgpack';
 export const PROBLEM_TYPE = 'application/problem+json';
 
+/** `curl --json` accepts only JSON, unless it is given this header. */
+export const CURL_ADVICE = `With curl, add -H 'accept: ${NDJSON_TYPE}'.`;
+
 /** The types of a single object. The routes that never answer 406 have the lenient ones. */
 export const OBJECT_TYPES = [JSON_TYPE, MSGPACK_TYPE, CBOR_TYPE] as const;
 export const LENIENT_TYPES = [JSON_TYPE, CBOR_TYPE] as const;

@@ -22,6 +22,10 @@ test('the help opens with what Winnow is for, and three examples', () => {
   expect(examples!.match(/^ {2}winnow /gm)).toHaveLength(3);
 });
 
+test('the help leads to the HTTP service', () => {
+  expect(program.helpInformation()).toMatch(/\nRun the service.*\n {2}serve .*HTTP/);
+});
+
 test('search and views come first, and groups and saved filters after all that most people need', () => {
   const names = program.commands.map((command) => command.name());
   expect(names.slice(0, 7)).toEqual(['grep', 'ui', 'topics', 'fields', 'mcp', 'serve', 'view']);

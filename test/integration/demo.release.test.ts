@@ -1,9 +1,9 @@
-/** Runs the demo as a user does, and then the commands that it suggests. */
+/** The demo's options and failures. `first-minute.test.ts` checks what it prints by default. */
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, it, onTestFinished } from 'vitest';
-import { read, ROOT } from '../docs/pages.js';
+import { ROOT } from '../docs/pages.js';
 import { runBuilt } from '../support/built-program.js';
 import { kafkaBatch } from '../support/kafka/kafka-writer.js';
 import { Terminal } from './docs/terminal.js';
@@ -16,20 +16,19 @@ function demo(folder: string, ...options: string[]): ReturnType<typeof runBuilt>
   return runBuilt(['dist/bench/demo/main.js', '--folder', join(folders, folder), ...options], 280_000);
 }
 
-it('prints what the README says, and three commands that work when pasted', async () => {
-  const terminal = new Terminal(ROOT, { PATH: process.env['PATH']!, WINNOW_HTTP_PORT: '0', WINNOW_POOL_WORKERS: '1' });
+it('suggests a command that works if the name winnow belongs to another program', async () => {
+  writeFileSync(join(folders, 'winnow'), '#!/bin/sh\nexit 1\n', { mode: 0o755 });
+  const terminal = new Terminal(ROOT, { PATH: `${folders}:${process.env['PATH']}` });
   onTestFinished(() => terminal.close());
-  const out = await terminal.run(`node dist/bench/demo/main.js --folder "${join(folders, "a user's folder")}"`);
-  const [, all, received] = /in the topic +(\S+).*\n +received +(\S+)/.exec(out)!;
-  expect(read('README.md')).toContain(`${all} records, and receives the ${received} that match`);
+  const out = await terminal.run(`node dist/bench/demo/main.js --folder "${join(folders, 'unlinked')}"`);
+  const [grep] = /^.* grep .*$/m.exec(out)!;
+  expect((await terminal.run(grep)).split('\n')).toHaveLength(3);
+});
 
-  const commands = out.split('Try next:')[1]!.match(/^ +[^ #].*$/gm)!;
-  expect(commands).toHaveLength(3);
-  const [grep, preview, serve] = commands as [string, string, string];
-  const fuels = (await terminal.run(grep)).split('\n').map((line) => JSON.parse(line).after.fuel as number);
-  expect(fuels.map((fuel) => fuel < 10)).toEqual([true, true, true]);
-  expect(await terminal.run(preview)).toContain('rejected most: after.mode == "safe"');
-  await expect(terminal.runUntil(serve, '"msg":"listening"')).resolves.toBe('');
+it.each([1, 110_000])('reads a topic of %i records to its end, and shows a 429', async (records) => {
+  const { out } = await demo('sized', '--orbit', String(records));
+  expect(out).toMatch(new RegExp(` ${records.toLocaleString('en')} +#+ +end_of_visible\n.* 429 `, 's'));
+  expect(out.split('\n').length).toBeLessThanOrEqual(72);
 });
 
 it('fails if the consumer receives a record that it should not', async () => {

@@ -1,9 +1,9 @@
 /**
  * `winnow serve` runs the service until it gets a signal (docs/contract/scan-protocol.md §5).
  *
- * It prints one JSON line with its address when it is ready. SIGTERM and SIGINT end running scans with a valid page and
- * exit with 0 within the grace period. SIGUSR2 reloads keys, groups and changed files. An invalid configuration or an
- * address in use exits with 2.
+ * It prints one JSON line with its address when it is ready, and on a terminal also its links. SIGTERM and SIGINT end
+ * running scans with a valid page and exit with 0 within the grace period. SIGUSR2 reloads keys, groups and changed
+ * files. An invalid configuration or an address in use exits with 2.
  */
 import { statSync } from 'node:fs';
 import type { Command } from 'commander';
@@ -13,6 +13,7 @@ import { refuse } from '../../core/error-codes.js';
 import { SHUTDOWN_GRACE_MS } from '../../core/limits/service-limits.js';
 import { portTrouble } from '../../core/port-trouble.js';
 import type { Logger } from '../../http/log.js';
+import type { Service } from '../../service.js';
 import { messageOf, STANDARD_OUTPUT } from '../command-output.js';
 import {
   catalogOption,
@@ -41,7 +42,7 @@ WINNOW_SCHEMAS_REGISTRY_URL.`;
 export function register(program: Command): void {
   program
     .command('serve')
-    .description('run the service, and with --kafka the listener for Kafka consumers')
+    .description('run the HTTP service, and with --kafka the listener for Kafka consumers')
     .addOption(configOption())
     .addOption(kafkaOption())
     .addOption(catalogOption())
@@ -97,9 +98,24 @@ async function serve(options: ConfigArguments): Promise<void> {
     });
     const line = { msg: 'listening', address: service.address, kafka: service.kafkaAddress };
     process.stdout.write(`${JSON.stringify(line)}\n`);
+    if (process.stderr.isTTY) {
+      // The links come last, below the log of the start.
+      await log.flush();
+      process.stderr.write(linksText(service, config));
+    }
   } catch (thrown) {
     await notStarted(log, thrown);
   }
+}
+
+function linksText({ address, kafkaAddress }: Service, config: Config): string {
+  const links = [
+    ...(config.console.enabled ? [`Console   ${address}/console/`] : []),
+    `HTTP API  ${address}/docs`,
+    `Metrics   ${address}/metrics`,
+    ...(kafkaAddress === undefined ? [] : [`Kafka     ${kafkaAddress}`]),
+  ];
+  return `\nWinnow is running. Press Ctrl-C to stop.\n  ${links.join('\n  ')}\n\n`;
 }
 
 /** A pipe can be read only once. The next time it would look like an empty file, which has no keys. */

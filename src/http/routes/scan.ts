@@ -18,6 +18,7 @@ import {
   Accept,
   acceptsAnyScanReply,
   CBOR_TYPE,
+  CURL_ADVICE,
   JSON_TYPE,
   MSGPACK_FRAMES_TYPE,
   MSGPACK_TYPE,
@@ -241,6 +242,6 @@ function refuseAccept(accept: Accept): never {
   const detail =
     (accept.names(CBOR_TYPE) ? 'Scans are not sent as CBOR. ' : '') +
     'The Accept header must allow application/x-ndjson or application/vnd.winnow.frames+msgpack. A scan ' +
-    'with one filter and one page can also return application/json or application/msgpack.';
+    `with one filter and one page can also return application/json or application/msgpack. ${CURL_ADVICE}`;
   refuse('invalid_request', detail, { status: 406 });
 }

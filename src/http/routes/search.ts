@@ -21,7 +21,7 @@ import {
   SearchRequestSchema,
   VALUE_BYTES_DEFAULT,
 } from '../../wire/browse/search.js';
-import { Accept, NDJSON_TYPE } from '../accept.js';
+import { Accept, CURL_ADVICE, NDJSON_TYPE } from '../accept.js';
 import { SearchAudit } from '../audit/search-audit.js';
 import { cutWhenNotTaken, ReplyStream } from '../reply-stream.js';
 import { faultPlace } from '../log.js';
@@ -67,7 +67,7 @@ export const SEARCH = route({
   },
   before: ({ request, trace, runner }) => {
     if (new Accept(request.headers.accept).qualityOf(NDJSON_TYPE) === 0)
-      refuse('invalid_request', `The Accept header must allow ${NDJSON_TYPE}.`, { status: 406 });
+      refuse('invalid_request', `The Accept header must allow ${NDJSON_TYPE}. ${CURL_ADVICE}`, { status: 406 });
     // The reply may have closed while a token was checked. Nothing would release the slot then.
     if (trace.gone.aborted) refuseClientGone();
     trace.slot = runner().openSearch(trace);
