@@ -2,27 +2,61 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { contains, filesIn, filesOf, filesRepeatedForReleaseTests, filesThatReadViews, ROOT } from './suites.js';
+import { GUARDS } from './guards.js';
+import { SLOW_FILES } from './slow-files.js';
+import {
+  contains,
+  filesIn,
+  filesOf,
+  filesRepeatedForReleaseTests,
+  filesThatReadViews,
+  FULL_AT_RELEASE,
+  ROOT,
+} from './suites.js';
 
-const SCRIPTS = { quick: 'test', integration: 'test:integration', long: 'test:long', release: 'test:release' } as const;
+const SCRIPTS = {
+  quick: 'test',
+  integration: 'test:integration',
+  long: 'test:long',
+  release: 'test:release',
+  nightly: 'test:nightly',
+} as const;
 const SUITES = Object.keys(SCRIPTS) as (keyof typeof SCRIPTS)[];
 
+const ALL = [...new Set(SUITES.flatMap(filesOf))];
+
+const pathOf = (name: string): string => `test/${name}.test.ts`;
 const read = (file: string): string => readFileSync(join(ROOT, file), 'utf8');
 
 it('runs every file that is named like a test', () => {
-  const run = new Set(SUITES.flatMap(filesOf));
   const named = ['test', 'src', 'workers', 'bench', 'examples']
     .flatMap(filesIn)
     .filter((file) => /\.(test|spec)\.\w+$/.test(file));
   expect(named.length).toBeGreaterThan(500);
-  expect(named.filter((file) => !run.has(file))).toEqual([]);
+  expect(named.filter((file) => !ALL.includes(file))).toEqual([]);
 });
 
 it('runs every file that keeps some of its tests for a release before a release', () => {
   const released = filesOf('release');
-  const keeping = SUITES.flatMap(filesOf).filter((file) => contains(file, /\/release-test\.js'/));
+  const keeping = ALL.filter((file) => contains(file, /\/release-test\.js'/));
   expect(keeping.length).toBeGreaterThan(0);
   expect(keeping.filter((file) => !released.includes(file))).toEqual([]);
+});
+
+it('lists only files that exist', () => {
+  expect([...SLOW_FILES, ...FULL_AT_RELEASE].map(pathOf).filter((file) => !ALL.includes(file))).toEqual([]);
+});
+
+it('keeps the quick guards, the conformance cases and a scan over HTTP in npm test', () => {
+  expect(SLOW_FILES.filter((name) => GUARDS.includes(name) || name.includes('conformance'))).toEqual([]);
+  expect(filesOf('quick')).toContain(pathOf('http/routes/scan.plain'));
+});
+
+it('runs all of a file at a release if it loops over the heavy clients', () => {
+  const importsList = /\b(CLIENTS|DECODERS|GROUPLESS|MIRRORS)\b[^;]*\/clients\.js';/;
+  const looping = ALL.filter((file) => !file.includes('.release.') && contains(file, importsList));
+  expect(looping.length).toBeGreaterThan(0);
+  expect(FULL_AT_RELEASE.map(pathOf)).toEqual(expect.arrayContaining(looping));
 });
 
 it('repeats the tests of clients and clusters without kafka.fetch_once', () => {

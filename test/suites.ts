@@ -1,8 +1,9 @@
 /**
  * Says which test files belong to which suite. Each file has one home, by its path:
  *
- *   release       `*.release.test.ts` and test/bench/
- *   long          `*.long.test.ts`
+ *   nightly       `*.nightly.test.ts` and test/bench/
+ *   release       `*.release.test.ts`
+ *   long          `*.long.test.ts`, and the files in slow-files.ts
  *   integration   the rest of test/integration/
  *   quick         every other file
  *
@@ -11,6 +12,7 @@
  */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
+import { SLOW_FILES } from './slow-files.js';
 import type { Suite } from './support/fuzz-mode.js';
 
 export const ROOT = resolve(import.meta.dirname, '..');
@@ -22,11 +24,45 @@ const RUNS_ON_BOTH_DATABASES = /\btestDatabases\(/;
 const RUNS_ON_EACH_KAFKA = /\btestedKafkaVersions\b/;
 const READS_VIEWS = /\bscene\.(winnow\.)?view\(|\bFETCH_MODE\b/;
 
+/**
+ * The files of CI that the release suite repeats at full size, because they then try something else. A file that would
+ * only run more rounds is left to the nightly suite.
+ */
+export const FULL_AT_RELEASE: readonly string[] = [
+  // Other clients
+  'integration/clients/defaults.long',
+  'integration/clients/joined-batches.long',
+  'integration/clients/traps.long',
+  'integration/listener/cluster.long',
+  'integration/progress/distant-differential.long',
+  // Other clusters, protocols, versions of requests and commands
+  'integration/docs/commands.long',
+  'integration/kafka/dead-leader.long',
+  'integration/private-views/logins.long',
+  'integration/private-views/requests.long',
+  'integration/private-views/slips.long',
+  'integration/tools/differential.long',
+  // Other settings
+  'integration/private-views/hidden-fields.long',
+  'listener/view-logs/hidden-fields.long',
+  'listener/view-logs/large-records.long',
+  // Their `releaseTest`s check what the other tests have covered.
+  'filter/differential',
+  'filter/two-valued-differential',
+];
+
+/** It has only the oldest and the newest Node at a release, and the others at night. */
+const ON_EACH_NODE = 'integration/nodes/versions.release';
+
 const REPEATS: Partial<Record<Suite, (file: string) => boolean>> = {
   // On PostgreSQL instead of SQLite.
-  integration: (file) => homeOf(file) !== 'release' && contains(file, RUNS_ON_BOTH_DATABASES),
-  // With all rounds, on the older broker, and with the heavy Kafka clients.
-  release: (file) => growsAtRelease(file) || contains(file, HAS_RELEASE_TESTS),
+  integration: (file) => runsInCi(file) && contains(file, RUNS_ON_BOTH_DATABASES),
+  release: (file) => isFullAtRelease(file) || contains(file, HAS_RELEASE_TESTS),
+  // With all rounds, from a new seed.
+  nightly: (file) =>
+    isFullAtRelease(file)
+      ? contains(file, TAKES_NEW_SEED)
+      : contains(file, GROWS_WITH_TEST_SIZE) || nameOf(file) === ON_EACH_NODE,
   // With many more rounds.
   fuzz: (file) =>
     (contains(file, GROWS_WITH_TEST_SIZE) || contains(file, HAS_RELEASE_TESTS)) &&
@@ -44,22 +80,19 @@ export function filesOf(suite: Suite): string[] {
 export function filesThatReadViews(): string[] {
   return ['clients', 'kafka', 'listener']
     .flatMap((folder) => filesIn(`test/integration/${folder}`))
-    .filter((file) => file.endsWith('.test.ts') && contains(file, READS_VIEWS));
+    .filter((file) => file.endsWith('.test.ts') && contains(file, READS_VIEWS))
+    .filter((file) => !file.endsWith('/per-client.long.test.ts'));
 }
 
-/** Returns the files that the release suite repeats only for their `releaseTest`s. Their other tests are as in CI. */
+/** Returns the files that the release suite repeats only for their `releaseTest`s. */
 export function filesRepeatedForReleaseTests(): string[] {
-  return filesOf('release').filter(
-    (file) =>
-      homeOf(file) !== 'release' &&
-      !growsAtRelease(file) &&
-      ![TAKES_NEW_SEED, RUNS_ON_BOTH_DATABASES].some((pattern) => contains(file, pattern)),
-  );
+  return filesOf('release').filter((file) => runsInCi(file) && !isFullAtRelease(file));
 }
 
 export function homeOf(file: string): Suite {
-  if (file.endsWith('.release.test.ts') || file.startsWith('test/bench/')) return 'release';
-  if (file.endsWith('.long.test.ts')) return 'long';
+  if (file.endsWith('.nightly.test.ts') || file.startsWith('test/bench/')) return 'nightly';
+  if (file.endsWith('.release.test.ts')) return 'release';
+  if (file.endsWith('.long.test.ts') || SLOW_FILES.includes(nameOf(file))) return 'long';
   return file.startsWith('test/integration/') ? 'integration' : 'quick';
 }
 
@@ -72,10 +105,14 @@ export function contains(file: string, pattern: RegExp): boolean {
   return pattern.test(readFileSync(join(ROOT, file), 'utf8'));
 }
 
-function growsAtRelease(file: string): boolean {
-  return (
-    contains(file, GROWS_WITH_TEST_SIZE) ||
-    contains(file, RUNS_ON_EACH_KAFKA) ||
-    file.startsWith('test/integration/clients/')
-  );
+export function runsInCi(file: string): boolean {
+  return ['quick', 'integration', 'long'].includes(homeOf(file));
+}
+
+function isFullAtRelease(file: string): boolean {
+  return FULL_AT_RELEASE.includes(nameOf(file)) || contains(file, RUNS_ON_EACH_KAFKA);
+}
+
+function nameOf(file: string): string {
+  return file.slice('test/'.length, -'.test.ts'.length);
 }

@@ -302,8 +302,7 @@ describe('the import table', () => {
     expect(intruders.map(({ path }) => path)).toEqual([]);
   });
 
-  // No compiler checks the tests, and `dist` keeps the output of a file that has moved. Such an import would work in
-  // this checkout, and fail in a fresh one.
+  // No compiler checks the tests and the benchmarks, and CI doesn't run them all. See also tidy.long.test.ts.
   it('names only files that exist', () => {
     const faults = everything.flatMap((file) =>
       file.imports

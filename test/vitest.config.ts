@@ -4,8 +4,8 @@
  *
  *   no-eval     most files; `eval` and `new Function` are forbidden, as they are in the workers
  *   plain       `*.plain.test.ts` and the browser's tests: a library of theirs generates code, such as the HTTP router
- *   walker      the scan tests once more, with the adapter instead of the kernel; only in `release` and `fuzz`
- *   long        `*.long.test.ts` and `*.release.test.ts`; they may generate code too
+ *   walker      the scan tests once more, with the adapter instead of the kernel; not in CI
+ *   long        the files with `.long`, `.release` or `.nightly` in their name; they may generate code too
  *   kafka       the files that share a broker, each in its own process
  *   per-client  the files in which real clients read views, without `kafka.fetch_once`; only in `release`
  *
@@ -17,18 +17,19 @@ import { availableParallelism } from 'node:os';
 import { dirname, join, relative, resolve } from 'node:path';
 import { defineConfig, type Plugin, type TestProjectInlineConfiguration } from 'vitest/config';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
-import { fileTimes } from './setup/file-times.js';
+import { useMaintainedNode } from './setup/nodes.js';
+import { EARLY_FAILURES, fileTimes } from './setup/reporters.js';
 import {
   contains,
   filesIn,
   filesOf,
   filesRepeatedForReleaseTests,
   filesThatReadViews,
-  homeOf,
   ROOT,
+  runsInCi,
 } from './suites.js';
 import { replaceAwsVariables } from './support/aws-variables.js';
-import { testSuite } from './support/fuzz-mode.js';
+import { testSize, testSuite } from './support/fuzz-mode.js';
 
 type Options = NonNullable<TestProjectInlineConfiguration['test']>;
 
@@ -38,9 +39,11 @@ const MOCKS_MODULES = /\bvi\.mock\(/;
 const MEASURES_MEMORY = /\bheapGrowth\b|\bmemoryUsage\b/;
 const GENERATES_CODE = /\.plain\.test\.ts$|^test\/integration\/console\//;
 const SHARES_BROKER = /\bsharedBroker\(/;
-const IS_LONG = /\.(long|release)\.test\.ts$/;
+const IS_LONG = /\.(long|release|nightly)\.test\.ts$/;
 /** These run for minutes, so a new process costs them little, and what they leave behind can't reach another file. */
-const RUNS_FOR_MINUTES = /\.release\.test\.ts$|^test\/integration\/.*\.long\.test\.ts$/;
+const RUNS_FOR_MINUTES = /\.(release|nightly)\.test\.ts$|^test\/integration\/.*\.long\.test\.ts$/;
+/** At full size, each of these can take ten minutes or more. */
+const RUNS_LONGEST = /\/(differential\.release|bench\.nightly|(commands|defaults|mutants|simulation)\.long)\./;
 const SCAN_TESTS = /^test\/scan\/(pages\/)?(continuation|flush|many-filters|pages\.property|preview|slice)\.test\.ts$/;
 
 /** A file that measures memory runs whole, because its other tests warm the process up. */
@@ -110,19 +113,22 @@ function projectsOf(name: string, files: readonly string[], options: Options): T
   ].filter(({ test }) => test.include.length > 0);
 }
 
-const isRandom = testSuite === 'release' || testSuite === 'fuzz';
+const isRandom = testSuite === 'nightly' || testSuite === 'fuzz';
 const onSharedBroker = filesOf(testSuite).filter((file) => contains(file, SHARES_BROKER));
 const chosen = filesOf(testSuite).filter((file) => !onSharedBroker.includes(file));
 const long = chosen.filter((file) => IS_LONG.test(file));
 const plain = chosen.filter((file) => !long.includes(file) && GENERATES_CODE.test(file));
 const noEval = chosen.filter((file) => !long.includes(file) && !plain.includes(file));
-const scans = isRandom ? filesOf('quick').filter((file) => SCAN_TESTS.test(file)) : [];
+const scans = testSize === 'quick' ? [] : filesIn('test/scan').filter((file) => SCAN_TESTS.test(file));
 const perClient = testSuite === 'release' ? filesThatReadViews() : [];
 const SHARING_BROKER: Options = { ...PLAIN, globalSetup: 'test/setup/shared-broker.ts' };
 
-/** For a project that repeats whole files with other variables. */
+/** For a project that repeats whole files with other variables. The release suite repeats them at CI's size. */
 function repeatedWith(env: Record<string, string>): Options {
-  return { env, provide: { onlyReleaseTestsOf: [] } };
+  return {
+    env: { ...env, ...(testSuite === 'release' && { TEST_SUITE: 'long' }) },
+    provide: { onlyReleaseTestsOf: [] },
+  };
 }
 
 const projects = [
@@ -135,15 +141,16 @@ const projects = [
 ];
 
 /**
- * Starts with the files that only the release suite runs. CI never sees them, so they are the likeliest to fail, and
- * a run of two hours should show that early. Next come the files that run for minutes, because one of them at the end
- * would leave the other cores idle.
+ * A slow file at the end would leave the other cores idle, so slow files start early. So do the files that CI never
+ * runs, because they are the likeliest to fail.
  */
 class RiskyAndSlowFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
     const rankOf = ({ moduleId }: TestSpecification): number => {
       const file = relative(ROOT, moduleId);
-      return homeOf(file) === 'release' ? 0 : RUNS_FOR_MINUTES.test(file) ? 1 : 2;
+      if (testSize === 'full' && RUNS_LONGEST.test(file)) return 0;
+      if (!runsInCi(file)) return 1;
+      return RUNS_FOR_MINUTES.test(file) ? 2 : 3;
     };
     return (await super.sort(files)).toSorted((a, b) => rankOf(a) - rankOf(b));
   }
@@ -156,10 +163,12 @@ process.env['XDG_CACHE_HOME'] = join(ROOT, 'node_modules/.cache');
 process.env['XDG_CONFIG_HOME'] = join(ROOT, 'node_modules/.cache/no-configuration');
 
 // Node takes a tenth of a second to load extra certificates, in each of the thousands of commands that tests start.
-// Only the installs of the release suite reach a host that may need them.
-if (testSuite !== 'release') delete process.env['NODE_EXTRA_CA_CERTS'];
+// Only the installs of the release and nightly suites reach a host that may need them.
+if (testSize !== 'full') delete process.env['NODE_EXTRA_CA_CERTS'];
 
 replaceAwsVariables(process.env);
+
+if (testSuite === 'release') useMaintainedNode();
 
 if (isRandom) {
   process.env['TEST_SEED'] ??= String(Date.now() % 2 ** 31);
@@ -167,6 +176,7 @@ if (isRandom) {
 }
 
 const timesFile = process.env['TEST_TIMES_FILE'];
+const reporters = [...(testSuite === 'quick' ? [] : [EARLY_FAILURES]), ...(timesFile ? [fileTimes(timesFile)] : [])];
 
 export default defineConfig({
   root: ROOT,
@@ -175,7 +185,7 @@ export default defineConfig({
     maxWorkers: availableParallelism() + (testSuite === 'quick' || testSuite === 'fuzz' ? 0 : 1),
     // The report lists every slow test. With the default of 300 ms, hundreds of such lines bury the failures.
     slowTestThreshold: 10_000,
-    ...(timesFile !== undefined && { reporters: ['default', fileTimes(timesFile)] }),
+    ...(reporters.length > 0 && { reporters: ['default', ...reporters] }),
     sequence: { sequencer: RiskyAndSlowFirst },
     projects,
   },

@@ -57,10 +57,14 @@ jobs:
       - run: .ci/run install ${{ matrix.steps }}
 
   release:
-    name: The release suite
+    name: The ${{ matrix.suite }} suite
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
     runs-on: ubuntu-24.04
-    timeout-minutes: 300
+    timeout-minutes: 120
+    strategy:
+      fail-fast: false
+      matrix:
+        suite: [release, nightly]
     env:
       CHROMIUM: /usr/bin/google-chrome
     steps:
@@ -71,14 +75,14 @@ jobs:
           fetch-depth: 0
       - uses: actions/setup-node@v7
         with:
-          node-version: '20'
+          node-version: '24'
           cache: npm
       - uses: actions/setup-go@v7
         with:
           go-version-file: test/integration/clients/programs/go.mod
           cache-dependency-path: test/integration/clients/programs/go.sum
       - uses: mamba-org/setup-micromamba@v2
-      - run: .ci/run install release
+      - run: .ci/run install ${{ matrix.suite }}
 
   quick:
     name: npm test, Node ${{ matrix.node }}, ${{ matrix.os }}
@@ -108,6 +112,8 @@ jobs:
           echo "$(brew --prefix openssl@3)/bin" >> "$GITHUB_PATH"
       - run: npm ci --no-audit --no-fund
       - run: npm test
+      - name: Run the files of test/slow-files.ts, which need no set-up either
+        run: TEST_SUITE=long npx vitest run --config test/vitest.config.ts --project 'no-eval*' --project 'plain*'
 
   image:
     name: The image

@@ -38,7 +38,7 @@ it('has a job for each step of .ci/run', () => {
   expect(inMatrix.filter((step) => !SCRIPT.includes(`step_${step}()`))).toEqual([]);
 });
 
-it('runs npm test on the same versions of Node as the release suite', () => {
+it('runs npm test on each supported Node', () => {
   expect(NODES).toEqual(SUPPORTED_NODES);
 });
 

@@ -5,13 +5,15 @@
  * release can change how sockets or buffers work.
  */
 import { existsSync, readdirSync } from 'node:fs';
-import { join } from 'node:path';
+import { delimiter, dirname, join } from 'node:path';
 import { cacheFolder, outputOf } from '../support/installed.js';
 import type { Download } from './download.js';
 
+/** The image has this one. */
+export const MAINTAINED_NODE = '24';
 /** CI runs the main jobs on these. */
-export const NEWEST_NODES = ['24', '26'];
-/** The release suite runs `npm test` on these. */
+export const NEWEST_NODES = [MAINTAINED_NODE, '26'];
+/** `npm test` must pass on these. The oldest comes first. */
 export const SUPPORTED_NODES = ['20.19.0', '22.13.0', '22', ...NEWEST_NODES];
 /** The oldest that a Linux distribution still brings, and the last in 20 and 22 that can't work. */
 export const OLD_NODES = ['12.22.12', '20.18.3', '22.11.0'];
@@ -41,6 +43,17 @@ export function findNode(wanted: string): string {
   const version = newestFetched(wanted);
   if (version === undefined) throw new Error(`Node ${wanted} is missing. Run "npm run test:setup".`);
   return programOf(version);
+}
+
+/**
+ * If this Node is older than the maintained one, makes all further child processes run on that. They include Vitest's
+ * workers, and so everything that a test loads or starts. Node 20 has no zstd of its own, so Winnow takes other paths
+ * there.
+ */
+export function useMaintainedNode(): void {
+  if (parseInt(process.versions.node) >= Number(MAINTAINED_NODE)) return;
+  process.execPath = findNode(MAINTAINED_NODE);
+  process.env['PATH'] = dirname(process.execPath) + delimiter + process.env['PATH'];
 }
 
 function programOf(version: string): string {

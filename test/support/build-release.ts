@@ -9,23 +9,17 @@ const COMMAND = 'dist/src/cli/main.js';
 
 const run = promisify(execFile);
 
-/** `folder` must be empty. Returns the path of that release's command. */
-export async function buildRelease(commit: string, folder: string): Promise<string> {
-  await run('git', ['archive', '--output', join(folder, 'source.tar'), commit]);
-  await run('tar', ['-xf', 'source.tar'], { cwd: folder });
-  await run('npm', ['ci', '--no-audit'], { cwd: folder });
-  return join(folder, COMMAND);
-}
-
-/** Like `buildRelease`, but keeps the build for later runs. */
+/** Returns the path of that release's command. The build is kept for later runs. */
 export async function cachedRelease(commit: string): Promise<string> {
-  // A native module may be built for one version of Node.
-  const folder = cacheFolder(`release-${commit}-abi-${process.versions.modules}`);
+  // Its native modules use Node-API, so one build serves every version of Node.
+  const folder = cacheFolder(`release-${commit}`);
   if (existsSync(folder)) return join(folder, COMMAND);
   const draft = `${folder}.${crypto.randomUUID()}`;
   mkdirSync(draft, { recursive: true });
   try {
-    await buildRelease(commit, draft);
+    await run('git', ['archive', '--output', join(draft, 'source.tar'), commit]);
+    await run('tar', ['-xf', 'source.tar'], { cwd: draft });
+    await run('npm', ['ci', '--no-audit'], { cwd: draft });
     // Another test may have built it at the same time.
     if (!existsSync(folder)) renameSync(draft, folder);
   } finally {

@@ -4,13 +4,14 @@
  *   quick         `npm test`                   a twentieth of the rounds, with fixed seeds
  *   integration   `npm run test:integration`   the same
  *   long          `npm run test:long`          the same
- *   release       `npm run test:release`       all rounds, from a new seed
+ *   release       `npm run test:release`       full size, with the same fixed seeds
+ *   nightly       `npm run test:nightly`       full size, from a new seed
  *   fuzz          `npm run fuzz`               many more rounds, from a new seed
  *
  * To repeat a failure, set the same suite. If the run printed a seed, also set `TEST_SEED` to it.
  */
 
-const SUITES = ['quick', 'integration', 'long', 'release', 'fuzz'] as const;
+const SUITES = ['quick', 'integration', 'long', 'release', 'nightly', 'fuzz'] as const;
 export type Suite = (typeof SUITES)[number];
 
 const given = process.env['TEST_SUITE'] ?? 'quick';
@@ -19,7 +20,14 @@ if (found === undefined) throw new Error(`TEST_SUITE must be one of ${SUITES.joi
 
 export const testSuite = found;
 
-const SIZES = { quick: 'quick', integration: 'quick', long: 'quick', release: 'full', fuzz: 'fuzz' } as const;
+const SIZES = {
+  quick: 'quick',
+  integration: 'quick',
+  long: 'quick',
+  release: 'full',
+  nightly: 'full',
+  fuzz: 'fuzz',
+} as const;
 
 /** How many rounds a random test runs. */
 export const testSize = SIZES[testSuite];

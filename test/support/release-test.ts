@@ -1,5 +1,5 @@
 /**
- * Tests that only the release suite runs, although they stand in another suite's file. They are slow and can't shrink,
+ * Tests that CI leaves to the release suite, although it runs their file. They are slow and can't shrink,
  * or they measure memory, which takes a process of their own.
  *
  * The release suite may run them without the file's other tests, so they must not depend on those.

@@ -68,7 +68,9 @@ export function go(library: string): Install {
 
 /** The other tests of the listener install these libraries. */
 export function node(library: string): Install {
-  return { command: () => [process.execPath, `dist/${PROGRAMS}/node-reader.js`, library] };
+  // kafkajs sets negative timeouts. Newer Nodes warn of that, and a reader's warnings count as errors.
+  const quietly = '--disable-warning=TimeoutNegativeWarning';
+  return { command: () => [process.execPath, quietly, `dist/${PROGRAMS}/node-reader.js`, library] };
 }
 
 export const INSTALLS = {

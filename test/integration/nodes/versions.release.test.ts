@@ -5,10 +5,13 @@ import { delimiter, dirname, join } from 'node:path';
 import { beforeAll, expect, it } from 'vitest';
 import { findNode, OLD_NODES, SUPPORTED_NODES } from '../../setup/nodes.js';
 import { MAIN } from '../../support/command.js';
+import { testSuite } from '../../support/fuzz-mode.js';
 import { Project, ROOT, succeeds } from '../package/project.js';
 
 /** The quick suite shares the cores with the rest of the release suite. */
 const SUITE_MS_MAX = 1_800_000;
+
+const NODES = testSuite === 'nightly' ? SUPPORTED_NODES.slice(1, -1) : [SUPPORTED_NODES[0]!, SUPPORTED_NODES.at(-1)!];
 
 const project = new Project();
 
@@ -21,13 +24,16 @@ beforeAll(() => {
   symlinkSync(join(ROOT, 'node_modules'), project.path('winnow/node_modules'));
 });
 
-it.each(SUPPORTED_NODES)(
+it.each(NODES)(
   'npm test passes on Node %s',
   async (version) => {
     const PATH = dirname(findNode(version)) + delimiter + process.env['PATH'];
-    const variables = { PATH, TEST_SUITE: 'quick', TEST_SEED: undefined, NO_COLOR: '1' };
+    const variables = { PATH, TEST_SUITE: 'quick', TEST_SEED: undefined, TEST_TIMES_FILE: undefined, NO_COLOR: '1' };
     expect((await project.run('node', ['--version'], variables)).out).toContain(`v${version}`);
-    const { out } = await succeeds(project.run('npm', ['test', '--prefix', 'winnow'], variables));
+    // More workers would starve the real clients of other files.
+    const { out } = await succeeds(
+      project.run('npm', ['test', '--prefix', 'winnow', '--', '--maxWorkers=1'], variables),
+    );
     expect(out).toMatch(/Tests +\d+ passed \(/);
   },
   SUITE_MS_MAX,

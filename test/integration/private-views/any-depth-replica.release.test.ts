@@ -1,13 +1,11 @@
 /** A replica of 0.5.0, built from git's history, shares a catalog with today's. It doesn't know `**`. */
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { type ServiceProcess, startService } from '../../../bench/service-process.js';
 import { cel, Winnow } from '../../../src/client/client.js';
 import { pathsOf } from '../../../src/scan/plan/field-lists.js';
-import { buildRelease } from '../../support/build-release.js';
+import { cachedRelease } from '../../support/build-release.js';
 import { freePorts } from '../../support/free-ports.js';
 import { Seeded } from '../../support/random/seeded.js';
 import { HASH_SECRET } from '../../support/rewrite/obvious-rewriter.js';
@@ -30,14 +28,13 @@ interface Replica {
   readonly listener: string;
 }
 
-const folder = mkdtempSync(join(tmpdir(), 'winnow-release-'));
 let oldCommand: string;
 let stage: Stage;
 let old: Replica;
 let next: Replica;
 
 beforeAll(async () => {
-  oldCommand = await buildRelease(RELEASE, folder);
+  oldCommand = await cachedRelease(RELEASE);
   stage = await Stage.start({ users: ['reader'] });
   await stage.scene.official.produce({ topic: BASE, partition: 0, records: [{ value: JSON.stringify(STORED) }] });
   await stage.grant('winnow', ['Read', 'topic', BASE], ...rightsToCreate('view-*'));
@@ -52,7 +49,6 @@ beforeAll(async () => {
 afterAll(async () => {
   await Promise.all([old.service.stop(), next.service.stop()]);
   await stage.scene.stop();
-  rmSync(folder, { recursive: true });
 });
 
 async function startReplica(command: string): Promise<Replica> {

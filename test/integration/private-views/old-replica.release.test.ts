@@ -1,11 +1,9 @@
 /** A replica of 0.3.0, built from git's history, shares a catalog with today's. It knows nothing of private views or lists. */
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { type ServiceProcess, startService } from '../../../bench/service-process.js';
 import { cel, Winnow } from '../../../src/client/client.js';
-import { buildRelease } from '../../support/build-release.js';
+import { cachedRelease } from '../../support/build-release.js';
 import { freePorts } from '../../support/free-ports.js';
 import { TEST_SETTINGS } from '../../support/test-settings.js';
 import type { Connection } from './connection.js';
@@ -13,7 +11,6 @@ import { BASE, expectRefused, fetchOf, type NamedTopic, ordersIn, readAll, right
 
 const RELEASE = '33f4fbed';
 
-const folder = mkdtempSync(join(tmpdir(), 'winnow-release-'));
 let oldCommand: string;
 let stage: Stage;
 let old: ServiceProcess;
@@ -21,7 +18,7 @@ let oldAddress: string;
 let view: NamedTopic;
 
 beforeAll(async () => {
-  oldCommand = await buildRelease(RELEASE, folder);
+  oldCommand = await cachedRelease(RELEASE);
   stage = await Stage.start({ users: ['reader', 'owner'] });
   await stage.write('us', 'eu', 'us');
   // As in an upgrade, the old replica makes the catalog, and runs while the new one migrates it.
@@ -35,7 +32,6 @@ beforeAll(async () => {
 afterAll(async () => {
   await old.stop();
   await stage.scene.stop();
-  rmSync(folder, { recursive: true });
 });
 
 async function startOld(): Promise<void> {

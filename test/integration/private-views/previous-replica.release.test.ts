@@ -3,14 +3,12 @@
  * and takes a flattened name for another field.
  */
 import { execFile } from 'node:child_process';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { type ServiceProcess, startService } from '../../../bench/service-process.js';
 import { cel, Winnow } from '../../../src/client/client.js';
-import { buildRelease } from '../../support/build-release.js';
+import { cachedRelease } from '../../support/build-release.js';
 import { freePorts } from '../../support/free-ports.js';
 import { HASH_SECRET, hashOfText } from '../../support/rewrite/obvious-rewriter.js';
 import { TEST_SETTINGS } from '../../support/test-settings.js';
@@ -34,7 +32,6 @@ const NEW_VIEWS = [
 ] as const;
 
 const run = promisify(execFile);
-const folder = mkdtempSync(join(tmpdir(), 'winnow-release-'));
 let oldCommand: string;
 let stage: Stage;
 let old: ServiceProcess;
@@ -43,7 +40,7 @@ let next: ServiceProcess;
 let nextAddress: string;
 
 beforeAll(async () => {
-  oldCommand = await buildRelease(RELEASE, folder);
+  oldCommand = await cachedRelease(RELEASE);
   stage = await Stage.start({ users: ['reader'] });
   await stage.scene.official.produce({ topic: BASE, partition: 0, records: [{ value: JSON.stringify(STORED) }] });
   await stage.grant('winnow', ['Read', 'topic', BASE], ...rightsToCreate('view-*'));
@@ -57,7 +54,6 @@ beforeAll(async () => {
 afterAll(async () => {
   await Promise.all([old.stop(), next.stop()]);
   await stage.scene.stop();
-  rmSync(folder, { recursive: true });
 });
 
 async function startReplica(command: string): Promise<[ServiceProcess, kafkaAddress: string]> {

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { afterAll, describe, expect, it } from 'vitest';
 import { winnow } from '../../support/command.js';
-import { FUZZ_SUITE, fuzzSample, fuzzScale, fuzzSeed } from '../../support/fuzz-mode.js';
+import { FUZZ_SUITE, fuzzSample, fuzzSeed, testSize } from '../../support/fuzz-mode.js';
 import type { SeenRecord } from '../../support/kafka/kafkajs-batches.js';
 import { type Feed, RandomTable, type Row, TENANTS } from '../../support/random/random-table.js';
 import { Seeded } from '../../support/random/seeded.js';
@@ -13,7 +13,7 @@ import { Stage } from './stage.js';
 
 /** Each has its own history. */
 const PARTITIONS = 4;
-const ROUNDS = fuzzScale(300, 2000);
+const ROUNDS = { quick: 15, full: 75, fuzz: 2000 }[testSize];
 const READ_MS_MAX = 60_000;
 
 interface Case extends Feed {

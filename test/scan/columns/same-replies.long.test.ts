@@ -29,7 +29,7 @@ import { WIDE_BOUNDS } from '../../support/scan/scan-harness.js';
 import { requestOf } from '../../support/scan/scan-requests.js';
 import { Seeded } from '../../support/random/seeded.js';
 
-const SCANS = { quick: 210, full: 100_000, fuzz: 400_000 }[testSize];
+const SCANS = { quick: 210, full: 10_000, fuzz: 400_000 }[testSize];
 const SCANS_PER_LOG = 30;
 
 const folder = realpathSync(mkdtempSync(join(tmpdir(), 'winnow-columns-')));

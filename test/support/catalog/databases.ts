@@ -1,6 +1,6 @@
 /**
- * The databases that a test of the catalog loops over: PostgreSQL in the integration suite, both in the release suite,
- * and SQLite in the others. `suites.ts` adds each file that calls `testDatabases` to the integration suite.
+ * The databases that a test of the catalog loops over: PostgreSQL in the integration suite, both at full size,
+ * and SQLite otherwise. `suites.ts` adds each file that calls `testDatabases` to the integration suite.
  */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -10,7 +10,7 @@ import type { Database } from '../../../src/catalog/db/database.js';
 import { openPostgres } from '../../../src/catalog/db/postgres.js';
 import { openSqlite } from '../../../src/catalog/db/sqlite.js';
 import type { CatalogPlace } from '../../../src/catalog/open-catalog.js';
-import { testSuite } from '../fuzz-mode.js';
+import { testSize, testSuite } from '../fuzz-mode.js';
 import { type PostgresServer, startPostgres } from './postgres.js';
 
 export interface TestDatabase {
@@ -24,7 +24,7 @@ export interface TestDatabase {
 
 /** Returns the rows for `describe.each`. Call it once, at the top of a file: its databases last until the file ends. */
 export function testDatabases(): ['SQLite' | 'PostgreSQL', TestDatabase][] {
-  if (testSuite === 'release')
+  if (testSize === 'full')
     return [
       ['SQLite', sqliteDatabases()],
       ['PostgreSQL', postgresDatabases()],

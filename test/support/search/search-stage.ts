@@ -12,7 +12,7 @@ import { FETCH, LIST_OFFSETS, METADATA, OFFSET_FOR_LEADER_EPOCH } from '../../..
 import { loadModules } from '../../../src/pool/modules.js';
 import { ScanPool } from '../../../src/pool/scan-pool.js';
 import { NO_METRICS } from '../../../src/run/run-metrics.js';
-import type { CommandInputs } from '../../../src/run/runner.js';
+import type { CommandInputs } from '../../../src/run/runner-options.js';
 import { type Runtime, startRuntime } from '../../../src/runtime.js';
 import type { FoundRecord, SearchEnd, SearchEvent, SearchProblem, SearchQuery } from '../../../src/search/query.js';
 import { Rooms } from '../../../src/search/room.js';

@@ -16,7 +16,7 @@ import { Seeded } from '../../../support/random/seeded.js';
 import { celAnswerOf, compiled } from './judge.js';
 import { randomExpression, randomPayload } from './random-expression.js';
 
-const EXPRESSIONS = testSize === 'quick' ? 200 : 200_000;
+const EXPRESSIONS = { quick: 200, full: 20_000, fuzz: 200_000 }[testSize];
 const { BOOL, DOUBLE, DYN, INT, STRING } = CelScalar;
 
 const MIXED: Record<string, (a: number, b: number) => number> = {

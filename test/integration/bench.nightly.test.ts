@@ -218,6 +218,16 @@ it('two builds apply a table of tenants', { timeout: BENCHMARKS_MS_MAX }, async 
   expect(tablesIn(out)[0]).toEqual(Array(6).fill(expect.stringMatching(/ build( \| [\d,]+ \| \d+\.\d\d){2} \|$/)));
 });
 
+it.each([
+  ['worst', ['json', '--rounds', '2']],
+  ['kafka-files', [ROOT, '--records', '1000', '--rounds', '1']],
+  ['console', ['--records', '1000', '--rate', '500', '--seconds', '1', '--mb', '1']],
+])('the benchmark %s prints its figures', { timeout: BENCHMARKS_MS_MAX }, async (name, small) => {
+  const { out } = await runBuilt([join(DIST, `bench/${name}/main.js`), ...small], BENCHMARKS_MS_MAX);
+  expect(tablesIn(out)[0]!.length).toBeGreaterThan(1);
+  expect(out).not.toContain('NaN');
+});
+
 it('the start-up of two builds is compared', async () => {
   const { out } = await runBuilt([join(DIST, 'bench/start-up.js'), '--rounds', '1', '--against', ROOT]);
   expect(tablesIn(out)[0]).toEqual(Array(4).fill(expect.stringMatching(/( \| [\d,]+){2} \| \d+\.\d\d \|$/)));

@@ -1,0 +1,81 @@
+/**
+ * `npm run build`: strips the types, and then runs `main.ts` with the same flags. It does nothing if the sources, the
+ * libraries and the output are all as the last build left them. To force a build, delete `dist`.
+ *
+ * This file is JavaScript because it runs before anything is compiled. Paths are relative to the checkout's root.
+ */
+import { spawnSync } from 'node:child_process';
+import { createHash } from 'node:crypto';
+import { existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { join, relative } from 'node:path';
+
+/** It is removed first and written last, so a build that failed or was interrupted leaves none. */
+const STAMP = 'dist/build.digest';
+const PRODUCT = ['src', 'workers'];
+const TOOLS = ['test', 'bench', 'examples'];
+const COMPILED = [...PRODUCT, ...TOOLS].map((folder) => join('dist', folder));
+/** npm lists what it has really installed in the last of these. */
+const MANIFESTS = ['tsconfig.json', 'package.json', 'package-lock.json', 'node_modules/.package-lock.json'];
+
+const flags = process.argv.slice(2);
+// The inputs are read first, so that a file saved during the build counts as a change next time.
+const inputs = digestOf([
+  ...MANIFESTS.filter(existsSync),
+  ...filesIn(PRODUCT).filter((file) => !/^src[\\/](python|rust)[\\/]/.test(file)),
+  ...filesIn(TOOLS).filter((file) => /(?<!\.test)\.[cm]?tsx?$/.test(file)),
+]);
+
+if (!isCurrent()) {
+  rmSync(STAMP, { force: true });
+  removeOrphans();
+  run('node_modules/typescript-7/bin/tsc', '-p', 'src/build/tsconfig.code.json');
+  run('dist/src/build/main.js', ...flags);
+  writeFileSync(STAMP, stampOf(flags, digestOfOutput()));
+}
+
+function isCurrent() {
+  if (!existsSync(STAMP)) return false;
+  const output = digestOfOutput();
+  // `--bench` only adds a file, so that build also serves without the flag.
+  return [stampOf(flags, output), stampOf([...flags, '--bench'], output)].includes(readFileSync(STAMP, 'utf8'));
+}
+
+function stampOf(given, output) {
+  return JSON.stringify({ flags: given.toSorted(), inputs, output });
+}
+
+function digestOfOutput() {
+  return digestOf(filesIn([...COMPILED, 'dist/bundle']));
+}
+
+/** A file's time counts too, because the tests ignore a build that is older than a source. */
+function digestOf(files) {
+  const hash = createHash('sha256');
+  for (const file of files.toSorted()) {
+    const { mode, mtimeMs, size } = statSync(file);
+    hash.update(JSON.stringify([file, mode, mtimeMs, size])).update(readFileSync(file));
+  }
+  return hash.digest('hex');
+}
+
+/** Otherwise an import of a deleted file would work in this checkout, and fail in a fresh one. */
+function removeOrphans() {
+  for (const file of filesIn(COMPILED)) {
+    const source = relative('dist', file).replace(/\.(js|js\.map|d\.ts)$/, '.ts');
+    if (source.endsWith('.ts') && !existsSync(source)) rmSync(file);
+  }
+}
+
+/** A folder may be missing: the image is built without the tests. */
+function filesIn(folders) {
+  return folders
+    .filter(existsSync)
+    .flatMap((folder) => readdirSync(folder, { recursive: true }).map((name) => join(folder, name)))
+    .filter((path) => statSync(path, { throwIfNoEntry: false })?.isFile());
+}
+
+function run(...words) {
+  const { status, error } = spawnSync(process.execPath, words, { stdio: 'inherit' });
+  if (error !== undefined) throw error;
+  if (status !== 0) process.exit(status ?? 1);
+}
