@@ -84,6 +84,22 @@ it.each([
   expect(read('docs/README.md')).toMatch(new RegExp(`${term}.*\\(${page}\\)`, 'i'));
 });
 
+// Releases before 0.6.0 print no path of the manual.
+it.each([
+  ['0.6.0', 'docs/contract/kafka-progress.md'],
+  ['0.6.0', 'docs/operating/monitoring.md#a-group-that-may-miss-matches'],
+])('a message of %s points to %s, which still exists', (_release, target) => {
+  const [path, anchor] = target.split('#');
+  expect(isBroken({ path: path!, anchor })).toBe(false);
+});
+
+it('the manual has at most 70 pages and 98,000 words', () => {
+  const pages = PAGES.filter((page) => page.startsWith('docs/'));
+  const words = pages.flatMap((page) => captures(read(page), /(\S+)/g));
+  expect(pages.length).toBeLessThanOrEqual(70);
+  expect(words.length).toBeLessThanOrEqual(98_000);
+});
+
 it('the README has at most 130 lines', () => {
   expect(read('README.md').trimEnd().split('\n').length).toBeLessThanOrEqual(130);
 });
