@@ -34,7 +34,7 @@ beforeEach(() => {
 afterEach(() => rmSync(folder, { recursive: true }));
 
 it('does nothing after a change that the build does not read', () => {
-  for (const file of ['docs/a.md', 'test/a.test.ts', 'src/python/a.pyc', 'dist/demo/a.log']) write(file, '1');
+  for (const file of ['docs/start.md', 'test/a.test.ts', 'src/python/a.pyc', 'dist/demo/a.log']) write(file, '1');
   expect(build()).toBe('skipped');
 });
 
