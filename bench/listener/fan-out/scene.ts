@@ -1,6 +1,6 @@
 /** A real broker with one topic and its producer, on which the sides start their services and readers in turn. */
 import { execFileSync } from 'node:child_process';
-import { mkdtempSync, readdirSync, rmSync, statfsSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readdirSync, rmSync, statfsSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { figure } from '../../../src/cli/terminal-text.js';
@@ -118,6 +118,7 @@ export async function onScene(options: Options, work: (scene: Scene) => Promise<
     const viewsMade = new Map<string, number>();
     const open = async (side: Side, wishes: readonly Wish[]): Promise<OpenSide> => {
       const isProfiled = side === options.sides[0] && options.profileFolder;
+      if (isProfiled) mkdirSync(isProfiled, { recursive: true });
       const profiles = isProfiled && mkdtempSync(join(isProfiled, 'profile-'));
       const place = options.sides.findIndex(({ name, tenants }) => name === side.name && tenants === side.tenants);
       const catalog = join(folder, `catalog-${place}.db`);

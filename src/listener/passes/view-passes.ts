@@ -8,6 +8,7 @@ import { Refusal } from '../../core/error-codes.js';
 import type { FetchedBatches } from '../../kafka/client/fetched-batches.js';
 import type { Compression } from '../../scan/fetch/fetch-task.js';
 import { readViewReply, type ViewJob, type ViewPassReply } from '../../scan/fetch/view-task.js';
+import { discard } from '../discard.js';
 import { PassMarks, ReadyBatches } from './ready-batches.js';
 import type { ProgramPass, ProgramsByTopic, TopicPrograms } from './topic-programs.js';
 import { LIVE_SHARD, SHARD, type PlannedJob, type Turns } from './turns.js';
@@ -76,6 +77,7 @@ export class ViewPasses {
         const reply = await this.#turns.runViews(this.#jobsOf(passes), this.#room);
         if ('problem' in reply) return this.#loseTask(passes);
         const replies = readViewReply(reply.ok);
+        discard(reply.ok.small);
         const nowMs = this.#clock.nowMs();
         return passes.map((pass, index) => outcomeOf(pass, replies[index], nowMs));
       });

@@ -47,8 +47,8 @@ const FEW_CELLS = 256;
 const NO_CELLS: readonly never[] = [];
 const NO_BYTES = new Uint8Array(0);
 
-/** What a worker keeps of the memory that it writes a reply in. It is enough for a round. */
-const KEPT_BYTES_MAX = 1024 * 1024;
+/** What a worker keeps of the memory that it writes a reply in. It is enough for a turn of tenants' backlog. */
+const KEPT_BYTES_MAX = 8 * 1024 * 1024;
 
 /** A worker writes one reply at a time. */
 let [cellMemory, smallMemory] = [new Float64Array(0), NO_BYTES];
