@@ -1,10 +1,15 @@
 /** A worker parses a large JSON body. The caller can't tell: white space at the end of a body changes no reply. */
 import { once } from 'node:events';
-import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { pack } from 'msgpackr';
 import { readMsgpackBody } from '../../src/wire/msgpack-body.js';
 import { JSON_VALUES_MAX } from '../../src/core/limits/limits.js';
-import { JSON_BODY_BYTES_MAX, WORKER_BODY_BYTES_MIN } from '../../src/core/limits/service-limits.js';
+import {
+  JSON_BODY_BYTES_MAX,
+  SMALL_BODY_BYTES_MAX,
+  WORKER_BODY_BYTES_MIN,
+  WORKER_SEGMENTS_BYTES_MIN,
+} from '../../src/core/limits/service-limits.js';
 import { Runner } from '../../src/run/runner.js';
 import {
   ask,
@@ -66,6 +71,47 @@ it.each<[string, string, object, string?]>([
   const small = await answerTo(body, path);
   expect(small).toMatchObject(expected);
   expect(await answerTo(large(body), path)).toEqual(small);
+});
+
+describe.each([
+  ['any body', WORKER_BODY_BYTES_MIN / 2, WORKER_BODY_BYTES_MIN - 1],
+  ['what lies beside the segments', WORKER_BODY_BYTES_MIN, WORKER_BODY_BYTES_MIN + SMALL_BODY_BYTES_MAX],
+  ['a body of segments', WORKER_SEGMENTS_BYTES_MIN - 1024, WORKER_SEGMENTS_BYTES_MIN - 1],
+])("at the main thread's limit for %s", (_limit, base64Length, bytesMax) => {
+  // Each line has 1,024 characters of base64.
+  const lines = Array.from({ length: base64Length / 1024 }, (_, at) => `{"a":"${`${at}`.padEnd(759, '?>')}"}\n`);
+  const text = btoa(lines.join(''));
+  const valid = scanBody({ count: 1000, segments: segmentsOf(text) });
+  const spoilt = (wrong: string): string =>
+    valid.replace(text, text.slice(0, 40_000) + wrong + text.slice(40_000 + wrong.length));
+  const served = { status: 200, records: lines.map((line) => ({ payload: btoa(line.trimEnd()) })) };
+  const refused = { status: 400, field: '/segments/0/bytes' };
+
+  it('one more byte takes a worker', async () => {
+    const parseBody = vi.spyOn(Runner.prototype, 'parseBody');
+    onTestFinished(() => parseBody.mockRestore());
+    await answerTo(valid.padEnd(bytesMax));
+    expect(parseBody).toHaveBeenCalledTimes(0);
+    await answerTo(valid.padEnd(bytesMax + 1));
+    expect(parseBody).toHaveBeenCalledTimes(1);
+  });
+
+  it.each<[string, string, object]>([
+    ['a valid segment', valid, served],
+    ['an escape in base64', valid.replace('"eyJ', '"\\u0065yJ'), served],
+    ['an escape in the name', valid.replace('"bytes"', '"\\u0062ytes"'), served],
+    ['white space in base64', spoilt('    '), refused],
+    ['early padding', spoilt('QQ=='), refused],
+    ['base64url', spoilt('-_'), refused],
+    ['a repeated member', valid.replace('"bytes"', '"bytes":"","bytes"'), refused],
+    ['bytes outside a segment', valid.replace('{', '{"bytes":"",'), { status: 400, field: '/bytes' }],
+    ['a fault beside good base64', valid.replace('"bytes"', '"sealed":1,"bytes"'), { field: '/segments/0/sealed' }],
+    ['a syntax error behind the segment', `${valid}?\n`, { status: 400, position: valid.length }],
+  ])('%s gets the same reply on both sides', async (_what, body, expected) => {
+    const within = await answerTo(body.padEnd(bytesMax));
+    expect(within).toMatchObject(expected);
+    expect(await answerTo(body.padEnd(bytesMax + 1))).toEqual(within);
+  });
 });
 
 it('returns the records of a large segment that comes in chunks', async () => {

@@ -19,6 +19,7 @@ import {
   onTestFinished,
   vi,
 } from 'vitest';
+import { SMALL_BODY_BYTES_MAX } from '../../src/core/limits/service-limits.js';
 import { ScanPool } from '../../src/pool/scan-pool.js';
 import { BodyMemory } from '../../src/run/body-memory.js';
 import { planSchemas } from '../../src/scan/plan/plan-schemas.js';
@@ -43,6 +44,8 @@ import { kafkaBatch } from '../support/kafka/kafka-writer.js';
 
 const BODY_WORKER = new URL('../../dist/test/support/body-worker.js', import.meta.url);
 const SETTINGS = { WINNOW_SLICE_RECORDS_MAX: '16' };
+/** With so much beside its segments, a JSON body of the usual size here is decoded by a worker. */
+const PADDING = ' '.repeat(SMALL_BODY_BYTES_MAX);
 
 let take: MockInstance<BodyMemory['take']>;
 beforeEach(() => {
@@ -69,10 +72,12 @@ const payloadsOf = (text: string): string[] =>
   );
 
 describe.each([
-  ['msgpack', 'kernel'],
-  ['msgpack', 'walker'],
-  ['json', 'kernel'],
-])('a body in %s, with the %s,', (encoding, engine) => {
+  ['msgpack', 'the main thread', 'kernel'],
+  ['msgpack', 'the main thread', 'walker'],
+  ['json', 'the main thread', 'kernel'],
+  ['json', 'a worker', 'kernel'],
+])('a body in %s, decoded by %s, with the %s,', (encoding, decoder, engine) => {
+  const padding = decoder === 'a worker' ? PADDING : '';
   const headers = { 'content-type': `application/${encoding}`, accept: 'application/x-ndjson' };
   let service: TestService;
   beforeAll(async () => {
@@ -83,7 +88,7 @@ describe.each([
   function bodyWith(format: string, bytes: Buffer, more: object = {}): Buffer {
     const head = JSON.parse(scanBody({ count: 1000, max_reply_bytes: 2 ** 23, ...more, segments: undefined }));
     return encoding === 'json'
-      ? Buffer.from(JSON.stringify({ ...head, segments: [{ format, bytes: bytes.toString('base64') }] }))
+      ? Buffer.from(padding + JSON.stringify({ ...head, segments: [{ format, bytes: bytes.toString('base64') }] }))
       : Buffer.from(encodeMsgpack({ ...head, segments: [{ format, bytes }] }));
   }
   const bodyOf = (lines: string[], more?: object): Buffer => bodyWith('ndjson', Buffer.from(lines.join('\n')), more);
@@ -132,12 +137,15 @@ describe.each([
   it('keeps its memory after a cancel, while a worker has it', async () => {
     const { run } = ScanPool.prototype;
     let goOn: (() => void) | undefined;
-    vi.spyOn(ScanPool.prototype, 'run').mockImplementationOnce(async function (this: ScanPool, ...given) {
+    const tasks = vi.spyOn(ScanPool.prototype, 'run');
+    tasks.mockImplementationOnce(async function (this: ScanPool, ...given) {
       await new Promise<void>((resolve) => (goOn = resolve));
       return run.apply(this, given);
     });
     const cancelled = open(service, { headers }).end(bodyOf(linesOf('x')));
     await eventually(() => goOn !== undefined);
+    const isDecoding = tasks.mock.calls[0]![0].kind === 'body';
+    expect(isDecoding).toBe(decoder === 'a worker');
     const held = taken();
     service.lines.length = 0;
     cancelled.destroy();
@@ -146,7 +154,8 @@ describe.each([
     await eventually(() => take.mock.calls.length >= held.length);
     goOn!();
     await next;
-    expect(isReused(held)).toBe(false);
+    // JSON text goes back once it is decoded. The segments lie in what was taken last.
+    expect(isReused(isDecoding ? held : held.slice(-1))).toBe(false);
   });
 
   it('never passes on the segments of a lost worker', async () => {
@@ -226,7 +235,7 @@ it('the memory of a JSON body is never passed on if its worker is lost while it 
   vi.spyOn(ScanPool.prototype, 'run').mockImplementationOnce(function (this: ScanPool) {
     return run.call(this, { kind: 'body', bytes: new TextEncoder().encode('dies') });
   });
-  const body = scanBody({ segments: [{ format: 'ndjson', bytes: btoa(linesOf('x').join('\n')) }] });
+  const body = PADDING + scanBody({ segments: [{ format: 'ndjson', bytes: btoa(linesOf('x').join('\n')) }] });
   expect(JSON.parse((await ask(service, { body })).text)).toMatchObject({ code: 'backend' });
   const lost = taken();
   expect(lost.length).toBe(2);
