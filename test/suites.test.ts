@@ -49,6 +49,8 @@ it('lists only files that exist', () => {
 
 it('keeps the quick guards, the conformance cases and a scan over HTTP in npm test', () => {
   expect(SLOW_FILES.filter((name) => GUARDS.includes(name) || name.includes('conformance'))).toEqual([]);
+  const readsCases = /\b(corpus|blockCases|recordCases)[<(]|\/(hidden|two-valued)-cases\.js'/;
+  expect(SLOW_FILES.filter((name) => contains(pathOf(name), readsCases))).toEqual([]);
   expect(filesOf('quick')).toContain(pathOf('http/routes/scan.plain'));
 });
 
