@@ -64,6 +64,13 @@ it('a second undo brings the wrong filter back only if it is named', async () =>
   expect(await undo()).toMatchObject(refusal('already restored'));
 });
 
+it('after two changes, says how to go further back', async () => {
+  for (const wrong of [cel`a == 2`, cel`a == 3`]) await view.change(wrong);
+  const advice = /^If that was wrong too.*/m.exec((await undo()).out)![0];
+  expect((await follow(advice)).out).toContain('a == 1');
+  expect((await undo('--to', '1')).out).not.toContain('wrong too');
+});
+
 it('leaves a change that comes while it runs', async () => {
   await view.change(cel`a == 2`);
   const history = await view.history();

@@ -73,6 +73,11 @@ export async function undo(call: UndoCall): Promise<[reply: object, lines: strin
     ...definitionLines(after, await differenceMembers(call, before, after.revision, findings), findings),
     '',
     `The view has the definition of change ${wanted.number} again, from each consumer's position on.`,
+    ...(options.to === undefined && wanted !== changes[0]
+      ? [
+          `If that was wrong too, give --to an earlier change from: ${commandFor(options, 'winnow view history', [name])}`,
+        ]
+      : []),
     ...recoveryLines(after, wrong, command),
   ];
   return [{ ...reply, restored_change: wanted.number, ...(groups.length > 0 && { rewind_command: command }) }, lines];

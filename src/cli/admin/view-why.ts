@@ -52,7 +52,7 @@ export function registerWhy(parent: Command): void {
 
 async function why({ winnow, output }: ServiceAccess, view: string, options: WhyArguments): Promise<number> {
   const { partition, offset, where, since, group } = options;
-  if ((where ?? offset) === undefined)
+  if (where === undefined && (partition === undefined || offset === undefined))
     refuse('invalid_request', `Name the record, with --where 'id == 42' or with --partition and --offset.`);
   const { replies, doubts } = await askWhy(winnow, {
     view,
