@@ -93,7 +93,7 @@ it("leads from a view's topic to its screen, which shows what kcat has committed
     .getByRole('link', { name: 'view', exact: true })
     .click();
   const partitions = page.getByRole('table', { name: 'Partitions' });
-  await expectSoon(() => partitions.innerText()).toMatch(/Committed\s+End\s+Lag\s+Notes\s+0\s+2\s+5\s+3/);
+  await expectSoon(() => partitions.innerText()).toMatch(/Committed\s+End\s+All records left\s+Notes\s+0\s+2\s+5\s+3/);
   await expectBrief(page, 'view-of-kcat');
   await page.getByText('About these figures').click();
   await page.getByText('commit only up to their last match').waitFor();
