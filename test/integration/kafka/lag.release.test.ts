@@ -1,12 +1,13 @@
 /** The lag of listener groups, views and wide topics, from a real broker (docs/contract/catalog.md §8). */
 import kafkajs from 'kafkajs';
-import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { Catalog } from '../../../src/catalog/catalog.js';
 import { cel, Winnow } from '../../../src/client/client.js';
 import { type BrokerSettings, readBrokerUrl } from '../../../src/config/broker-url.js';
 import { Cluster } from '../../../src/kafka/client/cluster.js';
 import { type ApiName, APIS } from '../../../src/kafka/protocol/apis.js';
 import type { GroupStatus, PartitionStatus } from '../../../src/wire/group-status.js';
+import { ExpiryWatch } from '../../../src/views/expiry-watch.js';
 import { runHere } from '../../cli/run-here.js';
 import { newCatalog } from '../../support/catalog/catalog.js';
 import { ask, serviceWith, stat, stopServices, type TestService } from '../../support/http-service.js';
@@ -343,6 +344,9 @@ describe('a wide topic', () => {
       ),
     120_000,
   );
+
+  // It asks for the same ranges, at times of its own.
+  beforeEach(() => void vi.spyOn(ExpiryWatch.prototype, 'round').mockResolvedValue());
 
   it('has the lag of all partitions from one request for the starts and one for the ends', async () => {
     await newGroup('wide-kafka', 'kafka', 'wide');
