@@ -8,7 +8,7 @@
  *   long        the files with `.long`, `.release` or `.nightly` in their name; they may generate code too
  *   kafka       the files that share a broker, each in its own process
  *   per-client  the files in which real clients read views, without `kafka.fetch_once`; only in `release`
- *   alone       the file that runs all clients at once; only in `release`
+ *   alone-N     the files that run many clients at once, one after the other; only in `release`
  *
  * The files of a project share their processes, because loading our modules takes longer than most tests do. So a test
  * must undo what it changes in the process. A file that can't share one runs in a twin, `-isolated` or `-mocking`.
@@ -44,9 +44,9 @@ const IS_LONG = /\.(long|release|nightly)\.test\.ts$/;
 /** These run for minutes, so a new process costs them little, and what they leave behind can't reach another file. */
 const RUNS_FOR_MINUTES = /\.(release|nightly)\.test\.ts$|^test\/integration\/.*\.long\.test\.ts$/;
 /** At full size, each of these can take ten minutes or more. */
-const RUNS_LONGEST = /\/(differential\.release|bench\.nightly|(commands|defaults|mutants|simulation)\.long)\./;
-/** At full size it runs over 40 clients with their default timeouts, which they miss beside another heavy file. */
-const RUNS_ALL_CLIENTS = /\/clients\/defaults\.long\./;
+const RUNS_LONGEST = /\/(bench\.nightly|(commands|defaults|mutants|simulation)\.long)\./;
+/** At full size these run dozens or hundreds of consumers, whose sessions time out beside another heavy file. */
+const RUNS_MANY_CLIENTS = /\/(clients\/defaults\.long|progress\/differential\.release)\./;
 const SCAN_TESTS = /^test\/scan\/(pages\/)?(continuation|flush|many-filters|pages\.property|preview|slice)\.test\.ts$/;
 
 /** A file that measures memory runs whole, because its other tests warm the process up. */
@@ -118,7 +118,7 @@ function projectsOf(name: string, files: readonly string[], options: Options): T
 
 const isRandom = testSuite === 'nightly' || testSuite === 'fuzz';
 const onSharedBroker = filesOf(testSuite).filter((file) => contains(file, SHARES_BROKER));
-const alone = testSuite === 'release' ? filesOf(testSuite).filter((file) => RUNS_ALL_CLIENTS.test(file)) : [];
+const alone = testSuite === 'release' ? filesOf(testSuite).filter((file) => RUNS_MANY_CLIENTS.test(file)) : [];
 const chosen = filesOf(testSuite).filter((file) => !onSharedBroker.includes(file) && !alone.includes(file));
 const long = chosen.filter((file) => IS_LONG.test(file));
 const plain = chosen.filter((file) => !long.includes(file) && GENERATES_CODE.test(file));
@@ -141,13 +141,9 @@ const projects = [
   ...projectsOf('walker', scans, { ...NO_EVAL, ...repeatedWith({ TEST_ENGINE: 'walker' }) }),
   ...projectsOf('long', long, PLAIN),
   ...projectsOf('kafka', onSharedBroker, SHARING_BROKER),
-  // A group starts when the one before it has ended. Both of these have the file with all clients.
-  ...projectsOf('alone', alone, { ...PLAIN, sequence: { groupOrder: 1 } }),
-  ...projectsOf('per-client', perClient, {
-    ...SHARING_BROKER,
-    ...repeatedWith({ TEST_FETCH_ONCE: 'false' }),
-    sequence: { groupOrder: 2 },
-  }),
+  ...projectsOf('per-client', perClient, { ...SHARING_BROKER, ...repeatedWith({ TEST_FETCH_ONCE: 'false' }) }),
+  // A group starts when the one before it has ended. All other projects are in group 0.
+  ...alone.flatMap((file, at) => projectsOf(`alone-${at + 1}`, [file], { ...PLAIN, sequence: { groupOrder: at + 1 } })),
 ];
 
 /**
