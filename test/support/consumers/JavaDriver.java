@@ -21,6 +21,7 @@ import org.apache.kafka.clients.consumer.KafkaShareConsumer;
 import org.apache.kafka.clients.consumer.OffsetAndMetadata;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.errors.RebalanceInProgressException;
+import org.apache.kafka.common.errors.UnknownMemberIdException;
 import org.apache.kafka.common.serialization.StringDeserializer;
 
 /** The driver for Kafka's own consumers, with one thread for each. An exception ends its consumer. See protocol.ts. */
@@ -106,7 +107,7 @@ public final class JavaDriver extends Thread {
     }
   }
 
-  /** Only each partition's last offset is sent. If a rebalance refuses the commit, the records come again. */
+  /** Only each partition's last offset is sent. If the group has moved on and refuses it, the records come again. */
   private void commitAfter(ConsumerRecords<String, String> records, KafkaConsumer<String, String> consumer) {
     Map<TopicPartition, OffsetAndMetadata> offsets = new HashMap<>();
     for (var record : records) {
@@ -114,7 +115,7 @@ public final class JavaDriver extends Thread {
     }
     try {
       consumer.commitSync(offsets);
-    } catch (CommitFailedException | RebalanceInProgressException refusal) {
+    } catch (CommitFailedException | RebalanceInProgressException | UnknownMemberIdException refusal) {
       report("note", refusal.toString());
     }
   }
