@@ -6,6 +6,7 @@
  */
 import { expect, vi } from 'vitest';
 import { cel, type ViewStatus, Winnow } from '../../../src/client/client.js';
+import type { GroupStatus } from '../../../src/wire/group-status.js';
 import { type Consumer, Driver, type Library } from '../../support/consumers/driver.js';
 import type { ConsumedRecord, ConsumerOptions } from '../../support/consumers/protocol.js';
 import { eventually, type Scene, type Topic } from '../listener/scene.js';
@@ -234,10 +235,15 @@ class Comparison {
       if (topic !== base.name && !views.has(topic)) views.set(topic, await this.#winnow.view(topic).status());
       const status = views.has(topic)
         ? views.get(topic)!.groups?.find(({ group }) => group === name)
-        : await this.#winnow.stream('kafka').topic(topic).consumerGroup(name).status();
+        : await this.#statusOf(topic, name);
       for (const { reason } of status?.may_miss ?? []) warnings.push(`${label}: ${reason}`);
     }
     return warnings;
+  }
+
+  async #statusOf(topic: string, group: string): Promise<GroupStatus> {
+    for await (const status of this.#winnow.groups({ stream: 'kafka', topic, group })) return status;
+    throw new Error(`The group ${group} isn't listed.`);
   }
 
   /** A group that has only just started may still lack its evidence, so unexpected warnings get time to end. */

@@ -67,7 +67,8 @@ describe('with one broker', { timeout: TIMEOUT_MS }, () => {
 
   it('the comparison notices the losses without kafka.keep_place', async () => {
     await scene.listen({ WINNOW_KAFKA_KEEP_PLACE: 'false' });
-    const losses = ['nothing rebalance', 'nothing restart', 'nothing retention', '0.1% retention', 'nothing kill'];
+    // A stale commit is no loss here: the listener still remembers that it rejected the deleted records.
+    const losses = ['nothing rebalance', 'nothing restart', 'nothing retention', 'nothing kill'];
     const { missed } = await compare(scene, { rows: rowsOf({ shares, programs: ['librdkafka'] }) });
     expect(missed).toEqual(expect.arrayContaining(losses.map((loss) => `librdkafka latest ${loss} own-id`)));
   });
@@ -107,7 +108,13 @@ it('a quiet group is warned before its commits expire', { timeout: TIMEOUT_MS },
   const warnings = warningsOf('may_expire', { ...choices, programs });
   const outcome = await compare(scene, { rows, warnings });
   await annotate(`These missed a match: ${outcome.missed.join(', ')}.`);
-  expect(outcome).toMatchObject({ silent: [], warnings: warnings.toSorted() });
+  expect(outcome.silent).toEqual([]);
+  // Their commits expire one by one, so the status may find a partition that has just lost its own.
+  const expired = warningsOf('no_commit_unassigned', {
+    ...choices,
+    programs: ['java-assign-by-record', 'librdkafka-assign'],
+  });
+  expect(outcome.warnings.filter((warning) => !expired.includes(warning))).toEqual(warnings.toSorted());
   // A member's warning is about a crash. When it leaves, its commits are renewed.
   expect(outcome.missed.filter((label) => !label.includes('-assign'))).toEqual([]);
   expect(outcome.missed, 'commits did expire').toContain('librdkafka-assign latest nothing expiry own-id');
