@@ -15,6 +15,14 @@ export function taskBuffers(task: WorkerTask): ArrayBuffer[] {
   return state === null ? [] : stateBuffers(state);
 }
 
+/** Returns the shared memory in which a task brings a request's body, or its segments. */
+export function sharedBodyOf(task: WorkerTask): SharedArrayBuffer[] {
+  const parts = task.kind === 'body' ? [task.bytes, task.room] : 'inline' in task ? task.inline : [];
+  return parts
+    .map((part) => (ArrayBuffer.isView(part) ? part.buffer : part))
+    .filter((memory) => memory instanceof SharedArrayBuffer);
+}
+
 /** Returns a reply's buffers: the finished pages, the progress table and the open pages, or filtered batches. */
 export function replyBuffers({ kind }: WorkerTask, reply: WorkerReply<unknown>): ArrayBuffer[] {
   // The caller chose a body's members, so it may look like any other reply.

@@ -10,10 +10,11 @@
  */
 import { MessageChannel, type MessagePort, receiveMessageOnPort } from 'node:worker_threads';
 import type { Piscina } from 'piscina';
+import { SentMemory } from '../core/shared-garbage.js';
 import type { WorkerReply, WorkerTask } from '../scan/task.js';
-import { taskBuffers } from './carried.js';
+import { sharedBodyOf, taskBuffers } from './carried.js';
 import { cpuMsOf } from './cpu-time.js';
-import type { ThreadMessage, ThreadTask } from './thread.js';
+import type { ThreadMessage, ThreadOrder, ThreadTask } from './thread.js';
 
 /** The result of a task: its reply, the exception that it threw, or `null` if its thread was lost. */
 export type Answer = { readonly reply: WorkerReply<unknown> } | { readonly thrown: Error } | null;
@@ -34,6 +35,7 @@ export class Lane {
   private cpuFile: string | undefined;
   private readonly port: MessagePort;
   private readonly killer = new AbortController();
+  private readonly sentMemory = new SentMemory(() => this.port.postMessage('collect' satisfies ThreadOrder, []));
   private announce: () => void = () => undefined;
   private settle: ((answer: Answer) => void) | undefined;
 
@@ -60,6 +62,7 @@ export class Lane {
       this.settle = resolve;
       try {
         this.port.postMessage(task, taskBuffers(task));
+        for (const memory of sharedBodyOf(task)) this.sentMemory.note(memory);
       } catch (thrown) {
         this.answer({ thrown: thrown as Error });
       }

@@ -11,6 +11,7 @@ import { createRequire } from 'node:module';
 import { fileURLToPath } from 'node:url';
 import { type MessagePort, workerData } from 'node:worker_threads';
 import { isMemoryExhausted } from '../core/limits/memory-exhausted.js';
+import { startCollection } from '../core/shared-garbage.js';
 import type { WorkerReply, WorkerSetup, WorkerTask } from '../scan/task.js';
 import { replyBuffers } from './carried.js';
 import { ownCpuFile } from './cpu-time.js';
@@ -23,6 +24,9 @@ export interface ThreadSetup extends WorkerSetup {
   /** True if V8's flag against code from strings isn't set. The thread then forbids that itself, and cached code fits it. */
   readonly lacksFlag: boolean;
 }
+
+/** `collect` gets no answer. */
+export type ThreadOrder = WorkerTask | 'collect';
 
 /** A thread sends `ready` once, then one message for each task. */
 export type ThreadMessage =
@@ -51,7 +55,9 @@ export default loadEntry().then(
 );
 
 function serve(entry: RunTask, port: MessagePort): Promise<never> {
-  port.on('message', (task: WorkerTask) => void answer(entry, port, task));
+  port.on('message', (order: ThreadOrder) =>
+    order === 'collect' ? startCollection() : void answer(entry, port, order),
+  );
   say(port, { ready: true, cpuFile: ownCpuFile() });
   return new Promise(() => undefined);
 }

@@ -57,9 +57,6 @@ export function readJsonBody(bytes: Uint8Array): PlainJson {
 export function runBodyTask({ bytes, room }: BodyTask): unknown {
   const quick = room && readAroundSegments(bytes, room);
   if (quick !== undefined) return quick;
-  // A refusal may leave so little garbage that this thread would keep hundreds of shared bodies. Ordinary memory counts
-  // toward a collection, and takes no pages while it isn't written.
-  if (bytes.buffer instanceof SharedArrayBuffer) Buffer.allocUnsafeSlow(bytes.length);
   let usedBytes = 0;
   const allocate = (length: number): Buffer =>
     room ? bufferOf(room).subarray(usedBytes, (usedBytes += length)) : Buffer.from(new SharedArrayBuffer(length));

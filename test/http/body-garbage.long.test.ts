@@ -16,20 +16,36 @@ beforeAll(async () => {
 afterEach(() => void vi.restoreAllMocks());
 afterAll(stopServices);
 
-it.each([
-  ['that a worker refuses', '/v1/scan', 'json', 8 * MIB],
-  ['that are too large for the pool', '/v1/scan', 'msgpack', POOLED_BODY_BYTES_MAX + 1],
-  ['of a route without the pool', '/v1/filters/preview', 'msgpack', 16 * MIB],
-])('bodies %s are freed in time', { timeout: 60_000 }, async (_, path, encoding, bytes) => {
-  const request = { path, headers: { 'content-type': `application/${encoding}` }, body: Buffer.alloc(bytes, 0xc1) };
+async function growthMibOf(request, status) {
   let [lowMib, growthMib] = [Infinity, 0];
-  for (let sent = 0; sent < SENT_MIB * MIB; sent += bytes) {
-    expect((await ask(service, request)).status).toBe(400);
+  for (let sent = 0; sent < SENT_MIB * MIB; sent += request.body.length) {
+    expect((await ask(service, request)).status).toBe(status);
     const usedMib = process.memoryUsage().arrayBuffers / MIB;
     lowMib = Math.min(lowMib, usedMib);
     growthMib = Math.max(growthMib, usedMib - lowMib);
   }
-  expect(growthMib).toBeLessThan(SENT_MIB * 0.6);
+  return growthMib;
+}
+
+const garbage = (bytes) => Buffer.alloc(bytes, 0xc1);
+const withUnknownMember = (bytes) =>
+  Buffer.from(scanBody({ segments: [{ format: 'ndjson', bytes: 'A'.repeat(bytes) }], nope: 1 }));
+
+it.each([
+  ['that a worker refuses', '/v1/scan', 'json', 8 * MIB, garbage],
+  ['that are refused after a worker has read them', '/v1/scan', 'json', 7 * MIB, withUnknownMember],
+  ['that are too large for the pool', '/v1/scan', 'msgpack', POOLED_BODY_BYTES_MAX + 1, garbage],
+  ['of a route without the pool', '/v1/filters/preview', 'msgpack', 16 * MIB, garbage],
+])('bodies %s are freed in time', { timeout: 60_000 }, async (_, path, encoding, bytes, bodyOf) => {
+  const request = { path, headers: { 'content-type': `application/${encoding}` }, body: bodyOf(bytes) };
+  expect(await growthMibOf(request, 400)).toBeLessThan(SENT_MIB * 0.6);
+});
+
+it('scanned bodies that are too large for the pool are freed in time', { timeout: 60_000 }, async () => {
+  const segments = [{ format: 'ndjson', bytes: Buffer.alloc(POOLED_BODY_BYTES_MAX, '{"b":1}\n') }];
+  const body = Buffer.from(encodeMsgpack({ ...JSON.parse(scanBody({ max_examined: 1 })), segments }));
+  const request = { headers: { 'content-type': 'application/msgpack' }, body };
+  expect(await growthMibOf(request, 200)).toBeLessThan(SENT_MIB * 0.6);
 });
 
 it("a segment that is base64 in MessagePack isn't copied for each slice", async () => {

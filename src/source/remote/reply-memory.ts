@@ -2,15 +2,12 @@
  * Allocates the shared memory for brokers' replies and scans' bodies. Memory that is given back is used again, because
  * new memory costs a page fault for every 4 KiB. The rest is freed in time.
  *
- * Shared memory doesn't make V8 collect garbage. Replies that lived long enough to need a full collection would pile up
- * to gigabytes, for example while many searches run. Ordinary buffers do count, so a large one is allocated to start a
- * collection. It is never written, and so takes no memory itself.
+ * Replies that lived long enough to need a full collection would pile up to gigabytes, for example while many searches
+ * run. So growth starts a collection.
  */
+import { BUFFER_GROWTH_BYTES_MAX, startCollection } from '../../core/shared-garbage.js';
 
 const MIB = 1024 * 1024;
-
-/** How far buffers may grow before a collection. V8 allows ordinary ones as much. */
-const GROWTH_BYTES_MAX = 64 * MIB;
 
 /** The bytes of replies between two looks at the memory. */
 const CHECK_BYTES = 16 * MIB;
@@ -78,12 +75,7 @@ function collectIfGrown(): void {
   const { arrayBuffers } = process.memoryUsage();
   uncheckedBytes = 0;
   lowBytes = Math.min(lowBytes, arrayBuffers);
-  if (arrayBuffers - lowBytes < GROWTH_BYTES_MAX) return;
+  if (arrayBuffers - lowBytes < BUFFER_GROWTH_BYTES_MAX) return;
   lowBytes = arrayBuffers;
   startCollection();
-}
-
-/** Has the calling thread collect its garbage soon. */
-export function startCollection(): void {
-  Buffer.allocUnsafeSlow(GROWTH_BYTES_MAX + MIB);
 }

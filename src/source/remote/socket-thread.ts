@@ -8,8 +8,8 @@ import { parentPort } from 'node:worker_threads';
 import { PROCESS_CLOCK } from '../../core/clock.js';
 import { copyBytes } from '../../core/copy-bytes.js';
 import { RecentlyUsed } from '../../core/recently-used.js';
+import { startCollection } from '../../core/shared-garbage.js';
 import { connectBroker, type Endpoint } from './connect-broker.js';
-import { startCollection } from './reply-memory.js';
 import type { Receiver } from './socket-reads.js';
 import type { SocketEvent, SocketOrder } from './thread-socket.js';
 

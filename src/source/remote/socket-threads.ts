@@ -13,6 +13,7 @@ import type { SecureContextOptions } from 'node:tls';
 import type { Worker } from 'node:worker_threads';
 import { PROCESS_CLOCK } from '../../core/clock.js';
 import { onceForEach } from '../../core/once-for-each.js';
+import { SentMemory } from '../../core/shared-garbage.js';
 import type { Endpoint } from './connect-broker.js';
 import type { Receiver } from './socket-reads.js';
 import type { FromThread, ToThread } from './socket-thread.js';
@@ -26,12 +27,6 @@ const THREADS_MAX = 8;
 
 /** A thread's objects die young, so a larger space for them would only cost memory. */
 const YOUNG_MIB_MAX = 3;
-
-/**
- * A thread keeps shared memory alive until it collects garbage, and makes too little to do that in time. So it is told
- * to after it has seen this much new memory. That takes it a few ms. Memory that is reused counts once.
- */
-const UNCOLLECTED_BYTES_MAX = 24 * 1024 * 1024;
 
 /** After a thread has failed to start, new sockets stay on the main thread for longer than any request is retried. */
 const START_PAUSE_MS = 60_000;
@@ -50,8 +45,7 @@ export interface SocketThreadsOptions {
 interface Thread {
   readonly worker: Worker;
   readonly sockets: Map<number, ThreadSocket>;
-  readonly seenMemory: WeakSet<ArrayBufferLike>;
-  uncollectedBytes: number;
+  readonly sentMemory: SentMemory;
 }
 
 /** The owners that haven't closed theirs. A process usually has one: a service, or a long command. */
@@ -118,7 +112,8 @@ export class SocketThreads {
     } catch (thrown) {
       return void this.#noteLoss(thrown as Error, false);
     }
-    const thread: Thread = { worker, sockets: new Map(), seenMemory: new WeakSet(), uncollectedBytes: 0 };
+    const sentMemory = new SentMemory(() => worker.postMessage('collect' satisfies ToThread, []));
+    const thread: Thread = { worker, sockets: new Map(), sentMemory };
     let hasStarted = false;
     let fault: Error | undefined;
     worker.on('message', (message: FromThread) => {
@@ -160,15 +155,6 @@ function newWorker(): Worker {
 }
 
 function post(thread: Thread, id: number, order: SocketOrder): void {
-  if (order.kind === 'read' && order.into !== undefined) noteMemory(thread, order.into.buffer);
+  if (order.kind === 'read' && order.into !== undefined) thread.sentMemory.note(order.into.buffer);
   thread.worker.postMessage([id, order] satisfies ToThread, order.kind === 'write' ? [order.bytes.buffer] : []);
-}
-
-function noteMemory(thread: Thread, memory: ArrayBufferLike): void {
-  if (thread.seenMemory.has(memory)) return;
-  thread.seenMemory.add(memory);
-  thread.uncollectedBytes += memory.byteLength;
-  if (thread.uncollectedBytes < UNCOLLECTED_BYTES_MAX) return;
-  thread.uncollectedBytes = 0;
-  thread.worker.postMessage('collect' satisfies ToThread, []);
 }

@@ -1,0 +1,39 @@
+/**
+ * Has threads collect their garbage in time. A thread keeps shared memory alive until it does, and shared memory doesn't
+ * make V8 collect. Ordinary buffers do count, so a large one is allocated to start a collection. It is never written,
+ * and so takes no memory itself.
+ */
+
+const MIB = 1024 * 1024;
+
+/** How far V8 lets ordinary buffers grow before a collection. */
+export const BUFFER_GROWTH_BYTES_MAX = 64 * MIB;
+
+/** A collection takes a thread a few ms, and mapping this much new memory takes longer. */
+const UNCOLLECTED_BYTES_MAX = 24 * MIB;
+
+/** Has the calling thread collect its garbage soon. */
+export function startCollection(): void {
+  Buffer.allocUnsafeSlow(BUFFER_GROWTH_BYTES_MAX + MIB);
+}
+
+/** The shared memory that another thread was sent. Memory that is reused counts once. */
+export class SentMemory {
+  readonly #seen = new WeakSet<ArrayBufferLike>();
+  readonly #askToCollect: () => void;
+  #uncollectedBytes = 0;
+
+  /** `askToCollect` must make that thread call {@link startCollection}. */
+  constructor(askToCollect: () => void) {
+    this.#askToCollect = askToCollect;
+  }
+
+  note(memory: ArrayBufferLike): void {
+    if (this.#seen.has(memory)) return;
+    this.#seen.add(memory);
+    this.#uncollectedBytes += memory.byteLength;
+    if (this.#uncollectedBytes < UNCOLLECTED_BYTES_MAX) return;
+    this.#uncollectedBytes = 0;
+    this.#askToCollect();
+  }
+}
