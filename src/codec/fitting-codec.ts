@@ -20,6 +20,13 @@ const MSGPACK_LONGER_MAPS: readonly number[] = [0xde, 0xdf];
 
 const JSON_LINES_ADVICE = String.raw`the payload has several lines of JSON: use the codec text (--codec text), as in payload.trim().split("\n").exists(row, json(row).id == 7)`;
 
+/** How base64 writes `{"` and a letter. */
+const JSON_IN_BASE64 = /^eyJ[\dA-Za-z+/]*={0,2}$/;
+
+const BASE64_ADVICE =
+  'the payload looks like JSON in base64: if it is a whole segment, send that without base64; ' +
+  'if not, use the codec text, as in json(string(base64.decode(payload))).id == 7';
+
 /** Returns the advice for a filter that has `codec`, or undefined if the payload looks like nothing else. */
 export function fittingCodec(payload: Uint8Array, codec: CodecName): Diagnosis | undefined {
   if (isGlueFrame(payload, 0, payload.length)) {
@@ -42,6 +49,7 @@ export function fittingCodec(payload: Uint8Array, codec: CodecName): Diagnosis |
   const hasControls = payload.some((byte) => byte < 0x09 || (byte > 0x0d && byte < 0x1b));
   // A quote is also how Avro begins a text of 17 bytes, and Protobuf its field 4.
   if (!hasControls && /^\s*"/.test(start)) return undefined;
+  if (JSON_IN_BASE64.test(start)) return { detail: BASE64_ADVICE, cause: 'plain_text' };
   if (!hasControls && isUtf8(payload, 0, payload.length))
     return { detail: 'if all payloads are plain text, use the codec text', cause: 'plain_text' };
   const detail = 'if the payload is Avro or Protobuf, use that codec and list its one schema in schema_refs';

@@ -18,6 +18,7 @@ writeTopic(
 );
 writeTopic('sizes', ['{"a":"é"}', null, '{"a":', 'x'.repeat(2_000_000)]);
 writeTopic('rows', ['{"id":1}\n{"id":2}\n', '{"id":1}\r\n{"id":7}\r\n']);
+writeTopic('encoded', [btoa('{"id":1}'), btoa('{"id":7}')]);
 writeUnder(folder, 'lines.ndjson', '{"a":1}\r\n{"a":10}\r\n');
 
 const grep = (...words: string[]) => winnow(['grep', ...words], '', folder);
@@ -47,6 +48,12 @@ it('offers a way to search values with several lines of JSON', async () => {
   const { error } = await grep('id == 7', 'rows-0');
   const [, codec, expression] = /--codec (\w+)\), as in (.*== 7\))/.exec(error)!;
   expect(await offsetsOf(expression!, 'rows-0', '--codec', codec!)).toEqual([1]);
+});
+
+it('offers a way to search JSON in base64', async () => {
+  const { error } = await grep('id == 7', 'encoded-0');
+  const [, codec, expression] = /without base64.* use the codec (\w+), as in (.*== 7)/.exec(error)!;
+  expect(await offsetsOf(expression!, 'encoded-0', '--codec', codec!)).toEqual([1]);
 });
 
 it('makes its hints from the records that it has examined', async () => {

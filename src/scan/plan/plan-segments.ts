@@ -91,7 +91,9 @@ function bytesOf(input: string | Uint8Array, field: string): Uint8Array {
       field,
     });
   }
-  const detail = '`bytes` is not valid base64. Use the standard alphabet, with padding and no line breaks.';
+  const detail =
+    '`bytes` is not valid base64. Use the standard alphabet, with padding and no line breaks. ' +
+    'In MessagePack, send a bin value, without base64.';
   return decodeBase64(input) ?? refuse('invalid_request', detail, { field });
 }
 
