@@ -13,16 +13,15 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { cpus, tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
-import { cachedRelease } from '../test/support/build-release.js';
 import { type Compared, comparedMarkdown, compareTurns } from './comparison.js';
 import { inTurns } from './harness.js';
+import { builtLastRelease, LAST_RELEASE } from './last-release.js';
 import { measureFairness } from './macro/fairness.js';
 import { measureCostRank } from './micro/cost-rank.js';
 import { type Part, type PartResult, partsAt } from './micro/parts.js';
 import { integer } from './option-values.js';
 import { type BenchReport, reportMarkdown } from './report.js';
 
-const LAST_RELEASE = { version: '0.6.0', commit: '2df398ad' };
 const THIS_BUILD = join(import.meta.dirname, '../..');
 /** A smaller difference is never reported. */
 const BAND = 0.05;
@@ -67,14 +66,7 @@ if (options.part !== undefined) {
 async function otherBuild(): Promise<string | undefined> {
   if (options.alone) return undefined;
   if (options.against !== undefined) return resolve(options.against);
-  if (options.smoke) return undefined;
-  console.error(`Comparing with ${otherName}, which is built on first use.`);
-  try {
-    return join(await cachedRelease(LAST_RELEASE.commit), '../../../..');
-  } catch (cause) {
-    const advice = 'Give a built checkout with --against DIR, or compare nothing with --alone.';
-    throw new Error(`Building ${otherName} failed. It needs git's history and npm's registry. ${advice}`, { cause });
-  }
+  return options.smoke ? undefined : builtLastRelease();
 }
 
 async function runAll(other: string | undefined): Promise<BenchReport> {

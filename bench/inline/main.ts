@@ -4,6 +4,7 @@ import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { profileFileMarkdown } from '../cpu-profile.js';
 import { spreadOf } from '../harness.js';
+import { builtLastRelease, LAST_RELEASE } from '../last-release.js';
 import { medianOf, printHead, printRow, ratiosOf } from '../listener/table.js';
 import { integer, named, variableOf } from '../option-values.js';
 import { PATIENT_SETTINGS, startService } from '../service-process.js';
@@ -22,6 +23,7 @@ const SETTINGS = { ...PATIENT_SETTINGS, WINNOW_LOG_LEVEL: 'info' };
 const { values } = parseArgs({
   options: {
     against: { type: 'string', multiple: true, default: [] },
+    alone: { type: 'boolean', default: false },
     only: { type: 'string', multiple: true, default: [''] },
     rounds: { type: 'string', default: '3' },
     set: { type: 'string', multiple: true, default: [] },
@@ -35,6 +37,9 @@ const loads = named(values.only, LOADS).map((load) =>
 );
 const ownSettings = { ...SETTINGS, ...Object.fromEntries(values.set.map(variableOf)) };
 const profiles: string[] = [];
+const otherBuilds = values.against.map((checkout) => ({ name: 'other build', checkout }));
+if (otherBuilds.length === 0 && !values.alone && !values.smoke)
+  otherBuilds.push({ name: LAST_RELEASE.version, checkout: await builtLastRelease() });
 
 console.log(`Node ${process.version}, ${roundCount} rounds, for one request: median (min–max)\n`);
 printHead(['Load', 'Side', ...COLUMNS.flatMap(({ heading }) => [heading, '÷ this']), 'p99, ms', 'CPU ÷ floor']);
@@ -56,10 +61,12 @@ function newFolderIn(parent: string, name: string): string {
 
 /** This build comes first, and the floor last. */
 function serversOf(nodeArguments: readonly string[]): Server[] {
-  const others = values.against.map((checkout) => resolve(checkout, 'dist/src/cli/main.js'));
   return [
     { name: 'this build', start: () => startService(ownSettings, nodeArguments) },
-    ...others.map((main) => ({ name: 'other build', start: () => startService(SETTINGS, [], main) })),
+    ...otherBuilds.map(({ name, checkout }) => ({
+      name,
+      start: () => startService(SETTINGS, [], resolve(checkout, 'dist/src/cli/main.js')),
+    })),
     { name: 'floor', isFloor: true, start: () => startService({}, [], join(import.meta.dirname, 'floor.js')) },
   ];
 }
