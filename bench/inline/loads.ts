@@ -26,7 +26,8 @@ const SHARE = shareOf(5);
 // A round must span several full collections of garbage, or the median of the rounds would leave their cost out.
 const SMALL = { records: BATCH_RECORDS, requests: 800, warmUpRounds: 5 };
 const MEDIUM = { records: 16 * BATCH_RECORDS, requests: 1000, warmUpRounds: 3 };
-const LARGE = { records: 256 * BATCH_RECORDS, requests: 100, warmUpRounds: 3 };
+// V8 is still compiling during the first 600 requests, which adds a twelfth to their CPU time.
+const LARGE = { records: 256 * BATCH_RECORDS, requests: 100, warmUpRounds: 6 };
 
 export const LOADS: readonly InlineLoad[] = [
   { name: 'MessagePack 16 kB', ...SMALL },
