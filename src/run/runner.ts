@@ -34,7 +34,7 @@ import type {
 } from '../scan/task.js';
 import { CONTROL_CELLS } from '../scan/task.js';
 import { readingUpTo } from '../source/remote/log-reading.js';
-import type { BodyTask } from '../wire/body.js';
+import { type BodyTask, withOwnRoom } from '../wire/body.js';
 import type { TestReply, TestRequest, ValidateReply, ValidateRequest } from '../wire/filter-request.js';
 import { notChecked } from '../wire/not-checked.js';
 import { CallerLimits } from './caller-limits.js';
@@ -210,7 +210,7 @@ export class Runner {
    */
   async parseBody(task: BodyTask, shard: string, gone: AbortSignal): Promise<unknown> {
     const { ok: body } = await this.onTurn(task, shard, Infinity, gone);
-    return gone.aborted ? refuseClientGone() : body;
+    return gone.aborted ? refuseClientGone() : withOwnRoom(body, task);
   }
 
   /** Returns what writes the frames of one search's records. */

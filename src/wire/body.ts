@@ -67,6 +67,19 @@ export function runBodyTask({ bytes, room }: BodyTask): unknown {
   return body;
 }
 
+/**
+ * Takes what a worker has made of the task. Shared memory comes back from a thread as another object, which would count
+ * as new memory each time. So the segments become views of the task's own room again.
+ */
+export function withOwnRoom(body: unknown, { room }: BodyTask): unknown {
+  if (!(room?.buffer instanceof SharedArrayBuffer)) return body;
+  for (const segment of segmentsIn(body)) {
+    if (segment?.bytes instanceof Uint8Array)
+      segment.bytes = new Uint8Array(room.buffer, segment.bytes.byteOffset, segment.bytes.length);
+  }
+  return body;
+}
+
 /** The fast reader. It returns undefined for anything unusual, so that the ordinary one words every refusal. */
 export function readAroundSegments(bytes: Uint8Array, room: Uint8Array, restBytesMax?: number): unknown {
   const cut = cutSegments(bufferOf(bytes), bufferOf(room), restBytesMax);

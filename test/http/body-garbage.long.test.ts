@@ -48,6 +48,14 @@ it('scanned bodies that are too large for the pool are freed in time', { timeout
   expect(await growthMibOf(request, 200)).toBeLessThan(SENT_MIB * 0.6);
 });
 
+it('JSON bodies that go back to the pool make no worker collect garbage', async () => {
+  const postMessage = vi.spyOn(MessagePort.prototype, 'postMessage');
+  const body = scanBody({ segments: [{ format: 'ndjson', bytes: btoa('{"b":1}\n'.repeat(MIB / 2)) }], max_examined: 1 });
+  for (let round = 0; round < 30; round += 1) expect((await ask(service, { body })).status).toBe(200);
+  // The first bodies may get new memory.
+  expect(postMessage.mock.calls.filter(([order]) => order === 'collect').length).toBeLessThanOrEqual(1);
+});
+
 it("a segment that is base64 in MessagePack isn't copied for each slice", async () => {
   const run = vi.spyOn(ScanPool.prototype, 'run');
   const segments = [{ format: 'ndjson', bytes: btoa('{"b":1}\n'.repeat(10_000)) }];
