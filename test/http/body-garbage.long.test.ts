@@ -50,7 +50,10 @@ it('scanned bodies that are too large for the pool are freed in time', { timeout
 
 it('JSON bodies that go back to the pool make no worker collect garbage', async () => {
   const postMessage = vi.spyOn(MessagePort.prototype, 'postMessage');
-  const body = scanBody({ segments: [{ format: 'ndjson', bytes: btoa('{"b":1}\n'.repeat(MIB / 2)) }], max_examined: 1 });
+  const body = scanBody({
+    segments: [{ format: 'ndjson', bytes: btoa('{"b":1}\n'.repeat(MIB / 2)) }],
+    max_examined: 1,
+  });
   for (let round = 0; round < 30; round += 1) expect((await ask(service, { body })).status).toBe(200);
   // The first bodies may get new memory.
   expect(postMessage.mock.calls.filter(([order]) => order === 'collect').length).toBeLessThanOrEqual(1);
