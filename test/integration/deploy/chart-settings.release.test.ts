@@ -25,9 +25,9 @@ const CONFIGURATIONS = GUIDES.flatMap((page) =>
 /** Writes settings as the chart's values, and adds only the secrets that the chart would ask for. */
 function valuesOf(settings: Manifest): object {
   const { auth, catalog } = settings;
-  const { listen, ports = ['0=9193'], server_names, advertised_host, ...kafka } = settings.kafka ?? {};
+  const { listen, ports = ['0=9193'], server_names, advertised_host, advertised_ports, ...rest } = settings.kafka ?? {};
+  const { handover_time, ...kafka } = rest;
   const hasLogin = auth?.keys?.length > 0 || auth?.oidc_issuer || auth?.jwt_algorithm || auth?.allow_anonymous;
-  const brokerPorts = Object.fromEntries(ports.map((entry: string) => entry.split('=').map(Number)));
   return {
     ...(catalog?.file && SQLITE_VALUES),
     image: { repository: 'registry.example/winnow' },
@@ -35,7 +35,9 @@ function valuesOf(settings: Manifest): object {
     listener: listen && {
       port: Number(listen.split(':').at(-1)),
       advertisedHost: advertised_host,
-      ...(server_names ? { serverNames: server_names } : { brokerPorts }),
+      ...(server_names ? { serverNames: server_names } : { brokerPorts: portsOf(ports) }),
+      ...(advertised_ports && { serviceType: 'NodePort', nodePorts: portsOf(advertised_ports) }),
+      ...(handover_time && { handoverSeconds: parseInt(handover_time) }),
     },
     secrets: {
       values: {
@@ -45,6 +47,10 @@ function valuesOf(settings: Manifest): object {
       },
     },
   };
+}
+
+function portsOf(entries: string[]): object {
+  return Object.fromEntries(entries.map((entry) => entry.split('=').map(Number)));
 }
 
 /** A URL's options mean the same whether they are percent-encoded or not. */
@@ -105,15 +111,17 @@ it.each(CONFIGURATIONS)('takes configuration %i of %s, and config check accepts 
 });
 
 it.each([
-  { ports: ['7=9200'], server_names: undefined },
-  { ports: undefined, server_names: 'broker-{node}.winnow.example' },
+  { ports: ['7=9200'], advertised_ports: ['9100=30100', '9200=30200'], server_names: undefined },
+  { ports: undefined, advertised_ports: undefined, server_names: 'broker-{node}.winnow.example' },
 ])('takes every declared setting, with %j', async (brokers) => {
   const settings: Manifest = {};
   for (const [section, keys] of FIXED)
     settings[section] = Object.fromEntries(Object.entries(keys).map(([key, one]) => [key, sampleOf(one, key)]));
   for (const [section, { example }] of NAMED) settings[section] = parse(example);
   const url = 'kafkas://kafka?ca=ca.pem&cert=../cert.pem&key=./key.pem&token_file=token&assertion_file=assertion';
-  Object.assign(settings.kafka, { ...brokers, listen: '0.0.0.0:9100', broker: url });
+  Object.assign(settings.kafka, { ...brokers, listen: '0.0.0.0:9100', handover_time: '45s', broker: url });
+  // The chart decides this one itself, and refuses it.
+  delete settings.kafka.behind_balancer;
   Object.assign(settings.brokers, { url, client: 'file:../kafka/client.properties?ca=ca.pem' });
   Object.assign(settings.catalog, SQLITE_VALUES.settings.catalog);
   settings.registries.url = settings.schemas.registry_url = 'https://registry?ca=ca.pem';
