@@ -190,8 +190,9 @@ releaseTest('a topic is given back only with its groups at 0, and the login move
   await expect(write(topic)).rejects.toMatchObject({ type: 'MESSAGE_TOO_LARGE' });
 
   await commit('audit', '0');
+  const removed = { reason: 'offsets_removed', hint: expect.stringContaining('1:0 (fell from 500)') };
   expect(await other.view(topic).delete({ giveBack: true })).toMatchObject({
-    warnings: [{ reason: 'topic_given_back' }],
+    warnings: [{ reason: 'topic_given_back' }, removed, removed],
   });
   await write(topic);
   const [found] = await admin.fetchOffsets({ groupId: 'free-billing', topics: [topic] });
