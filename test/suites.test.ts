@@ -9,8 +9,9 @@ import {
   filesIn,
   filesOf,
   filesRepeatedForReleaseTests,
-  filesThatReadViews,
+  filesWithoutFetchOnce,
   FULL_AT_RELEASE,
+  REST_AT_NIGHT,
   ROOT,
 } from './suites.js';
 
@@ -44,7 +45,9 @@ it('runs every file that keeps some of its tests for a release before a release'
 });
 
 it('lists only files that exist', () => {
-  expect([...SLOW_FILES, ...FULL_AT_RELEASE].map(pathOf).filter((file) => !ALL.includes(file))).toEqual([]);
+  expect(
+    [...SLOW_FILES, ...FULL_AT_RELEASE, ...REST_AT_NIGHT].map(pathOf).filter((file) => !ALL.includes(file)),
+  ).toEqual([]);
 });
 
 it('keeps the quick guards, the conformance cases and a scan over HTTP in npm test', () => {
@@ -63,7 +66,10 @@ it('runs all of a file at a release if it loops over the heavy clients', () => {
 
 it('repeats the tests of clients and clusters without kafka.fetch_once', () => {
   const names = ['clients/defaults.long', 'clients/traps.long', 'listener/cluster.long', 'listener/restart.long'];
-  expect(filesThatReadViews()).toEqual(expect.arrayContaining(names.map((name) => `test/integration/${name}.test.ts`)));
+  expect(filesWithoutFetchOnce('release')).toEqual(
+    expect.arrayContaining(names.map((name) => `test/integration/${name}.test.ts`)),
+  );
+  expect(filesWithoutFetchOnce('nightly')).toContain(pathOf('integration/listener/previous-replica.release'));
 });
 
 it.each(SUITES)('has a script that runs all of the %s suite', (suite) => {

@@ -12,6 +12,7 @@
  */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
+import { GUARDS } from './guards.js';
 import { SLOW_FILES } from './slow-files.js';
 import type { Suite } from './support/fuzz-mode.js';
 
@@ -51,8 +52,12 @@ export const FULL_AT_RELEASE: readonly string[] = [
   'filter/two-valued-differential',
 ];
 
-/** It has only the oldest and the newest Node at a release, and the others at night. */
-const ON_EACH_NODE = 'integration/nodes/versions.release';
+/** These run some of their Nodes, brokers or logins at a release, and the others at night. */
+export const REST_AT_NIGHT: readonly string[] = [
+  'integration/listener/deployment.release',
+  'integration/nodes/versions.release',
+  'integration/private-views/clients.release',
+];
 
 const REPEATS: Partial<Record<Suite, (file: string) => boolean>> = {
   // On PostgreSQL instead of SQLite.
@@ -62,7 +67,7 @@ const REPEATS: Partial<Record<Suite, (file: string) => boolean>> = {
   nightly: (file) =>
     isFullAtRelease(file)
       ? contains(file, TAKES_NEW_SEED)
-      : contains(file, GROWS_WITH_TEST_SIZE) || nameOf(file) === ON_EACH_NODE,
+      : contains(file, GROWS_WITH_TEST_SIZE) || REST_AT_NIGHT.includes(nameOf(file)),
   // With many more rounds.
   fuzz: (file) =>
     (contains(file, GROWS_WITH_TEST_SIZE) || contains(file, HAS_RELEASE_TESTS)) &&
@@ -76,12 +81,16 @@ export function filesOf(suite: Suite): string[] {
     .filter((file) => homeOf(file) === suite || REPEATS[suite]?.(file));
 }
 
-/** Returns the files in which real clients read views. The release suite repeats them without `kafka.fetch_once`. */
-export function filesThatReadViews(): string[] {
+/**
+ * Returns the files in which real clients read views, and that a suite repeats without `kafka.fetch_once`. The release
+ * suite has the guards, and the nightly suite the others.
+ */
+export function filesWithoutFetchOnce(suite: Suite): string[] {
   return ['clients', 'kafka', 'listener']
     .flatMap((folder) => filesIn(`test/integration/${folder}`))
     .filter((file) => file.endsWith('.test.ts') && contains(file, READS_VIEWS))
-    .filter((file) => !file.endsWith('/per-client.long.test.ts'));
+    .filter((file) => !file.endsWith('/per-client.long.test.ts'))
+    .filter((file) => suite === (GUARDS.includes(nameOf(file)) ? 'release' : 'nightly'));
 }
 
 /** Returns the files that the release suite repeats only for their `releaseTest`s. */

@@ -7,7 +7,7 @@
  *   walker      the scan tests once more, with the adapter instead of the kernel; not in CI
  *   long        the files with `.long`, `.release` or `.nightly` in their name; they may generate code too
  *   kafka       the files that share a broker, each in its own process
- *   per-client  the files in which real clients read views, without `kafka.fetch_once`; only in `release`
+ *   per-client  the files in which real clients read views, without `kafka.fetch_once`; not in CI
  *   alone-N     the files that run many clients at once, one after the other; only in `release`
  *
  * The files of a project share their processes, because loading our modules takes longer than most tests do. So a test
@@ -25,7 +25,7 @@ import {
   filesIn,
   filesOf,
   filesRepeatedForReleaseTests,
-  filesThatReadViews,
+  filesWithoutFetchOnce,
   ROOT,
   runsInCi,
 } from './suites.js';
@@ -124,24 +124,25 @@ const long = chosen.filter((file) => IS_LONG.test(file));
 const plain = chosen.filter((file) => !long.includes(file) && GENERATES_CODE.test(file));
 const noEval = chosen.filter((file) => !long.includes(file) && !plain.includes(file));
 const scans = testSize === 'quick' ? [] : filesIn('test/scan').filter((file) => SCAN_TESTS.test(file));
-const perClient = testSuite === 'release' ? filesThatReadViews() : [];
+const perClient = filesWithoutFetchOnce(testSuite);
 const SHARING_BROKER: Options = { ...PLAIN, globalSetup: 'test/setup/shared-broker.ts' };
 
-/** For a project that repeats whole files with other variables. The release suite repeats them at CI's size. */
+/** For a project that repeats whole files with other variables. */
 function repeatedWith(env: Record<string, string>): Options {
-  return {
-    env: { ...env, ...(testSuite === 'release' && { TEST_SUITE: 'long' }) },
-    provide: { onlyReleaseTestsOf: [] },
-  };
+  return { env, provide: { onlyReleaseTestsOf: [] } };
 }
+
+const AT_CI_SIZE = { TEST_SUITE: 'long' };
+const WITH_WALKER = repeatedWith({ TEST_ENGINE: 'walker', ...(testSuite === 'release' && AT_CI_SIZE) });
+const WITHOUT_FETCH_ONCE = repeatedWith({ TEST_FETCH_ONCE: 'false', ...AT_CI_SIZE });
 
 const projects = [
   ...projectsOf('no-eval', noEval, NO_EVAL),
   ...projectsOf('plain', plain, PLAIN),
-  ...projectsOf('walker', scans, { ...NO_EVAL, ...repeatedWith({ TEST_ENGINE: 'walker' }) }),
+  ...projectsOf('walker', scans, { ...NO_EVAL, ...WITH_WALKER }),
   ...projectsOf('long', long, PLAIN),
   ...projectsOf('kafka', onSharedBroker, SHARING_BROKER),
-  ...projectsOf('per-client', perClient, { ...SHARING_BROKER, ...repeatedWith({ TEST_FETCH_ONCE: 'false' }) }),
+  ...projectsOf('per-client', perClient, { ...SHARING_BROKER, ...WITHOUT_FETCH_ONCE }),
   // A group starts when the one before it has ended. All other projects are in group 0.
   ...alone.flatMap((file, at) => projectsOf(`alone-${at + 1}`, [file], { ...PLAIN, sequence: { groupOrder: at + 1 } })),
 ];

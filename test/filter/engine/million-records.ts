@@ -1,6 +1,6 @@
 /**
  * Runs a program over a million records of which none matches and prints, as JSON, how much the heap grew. Started by
- * `no-allocation.release.test.ts` in a process whose young generation is too large to fill, so that nothing is ever
+ * `no-allocation.nightly.test.ts` in a process whose young generation is too large to fill, so that nothing is ever
  * collected and every allocated byte still counts; collections are counted all the same.
  *
  * Arguments: how many records, then names of the filters below (default: all in `laser`).

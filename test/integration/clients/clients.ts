@@ -1,5 +1,5 @@
 /** The clients that read views in the tests, and what each one does with its default settings. */
-import { testSuite } from '../../support/fuzz-mode.js';
+import { testSize } from '../../support/fuzz-mode.js';
 import { go, type Install, INSTALLS, node } from './installs.js';
 
 export const MECHANISMS = ['PLAIN', 'SCRAM-SHA-512', 'OAUTHBEARER'] as const;
@@ -79,9 +79,9 @@ const HEAVY: readonly Client[] = [
   FLINK,
 ];
 
-const isFull = testSuite === 'release';
+const isFull = testSize === 'full';
 
-/** Only the release suite has the heavy ones, and KIP-848 in further libraries. */
+/** Only the release and nightly suites have the heavy ones, and KIP-848 in further libraries. */
 export const CLIENTS = isFull ? [...LIGHT, ...HEAVY] : LIGHT;
 
 /** For tests of how batches are decoded, which neither the group protocol nor a framework changes. */

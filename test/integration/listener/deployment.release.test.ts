@@ -1,6 +1,7 @@
 /** Real consumers read through the listener while it or the broker crashes, with logins, and from two brokers. */
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { type Consumer, LIBRARIES, type Library } from '../../support/consumers/driver.js';
+import { testSuite } from '../../support/fuzz-mode.js';
 import { KAFKA_PASSWORD, KAFKA_USER } from '../../support/kafka/kafka-broker-security.js';
 import { KAFKA_VERSIONS } from '../../support/kafka/kafka-broker.js';
 import { eventually, isWanted, type Reading, receivedBy, Scene, type Topic } from './scene.js';
@@ -11,7 +12,9 @@ interface Member {
   readonly isSharing?: boolean;
 }
 
-describe.each(KAFKA_VERSIONS)('Kafka %s', { timeout: 240_000 }, (version) => {
+const [NEWEST, ...OLDER] = KAFKA_VERSIONS;
+
+describe.each(testSuite === 'nightly' ? OLDER : [NEWEST])('Kafka %s', { timeout: 240_000 }, (version) => {
   let scene: Scene;
 
   beforeAll(async () => {

@@ -1,8 +1,9 @@
 /**
  * Every client that can log in reads a private view with its default settings, and with no right on the base. Each
- * client uses each mechanism, and so does Winnow.
+ * client uses each mechanism, and so does Winnow. The release suite runs the first round, and the nightly suite the rest.
  */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { testSuite } from '../../support/fuzz-mode.js';
 import { type Client, CLIENTS, type Mechanism, MECHANISMS, USUAL_HEARTBEAT } from '../clients/clients.js';
 import { linesOf, Reader } from '../clients/reader.js';
 import { eventually } from '../listener/scene.js';
@@ -23,7 +24,7 @@ const ROUNDS = MECHANISMS.map((own, round) => ({
     const { mechanisms = MECHANISMS } = client;
     return round < mechanisms.length ? [{ ...client, mechanism: mechanisms[(at + round) % mechanisms.length]! }] : [];
   }),
-}));
+})).filter((_, round) => (testSuite === 'nightly' ? round > 0 : round === 0));
 
 let stage: Stage;
 let groups = 0;
