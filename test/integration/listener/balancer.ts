@@ -36,6 +36,8 @@ async function lead(client: Socket, port: number, [host, ...others]: readonly st
   } catch {
     return lead(client, port, others, tap);
   }
+  // The client may have left meanwhile, and `pipeline` would throw.
+  if (!client.writable) return void server.destroy();
   tap?.(client, server);
   pipeline(client, server, client, () => {
     client.destroy();
