@@ -346,7 +346,7 @@ export const SETTINGS = {
           'Shortest time between two fetches at the ends of bases, for `kafka.fetch_once` and private views. ' +
           'A longer one saves CPU time, and adds about half of itself to the median latency. Many partitions or readers ' +
           'lengthen it, the more so the busier the main thread is. `auto` is 20ms, and shorter in proportion ' +
-          'below 250 records a second.',
+          'while both records and replies are fewer than 250 a second.',
       }),
     ),
     cache_max: size('64 MiB', {

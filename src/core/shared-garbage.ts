@@ -9,7 +9,7 @@ const MIB = 1024 * 1024;
 /** How far V8 lets ordinary buffers grow before a collection. */
 export const BUFFER_GROWTH_BYTES_MAX = 64 * MIB;
 
-/** A collection takes a thread a few ms, and mapping this much new memory takes longer. */
+/** A thread collects after it was sent this much new memory. That takes it a few ms. */
 const UNCOLLECTED_BYTES_MAX = 24 * MIB;
 
 /** Has the calling thread collect its garbage soon. */
