@@ -2,5 +2,5 @@ apiVersion: v2
 name: winnow
 description: Replicas of Winnow over a PostgreSQL catalog, with the listener for Kafka consumers
 type: application
-version: 0.6.0
-appVersion: 0.6.0
+version: 0.7.0
+appVersion: 0.7.0
