@@ -2,8 +2,6 @@
  * The demo's wider check: eight groups read two Iggy logs over HTTP, and are compared with the oracle. A ninth reads a
  * log that a Kafka broker wrote, and is compared with what the official consumer returned.
  */
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { aligned, figure, percent } from '../../src/cli/terminal-text.js';
 import { KAFKA_PARTITIONS } from '../../test/support/kafka/kafka-fixtures.js';
@@ -17,6 +15,7 @@ import { writeSegmentFile } from '../datasets/write.js';
 import { oracleOffsets } from '../oracle-offsets.js';
 import { type GroupJob, readGroup } from '../read-group.js';
 import { withService } from './service.js';
+import { temporaryFolder } from './temporary-folder.js';
 
 /** A group, and what it has to examine and select. */
 interface Check extends GroupJob {
@@ -30,18 +29,14 @@ const RECORDED = 'transactions-open-at-end';
 
 /** Throws if a group receives other records than it should. */
 export async function checkGroups(orbitRecords: number, webhooks: number): Promise<void> {
-  const folder = mkdtempSync(join(tmpdir(), 'winnow-demo-'));
-  try {
-    const checks = [
-      ...iggyChecks(folder, webhooksDataset(), webhooks, WEBHOOK_GROUPS),
-      ...iggyChecks(folder, orbitDataset(), orbitRecords, ORBIT_GROUPS),
-      kafkaCheck(join(folder, 'kafka')),
-    ];
-    const stores = { WINNOW_STORES_DATA: folder, WINNOW_STORES_KAFKA: join(folder, 'kafka') };
-    await withService(stores, (address) => readAll(address, checks));
-  } finally {
-    rmSync(folder, { recursive: true });
-  }
+  const folder = temporaryFolder();
+  const checks = [
+    ...iggyChecks(folder, webhooksDataset(), webhooks, WEBHOOK_GROUPS),
+    ...iggyChecks(folder, orbitDataset(), orbitRecords, ORBIT_GROUPS),
+    kafkaCheck(join(folder, 'kafka')),
+  ];
+  const stores = { WINNOW_STORES_DATA: folder, WINNOW_STORES_KAFKA: join(folder, 'kafka') };
+  await withService(stores, (address) => readAll(address, checks));
 }
 
 async function readAll(address: string, checks: readonly Check[]): Promise<void> {

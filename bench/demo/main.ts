@@ -1,12 +1,6 @@
 /**
  * `npm run demo` shows the scan service at work, and checks every record that arrives. It needs only Node.
  *
- *   --orbit N      records in the topic
- *   --folder DIR   where the topic is written; it stays there for the commands that the demo suggests
- *   --webhooks N   also checks nine groups on three logs, one of which has N of GitHub's example webhooks
- *   --broker N     begins with a view of N records on a real Kafka broker, which needs Java
- *   --ui           opens the console on these records instead, until Ctrl-C; with --no-open it only prints the URL
- *
  * It exits with 1 if a record differs or anything fails.
  */
 import { resolve } from 'node:path';
@@ -17,9 +11,22 @@ import { showListener } from './listener.js';
 import { nextCommands } from './next-commands.js';
 import { say, tellStory } from './story.js';
 
+const USAGE = `Usage: npm run demo -- [options]
+
+  --orbit N      records in the topic
+  --folder DIR   where the topic is written; it stays there for the commands that the demo suggests
+  --webhooks N   also checks nine groups on three logs, one of which has N of GitHub's example webhooks
+  --broker N     begins with a view of N records on a real Kafka broker, which needs Java
+  --ui           opens the console on these records instead, until Ctrl-C; with --no-open it only prints the URL`;
+
 const WITHOUT_BROKER = `
 "npm run demo -- --ui" opens the console. "npm run demo -- --broker 20000" shows a Kafka
 consumer that reads a filtered view of a topic, which needs Java and Maven.`;
+
+// The reader of the output may stop early, as `| head` does. The demo then still stops what it has started.
+process.stdout.on('error', (fault: NodeJS.ErrnoException) => {
+  if (fault.code !== 'EPIPE') throw fault;
+});
 
 try {
   const { values: options } = parseArgs({
@@ -30,8 +37,13 @@ try {
       broker: { type: 'string', default: '0' },
       ui: { type: 'boolean', default: false },
       'no-open': { type: 'boolean', default: false },
+      help: { type: 'boolean', short: 'h', default: false },
     },
   });
+  if (options.help) {
+    console.log(USAGE);
+    process.exit(0);
+  }
   const records = countOf('orbit', options.orbit, 1);
   const webhooks = countOf('webhooks', options.webhooks, 0);
   const brokerRecords = countOf('broker', options.broker, 0);

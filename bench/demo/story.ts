@@ -3,7 +3,8 @@
  *
  * Invariant: every result that it prints comes from the service. It throws if a record or a status is wrong.
  */
-import { json } from 'node:stream/consumers';
+import { get, type IncomingMessage } from 'node:http';
+import { json, text } from 'node:stream/consumers';
 import { aligned, figure, percent } from '../../src/cli/terminal-text.js';
 import { ALL_PAGES, bodyLines, type OpenScan, openScan, type Page, STREAM_TYPE, streamPages } from './scans.js';
 import { withService } from './service.js';
@@ -126,7 +127,11 @@ async function showMetrics(address: string): Promise<void> {
 
 /** Scrapes the service once, and returns a look-up by series. */
 async function readMetrics(address: string): Promise<(series: string) => number> {
-  const lines = (await (await fetch(`${address}/metrics`)).text()).split('\n');
+  // `fetch` could go through a proxy of the environment, which doesn't reach this machine's loopback.
+  const reply = await new Promise<IncomingMessage>((resolve, reject) =>
+    get(`${address}/metrics`, { agent: false }, resolve).on('error', reject),
+  );
+  const lines = (await text(reply)).split('\n');
   return (series) => {
     const line = lines.find((one) => one.startsWith(`${series} `));
     if (line === undefined) throw new Error(`The service has no metric ${series}.`);

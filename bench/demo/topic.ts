@@ -19,15 +19,20 @@ export const TOPIC = 'fleet';
 export const SEGMENT = `${TOPIC}-0/00000000000000000000.log`;
 export const FILTER = 'after.mode == "safe"';
 const BATCH_RECORDS = 100;
+/** The records are spread over this long before now, so that a search of the last hour finds them. */
+const PAST_MS = 15 * 60_000;
 
 /** Writes `count` records below `folder`. `expected` has those that `JSON.parse` and plain JavaScript select. */
 export function writeTopic(folder: string, count: number): { records: TopicRecord[]; expected: TopicRecord[] } {
   const dataset = orbitDataset();
   const records = Array.from({ length: count }, (_, offset) => ({ offset, payload: dataset.record(offset).payload }));
+  const now = Date.now();
+  const timeAt = (offset: number): number => Math.floor(now - PAST_MS * (1 - offset / count));
   const batches: Uint8Array[] = [];
   for (let baseOffset = 0; baseOffset < count; baseOffset += BATCH_RECORDS) {
     const batch = records.slice(baseOffset, baseOffset + BATCH_RECORDS);
-    batches.push(kafkaBatch({ baseOffset, records: batch.map(({ payload }) => ({ value: payload })) }));
+    const written = batch.map(({ offset, payload }) => ({ value: payload, timestamp: timeAt(offset) }));
+    batches.push(kafkaBatch({ baseOffset, records: written }));
   }
   const path = join(folder, SEGMENT);
   mkdirSync(dirname(path), { recursive: true });

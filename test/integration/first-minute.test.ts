@@ -1,9 +1,10 @@
 /** What a newcomer does first, without a broker: the demo, `npm start`, the README's `curl`, and `serve`'s links. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync, symlinkSync } from 'node:fs';
+import { mkdtempSync, readdirSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { blocksOf, read, ROOT } from '../docs/pages.js';
 import { MAIN } from '../support/command.js';
@@ -73,6 +74,7 @@ describe('the demo', () => {
     const run = await serveWith(serve!);
     const fuels = (await run(grep!)).split('\n').map((line) => JSON.parse(line).after.fuel as number);
     expect(fuels.map((fuel) => fuel < 10)).toEqual([true, true, true]);
+    expect(await run(`${grep!.trim()} --since 1h`)).toBe(await run(grep!));
     const { offsets } = JSON.parse(await run(curl!));
     expect(offsets).toHaveLength(5);
     expect(out).toContain(`The first match is at offset ${offsets[0]}:`);
@@ -85,9 +87,33 @@ describe('the demo', () => {
   });
 });
 
+describe('a demo that is cut short', () => {
+  function startDemo() {
+    const temporary = mkdtempSync(join(folder, 'temporary-'));
+    const words = [join(ROOT, 'dist/bench/demo/main.js'), '--folder', mkdtempSync(join(folder, 'topic-'))];
+    const child = spawn(process.execPath, words, { env: { ...ENV, TMPDIR: temporary } });
+    onTestFinished(() => void child.kill());
+    return { child, closed: once(child, 'close'), errors: text(child.stderr), temporary };
+  }
+
+  it('ends quietly if nobody reads its output, as behind `head`', async () => {
+    const { child, closed, errors, temporary } = startDemo();
+    child.stdout.destroy();
+    expect([await closed, await errors, readdirSync(temporary)]).toEqual([[0, null], '', []]);
+  });
+
+  it('leaves no folder after Ctrl-C', async () => {
+    const { child, closed, temporary } = startDemo();
+    await once(child.stdout, 'data');
+    child.kill('SIGINT');
+    await closed;
+    expect(readdirSync(temporary)).toEqual([]);
+  });
+});
+
 it("npm start serves, and answers the README's curl as shown", async () => {
   const run = await serveWith('npm start');
-  const block = blocksOf('README.md').find(({ text }) => text.startsWith('curl '))!;
+  const block = blocksOf('README.md').find((one) => one.text.startsWith('curl '))!;
   const [curl, shown] = block.text.split('#> ');
   expect(JSON.parse(await run(curl!))).toMatchObject(JSON.parse(shown!));
 });

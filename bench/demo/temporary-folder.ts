@@ -1,0 +1,16 @@
+/** Folders that the demo needs only while it runs. */
+import { mkdtempSync, rmSync } from 'node:fs';
+import { constants, tmpdir } from 'node:os';
+import { join } from 'node:path';
+
+/** Makes a folder that is removed when the process ends, also after Ctrl-C. */
+export function temporaryFolder(): string {
+  const folder = mkdtempSync(join(tmpdir(), 'winnow-demo-'));
+  // A service that is just stopping may still write to it.
+  process.once('exit', () => rmSync(folder, { recursive: true, force: true, maxRetries: 5 }));
+  // Without a handler, a signal ends the process without an `exit` event.
+  for (const signal of ['SIGINT', 'SIGTERM'] as const) {
+    process.once(signal, () => process.exit(128 + constants.signals[signal]));
+  }
+  return folder;
+}
