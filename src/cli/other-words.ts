@@ -42,6 +42,10 @@ const ANSWERS: readonly (readonly [answer: string, words: readonly string[]])[] 
     ['grep --to', 'grep --to-offset'],
   ],
   ['Leave it out: a search starts at the beginning.', ['grep --from-beginning']],
+  [
+    'The address is a setting: WINNOW_HTTP_HOST=127.0.0.1 WINNOW_HTTP_PORT=7474 winnow serve',
+    ['serve --port', 'serve -p', 'serve --host', 'serve --listen'],
+  ],
 ];
 
 /** Replaces the guess in the parser's `error`, if we know better. `first` is the first word of the command line. */

@@ -81,6 +81,7 @@ it.each([
   [['grep', '--where', 'true'], /\n\(The expression needs no flag/],
   [['search', 'x'], /^error: unknown command 'search'\n\(Did you mean grep\?\)\n$/],
   [['view', 'get', 'x'], /\(Did you mean show\?\)\n$/],
+  [['serve', '--port', '7474'], /\(The address is a setting: .*WINNOW_HTTP_PORT=7474 winnow serve\)\n$/],
   [['gerp'], /\(Did you mean grep\?\)\n$/],
 ])('leads from %j to the right words', async (words, error) => {
   expect(await run(...words)).toEqual({ code: 2, out: '', error: expect.stringMatching(error) });
