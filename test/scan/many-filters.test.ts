@@ -28,6 +28,23 @@ const SEED = fuzzSeed(64);
 const SCANS = fuzzScale(120);
 /** Filters of a scan that are also run alone. */
 const ALONE_MAX = 16;
+/** What the scans must have met. The few scans of `npm test` don't meet every stop. */
+const COMPARED_MIN = SCANS * 15;
+const SKIPPED_MIN = SCANS * 10;
+const STOPS =
+  testSize === 'quick'
+    ? []
+    : [
+        'fault',
+        'oversized_record',
+        'end_of_visible',
+        'corrupt',
+        'filled count',
+        'filled reply_bytes',
+        'budget examined',
+        'budget examined_bytes',
+        'damage',
+      ];
 
 /** One runner compiles each set of filters anew, so both kinds meet cold and warm caches. */
 const INDEXED = [newRunner(), newRunner()];
@@ -166,7 +183,10 @@ test('a filter gets the pages that it gets alone', () => {
   const seen = new Set<string>();
   let compared = 0;
   let skipped = 0;
-  for (let scans = 0; scans < SCANS; scans += 1) {
+  // What a scan meets varies widely, so some seeds need more of them.
+  const isEnough = (): boolean =>
+    compared > COMPARED_MIN && skipped > SKIPPED_MIN && STOPS.every((stop) => seen.has(stop));
+  for (let scans = 0; scans < (isEnough() ? SCANS : 3 * SCANS); scans += 1) {
     const source = randomSource(random);
     const count = 1 + random.below(random.pick([4, 16, 64]));
     const filters = Array.from({ length: count }, (_, i) => ({
@@ -218,22 +238,9 @@ test('a filter gets the pages that it gets alone', () => {
     expect(plain.counters.every((one) => one.skippedByIndex === 0)).toBe(true);
     if (indexed.damage !== undefined) seen.add('damage');
   }
-  expect(compared).toBeGreaterThan(SCANS * 15);
-  expect(skipped).toBeGreaterThan(SCANS * 10);
-  for (const stop of [
-    'fault',
-    'oversized_record',
-    'end_of_visible',
-    'corrupt',
-    'filled count',
-    'filled reply_bytes',
-    'budget examined',
-    'budget examined_bytes',
-    'damage',
-  ]) {
-    // The few scans of `npm test` don't meet every stop.
-    if (testSize !== 'quick') expect(seen).toContain(stop);
-  }
+  expect(compared).toBeGreaterThan(COMPARED_MIN);
+  expect(skipped).toBeGreaterThan(SKIPPED_MIN);
+  expect([...seen]).toEqual(expect.arrayContaining(STOPS));
 });
 
 test('damage before the first record is the same refusal for many filters as for one', () => {
