@@ -17,4 +17,9 @@ describe('scans and fetches with a prefilter', FUZZ_SUITE, () => {
     expect(ruledOut).toBeGreaterThan(RULED_OUT);
     expect(delivered).toBeGreaterThan(RULED_OUT / 100);
   });
+
+  it('agree with the oracle on a packed Any in a record that another condition rules out', () => {
+    const { ruledOut } = runPrefilterTrials('protobuf', 1_490_329_891, ({ examined }) => examined > 0);
+    expect(ruledOut).toBeGreaterThan(0);
+  });
 });

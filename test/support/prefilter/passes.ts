@@ -10,7 +10,7 @@ import {
   RECORD_KEY_HEADER,
 } from '../../../src/core/record/record-marks.js';
 import { type Outcome, type Reason, REASON_NAMES } from '../../../src/core/record/verdict.js';
-import type { LoweredFilter } from '../../../src/filter/ir.js';
+import type { LoweredFilter, Predicate } from '../../../src/filter/ir.js';
 import { Evaluator } from '../../../src/filter/oracle/evaluate.js';
 import type { CompiledScan } from '../../../src/scan/compile/compile.js';
 import { sharedDecoders } from '../../../src/scan/compile/payload-decoders.js';
@@ -162,16 +162,21 @@ export class TrialWorker {
     return this.runner.compiler.compiled(`trial-${tasks++}`, specOf(filters), noCounters());
   }
 
-  /** Returns the oracle's outcome for each record. */
+  /** Returns the oracle's outcome for each record. With `part`, it evaluates only that node of the filter. */
   judge(
     entry: FilterEntry,
     format: SegmentFormat,
     records: readonly LogRecord[],
     limits = this.runner.compiler.limits,
+    part?: Predicate,
   ): [LoweredFilter, Outcome[]] {
     const { entries, schemas } = this.compiled([entry]);
     const { lowered } = entries[0]!;
-    const oracle = new Evaluator(lowered, sharedDecoders(schemas)(lowered), cachedRegexEngine);
+    const oracle = new Evaluator(
+      { ...lowered, root: part ?? lowered.root },
+      sharedDecoders(schemas)(lowered),
+      cachedRegexEngine,
+    );
     const outcomeOf = (record: LogRecord): Outcome => {
       const { length } = record.payload ?? [];
       const bytes = Buffer.concat([record.payload ?? Buffer.of(), headerBlockOf(record, format)]);

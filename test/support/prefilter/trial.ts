@@ -10,8 +10,8 @@ import type { PayloadCodec } from '../../../src/core/codecs.js';
 import { Refusal } from '../../../src/core/error-codes.js';
 import { FETCHED_PAYLOAD_BYTES } from '../../../src/core/limits/limits.js';
 import { FAULT, NO_REASON, type Outcome, REASON_NAMES } from '../../../src/core/record/verdict.js';
-import { reasonOf, SELECTED, verdictOf } from '../../../src/core/record/verdict.js';
-import type { LoweredFilter } from '../../../src/filter/ir.js';
+import { reasonOf, REJECTED, SELECTED, verdictOf } from '../../../src/core/record/verdict.js';
+import type { LoweredFilter, Predicate } from '../../../src/filter/ir.js';
 import { policyFor } from '../../../src/scan/fault-policy.js';
 import { newKernel } from '../kernel.js';
 import { Seeded } from '../random/seeded.js';
@@ -31,6 +31,9 @@ export interface Spread {
   /** With `candidates`. */
   ruledOut: number;
 }
+
+/** Returns the oracle's outcome of one node of a filter. */
+type JudgePart = (part: Predicate, record: LogRecord) => Outcome;
 
 const kernel = newKernel();
 
@@ -62,9 +65,11 @@ function runTrial(codec: PayloadCodec, seed: number, spread: Spread): void {
     if (isAccepted(plain, filter)) filters.push(filter);
   }
   const judgedWith = (maxPayloadBytes: number): Judged[] =>
-    filters.map(
-      (one) => new Judged(...plain.judge(one, format, records, { maxPayloadBytes }), records, maxPayloadBytes),
-    );
+    filters.map((one) => {
+      const limits = { maxPayloadBytes };
+      const judgePart: JudgePart = (part, record) => plain.judge(one, format, [record], limits, part)[1][0]!;
+      return new Judged(...plain.judge(one, format, records, limits), records, maxPayloadBytes, judgePart);
+    });
   const scanned = judgedWith(PAYLOAD_BYTES_MAX);
   // A fetch has a higher limit on payloads (docs/contract/codecs.md). Below both limits, it must equal a scan.
   const limitMatters = format === 'kafka' && scanned.some(({ hasTooLarge }) => hasTooLarge);
@@ -140,17 +145,20 @@ class Judged {
   private readonly outcomes: readonly Outcome[];
   private readonly records: readonly LogRecord[];
   private readonly payloadBytesMax: number;
+  private readonly judgePart: JudgePart;
 
   constructor(
     filter: LoweredFilter,
     outcomes: readonly Outcome[],
     records: readonly LogRecord[],
     payloadBytesMax: number,
+    judgePart: JudgePart,
   ) {
     this.filter = filter;
     this.outcomes = outcomes;
     this.records = records;
     this.payloadBytesMax = payloadBytesMax;
+    this.judgePart = judgePart;
     this.hasTooLarge = outcomes.some((_, offset) => this.reasonAt(offset) === 'too_large');
     this.hasFaults = outcomes.some((outcome) => verdictOf(outcome) === FAULT);
     this.firstStop = [...records.keys()].find((offset) => this.policyAt(offset) === 'stop') ?? records.length;
@@ -192,14 +200,26 @@ class Judged {
     return differing({ ...result, ...open }, { ...wanted, ...open });
   }
 
-  /** True if the record's reason shows without decoding its payload or key. */
+  /** True if the record's reason shows without decoding its payload or key, or if a packed value may hide a match. */
   private isEvident(offset: number): boolean {
     const { payload, key, hasBrokenHeaders = false } = this.records[offset]!;
     const reason = this.reasonAt(offset);
     if (reason === 'malformed') return hasBrokenHeaders && this.filter.heedsHeaders;
     if (reason === 'too_large') return (payload?.length ?? 0) > this.payloadBytesMax;
     if (reason === 'unknown_schema') return key === undefined;
+    if (reason === 'packed') return this.mayMatch(this.filter.root, this.records[offset]!);
     return reason !== 'too_deep' && reason !== 'type_mismatch';
+  }
+
+  /**
+   * False if the record can't match, whatever its packed values hold. The oracle still calls such a record packed if the
+   * condition that rules it out is unknown, as with a missing field or one of another type.
+   */
+  private mayMatch(node: Predicate, record: LogRecord): boolean {
+    if (node.node === 'all') return node.children.every((child) => this.mayMatch(child, record));
+    if (node.node === 'any') return node.children.some((child) => this.mayMatch(child, record));
+    const outcome = this.judgePart(node, record);
+    return verdictOf(outcome) !== REJECTED || !['none', 'type_mismatch'].includes(REASON_NAMES[reasonOf(outcome)]);
   }
 
   /** What the filter gives if it stops at `end`, and drops every fault before that which it doesn't pass. */
