@@ -43,6 +43,7 @@ import { HttpListener } from './http/listen.js';
 import { faultPlace, type Logger } from './http/log.js';
 import { readinessOf } from './http/readiness.js';
 import { ROUTE_LABELS } from './http/routes/resources.js';
+import { TlsPort } from './http/tls-port.js';
 import { ColumnIndex } from './column-cache/column-index.js';
 import { ColumnCache } from './column-cache/column-cache.js';
 import { Cluster } from './kafka/client/cluster.js';
@@ -67,6 +68,7 @@ import { Policies } from './run/groups/policies.js';
 import { type Runtime, type RuntimeOptions, startRuntime } from './runtime.js';
 import { optionMembers } from './scan/plan/plan-options.js';
 import { SocketThreads } from './source/remote/socket-threads.js';
+import { handOver, stopService } from './stop-service.js';
 import { ExpiryWatch } from './views/expiry-watch.js';
 import { FilterProblems } from './views/filter-problems.js';
 import { PrivateProblems } from './views/private-problems.js';
@@ -81,7 +83,7 @@ type App = Awaited<ReturnType<typeof buildApp>>;
 /** A running service. */
 export interface Service {
   readonly app: App;
-  /** `http://HOST:PORT`, with the port that was taken. Empty without a port. */
+  /** `http://HOST:PORT` or `https://HOST:PORT`, with the port that was taken. Empty without a port. */
   readonly address: string;
   /** `HOST:PORT` of the Kafka listener, if it is on. */
   readonly kafkaAddress?: string | undefined;
@@ -94,7 +96,7 @@ export interface Service {
   renewAccess(readGiven: () => Promise<GivenSettings>): Promise<void>;
   /** Loads the files that have changed, without waiting for their next check. Never rejects. */
   renewFiles(): Promise<void>;
-  /** Before `close`: fails `/readyz`, and moves Kafka connections to other replicas within `kafka.handover_time`. */
+  /** Before `close`: fails `/readyz`, serves for `http.drain_time`, and moves Kafka connections to other replicas. */
   handOver(): Promise<void>;
   /**
    * Stops accepting requests, lets running scans end their page with `cancelled`, then stops the workers. Resolves
@@ -126,9 +128,6 @@ export interface ServiceOptions extends Pick<RuntimeOptions, 'inputs'> {
 
 /** Time between the last moment of `close` and the end of the grace period, in ms. */
 const GRACE_MARGIN_MS = 2_000;
-
-/** How often a closing service looks for connections that have become idle, in ms. */
-const IDLE_CHECK_MS = 50;
 
 /** How often the event loop's delay is sampled, in ms. That gives 25 samples per period of load shedding. */
 const LOOP_DELAY_PERIOD_MS = 20;
@@ -174,6 +173,7 @@ async function startWithCatalog(config: Config, options: ServiceOptions, renewal
   }
   followBrokers(config, renewals);
   followRegistries(config, renewals);
+  const tls = config.http.tls && new TlsPort(config.http.tls, renewals, log);
   const workers = config.pool.workers === 0 ? usableProcessors() : config.pool.workers;
   const { folder } = config.schemas;
   const schemas = folder === '' ? [] : readSchemaFolder(folder);
@@ -204,7 +204,9 @@ async function startWithCatalog(config: Config, options: ServiceOptions, renewal
     filterOf: (...asked: Parameters<KafkaSide['filterOf']>) => filterOf(runtime!, ...asked),
   };
   const isRunning = () => runtime !== undefined && runtime.pool.workers > 0 && !runtime.runner.stopped.aborted;
+  let isDraining = false;
   const app = await buildApp({
+    tls,
     groupMonitor,
     isCatalogUp: options.catalog && catalogProbeOf(options.catalog),
     kafka: kafkaSide,
@@ -222,6 +224,7 @@ async function startWithCatalog(config: Config, options: ServiceOptions, renewal
     ...(options.catalog === undefined ? {} : { catalog: options.catalog }),
     runner: () => runtime!.runner,
     index: () => index,
+    isDraining: () => isDraining,
     handover: () => kafka?.handover,
     whyNotReady: readinessOf(isRunning, options.catalog, kafkaSide, PROCESS_CLOCK),
   });
@@ -280,7 +283,7 @@ async function startWithCatalog(config: Config, options: ServiceOptions, renewal
   kafkaSide?.grace?.start();
   cache.start();
   renewals.start();
-  if (!isGuarded(config.auth) && !isLoopback(config.http.host)) {
+  if (!isGuarded(config.auth) && config.http.tls_ca === '' && !isLoopback(config.http.host)) {
     log.warn(
       { host: config.http.host },
       'no API keys are configured: anyone who can reach this address can scan and read every store',
@@ -301,7 +304,7 @@ async function startWithCatalog(config: Config, options: ServiceOptions, renewal
   let kafka: KafkaListener | undefined;
   const stop = async (graceMs: number): Promise<void> => {
     renewals.stop();
-    await stopService(app, listener, runtime, graceMs, kafka);
+    await stopService(app.server, listener, runtime, graceMs, kafka);
     await audit?.close();
     groupMonitor?.stop();
     kafkaSide?.grace?.stop();
@@ -344,7 +347,10 @@ async function startWithCatalog(config: Config, options: ServiceOptions, renewal
       renewKeys: (renewed) => access.replaceKeys(renewed),
       renewAccess: (readGiven) => access.reload(readGiven),
       renewFiles: () => renewals.check(),
-      handOver: async () => kafka?.handover.leave(),
+      handOver: () => {
+        isDraining = config.http.drain_time > 0;
+        return handOver(config.http.drain_time, graceMs, kafka);
+      },
       close: () => (closed ??= stop(graceMs)),
     };
   } catch (thrown) {
@@ -561,30 +567,4 @@ function continuationKeys(config: Config, log: Logger): readonly Uint8Array[] {
   if (config.continuation.keys.length > 0) return config.continuation.keys;
   log.info({}, "continuation.keys is not set, so scans over HTTP can't resume after a restart or on another replica");
   return [randomBytes(32)];
-}
-
-async function stopService(
-  { server }: App,
-  listener: HttpListener,
-  { runner, pool }: Runtime,
-  graceMs: number,
-  kafka: KafkaListener | undefined,
-): Promise<void> {
-  // Stop accepting connections, and tell the running scans to end.
-  const drained = runner.drain();
-  const closed = Promise.all([listener.close(), kafka?.close(graceMs)]);
-  const idle = setInterval(() => server.closeIdleConnections(), IDLE_CHECK_MS);
-  let grace: NodeJS.Timeout | undefined;
-  const isOver = new Promise<void>((resolve) => {
-    grace = setTimeout(resolve, graceMs);
-  });
-  await Promise.race([Promise.allSettled([drained, closed]), isOver]);
-  clearTimeout(grace);
-  // Slices that still run are answered with a problem, which is the last frame of their streams.
-  await pool.close();
-  await drained;
-  await new Promise((resolve) => setImmediate(resolve));
-  server.closeAllConnections();
-  await closed;
-  clearInterval(idle);
 }

@@ -3,7 +3,8 @@
  * settings.
  */
 import type { Setting } from '../config/setting.js';
-import { NAMED_SECTIONS, SETTINGS } from '../config/settings.js';
+import { NAMED_SECTIONS } from '../config/named-sections.js';
+import { SETTINGS } from '../config/settings.js';
 
 const SECTIONS: [string, Readonly<Record<string, Setting<unknown>>>][] = Object.entries(SETTINGS);
 const LINK = /\[([^\]]+)\]\(([^)#]+)[^)]*\)/g;

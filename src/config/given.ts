@@ -11,7 +11,8 @@ import { dirname, resolve } from 'node:path';
 import { keyLines } from './grant.js';
 import { readSecretFile } from './secret-file.js';
 import { absolutePath, isFault, type NamedEntries, type Setting } from './setting.js';
-import { NAMED_SECTIONS, SETTINGS } from './settings.js';
+import { NAMED_SECTIONS } from './named-sections.js';
+import { SETTINGS } from './settings.js';
 
 export const FIXED = new Map<string, Readonly<Record<string, Setting<unknown>>>>(Object.entries(SETTINGS));
 export const NAMED = new Map<string, NamedEntries<unknown>>(Object.entries(NAMED_SECTIONS));

@@ -6,6 +6,7 @@ import { hasStreams, type RemoteSettings } from './remote-url.js';
 import { ServerNames } from './server-names.js';
 import { shown } from './setting.js';
 import type { Settings } from './settings.js';
+import { readServerTls, type ServerTls } from './tls-settings.js';
 
 export const NO_CATALOG = 'The Kafka listener takes its filters from a catalog. Set catalog.file or catalog.url.';
 
@@ -31,8 +32,7 @@ export interface ListenerSettings extends Omit<
   readonly compression: 'auto' | 'keep' | 'none';
   /** True if the login of `broker` fetches the bases of views. `auto` is resolved. */
   readonly fetch_once: boolean;
-  /** Paths of PEM files. With `ca`, clients need a certificate that it issued. */
-  readonly tls?: { readonly cert: string; readonly key: string; readonly ca?: string };
+  readonly tls?: ServerTls;
   /** True if anyone on the network reaches the broker through the listener. */
   readonly isOpen: boolean;
 }
@@ -52,7 +52,7 @@ export function readListener({ kafka, brokers }: Settings, faults: string[]): Li
   const compression =
     (['auto', 'keep', 'none'] as const).find((one) => one === kafka.compression) ??
     refuse('compression', `expected auto, keep or none, given ${shown(kafka.compression)}`);
-  const tls = readTls(kafka.tls_cert, kafka.tls_key, kafka.tls_ca, refuse);
+  const tls = readServerTls('kafka', kafka, faults);
   const ports = readPorts(kafka.ports, refuse);
   const serverNames = readServerNames(kafka, refuse);
   const clients = readClients(kafka.clients, refuse);
@@ -138,12 +138,6 @@ function checkPrivateBases(
       'bases. Name a SASL port of the brokers, as in kafkas://USER:PASSWORD@HOST:PORT?sasl=scram-sha-512. For ' +
       'clients with certificates, set kafka.logins_file',
   );
-}
-
-function readTls(cert: string, key: string, ca: string, refuse: Refuse): ListenerSettings['tls'] {
-  if (cert === '' && key === '' && ca === '') return undefined;
-  if (cert === '' || key === '') return refuse(cert === '' ? 'tls_cert' : 'tls_key', 'required for TLS');
-  return { cert, key, ...(ca === '' ? {} : { ca }) };
 }
 
 function readPorts(entries: readonly string[], refuse: Refuse): ListenerSettings['ports'] {

@@ -18,9 +18,11 @@ import { readRegistries } from './registries.js';
 import { readRegistry, type RegistrySettings } from './registry-url.js';
 import { isFault, shown } from './setting.js';
 import type { Settings } from './settings.js';
+import { readServerTls, type ServerTls } from './tls-settings.js';
 
 /** The values of `settings.ts`, and what several of them mean together. A part that is off is undefined. */
 export interface Config extends Omit<Settings, 'kafka'> {
+  readonly http: Settings['http'] & { readonly tls: ServerTls | undefined };
   readonly auth: Settings['auth'] & {
     readonly jwt: TokenSettings | undefined;
     readonly oidc: OidcSettings | undefined;
@@ -68,6 +70,7 @@ export function configFrom(given: GivenSettings, clusters?: Pick<Settings, 'brok
   Object.assign(settings.brokers, clusters?.brokers);
   Object.assign(settings.registries, clusters?.registries);
   const { kafka: _kafka, ...others } = settings;
+  const http = { ...settings.http, tls: readServerTls('http', settings.http, faults) };
   const kafka = readListener(settings, faults);
   const auth = { ...settings.auth, jwt: readJwt(settings.auth, given), oidc: readOidc(settings.auth, faults) };
   const schemas = { ...settings.schemas, registry: readSchemaRegistry(settings.schemas, given) };
@@ -76,7 +79,7 @@ export function configFrom(given: GivenSettings, clusters?: Pick<Settings, 'brok
   checkCatalog(settings.catalog, faults);
   checkHashSecret(settings.views.hash_secret, faults);
   if (faults.length > 0) refuse('invalid_request', `configuration refused: ${faults.join('; ')}`);
-  return frozen({ ...others, auth, schemas, registries, ...(kafka && { kafka }) });
+  return frozen({ ...others, http, auth, schemas, registries, ...(kafka && { kafka }) });
 }
 
 /** The brokers that requests may name as `broker`. The listener's has its stream's name, unless another has that. */
@@ -131,8 +134,8 @@ function isRefused(name: string, faults: readonly string[]): boolean {
   return faults.some((fault) => fault.startsWith(`${name}: `));
 }
 
-/** Anything but loopback requires keys, tokens or `allow_anonymous`, so that a service is never exposed by accident. */
-function checkExposure({ auth, http: { host } }: Settings, given: GivenSettings): void {
+/** Anything but loopback requires keys, tokens, certificates or `allow_anonymous`, so that nothing is open by accident. */
+function checkExposure({ auth, http: { host, tls_ca } }: Settings, given: GivenSettings): void {
   const { faults } = given;
   const keysFile = given.fileOf('auth', 'keys');
   const hasTokens = auth.jwt_algorithm !== '' || auth.oidc_issuer !== '';
@@ -141,7 +144,7 @@ function checkExposure({ auth, http: { host } }: Settings, given: GivenSettings)
     faults.push('auth.allow_anonymous: cannot be combined with API keys or tokens, so remove one or the other');
   } else if (!isGuarded && keysFile !== undefined) {
     faults.push(`auth.keys: the file ${keysFile} has only comments, which would turn authentication off, so add a key`);
-  } else if (!isGuarded && !auth.allow_anonymous && !isLoopback(host)) {
+  } else if (!isGuarded && tls_ca === '' && !auth.allow_anonymous && !isLoopback(host)) {
     faults.push(
       `http.host: ${shown(host)} is not loopback, so set auth.keys, auth.oidc_issuer or auth.jwt_algorithm, or set ` +
         'auth.allow_anonymous = true to run without authentication',

@@ -33,11 +33,10 @@ import {
 } from '../core/limits/service-limits.js';
 import { readAllowedHosts } from './allowed-hosts.js';
 import { anchorBrokerUrl } from './broker-url.js';
-import { anchorBrokerEntry, readBrokerEntry } from './client-file/reference.js';
 import { type GrantPattern, readPattern } from '../core/access/grant-pattern.js';
 import { API_KEYS_MAX, readApiKeys } from './grant.js';
 import { GROUPS_MAX, readGroupGrants } from './group-grants.js';
-import { readRegistry } from './registry-url.js';
+import type { NAMED_SECTIONS } from './named-sections.js';
 import {
   choice,
   duration,
@@ -45,7 +44,6 @@ import {
   flag,
   integer,
   list,
-  type NamedEntries,
   orAuto,
   path,
   type Setting,
@@ -53,7 +51,6 @@ import {
   size,
   text,
 } from './setting.js';
-import { anchorStore, readStoreRoot } from './store-text.js';
 
 /** The highest value for a catalog limit. To allow more, set the limit to 0, which turns it off. */
 const CATALOG_LIMIT_MAX = 1_000_000_000;
@@ -61,15 +58,17 @@ const CATALOG_LIMIT_MAX = 1_000_000_000;
 /** Shortest continuation key in bytes: 128 bits, below which a signature could be guessed offline. */
 const CONTINUATION_KEY_BYTES_MIN = 16;
 
-/** The most stores, and the most brokers. Every worker opens each store. */
-const NAMED_ENTRIES_MAX = 64;
-
 export const SETTINGS = {
   http: {
     host: text('127.0.0.1', {
       doc: 'Address to listen on. Anything but loopback needs [access control](operating/access-control.md).',
     }),
     port: integer(7373, { min: 0, max: 65_535, doc: 'Port to listen on. 0 picks a free one.' }),
+    tls_cert: path('file', { doc: 'The PEM certificate for [TLS](operating/deploy.md#tls). Empty turns TLS off.' }),
+    tls_key: path('file', { doc: 'Its PEM key.' }),
+    tls_ca: path('file', {
+      doc: 'A PEM file of CAs. If it is set, all requests but health checks need a client certificate from one of them.',
+    }),
     allowed_hosts: list(readAllowedHosts, {
       range: '`NAME`, `NAME:PORT`, `*.DOMAIN`',
       doc:
@@ -86,7 +85,7 @@ export const SETTINGS = {
     headers_timeout: duration('10s', {
       min: '10ms',
       max: REQUEST_ARRIVAL_MS_MAX,
-      doc: "Time allowed for a request's headers to arrive (408), capped by `http.request_timeout`.",
+      doc: "Time allowed for a request's headers to arrive (408), capped by `http.request_timeout`. A TLS handshake gets as long.",
     }),
     request_timeout: duration('60s', {
       min: '10ms',
@@ -107,6 +106,11 @@ export const SETTINGS = {
       min: 1,
       max: 65_536,
       doc: 'Most open connections, on all addresses together. Further ones are closed without being read.',
+    }),
+    drain_time: duration('0s', {
+      min: 0,
+      max: '10m',
+      doc: 'How long the service goes on serving after `SIGTERM` while `/readyz` fails, so that a balancer can take it out.',
     }),
   },
   console: {
@@ -525,41 +529,6 @@ export const SETTINGS = {
     }),
   },
 } satisfies Record<string, Record<string, Setting<unknown>>>;
-
-export const NAMED_SECTIONS = {
-  stores: {
-    noun: 'store',
-    max: NAMED_ENTRIES_MAX,
-    read: readStoreRoot,
-    anchor: anchorStore,
-    doc:
-      'A [store](reference/configuration.md#stores): a folder that scans may read, ' +
-      'such as the data folder of Kafka or Iggy.',
-    example: 'data = "/var/lib/kafka/data"',
-  },
-  brokers: {
-    noun: 'broker',
-    max: NAMED_ENTRIES_MAX,
-    read: (given: unknown) => readBrokerEntry(typeof given === 'string' ? given : ''),
-    anchor: anchorBrokerEntry,
-    isSecret: true,
-    doc:
-      'The URL of a [Kafka cluster or an Iggy server](reference/configuration.md#brokers) that scans may read, ' +
-      'or `file:` and the path of a `client.properties`.',
-    example: 'main = "kafka://localhost:9092"',
-  },
-  registries: {
-    noun: 'registry',
-    max: NAMED_ENTRIES_MAX,
-    // Undefined is for `readRegistries`: a cluster that must do without any registry.
-    read: (given: unknown): ReturnType<typeof readRegistry> =>
-      readRegistry(String(given), '') ?? { fault: 'expected a URL, such as https://HOST' },
-    anchor: anchorBrokerUrl,
-    isSecret: true,
-    doc: 'The URL of the [schema registry](guides/schema-registry.md#several-clusters) of the broker or store with this name.',
-    example: 'main = "http://localhost:8081"',
-  },
-} satisfies Record<string, NamedEntries<unknown>>;
 
 type ValueOf<Declared> = Declared extends { read(given: unknown, key: string): infer Read }
   ? Exclude<Read, SettingFault>

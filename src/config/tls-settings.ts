@@ -1,4 +1,4 @@
-/** The TLS settings of a connection to a broker, a registry or a token endpoint. */
+/** The TLS settings of a connection to a broker, a registry or a token endpoint, and those of Winnow's own ports. */
 import type { TlsOptions } from '../core/tls/options.js';
 
 /** `ca` is for servers that the system doesn't trust; `cert` and `key` identify this client. */
@@ -24,3 +24,21 @@ export type KeySource = ({ readonly path: string } | { readonly text: string }) 
 };
 
 export type TlsRules = Pick<TlsOptions, 'minVersion' | 'maxVersion' | 'acceptsAnyHost' | 'allowPartialTrustChain'>;
+
+/** Paths of PEM files. With `ca`, clients need a certificate that it issued. */
+export interface ServerTls {
+  readonly cert: string;
+  readonly key: string;
+  readonly ca?: string;
+}
+
+/** Returns undefined if the section's port has no TLS. Adds to `faults` what is wrong. */
+export function readServerTls(
+  section: string,
+  { tls_cert: cert, tls_key: key, tls_ca: ca }: Readonly<Record<`tls_${TlsUse}`, string>>,
+  faults: string[],
+): ServerTls | undefined {
+  if (cert === '' && key === '' && ca === '') return undefined;
+  if (cert !== '' && key !== '') return { cert, key, ...(ca === '' ? {} : { ca }) };
+  return void faults.push(`${section}.${cert === '' ? 'tls_cert' : 'tls_key'}: required for TLS`);
+}

@@ -30,6 +30,7 @@ import type { IdentityProvider } from './auth/identity-provider.js';
 import type { KeyRing } from './auth/key-ring.js';
 import type { Logger } from './log.js';
 import type { Access } from './auth/access.js';
+import type { TlsPort } from './tls-port.js';
 import type { RequestTrace } from './trace.js';
 
 /** The part of a route's declaration that the hooks of all routes read. */
@@ -94,6 +95,8 @@ export interface ViewReader {
 
 export interface AppOptions {
   readonly config: Config;
+  /** Present with `http.tls_cert`. */
+  readonly tls: TlsPort | undefined;
   /** The API keys and the rights of groups. They can be replaced while the service runs. */
   readonly keys: KeyRing;
   /** Absent if it is turned off. */
@@ -122,6 +125,8 @@ export interface AppOptions {
   readonly index: () => ColumnIndex;
   /** Answers `/readyz`: returns why the service isn't ready, or undefined if it is. */
   readonly whyNotReady: () => Promise<string | undefined>;
+  /** True once `http.drain_time` has begun. */
+  readonly isDraining: () => boolean;
   /** Returns undefined while no Kafka listener is open. */
   readonly handover?: () => Balanced | undefined;
 }

@@ -38,6 +38,9 @@ const PATH_PART_LENGTH_MAX = 3 * GROUP_NAME_BYTES_MAX;
 /** In the order in which `Allow` lists them. */
 const METHODS = ['GET', 'HEAD', 'POST', 'PUT', 'PATCH', 'DELETE'];
 
+/** The only routes that need neither TLS nor a client certificate. */
+const HEALTH_CHECKS: readonly unknown[] = ['/livez', '/readyz'];
+
 const NO_CATALOG =
   'Saved filters and groups need a catalog, and this service has none: configure catalog.file or catalog.url.';
 const INTERNAL_ERROR: Problem = {
@@ -69,7 +72,7 @@ export async function buildApp(options: AppOptions): Promise<FastifyInstance> {
       void replyWithProblem(request as FastifyRequest, reply, problemOfError(error) ?? INTERNAL_ERROR);
     },
   });
-  connections.watch(app.server);
+  connections.watch(app.server, options.tls);
   app.addHook('preClose', async () => connections.closeWhenIdle());
   app.decorate('identityProvider', provider);
   // The service doesn't wait for this check. It puts a wrong issuer into the log before anybody signs in.
@@ -96,6 +99,9 @@ export async function buildApp(options: AppOptions): Promise<FastifyInstance> {
   app.addHook('onRoute', (route) => void routes.push({ ...route }));
   app.addHook('onRequest', async (request, reply) => {
     request.trace = traceOf(request, reply.raw);
+    // The caller's next request then comes with a new handshake, or goes to another replica.
+    if (options.isDraining() || options.tls?.isStale(request.socket)) reply.raw.setHeader('connection', 'close');
+    refuseUntrusted(request, options.tls);
     refuseBroken(request);
     refuseForeignPage(request.headers, options.config);
     // Refuse now, to avoid reading a body that no route will use.
@@ -137,6 +143,13 @@ export async function buildApp(options: AppOptions): Promise<FastifyInstance> {
   app.get('/', PAGE_ROUTE, async (_request, reply) => reply.redirect(hasConsole ? 'console/' : '/docs'));
   await app.ready();
   return app;
+}
+
+function refuseUntrusted(request: FastifyRequest, tls: AppOptions['tls']): void {
+  const problem = tls?.refusalOf(request.socket);
+  if (problem === undefined || HEALTH_CHECKS.includes(request.routeOptions.url)) return;
+  request.trace.reason = problem.detail;
+  throw new Refusal(problem);
 }
 
 /** Checks the `Host` and `Expect` headers. Node could do this, but wouldn't answer with a problem document. */

@@ -52,7 +52,7 @@ export function problemOfClientError(code: string | undefined, headersBytesMax: 
     default:
       return {
         code: 'invalid_request',
-        detail: 'The request is not valid HTTP. This port expects HTTP/1.1 without TLS.',
+        detail: 'The request is not valid HTTP. This port expects HTTP/1.1, with TLS only if http.tls_cert is set.',
       };
   }
 }
@@ -70,7 +70,9 @@ export function answerClientError(
 ): { readonly problem: Problem; readonly requestId: string } | undefined {
   const requests = [...atWork];
   const isReplying = requests.some(({ replyState }) => replyState === 'sending');
-  if (error.code === 'ECONNRESET' || !socket.writable || isReplying) {
+  // After an error in TLS, a write would never end.
+  const isLost = error.code === 'ECONNRESET' || error.code?.startsWith('ERR_SSL_');
+  if (isLost || !socket.writable || isReplying) {
     socket.destroy();
     return undefined;
   }

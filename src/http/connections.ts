@@ -13,6 +13,7 @@ import type { Metrics } from '../metrics/metrics.js';
 import { statusOf } from '../wire/problem.js';
 import { answerClientError } from './client-error.js';
 import type { Logger } from './log.js';
+import type { TlsPort } from './tls-port.js';
 import type { RequestTrace } from './trace.js';
 
 /** How often Node checks for timeouts. A timeout fires at most this late, and after at most twice its length. */
@@ -59,21 +60,28 @@ export class Connections {
     };
   }
 
-  /** Applies the connection limit and starts tracking connections. */
-  watch(server: Server): void {
+  /** Applies the connection limit and starts tracking connections. With `tls`, that includes their handshakes. */
+  watch(server: Server, tls: TlsPort | undefined): void {
+    // Node's own listener would read a handshake as HTTP, so it gets each connection from us.
+    const readers = server.listeners('connection');
     // `server.maxConnections` would miss the connections that `listen.ts` hands over from other addresses.
-    server.on('connection', (socket) => {
+    server.removeAllListeners('connection').on('connection', (socket) => {
       if (this.open.size >= this.config.connections_max) {
         socket.destroy();
         this.noteDrop();
         return;
       }
-      this.open.add(socket);
-      socket.once('close', () => {
+      const serve = (carrier: Socket): void => {
+        for (const read of readers) read.call(server, carrier);
         this.open.delete(socket);
-        for (const trace of this.atWork.get(socket) ?? []) trace.closeIfQueued();
-      });
-      this.idleSinceMs.set(socket, this.clock.nowMs());
+        this.track(carrier);
+        carrier.once('close', () => {
+          for (const trace of this.atWork.get(carrier) ?? []) trace.closeIfQueued();
+        });
+      };
+      if (tls === undefined) return serve(socket);
+      this.track(socket);
+      tls.greet(socket, this.serverOptions.headersTimeout, serve);
     });
   }
 
@@ -128,6 +136,11 @@ export class Connections {
     this.metrics.recordRequest('other', problem.code, ms);
     const fields = { request_id: requestId, route: 'other', status: statusOf(problem), outcome: problem.code, ms };
     this.log.info(fields, 'request');
+  }
+
+  private track(socket: Socket): void {
+    this.open.add(socket.once('close', () => this.open.delete(socket)));
+    this.idleSinceMs.set(socket, this.clock.nowMs());
   }
 
   private noteDrop(): void {

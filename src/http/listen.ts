@@ -27,12 +27,12 @@ export class HttpListener {
   }
 
   /** Starts listening and returns the URL of the first address. Rejects only if that address can't be used. */
-  async open({ host, port }: Config['http']): Promise<string> {
+  async open({ host, port, tls }: Config['http']): Promise<string> {
     const found = host === 'localhost' ? await dns.lookup(host, { all: true }) : [{ address: host }];
     const [first, ...others] = new Set(found.map(({ address }) => address));
     const url = await listenOn(first!, (address) => this.app.listen({ host: address, port }));
     for (const other of others) await this.openOther(other);
-    return url;
+    return tls === undefined ? url : url.replace('http:', 'https:');
   }
 
   /** Stops accepting connections. Resolves when the open ones have ended, on every address. */

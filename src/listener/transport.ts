@@ -2,16 +2,16 @@
 import { constants } from 'node:crypto';
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
-import { createServer, type SecureContextOptions, type TLSSocket } from 'node:tls';
+import type { SecureContextOptions } from 'node:tls';
 import { destinationOf } from '../config/broker-url.js';
 import { CertifiedNames } from '../config/certified-names.js';
 import { FollowedFiles } from '../config/followed-files.js';
 import { followedTls } from '../config/followed-tls.js';
+import { Handshakes, type OnHandshakeFault } from '../config/handshakes.js';
 import type { ListenerSettings } from '../config/listener-settings.js';
 import type { Renewals } from '../config/renewals.js';
 import { subjectOf } from '../config/subject.js';
 import { readTlsFiles } from '../config/tls-files.js';
-import { clientAddress } from '../core/dual-stack.js';
 import { onceForEach } from '../core/once-for-each.js';
 import { connectBroker } from '../source/remote/connect-broker.js';
 import type { Receiver } from '../source/remote/socket-reads.js';
@@ -39,18 +39,6 @@ interface Handshake {
 
 /** Gets the socket that carries the client's messages. */
 type OnGreeted = (socket: Socket, handshake: Handshake) => void;
-
-/** What a client claims to be. It is only for the log. */
-interface TlsClient {
-  readonly address: string | undefined;
-  subject?: string | undefined;
-}
-
-/** Anybody can send a certificate, so both are bounded. A usual one has 2 KB, and a subject of 100 characters. */
-const CLAIM_MAX = { certificateBytes: 16 * 1024, subjectLength: 256 };
-
-/** OpenSSL has taken the first bytes, so we can't tell which it was. */
-const NO_HANDSHAKE = ". The client doesn't use TLS, or a balancer sends a PROXY protocol header, which must be off";
 
 interface CertificateWatch {
   readonly renewals: Renewals;
@@ -93,21 +81,16 @@ export function dialerOf({ broker, fetch_once }: ListenerSettings): Dial {
   };
 }
 
-export function greeterOf(
-  settings: ListenerSettings,
-  onFault: (reason: string, client: TlsClient) => void,
-  watch?: CertificateWatch,
-): Greet {
+export function greeterOf(settings: ListenerSettings, onFault: OnHandshakeFault, watch?: CertificateWatch): Greet {
   const { tls, serverNames, logins_file, transfer_timeout } = settings;
   if (tls === undefined) return (socket, onReady) => onReady(socket, {});
   // Node tells no server name for a resumed session of TLS 1.2, which would then reach the wrong broker. And a resumed
   // session shows no certificate, so it could keep a login after the certificate has expired.
   const resumption =
     serverNames !== undefined || logins_file !== '' ? { secureOptions: constants.SSL_OP_NO_TICKET } : {};
-  // This server never listens. It does the handshakes of all ports, and checks the clients' certificates.
-  const server = createServer({ requestCert: tls.ca !== undefined, handshakeTimeout: transfer_timeout });
+  const handshakes = new Handshakes({ requestCert: tls.ca !== undefined, handshakeTimeout: transfer_timeout }, onFault);
   const use = ({ files, names }: { files: SecureContextOptions; names: CertifiedNames | undefined }): void => {
-    server.setSecureContext({ ...files, ...resumption });
+    handshakes.use({ ...files, ...resumption });
     if (names !== undefined) watch?.onNames(names);
   };
   const followed = new FollowedFiles(
@@ -119,51 +102,11 @@ export function greeterOf(
   );
   use(followed.value);
   watch?.renewals.add('kafka.tls_cert', followed);
-  const greeting = new Map<string, OnGreeted>();
-  server.on('secureConnection', (socket) => {
-    const onReady = greeting.get(endsOf(socket));
-    if (onReady === undefined) return void socket.destroy();
-    const certificate = socket.authorized ? socket.getPeerX509Certificate() : undefined;
-    const serverName = typeof socket.servername === 'string' ? socket.servername : undefined;
-    onReady(socket, { serverName, subject: certificate && subjectOf(certificate) });
-  });
-  // Node closes a refused connection before it reports it. Only this event hands out the socket earlier.
-  const clientOf = onceForEach(watchClient);
-  server.on('keylog', (_line, socket) => clientOf(socket));
-  server.on('tlsClientError', ({ code, message }: NodeJS.ErrnoException, socket) => {
-    const client = clientOf(socket);
-    // Equal reasons are logged only now and then, and one client mustn't hide another.
-    const whose = client.subject === undefined ? '' : ` for ${client.subject}`;
-    const hint = code === 'ERR_SSL_WRONG_VERSION_NUMBER' ? NO_HANDSHAKE : '';
-    onFault(
-      `the TLS handshake failed (${String(socket.authorizationError ?? code ?? message)})${whose}${hint}`,
-      client,
-    );
-    socket.destroy();
-  });
-  return (socket, onReady) => {
-    const ends = endsOf(socket);
-    greeting.set(ends, (secure, handshake) => {
+  return (socket, onReady) =>
+    handshakes.begin(socket, (secure) => {
       CARRIERS.set(secure, socket);
-      onReady(secure, handshake);
+      const certificate = secure.authorized ? secure.getPeerX509Certificate() : undefined;
+      const serverName = typeof secure.servername === 'string' ? secure.servername : undefined;
+      onReady(secure, { serverName, subject: certificate && subjectOf(certificate) });
     });
-    socket.once('close', () => greeting.delete(ends));
-    server.emit('connection', socket);
-  };
-}
-
-/** The result gets its subject at the end of the handshake, just before Node judges the certificate. */
-function watchClient(socket: TLSSocket): TlsClient {
-  const client: TlsClient = { address: clientAddress(socket) };
-  socket.prependOnceListener('secure', () => {
-    const certificate = socket.getPeerX509Certificate();
-    if (certificate !== undefined && certificate.raw.length <= CLAIM_MAX.certificateBytes)
-      client.subject = subjectOf(certificate)?.slice(0, CLAIM_MAX.subjectLength);
-  });
-  return client;
-}
-
-/** Identifies a TCP connection. Node doesn't tell which socket a TLS socket wraps. */
-function endsOf({ localAddress, localPort, remoteAddress, remotePort }: Socket): string {
-  return `${localAddress} ${localPort} ${remoteAddress} ${remotePort}`;
 }

@@ -57,7 +57,7 @@ export async function readConfig(options: ConfigArguments): Promise<Config> {
 /** Collects the settings from the file, the variables and the options. */
 export async function readGiven(options: ConfigArguments): Promise<GivenSettings> {
   const { givenIn } = await import('../../config/load.js');
-  const { NAMED_SECTIONS } = await import('../../config/settings.js');
+  const { NAMED_SECTIONS } = await import('../../config/named-sections.js');
   const { kafka, catalog, schemaRegistry } = options;
   const file = configFileOf(options);
   const given = givenIn(file === undefined ? '' : await textOf(file), process.env, file);

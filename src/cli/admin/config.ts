@@ -54,7 +54,7 @@ async function check(options: ConfigArguments): Promise<void> {
 
 /** Runs those steps of a start that need no network. */
 async function checkFiles(config: Config): Promise<void> {
-  const { auth, brokers, catalog, kafka, schemas, stores } = config;
+  const { auth, brokers, catalog, http, kafka, schemas, stores } = config;
   const { NO_CATALOG } = await import('../../config/listener-settings.js');
   const { followBrokers, followCatalog, followRegistries } = await import('../../config/followed-tls.js');
   const { Renewals } = await import('../../config/renewals.js');
@@ -66,6 +66,10 @@ async function checkFiles(config: Config): Promise<void> {
   } else if (catalog.file !== '' && !existsSync(dirname(catalog.file)))
     refuse('not_found', `The folder of catalog.file, ${dirname(catalog.file)}, does not exist. Create it.`);
   else if (catalog.file === '' && kafka !== undefined) refuse('invalid_request', NO_CATALOG);
+  if (http.tls !== undefined) {
+    const { TlsPort } = await import('../../http/tls-port.js');
+    void new TlsPort(http.tls, renewals, { info: ignore });
+  }
   if (auth.jwt !== undefined) {
     const { fault } = await (await import('../../http/auth/tokens.js')).TokenReader.open(auth.jwt, WALL_CLOCK);
     if (fault !== undefined) STANDARD_OUTPUT.error(`warning: ${fault}`);

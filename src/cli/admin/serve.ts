@@ -86,7 +86,7 @@ async function serve(options: ConfigArguments): Promise<void> {
       await service.renewAccess(async () => (isPiped(configFileOf(options)) ? given : readGiven(options)));
       await service.renewFiles();
     });
-    const delay = (config.kafka?.handover_time ?? 0) + SHUTDOWN_GRACE_MS;
+    const delay = Math.max(config.http.drain_time, config.kafka?.handover_time ?? 0) + SHUTDOWN_GRACE_MS;
     closeWithGrace({ delay, logger: false, skip: [RENEW_SIGNAL] }, async ({ err, signal }) => {
       if (err !== undefined) log.error({ fault: faultPlace(err) }, 'fatal fault');
       else log.info({ signal }, 'shutting down');

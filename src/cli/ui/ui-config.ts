@@ -115,6 +115,7 @@ export async function uiConfigOf(
   set('continuation', 'keys', [randomBytes(32).toString('hex')]);
   set('http', 'host', HOST);
   set('http', 'port', port);
+  for (const key of ['tls_cert', 'tls_key', 'tls_ca']) section('http').delete(key);
   // Refusing the only user protects nobody, and on a slow machine the event loop is always late.
   set('admission', 'loop_delay_max', '0ms');
   set('admission', 'scans_per_caller', 0);

@@ -125,11 +125,11 @@ export const SERVICE: RouteGroup = {
         ...OK_REPLY,
         schema: { ...OK_REPLY.schema, properties: { ...OK_REPLY.schema.properties, warning: READY_WARNING } },
       },
-      handle: async ({ whyNotReady, kafka, handover, request }) => {
+      handle: async ({ whyNotReady, kafka, handover, isDraining, request }) => {
         const check = readBalancerCheck(request.headers);
         if (check !== undefined) handover?.()?.noteCheck(clientAddress(request.socket), check);
         // Only at a 404 does HAProxy keep a server's connections while it sends no new ones.
-        if (handover?.()?.isLeaving === true)
+        if (isDraining() || handover?.()?.isLeaving === true)
           refuse(check === undefined ? 'unavailable' : 'not_found', 'The service is shutting down.');
         const reason = await whyNotReady();
         if (reason !== undefined) refuse('unavailable', reason);

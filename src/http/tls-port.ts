@@ -1,0 +1,111 @@
+/**
+ * TLS and client certificates on the HTTP port (docs/operating/deploy.md "TLS").
+ *
+ * A connection without TLS, or without a good client certificate, is accepted, and its requests are refused. So the
+ * caller is told why, and health checks get through: a kubelet has no certificate.
+ *
+ * Invariants:
+ * - Only a connection that this file has judged can be trusted.
+ * - Every connection shows its certificate, because no session is resumed or renegotiated.
+ */
+import { constants } from 'node:crypto';
+import type { Socket } from 'node:net';
+import type { TLSSocket } from 'node:tls';
+import type { FollowedTls } from '../config/followed-tls.js';
+import { Handshakes } from '../config/handshakes.js';
+import type { Renewals } from '../config/renewals.js';
+import { readTlsFiles } from '../config/tls-files.js';
+import type { ServerTls } from '../config/tls-settings.js';
+import { WALL_CLOCK } from '../core/clock.js';
+import type { Problem } from '../core/error-codes.js';
+import type { TlsOptions } from '../core/tls/options.js';
+import type { Logger } from './log.js';
+
+/** The first byte of every TLS connection. No HTTP request begins with it. */
+const HANDSHAKE_RECORD = 0x16;
+
+const NOT_TLS: Problem = { code: 'invalid_request', detail: 'This port uses TLS. Write https:// instead of http://.' };
+
+const NO_CERTIFICATE =
+  'This service requires a client certificate from a CA in its http.tls_ca, and got none. Give your client one. ' +
+  'The winnow command reads WINNOW_TLS_CERT and WINNOW_TLS_KEY.';
+
+/** By OpenSSL's reason. */
+const CERTIFICATE_ADVICE: Readonly<Record<string, string>> = {
+  CERT_HAS_EXPIRED: "It or its issuer's has expired. Renew it.",
+  CERT_NOT_YET_VALID: "It isn't valid yet. Wait, or correct the clock of the service.",
+  INVALID_PURPOSE: 'Use one whose extended key usage has clientAuth.',
+};
+const UNTRUSTED_ADVICE =
+  "Send it with its intermediate certificates, and put its root CA in the service's http.tls_ca.";
+
+/** What a handshake has shown. */
+interface Verdict {
+  readonly refusal?: Problem;
+  /** When the client's certificate expires. */
+  readonly endsAtMs?: number;
+  /** The CAs that it was checked against. */
+  readonly ca?: TlsOptions['ca'];
+}
+
+export class TlsPort {
+  readonly #handshakes: Handshakes;
+  readonly #files: FollowedTls;
+  readonly #verdicts = new WeakMap<Socket, Verdict>();
+
+  /** Refuses if a file can't be used. */
+  constructor(paths: ServerTls, renewals: Renewals, log: Pick<Logger, 'info'>) {
+    const requestCert = paths.ca !== undefined;
+    this.#handshakes = new Handshakes({ requestCert, rejectUnauthorized: false }, (reason, client) =>
+      log.info({ reason, ...client }, 'an HTTP connection was closed'),
+    );
+    const secureOptions = constants.SSL_OP_NO_RENEGOTIATION | (requestCert ? constants.SSL_OP_NO_TICKET : 0);
+    const use = (files: TlsOptions): void => this.#handshakes.use({ ...files, secureOptions });
+    const owner = 'http.tls_cert, tls_key and tls_ca';
+    this.#files = renewals.follow('http.tls_cert', (read) => readTlsFiles(owner, paths, read), use);
+    use(this.#files.value);
+  }
+
+  /** Calls `onReady` with the socket that carries HTTP. Closes a connection that isn't that far within `timeoutMs`. */
+  greet(socket: Socket, timeoutMs: number, onReady: (carrier: Socket) => void): void {
+    const timer = setTimeout(() => socket.destroy(), timeoutMs);
+    const pass = (carrier: Socket): void => {
+      clearTimeout(timer);
+      carrier.allowHalfOpen = true;
+      onReady(carrier);
+    };
+    // Until the HTTP server has the socket, nothing else would close it when the client leaves.
+    socket.allowHalfOpen = false;
+    socket.on('error', () => socket.destroy()).once('close', () => clearTimeout(timer));
+    socket.once('data', (first: Buffer) => {
+      socket.pause().unshift(first);
+      if (first[0] !== HANDSHAKE_RECORD) return pass(socket.resume());
+      const { ca } = this.#files.value;
+      this.#handshakes.begin(socket, (secure) => {
+        this.#verdicts.set(secure, ca === undefined ? {} : { ca, ...judgeClient(secure) });
+        pass(secure);
+      });
+    });
+  }
+
+  /** Returns why this connection gets nothing but health checks, or undefined if it is trusted. */
+  refusalOf(socket: Socket): Problem | undefined {
+    const verdict = this.#verdicts.get(socket);
+    return verdict === undefined ? NOT_TLS : verdict.refusal;
+  }
+
+  /** True unless a new handshake is sure to be trusted: the certificate may have expired, or its CA been removed. */
+  isStale(socket: Socket): boolean {
+    const { ca, endsAtMs = Infinity } = this.#verdicts.get(socket) ?? {};
+    return this.refusalOf(socket) !== undefined || ca !== this.#files.value.ca || WALL_CLOCK.unixMs() > endsAtMs;
+  }
+}
+
+function judgeClient(socket: TLSSocket): Verdict {
+  const certificate = socket.getPeerX509Certificate();
+  if (certificate === undefined) return { refusal: { code: 'forbidden', detail: NO_CERTIFICATE } };
+  if (socket.authorized) return { endsAtMs: Date.parse(certificate.validTo) };
+  const reason = String(socket.authorizationError);
+  const detail = `The service refuses the client certificate (${reason}). ${CERTIFICATE_ADVICE[reason] ?? UNTRUSTED_ADVICE}`;
+  return { refusal: { code: 'forbidden', detail } };
+}
