@@ -145,13 +145,16 @@ it(`a backup of release 0.2.0 is restored into ${kind} whole`, async () => {
   await catalog.close();
 });
 
-it.each(['0.3.0', '0.4.0', '0.5.0', '0.6.0'])('a catalog of release %s is backed up as it is', async (release) => {
-  const [folder, place, file] = [resolve(RELEASE, `../release-${release}`), inFile(), newFile()];
-  copyFileSync(join(folder, 'catalog.db'), place.file);
-  expect(await checkCatalog(place)).toEqual([]);
-  await backupCatalog(place, file);
-  expect(readFileSync(file, 'utf8')).toBe(readFileSync(join(folder, 'catalog-backup.jsonl'), 'utf8'));
-});
+it.each(['0.3.0', '0.4.0', '0.5.0', '0.6.0', '0.7.0'])(
+  'a catalog of release %s is backed up as it is',
+  async (release) => {
+    const [folder, place, file] = [resolve(RELEASE, `../release-${release}`), inFile(), newFile()];
+    copyFileSync(join(folder, 'catalog.db'), place.file);
+    expect(await checkCatalog(place)).toEqual([]);
+    await backupCatalog(place, file);
+    expect(readFileSync(file, 'utf8')).toBe(readFileSync(join(folder, 'catalog-backup.jsonl'), 'utf8'));
+  },
+);
 
 describe('release 0.3.0, with an active, a paused and a deleted view', () => {
   const backup = resolve(RELEASE, '../release-0.3.0/catalog-backup.jsonl');
@@ -193,6 +196,8 @@ const VIEWS = [
   ['unfit', 'active', undefined, 'analytics'],
 ];
 const LATER_VIEWS = [...VIEWS, ['gone', 'deleted', true, undefined], ['partner', 'active', true, undefined]];
+const TENANTS = ['orders-eu', 'orders-us'].map((name) => [name, 'active', true, undefined]);
+const TABLES = ['table-debezium', 'table-upsert'].map((name) => [name, 'active', undefined, undefined]);
 
 /** Backups leave these out. */
 const NO_NOTES = { groups: [], origin: undefined, onceKept: undefined };
@@ -208,7 +213,13 @@ describe.each([
   {
     release: '0.6.0',
     stored: { offset: 56, log_identity: 'iggy@199=00000000-0/10078' },
-    views: [...LATER_VIEWS, ...['orders-eu', 'orders-us'].map((name) => [name, 'active', true, undefined])].toSorted(),
+    views: [...LATER_VIEWS, ...TENANTS].toSorted(),
+    notes: { groups: COMMITS, origin: 'made', onceKept: ['region'] },
+  },
+  {
+    release: '0.7.0',
+    stored: { offset: 56, log_identity: 'iggy@56=00000000-0/5630' },
+    views: [...LATER_VIEWS, ...TENANTS, ...TABLES].toSorted(),
     notes: { groups: COMMITS, origin: 'made', onceKept: ['region'] },
   },
 ])('release $release, with every kind of view, a group and notes of topics', ({ release, views, notes, stored }) => {
@@ -240,14 +251,17 @@ describe.each([
   });
 });
 
-it('a group that started at the end under release 0.6.0 keeps its start note and its floor', async () => {
-  const [folder, place] = [resolve(RELEASE, '../release-0.6.0'), inFile()];
+it.each([
+  ['0.6.0', {}],
+  ['0.7.0', { start: 0, recovery: 'reset', asksForEnd: 'second' }],
+])('a group that started at the end under release %s keeps its start note and its floor', async (release, facts) => {
+  const [folder, place] = [resolve(RELEASE, `../release-${release}`), inFile()];
   copyFileSync(join(folder, 'catalog.db'), place.file);
   const catalog = (await openCatalog({ ...place, ...DEFAULT_SETTINGS }))!;
   const notes = await catalog.starts.ofGroup(noteDigest('kafka', 'alerts'), 'team');
   await catalog.close();
   expect(notes).toMatchObject([
-    { partition: 0, state: 'at end', floor: 4, software: noteDigest('kafka', 'librdkafka'), evidence: 'end' },
+    { partition: 0, state: 'at end', floor: 4, software: noteDigest('kafka', 'librdkafka'), evidence: 'end', ...facts },
   ]);
   const { offset, metadata } = JSON.parse(readFileSync(join(folder, 'floor.json'), 'utf8'));
   const stored = { offset: BigInt(offset), metadata };

@@ -88,6 +88,7 @@ it.each([
 it.each([
   ['0.6.0', 'docs/contract/kafka-progress.md'],
   ['0.6.0', 'docs/operating/monitoring.md#a-group-that-may-miss-matches'],
+  ['0.7.0', 'docs/operating/leaving.md'],
 ])('a message of %s points to %s, which still exists', (_release, target) => {
   const [path, anchor] = target.split('#');
   expect(isBroken({ path: path!, anchor })).toBe(false);

@@ -25,7 +25,7 @@ function continuationOf(release: string, name: string): string {
 
 beforeAll(async () => {
   const root = newFolder();
-  for (const release of ['0.3.0', '0.4.0', '0.5.0', '0.6.0'])
+  for (const release of ['0.3.0', '0.4.0', '0.5.0', '0.6.0', '0.7.0'])
     cpSync(fileOf(release, 'columns'), join(root, 'columns'), { recursive: true });
   writeOrders(root, { segments: 2, records: 100 });
   const late = [1, 2, 3, 90, 4, 91].map((us, offset) => ({
@@ -45,8 +45,9 @@ beforeAll(async () => {
     WINNOW_STORES_KAFKA: join(root, 'kafka'),
     WINNOW_CATALOG_FILE: join(root, 'catalog.db'),
     WINNOW_COLUMNS_FOLDER: join(root, 'columns'),
-    WINNOW_CONTINUATION_KEYS:
-      'a key of the third release,a key of the fourth release,a key of the fifth release,a key of the sixth release',
+    WINNOW_CONTINUATION_KEYS: ['third', 'fourth', 'fifth', 'sixth', 'seventh']
+      .map((nth) => `a key of the ${nth} release`)
+      .join(),
   });
 });
 
@@ -76,6 +77,8 @@ it.each([
   ['0.5.0', 'newest', [107, 57, 7]],
   ['0.6.0', 'oldest', [57, 107, 157]],
   ['0.6.0', 'newest', [107, 57, 7]],
+  ['0.7.0', 'oldest', [57, 107, 157]],
+  ['0.7.0', 'newest', [107, 57, 7]],
 ])('goes on with a search of %s from the %s record', async (release, order, offsets) => {
   const continuation = continuationOf(release, order);
   const found = await search('orders', { filter_text: 'kind == 7', order, continuation });
@@ -91,6 +94,8 @@ it.each([
   ['0.5.0', 'newest', [2, 1, 0], { is_complete: true }],
   ['0.6.0', 'oldest', [1, 2, 4], { is_complete: true }],
   ['0.6.0', 'newest', [2, 1, 0], { is_complete: true }],
+  ['0.7.0', 'oldest', [1, 2, 4], { is_complete: true }],
+  ['0.7.0', 'newest', [2, 1, 0], { is_complete: true }],
 ])('looks past the `until` of a search of %s from the %s record', async (release, order, offsets, last) => {
   const [until, continuation] = [{ timestamp: START_US + 50 }, continuationOf(release, `${order} with until`)];
   expect(await search('late', { filter_text: 'true', order, until, continuation })).toMatchObject({ offsets, last });
@@ -101,7 +106,7 @@ const BOTH = { source: { stream: 'kafka' }, topics: ['users', 'teams'] };
 /** 0.4.0 didn't compare the keys of partitions, so its continuations don't tell that `b` is in two. */
 const SPLIT_KEY = { warnings: [{ reason: 'key_in_several_partitions' }] };
 
-describe.each(['0.4.0', '0.5.0', '0.6.0'])('release %s', (release) => {
+describe.each(['0.4.0', '0.5.0', '0.6.0', '0.7.0'])('release %s', (release) => {
   it.each([
     ['latest', { ...ONE, latest: true }, 'users-0:2 users-1:2 users-0:3 users-0:4', SPLIT_KEY],
     ['topics', { ...BOTH, limit: 4 }, 'users-0:0 users-1:0 teams-0:1 users-0:1', { stop: 'limit' }],

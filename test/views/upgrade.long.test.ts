@@ -13,6 +13,11 @@ const ORDERS = [
   { region: 'eu', email: 7, card: '4242' },
   { region: 'eu', email: 'é@example.com', card: '4012' },
 ];
+const ROW = { id: 1, region: 'eu' };
+const CHANGES = [
+  { before: null, after: ROW, op: 'c', source: {} },
+  { before: ROW, after: { ...ROW, region: 'us' }, op: 'u', source: {} },
+];
 const HASHED = [
   { region: 'eu', email: 'e93628de-35b1-8265-8dc1-ecca1695b6a8' },
   { region: 'eu', email: '26af6fee-41b5-8e72-bc52-b890afdb0533' },
@@ -21,33 +26,61 @@ const HASHED_IN_CONTEXT = [
   { region: 'eu', email: '39ba023e-1a41-8f23-93b2-afd1ce96bcf6' },
   { region: 'eu', email: '9065c83a-2f85-8723-bfdc-9800996383bd' },
 ];
-const VIEWS: [kind: string, name: string, payloads: object[]][] = [
+const VIEWS: [kind: string, name: string, payloads: unknown[]][] = [
   ['an ordinary view', 'eu', [ORDERS[0]!, ORDERS[2]!, ORDERS[3]!]],
   ['a private view', 'team', [ORDERS[1]!]],
   ['a view that hides and hashes', 'analytics', HASHED],
   ['a view of faults', 'unfit', [ORDERS[2]!]],
 ];
-const RELEASES: { release: string; key: string; views: typeof VIEWS; applied?: string[] }[] = [
+const LATER_VIEWS: typeof VIEWS = [
+  ...VIEWS,
+  ['a view with a hash context', 'partner', HASHED_IN_CONTEXT],
+  ["a tenant's view", 'orders-eu', [{ region: 'eu', email: '36bcff93-602d-80b2-8a55-554fa2d25b36' }]],
+  ["another tenant's view", 'orders-us', [{ region: 'us', email: 'b8232191-3d88-8179-a579-ffee8aec55cc' }]],
+];
+const HISTORY = [
+  { kind: 'create', definition: { filter_text: 'region == "uk"' }, snapshot: { end_offsets: [4], groups: [] } },
+  {
+    kind: 'change',
+    definition: { filter_text: 'region == "eu"' },
+    snapshot: { groups: [{ group: 'shipping', offsets: [3] }] },
+  },
+];
+
+interface Release {
+  readonly release: string;
+  readonly key: string;
+  readonly views: typeof VIEWS;
+  readonly applied?: string[];
+  readonly replies?: [command: string, reply: object][];
+}
+
+const RELEASES: Release[] = [
   { release: '0.4.0', key: 'a key of the fourth release', views: VIEWS },
   {
     release: '0.5.0',
     key: 'a key of the fifth release',
     views: [...VIEWS, ['a view with a hash context', 'partner', HASHED_IN_CONTEXT]],
   },
+  { release: '0.6.0', key: 'a key of the sixth release', views: LATER_VIEWS, applied: ['tenants.toml'] },
   {
-    release: '0.6.0',
-    key: 'a key of the sixth release',
+    release: '0.7.0',
+    key: 'a key of the seventh release',
     views: [
-      ...VIEWS,
-      ['a view with a hash context', 'partner', HASHED_IN_CONTEXT],
-      ["a tenant's view", 'orders-eu', [{ region: 'eu', email: '36bcff93-602d-80b2-8a55-554fa2d25b36' }]],
-      ["another tenant's view", 'orders-us', [{ region: 'us', email: 'b8232191-3d88-8179-a579-ffee8aec55cc' }]],
+      ...LATER_VIEWS,
+      ['a table with deletes', 'table-debezium', [CHANGES[0], { ...CHANGES[1], after: null, op: 'd' }]],
+      ['a table with tombstones', 'table-upsert', [CHANGES[0], null]],
+    ],
+    replies: [
+      ['view show orders-eu', { tenant: { name: 'eu' } }],
+      ['view show team', { byte_rate: 5 << 20 }],
+      ['view history eu', { changes: HISTORY }],
     ],
     applied: ['tenants.toml'],
   },
 ];
 
-describe.each(RELEASES)('release $release', ({ release, key, views, applied = [] }) => {
+describe.each(RELEASES)('release $release', ({ release, key, views, applied = [], replies = [] }) => {
   const folder = join(import.meta.dirname, `../fixtures/release-${release}`);
   let broker: LogBroker;
   let service: TestService;
@@ -64,6 +97,11 @@ describe.each(RELEASES)('release $release', ({ release, key, views, applied = []
       broker.add(base, { id: base_id, partitions: 1 });
     }
     broker.log('orders').append(ORDERS.map((order) => JSON.stringify(order)));
+    if (broker.topics.has('changes'))
+      broker.log('changes').append(
+        CHANGES.map((change) => JSON.stringify(change)),
+        { each: { key: '{"id":1}' } },
+      );
     const catalog = join(newFolder(), 'catalog.db');
     copyFileSync(join(folder, 'catalog.db'), catalog);
     service = await serviceWith({
@@ -97,6 +135,11 @@ describe.each(RELEASES)('release $release', ({ release, key, views, applied = []
   it('a search of a view goes on after its first match', async () => {
     const { view } = JSON.parse(textOf('search-continuations.json'));
     expect(await payloadsOf('analytics', view)).toEqual([HASHED[1]]);
+  });
+
+  it.each(replies)('`%s` has what the release stored', async (command, reply) => {
+    const { out } = await runHere([...command.split(' '), '--json', '--address', service.address]);
+    expect(JSON.parse(out)).toMatchObject(reply);
   });
 
   it.each(applied)('%s, which it applied, shows no difference', async (name) => {

@@ -1,6 +1,6 @@
 /** `winnow mcp` on a cluster, with a login of its own or through a running service (docs/guides/assistants.md). */
 import { createHash } from 'node:crypto';
-import { readdirSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { Winnow } from '../../../src/client/client.js';
 import { only, Stage } from '../../listener/view-logs/stage.js';
@@ -169,6 +169,11 @@ describe('with the key of a private view that hides a field', () => {
     host = await Host.start(['--address', address], { env: { WINNOW_TOKEN: 'planted-reader' }, secrets });
   });
   afterAll(() => host.close());
+
+  it.each(['0.7.0'])('publishes every tool and argument of %s, and requires no other', (release) => {
+    const file = new URL(`../../fixtures/release-${release}/mcp-tools.json`, import.meta.url);
+    expect(host.inputSchemas()).toEqual(JSON.parse(readFileSync(file, 'utf8')));
+  });
 
   it('lists only that view', async () => {
     const view = { topic: 'shared', source: 'broker:kafka', partition_count: 1, is_view: true };

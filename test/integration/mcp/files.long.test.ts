@@ -66,8 +66,7 @@ describe('the tools', () => {
           delete list.minItems;
         before.search.properties.latest = { type: 'boolean' };
       }
-      const now = JSON.stringify(Object.fromEntries(host.tools.map(({ name, inputSchema }) => [name, inputSchema])));
-      expect(JSON.parse(now, (name, value) => (name === 'description' ? undefined : value))).toEqual(before);
+      expect(host.inputSchemas()).toEqual(before);
     },
   );
 

@@ -48,6 +48,12 @@ export class Host {
     return host;
   }
 
+  /** By the name of their tool, and without descriptions. */
+  inputSchemas(): unknown {
+    const text = JSON.stringify(Object.fromEntries(this.tools.map(({ name, inputSchema }) => [name, inputSchema])));
+    return JSON.parse(text, (name, value) => (name === 'description' ? undefined : value));
+  }
+
   async call(name: string, given: object = {}): Promise<Reply> {
     const text = await this.#text(name, given, false);
     expect(text).toContain('Nobody has vouched for untrusted_data');
