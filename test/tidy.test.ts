@@ -69,7 +69,7 @@ const everything = [...product, ...kernel, ...tests, ...benches, ...examples];
 /** docs/internals/architecture.md. A folder may always import itself, and `core`. */
 const MAY_IMPORT: Record<string, readonly string[]> = {
   core: [],
-  wire: [],
+  wire: ['segment'],
   segment: [],
   codec: [],
   admission: [],

@@ -174,6 +174,7 @@ export interface KernelExports {
     oddAttributes: number,
     unpackedMax: number,
     checksChecksums: boolean,
+    mayLackChecksums: boolean,
   ): number;
 }
 

@@ -14,20 +14,12 @@ import type { Readable } from 'node:stream';
 import { copyBytes } from '../core/copy-bytes.js';
 import { Refusal, type Problem } from '../core/error-codes.js';
 import { freeBytes } from '../core/free-bytes.js';
-import {
-  SHARED_BODY_BYTES_MIN,
-  SMALL_BODY_BYTES_MAX,
-  WORKER_BODY_BYTES_MIN,
-  WORKER_SEGMENTS_BYTES_MIN,
-} from '../core/limits/service-limits.js';
+import { SHARED_BODY_BYTES_MIN, SMALL_BODY_BYTES_MAX } from '../core/limits/service-limits.js';
 import type { BodyMemory } from '../run/body-memory.js';
-import { type BodyTask, readAroundSegments, readJsonBody, runBodyTask, segmentsIn } from '../wire/body.js';
-import { roomNeededBy } from '../wire/cut-segments.js';
-import { readMsgpackBody } from '../wire/msgpack-body.js';
 import { JSON_TYPE, MSGPACK_TYPE } from './accept.js';
 import type { AppOptions } from './app-options.js';
+import { decodeBody } from './decode-body.js';
 import { unsupportedMediaType } from './problem-reply.js';
-import type { RequestTrace } from './trace.js';
 
 /** Smaller chunks are cheaper to leave to the garbage collector. */
 const FREED_CHUNK_BYTES_MIN = 8 * 1024;
@@ -38,35 +30,19 @@ export function addBodyReaders(
   { config: { http }, runner }: Pick<AppOptions, 'config' | 'runner'>,
   begin: (request: FastifyRequest) => void,
 ): void {
-  const readJson = async (bytes: Buffer, { shard, gone, bodyMemory }: RequestTrace): Promise<unknown> => {
-    const roomBytes = bodyMemory === undefined ? 0 : roomNeededBy(bytes);
-    const task: BodyTask = { kind: 'body', bytes, room: roomBytes > 0 ? bodyMemory?.take(roomBytes) : undefined };
-    try {
-      let body = readIfCheap(task);
-      if (body === undefined) body = await runner().parseBody(task, shard, gone);
-      bodyMemory?.giveBack(bytes);
-      // Such a scan may wait for long, and nothing would count its room.
-      if (segmentsIn(body).length === 0) bodyMemory?.release();
-      return body;
-    } catch (thrown) {
-      // After any other failure no memory goes back: a worker that is being killed may still write to it.
-      if (thrown instanceof Refusal && thrown.code === 'invalid_request') bodyMemory?.release();
-      throw thrown;
-    }
-  };
   const readers = [
-    { type: JSON_TYPE, limit: http.json_body_max, read: readJson, isShared: false },
-    { type: MSGPACK_TYPE, limit: http.msgpack_body_max, read: readMsgpackBody, isShared: true },
+    { type: JSON_TYPE, limit: http.json_body_max, isMsgpack: false },
+    { type: MSGPACK_TYPE, limit: http.msgpack_body_max, isMsgpack: true },
   ];
   app.removeAllContentTypeParsers();
-  for (const { type, limit, read, isShared } of readers) {
+  for (const { type, limit, isMsgpack } of readers) {
     app.addContentTypeParser(type, async (request: FastifyRequest, body: FastifyRequest['raw']) => {
       if (isEncoded(request.headers)) throw new Refusal(unsupportedMediaType());
       const announced = Number(request.headers['content-length'] ?? 0);
       if (announced > limit) throw new Refusal(tooLarge(limit, announced));
       const { trace } = request;
       const { stopped } = runner();
-      const bytes = new BodyBytes(announced, isShared && announced >= SHARED_BODY_BYTES_MIN, trace.bodyMemory);
+      const bytes = new BodyBytes(announced, isMsgpack && announced >= SHARED_BODY_BYTES_MIN, trace.bodyMemory);
       const admit = async (): Promise<void> => {
         trace.slot ??= await runner().admitUpload(trace, trace.gone);
         // The reply may have closed just after the slot was granted. Nothing else would release it then.
@@ -90,17 +66,10 @@ export function addBodyReaders(
       }
       const whole = bytes.whole();
       // Some clients set a content type on every request, even on those without a body.
-      return whole.byteLength === 0 && request.routeOptions.config.route?.mayLackBody ? undefined : read(whole, trace);
+      if (whole.byteLength === 0 && request.routeOptions.config.route?.mayLackBody) return undefined;
+      return decodeBody(whole, isMsgpack, trace, runner());
     });
   }
-}
-
-/** Returns undefined if a worker must read the body. */
-function readIfCheap(task: BodyTask): unknown {
-  const { bytes, room } = task;
-  if (bytes.length < WORKER_BODY_BYTES_MIN) return room === undefined ? readJsonBody(bytes) : runBodyTask(task);
-  if (room === undefined || bytes.length >= WORKER_SEGMENTS_BYTES_MIN) return undefined;
-  return readAroundSegments(bytes, room, SMALL_BODY_BYTES_MAX);
 }
 
 /** True for a compressed body and for a charset other than UTF-8. */

@@ -7,6 +7,7 @@ import { FETCH_TRANSFER_BYTES_MIN } from '../core/limits/fetch-filter-limits.js'
 import type { ChunksReply, ScanState, SliceReply, WorkerReply, WorkerTask } from '../scan/task.js';
 import type { FetchTaskReply } from '../scan/fetch/fetch-task.js';
 import type { ViewTaskReply } from '../scan/fetch/view-task.js';
+import { bytesIn } from '../wire/segment-room.js';
 
 /** Returns a task's buffers: the progress table and the open pages, or a request's body. */
 export function taskBuffers(task: WorkerTask): ArrayBuffer[] {
@@ -26,11 +27,15 @@ export function sharedBodyOf(task: WorkerTask): SharedArrayBuffer[] {
 /** Returns a reply's buffers: the finished pages, the progress table and the open pages, or filtered batches. */
 export function replyBuffers({ kind }: WorkerTask, reply: WorkerReply<unknown>): ArrayBuffer[] {
   // The caller chose a body's members, so it may look like any other reply.
-  if (kind === 'body') return [];
+  if (kind === 'body') return 'ok' in reply ? bodyBuffers(reply.ok) : [];
   if ('ok' in reply && isFetchTaskReply(reply.ok)) return fetchBuffers(reply.ok);
   if ('ok' in reply && isViewTaskReply(reply.ok)) return viewBuffers(reply.ok);
   if ('ok' in reply && isChunksReply(reply.ok)) return reply.ok.slices.flatMap((one) => (one ? sliceBuffers(one) : []));
   return 'ok' in reply && isSliceReply(reply.ok) ? sliceBuffers(reply.ok) : [];
+}
+
+function bodyBuffers(body: unknown): ArrayBuffer[] {
+  return [...new Set(bytesIn(body).map(({ bytes }) => bytes.buffer))].filter(isMovable);
 }
 
 function sliceBuffers({ pages, state }: SliceReply): ArrayBuffer[] {

@@ -50,7 +50,7 @@ export interface ControlOptions {
    * at once, because no task waits for the worker and there is nothing to send. Defaults to never.
    */
   readonly mayGoOn?: () => boolean;
-  /** Returns true if the next slice would have to check and unpack the current batch again. Defaults to never. */
+  /** Returns true to finish the current batch, which the next slice would read and unpack again. Defaults to never. */
   readonly isInBatch?: (() => boolean) | undefined;
   /** The slice ends once its `work` has reached this. */
   readonly workMax?: number | undefined;

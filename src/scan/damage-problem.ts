@@ -3,6 +3,7 @@ import type { ErrorCode, Problem } from '../core/error-codes.js';
 import { recogniseFormat } from '../segment/formats.js';
 import { describeFrameFault } from '../segment/frame-fault.js';
 import type { FrameFault } from '../segment/frame.js';
+import { isKafka } from '../segment/kafka/recognise.js';
 import { describeUnknown } from '../segment/unknown-file.js';
 import { headOf } from '../source/segment-head.js';
 import type { SegmentSource } from '../source/segment-source.js';
@@ -17,6 +18,8 @@ const CODES: Partial<Record<FrameFault, ErrorCode>> = {
 
 /** A newer Iggy may keep a batch's records in object storage, and then sends them as an ordinary batch. */
 const NEWER_FILE = ' Read the topic from the broker instead of its files, or upgrade Winnow.';
+
+const CUT_FETCH = ' A Fetch reply may end like that. Send it as the last segment, with "sealed": false.';
 
 /** The location of the damage, as problems and pages report it. */
 export interface DamagePlace {
@@ -44,7 +47,8 @@ export function damageProblem(
   const name = 'path' in stored ? `File ${stored.path}` : `Segment ${place.segment}`;
   const after = place.offset_before === undefined ? '' : `, after offset ${place.offset_before}`;
   const hint = fault === 'version' ? NEWER_FILE : place.position === 0 ? hintIfNoLog(source) : '';
-  const detail = `${name} cannot be read at byte ${place.position}${after}: ${why}${hint}`;
+  const mayBeFetch = fault === 'torn' && 'inline' in stored && isKafka(headOf(source));
+  const detail = `${name} cannot be read at byte ${place.position}${after}: ${why}${mayBeFetch ? CUT_FETCH : hint}`;
   return { code, detail, field: `/segments/${place.segment}`, ...place };
 }
 

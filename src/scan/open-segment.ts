@@ -33,7 +33,7 @@ export function identifySegment(source: SegmentSource, spec: ScanSpec, index: nu
       ? confirmedFormat(source, segment.format, index)
       : (segment.format ?? recogniseFormat(headOf(source)));
   if (format !== undefined) {
-    if (segment.format !== undefined || length > 0) checkHidingMembers(segment, format, index);
+    if (segment.format !== undefined || length > 0) checkAborted(segment, format, index);
     return { length, identity, format };
   }
   return refuse('unsupported', `Segment ${index} is not a log: ${describeUnknown(headOf(source))}`, {
@@ -55,12 +55,11 @@ function confirmedFormat(source: SegmentSource, named: SegmentFormatName, index:
   );
 }
 
-/** Refuses `log_start` and `aborted` for a format whose reader would ignore them. */
-function checkHidingMembers({ logStart, aborted }: SegmentSpec, format: SegmentFormatName, index: number): void {
-  const member = logStart !== undefined ? 'log_start' : aborted !== undefined ? 'aborted' : undefined;
-  if (member === undefined || SEGMENT_FORMATS[format].hidesRecords === true) return;
-  refuse('invalid_request', `Segments of format ${format} don't support \`${member}\`. Remove it.`, {
-    field: `/segments/${index}/${member}`,
+/** Refuses `aborted` for a format whose reader would ignore it. */
+function checkAborted({ aborted }: SegmentSpec, format: SegmentFormatName, index: number): void {
+  if (aborted === undefined || SEGMENT_FORMATS[format].hidesRecords === true) return;
+  refuse('invalid_request', `Segments of format ${format} don't support \`aborted\`. Remove it.`, {
+    field: `/segments/${index}/aborted`,
   });
 }
 
@@ -77,7 +76,7 @@ export function frameFormatOf(
   const first = kinds.find((kind) => kind !== undefined);
   const other = kinds.findIndex((kind) => kind !== undefined && kind !== first);
   if (other < 0) return first ?? DEFAULT_FRAME_FORMAT;
-  const field = `/segments/${other}${segments[other]!.format === undefined ? '' : '/format'}`;
+  const field = `/segments/${other}${(segments[other]!.format ?? 'list') === 'list' ? '' : '/format'}`;
   return refuse(
     'invalid_request',
     `Segment ${other} is ${kinds[other]}, but an earlier one is ${first}. Scan each kind of segment separately.`,
@@ -98,7 +97,7 @@ export function openCursor(
   wantedFrom: number,
 ): void {
   const segment = spec.segments[index]!;
-  const { baseOffset, verifyChecksums, lastOffset = OFFSET_MAX, logStart, aborted } = segment;
+  const { baseOffset, verifyChecksums, mayLackChecksums, lastOffset = OFFSET_MAX, logStart, aborted } = segment;
   const { firstOffset, endsBefore, followsOffset, isGapless = false, lastVisible = lastOffset } = segment;
   const sealed = segment.sealed || SEGMENT_FORMATS[format].isAlwaysSealed;
   const options = {
@@ -107,6 +106,7 @@ export function openCursor(
     sealed,
     numbersLines: segment.numbersLines,
     verifyChecksums,
+    mayLackChecksums,
     isGapless,
     kernel: cursor.kernel,
     unpacked: cursor.unpacked,
@@ -122,6 +122,11 @@ export function openCursor(
     firstOffset === undefined
       ? {}
       : { firstOffset, endsBefore, followsOffset, isNewest: endsBefore === undefined, lastVisible };
-  const hasUncheckedLengths = !verifyChecksums;
-  cursor.open(source, reader, { lastOffset, mayBeTorn, wantedFrom, hasUncheckedLengths, isGapless, ...named }, mark);
+  const hasUncheckedLengths = !verifyChecksums || mayLackChecksums === true;
+  cursor.open(
+    source,
+    reader,
+    { lastOffset, logStart, mayBeTorn, wantedFrom, hasUncheckedLengths, isGapless, ...named },
+    mark,
+  );
 }

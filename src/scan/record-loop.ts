@@ -23,6 +23,9 @@ import type { ActiveFilters } from './active-filters.js';
 import type { SegmentBlocks } from './columns/segment-blocks.js';
 import type { ScanCursorState } from './task.js';
 
+/** A slice's reads of a file begin with this size, at which a system call costs about as much as its copy. */
+const FILE_READ_BYTES_MIN = 16 * 1024;
+
 export interface RecordLoopDeps {
   readonly program: Program;
   readonly activeFilters: ActiveFilters;
@@ -106,6 +109,7 @@ export class RecordLoop {
       control.passed(frame.frameEnd - frame.frameStart);
       if (isLocating) {
         this.noteLast();
+        if (this.isFile && control.isCheckDue) this.setReadAhead();
       } else {
         this.examine(blocks === null ? ANY_FILTER : blocks.met());
         if (!activeFilters.isRunning) return CHECK_GO_ON;
@@ -273,7 +277,9 @@ export class RecordLoop {
   private setReadAhead(): void {
     const { cursor, control, activeFilters } = this.deps;
     const worth = activeFilters.worthReading(cursor.averageFrameBytes);
-    cursor.readAheadBytes = Math.max(0, Math.min(control.bytesLeft, worth));
+    // The clock may end the slice at any record, and the next slice reads again what this one has left.
+    const likely = this.isFile ? Math.max(FILE_READ_BYTES_MIN, control.bytes >>> 1) : Infinity;
+    cursor.readAheadBytes = Math.max(0, Math.min(control.bytesLeft, worth, likely));
   }
 }
 

@@ -31,6 +31,8 @@ export interface PassDeps extends RecordLoopDeps {
   openSegment(index: number): SegmentSource;
   /** The current chunk of the log, if the scan reads from a broker. */
   readonly chunk: LogChunk | undefined;
+  /** The filters were moved past the offsets below this one before the slice began. */
+  readonly logStart: number;
   readonly columns: SliceColumns | undefined;
 }
 
@@ -165,7 +167,7 @@ export class ScanPass {
       this.stopFiltersOn(check);
       return false;
     }
-    if (this.needsChunk) return false;
+    if (this.needsChunk || this.hasLogStartMoved) return false;
     this.handleEndOfLog(0);
     return true;
   }
@@ -187,9 +189,13 @@ export class ScanPass {
    * next slice would report the remaining deleted offsets as missed.
    */
   private get isBeforeLogStart(): boolean {
-    const { cursor, context } = this.deps;
-    const logStart = this.chunk?.logStart ?? context.spec.log?.start ?? 0;
-    return cursor.reachedOffset + 1 < logStart;
+    return this.deps.cursor.reachedOffset + 1 < this.deps.logStart;
+  }
+
+  /** True if retention went on between two of a caller's segments. The next slice then counts what the filters miss. */
+  private get hasLogStartMoved(): boolean {
+    const { context, logStart } = this.deps;
+    return this.phase === 'scan' && (context.spec.segments[this.segment]?.logStart ?? 0) > logStart;
   }
 
   /** Opens the next segment that may contain wanted records. Returns false if there is none. */
@@ -199,7 +205,7 @@ export class ScanPass {
     const lowestWanted = this.lowestWantedOffset();
     this.skipUnwantedSegments(lowestWanted);
     const opened = this.opened[this.segment] ?? null;
-    if (opened === null) return false;
+    if (opened === null || this.hasLogStartMoved) return false;
 
     const source = this.deps.openSegment(this.segment);
     this.source = source;

@@ -48,7 +48,7 @@ import { SearchProgram } from './search-program.js';
 import { checkTimestamps } from './plan/plan-times.js';
 import { SliceColumns } from './columns/segment-blocks.js';
 import type { ScanSpec, SegmentSpec } from './plan/spec.js';
-import { firstMark, givenFrontier, isBelow, startOf } from './start.js';
+import { firstMark, givenFrontier, isBelow, logStartAt, startOf } from './start.js';
 import type {
   FilterChange,
   HashSecrets,
@@ -206,21 +206,23 @@ export class SliceRunner {
     const state = task.state ?? this.firstState(sources, scan);
     const atStart = task.state === null ? new ProgressTable(state.table.slice()) : null;
     const table = new ProgressTable(state.table);
-    table.skipDeleted(task.chunk?.logStart ?? scan.spec.log?.start ?? 0);
+    const spec = specOfChunk(scan.spec, task);
+    const logStart = task.chunk?.logStart ?? logStartAt(spec, state.cursor.phase === 'scan' ? state.cursor.segment : 0);
+    table.skipDeleted(logStart);
     const { search } = scan.spec;
     const { work: workBefore = 0 } = state;
     // Explaining a record can cost as much as a thousand checks, so check before each one.
     const control = new SliceControl({
       clock,
       ...task,
-      ...(search && { workMax: (search.workMax ?? Infinity) - workBefore, isInBatch: () => this.cursor.isInBatch }),
+      ...(search && { workMax: (search.workMax ?? Infinity) - workBefore }),
+      isInBatch: () => this.cursor.isInBatch && (search !== undefined || this.cursor.readsFile),
       ...(explainer === undefined
         ? { ...checkInterval(this.deps), mayGoOn: () => this.mayGoOn(context, activeFilters) }
         : EVERY_RECORD),
     });
     let bufferedBytes = 0;
     const frameFormat = frameFormatOf(state.cursor.opened, scan.spec.segments);
-    const spec = specOfChunk(scan.spec, task);
     this.counter = this.counterOf(scan, frameFormat, control);
     const context: SliceContext = {
       spec,
@@ -266,6 +268,7 @@ export class SliceRunner {
         cursor: this.cursor,
         openSegment: (index) => sources.take(index, state.cursor.opened[index] ?? null),
         chunk: task.chunk,
+        logStart,
         columns,
       },
       state.cursor,

@@ -47,6 +47,11 @@ export function firstMark({ segments }: ScanSpec): CursorMark {
   return { ...startMark(), position: segments[0]?.startsAt ?? 0 };
 }
 
+/** Returns the log's first retained offset, as it is known at a segment. */
+export function logStartAt({ segments, log }: ScanSpec, segment: number): number {
+  return segments[segment]?.logStart ?? log?.start ?? 0;
+}
+
 /** True if the segment has no visible record at offset `lowest` or above. */
 export function isBelow(segment: SegmentSpec, lowest: number): boolean {
   return (segment.lastOffset ?? OFFSET_MAX) < lowest || (segment.endsBefore ?? Infinity) <= lowest;

@@ -16,15 +16,21 @@ import { KAFKA_REPLY } from './kafka/reply.js';
 import { ndjsonReader } from './ndjson/lines.js';
 import { isText } from './ndjson/recognise.js';
 import { NDJSON_REPLY } from './ndjson/reply.js';
-import type { ReplyFormat } from './reply-format.js';
+import { PlainFrameReader } from './plain-frame.js';
+import { plainTimestampOf, type ReplyFormat } from './reply-format.js';
 
 /** How delivered records are written, by the name that MessagePack replies give. */
-export const REPLY_FORMATS = { iggy: IGGY_REPLY, ndjson: NDJSON_REPLY, kafka: KAFKA_REPLY } as const satisfies Record<
-  string,
-  ReplyFormat
->;
+const REPLIES = {
+  iggy: IGGY_REPLY,
+  ndjson: NDJSON_REPLY,
+  kafka: KAFKA_REPLY,
+  // A caller that lists its records knows no format of bytes, so it gets objects in every encoding.
+  list: { partsOf: KAFKA_REPLY.partsOf, timestampOf: plainTimestampOf },
+} as const satisfies Record<string, ReplyFormat>;
 
-export type FrameFormat = keyof typeof REPLY_FORMATS;
+export type FrameFormat = keyof typeof REPLIES;
+
+export const REPLY_FORMATS: Readonly<Record<FrameFormat, ReplyFormat>> = REPLIES;
 
 /** The format that a reply names if all segments are empty and none has an explicit format. */
 export const DEFAULT_FRAME_FORMAT: FrameFormat = 'iggy';
@@ -41,7 +47,7 @@ export interface SegmentFormat {
   readonly hasTimestamps: boolean;
   /** True if records carry no offsets and are counted from `base_offset`. */
   readonly countsOffsets?: boolean;
-  /** True if a segment may hold deleted and aborted records, which `log_start` and `aborted` name. */
+  /** True if its reader leaves out the deleted and aborted records, which `log_start` and `aborted` name. */
   readonly hidesRecords?: boolean;
   /** Present if a segment says which partition it belongs to. */
   readonly partitionOf?: (head: SegmentHead) => number;
@@ -93,15 +99,26 @@ const FORMATS = {
     hasTimestamps: true,
     frameFormat: 'iggy',
   },
+  // What we have made of a request's `records`. Its reader checks nothing, so no caller may name it.
+  list: {
+    recognises: () => false,
+    createReader: () => new PlainFrameReader(),
+    isAlwaysSealed: true,
+    hasTimestamps: true,
+    frameFormat: 'list',
+  },
 } as const satisfies Record<string, SegmentFormat>;
 
 export type SegmentFormatName = keyof typeof FORMATS;
 
+/** The formats of bytes that a user may bring. */
+export type StoredFormatName = Exclude<SegmentFormatName, 'list'>;
+
 export const SEGMENT_FORMATS: Readonly<Record<SegmentFormatName, SegmentFormat>> = FORMATS;
 
 /** Checks the format name in the request member `field`. Refuses an unknown one with `invalid_request`. */
-export function checkSegmentFormat(name: string, field: string): SegmentFormatName {
-  if (Object.hasOwn(SEGMENT_FORMATS, name)) return name as SegmentFormatName;
+export function checkSegmentFormat(name: string, field: string): StoredFormatName {
+  if (SEGMENT_FORMAT_NAMES.includes(name as StoredFormatName)) return name as StoredFormatName;
   const known = SEGMENT_FORMAT_NAMES.join(', ');
   return refuse(
     'invalid_request',
@@ -110,10 +127,12 @@ export function checkSegmentFormat(name: string, field: string): SegmentFormatNa
   );
 }
 
-export const SEGMENT_FORMAT_NAMES = Object.keys(SEGMENT_FORMATS) as readonly SegmentFormatName[];
+export const SEGMENT_FORMAT_NAMES = Object.keys(FORMATS).filter(
+  (name) => name !== 'list',
+) as readonly StoredFormatName[];
 
 /** The format of a segment that begins like this; undefined if it is none of ours. */
-export function recogniseFormat(head: SegmentHead): SegmentFormatName | undefined {
+export function recogniseFormat(head: SegmentHead): StoredFormatName | undefined {
   return SEGMENT_FORMAT_NAMES.find((name) => SEGMENT_FORMATS[name].recognises(head));
 }
 

@@ -123,6 +123,8 @@ export interface ReaderOptions {
   readonly numbersLines?: boolean | undefined;
   /** Verify checksums that are set. */
   readonly verifyChecksums: boolean;
+  /** `kafka`: in a sealed segment, a CRC of 0 counts as not set. A caller that builds batches may leave it so. */
+  readonly mayLackChecksums?: boolean | undefined;
   /**
    * True for a file in the data folder of a broker whose offsets have no gaps (Iggy). Every checksum must then be set.
    */

@@ -22,7 +22,15 @@
  * Invariant: stored `iggy` frames never have marks, because their last eight header bytes are zero.
  */
 import { readU32, ViewOfBytes } from './little-endian.js';
-import { CHECK_NONE, FRAME_END, FRAME_OK, type Frame, type FrameReader, type FrameStatus } from './frame.js';
+import {
+  CHECK_NONE,
+  FRAME_END,
+  FRAME_NEEDS_BYTES,
+  FRAME_OK,
+  type Frame,
+  type FrameReader,
+  type FrameStatus,
+} from './frame.js';
 
 /** Bytes of the frame header. */
 export const PLAIN_HEADER_BYTES = 64;
@@ -68,10 +76,13 @@ export class PlainFrameReader implements FrameReader {
     this.ordinal = ordinal;
   }
 
-  read(bytes: Uint8Array, at: number, end: number, _left: number, frame: Frame): FrameStatus {
+  read(bytes: Uint8Array, at: number, end: number, left: number, frame: Frame): FrameStatus {
     frame.frameStart = at;
-    if (at === end) return FRAME_END;
+    if (left === 0) return FRAME_END;
     const view = this.#views.of(bytes);
+    frame.needed = PLAIN_HEADER_BYTES;
+    if (frame.needed <= end - at) frame.needed += view.getUint32(at + 48, true) + view.getUint32(at + 52, true);
+    if (frame.needed > end - at) return FRAME_NEEDS_BYTES;
     frame.offset = view.getUint32(at + 28, true) * 0x1_0000_0000 + view.getUint32(at + 24, true);
     frame.timestampLow = view.getUint32(at + 32, true);
     frame.timestampHigh = view.getUint32(at + 36, true);

@@ -12,9 +12,9 @@ export interface ReplyFormat {
   timestampOf(frame: Uint8Array): number;
   /**
    * Timestamps in microseconds, 0 for none, of the records at `positions` in the bytes of a MessagePack page. Only those
-   * beyond 2^53−1 are bigints.
+   * beyond 2^53−1 are bigints. Absent if such a page has objects in place of bytes.
    */
-  timestampsOf(bytes: Uint8Array, positions: readonly number[]): (number | bigint)[];
+  timestampsOf?(bytes: Uint8Array, positions: readonly number[]): (number | bigint)[];
   /** Present if a MessagePack page holds batches instead of the frames as they are. */
   readonly batches?: ReplyBatches;
 }

@@ -25,6 +25,8 @@ export function startMark(): CursorMark {
 export interface CursorOptions {
   /** Frames above it are not visible; infinity if none was given. */
   readonly lastOffset: number;
+  /** Frames below it were deleted. Default 0. */
+  readonly logStart?: number | undefined;
   /** True only for the last segment, and only when it is not sealed. */
   readonly mayBeTorn: boolean;
   /**

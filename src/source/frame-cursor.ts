@@ -2,7 +2,8 @@
  * Steps through the frames of one segment after another, for the scan loop and `winnow inspect`.
  *
  * A format's reader parses the bytes. The cursor adds what all formats share: it refills the read buffer, checks that
- * offsets increase across segments, hides records above `last_offset`, and decides whether an unfinished last frame is
+ * offsets increase across segments, hides records outside `log_start`…`last_offset`,
+ * and decides whether an unfinished last frame is
  * a torn tail or damage (docs/contract/scan-protocol.md §1 "A page"). It knows nothing about filters, pages or budgets.
  *
  * If the read buffer is in the kernel's memory, the kernel parses many frames at once into its frame table, and the
@@ -102,6 +103,7 @@ export class FrameCursor {
   /** Fills the read buffer with plain frames. Null if the format needs no unpacking. */
   #feed: BatchFeed | null = null;
   options: CursorOptions = WHOLE_SEGMENT;
+  #logStart = 0;
   #previousOffset = -1;
   #isNextReadShort = false;
   #siftsRows = true;
@@ -139,6 +141,7 @@ export class FrameCursor {
   #start(source: SegmentSource, reader: FrameReader | BatchReader, options: CursorOptions, mark: CursorMark): void {
     this.#loaded.open(source);
     this.options = options;
+    this.#logStart = options.logStart ?? 0;
     this.prefilter = null;
     this.#siftsRows = !(reader.unpacks === true && reader.sifts === true);
     const named = mark.position === 0 ? options.firstOffset : undefined;
@@ -190,6 +193,10 @@ export class FrameCursor {
       this.#loaded.at = this.#loaded.end;
       this.#feed.seek(mark);
     }
+  }
+
+  get readsFile(): boolean {
+    return this.#loaded.source.resident === null;
   }
 
   /** True if the segment's records come in batches. */
@@ -310,7 +317,7 @@ export class FrameCursor {
 
   /** How many rows the caller may skip with `takeRows`. They are visible frames with ascending offsets. */
   get rowsAhead(): number {
-    return this.rows.ahead(this.options);
+    return this.#previousOffset < this.#logStart ? 0 : this.rows.ahead(this.options);
   }
 
   /** Advances by `count` rows (1 to `rowsAhead`). The last of them becomes the current frame. */
@@ -339,7 +346,7 @@ export class FrameCursor {
   #readRows(): boolean {
     const { rows, kernel, prefilter } = this;
     const { at, end } = this.#loaded;
-    const marks = this.#feed === null ? 0 : MARKS;
+    const marks = this.#reader instanceof PlainFrameReader ? MARKS : 0;
     const { isChecked } = this.#gapless;
     if (!this.#siftsRows || !prefilter?.image) return rows.read(this.#reader, this.bytes, at, end, marks, isChecked);
     for (let bytes = this.#bytesAtOnce; ; bytes *= 2) {
@@ -418,7 +425,7 @@ export class FrameCursor {
     this.#previousOffset = frame.offset;
     this.#loaded.at = frame.next;
     this.#feed?.followRun(frame.offset);
-    return CURSOR_FRAME;
+    return frame.offset < this.#logStart ? CURSOR_SKIPPED : CURSOR_FRAME;
   }
 
   #readPrefix(): boolean {

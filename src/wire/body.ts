@@ -5,34 +5,22 @@
  * No precision is lost. Integers beyond ±(2^53−1) become decimal strings. Filters, test records and JSON Schemas stay
  * JSON text, which a worker parses exactly. Duplicate members are refused. `check.ts` validates the shape afterwards.
  */
-import { decodeBase64 } from '../core/base64.js';
 import { Refusal } from '../core/error-codes.js';
 import { readJsonBytes } from '../core/json/exact-json.js';
 import { NumberedMembers } from '../core/json/numbered-members.js';
 import { plainJson, type PlainJson } from '../core/json/plain-json.js';
-import { SEGMENTS_PER_SCAN_MAX } from '../core/limits/limits.js';
 import { CUT_MARK, cutSegments } from './cut-segments.js';
+import { staysJsonText } from './exact-members.js';
+import { readMsgpackBody } from './msgpack-body.js';
+import { bytesIn, SegmentRoom, segmentsIn } from './segment-room.js';
 
-/** Pointers of the members that stay JSON text. */
-const EXACT_POINTER = /^(?:\/filters\/\d+|\/a|\/b)?\/filter$|^\/(?:record|input_schema|output_schema)$/;
-
-/**
- * None of those pointers is longer. A regex copies a pointer that was joined from parts, so under a name of megabytes
- * it would copy that name for every value.
- */
-const EXACT_POINTER_LENGTH_MAX = 64;
-
-/** Has a worker read a large JSON body. The body's whole buffer moves to that worker, unless it is shared. */
+/** Has a worker read a large body. The body's whole buffer moves to that worker, unless it is shared. */
 export interface BodyTask {
   readonly kind: 'body';
   readonly bytes: Uint8Array;
-  /** Takes the decoded segments, and has the length that `roomNeededBy` gives. By default they get new shared memory. */
+  readonly isMsgpack?: boolean;
+  /** Takes the decoded segments. For JSON it has the length that `roomNeededBy` gives. */
   readonly room?: Uint8Array | undefined;
-}
-
-/** True if the member at `pointer` is kept as JSON text. */
-export function staysJsonText(pointer: string): boolean {
-  return pointer.length <= EXACT_POINTER_LENGTH_MAX && EXACT_POINTER.test(pointer);
 }
 
 /**
@@ -50,21 +38,11 @@ export function readJsonBody(bytes: Uint8Array): PlainJson {
   });
 }
 
-/**
- * Like {@link readJsonBody}, but inline segments become bytes, as in a MessagePack body.
- * Invalid ones stay as they are, so that a request's faults are found in the same order whatever its size.
- */
-export function runBodyTask({ bytes, room }: BodyTask): unknown {
-  const quick = room && readAroundSegments(bytes, room);
-  if (quick !== undefined) return quick;
-  let usedBytes = 0;
-  const allocate = (length: number): Buffer =>
-    room ? bufferOf(room).subarray(usedBytes, (usedBytes += length)) : Buffer.from(new SharedArrayBuffer(length));
-  const body = readJsonBody(bytes);
-  for (const segment of segmentsIn(body)) {
-    if (typeof segment?.bytes === 'string') segment.bytes = decodeBase64(segment.bytes, allocate) ?? segment.bytes;
-  }
-  return body;
+/** Reads a body, whose inline segments become bytes. Nothing in the result is a view of the body. */
+export function runBodyTask({ bytes, isMsgpack, room }: BodyTask): unknown {
+  const segments = new SegmentRoom(room);
+  if (isMsgpack) return segments.takeSegments(readMsgpackBody(bytes, segments));
+  return (room && readAroundSegments(bytes, room)) ?? segments.takeSegments(readJsonBody(bytes));
 }
 
 /**
@@ -73,8 +51,8 @@ export function runBodyTask({ bytes, room }: BodyTask): unknown {
  */
 export function withOwnRoom(body: unknown, { room }: BodyTask): unknown {
   if (!(room?.buffer instanceof SharedArrayBuffer)) return body;
-  for (const segment of segmentsIn(body)) {
-    if (segment?.bytes instanceof Uint8Array)
+  for (const segment of bytesIn(body)) {
+    if (segment.bytes.buffer instanceof SharedArrayBuffer)
       segment.bytes = new Uint8Array(room.buffer, segment.bytes.byteOffset, segment.bytes.length);
   }
   return body;
@@ -90,17 +68,12 @@ export function readAroundSegments(bytes: Uint8Array, room: Uint8Array, restByte
     if (marked.length !== cut.segments.length) return undefined;
     for (const [at, segment] of marked.entries()) segment!.bytes = cut.segments[at];
     // The search misses a name that has an escape.
-    return segmentsIn(body).some((segment) => typeof segment?.bytes === 'string') ? undefined : body;
+    if (segmentsIn(body).some((segment) => typeof segment?.bytes === 'string')) return undefined;
+    return new SegmentRoom(marked.length === 0 ? room : undefined).takeLists(body);
   } catch (thrown) {
     if (thrown instanceof Refusal) return undefined;
     throw thrown;
   }
-}
-
-/** The body's shape isn't checked yet. Too many segments count as none, since the check will refuse them. */
-export function segmentsIn(body: unknown): ({ bytes?: unknown } | null)[] {
-  const segments = (body as { segments?: unknown } | null)?.segments;
-  return Array.isArray(segments) && segments.length <= SEGMENTS_PER_SCAN_MAX ? segments : [];
 }
 
 function bufferOf({ buffer, byteOffset, length }: Uint8Array): Buffer {

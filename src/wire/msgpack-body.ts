@@ -5,6 +5,7 @@
  * - Keys must be strings, duplicate keys are refused, and strings must be valid UTF-8.
  * - Integers keep all 64 bits. Beyond ±(2^53−1) they become decimal strings.
  * - `bin` values are views of the body, not copies, because a body can contain 64 MiB of segments.
+ * - A list of records becomes frames while it is read, so its records die young.
  * - Filters, records and schemas are converted to JSON text, including any duplicate keys. That way the worker uses one
  *   parser for both encodings.
  *
@@ -14,8 +15,10 @@ import { refuse } from '../core/error-codes.js';
 import { pointerToken } from '../core/json/json-pointer.js';
 import { NumberedMembers } from '../core/json/numbered-members.js';
 import { JSON_DEPTH_MAX, JSON_VALUES_MAX } from '../core/limits/limits.js';
+import { WORKER_BODY_BYTES_MIN, WORKER_LIST_BYTES_MIN } from '../core/limits/service-limits.js';
 import { type Head, type Mistake, MsgpackReader } from '../core/msgpack-reader.js';
-import { staysJsonText } from './body.js';
+import { KNOWN_POINTER_LENGTH_MAX, staysJsonText } from './exact-members.js';
+import { SegmentRoom } from './segment-room.js';
 
 type Plain = null | boolean | number | string | Uint8Array | Plain[] | { [key: string]: Plain };
 
@@ -28,15 +31,51 @@ const MISTAKES: Readonly<Record<Mistake, string>> = {
   unused_byte: 'No value starts with the byte c1.',
 };
 
-/** Reads a MessagePack body. Throws `invalid_request` with `position` (bytes from 0) or, for members, `field`. */
-export function readMsgpackBody(bytes: Uint8Array): Plain {
-  return new Reader(bytes).readWhole();
+const LIST_POINTER = /^\/segments\/\d+\/records$/;
+const BYTES_POINTER = /^\/segments\/\d+\/bytes$/;
+
+/** Enough for the names of a record's members, and those of most headers. */
+const REPEATED_TEXT_BYTES_MAX = 16;
+
+const FOR_A_WORKER = new Error('This body is too much work for the main thread.');
+
+/**
+ * Reads a MessagePack body. Only its segments' `bytes` are views of it. Throws `invalid_request` with `position` (bytes
+ * from 0) or, for members, `field`.
+ */
+export function readMsgpackBody(bytes: Uint8Array, room: SegmentRoom = new SegmentRoom()): Plain {
+  return new Reader(bytes, room, false).readWhole();
+}
+
+/**
+ * Like {@link readMsgpackBody}, for the main thread. All `bin` values are views, and so cost nothing. Returns undefined
+ * if a large body has much else, such as a list of records or base64 text.
+ */
+export function readMsgpackInPlace(bytes: Uint8Array): Plain | undefined {
+  try {
+    return new Reader(bytes, new SegmentRoom(), true).readWhole();
+  } catch (thrown) {
+    if (thrown === FOR_A_WORKER) return undefined;
+    throw thrown;
+  }
 }
 
 class Reader extends MsgpackReader {
+  private readonly room: SegmentRoom;
+  private readonly isInPlace: boolean;
   private depth = 0;
   private values = 0;
+  private isInList = false;
+  /** The position at which a read in place gives up. */
+  private cheapEnd = WORKER_BODY_BYTES_MIN;
   private readonly numbered = new NumberedMembers();
+  private readonly texts: (string | undefined)[] = [];
+
+  constructor(bytes: Uint8Array, room: SegmentRoom, isInPlace: boolean) {
+    super(bytes);
+    this.room = room;
+    this.isInPlace = isInPlace;
+  }
 
   readWhole(): Plain {
     const value = this.plain('');
@@ -45,7 +84,7 @@ class Reader extends MsgpackReader {
   }
 
   private plain(pointer: string): Plain {
-    if (staysJsonText(pointer)) return this.jsonText(pointer);
+    if (!this.isInList && staysJsonText(pointer)) return this.jsonText(pointer);
     const head = this.head();
     switch (head.is) {
       case 'scalar':
@@ -53,11 +92,13 @@ class Reader extends MsgpackReader {
       case 'text':
         return this.text(head.length);
       case 'bytes':
-        return this.take(head.length);
+        return this.bin(head.length, pointer);
       case 'list': {
         this.enter();
-        const items: Plain[] = [];
-        for (let i = 0; i < head.length; i += 1) items.push(this.plain(`${pointer}/${i}`));
+        const items =
+          isAt(pointer, LIST_POINTER) && head.length > 0
+            ? this.records(head.length, pointer)
+            : this.items(head.length, pointer);
         this.depth -= 1;
         return items;
       }
@@ -82,6 +123,50 @@ class Reader extends MsgpackReader {
     }
   }
 
+  private items(count: number, pointer: string): Plain[] {
+    const items: Plain[] = [];
+    for (let i = 0; i < count; i += 1) items.push(this.plain(`${pointer}/${i}`));
+    return items;
+  }
+
+  private records(count: number, pointer: string): Plain[] {
+    if (this.isInPlace && this.bytes.length >= WORKER_LIST_BYTES_MIN) throw FOR_A_WORKER;
+    this.isInList = true;
+    const list = this.room.takeList(pointer, count, (index) => this.plain(`${pointer}/${index}`));
+    this.isInList = false;
+    return list;
+  }
+
+  private bin(length: number, pointer: string): Uint8Array {
+    const bytes = this.take(length);
+    this.cheapEnd += length;
+    return this.isInPlace || this.isInList || isAt(pointer, BYTES_POINTER) ? bytes : new Uint8Array(bytes);
+  }
+
+  /** PERF: each record of a list repeats the same names, and decoding one takes five times as long as comparing it. */
+  protected override text(length: number): string {
+    this.spend(length);
+    if (length > REPEATED_TEXT_BYTES_MAX) return super.text(length);
+    const { bytes, at } = this;
+    const slot = (bytes[at]! * 7 + length) & 0xff;
+    const known = this.texts[slot] ?? '';
+    let same = 0;
+    while (same < known.length && known.charCodeAt(same) === bytes[at + same]) same += 1;
+    if (same === length && known.length === length) {
+      this.at += length;
+      return known;
+    }
+    const text = super.text(length);
+    // Only ASCII has a character for each byte.
+    if (text.length === length) this.texts[slot] = text;
+    return text;
+  }
+
+  /** Call it before the next `length` bytes are decoded. */
+  private spend(length: number): void {
+    if (this.isInPlace && this.at + length >= this.cheapEnd) throw FOR_A_WORKER;
+  }
+
   /** Reads the next value as JSON text. Bytes become base64, and doubles stay doubles (1 is written as `1.0`). */
   private jsonText(pointer: string): string {
     const head = this.head();
@@ -91,6 +176,7 @@ class Reader extends MsgpackReader {
       case 'text':
         return JSON.stringify(this.text(head.length));
       case 'bytes':
+        this.spend(head.length);
         return `"${Buffer.from(this.take(head.length)).toString('base64')}"`;
       case 'list': {
         this.enter();
@@ -117,6 +203,7 @@ class Reader extends MsgpackReader {
   }
 
   protected override head(): BodyHead {
+    this.spend(0);
     this.values += 1;
     if (this.values > JSON_VALUES_MAX) {
       refuse('invalid_request', `The body has more than ${JSON_VALUES_MAX} values. Split it into several requests.`, {
@@ -149,6 +236,10 @@ class Reader extends MsgpackReader {
   private fail(detail: string): never {
     refuse('invalid_request', `Invalid MessagePack at byte ${this.at}. ${detail}`, { position: this.at });
   }
+}
+
+function isAt(pointer: string, pattern: RegExp): boolean {
+  return pointer.length <= KNOWN_POINTER_LENGTH_MAX && pattern.test(pointer);
 }
 
 function plainInteger(value: bigint): number | string {

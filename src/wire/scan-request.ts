@@ -15,6 +15,7 @@ import {
 import { ABORTED_TRANSACTIONS_MAX } from '../core/limits/read-limits.js';
 import { OPTION_MEMBERS, VIEW_MEMBERS } from './filter-options.js';
 import { Budget, Bytes, CLOSED, JsonValue, Uint53, Uint64Input, words } from './primitives.js';
+import { RecordListSchema } from './record-list.js';
 
 /** The segment formats. A test checks that this list matches the readers in `segment/formats.ts`. */
 export const FORMAT_NAMES = ['iggy', 'iggy_batch', 'iggy_polled', 'ndjson', 'kafka'] as const;
@@ -67,7 +68,14 @@ export const SourceSchema = Type.Object(
 
 /** A transaction of a producer, from its first record to its marker. */
 const AbortedSchema = Type.Object(
-  { producer_id: Uint64Input, first_offset: Uint64Input, last_offset: Uint64Input },
+  {
+    producer_id: Uint64Input,
+    first_offset: Uint64Input,
+    last_offset: Type.Optional({
+      ...Uint64Input,
+      description: "The marker's offset. With `bytes` you may omit it, as a Fetch reply does.",
+    }),
+  },
   CLOSED,
 );
 
@@ -79,6 +87,7 @@ export const SegmentSchema = Type.Object(
         'Detected from the first bytes if omitted. All segments of a scan must come from one kind of broker.',
       ),
     ),
+    records: Type.Optional(RecordListSchema),
     bytes: Type.Optional(Bytes),
     store: Type.Optional(Type.String({ minLength: 1, description: 'Name of a configured store root.' })),
     path: Type.Optional(
@@ -94,10 +103,15 @@ export const SegmentSchema = Type.Object(
         description: 'Whether the segment is complete. Defaults to true for inline bytes and false in a store.',
       }),
     ),
-    verify_checksums: Type.Optional(Type.Boolean({ description: 'Default false.' })),
+    verify_checksums: Type.Optional(
+      Type.Boolean({
+        description: 'By default, every checksum other than 0 is verified. With true, a Kafka CRC of 0 is damage too.',
+      }),
+    ),
     log_start: Type.Optional({
       ...Uint64Input,
-      description: 'Kafka only: the log start offset. Records below it count as deleted, even if the file has them.',
+      description:
+        "The log's first retained offset. Records below it count as deleted, and a reader behind it gets `skipped_offsets`.",
     }),
     aborted: Type.Optional(
       Type.Array(AbortedSchema, {

@@ -44,7 +44,7 @@ it('finds a batch whose length takes in the next batch, although checksums are n
   const batches = [0, 2, 4].map((baseOffset) => kafkaBatch({ baseOffset, records }));
   const bytes = Buffer.concat(batches);
   bytes.writeInt32BE(bytes.readInt32BE(8) + batches[1]!.length, 8);
-  const request = requestOf([{ format: 'kafka', bytes, sealed: true }], { reply: 'offsets' });
+  const request = requestOf([{ format: 'kafka', bytes, verify_checksums: false }], { reply: 'offsets' });
   for (const recordsMax of [1, 2, 4096]) {
     const { pages } = scanned([newRunner()], request, { bounds: { ...WIDE_BOUNDS, recordsMax } });
     expect(pages, `${recordsMax}`).toMatchObject([{ offsets: [0, 1], stop: 'corrupt' }]);

@@ -3,7 +3,7 @@
  */
 import { gzipSync } from 'node:zlib';
 import { describe, expect, it } from 'vitest';
-import { checkSegmentFormat, recogniseFormat, SEGMENT_FORMATS } from '../../src/segment/formats.js';
+import { checkSegmentFormat, recogniseFormat, SEGMENT_FORMAT_NAMES } from '../../src/segment/formats.js';
 import { describeUnknown } from '../../src/segment/unknown-file.js';
 import { encodeIggySegment } from '../support/segment/iggy-frames.js';
 import { inlineSource } from '../../src/source/inline.js';
@@ -19,7 +19,7 @@ function formatOf(bytes: Uint8Array | string) {
 
 describe('the name of a format', () => {
   it('is one of the table', () => {
-    for (const name of Object.keys(SEGMENT_FORMATS)) expect(checkSegmentFormat(name, '/f')).toBe(name);
+    for (const name of SEGMENT_FORMAT_NAMES) expect(checkSegmentFormat(name, '/f')).toBe(name);
   });
 
   it('is else a mistake of the caller, names of object members too', () => {

@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import type { Problem } from '../../src/core/error-codes.js';
 import { readJsonBody } from '../../src/wire/body.js';
-import { readMsgpackBody } from '../../src/wire/msgpack-body.js';
+import { readMsgpackBody, readMsgpackInPlace } from '../../src/wire/msgpack-body.js';
 import { Seeded } from '../support/random/seeded.js';
 import { decodeMsgpack, encodeMsgpack } from '../../src/wire/msgpack.js';
 import { decodeMsgpackFrames } from '../support/msgpack-frames.js';
@@ -83,8 +83,15 @@ describe('a MessagePack body', () => {
 
   test('hands bytes on as views of the body', () => {
     const body = encodeMsgpack({ bytes: new Uint8Array(1000) });
-    const read = readMsgpackBody(body) as { bytes: Uint8Array };
+    const read = readMsgpackInPlace(body) as { bytes: Uint8Array };
     expect(read.bytes.buffer).toBe(body.buffer);
+  });
+
+  test("copies a schema's bytes in a worker, because the body's memory then goes to another caller", () => {
+    const body = encodeMsgpack({ schemas: [{ source: { descriptor_set: Uint8Array.of(1, 2) } }] });
+    const read = readMsgpackBody(body);
+    body.fill(0);
+    expect(read).toEqual({ schemas: [{ source: { descriptor_set: Uint8Array.of(1, 2) } }] });
   });
 
   test.each([

@@ -1,8 +1,8 @@
 /** What requests may name equals what is built. */
 import { expect, it } from 'vitest';
-import { SEGMENT_FORMATS } from '../../src/segment/formats.js';
+import { SEGMENT_FORMAT_NAMES } from '../../src/segment/formats.js';
 import { FORMAT_NAMES } from '../../src/wire/scan-request.js';
 
 it('the formats of requests are those of the reader table', () => {
-  expect(FORMAT_NAMES.toSorted()).toEqual(Object.keys(SEGMENT_FORMATS).toSorted());
+  expect(FORMAT_NAMES.toSorted()).toEqual(SEGMENT_FORMAT_NAMES.toSorted());
 });

@@ -53,6 +53,7 @@ export function writeKafkaBatches(
   oddAttributes: u32,
   unpackedMax: usize,
   checksChecksums: bool,
+  mayLackChecksums: bool,
 ): usize {
   let first = <i64>offset;
   let frame = READ_BUFFER_AT;
@@ -70,7 +71,8 @@ export function writeKafkaBatches(
     const isLogAppendTime = (attributes & LOG_APPEND_TIME_BIT) != 0;
     const timestamp = readLong(at + (isLogAppendTime ? MAX_TIMESTAMP_AT : BASE_TIMESTAMP_AT));
     if (<u64>timestamp > <u64>TIMESTAMP_MAX) break;
-    if (checksChecksums && crc32c(at + ATTRIBUTES_AT, next) != <u32>readInt(at + CRC_AT)) break;
+    const crc = <u32>readInt(at + CRC_AT);
+    if (checksChecksums && !(mayLackChecksums && crc == 0) && crc32c(at + ATTRIBUTES_AT, next) != crc) break;
 
     let records = at + RECORDS_AT;
     let recordsEnd = next;

@@ -4,7 +4,7 @@
 import { basename, dirname, resolve } from 'node:path';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import type { StoreRoot } from '../../core/store-root.js';
-import { SEGMENT_FORMAT_NAMES, SEGMENT_FORMATS, type SegmentFormatName } from '../../segment/formats.js';
+import { SEGMENT_FORMAT_NAMES, SEGMENT_FORMATS, type StoredFormatName } from '../../segment/formats.js';
 import { offsetsNamed } from '../../source/files/segment-name.js';
 import { openFile } from '../../source/files/stored-file.js';
 import type { SegmentInput } from '../../wire/scan-request.js';
@@ -88,7 +88,7 @@ export function segmentOf(
   };
 }
 
-function readAs(file: string, named: string | undefined): { format: SegmentFormatName; partitionId: number } {
+function readAs(file: string, named: string | undefined): { format: StoredFormatName; partitionId: number } {
   const source = openFile(file);
   try {
     const format = formatOf(file, source, named);

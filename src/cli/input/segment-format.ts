@@ -2,7 +2,13 @@
  * Chooses the format of a segment file: the one given with `--format`, or the one detected from its first bytes.
  */
 import { refuse } from '../../core/error-codes.js';
-import { checkSegmentFormat, recogniseFormat, SEGMENT_FORMATS, type SegmentFormatName } from '../../segment/formats.js';
+import {
+  checkSegmentFormat,
+  recogniseFormat,
+  SEGMENT_FORMATS,
+  type SegmentFormatName,
+  type StoredFormatName,
+} from '../../segment/formats.js';
 import { HEAD_BYTES, type SegmentHead } from '../../segment/head.js';
 import { describeUnknown } from '../../segment/unknown-file.js';
 import { headOf } from '../../source/segment-head.js';
@@ -13,7 +19,7 @@ import { openFile } from '../../source/files/stored-file.js';
 const SIDE_FILE = /\d{20}\.(index|timeindex|txnindex|snapshot)$/;
 
 /** `named` is the value of `--format`. Refuses a file that isn't a log. */
-export function formatOf(file: string, source: SegmentSource, named: string | undefined): SegmentFormatName {
+export function formatOf(file: string, source: SegmentSource, named: string | undefined): StoredFormatName {
   if (named !== undefined) return checkSegmentFormat(named, '--format');
   if (SIDE_FILE.test(file)) {
     refuse(

@@ -37,10 +37,13 @@ export const SMALL_BODY_BYTES_MAX = 32 * KIB;
 export const SHARED_BODY_BYTES_MIN = 256 * KIB;
 
 /**
- * JSON bodies of at least this size are parsed by a worker. For smaller ones, the extra turn costs about what it saves.
- * It is above SMALL_BODY_BYTES_MAX, so a body that waits for a worker has a slot.
+ * Bodies of at least this size are parsed by a worker, not counting MessagePack's bin values. For smaller ones, the extra
+ * turn costs about what it saves. It is above SMALL_BODY_BYTES_MAX, so a body that waits for a worker has a slot.
  */
 export const WORKER_BODY_BYTES_MIN = 256 * KIB;
+
+/** The same for a MessagePack body with a list of records. A smaller one has at most 3,700, which take a few ms. */
+export const WORKER_LIST_BYTES_MIN = 64 * KIB;
 
 /**
  * A JSON body below this size needs no worker if nearly all of it is inline segments. Decoding them costs the main

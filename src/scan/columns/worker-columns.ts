@@ -62,6 +62,7 @@ export class WorkerColumns {
       sealed,
       baseOffset,
       verifyChecksums,
+      mayLackChecksums,
       firstOffset,
       endsBefore,
       isGapless,
@@ -72,12 +73,15 @@ export class WorkerColumns {
     if (file === undefined || isBrokersNewest || !(sealed || SEGMENT_FORMATS[format].isAlwaysSealed)) return undefined;
     if (this.deps.wallClock.unixMs() - file.changedAtMs < FILE_SETTLED_MS || !this.deps.isAllowed(spec, segment))
       return undefined;
+    // A block of frames has a row for each one, so it can't leave out the deleted.
+    if (logStart > 0 && SEGMENT_FORMATS[format].hidesRecords !== true) return undefined;
     const facts = [
       [VERSION, BLOCK_FORMAT, this.spanBytes, this.batchBytesMax],
       [file.version, length, format, spec.partitionId, baseOffset, verifyChecksums, firstOffset, endsBefore, isGapless],
       // Retention moves the log's start all the time, but that matters only to the file that contains it.
       Math.max(logStart, firstOffset ?? 0),
       aborted.map((one) => `${one.producerId} ${one.firstOffset} ${one.lastOffset}`),
+      ...(mayLackChecksums === true ? ['may lack checksums'] : []),
     ];
     const segmentKey = domainDigest('winnow.segment-columns', JSON.stringify(facts)).slice(0, 32);
     return this.distrusted.get(segmentKey) ? undefined : { segment, segmentKey, fileVersion: file.version };

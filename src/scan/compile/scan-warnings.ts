@@ -3,6 +3,8 @@
  *
  * Only a filter that the request itself sends gets them, and not when it continues. So paging costs nothing, and a
  * group's readers learn nothing about its filter. The registry isn't asked: a scan waits for it only if a record needs it.
+ *
+ * The first warning about a segment goes to every filter, since it concerns the records of all.
  */
 import { RecentlyUsed } from '../../core/recently-used.js';
 import type { Warning } from '../../wire/warnings.js';
@@ -25,13 +27,20 @@ export class ScanWarnings {
     this.compiler = compiler;
   }
 
-  of({ spec, schemas }: CompiledScan, index: number): Pick<FilterPolicy, 'warnings'> {
+  of(scan: CompiledScan, index: number): Pick<FilterPolicy, 'warnings'> {
+    if (scan.spec.warns !== true) return {};
+    const ofSegment = scan.spec.segments.find(({ warning }) => warning !== undefined)?.warning;
+    const warnings = this.ofFilter(scan, index).concat(ofSegment ?? []);
+    return warnings.length === 0 ? {} : { warnings };
+  }
+
+  private ofFilter({ spec, schemas }: CompiledScan, index: number): Warning[] {
     const filter = spec.filters[index]!;
-    if (spec.warns !== true || spec.filters.length > WARNED_FILTERS_MAX) return {};
-    if (filter.resolved !== undefined || filter.start.at === 'continue') return {};
+    if (spec.filters.length > WARNED_FILTERS_MAX) return [];
+    if (filter.resolved !== undefined || filter.start.at === 'continue') return [];
     const key = JSON.stringify([schemas.key, filter.dialect, filter.filterOptions, filter.text]);
     const warnings = this.kept.get(key) ?? validateFilter(this.compiler, { filter, schemas: spec.schemas }).warnings;
     this.kept.set(key, warnings, key.length);
-    return warnings.length === 0 ? {} : { warnings };
+    return warnings;
   }
 }

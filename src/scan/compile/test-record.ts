@@ -7,23 +7,25 @@
  * `offset` and `timestamp`. Every refusal points below `/record`.
  */
 import { readJson } from '../../core/json/exact-json.js';
-import { decodeBase64 } from '../../core/base64.js';
 import { refuse } from '../../core/error-codes.js';
-import type { HeaderValue } from '../../core/record/header-value.js';
-import { pointerToken } from '../../core/json/json-pointer.js';
+import {
+  bytesOf,
+  contentOf,
+  headerOf,
+  headersIn,
+  integerOf,
+  type Members,
+  members,
+  U64_MAX,
+} from '../../core/record/given-record.js';
 import { OFFSET_MAX } from '../../core/limits/limits.js';
 import { NumberedMembers } from '../../core/json/numbered-members.js';
-import { plainJson, type PlainJson } from '../../core/json/plain-json.js';
+import { plainJson } from '../../core/json/plain-json.js';
 import type { EvaluatedRecord } from '../../filter/oracle/record-values.js';
 import { RECORD_KEY_HEADER } from '../../core/record/record-marks.js';
 import { storedHeaders } from '../preview/explained-record.js';
 
 const ROOT = '/record';
-
-/** How many characters of an unknown member's name a refusal repeats. */
-const NAME_SHOWN_MAX = 64;
-
-type Members = { readonly [key: string]: PlainJson };
 
 /** The record to evaluate. Throws `invalid_request` with `field`. */
 export function readTestRecord(text: string): EvaluatedRecord {
@@ -42,10 +44,10 @@ export function readTestRecord(text: string): EvaluatedRecord {
     'offset',
     'timestamp',
   ]);
-  const payload = contentOf(record, 'payload');
+  const payload = bytesIn(record, 'payload');
   const { headers, headerValues } = headersOf(record);
-  const key = contentOf(record, 'key');
-  const micros = countOf(record, 'timestamp', 2n ** 64n - 1n) ?? 0n;
+  const key = bytesIn(record, 'key');
+  const micros = countOf(record, 'timestamp', U64_MAX) ?? 0n;
   const partition = countOf(record, 'partition', 2n ** 32n - 1n);
   const { topic } = record;
   if (topic !== undefined && typeof topic !== 'string')
@@ -66,15 +68,9 @@ export function readTestRecord(text: string): EvaluatedRecord {
   };
 }
 
-/** Reads the member `name` as bytes or null, or `name_text` as text. */
-function contentOf(record: Members, name: 'payload' | 'key'): Uint8Array | null | undefined {
-  const { [name]: bytes, [`${name}_text`]: text } = record;
-  if (text === undefined) return bytes === undefined || bytes === null ? bytes : bytesOf(bytes, `${ROOT}/${name}`);
-  const field = `${ROOT}/${name}_text`;
-  if (bytes !== undefined)
-    refuse('invalid_request', `The record has both \`${name}\` and \`${name}_text\`. Remove one of them.`, { field });
-  if (typeof text !== 'string') refuse('invalid_request', `\`${name}_text\` must be a string.`, { field });
-  return Buffer.from(text, 'utf8');
+function bytesIn(record: Members, name: 'payload' | 'key'): Uint8Array | null | undefined {
+  const content = contentOf(record, ROOT, name, `${name}_text`);
+  return typeof content === 'string' ? Buffer.from(content) : content;
 }
 
 function countOf(record: Members, name: 'partition' | 'offset' | 'timestamp', max: bigint): bigint | undefined {
@@ -94,127 +90,10 @@ function headersOf({
     const bytes = bytesOf(block, `${ROOT}/header_block`);
     return storedHeaders(bytes, 0, bytes.length);
   }
-  if (headers !== undefined && !Array.isArray(headers)) {
-    refuse('invalid_request', '`headers` must be an array of objects with `key` and `value`.', {
-      field: `${ROOT}/headers`,
-    });
-  }
-  const given = (headers ?? []).map((entry, i) => headerOf(entry, `${ROOT}/headers/${i}`));
+  const given = headersIn({ headers }, ROOT).map((entry, i) => {
+    const field = `${ROOT}/headers/${i}`;
+    return headerOf(members(entry, field, ['key', 'value']), field);
+  });
   // The last entry of a repeated key counts.
   return { headers: () => new Map(given), headerValues: () => given.map(([, value]) => value) };
-}
-
-function headerOf(entry: PlainJson, field: string): [string, HeaderValue] {
-  const { key, value } = members(entry, field, ['key', 'value']);
-  if (typeof key !== 'string')
-    refuse('invalid_request', "A header's `key` must be a string.", { field: `${field}/key` });
-  if (value === undefined)
-    refuse(
-      'invalid_request',
-      'This header has no `value`. Give null, or an object such as {"kind": "string", "value": "eu"}.',
-      { field },
-    );
-  if (value === null) return [key, { kind: 'null', value }];
-  return [key, headerValueOf(value, `${field}/value`)];
-}
-
-function headerValueOf(input: PlainJson, field: string): HeaderValue {
-  const { kind, value } = members(input, field, ['kind', 'value']);
-  const at = `${field}/value`;
-  switch (kind) {
-    case 'bool':
-      if (typeof value !== 'boolean') break;
-      return { kind, value };
-    case 'string':
-      if (typeof value !== 'string') break;
-      return { kind, value };
-    case 'int':
-      return { kind, value: integerOf(value, -(2n ** 63n), 2n ** 63n - 1n, at) };
-    case 'uint':
-      return { kind, value: integerOf(value, 0n, 2n ** 64n - 1n, at) };
-    case 'float':
-      return { kind, value: floatOf(value, at) };
-    case 'raw':
-      return { kind, value: Array.isArray(value) ? byteListOf(value, at) : bytesOf(value, at) };
-    default:
-      refuse('invalid_request', '`kind` must be one of bool, int, uint, float, string, raw.', {
-        field: `${field}/kind`,
-      });
-  }
-  return refuse(
-    'invalid_request',
-    `A header of kind ${kind} needs ${kind === 'bool' ? 'true or false' : 'a string'} as its \`value\`.`,
-    { field: at },
-  );
-}
-
-function integerOf(value: PlainJson | undefined, min: bigint, max: bigint, field: string, name = 'value'): bigint {
-  const isInteger =
-    typeof value === 'bigint' ||
-    (typeof value === 'number' && Number.isInteger(value)) ||
-    (typeof value === 'string' && /^-?\d{1,20}$/.test(value));
-  if (!isInteger) {
-    refuse('invalid_request', `\`${name}\` must be an integer, such as 42 or "42".`, { field });
-  }
-  const integer = BigInt(value);
-  if (integer < min || integer > max) {
-    const limit = String(integer < min ? min : max);
-    refuse('invalid_request', `\`${name}\` is out of range for its kind. It must be from ${min} to ${max}.`, {
-      field,
-      limit,
-      given: String(integer),
-    });
-  }
-  return integer;
-}
-
-const SPECIAL_FLOATS: Readonly<Record<string, number>> = {
-  NaN: Number.NaN,
-  Infinity: Number.POSITIVE_INFINITY,
-  '-Infinity': Number.NEGATIVE_INFINITY,
-  '-0.0': -0,
-};
-
-function floatOf(value: PlainJson | undefined, field: string): number {
-  if (typeof value === 'number') return value;
-  if (typeof value === 'bigint') return Number(value);
-  if (typeof value === 'string' && Object.hasOwn(SPECIAL_FLOATS, value)) return SPECIAL_FLOATS[value]!;
-  const names = Object.keys(SPECIAL_FLOATS).join(', ');
-  return refuse('invalid_request', `\`value\` must be a number, or one of the strings ${names}.`, { field });
-}
-
-function byteListOf(list: readonly PlainJson[], field: string): Uint8Array {
-  list.forEach((byte, i) => {
-    if (typeof byte !== 'number' || !Number.isInteger(byte) || byte < 0 || byte > 255) {
-      refuse('invalid_request', `Item ${i} of \`value\` must be an integer from 0 to 255.`, { field: `${field}/${i}` });
-    }
-  });
-  return Uint8Array.from(list as readonly number[]);
-}
-
-function bytesOf(value: PlainJson | undefined, field: string): Uint8Array {
-  const bytes = typeof value === 'string' ? decodeBase64(value) : undefined;
-  if (bytes === undefined) {
-    refuse('invalid_request', 'Expected bytes: a padded base64 string in JSON, or a bin value in MessagePack.', {
-      field,
-    });
-  }
-  return bytes;
-}
-
-/** Returns the value as an object. Refuses any other type, and members that aren't in `known`. */
-function members(value: PlainJson, field: string, known: readonly string[]): Members {
-  if (typeof value !== 'object' || value === null || Array.isArray(value)) {
-    refuse('invalid_request', `Expected an object. Its possible members are ${known.join(', ')}.`, { field });
-  }
-  for (const name of Object.keys(value)) {
-    if (!known.includes(name)) {
-      refuse(
-        'invalid_request',
-        `Unknown member ${JSON.stringify(name.slice(0, NAME_SHOWN_MAX))}. Use one of ${known.join(', ')}.`,
-        { field: `${field}/${pointerToken(name)}` },
-      );
-    }
-  }
-  return value;
 }

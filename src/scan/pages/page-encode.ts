@@ -113,7 +113,7 @@ function encodedPage(
   frameFormat: FrameFormat,
   page: OpenPage,
 ): Uint8Array {
-  if (page.form === 'records' && spec.encoding === 'msgpack') {
+  if (page.form === 'records' && spec.encoding === 'msgpack' && REPLY_FORMATS[frameFormat].timestampsOf) {
     const tail = pageTail(sealRecords(frameFormat, page), continuation);
     return buffers.join(pageHead(members, frameFormat, page.bytesUsed), page.bytes, page.bytesUsed, tail);
   }
@@ -151,5 +151,5 @@ function sealRecords(format: FrameFormat, page: OpenPage): RecordLists {
   }
   const reply = REPLY_FORMATS[format];
   reply.batches?.seal(page.bytes, page.bytesUsed);
-  return { positions, offsets, timestamps: reply.timestampsOf(page.bytes, positions) };
+  return { positions, offsets, timestamps: reply.timestampsOf!(page.bytes, positions) };
 }

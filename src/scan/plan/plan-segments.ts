@@ -2,14 +2,18 @@
 import { decodeBase64 } from '../../core/base64.js';
 import { refuse } from '../../core/error-codes.js';
 import { OFFSET_MAX } from '../../core/limits/limits.js';
-import { ABORTED_TRANSACTIONS_MAX } from '../../core/limits/read-limits.js';
 import type { LogState } from '../../core/same-log.js';
 import { checkSegmentFormat, SEGMENT_FORMATS } from '../../segment/formats.js';
-import type { AbortedTransaction } from '../../segment/frame.js';
+import { seemsDecrypted } from '../../segment/iggy/layout.js';
+import { isKafka } from '../../segment/kafka/recognise.js';
+import { type FramedList, isFramed } from '../../segment/list/record-lists.js';
 import type { SegmentInput } from '../../wire/scan-request.js';
+import { checkAbortedCount, listedAborted, planAborted } from './plan-aborted.js';
 import { offsetOf } from './plan-offset.js';
 import type { TopicPlace } from './query.js';
 import type { SegmentSpec } from './spec.js';
+
+const NOT_OF_A_LIST = ['bytes', 'store', 'path', 'format', 'base_offset'] as const;
 
 /** What one scan has to read. */
 export interface PlannedPartition {
@@ -27,32 +31,61 @@ export function planSegments(
   isolation: TopicPlace['isolation'] = 'committed',
 ): { segments: SegmentSpec[]; inline: Uint8Array[] } {
   const inline: Uint8Array[] = [];
+  if (isolation === 'committed') checkAbortedCount(inputs);
   const segments = inputs.map((input, index): SegmentSpec => {
     const field = `/segments/${index}`;
-    const aborted = input.aborted === undefined ? undefined : planAborted(input.aborted, `${field}/aborted`);
-    const place = planPlace(input, field, inline);
-    const format = input.format === undefined ? undefined : checkSegmentFormat(input.format, `${field}/format`);
-    const isAlwaysSealed = format !== undefined && SEGMENT_FORMATS[format].isAlwaysSealed;
-    const sealed = input.sealed ?? ('inline' in place || isAlwaysSealed);
-    if (!sealed && isAlwaysSealed) {
-      refuse('invalid_request', `Segments of format ${format} are always sealed. Remove \`sealed: false\`.`, {
-        field: `${field}/sealed`,
-      });
-    }
+    const listed = listedAborted(input.aborted ?? [], `${field}/aborted`);
+    const segment = planSegment(input, field, inline);
+    const bytes = 'inline' in segment.place ? inline[segment.place.inline] : undefined;
+    const seemsKafka = bytes !== undefined && (bytes.length === 0 || isKafka({ bytes, length: bytes.length }));
+    const format = segment.format ?? (seemsKafka ? 'kafka' : undefined);
+    const batches = format === 'kafka' ? bytes : undefined;
     return {
-      ...(format === undefined ? {} : { format }),
-      place,
-      // Only NDJSON lines are numbered from a base. Frames in other formats carry their own offsets.
-      baseOffset: input.base_offset === undefined ? 0 : offsetOf(input.base_offset, `${field}/base_offset`),
-      ...(input.last_offset === undefined ? {} : { lastOffset: offsetOf(input.last_offset, `${field}/last_offset`) }),
-      sealed,
-      verifyChecksums: input.verify_checksums ?? false,
-      ...(input.log_start === undefined ? {} : { logStart: offsetOf(input.log_start, `${field}/log_start`) }),
-      ...(aborted === undefined || isolation === 'uncommitted' ? {} : { aborted }),
+      ...segment,
+      ...(input.verify_checksums === undefined && checksByDefault(bytes, format, index)),
+      ...(isolation === 'committed' && planAborted(listed, segment, batches, `${field}/aborted`)),
     };
   });
-  checkAbortedCount(segments);
   return { segments, inline };
+}
+
+/** Verifies the checksums that a sound segment can be expected to have. */
+function checksByDefault(
+  bytes: Uint8Array | undefined,
+  format: SegmentSpec['format'],
+  index: number,
+): Partial<SegmentSpec> {
+  const mayBeIggy = format === undefined || SEGMENT_FORMATS[format].frameFormat === 'iggy';
+  if (bytes === undefined || !mayBeIggy || !seemsDecrypted(bytes))
+    return { verifyChecksums: true, mayLackChecksums: true };
+  const hint =
+    `Segment ${index} wasn't checked for damage, because none of its first records fits its checksum. Iggy 0.8 sends ` +
+    'such records if it encrypts them at rest. In that case set `verify_checksums` to false, and otherwise to true.';
+  return { warning: { pointer: '', reason: 'checksums_not_verified', hint } };
+}
+
+function planSegment(input: SegmentInput, field: string, inline: Uint8Array[]): SegmentSpec {
+  const list = listOf(input, field);
+  const place = list ? { inline: inline.push(list.bytes) - 1 } : planPlace(input, field, inline);
+  const format = list ? 'list' : input.format && checkSegmentFormat(input.format, `${field}/format`);
+  const isAlwaysSealed = format !== undefined && SEGMENT_FORMATS[format].isAlwaysSealed;
+  const sealed = input.sealed ?? ('inline' in place || isAlwaysSealed);
+  if (!sealed && isAlwaysSealed) {
+    refuse('invalid_request', `Segments of format ${format} are always sealed. Remove \`sealed: false\`.`, {
+      field: `${field}/sealed`,
+    });
+  }
+  return {
+    ...(format === undefined ? {} : { format }),
+    place,
+    ...(list && list.bytes.length > 0 && !list.hasTimes && { lacksTimes: true }),
+    // Only NDJSON lines are numbered from a base. Frames in other formats carry their own offsets.
+    baseOffset: input.base_offset === undefined ? 0 : offsetOf(input.base_offset, `${field}/base_offset`),
+    ...(input.last_offset === undefined ? {} : { lastOffset: offsetOf(input.last_offset, `${field}/last_offset`) }),
+    sealed,
+    verifyChecksums: input.verify_checksums ?? false,
+    ...(input.log_start === undefined ? {} : { logStart: offsetOf(input.log_start, `${field}/log_start`) }),
+  };
 }
 
 /** Hides the records from `end` on, and leaves out the listed files that begin there or later. */
@@ -64,6 +97,21 @@ export function endingAt(end: number, segments: readonly SegmentSpec[]): Segment
       lastOffset: Math.min(lastOffset, end - 1),
       lastVisible: lastOffset,
     }));
+}
+
+/** Returns the segment's records, if it is a list. An empty one beside another form is a generated client's "unset". */
+function listOf(input: SegmentInput, field: string): Pick<FramedList, 'bytes' | 'hasTimes'> | undefined {
+  const { records } = input;
+  if (records === undefined) return undefined;
+  const other = NOT_OF_A_LIST.find((name) => input[name] !== undefined);
+  if (!isFramed(records)) {
+    if (records.length > 0) throw new Error("A list of records must pass through a body's reader.");
+    return other === undefined ? { bytes: new Uint8Array(0), hasTimes: false } : undefined;
+  }
+  if (other === undefined) return records;
+  return refuse('invalid_request', `A segment with \`records\` takes no \`${other}\`. Remove one of them.`, {
+    field: `${field}/${other}`,
+  });
 }
 
 function planPlace(input: SegmentInput, field: string, inline: Uint8Array[]): SegmentSpec['place'] {
@@ -79,7 +127,7 @@ function planPlace(input: SegmentInput, field: string, inline: Uint8Array[]): Se
     return { inline: inline.length - 1 };
   }
   if (input.store === undefined || input.path === undefined) {
-    refuse('invalid_request', 'A segment needs either `bytes`, or both `store` and `path`.', { field });
+    refuse('invalid_request', 'A segment needs `records`, or `bytes`, or both `store` and `path`.', { field });
   }
   return { store: input.store, path: input.path };
 }
@@ -95,53 +143,4 @@ function bytesOf(input: string | Uint8Array, field: string): Uint8Array {
     '`bytes` is not valid base64. Use the standard alphabet, with padding and no line breaks. ' +
     'In MessagePack, send a bin value, without base64.';
   return decodeBase64(input) ?? refuse('invalid_request', detail, { field });
-}
-
-const PRODUCER_ID_MAX = 2n ** 63n - 1n;
-
-/**
- * Plans the aborted transactions that a request lists for one segment (docs/contract/logs.md §2). Kafka keeps them in
- * separate files, so a segment that is sent alone needs this list. Throws `invalid_request` for numbers that can't
- * occur in Kafka.
- */
-function planAborted(inputs: NonNullable<SegmentInput['aborted']>, field: string): AbortedTransaction[] {
-  return inputs.map((input, index) => {
-    const producerId = BigInt(input.producer_id);
-    const firstOffset = offsetOf(input.first_offset, `${field}/${index}/first_offset`);
-    const lastOffset = offsetOf(input.last_offset, `${field}/${index}/last_offset`);
-    if (producerId > PRODUCER_ID_MAX) {
-      refuse('invalid_request', `\`producer_id\` ${producerId} is too large. Kafka's highest is ${PRODUCER_ID_MAX}.`, {
-        field: `${field}/${index}/producer_id`,
-        limit: String(PRODUCER_ID_MAX),
-        given: String(producerId),
-      });
-    }
-    if (lastOffset < firstOffset) {
-      refuse(
-        'invalid_request',
-        `The transaction's \`last_offset\` (${lastOffset}) must not be below its \`first_offset\` (${firstOffset}).`,
-        {
-          field: `${field}/${index}/last_offset`,
-          limit: firstOffset,
-          given: lastOffset,
-        },
-      );
-    }
-    return { producerId, firstOffset, lastOffset };
-  });
-}
-
-/** Throws `too_large` if the segments together list more than ABORTED_TRANSACTIONS_MAX transactions. */
-function checkAbortedCount(segments: readonly { readonly aborted?: readonly AbortedTransaction[] }[]): void {
-  const given = segments.reduce((sum, { aborted = [] }) => sum + aborted.length, 0);
-  if (given <= ABORTED_TRANSACTIONS_MAX) return;
-  refuse(
-    'too_large',
-    `The segments list ${given} aborted transactions, but the limit is ${ABORTED_TRANSACTIONS_MAX}. Scan fewer segments at a time.`,
-    {
-      field: '/segments',
-      limit: ABORTED_TRANSACTIONS_MAX,
-      given,
-    },
-  );
 }

@@ -26,14 +26,16 @@ export function planTime(given: number | string, format: SegmentFormatName | und
 /** Refuses a start or an end in time if a segment turns out to be in a format without timestamps. */
 export function checkTimestamps(spec: ScanSpec, starts: readonly RowStart[], opened: ScanCursorState['opened']): void {
   const at = starts.findIndex(({ start }) => start.at === 'timestamp');
-  for (const segment of opened) {
-    if (at >= 0) checkHasTimes(segment?.format, spec.filters[at]!.start.pointer);
-    if (spec.until !== undefined) checkHasTimes(segment?.format, UNTIL_FIELD);
+  for (const [index, segment] of opened.entries()) {
+    const { lacksTimes } = spec.segments[index]!;
+    if (at >= 0) checkHasTimes(segment?.format, spec.filters[at]!.start.pointer, lacksTimes);
+    if (spec.until !== undefined) checkHasTimes(segment?.format, UNTIL_FIELD, lacksTimes);
   }
 }
 
-function checkHasTimes(format: SegmentFormatName | undefined, field: string): void {
-  if (format === undefined || SEGMENT_FORMATS[format].hasTimestamps) return;
+function checkHasTimes(format: SegmentFormatName | undefined, field: string, lacksTimes = false): void {
+  if (format === undefined || (SEGMENT_FORMATS[format].hasTimestamps && !lacksTimes)) return;
+  const which = lacksTimes ? 'The listed records' : `Records of format ${format}`;
   const way = field === UNTIL_FIELD ? 'Test a field of the payload instead of `until`' : 'Start at an offset instead';
-  refuse('invalid_request', `Records of format ${format} have no timestamps. ${way}.`, { field });
+  refuse('invalid_request', `${which} have no timestamps. ${way}.`, { field });
 }

@@ -1,4 +1,5 @@
 /** A planned scan: what to read, with which filters and budgets. It is plain data, and the same for every slice. */
+import type { Warning } from '../../wire/warnings.js';
 import type { SchemaSource } from '../../codec/schema-source.js';
 import type { NestedField } from '../../core/record/path.js';
 import type { SegmentFormatName } from '../../segment/formats.js';
@@ -115,11 +116,17 @@ export interface SegmentSpec {
     | { readonly store: string; readonly path: string }
     | { readonly broker: string };
   readonly baseOffset: number;
+  /** True for a list in which no record has a time. */
+  readonly lacksTimes?: boolean;
   readonly lastOffset?: number;
   /** The last visible offset of the log, if `lastOffset` only ends a window of it. */
   readonly lastVisible?: number;
   readonly sealed: boolean;
   readonly verifyChecksums: boolean;
+  /** See `ReaderOptions.mayLackChecksums`. */
+  readonly mayLackChecksums?: boolean;
+  /** What the caller should know about a segment that it has sent. */
+  readonly warning?: Warning;
   /** The log's start offset. Records below it count as deleted, even if the segment still has them. */
   readonly logStart?: number;
   /** Transactions whose records are left out. */

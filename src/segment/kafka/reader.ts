@@ -52,7 +52,7 @@ import { MessageSet, OWN_TIMESTAMPS, readMessageFields } from './message-set.js'
 import { messageEndByFields } from './recognise.js';
 import type { RecordSet } from './record-set.js';
 import { PlainFrameWriter, plainFrameBytes, StoredRecord } from './stored-record.js';
-import { AbortedBatches } from './transactions.js';
+import { AbortedBatches, outcomeOf } from './transactions.js';
 import { UnpackedBytes } from '../unpacked-bytes.js';
 
 const NO_RECORDS: RecordSet = { fault: '', next: () => false };
@@ -74,6 +74,7 @@ class KafkaReader implements BatchReader {
   fault: FrameFault = '';
   readonly #isSealed: boolean;
   readonly #checksChecksums: boolean;
+  readonly #mayLackChecksums: boolean;
   readonly #logStart: number;
   readonly #batchBytesMax: number;
   readonly #aborted: AbortedBatches | null;
@@ -108,6 +109,7 @@ class KafkaReader implements BatchReader {
   constructor(options: ReaderOptions) {
     this.#isSealed = options.sealed;
     this.#checksChecksums = options.verifyChecksums || !options.sealed;
+    this.#mayLackChecksums = options.mayLackChecksums === true && options.sealed;
     this.#logStart = options.logStart ?? 0;
     this.#batchBytesMax = options.batchBytesMax ?? BATCH_BYTES_MAX;
     this.#aborted = options.aborted === undefined ? null : new AbortedBatches(options.aborted);
@@ -173,6 +175,7 @@ class KafkaReader implements BatchReader {
       oddAttributes,
       this.#batchBytesMax,
       this.#checksChecksums,
+      this.#mayLackChecksums,
     );
   }
 
@@ -185,8 +188,14 @@ class KafkaReader implements BatchReader {
   /** The faults that a half-written batch can have. */
   #checkBytes(bytes: Uint8Array, view: DataView, { start, next, isVerified }: Batch): FrameFault {
     if (next - start < (this.#magic === 2 ? RECORDS_AT : MESSAGE_BYTES_MIN)) return 'length';
-    if (!this.#checksChecksums || isVerified) return '';
+    if (isVerified || !this.#checks(view, start)) return '';
     return this.#fitsChecksum(bytes, view, start, next) ? '' : 'checksum';
+  }
+
+  /** True if the batch at `start` must fit its checksum. */
+  #checks(view: DataView, start: number): boolean {
+    const crcAt = start + (this.#magic === 2 ? BATCH_CRC_AT : MESSAGE_CRC_AT);
+    return this.#checksChecksums && !(this.#mayLackChecksums && view.getInt32(crcAt) === 0);
   }
 
   #fitsChecksum(bytes: Uint8Array, view: DataView, start: number, next: number): boolean {
@@ -268,9 +277,10 @@ class KafkaReader implements BatchReader {
     this.#fromOffset = Math.max(fromOffset, this.#logStart);
     if (this.#magic === 2 || this.#codec === 0) {
       const start = this.#magic === 2 ? batch.start + RECORDS_AT : batch.start;
+      const view = this.#views.of(bytes);
       const isIntact =
-        this.#checksChecksums ||
-        (gainsFromChecksum(this.#codec) && this.#fitsChecksum(bytes, this.#views.of(bytes), batch.start, batch.next));
+        this.#checks(view, batch.start) ||
+        (gainsFromChecksum(this.#codec) && this.#fitsChecksum(bytes, view, batch.start, batch.next));
       const fault = unpackRecords(this.#codec, bytes, start, batch.next, this.#batchBytesMax, unpacked, isIntact);
       if (fault !== '') return fault;
     }
@@ -380,13 +390,6 @@ function endsBeforeNextOffset(bytes: Uint8Array, view: DataView): boolean {
 
 const CODEC_NAMES = ['none', 'gzip', 'snappy', 'lz4', 'zstd'];
 
-/**
- * Position of a control record's type in its batch. The record's length, attributes, two deltas and key length take one
- * byte each, and the key begins with an i16 version.
- */
-const CONTROL_TYPE_AT = RECORDS_AT + 7;
-const COMMIT = 1;
-
 /** Describes the batch at `batch.start` for `winnow inspect`. Its header was checked. */
 function describeKafkaBatch(bytes: Uint8Array, { start, next }: Batch): BatchDetails {
   const view = new DataView(bytes.buffer, bytes.byteOffset + start, next - start);
@@ -400,7 +403,7 @@ function describeKafkaBatch(bytes: Uint8Array, { start, next }: Batch): BatchDet
 
 function partOf(view: DataView, attributes: number): 'records' | 'commit' | 'abort' {
   if ((attributes & CONTROL_BIT) === 0) return 'records';
-  return view.byteLength > CONTROL_TYPE_AT + 1 && view.getInt16(CONTROL_TYPE_AT) === COMMIT ? 'commit' : 'abort';
+  return outcomeOf(view, 0, view.byteLength) ?? 'abort';
 }
 
 function codecOf(attributes: number): string {

@@ -1,6 +1,6 @@
 /**
- * Reads `.txnindex` files, which list the aborted transactions of a Kafka partition. Each entry has 34 bytes,
- * big-endian:
+ * The aborted transactions of a Kafka partition, which come from a Fetch reply or from `.txnindex` files. An entry of
+ * such a file has 34 bytes, big-endian:
  *
  *   0  version i16, 0
  *   2  producer id i64
@@ -13,6 +13,7 @@
  * last stable offset past the transaction, so read that offset first and then these files.
  */
 import type { AbortedTransaction } from '../frame.js';
+import { RECORDS_AT } from './layout.js';
 
 /** Bytes of an entry. */
 export const TRANSACTION_BYTES = 34;
@@ -63,4 +64,49 @@ export class AbortedBatches {
     }
     return low > 0 && known[low - 1]!.lastOffset >= offset;
   }
+}
+
+/** A Fetch reply says where an aborted transaction begins, but not where it ends. */
+export type AbortedFrom = Omit<AbortedTransaction, 'lastOffset'>;
+
+/** Finds those ends. A producer has one transaction at a time, so its next marker ends the one that has begun. */
+export class OpenTransactions {
+  readonly #ended: AbortedTransaction[] = [];
+  /** The first offsets of each producer's transactions, the lowest last. */
+  readonly #open = new Map<bigint, number[]>();
+
+  constructor(aborted: readonly AbortedFrom[]) {
+    for (const { producerId, firstOffset } of aborted.toSorted((one, other) => other.firstOffset - one.firstOffset)) {
+      const known = this.#open.get(BigInt(producerId));
+      if (known === undefined) this.#open.set(BigInt(producerId), [firstOffset]);
+      else known.push(firstOffset);
+    }
+  }
+
+  /** Call it for each marker, in order. */
+  endAt(producerId: bigint, markerOffset: number): void {
+    const open = this.#open.get(producerId) ?? [];
+    while (open.at(-1)! < markerOffset)
+      this.#ended.push({ producerId, firstOffset: open.pop()!, lastOffset: markerOffset });
+  }
+
+  /** Returns all that begin up to `lastOffset`. Those without a marker reach that far. */
+  upTo(lastOffset: number): AbortedTransaction[] {
+    for (const [producerId, open] of this.#open) {
+      while (open.at(-1)! <= lastOffset) this.#ended.push({ producerId, firstOffset: open.pop()!, lastOffset });
+    }
+    return this.#ended;
+  }
+}
+
+/**
+ * Position of a control record's type in its batch. The record's length, attributes, two deltas and key length take one
+ * byte each, and the key begins with an i16 version.
+ */
+const CONTROL_TYPE_AT = RECORDS_AT + 7;
+const OUTCOMES = ['abort', 'commit'] as const;
+
+/** Reads the marker in the control batch at `start`…`end`. Compaction may have emptied that batch. */
+export function outcomeOf(view: DataView, start: number, end: number): 'abort' | 'commit' | undefined {
+  return end > start + CONTROL_TYPE_AT + 1 ? OUTCOMES[view.getInt16(start + CONTROL_TYPE_AT)] : undefined;
 }

@@ -61,7 +61,12 @@ describe('a planned scan', () => {
     });
     expect(deadlineAtMs).toBe(11_000);
     expect(spec).toMatchObject({ generation: '', reply: 'records', diagnostic: false });
-    expect(spec.segments[0]).toMatchObject({ sealed: false, verifyChecksums: false, baseOffset: 0 });
+    expect(spec.segments[0]).toMatchObject({
+      sealed: false,
+      verifyChecksums: true,
+      mayLackChecksums: true,
+      baseOffset: 0,
+    });
     expect(spec.filters[0]).toMatchObject({
       dialect: 'laser',
       pointer: '/filters/0/filter',
@@ -96,8 +101,23 @@ describe('a planned scan', () => {
     });
     expect(inline.map((bytes) => Buffer.from(bytes).toString('latin1'))).toEqual(['{}\n', '\u0001']);
     expect(spec.segments).toEqual([
-      { format: 'ndjson', place: { inline: 0 }, baseOffset: 7, sealed: true, verifyChecksums: false },
-      { format: 'ndjson', place: { inline: 1 }, baseOffset: 0, lastOffset: 9, sealed: false, verifyChecksums: false },
+      {
+        format: 'ndjson',
+        place: { inline: 0 },
+        baseOffset: 7,
+        sealed: true,
+        verifyChecksums: true,
+        mayLackChecksums: true,
+      },
+      {
+        format: 'ndjson',
+        place: { inline: 1 },
+        baseOffset: 0,
+        lastOffset: 9,
+        sealed: false,
+        verifyChecksums: true,
+        mayLackChecksums: true,
+      },
     ]);
   });
 

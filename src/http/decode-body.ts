@@ -1,0 +1,80 @@
+/**
+ * Decodes a body that has arrived: on the main thread if that is cheap, and otherwise in a worker, on its shard's turn.
+ *
+ * Invariant: afterwards a scan has borrowed at most one piece of memory, which has all its inline segments.
+ */
+import { Refusal, refuse } from '../core/error-codes.js';
+import {
+  SMALL_BODY_BYTES_MAX,
+  WORKER_BODY_BYTES_MIN,
+  WORKER_SEGMENTS_BYTES_MIN,
+} from '../core/limits/service-limits.js';
+import type { BodyMemory } from '../run/body-memory.js';
+import type { Runner } from '../run/runner.js';
+import { type BodyTask, readAroundSegments, runBodyTask } from '../wire/body.js';
+import { roomNeededBy } from '../wire/cut-segments.js';
+import { readMsgpackInPlace } from '../wire/msgpack-body.js';
+import { bytesIn, SegmentRoom } from '../wire/segment-room.js';
+import { JSON_TYPE, MSGPACK_TYPE } from './accept.js';
+import type { RequestTrace } from './trace.js';
+
+/** A frame has up to 60 bytes more than its record in MessagePack. So this fits records of 240 bytes or more. */
+const ROOM_PER_MSGPACK_BYTE = 1.25;
+
+/** How a body begins, read as Latin-1: with an object, or with a map whose first key is a short text. */
+const JSON_START = /^\s*\{\s*["}]/;
+const MSGPACK_START = /^(?:[\x81-\x8f]|\xde..|\xdf....)[\xa1-\xbf]/s;
+const START_BYTES = 64;
+
+export async function decodeBody(
+  bytes: Buffer,
+  isMsgpack: boolean,
+  { shard, gone, bodyMemory }: RequestTrace,
+  runner: Runner,
+): Promise<unknown> {
+  try {
+    checkType(bytes, isMsgpack);
+    const inPlace = isMsgpack ? readMsgpackInPlace(bytes) : undefined;
+    if (inPlace !== undefined) return inPlace;
+    const roomBytes = isMsgpack ? Math.ceil(bytes.length * ROOM_PER_MSGPACK_BYTE) : roomNeededBy(bytes);
+    const room = roomBytes > 0 ? bodyMemory?.take(roomBytes) : undefined;
+    const task: BodyTask = { kind: 'body', bytes, isMsgpack, room };
+    let body = isMsgpack ? undefined : readJsonIfCheap(task);
+    if (body === undefined) body = await runner.parseBody(task, shard, gone);
+    bodyMemory?.giveBack(bytes);
+    if (bodyMemory !== undefined) gatherSegments(body, room, bodyMemory);
+    return body;
+  } catch (thrown) {
+    // After any other failure no memory goes back: a worker that is being killed may still write to it.
+    if (thrown instanceof Refusal && ['invalid_request', 'too_large'].includes(thrown.code)) bodyMemory?.release();
+    throw thrown;
+  }
+}
+
+/** Refuses a body in the other encoding, whose syntax error wouldn't point at the cause. */
+function checkType(bytes: Buffer, isMsgpack: boolean): void {
+  if (!(isMsgpack ? JSON_START : MSGPACK_START).test(bytes.toString('latin1', 0, START_BYTES))) return;
+  const [given, found, right] = isMsgpack
+    ? [MSGPACK_TYPE, 'JSON', JSON_TYPE]
+    : [JSON_TYPE, 'MessagePack', MSGPACK_TYPE];
+  const detail = `The body looks like ${found}, but its Content-Type is ${given}. Send Content-Type: ${right}.`;
+  refuse('invalid_request', detail, { position: 0 });
+}
+
+/** Returns undefined if a worker must read the body. */
+function readJsonIfCheap(task: BodyTask): unknown {
+  const { bytes, room } = task;
+  if (bytes.length < WORKER_BODY_BYTES_MIN) return runBodyTask(task);
+  if (room === undefined || bytes.length >= WORKER_SEGMENTS_BYTES_MIN) return undefined;
+  return readAroundSegments(bytes, room, SMALL_BODY_BYTES_MAX);
+}
+
+/** Exchanges a room that was too small for one that fits. One without segments goes back, since nothing would count it. */
+function gatherSegments(body: unknown, room: Buffer | undefined, memory: BodyMemory): void {
+  const segments = bytesIn(body);
+  if (segments.length === 0) return memory.release();
+  if (segments.every(({ bytes }) => bytes.buffer === room?.buffer)) return;
+  const fitting = new SegmentRoom(memory.take(segments.reduce((sum, { bytes }) => sum + bytes.length, 0)));
+  for (const segment of segments) segment.bytes = fitting.copyOf(segment.bytes);
+  if (room !== undefined) memory.giveBack(room);
+}
