@@ -35,12 +35,14 @@ export function issueIdentity(
   subject: string,
   issuer?: Identity,
   hosts: readonly string[] = ['localhost', '127.0.0.1'],
+  extensions: readonly string[] = [],
 ): Identity {
   const [cert, key, both] = [join(folder, `${name}.crt`), join(folder, `${name}.key`), join(folder, `${name}.pem`)];
   const words = 'req -x509 -nodes -newkey ec -pkeyopt ec_paramgen_curve:P-256 -days 2 -utf8 -multivalue-rdn'.split(' ');
   const files = ['-keyout', key, '-out', cert, ...(issuer ? ['-CA', issuer.cert, '-CAkey', issuer.key] : [])];
   const names = ['-subj', subject, '-addext', `subjectAltName=${alternativeNames(hosts)}`];
-  execFileSync('openssl', [...words, ...files, ...names], { stdio: 'pipe' });
+  const added = extensions.flatMap((extension) => ['-addext', extension]);
+  execFileSync('openssl', [...words, ...files, ...names, ...added], { stdio: 'pipe' });
   writeFileSync(both, Buffer.concat([readFileSync(key), readFileSync(cert)]));
   return { cert, key, both };
 }

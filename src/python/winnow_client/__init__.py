@@ -1,4 +1,7 @@
-"""Search topics and consume filtered records through a Winnow service. Start with `Winnow` and `cel`."""
+"""Search topics, scan segments and consume filtered records through a Winnow service.
+
+Start with `Winnow` and `cel`.
+"""
 
 from ._client import Winnow
 from ._consumer import Consumer
@@ -22,7 +25,11 @@ from ._not_json import NotJsonError
 from ._notices import LeftOutRecords, SkippedOffsets
 from ._reader import Reader
 from ._record import Record
+from ._scan import Scan, ScanIncompleteError
+from ._scan_page import FilterEnd, ScanFault, ScanPage, ScanPosition
+from ._scan_request import ScanFilter
 from ._search import Search, SearchSummary, TopicSummary
+from ._segment import Segment, SegmentRecord
 from ._topic import Topic
 from ._topic_set import TopicSet
 from ._view import View
@@ -32,6 +39,7 @@ __all__ = [
     "Consumer",
     "Counts",
     "Filter",
+    "FilterEnd",
     "Finding",
     "Group",
     "LeftOutRecords",
@@ -43,9 +51,17 @@ __all__ = [
     "Reader",
     "Record",
     "ReplyError",
+    "Scan",
+    "ScanFault",
+    "ScanFilter",
+    "ScanIncompleteError",
+    "ScanPage",
+    "ScanPosition",
     "Search",
     "SearchIncompleteError",
     "SearchSummary",
+    "Segment",
+    "SegmentRecord",
     "ServiceError",
     "SkippedOffsets",
     "StaleRecordError",

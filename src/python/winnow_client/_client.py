@@ -2,13 +2,16 @@
 
 from collections.abc import Callable, Iterable, Iterator
 from ssl import SSLContext
-from typing import Literal, Self
+from typing import Literal, Self, Unpack
 from urllib.parse import urlencode
 
 from ._address import Isolation, TopicAddress
 from ._connection import Connection
 from ._errors import WinnowError
 from ._notices import LeftOutRecords, Notices, SkippedOffsets
+from ._scan import Scan
+from ._scan_request import ScanFilters, ScanOptions, scan_request
+from ._segment import Segment, wire_segments
 from ._topic import Topic
 from ._topic_set import TopicSet
 from ._view import View
@@ -87,6 +90,32 @@ class Winnow:
         _check_place(broker, store)
         place = {"store": store, "broker": broker, "isolation": isolation}
         return TopicSet(self._connection, {"source": {"stream": stream}, "topics": list_of(names), **place})
+
+    def scan(
+        self,
+        stream: str,
+        topic: str,
+        partition: int,
+        segments: Segment | Iterable[Segment],
+        filters: ScanFilters,
+        *,
+        generation: str = "",
+        isolation: Isolation | None = None,
+        **options: Unpack[ScanOptions],
+    ) -> Scan:
+        """Filter the segments of one partition, in one request. Return an iterator of the pages.
+
+        Args:
+            stream, topic, partition: Your names for the log. A continuation is valid only for the same ones.
+            segments: In the order of their offsets.
+            filters: One filter, or several by their ids. They run in one pass.
+            generation: Your name for this life of the log. Change it after a purge.
+        """
+        address = TopicAddress(stream, topic, isolation=isolation, generation=generation)
+        bound_at = self._connection.bound_at
+        return Scan(
+            self._connection, scan_request(address, partition, wire_segments(segments), filters, options, bound_at)
+        )
 
     def view(self, name: str) -> View:
         return View(self._connection, name)

@@ -55,7 +55,7 @@ class Connection:
         #: position, so the service refuses to read it unfiltered if a restore has lost the filter.
         self.bound_at: dict[str, int] = {}
         self._address = urllib3.util.parse_url(address).url.rstrip("/")
-        self._headers = without_none({"winnow-shard": shard})
+        self._shard = shard
         self._pool = Pool(ssl_context)
 
     def close(self) -> None:
@@ -100,9 +100,11 @@ class Connection:
             "warnings": outcome.get("warnings", []),
         }
 
-    def frames(self, path: str, body: Json) -> Generator[Json, None, None]:
+    def frames(self, path: str, body: Json, shard: str | None = None) -> Generator[Json, None, None]:
         """Yield the complete lines of a streamed reply. The request is repeated only before the reply begins."""
-        response = self._retried(lambda: self._open("POST", path, body, "application/x-ndjson", _SILENCE_SECONDS_MAX))
+        response = self._retried(
+            lambda: self._open("POST", path, body, "application/x-ndjson", _SILENCE_SECONDS_MAX, shard)
+        )
         try:
             with self._transport_errors(path):
                 for line in response:
@@ -124,9 +126,9 @@ class Connection:
         return attempt()
 
     def _open(
-        self, method: str, path: str, body: Json | None, accept: str, silence_seconds: float
+        self, method: str, path: str, body: Json | None, accept: str, silence_seconds: float, shard: str | None = None
     ) -> urllib3.BaseHTTPResponse:
-        headers = {**self._headers, "accept": accept}
+        headers = without_none({"winnow-shard": self._shard if shard is None else shard, "accept": accept})
         if self._token is not None:
             headers["authorization"] = f"Bearer {_token_from(self._token) if callable(self._token) else self._token}"
         if body is not None:

@@ -69,6 +69,11 @@ class Notices:
                 counts_text(records.counts),
             )
 
+    def scan(self, topic: str, partition: int, filter_id: str, reason: str, text: str) -> None:
+        """A broker scans all the time, and its pages have the same facts. So the log gets each kind once a minute."""
+        if self._may_warn_of(f"{reason} in {topic}"):
+            logger.warning("Filter %r in partition %d of %s: %s: %s", filter_id, partition, topic, reason, text)
+
     def _may_warn_of(self, subject: str) -> bool:
         now = time.monotonic()
         if subject in self._warned_at and now < self._warned_at[subject] + _WARNING_PAUSE_SECONDS:

@@ -1,14 +1,11 @@
-"""Reads a group's page, and checks it before the application sees it (docs/contract/scan-protocol.md §1).
-
-A page that contradicts itself or its request is discarded whole.
-"""
+"""A scan's page as a group's reader needs it."""
 
 from dataclasses import dataclass
-from itertools import pairwise
 
-from ._errors import BlockedRecordError, ReplyError, WinnowError, refusal
+from ._errors import BlockedRecordError, WinnowError, refusal
 from ._fence import Policy
-from ._record import Record, record_of
+from ._record import Record
+from ._scan_page import reply_errors, scan_page_of
 from ._wire import Json
 
 
@@ -32,44 +29,25 @@ class Page:
 
 
 def page_of(wire: Json, partition: int, generation: str, lowest_offset: int) -> Page:
-    try:
-        _check(wire, partition, generation, lowest_offset)
-        reasons = {entry["offset"]: entry["reason"] for entry in wire["unevaluated"]}
-        policy = wire["policy"]
+    with reply_errors("page", partition):
+        page = scan_page_of(wire, partition, generation, lowest_offset, "records")
+        if page.examined > 0 and page.safe_ack_offset is None:
+            raise ValueError("it has no safe offset")
+        policy = page.policy
         return Page(
-            records=[record_of(partition, one, reasons.get(one["offset"])) for one in wire.get("records", ())],
+            records=page.records,
             policy=Policy(policy["group_id"], policy["policy_generation"], policy["mode"], policy.get("digest")),
-            continuation=wire["continuation"],
-            examined=wire["examined"],
-            next_offset=wire.get("next_scan_offset"),
-            safe_ack_offset=wire.get("safe_ack_offset"),
-            log_identity=wire.get("log_mark", wire.get("log_identity")),
-            log_end=wire.get("frontier", -1) + 1,
-            is_at_end=wire["stop"] == "end_of_visible",
-            skipped_offsets=wire.get("skipped_offsets", 0),
-            left_out=wire.get("left_out", {}),
-            blocked_by=_blocker_of(partition, wire["stop"], wire.get("fault", {})),
+            continuation=page.continuation,
+            examined=page.examined,
+            next_offset=page.next_scan_offset,
+            safe_ack_offset=page.safe_ack_offset,
+            log_identity=page.log_identity,
+            log_end=0 if page.frontier is None else page.frontier + 1,
+            is_at_end=page.stop == "end_of_visible",
+            skipped_offsets=page.skipped_offsets,
+            left_out=page.left_out,
+            blocked_by=_blocker_of(partition, page.stop, wire.get("fault", {})),
         )
-    except (KeyError, TypeError, ValueError) as error:
-        raise ReplyError(f"The service sent an invalid page for partition {partition}: {error!r}") from error
-
-
-def _check(wire: Json, partition: int, generation: str, lowest_offset: int) -> None:
-    if (wire["partition_id"], wire["generation"]) != (partition, generation):
-        raise ValueError("it belongs to another partition or generation")
-    offsets = [record["offset"] for record in wire.get("records", ())]
-    delivered = wire["matched"] + wire["unevaluated_count"]
-    if len(offsets) != delivered or wire["examined"] != delivered + wire["rejected"] + wire["dropped"]:
-        raise ValueError("its counts do not add up")
-    unevaluated = {entry["offset"] for entry in wire["unevaluated"]}
-    if len(unevaluated) != wire["unevaluated_count"] or not unevaluated.issubset(offsets):
-        raise ValueError("it does not say which records were not evaluated")
-    ascending = [lowest_offset - 1, *offsets]
-    if any(later <= earlier for earlier, later in pairwise(ascending)):
-        raise ValueError("its offsets do not ascend")
-    has_range = wire["examined"] > 0 or "safe_ack_offset" in wire
-    if has_range and not ascending[-1] <= wire["safe_ack_offset"] < wire["next_scan_offset"]:
-        raise ValueError("its safe offset is not between its last record and its next offset")
 
 
 def _blocker_of(partition: int, stop: str, fault: Json) -> WinnowError | None:

@@ -1,4 +1,4 @@
-"""A record as a group's reader or consumer gets it: with its stored bytes."""
+"""A record as a scan, a reader or a consumer gives it: with its stored bytes."""
 
 from base64 import b64decode
 from collections.abc import Callable

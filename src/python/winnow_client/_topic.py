@@ -7,6 +7,8 @@ from ._address import TopicAddress
 from ._connection import Connection
 from ._filter import Filter, members_of
 from ._group import Group
+from ._scan import Scan
+from ._scan_request import ScanFilters, ScanOptions, scan_request
 from ._topic_set import TopicSet
 from ._trial import Envelope, Payload, PreviewOptions, Sample, tested_record
 from ._wire import Json, path_of
@@ -26,6 +28,11 @@ class Topic(TopicSet):
     def group_by_id(self, id: int) -> Group:
         """The group whose `identity` has this `group_id`, and never a later one of the same name."""
         return Group(self._connection, self._address, operator.index(id))
+
+    def scan(self, partition: int, filters: ScanFilters, **options: Unpack[ScanOptions]) -> Scan:
+        """Like `Winnow.scan`, but the service reads the partition from the topic's broker or store."""
+        request = scan_request(self._address, partition, None, filters, options, self._connection.bound_at)
+        return Scan(self._connection, request)
 
     def fields(self, *, codec: str | None = None, **sample: Unpack[Sample]) -> Json:
         """Return the `fields` of a sample with their types and top values, and how much of it was read."""

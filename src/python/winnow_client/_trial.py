@@ -1,21 +1,28 @@
-"""The arguments of `test` and `preview`, which topics, groups and views share."""
+"""The arguments of `test` and `preview`, which topics, groups and views share. A segment lists records alike."""
 
 import json
-from collections.abc import Mapping
+import math
+from collections.abc import Iterable, Mapping
 from decimal import Decimal
 from typing import TypeAlias, TypedDict
 
+from ._record import HeaderValue
 from ._wire import Json
 
+Content: TypeAlias = str | bytes | bytearray | memoryview
 #: Text and bytes are taken as stored, a dictionary as JSON, and None as a tombstone.
-Payload: TypeAlias = Json | str | bytes | None
+Payload: TypeAlias = Json | Content | None
+#: Pairs may repeat a key.
+Headers: TypeAlias = Mapping[str, HeaderValue] | Iterable[tuple[str | bytes, HeaderValue]]
+
+_RAW_KEY_KIND = 1
 
 
 class Envelope(TypedDict, total=False):
     """What a tested record has beside its payload."""
 
-    key: str | bytes
-    headers: Mapping[str, bool | int | float | str | bytes]
+    key: Content | None
+    headers: Headers
 
 
 class Sample(TypedDict, total=False):
@@ -33,11 +40,11 @@ class PreviewOptions(Sample, total=False):
 
 def tested_record(payload: Payload, envelope: Envelope) -> Json:
     text = _json_of(payload) if isinstance(payload, dict) else payload
-    record: Json = {**envelope, "payload": _bytes_of(text)}
-    if "key" in envelope:
-        record["key"] = _bytes_of(envelope["key"])
-    if "headers" in envelope:
-        record["headers"] = [{"key": key, "value": _header_of(value)} for key, value in envelope["headers"].items()]
+    record: Json = {**envelope, "payload": None if text is None else bytes_of(text)}
+    if (key := record.pop("key", None)) is not None:
+        record["key"] = bytes_of(key)
+    if headers := record.pop("headers", None):
+        record["headers"] = [_header_of(*pair) for pair in (headers.items() if hasattr(headers, "items") else headers)]
     return record
 
 
@@ -53,18 +60,36 @@ def _json_of(value: object) -> str:
     return json.dumps(value, ensure_ascii=False)
 
 
-def _bytes_of(value: str | bytes | None) -> bytes | None:
-    return value.encode() if isinstance(value, str) else value
+def bytes_of(value: Content) -> bytes:
+    """Text is never taken for base64, nor a number for a length."""
+    if isinstance(value, str):
+        return value.encode()
+    if not isinstance(value, bytes | bytearray | memoryview):
+        raise TypeError(f"Expected bytes or text, not {type(value).__name__}.")
+    return bytes(value)
 
 
-def _header_of(value: object) -> Json:
+def _header_of(key: str | bytes, value: object) -> Json:
+    header: Json = {"key": key, "value": _typed(value)}
+    if isinstance(key, bytes):
+        # A filter finds only the keys that are text.
+        try:
+            header["key"] = key.decode()
+        except UnicodeDecodeError:
+            header["key_kind"] = _RAW_KEY_KIND
+    return header
+
+
+def _typed(value: object) -> Json | None:
     match value:
+        case None:
+            return None
         case bool():
             return {"kind": "bool", "value": value}
         case int():
             return {"kind": "int" if value < 0 else "uint", "value": f"{value:d}"}
         case float():
-            return {"kind": "float", "value": value}
-        case bytes():
-            return {"kind": "raw", "value": value}
+            return {"kind": "float", "value": value if math.isfinite(value) else json.dumps(value)}
+        case bytes() | bytearray() | memoryview():
+            return {"kind": "raw", "value": bytes(value)}
     return {"kind": "string", "value": value}

@@ -7,9 +7,11 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { pythonEnvironment } from '../../setup/python-tools.js';
 import { makeIdentity } from '../../support/certificates.js';
 import { serviceWith, stopServices } from '../../support/http-service.js';
+import { HttpTls } from '../../support/http-tls.js';
 import { KafkaClient } from '../../support/kafka/kafka-broker-client.js';
 import { sharedBroker } from '../../support/kafka/shared-broker.js';
 import { encodeIggySegment } from '../../support/segment/iggy-frames.js';
+import { stageScans } from '../client/scan-stage.js';
 
 const TEN = Array.from({ length: 10 }, (_, n) => `{"n":${n}}`);
 
@@ -34,7 +36,8 @@ const VALUES = Array.from({ length: 150 }, (_, id) => ({
 }));
 
 const folder = mkdtempSync(join(tmpdir(), 'winnow-python-'));
-const identities = {
+const tls = new HttpTls();
+const variables = {
   TLS_IDENTITY: makeIdentity(folder, 'service').both,
   TLS_EXPIRED: makeIdentity(folder, 'expired', -1).both,
 };
@@ -47,6 +50,7 @@ beforeAll(async () => {
     mkdirSync(path, { recursive: true });
     writeFileSync(join(path, '00000000000000000000.log'), encodeIggySegment(records));
   }
+  Object.assign(variables, await stageScans(join(folder, 'store'), tls));
   const kafka = KafkaClient.start(sharedBroker().address);
   try {
     await kafka.createTopic('python-users');
@@ -78,7 +82,7 @@ const FILES = readdirSync(import.meta.dirname).filter((name) => /^test_.*\.py$/.
 
 it.for(FILES)('the Python client passes %s', { timeout: 120_000 }, async (file, { signal }) => {
   const pytest = ['-m', 'pytest', '--verbose', '--tb=short', '-p', 'no:cacheprovider', '-W', 'error', file];
-  const env = { ...pythonEnvironment(), ...identities, PYTEST_DISABLE_PLUGIN_AUTOLOAD: '1', WINNOW_ADDRESS: address };
+  const env = { ...pythonEnvironment(), ...variables, PYTEST_DISABLE_PLUGIN_AUTOLOAD: '1', WINNOW_ADDRESS: address };
   const options = { cwd: import.meta.dirname, env, signal, timeout: 100_000 };
   const failure = await new Promise<string | null>((resolve) => {
     execFile('python3', pytest, options, (fault, out) => resolve(fault && fault.message + out));

@@ -1,5 +1,9 @@
-"""Failures of TLS: those that last are raised at once, with advice that works."""
+"""Failures of TLS: those that last are raised at once, with advice that works.
 
+The last tests use the service's own TLS.
+"""
+
+import os
 import socket
 import ssl
 import time
@@ -8,12 +12,13 @@ from threading import Thread
 import pytest
 from conftest import ADDRESS
 
-from winnow_client import SearchIncompleteError, TransportError, Winnow, cel
+from winnow_client import SearchIncompleteError, Segment, SegmentRecord, ServiceError, TransportError, Winnow, cel
 
 USES = {
     "call": (TransportError, lambda topic: topic.fields()),
     "change": (TransportError, lambda topic: topic.group("g").create()),
     "search": (SearchIncompleteError, lambda topic: list(topic.search(cel("true")))),
+    "scan": (TransportError, lambda topic: list(topic.scan(0, cel("true")))),
     "reader": (TransportError, lambda topic: topic.group("g").reader([0]).poll()),
     "consumer": (TransportError, lambda topic: list(topic.group("g").consumer([0]))),
     "member": (TransportError, lambda topic: list(topic.group("g").consumer())),
@@ -83,3 +88,47 @@ def test_a_change_may_have_been_made_if_an_attempt_arrived_before_tls_failed(tls
     ):
         winnow.topic("shop", "orders", store="data").group("g").create()
     assert not raised.value.retryable
+
+
+ONE_WAY, MUTUAL = os.environ["PORT_ONE_WAY"], os.environ["PORT_MUTUAL"]
+
+
+def trusting(identity=None):
+    context = ssl.create_default_context(cafile=os.environ["PORT_CA"])
+    if identity:
+        context.load_cert_chain(os.environ[identity])
+    return context
+
+
+def scan_at(address, context):
+    """The service refuses before it has read so large a request."""
+    segment = Segment.of_records(SegmentRecord(offset, bytes(500_000)) for offset in range(8))
+    with Winnow(address, ssl_context=context, on_retry=never_retry) as winnow:
+        return sum(page.matched for page in winnow.scan("mqtt", "readings", 0, segment, cel("true"), reply="count"))
+
+
+def test_a_scan_works_with_a_private_ca_and_with_a_client_certificate():
+    assert (scan_at(ONE_WAY, trusting()), scan_at(MUTUAL, trusting("PORT_CLIENT"))) == (8, 8)
+
+
+def test_a_scan_without_the_ca_says_how_to_give_it():
+    with pytest.raises(TransportError, match="cafile="):
+        scan_at(MUTUAL, None)
+
+
+@pytest.mark.parametrize(
+    ("address", "identity", "cause"),
+    [
+        (MUTUAL, None, "requires a client certificate"),
+        (MUTUAL, "PORT_STRANGER", "refuses the client certificate"),
+        (ONE_WAY.replace("https:", "http:"), None, "Write https://"),
+    ],
+    ids=["no certificate", "another CA", "no TLS"],
+)
+def test_the_service_says_why_it_distrusts_a_connection_and_nothing_retries(address, identity, cause):
+    with pytest.raises(ServiceError, match=cause):
+        scan_at(address, trusting(identity))
+    with Winnow(address, ssl_context=trusting(identity), on_retry=never_retry) as winnow:
+        for _, call in USES.values():
+            with pytest.raises(ServiceError, match=cause):
+                call(winnow.topic("shop", "orders", store="data"))
