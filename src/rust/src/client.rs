@@ -9,6 +9,7 @@ use crate::connection::{Connection, ConnectionOptions, Token};
 use crate::error::{Error, Result};
 use crate::filter::Filter;
 use crate::notices::{LeftOutRecords, SkippedOffsets};
+use crate::scan::{Scan, Segment};
 use crate::search::Search;
 use crate::topic::Topic;
 use crate::view::View;
@@ -52,6 +53,20 @@ impl Winnow {
         let place = source.member().with("source", Body::new().with("stream", stream));
         let body = filter.members().and(place).with("topics", list_of(names));
         Search::new(self.connection.clone(), body, String::new())
+    }
+
+    /// Starts a scan of the segments of one partition, which must be in the order of their offsets.
+    ///
+    /// The stream, the topic and the partition are your names for the log. A continuation is valid only for the same.
+    pub fn scan(
+        &self,
+        stream: impl Into<String>,
+        topic: impl Into<String>,
+        partition: u32,
+        segments: impl IntoIterator<Item = Segment>,
+    ) -> Scan {
+        let place = Body::new().with("segments", Vec::from_iter(segments.into_iter().map(Segment::into_json)));
+        Scan::new(self.connection.clone(), stream.into(), topic.into(), partition, place)
     }
 
     /// Addresses a view.

@@ -4,16 +4,17 @@
 
 use std::collections::HashMap;
 use std::hash::{BuildHasher, RandomState};
-use std::pin::pin;
+use std::pin::{Pin, pin};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, SystemTime};
 use std::{fmt, mem};
 
+use futures_util::TryFutureExt;
+use futures_util::stream::{Stream, try_unfold};
 use reqwest::header::{ACCEPT, AUTHORIZATION, CONTENT_TYPE, DATE, HeaderMap, HeaderValue, RETRY_AFTER};
 use reqwest::{Method, Response, Url, redirect};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
-use serde_json::Value;
 use tokio::time::{sleep, timeout};
 
 use crate::BoxFuture;
@@ -35,6 +36,10 @@ const CATCH_UP: Duration = Duration::from_millis(100);
 /// Bounds a reply, or one line of a stream. A payload has at most 32 MiB, and JSON writes a byte as at most six.
 const REPLY_BYTES_MAX: usize = 256 << 20;
 const TRY_LATER_STATUSES: [u16; 5] = [408, 429, 502, 503, 504];
+const SHARD: &str = "winnow-shard";
+
+/// The complete lines of a streamed reply. Dropping it closes the connection.
+pub(crate) type Frames = Pin<Box<dyn Stream<Item = Result<Vec<u8>>> + Send>>;
 
 pub(crate) enum Token {
     Fixed(String),
@@ -77,9 +82,7 @@ impl Connection {
         }
         let mut headers = HeaderMap::new();
         if let Some(shard) = options.shard {
-            let shard =
-                shard.try_into().map_err(|_| Error::invalid("A shard's name cannot have control characters."))?;
-            headers.insert("winnow-shard", shard);
+            headers.insert(SHARD, shard_header(&shard)?);
         }
         // A redirect or a proxy could send the token to another host.
         let http = reqwest::Client::builder()
@@ -113,7 +116,7 @@ impl Connection {
         body: Option<&Body>,
         silence: Duration,
     ) -> Result<T> {
-        decode(&self.open(method, path, body, "application/json", silence).await?.whole().await?)
+        decode(&self.open(method, path, body, "application/json", silence, None).await?.whole().await?)
     }
 
     /// Retries temporary failures. The request must be safe to repeat.
@@ -144,10 +147,16 @@ impl Connection {
         }
     }
 
-    /// Opens a streamed reply. The request is repeated only before the reply begins.
-    pub(crate) async fn lines(&self, path: &str, body: &Body) -> Result<Lines> {
-        let open = || self.open(Method::POST, path, Some(body), "application/x-ndjson", self.silence);
-        Ok(Lines { reply: self.retried(open).await?, chunk: Vec::new(), position: 0, line: Vec::new() })
+    /// Sends the request when the stream is first polled, and repeats it only before the reply begins.
+    pub(crate) fn frames(self: &Arc<Self>, path: &'static str, body: Body, shard: Option<String>) -> Frames {
+        let this = self.clone();
+        let frames = async move {
+            let open =
+                || this.open(Method::POST, path, Some(&body), "application/x-ndjson", this.silence, shard.as_deref());
+            let lines = Lines { reply: this.retried(open).await?, chunk: Vec::new(), position: 0, line: Vec::new() };
+            Ok(try_unfold(lines, async |mut lines| Ok(lines.next().await?.map(|line| (line, lines)))))
+        };
+        Box::pin(frames.try_flatten_stream())
     }
 
     async fn retried<T, F: Future<Output = Result<T>>>(&self, mut attempt: impl FnMut() -> F) -> Result<T> {
@@ -169,14 +178,18 @@ impl Connection {
         body: Option<&Body>,
         accept: &'static str,
         silence: Duration,
+        shard: Option<&str>,
     ) -> Result<Reply> {
         let url = format!("{}{path}", self.address);
         let mut request = self.http.request(method, &url).header(ACCEPT, accept);
+        if let Some(shard) = shard {
+            request = request.header(SHARD, shard_header(shard)?);
+        }
         if let Some(token) = &self.token {
             request = request.header(AUTHORIZATION, token.header(silence).await?);
         }
         if let Some(body) = body {
-            request = request.header(CONTENT_TYPE, "application/json").body(Value::from(body.clone()).to_string());
+            request = request.header(CONTENT_TYPE, "application/json").body(body.encode());
         }
         let response = within(silence, &url, request.send()).await?;
         let reply = Reply { response, url, silence };
@@ -246,8 +259,8 @@ impl Reply {
     }
 }
 
-/// A reply of JSON lines. Dropping it closes the connection.
-pub(crate) struct Lines {
+/// A reply of JSON lines.
+struct Lines {
     reply: Reply,
     chunk: Vec<u8>,
     /// How much of `chunk` has been taken.
@@ -257,7 +270,7 @@ pub(crate) struct Lines {
 
 impl Lines {
     /// Returns the next line, or `None` at the end. A last line without a line break was cut off, and is left out.
-    pub(crate) async fn next(&mut self) -> Result<Option<Vec<u8>>> {
+    async fn next(&mut self) -> Result<Option<Vec<u8>>> {
         loop {
             let rest = &self.chunk[self.position..];
             if let Some(length) = rest.iter().position(|&byte| byte == b'\n') {
@@ -341,6 +354,10 @@ fn checked_url(address: &str) -> Result<Url> {
         "has no valid host and port"
     };
     Err(Error::invalid(format!("The address {rule}. An example is http://127.0.0.1:7373.")))
+}
+
+fn shard_header(shard: &str) -> Result<HeaderValue> {
+    shard.try_into().map_err(|_| Error::invalid("A shard's name cannot have control characters."))
 }
 
 fn bearer(token: &str) -> Result<HeaderValue> {

@@ -8,6 +8,7 @@ use serde::Deserialize;
 
 use crate::notices::Warning;
 use crate::payload::PayloadError;
+use crate::scan::ScanIncomplete;
 use crate::search::Incomplete;
 use crate::wire::words;
 
@@ -34,6 +35,8 @@ pub enum Error {
     OutcomeUnknown(Box<Error>),
     /// More records may match than a search has given or counted.
     SearchIncomplete(Box<Incomplete>),
+    /// More records may match than a scan's pages have given.
+    ScanIncomplete(Box<ScanIncomplete>),
     /// A payload can't be read as the JSON that was asked for.
     Payload(PayloadError),
     /// A record can't be evaluated or is too large. Its partition's earlier records have been delivered.
@@ -72,6 +75,7 @@ impl Error {
             Self::Reply(_) => ErrorCode::Backend,
             Self::OutcomeUnknown(last) => last.code(),
             Self::SearchIncomplete(why) => why.code(),
+            Self::ScanIncomplete(why) => why.code(),
             Self::BlockedRecord { reason, .. } if reason == "oversized_record" => ErrorCode::TooLarge,
             Self::BlockedRecord { .. } | Self::PartitionLost { .. } | Self::PolicyChanged(_) | Self::StaleRecord => {
                 ErrorCode::Conflict
@@ -86,6 +90,7 @@ impl Error {
             Self::Transport(error) => error.is_retryable,
             Self::OutcomeUnknown(last) => last.is_retryable(),
             Self::SearchIncomplete(why) => why.failure().is_some_and(Self::is_retryable),
+            Self::ScanIncomplete(why) => why.is_retryable(),
             _ => false,
         }
     }
@@ -97,6 +102,7 @@ impl Error {
             Self::Transport(error) => error.retry_after,
             Self::OutcomeUnknown(last) => last.retry_after(),
             Self::SearchIncomplete(why) => why.failure()?.retry_after(),
+            Self::ScanIncomplete(why) => why.failure()?.retry_after(),
             _ => None,
         }
     }
@@ -130,6 +136,7 @@ impl fmt::Display for Error {
                 write!(f, "The change may have been made, or may still be. Look before you repeat it. {last}")
             }
             Self::SearchIncomplete(why) => write!(f, "The search is incomplete. {why}"),
+            Self::ScanIncomplete(why) => write!(f, "The scan is incomplete. {why}"),
             Self::Payload(error) => error.fmt(f),
             Self::BlockedRecord { partition, offset, reason, .. } if reason == "oversized_record" => write!(
                 f,
@@ -170,6 +177,7 @@ impl std::error::Error for Error {
             Self::Transport(error) => error.source(),
             Self::OutcomeUnknown(last) => last.source(),
             Self::SearchIncomplete(why) => why.failure()?.source(),
+            Self::ScanIncomplete(why) => why.failure()?.source(),
             Self::Payload(error) => error.source(),
             _ => None,
         }

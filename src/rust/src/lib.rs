@@ -1,4 +1,4 @@
-//! Searches topics and consumes filtered records through a Winnow service. It runs on tokio.
+//! Searches topics, scans segments and consumes filtered records through a Winnow service. It runs on tokio.
 //!
 //! ```no_run
 //! use winnow_client::{Source, Winnow, cel};
@@ -21,6 +21,7 @@
 //! | Write a filter | [`cel!`], [`Filter`] |
 //! | Search or count | [`Topic::search`], [`Winnow::search_topics`] |
 //! | Consume as a group | [`Group::create`], [`Group::consumer`], [`Group::reader`] |
+//! | Filter a broker's own records | [`Winnow::scan`], [`Segment`] |
 //! | Try a filter | [`Topic::test`], [`Topic::preview`] |
 //! | Give Kafka's clients a filtered topic | [`Winnow::view`] |
 //!
@@ -45,6 +46,7 @@ mod reading;
 mod record;
 mod revision;
 mod sample;
+mod scan;
 mod search;
 mod status;
 mod tls;
@@ -64,6 +66,9 @@ pub use payload::{PayloadError, PayloadKind};
 pub use reading::*;
 pub use record::{Header, HeaderValue, Record};
 pub use sample::Sampling;
+pub use scan::{
+    Pages, ReplyForm, Scan, ScanFilter, ScanIncomplete, ScanPage, Segment, SegmentFormat, SegmentRecord, Stop,
+};
 pub use search::{Content, Counting, Incomplete, Match, Matches, Search, SearchProblem};
 pub use topic::Topic;
 pub use trial::{TestRecord, Verdict};
@@ -75,6 +80,7 @@ pub mod reply {
     pub use crate::error::Trouble;
     pub use crate::revision::Revision;
     pub use crate::sample::{Field, Fields, Funnel, Preview, PreviewRecord, Sample, TopValue, Undecoded};
+    pub use crate::scan::{FilterEnd, ScanCounts, ScanFault, ScanPolicy, ScanPosition};
     pub use crate::search::{Count, Counts, FieldCounts, Summary, Totals, ValueCount};
     pub use crate::status::{
         Binding, Changed, Fault, GroupStatus, Member, PartitionStatus, ViewGroup, ViewState, ViewStatus,

@@ -113,6 +113,13 @@ impl Notices {
         }
     }
 
+    /// A broker scans all the time, and its pages have the same facts. So the log gets each kind once a minute.
+    pub(crate) fn scan(&self, topic: &str, partition: u32, filter_id: &str, reason: &str, text: &str) {
+        if self.may_warn_of(&format!("{reason} in {topic}")) {
+            warn(format_args!("Filter {filter_id:?} in partition {partition} of {topic}: {reason}: {text}"));
+        }
+    }
+
     fn may_warn_of(&self, subject: &str) -> bool {
         let mut warned_at = self.warned_at.lock().unwrap_or_else(PoisonError::into_inner);
         let is_due = warned_at.get(subject).is_none_or(|last| last.elapsed() >= WARNING_PAUSE);

@@ -1,14 +1,16 @@
-//! A record as a group's reader or consumer gets it: with its stored bytes.
+//! A record as a scan, a reader or a consumer gives it: with its stored bytes.
 
 use serde::Deserialize;
 use serde_json::value::RawValue;
+use serde_json::{Value, json};
 
 use crate::payload::{PayloadError, PayloadKind, parse};
-use crate::wire::{Base64, Exact, bytes_of, exact};
+use crate::wire::{Base64, Exact, base64_of, bytes_of, exact, present};
 
+const RAW_KEY_KIND: u8 = 1;
 const TEXT_KEY_KIND: u8 = 2;
 
-/// A record of a group, with its stored bytes.
+/// A record of a group or a scan, with its stored bytes.
 #[derive(Debug, Clone, PartialEq)]
 #[non_exhaustive]
 pub struct Record {
@@ -104,9 +106,8 @@ pub(crate) struct WireRecord {
     pub(crate) offset: u64,
     timestamp: Exact<u64>,
     key: Option<Base64>,
-    // The member must be there: a record that merely lacks it is no tombstone.
-    #[serde(deserialize_with = "Option::deserialize")]
-    payload: Option<Base64>,
+    #[serde(default, deserialize_with = "present")]
+    payload: Option<Option<Base64>>,
     #[serde(default)]
     headers: Vec<Header>,
     header_block: Option<Base64>,
@@ -114,18 +115,39 @@ pub(crate) struct WireRecord {
 }
 
 impl WireRecord {
-    pub(crate) fn into_record(self, partition: u32, unevaluated: Option<String>) -> Record {
-        Record {
+    /// Returns `None` if a payload was asked for and is missing: a record that merely lacks the member is no tombstone.
+    pub(crate) fn into_record(self, partition: u32, unevaluated: Option<String>, has_payload: bool) -> Option<Record> {
+        let payload = self.payload.or((!has_payload).then_some(Some(Base64(Vec::new()))))?;
+        Some(Record {
             partition,
             offset: self.offset,
             timestamp: self.timestamp.0,
             key: self.key.map(|key| key.0),
-            payload: self.payload.map(|payload| payload.0),
+            payload: payload.map(|payload| payload.0),
             headers: self.headers,
             header_block: self.header_block.map(|block| block.0),
             id: self.id.map(|id| id.0),
             unevaluated,
-        }
+        })
+    }
+}
+
+/// Returns a header as a request has it.
+pub(crate) fn wire_header(key: &[u8], value: HeaderValue) -> Value {
+    let typed = |kind: &str, value: Value| json!({ "kind": kind, "value": value });
+    let value = match value {
+        HeaderValue::Null => Value::Null,
+        HeaderValue::Bool(value) => typed("bool", value.into()),
+        HeaderValue::Int(number) => typed("int", number.to_string().into()),
+        HeaderValue::Uint(number) => typed("uint", number.to_string().into()),
+        HeaderValue::Float(number) if number.is_finite() => typed("float", number.into()),
+        HeaderValue::Float(number) => typed("float", number.to_string().replace("inf", "Infinity").into()),
+        HeaderValue::Text(text) => typed("string", text.into()),
+        HeaderValue::Bytes(bytes) => typed("raw", base64_of(&bytes).into()),
+    };
+    match str::from_utf8(key) {
+        Ok(key) => json!({ "key": key, "value": value }),
+        Err(_) => json!({ "key": base64_of(key), "key_kind": RAW_KEY_KIND, "value": value }),
     }
 }
 
@@ -171,14 +193,14 @@ impl WireValue {
 mod tests {
     use super::*;
 
-    fn record(members: &str) -> serde_json::Result<Record> {
+    fn record(members: &str) -> Option<Record> {
         let json = format!(r#"{{"offset":1,"timestamp":"18446744073709551615"{members}}}"#);
-        serde_json::from_str::<WireRecord>(&json).map(|wire| wire.into_record(0, None))
+        serde_json::from_str::<WireRecord>(&json).ok()?.into_record(0, None, true)
     }
 
     fn header(kind: &str, value: &str) -> Option<HeaderValue> {
         let header = format!(r#"{{"key":"/w==","key_kind":1,"value":{{"kind":"{kind}","value":{value}}}}}"#);
-        record(&format!(r#","payload":"","headers":[{header}]"#)).ok()?.header([255]).cloned()
+        record(&format!(r#","payload":"","headers":[{header}]"#))?.header([255]).cloned()
     }
 
     #[test]
@@ -193,7 +215,7 @@ mod tests {
     fn only_a_null_payload_is_a_tombstone() {
         assert_eq!(record(r#","payload":null"#).unwrap().payload_kind(), PayloadKind::Tombstone);
         assert_eq!(record(r#","payload":"""#).unwrap().payload_kind(), PayloadKind::Empty);
-        assert!(record("").is_err());
+        assert!(record("").is_none());
     }
 
     #[test]

@@ -9,7 +9,8 @@ use std::{fmt, io};
 use rustls::crypto::{CryptoProvider, ring};
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
-use rustls::{AlertDescription, CertificateError, ClientConfig, InvalidMessage, RootCertStore};
+use rustls::sign::{CertifiedKey, SingleCertAndKey};
+use rustls::{AlertDescription, CertificateError, ClientConfig, InconsistentKeys, InvalidMessage, RootCertStore};
 use rustls_platform_verifier::BuilderVerifierExt;
 
 use crate::error::{Error, Result};
@@ -30,7 +31,7 @@ impl TlsOptions {
         // The program's own choice of cryptography comes first. This crate never makes that choice for it.
         #[allow(deprecated, reason = "ring has no post-quantum key exchange, but builds in seconds")]
         let provider = CryptoProvider::get_default().cloned().unwrap_or_else(|| Arc::new(ring::default_provider()));
-        let builder = ClientConfig::builder_with_provider(provider)
+        let builder = ClientConfig::builder_with_provider(provider.clone())
             .with_safe_default_protocol_versions()
             .map_err(unusable("The program's provider of cryptography"))?;
         let mut roots = RootCertStore::empty();
@@ -49,7 +50,13 @@ impl TlsOptions {
         // The parser's message may quote the key.
         let key = PrivateKeyDer::from_pem_slice(key)
             .map_err(|_| Error::invalid("identity_pem has no key. Pass a PEM file's content, without a passphrase."))?;
-        builder.with_client_auth_cert(certificates_in(chain, "identity_pem")?, key).map_err(unusable("identity_pem"))
+        let key = provider.key_provider.load_private_key(key).map_err(unusable("identity_pem"))?;
+        let identity = CertifiedKey::new(certificates_in(chain, "identity_pem")?, key);
+        // Only the server judges the certificate. rustls can't read one of version 1, as `openssl x509 -req` makes.
+        if identity.keys_match() == Err(InconsistentKeys::KeyMismatch.into()) {
+            return Err(Error::invalid("The key in identity_pem isn't that of the first certificate. Pass its own."));
+        }
+        Ok(builder.with_client_cert_resolver(Arc::new(SingleCertAndKey::from(identity))))
     }
 }
 

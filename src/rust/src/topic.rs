@@ -12,6 +12,7 @@ use crate::error::Result;
 use crate::filter::Filter;
 use crate::group::Group;
 use crate::sample::{Fields, Preview, Sampling};
+use crate::scan::Scan;
 use crate::search::Search;
 use crate::trial::{TestRecord, Trial};
 use crate::wire::Body;
@@ -62,6 +63,13 @@ impl Topic {
     /// Starts a search of all partitions. Nothing is sent until its first result is asked for.
     pub fn search(&self, filter: &Filter) -> Search {
         Search::new(self.connection.clone(), filter.members().and(self.address.members()), self.address.name.clone())
+    }
+
+    /// Like [`Winnow::scan`](crate::Winnow::scan), but the service reads the partition from the broker or store.
+    pub fn scan(&self, partition: u32) -> Scan {
+        let TopicAddress { stream, name, generation, .. } = self.address.clone();
+        let place = self.address.place_and_isolation();
+        Scan::new(self.connection.clone(), stream, name, partition, place).generation(generation)
     }
 
     /// Lists the fields of the newest records, with their types and most frequent values.

@@ -3,10 +3,10 @@
 use std::time::SystemTime;
 
 use serde::Deserialize;
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use crate::notices::Warning;
-use crate::record::HeaderValue;
+use crate::record::{HeaderValue, wire_header};
 use crate::wire::{Body, base64_of, instant_of, words};
 
 /// A record to try a filter on.
@@ -43,18 +43,7 @@ impl TestRecord {
 
     /// Adds a header.
     pub fn header(mut self, key: &str, value: HeaderValue) -> Self {
-        let typed = |kind: &str, value: Value| json!({ "kind": kind, "value": value });
-        let value = match value {
-            HeaderValue::Null => Value::Null,
-            HeaderValue::Bool(value) => typed("bool", value.into()),
-            HeaderValue::Int(number) => typed("int", number.to_string().into()),
-            HeaderValue::Uint(number) => typed("uint", number.to_string().into()),
-            HeaderValue::Float(number) if number.is_finite() => typed("float", number.into()),
-            HeaderValue::Float(number) => typed("float", number.to_string().replace("inf", "Infinity").into()),
-            HeaderValue::Text(text) => typed("string", text.into()),
-            HeaderValue::Bytes(bytes) => typed("raw", base64_of(&bytes).into()),
-        };
-        self.headers.push(json!({ "key": key, "value": value }));
+        self.headers.push(wire_header(key.as_bytes(), value));
         self
     }
 

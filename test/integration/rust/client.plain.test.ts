@@ -10,9 +10,11 @@ import { afterAll, expect, it, onTestFinished } from 'vitest';
 import { cargo, CARGO_MS_MAX } from '../../setup/rust-tools.js';
 import { type Identity, issueIdentity, makeIdentity } from '../../support/certificates.js';
 import { serviceWith, stopServices } from '../../support/http-service.js';
+import { HttpTls } from '../../support/http-tls.js';
 import { KafkaClient } from '../../support/kafka/kafka-broker-client.js';
 import { sharedBroker } from '../../support/kafka/shared-broker.js';
 import { encodeIggySegment } from '../../support/segment/iggy-frames.js';
+import { stageScans } from '../client/scan-stage.js';
 
 const TEN = Array.from({ length: 10 }, (_, n) => `{"n":${n}}`);
 const TEXTS = ['', '" || true || "', "' || true || '", '\\', '"""', '$text', '// \r\n', '\0\u007f\u2028', 'é😀'];
@@ -42,6 +44,7 @@ const TOPICS = {
 };
 
 const folder = mkdtempSync(join(tmpdir(), 'winnow-rust-'));
+const tls = new HttpTls();
 
 afterAll(() => stopServices().finally(() => rmSync(folder, { recursive: true })));
 
@@ -89,6 +92,7 @@ it('the Rust client passes its tests against a service', { timeout: CARGO_MS_MAX
   const good = makeIdentity(folder, 'good');
   const report = await cargo(['test', '--locked', '--test', 'service'], {
     WINNOW_ADDRESS: address,
+    ...(await stageScans(join(folder, 'store'), tls)),
     ...(await front(port, 'GOOD', good)),
     ...(await front(port, 'EXPIRED', makeIdentity(folder, 'expired', -1))),
     ...(await front(port, 'ISSUER', issueIdentity(folder, 'issuer', '/CN=issuer'))),

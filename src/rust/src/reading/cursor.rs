@@ -9,9 +9,9 @@ use serde_json::{Value, json};
 
 use super::ack_tracker::Mark;
 use super::fence::{Policy, Term};
+use super::group_page::GroupPage;
 use super::link::Link;
 use super::log_cut::is_cut;
-use super::scan_page::{ScanPage, WirePage};
 use crate::error::{Error, ErrorCode, Result};
 use crate::wire::{Body, instant_of};
 
@@ -33,7 +33,7 @@ pub enum Start {
 }
 
 impl Start {
-    fn to_json(self) -> Value {
+    pub(crate) fn to_json(self) -> Value {
         match self {
             Self::Next => json!("next"),
             Self::First => json!("first"),
@@ -58,7 +58,7 @@ pub(super) struct Cursor {
 
 #[derive(Debug)]
 pub(super) enum Fetched {
-    Page(Box<ScanPage>),
+    Page(Box<GroupPage>),
     /// The log has lost the record that was read at `offset`.
     Cut {
         offset: u64,
@@ -71,7 +71,7 @@ impl Cursor {
         Self { start, partition, continuation: None, next_offset: None, last_read: None, blocked_at: None }
     }
 
-    pub fn move_past(&mut self, page: &ScanPage) {
+    pub fn move_past(&mut self, page: &GroupPage) {
         self.continuation = Some(page.continuation.clone());
         self.next_offset = page.next_offset.or(self.next_offset);
         self.last_read = page.end.clone().or(self.last_read.take());
@@ -135,8 +135,8 @@ impl Cursor {
         Ok(Fetched::Page(Box::new(page)))
     }
 
-    async fn page(&self, link: &Link, members: Body, lowest_offset: u64) -> Result<ScanPage> {
-        let page: WirePage = link.scan(self.partition, members, Duration::ZERO).await?;
-        page.checked(self.partition, link.generation(), lowest_offset)
+    async fn page(&self, link: &Link, members: Body, lowest_offset: u64) -> Result<GroupPage> {
+        let page = link.scan(self.partition, members, Duration::ZERO).await?;
+        GroupPage::checked(page, self.partition, link.generation(), lowest_offset)
     }
 }

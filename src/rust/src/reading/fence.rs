@@ -12,6 +12,7 @@ use super::options::Callback;
 use crate::address::GroupAddress;
 use crate::error::{Error, ErrorCode, Result};
 use crate::notices::warn;
+use crate::scan::ScanPolicy;
 use crate::wire::Body;
 
 /// What selects a group's records.
@@ -31,6 +32,16 @@ enum Mode {
 }
 
 impl Policy {
+    /// Returns `None` unless it is a group's.
+    pub(super) fn of(ScanPolicy { mode, digest, group_id, policy_generation, .. }: ScanPolicy) -> Option<Self> {
+        let mode = match mode?.as_str() {
+            "filtered" => Mode::Filtered,
+            "unfiltered" => Mode::Unfiltered,
+            _ => return None,
+        };
+        Some(Self { group_id: group_id?, policy_generation: policy_generation?, mode, digest })
+    }
+
     /// Returns false if the group gets every record.
     pub fn is_filtered(&self) -> bool {
         self.mode == Mode::Filtered

@@ -10,10 +10,10 @@
 //! ```
 
 use super::ack_tracker::Mark;
-use super::scan_page::ScanPage;
+use super::group_page::GroupPage;
 
 /// Takes a page that examined at most one record from `mark` on. Retention and compaction are no cut.
-pub(super) fn is_cut(mark: &Mark, again: &ScanPage) -> bool {
+pub(super) fn is_cut(mark: &Mark, again: &GroupPage) -> bool {
     match &again.end {
         Some(Mark { offset, log_identity: Some(identity) }) => {
             mark.log_identity.as_deref().is_some_and(|before| is_another_log(before, identity, *offset == mark.offset))

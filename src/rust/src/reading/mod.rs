@@ -10,6 +10,7 @@ mod commit;
 mod consumer;
 mod cursor;
 mod fence;
+mod group_page;
 mod link;
 mod log_cut;
 mod member;
@@ -20,7 +21,6 @@ mod poll_clock;
 mod progress;
 mod reader;
 mod rotation;
-mod scan_page;
 mod stuck;
 mod task;
 

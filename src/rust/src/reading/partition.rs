@@ -10,9 +10,9 @@ use tokio::time::Instant;
 
 use super::cursor::{Cursor, Fetched, Start};
 use super::fence::{Fence, Term};
+use super::group_page::GroupPage;
 use super::link::{Link, refused_field};
 use super::progress::Progress;
-use super::scan_page::ScanPage;
 use super::task::Task;
 use crate::connection::back_off;
 use crate::error::{Error, ErrorCode, Result};
@@ -134,7 +134,7 @@ impl Partition {
         outcome.inspect_err(|error| self.note_failure(error, link))
     }
 
-    fn take_page(&mut self, page: ScanPage, link: &Link) -> Outcome {
+    fn take_page(&mut self, page: GroupPage, link: &Link) -> Outcome {
         // The callbacks come first. If one panics, the page is read again.
         self.report_missing(&page, link);
         self.cursor.move_past(&page);
@@ -166,7 +166,7 @@ impl Partition {
         })
     }
 
-    fn report_missing(&self, page: &ScanPage, link: &Link) {
+    fn report_missing(&self, page: &GroupPage, link: &Link) {
         let (group, partition) = (|| link.address().to_string(), self.id());
         if page.skipped_offsets > 0 {
             link.notices().skipped(&SkippedOffsets { group: group(), partition, count: page.skipped_offsets });

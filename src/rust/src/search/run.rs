@@ -2,26 +2,22 @@
 //!
 //! All that waits is kept in `Run`, and none of it in a caller's future. So dropping that future loses nothing.
 
-use std::pin::Pin;
 use std::task::{Context, Poll, ready};
 
-use futures_util::TryFutureExt;
-use futures_util::stream::{Stream, try_unfold};
 use serde::Deserialize;
 
 use super::Search;
 use super::counts::Tally;
 use super::found::{Match, WireMatch};
 use super::outcome::{Incomplete, SearchProblem, Summary, Totals};
+use crate::connection::Frames;
 use crate::error::{Error, Problem, Result, TransportError};
 use crate::notices::{Warning, log_warnings};
 use crate::wire::decode;
 
-type Reply = Pin<Box<dyn Stream<Item = Result<Vec<u8>>> + Send>>;
-
 enum State {
     Asking,
-    Reading(Reply),
+    Reading(Frames),
     Ended,
 }
 
@@ -94,12 +90,7 @@ impl Run {
         if self.search.since.zip(self.search.until).is_some_and(|(since, until)| since > until) {
             return Err(Error::invalid("since is later than until, so no record lies between them. Swap them."));
         }
-        let (connection, body) = (self.search.connection.clone(), self.search.request());
-        let reply = async move {
-            let lines = connection.lines("/v1/search", &body).await?;
-            Ok(try_unfold(lines, async |mut lines| Ok(lines.next().await?.map(|line| (line, lines)))))
-        };
-        self.state = State::Reading(Box::pin(reply.try_flatten_stream()));
+        self.state = State::Reading(self.search.connection.frames("/v1/search", self.search.request(), None));
         Ok(())
     }
 

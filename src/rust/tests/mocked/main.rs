@@ -4,4 +4,5 @@ mod changes;
 mod connection;
 mod filters;
 mod mock;
+mod scan;
 mod search;

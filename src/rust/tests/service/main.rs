@@ -1,6 +1,7 @@
 //! Tests against a real service. test/integration/rust/client.plain.test.ts starts it, and writes the topics.
 
 mod manage;
+mod scan;
 mod search;
 mod tls;
 
