@@ -87,7 +87,10 @@ export async function startRuntime<Pool extends TaskPool>(options: RuntimeOption
   const turns = new Int32Array(new SharedArrayBuffer(TURNS_CELLS * Int32Array.BYTES_PER_ELEMENT));
   const admission = createAdmission(
     { ...config.admission, workers },
-    (waiting) => void Atomics.store(turns, TURNS_AWAITED, waiting),
+    {
+      onWaiting: (waiting) => void Atomics.store(turns, TURNS_AWAITED, waiting),
+      onHeld: (shard, heldMs) => options.metrics.recordTurn(shard, heldMs),
+    },
   );
   const pageMemory = new PageMemory();
   const setup = {

@@ -4,10 +4,12 @@
  * A scan takes a slot when its headers arrive, inline bytes once its body is read, and a turn before every slice.
  * Because of the turns, shards alternate between slices, however many scans each one runs. Other tasks, such as
  * `validate`, go through the `tasks` semaphore before they wait for a turn.
+ *
+ * All but the turns can be held for long, so they have a reserve for shards that hold little.
  */
 import { ADMISSION_QUEUE_MAX } from '../core/limits/service-limits.js';
 import { Callers } from './callers.js';
-import { FairSemaphore } from './fair-semaphore.js';
+import { FairSemaphore, type SemaphoreWatchers } from './fair-semaphore.js';
 
 /** From the configuration's `admission` section and the pool's size. */
 export interface AdmissionCaps {
@@ -33,41 +35,48 @@ export interface Admission {
   readonly uploads: FairSemaphore;
   /** Units: bytes of inline segments. */
   readonly inlineBytes: FairSemaphore;
+  /** Units: bytes of scans that wait for records. When it is full, a scan answers without waiting. */
+  readonly waitingBytes: FairSemaphore;
   /** Units: worker tasks other than scans, running or waiting for a turn. When it is full, it refuses at once. */
   readonly tasks: FairSemaphore;
   /** Units: slices and other worker tasks. */
   readonly turns: FairSemaphore;
 }
 
-/** Creates the semaphores. `onTurnsAwaited` is called whenever the number of waiters for a turn changes. */
-export function createAdmission(caps: AdmissionCaps, onTurnsAwaited?: (waiting: number) => void): Admission {
+/**
+ * The reserve for light shards, as a share of a resource. It comes on top, so that shards which the total was sized for
+ * never wait. By default that is 16 slots, and it takes 12 busy shards to use them up.
+ */
+const RESERVE_SHARE = 1 / 4;
+
+/** The bodies of scans that wait for records stay in memory. */
+const WAITING_BYTES_MAX = 64 * 2 ** 20;
+
+/** Creates the semaphores. `turnWatchers` learn how many wait for a worker, and how long each shard had one. */
+export function createAdmission(caps: AdmissionCaps, turnWatchers?: SemaphoreWatchers): Admission {
   const anyShard = { holdersPerShard: Number.MAX_SAFE_INTEGER / 2, queuePerShard: 0 };
+  const scans = { ...withReserve(caps.scans_total), holdersPerShard: caps.scans_per_shard };
+  const tasks = withReserve(ADMISSION_QUEUE_MAX);
+  // The queue fits every scan, search and upload, every task and a build of columns, so it is never full.
+  const turnsAwaitedMax = 3 * (scans.units + scans.reserve) + tasks.units + tasks.reserve + 1;
   return {
     callers: caps.scans_per_caller ? new Callers(caps.scans_per_caller) : undefined,
-    slots: new FairSemaphore({
-      units: caps.scans_total,
-      holdersPerShard: caps.scans_per_shard,
-      queuePerShard: caps.queue_per_shard,
-      queue: ADMISSION_QUEUE_MAX,
-    }),
-    searches: new FairSemaphore({
+    slots: new FairSemaphore({ ...scans, queuePerShard: caps.queue_per_shard, queue: ADMISSION_QUEUE_MAX }),
+    searches: new FairSemaphore({ ...scans, queuePerShard: 0, queue: 0 }),
+    uploads: new FairSemaphore({ ...scans, queuePerShard: ADMISSION_QUEUE_MAX, queue: ADMISSION_QUEUE_MAX }),
+    // A scan's body is in memory before it asks for these, so a light shard's wait would save nothing.
+    inlineBytes: new FairSemaphore({
       ...anyShard,
-      units: caps.scans_total,
-      holdersPerShard: caps.scans_per_shard,
-      queue: 0,
-    }),
-    uploads: new FairSemaphore({
-      units: caps.scans_total,
-      holdersPerShard: caps.scans_per_shard,
-      queuePerShard: ADMISSION_QUEUE_MAX,
+      units: caps.inline_bytes_max,
+      reserve: Infinity,
       queue: ADMISSION_QUEUE_MAX,
     }),
-    inlineBytes: new FairSemaphore({ ...anyShard, units: caps.inline_bytes_max, queue: ADMISSION_QUEUE_MAX }),
-    tasks: new FairSemaphore({ ...anyShard, units: ADMISSION_QUEUE_MAX, queue: 0 }),
-    // The queue fits every scan, search and upload, every task and a build of columns, so it is never full.
-    turns: new FairSemaphore(
-      { ...anyShard, units: caps.workers, queue: 3 * caps.scans_total + ADMISSION_QUEUE_MAX + 1 },
-      onTurnsAwaited,
-    ),
+    waitingBytes: new FairSemaphore({ ...anyShard, ...withReserve(WAITING_BYTES_MAX), queue: 0 }),
+    tasks: new FairSemaphore({ ...anyShard, ...tasks, queue: 0 }),
+    turns: new FairSemaphore({ ...anyShard, units: caps.workers, queue: turnsAwaitedMax }, turnWatchers),
   };
+}
+
+function withReserve(units: number): { units: number; reserve: number } {
+  return { units, reserve: Math.floor(units * RESERVE_SHARE) };
 }

@@ -10,11 +10,15 @@
  * - Shards are served in rotation, and the waiters of one shard by deadline. The shard that was served last goes behind
  *   all others, so no shard is served twice while another waits.
  * - A shard at its own cap is skipped. A waiter that is merely too big for the free units isn't, or it would starve.
+ * - Only a light shard gets the reserve, and it doesn't wait behind others for that.
  * - A shard without holders or waiters leaves no trace, so shard names can't fill memory.
  */
 
-/** Releases remembered: enough to smooth a burst, few enough to follow a change within a few dozen scans. */
-const RELEASES_KEPT = 32;
+/**
+ * A shard is light while it holds less than this share of the units. With the defaults that is one scan, or under 8 MiB
+ * of segments. So a quiet shard with one long stream still gets its next scan at once.
+ */
+const LIGHT_SHARE = 1 / 32;
 
 /**
  * Shortest and longest `Retry-After` in seconds: whole seconds are all the header carries; no deadline exceeds 60 s.
@@ -24,8 +28,10 @@ const RETRY_AFTER_S_MAX = 60;
 
 /** Bounds of a semaphore, in its own unit (scans, bytes, turns). */
 export interface SemaphoreCaps {
-  /** Units in use at once over all shards. */
+  /** Units in use at once over all shards, beside the reserve. */
   readonly units: number;
+  /** Further units for light shards, so that those who have taken all others can't lock them out. */
+  readonly reserve?: number;
   /** Holders at once per shard. */
   readonly holdersPerShard: number;
   /** Waiters per shard on top of `holdersPerShard`. A shard that reaches the sum of both is full. */
@@ -49,7 +55,7 @@ export const REFUSAL_REASONS = [
 
 export interface SemaphoreRefusal {
   readonly reason: Exclude<(typeof REFUSAL_REASONS)[number], 'caller_full'>;
-  /** For `Retry-After`, from the measured drain rate: 1…60. */
+  /** For `Retry-After`, from how long the holders have had their units: 1…60. */
   readonly retryAfterS: number;
 }
 
@@ -79,37 +85,51 @@ export interface Permit {
   release(nowMs: number): boolean;
 }
 
+/** What the owner of a semaphore may want to know. */
+export interface SemaphoreWatchers {
+  /** Called whenever the number of waiters changes. */
+  readonly onWaiting?: (waiting: number) => void;
+  /** Called when a holder gives its units back. */
+  readonly onHeld?: (shard: string, heldMs: number) => void;
+}
+
 interface Entry {
   readonly shard: string;
   readonly units: number;
   readonly deadlineAtMs: number;
   readonly settle: Settle;
   state: 'waiting' | 'held' | 'gone';
+  grantedAtMs: number;
 }
 
-interface ShardState {
+/** What one shard holds, or all of them. */
+interface Holding {
   holders: number;
+  units: number;
+  /** The sum over the holders, which gives their mean age. */
+  grantedAtMs: number;
+}
+
+interface ShardState extends Holding {
   /** By deadline, earliest first; equal deadlines in order of arrival. */
   readonly waiting: Entry[];
 }
 
 export class FairSemaphore {
   private readonly caps: SemaphoreCaps;
-  private readonly drainRate = new DrainRate();
+  private readonly watchers: SemaphoreWatchers;
+  private readonly all: Holding = { holders: 0, units: 0, grantedAtMs: 0 };
   private readonly shards = new Map<string, ShardState>();
   /** Shards with waiters, next to be served first. */
   private readonly rotation: string[] = [];
   /** The shard that was served last. Shards that start waiting before its next turn go ahead of it. */
   private lastServed: string | undefined;
-  private usedUnits = 0;
   private waitingCount = 0;
   private isDraining = false;
-  private readonly onWaiting: (waiting: number) => void;
 
-  /** `onWaiting` is called whenever the number of waiters changes. */
-  constructor(caps: SemaphoreCaps, onWaiting: (waiting: number) => void = ignore) {
+  constructor(caps: SemaphoreCaps, watchers: SemaphoreWatchers = {}) {
     this.caps = caps;
-    this.onWaiting = onWaiting;
+    this.watchers = watchers;
   }
 
   get units(): number {
@@ -118,7 +138,7 @@ export class FairSemaphore {
 
   /** Units in use. */
   get used(): number {
-    return this.usedUnits;
+    return this.all.units;
   }
 
   /** Waiters over all shards. */
@@ -134,20 +154,21 @@ export class FairSemaphore {
   /** Asks for units. `settle` is called only if the decision is `waiting`, never from inside this call. */
   take(request: SemaphoreRequest, settle: Settle): SemaphoreDecision {
     const { shard, units, nowMs, deadlineAtMs } = request;
-    if (this.isDraining) return this.refused('draining', 0, nowMs);
-    const state = this.shards.get(shard) ?? { holders: 0, waiting: [] };
+    if (this.isDraining) return this.refused('draining', nowMs);
+    const state = this.shards.get(shard) ?? { holders: 0, units: 0, grantedAtMs: 0, waiting: [] };
     if (state.holders + state.waiting.length >= this.caps.holdersPerShard + this.caps.queuePerShard) {
-      return this.refused('shard_full', state.waiting.length, nowMs);
+      const refusal = { reason: 'shard_full', retryAfterS: retryAfterS(state, nowMs) } as const;
+      return { state: 'refused', refusal };
     }
-    const entry: Entry = { shard, units, deadlineAtMs, settle, state: 'waiting' };
+    const entry: Entry = { shard, units, deadlineAtMs, settle, state: 'waiting', grantedAtMs: 0 };
     const permit: Permit = { release: (atMs) => this.release(entry, atMs) };
-    if (this.canServe(state, units) && !this.isSomeoneAhead()) {
+    if (this.fitsReserve(state, units) || (this.canServe(state, units) && !this.isSomeoneAhead())) {
       this.shards.set(shard, state);
-      this.grant(entry, state);
+      this.grant(entry, state, nowMs);
       return { state: 'held', permit };
     }
-    if (this.waitingCount >= this.caps.queue) return this.refused('queue_full', this.waitingCount, nowMs);
-    if (deadlineAtMs <= nowMs) return this.refused('queue_deadline', this.waitingCount, nowMs);
+    if (this.waitingCount >= this.caps.queue) return this.refused('queue_full', nowMs);
+    if (deadlineAtMs <= nowMs) return this.refused('queue_deadline', nowMs);
     this.shards.set(shard, state);
     this.enqueue(entry, state);
     return { state: 'waiting', permit };
@@ -157,7 +178,7 @@ export class FairSemaphore {
   expire(nowMs: number): void {
     this.refuseWaiting('queue_deadline', nowMs, (entry) => entry.deadlineAtMs <= nowMs);
     // A waiter that left may have been the one that the others were queued behind.
-    this.serveWaiting();
+    this.serveWaiting(nowMs);
   }
 
   /** Refuses every waiter and everything that asks from now on; holders keep what they have. */
@@ -166,12 +187,23 @@ export class FairSemaphore {
     this.refuseWaiting('draining', nowMs, () => true);
   }
 
-  private refused(reason: SemaphoreRefusal['reason'], ahead: number, nowMs: number): SemaphoreDecision {
-    return { state: 'refused', refusal: { reason, retryAfterS: this.drainRate.retryAfterS(ahead, nowMs) } };
+  private refused(reason: SemaphoreRefusal['reason'], nowMs: number): SemaphoreDecision {
+    return { state: 'refused', refusal: this.refusal(reason, nowMs) };
+  }
+
+  /** After a drain, the next attempt goes to another process, so the holders here say nothing about it. */
+  private refusal(reason: SemaphoreRefusal['reason'], nowMs: number): SemaphoreRefusal {
+    return { reason, retryAfterS: reason === 'draining' ? RETRY_AFTER_S_MIN : retryAfterS(this.all, nowMs) };
   }
 
   private canServe(state: ShardState, units: number): boolean {
-    return state.holders < this.caps.holdersPerShard && this.usedUnits + units <= this.caps.units;
+    return state.holders < this.caps.holdersPerShard && this.all.units + units <= this.caps.units;
+  }
+
+  private fitsReserve(state: ShardState, units: number): boolean {
+    const { units: total, reserve = 0, holdersPerShard } = this.caps;
+    const isLight = state.holders < holdersPerShard && state.units < total * LIGHT_SHARE;
+    return reserve > 0 && isLight && this.all.units + units <= total + reserve;
   }
 
   /** True if a shard below its own cap is waiting for units. A newcomer must not overtake it. */
@@ -179,11 +211,12 @@ export class FairSemaphore {
     return this.rotation.some((shard) => this.shards.get(shard)!.holders < this.caps.holdersPerShard);
   }
 
-  private grant(entry: Entry, state: ShardState): void {
+  private grant(entry: Entry, state: ShardState, nowMs: number): void {
     entry.state = 'held';
+    entry.grantedAtMs = nowMs;
     this.lastServed = entry.shard;
-    state.holders += 1;
-    this.usedUnits += entry.units;
+    count(state, entry, 1);
+    count(this.all, entry, 1);
   }
 
   private enqueue(entry: Entry, state: ShardState): void {
@@ -191,7 +224,7 @@ export class FairSemaphore {
     const place = state.waiting.findIndex((other) => other.deadlineAtMs > entry.deadlineAtMs);
     state.waiting.splice(place < 0 ? state.waiting.length : place, 0, entry);
     this.waitingCount += 1;
-    this.onWaiting(this.waitingCount);
+    this.watchers.onWaiting?.(this.waitingCount);
   }
 
   /** Adds a shard at the end of the rotation, but ahead of the shard that has just had its turn. */
@@ -206,19 +239,19 @@ export class FairSemaphore {
     const state = this.shards.get(entry.shard)!;
     entry.state = 'gone';
     if (was === 'held') {
-      state.holders -= 1;
-      this.usedUnits -= entry.units;
-      this.drainRate.note(nowMs);
+      count(state, entry, -1);
+      count(this.all, entry, -1);
+      this.watchers.onHeld?.(entry.shard, nowMs - entry.grantedAtMs);
     } else this.dequeue(entry, state);
     this.forget(entry.shard, state);
-    this.serveWaiting();
+    this.serveWaiting(nowMs);
     return true;
   }
 
   private dequeue(entry: Entry, state: ShardState): void {
     state.waiting.splice(state.waiting.indexOf(entry), 1);
     this.waitingCount -= 1;
-    this.onWaiting(this.waitingCount);
+    this.watchers.onWaiting?.(this.waitingCount);
     if (state.waiting.length === 0) this.rotation.splice(this.rotation.indexOf(entry.shard), 1);
   }
 
@@ -227,14 +260,13 @@ export class FairSemaphore {
   }
 
   /** Hands free units to waiters, shard by shard, until the next in turn does not fit. */
-  private serveWaiting(): void {
+  private serveWaiting(nowMs: number): void {
     const granted: Entry[] = [];
     for (let next = this.nextShard(); next !== undefined; next = this.nextShard()) {
       const state = this.shards.get(next)!;
       const entry = state.waiting[0]!;
-      if (!this.canServe(state, entry.units)) break;
       this.dequeue(entry, state);
-      this.grant(entry, state);
+      this.grant(entry, state, nowMs);
       // Served: the shard goes to the end of the rotation if it still has waiters.
       if (state.waiting.length > 0) {
         this.rotation.splice(this.rotation.indexOf(next), 1);
@@ -246,8 +278,18 @@ export class FairSemaphore {
     for (const entry of granted) if (entry.state === 'held') entry.settle(null);
   }
 
+  /** Returns the shard whose turn it is if its first waiter fits, and otherwise one that fits the reserve. */
   private nextShard(): string | undefined {
-    return this.rotation.find((shard) => this.shards.get(shard)!.holders < this.caps.holdersPerShard);
+    let isInTurn = true;
+    for (const shard of this.rotation) {
+      const state = this.shards.get(shard)!;
+      if (state.holders >= this.caps.holdersPerShard) continue;
+      const { units } = state.waiting[0]!;
+      if ((isInTurn && this.canServe(state, units)) || this.fitsReserve(state, units)) return shard;
+      if (!this.caps.reserve) break;
+      isInTurn = false;
+    }
+    return undefined;
   }
 
   private refuseWaiting(reason: SemaphoreRefusal['reason'], nowMs: number, isRefused: (entry: Entry) => boolean): void {
@@ -258,33 +300,22 @@ export class FairSemaphore {
       this.dequeue(entry, state);
       this.forget(entry.shard, state);
     }
-    const refusal = { reason, retryAfterS: this.drainRate.retryAfterS(this.waitingCount, nowMs) };
+    const refusal = this.refusal(reason, nowMs);
     for (const entry of refused) entry.settle(refusal);
   }
 }
 
-function ignore(): void {}
+function count(holding: Holding, { units, grantedAtMs }: Entry, by: 1 | -1): void {
+  holding.holders += by;
+  holding.units += by * units;
+  holding.grantedAtMs = holding.holders === 0 ? 0 : holding.grantedAtMs + by * grantedAtMs;
+}
 
-/** Estimates `Retry-After` from the latest release times. It is only a hint, not a reservation. */
-class DrainRate {
-  private readonly releasedAtMs: number[] = [];
-
-  /** Notes that one holder gave its units back at `nowMs`. */
-  note(nowMs: number): void {
-    this.releasedAtMs.push(nowMs);
-    if (this.releasedAtMs.length > RELEASES_KEPT) this.releasedAtMs.shift();
-  }
-
-  /**
-   * Estimates the seconds until `ahead + 1` more releases, within 1…60. Returns 1 if nothing has been released yet,
-   * since the service has only just become busy.
-   */
-  retryAfterS(ahead: number, nowMs: number): number {
-    const first = this.releasedAtMs[0];
-    if (first === undefined) return RETRY_AFTER_S_MIN;
-    // Measure up to now, not to the last release. An old rate says little about capacity that is stuck now.
-    const spanMs = Math.max(nowMs - first, 1);
-    const seconds = Math.ceil((((ahead + 1) / this.releasedAtMs.length) * spanMs) / 1000);
-    return Math.min(Math.max(seconds, RETRY_AFTER_S_MIN), RETRY_AFTER_S_MAX);
-  }
+/**
+ * Estimates the seconds until one of these holders leaves, assuming that each goes on for as long again as it has run.
+ * For example, four scans that began 12 s ago give 3 s. Idle time doesn't count. It is a hint, not a reservation.
+ */
+function retryAfterS({ holders, grantedAtMs }: Holding, nowMs: number): number {
+  const waitMs = holders === 0 ? 0 : (nowMs - grantedAtMs / holders) / holders;
+  return Math.min(Math.max(Math.round(waitMs / 1000), RETRY_AFTER_S_MIN), RETRY_AFTER_S_MAX);
 }

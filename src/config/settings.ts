@@ -137,7 +137,7 @@ export const SETTINGS = {
     scans_total: integer(64, {
       min: 1,
       max: 65_536,
-      doc: 'Most concurrent scans in total. Further ones wait in a fair queue, for 10 s at most. Also the most open searches.',
+      doc: 'Most concurrent scans in total, and most open searches. Further scans wait in a fair queue, for 10 s at most. [Quiet shards](contract/scan-protocol.md#4-admission) get a quarter more.',
     }),
     scans_per_caller: integer(0, {
       min: 0,
@@ -152,12 +152,12 @@ export const SETTINGS = {
     inline_bytes_max: size('256 MiB', {
       min: '1 MiB',
       max: '64 GiB',
-      doc: 'Most bytes of inline segments in memory. Further scans wait.',
+      doc: 'Most bytes of inline segments in running scans. Further scans wait, except those of quiet shards.',
     }),
     loop_delay_max: duration('500ms', {
       min: 0,
       max: '60s',
-      doc: 'While a scan runs, further ones get 429 if the median event-loop delay over half a second exceeds this. 0 turns the check off.',
+      doc: 'While a shard has a scan, its further ones get 429 if the median event-loop delay over half a second exceeds this. 0 turns the check off.',
     }),
   },
   slice: {

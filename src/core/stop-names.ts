@@ -17,3 +17,10 @@ export const STOP_NAMES = [
 ] as const;
 
 export type StopName = (typeof STOP_NAMES)[number];
+
+/** The stops that a reader meets again if it merely continues. */
+export const STUCK_STOPS = ['fault', 'oversized_record', 'corrupt'] as const satisfies readonly StopName[];
+
+export function isStuckStop(stop: string): boolean {
+  return (STUCK_STOPS as readonly string[]).includes(stop);
+}

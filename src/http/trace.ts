@@ -24,6 +24,10 @@ import { type KnownViews, type PathNames, RequestAudit } from './audit/request-a
 import { type ListenerTopics, ownSchemasFinder } from './auth/own-schemas.js';
 import type { RequestAtWork } from './client-error.js';
 import type { Logger } from './log.js';
+import type { ScanSummary } from './scan-summary.js';
+
+/** W3C Trace Context: a version, the trace's id, the caller's span and flags. Versions after 00 may add fields. */
+const TRACEPARENT = /^(?!ff|00-.{53})[\da-f]{2}-(?!0{32})([\da-f]{32})-(?!0{16})[\da-f]{16}-[\da-f]{2}(?:-|$)/;
 
 interface TraceDeps {
   readonly clock: Clock;
@@ -52,8 +56,9 @@ export class RequestTrace implements RequestAtWork {
   callerId: string | undefined;
   /** `ok`, or the code of the problem in the reply. */
   outcome = 'ok';
-  /** Why the credentials were refused, for the log. It repeats no part of them. */
+  /** Why the credentials were refused, or which limit was met, for the log. It repeats no part of the request. */
   reason: string | undefined;
+  scan: ScanSummary | undefined;
   /**
    * The slot of a scan, a search or an upload. It is released when the reply closes, unless the handler has taken it
    * over.
@@ -99,6 +104,7 @@ export class RequestTrace implements RequestAtWork {
     };
     this.route = route;
     this.reply = reply;
+    reply.setHeader('x-request-id', this.requestId);
     this.arrivedAtMs = clock.nowMs();
     this.permit = (actions, resource) => {
       if (this.caller === undefined) return;
@@ -115,10 +121,9 @@ export class RequestTrace implements RequestAtWork {
       const status = this.below === undefined ? reply.statusCode : statusOf(this.below);
       const ms = clock.nowMs() - this.arrivedAtMs;
       metrics.recordRequest(route, outcome, ms);
+      if (outcome === 'capacity_exhausted') metrics.recordShardRefusal(this.shard);
       const level = outcome === 'backend' ? 'error' : isPolled ? 'debug' : 'info';
-      const caller = this.caller === undefined ? {} : { caller: this.caller.name };
-      const reason = this.reason === undefined ? {} : { reason: this.reason };
-      log[level]({ request_id: this.requestId, route, status, outcome, ms, ...caller, ...reason }, 'request');
+      log[level]({ request_id: this.requestId, route, status, outcome, ms, ...this.logged() }, 'request');
     });
   }
 
@@ -158,5 +163,19 @@ export class RequestTrace implements RequestAtWork {
   /** Calls `then` when the reply closes for any reason. */
   whenClosed(then: () => void): void {
     this.reply.once('close', then);
+  }
+
+  /** Returns the members that only some requests have in their line. */
+  private logged(): object {
+    const { caller, reason, shard, scan } = this;
+    const { headers } = this.reply.req;
+    const traceId = TRACEPARENT.exec(String(headers['traceparent']))?.[1];
+    return {
+      ...(caller !== undefined && { caller: caller.name }),
+      ...(reason !== undefined && { reason }),
+      ...(traceId !== undefined && { trace_id: traceId }),
+      ...((shard !== DEFAULT_SHARD || this.route === 'scan') && { shard }),
+      ...scan?.logged,
+    };
   }
 }

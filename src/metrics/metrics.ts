@@ -5,14 +5,15 @@
  * Invariants:
  * - Bytes examined = bytes returned + bytes avoided, because one call records all three.
  * - An unknown label value is recorded as `other`. If the label has no such value, it is a bug and throws.
- * - Shard names come from callers, but never create more than a bounded number of series.
  */
 import { Counter, Gauge, Histogram, Registry, collectDefaultMetrics } from 'prom-client';
 import { escaped, escapeOf } from '../core/safe-text.js';
 import type { EngineName } from '../core/engine.js';
+import { isStuckStop } from '../core/stop-names.js';
 import { FetchMetrics } from './fetch-metrics.js';
 import type { GaugeSeries } from './group-figures.js';
-import { metricRows, METRICS, SHARD_LABELS_MAX, viewMetric } from './table.js';
+import { ShardFigures } from './shard-figures.js';
+import { metricRows, METRICS, viewMetric } from './table.js';
 import type { BlockMaker, BlockRemoval, MetricName, MetricRow } from './table.js';
 
 /** Prefix of every metric of the table. */
@@ -85,8 +86,7 @@ export class Metrics {
   private readonly growths = new Map<MetricName, Map<string, Growth>>();
   private readonly gauges = new Map<MetricName, Gauge>();
   private readonly histograms = new Map<MetricName, Histogram>();
-  /** Running scans by shard label, oldest label first. The oldest idle label makes way for a new shard. */
-  private readonly scansByLabel = new Map<string, number>([['other', 0]]);
+  private readonly shards = new ShardFigures();
   private readonly rows: Readonly<Record<MetricName, MetricRow>>;
   private readonly live: () => LiveFigures;
 
@@ -101,7 +101,6 @@ export class Metrics {
     this.rows = metricRows(dialects, routes);
     this.live = live;
     for (const name of Object.keys(METRICS) as MetricName[]) this.register(name);
-    this.gauges.get('scans_running')!.set({ shard: 'other' }, 0);
     const info = new Gauge({
       name: `${METRIC_PREFIX}build_info`,
       help: 'Version of the service and of its evaluator',
@@ -172,6 +171,12 @@ export class Metrics {
     this.add('pages_total', { stop }, 1);
   }
 
+  /** Counts what a page of `POST /v1/scan` keeps from a reader without a group. */
+  recordScanPage(stop: string, leftOut: Readonly<Record<string, number>>): void {
+    if (isStuckStop(stop)) this.add('scan_pages_stuck_total', { stop }, 1);
+    for (const [reason, count] of Object.entries(leftOut)) this.add('scan_records_left_out_total', { reason }, count);
+  }
+
   /** Counts one finished request. `outcome` is `ok`, an error code or `client_gone`. */
   recordRequest(route: string, outcome: string, ms: number): void {
     this.add('requests_total', { route, outcome }, 1);
@@ -239,14 +244,21 @@ export class Metrics {
     this.add('worker_restarts_total', { reason }, 1);
   }
 
-  /**
-   * Counts a scan as running, and returns the function that counts it as finished. A shard keeps its label while it has
-   * scans, so both updates go to the same series.
-   */
+  /** Counts a scan as running, and returns the function that counts it as finished. */
   scanStarted(shard: string): () => void {
-    const label = this.shardLabel(shard);
-    this.moveScans(label, 1);
-    return () => this.moveScans(label, -1);
+    const figures = this.shards.of(shard);
+    figures.running += 1;
+    return () => void (figures.running -= 1);
+  }
+
+  /** Counts one request of this shard that got 429. */
+  recordShardRefusal(shard: string): void {
+    this.shards.of(shard).refused += 1;
+  }
+
+  /** Notes how long one slice or task had a worker. */
+  recordTurn(shard: string, ms: number): void {
+    this.shards.of(shard).workerMs += ms;
   }
 
   /**
@@ -324,24 +336,6 @@ export class Metrics {
     this.histograms.get(name)!.observe(closed(name, this.rows[name], labels), ms / 1000);
   }
 
-  private shardLabel(shard: string): string {
-    if (this.scansByLabel.has(shard)) return shard;
-    // `other` is in the map too, hence `>` and not `>=`.
-    if (this.scansByLabel.size > SHARD_LABELS_MAX) {
-      const idle = [...this.scansByLabel].find(([label, running]) => running === 0 && label !== 'other');
-      if (idle === undefined) return 'other';
-      this.scansByLabel.delete(idle[0]);
-      this.gauges.get('scans_running')!.remove({ shard: idle[0] });
-    }
-    return shard;
-  }
-
-  private moveScans(label: string, by: 1 | -1): void {
-    const running = (this.scansByLabel.get(label) ?? 0) + by;
-    this.scansByLabel.set(label, running);
-    this.gauges.get('scans_running')!.set({ shard: label }, running);
-  }
-
   private setLive(): void {
     for (const [name, growths] of this.growths) {
       for (const growth of growths.values()) {
@@ -350,6 +344,7 @@ export class Metrics {
       }
     }
     this.replaceGauges(this.fetches.series());
+    this.replaceGauges(this.shards.series());
     const { queueDepth, workersBusy, workersIdle, series = {} } = this.live();
     this.replaceGauges(series);
     this.gauges.get('admission_queue_depth')!.set(queueDepth);

@@ -4,13 +4,13 @@
  *
  * Invariants:
  * - A label takes only the values listed here or given to `metricRows`. The exception is `shard`, which callers choose;
- *   the registry bounds it and puts the rest under `other`.
+ *   `shard-figures.ts` bounds it and puts the rest under `other`.
  * - The labels of a group's partition have no listed values. `group-figures.ts` bounds their series.
  * - Every listed series exists from the start with the value 0, so a query never has to tell missing from zero.
  */
 import { CODEC_NAMES } from '../core/codecs.js';
 import { ERROR_CATALOGUE } from '../core/error-codes.js';
-import { STOP_NAMES } from '../core/stop-names.js';
+import { STOP_NAMES, STUCK_STOPS } from '../core/stop-names.js';
 import { SHOWN_REASONS } from '../core/record/verdict.js';
 
 /** How a request ended: `ok`, the code of its problem (also one in an error frame), or a client that went away. */
@@ -69,11 +69,13 @@ const BLOCK_REMOVALS = ['displaced', 'gone', 'stale', 'dropped', 'unwritten'] as
 export type BlockMaker = (typeof BLOCK_MAKERS)[number];
 export type BlockRemoval = (typeof BLOCK_REMOVALS)[number];
 
-/** Shards with a series of their own; the next ones share `other`. A series costs about 100 bytes a scrape. */
+/** Shards with a series of their own; the next ones share `other`. Each costs about 200 bytes a scrape. */
 export const SHARD_LABELS_MAX = 64;
 
 /** Seconds, from a refusal's 100 µs to the longest deadline. */
-const REQUEST_BUCKETS = [0.0001, 0.0005, 0.001, 0.005, 0.01, 0.05, 0.1, 0.5, 1, 5, 10, 30, 60];
+const REQUEST_BUCKETS = [
+  0.0001, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60,
+];
 /** Seconds around a slice's 10 ms up to the 2 s after which it is killed. */
 const SLICE_BUCKETS = [0.0001, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.02, 0.05, 0.1, 0.5, 2];
 
@@ -127,6 +129,14 @@ export const METRICS = {
   ),
   admission_wait_seconds: histogram('Time a scan waited for its slot and its inline bytes', REQUEST_BUCKETS),
   scans_running: gauge('Scans that hold a slot', { shard: ['other'] }),
+  shard_refused_total: counter("A shard's requests that got 429", { shard: ['other'] }),
+  shard_worker_seconds_total: counter("Time for which a shard's slices and tasks had a worker", { shard: ['other'] }),
+  scan_pages_stuck_total: counter("Pages of scans without a group that ended at a record which the reader can't pass", {
+    stop: STUCK_STOPS,
+  }),
+  scan_records_left_out_total: counter('Records that scans without a group left out although no filter said no', {
+    reason: SHOWN_REASONS,
+  }),
   records_scanned_total: counter('Records read, counted once however many filters examine them'),
   bytes_scanned_total: counter('Stored frame bytes read'),
   records_examined_total: counter('Record and filter pairs examined', { codec: CODEC_NAMES }),

@@ -6,7 +6,7 @@ import type { Metrics } from '../metrics/metrics.js';
 
 export type RunMetrics = Pick<
   Metrics,
-  'recordSlice' | 'recordPage' | 'recordRefusal' | 'recordAdmissionWait' | 'scanStarted'
+  'recordSlice' | 'recordPage' | 'recordRefusal' | 'recordAdmissionWait' | 'recordTurn' | 'scanStarted'
 >;
 
 function ignore(): void {}
@@ -17,5 +17,6 @@ export const NO_METRICS: RunMetrics = {
   recordPage: ignore,
   recordRefusal: ignore,
   recordAdmissionWait: ignore,
+  recordTurn: ignore,
   scanStarted: () => ignore,
 };

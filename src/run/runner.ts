@@ -82,7 +82,7 @@ export class Runner {
     this.options = options;
     this.registries = options.registries;
     this.callers = new CallerLimits(options.admission.callers, options.clock, options.metrics);
-    this.waits = new ScanWaits(this, options.clock);
+    this.waits = new ScanWaits(this, options.clock, options.admission.waitingBytes);
     this.logs = new Logs({
       clock: options.clock,
       brokers: options.brokers,
@@ -151,7 +151,7 @@ export class Runner {
    */
   async admit(shard: string, arrivedAtMs: number, signal: AbortSignal, callerId?: string): Promise<ScanSlot | null> {
     const { admission, clock, metrics } = this.options;
-    this.shed();
+    this.shed(shard);
     // The body with the scan's own deadline has not been read, so waiting is bounded by the default one.
     const deadlineAtMs = this.waitEndsAtMs({ arrivedAtMs });
     const leave = await this.callers.enter('slots', callerId, deadlineAtMs, signal);
@@ -179,7 +179,7 @@ export class Runner {
   /** Counts a search as open until its slot is released. Throws `capacity_exhausted` if too many are. */
   openSearch({ shard, arrivedAtMs }: Asker): ScanSlot {
     const { admission, clock, metrics } = this.options;
-    this.shed();
+    this.shed(shard);
     const nowMs = clock.nowMs();
     const entry = admission.searches.take({ shard, units: 1, nowMs, deadlineAtMs: nowMs }, () => undefined);
     if (entry.state !== 'refused')
@@ -384,7 +384,7 @@ export class Runner {
     asker: Asker,
     gone: AbortSignal,
   ): Promise<{ prepared: PreparedScan; job: ExplainJob }> {
-    this.shed();
+    this.shed(asker.shard);
     const { scan, job } = plan({ ...asker, caps: this.options.caps });
     const more = 'other' in job ? [job.other] : [];
     const registry = this.registries.choose(choice, asker.rights, [...scan.spec.filters, ...more]);
@@ -482,11 +482,13 @@ export class Runner {
 
   /**
    * Refuses new work while the event loop is overloaded, so that running scans can finish. With none running it refuses
-   * nothing, or a slow machine, whose loop is always late, would never scan.
+   * nothing, or a slow machine, whose loop is always late, would never scan. Nor does it refuse a shard that has
+   * nothing running, since others cause the load.
    */
-  private shed(): void {
+  private shed(shard: string): void {
     const { admission, clock, metrics, loopDelay } = this.options;
     if (loopDelay?.isOverloaded(clock.nowMs()) !== true || admission.slots.used === 0) return;
+    if (admission.slots.holdersOf(shard) + admission.tasks.holdersOf(shard) === 0) return;
     metrics.recordRefusal('event_loop');
     refusePermit({ reason: 'event_loop', retryAfterS: SHED_RETRY_AFTER_S });
   }
@@ -522,7 +524,7 @@ export class Runner {
   ): Promise<T> {
     const { admission, clock } = this.options;
     const { name, fetched } = registry;
-    this.shed();
+    this.shed(shard);
     const deadlineAtMs = this.waitEndsAtMs({ arrivedAtMs });
     const permit = await this.takePermit(admission.tasks, { shard, units: 1, deadlineAtMs }, signal);
     try {

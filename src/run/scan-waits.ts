@@ -7,6 +7,7 @@
  * Invariant: a waiting scan holds no slot and no worker.
  */
 import { setTimeout as pause } from 'node:timers/promises';
+import type { FairSemaphore } from '../admission/fair-semaphore.js';
 import type { Clock } from '../core/clock.js';
 import { abortedBy } from './abort.js';
 import { refuseClientGone } from './acquire.js';
@@ -36,29 +37,30 @@ export interface Wait {
 /** A log that can't wait for its records, such as a store, is looked at this often. */
 const POLL_MS = 250;
 
-/** The bodies of waiting scans stay in memory. Each also holds a socket, so at most 2,048 may wait. */
-const WAITING_BYTES_MAX = 64 * 2 ** 20;
+/** A waiting scan also holds a socket. At this size 2,048 may wait, and 512 more of light shards. */
 const WAITING_BYTES_MIN = 32 * 2 ** 10;
 
 export class ScanWaits {
   readonly #runner: Runner;
   readonly #clock: Clock;
-  #waitingBytes = 0;
+  readonly #waitingBytes: FairSemaphore;
 
-  constructor(runner: Runner, clock: Clock) {
+  constructor(runner: Runner, clock: Clock, waitingBytes: FairSemaphore) {
     this.#runner = runner;
     this.#clock = clock;
+    this.#waitingBytes = waitingBytes;
   }
 
   /** Returns the slot with which to run the scan. If it throws what a scan throws, it has released `run.slot`. */
   async wait(run: RunRequest, { waitMs, others, heldBytes }: Wait, gone: AbortSignal): Promise<ScanSlot> {
     const [runner, clock] = [this.#runner, this.#clock];
     const { place } = run.query;
-    const bytes = Math.max(heldBytes, WAITING_BYTES_MIN);
     let { slot } = run;
-    this.#waitingBytes += bytes;
+    if (waitMs === 0) return slot;
+    const [units, nowMs] = [Math.max(heldBytes, WAITING_BYTES_MIN), clock.nowMs()];
+    const room = this.#waitingBytes.take({ shard: slot.shard, units, nowMs, deadlineAtMs: nowMs }, () => undefined);
+    if (room.state === 'refused') return slot;
     try {
-      if (waitMs === 0 || this.#waitingBytes > WAITING_BYTES_MAX) return slot;
       const over = abortedBy([gone, runner.stopped], waitMs);
       const ending = over.signal;
       try {
@@ -82,7 +84,7 @@ export class ScanWaits {
       slot.release();
       throw thrown;
     } finally {
-      this.#waitingBytes -= bytes;
+      room.permit.release(clock.nowMs());
     }
   }
 }

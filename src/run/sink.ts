@@ -10,9 +10,9 @@ import type { Problem } from '../core/error-codes.js';
 import type { StopName } from '../core/stop-names.js';
 import type { PlainPage } from '../scan/pages/plain-page.js';
 import type { Budgets } from '../scan/plan/spec.js';
-import type { FilterPolicy, FilterProgress } from '../scan/task.js';
+import type { FilterPolicy, FilterProgress, PageOut } from '../scan/task.js';
 
-export type { FilterProgress };
+export type { FilterProgress, PageOut };
 
 export interface ScanBegin {
   readonly requestId: string;

@@ -4,6 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { createAdmission } from '../../src/admission/admission.js';
 import { FairSemaphore } from '../../src/admission/fair-semaphore.js';
 import type { SemaphoreCaps, SemaphoreDecision, SemaphoreRefusal, Permit } from '../../src/admission/fair-semaphore.js';
+import { loadConfig } from '../../src/config/load.js';
 import { ADMISSION_QUEUE_MAX } from '../../src/core/limits/service-limits.js';
 import { fuzzScale, fuzzSeed } from '../support/fuzz-mode.js';
 
@@ -186,6 +187,38 @@ describe('the shared queue', () => {
   });
 });
 
+describe('the reserve', () => {
+  const caps = { units: 64, reserve: 3, holdersPerShard: 100, queuePerShard: 0, queue: 10 };
+
+  it('goes only to shards that hold little, ahead of the others, and is bounded', () => {
+    const semaphore = new FairSemaphore(caps);
+    const log: string[] = [];
+    const busy = held(ask(semaphore, 'busy', 1_000, 62));
+    const small = held(ask(semaphore, 'busy', 1_000, 2));
+    queue(semaphore, log, 'busy', 'busy');
+    held(ask(semaphore, 'a'));
+    held(ask(semaphore, 'a'));
+    queue(semaphore, log, 'third of a', 'a');
+    held(ask(semaphore, 'b'));
+    queue(semaphore, log, 'c', 'c');
+    expect([semaphore.used, log]).toEqual([67, []]);
+    small.release(1);
+    expect(log).toEqual(['c']);
+    busy.release(2);
+    expect(log).toEqual(['c', 'busy', 'third of a']);
+  });
+
+  it('serves a large waiter once its own shard has let go, however many small ones overtake it', () => {
+    const semaphore = new FairSemaphore({ ...caps, reserve: Infinity });
+    const log: string[] = [];
+    const first = held(ask(semaphore, 'large', 1_000, 60));
+    queue(semaphore, log, 'large', 'large', 1_000, 64);
+    held(ask(semaphore, 'small'));
+    first.release(1);
+    expect(log).toEqual(['large']);
+  });
+});
+
 describe('release', () => {
   it('counts once: the second release does nothing', () => {
     const semaphore = new FairSemaphore(WIDE);
@@ -223,14 +256,21 @@ describe('Retry-After', () => {
     expect(refusal(ask(semaphore, 'a')).retryAfterS).toBe(1);
   });
 
-  it('follows the measured drain rate and the length of the queue', () => {
-    const semaphore = new FairSemaphore({ ...WIDE, units: 1, queue: 3 });
-    for (let second = 0; second < 10; second += 1)
-      held(ask(semaphore, 'a', 1e9, 1, second * 1e3)).release(second * 1e3);
-    semaphore.take({ shard: 'x', units: 1, nowMs: 10_000, deadlineAtMs: 1e9 }, neverSettled);
-    for (let index = 0; index < 3; index += 1) queue(semaphore, [], 'waits', 'a', 1e9);
-    // Ten releases in ten seconds, three waiters ahead: the fourth release from now is four seconds away.
-    expect(refusal(ask(semaphore, 'b', 1e9, 1, 10_000)).retryAfterS).toBe(4);
+  it("doesn't count the time in which nothing was held", () => {
+    const semaphore = new FairSemaphore({ ...WIDE, holdersPerShard: 1 });
+    held(ask(semaphore, 'a')).release(5);
+    held(ask(semaphore, 'a', 1e9, 1, 20_000));
+    expect(refusal(ask(semaphore, 'a', 1e9, 1, 20_010)).retryAfterS).toBe(1);
+  });
+
+  it('grows with the age of the holders that are in the way, and shrinks with their number', () => {
+    const semaphore = new FairSemaphore({ units: 6, holdersPerShard: 2, queuePerShard: 0, queue: 0 });
+    const grantedAtMs = { slow: [0, 4_000], quick: [17_990, 17_995], other: [2_000, 2_000] };
+    for (const [shard, times] of Object.entries(grantedAtMs))
+      for (const nowMs of times) held(ask(semaphore, shard, 1e9, 1, nowMs));
+    const told = (shard: string) => refusal(ask(semaphore, shard, 1e9, 1, 18_000)).retryAfterS;
+    // Two holders of 16 s on average, two that have just begun, and all six with their 10.7 s.
+    expect([told('slow'), told('quick'), told('new')]).toEqual([8, 1, 2]);
   });
 
   it('never leaves one second … one minute', () => {
@@ -254,8 +294,8 @@ describe('under any sequence of requests, releases and expiries', () => {
 
   it('no cap is passed, nobody is settled twice, and in the end nothing is held', () => {
     fc.assert(
-      fc.property(steps, (sequence) => {
-        const caps = { units: 7, holdersPerShard: 3, queuePerShard: 2, queue: 5 };
+      fc.property(steps, fc.constantFrom(0, 3), (sequence, reserve) => {
+        const caps = { units: 7, reserve, holdersPerShard: 3, queuePerShard: 2, queue: 5 };
         const semaphore = new FairSemaphore(caps);
         const permits: Permit[] = [];
         const running = new Map<number, { shard: string; units: number }>();
@@ -280,7 +320,7 @@ describe('under any sequence of requests, releases and expiries', () => {
           } else semaphore.expire(step[1]);
           const used = [...running.values()].reduce((sum, one) => sum + one.units, 0);
           expect(semaphore.used).toBe(used);
-          expect(used).toBeLessThanOrEqual(caps.units);
+          expect(used).toBeLessThanOrEqual(caps.units + reserve);
           expect(semaphore.waiting).toBeLessThanOrEqual(caps.queue);
           for (const shard of ['s0', 's1', 's2', 's3']) {
             const holders = [...running.values()].filter((one) => one.shard === shard).length;
@@ -297,6 +337,16 @@ describe('under any sequence of requests, releases and expiries', () => {
 });
 
 describe('the semaphores of a service', () => {
+  const DEFAULTS = { ...loadConfig('', {}).admission, workers: 2 };
+  const { callers: _callers, turns: _turns, ...heldForLong } = createAdmission(DEFAULTS);
+
+  it.each(Object.entries(heldForLong))('%s serve a quiet shard while four others take all they can', (_name, one) => {
+    const units = Math.max(1, one.units / 256);
+    for (const shard of ['a', 'b', 'c', 'd']) while (ask(one, shard, 1_000, units).state === 'held');
+    expect(one.used).toBeGreaterThanOrEqual(one.units);
+    expect(ask(one, 'quiet', 1_000, units).state).toBe('held');
+  });
+
   it('slots count per shard, inline bytes and turns only in total', () => {
     const caps = { scans_per_shard: 1, scans_total: 2, queue_per_shard: 0, inline_bytes_max: 100, workers: 2 };
     const { slots, inlineBytes, turns, tasks } = createAdmission(caps);
@@ -310,15 +360,16 @@ describe('the semaphores of a service', () => {
     expect(ask(turns, 'b').state).toBe('waiting');
     // Tasks never fill the queue of turns: every scan that runs finds room in it.
     for (let count = 0; count < ADMISSION_QUEUE_MAX; count += 1) held(ask(tasks, 'a'));
-    expect(refusal(ask(tasks, 'b')).reason).toBe('queue_full');
-    for (let count = 0; count < ADMISSION_QUEUE_MAX; count += 1) queue(turns, [], 'task', 'a');
+    expect(refusal(ask(tasks, 'a')).reason).toBe('queue_full');
+    for (let shard = 0; ask(tasks, `light ${shard}`).state === 'held';) shard += 1;
+    for (let count = 0; count < tasks.used; count += 1) queue(turns, [], 'task', 'a');
     for (let count = 0; count < caps.scans_total - 1; count += 1) queue(turns, [], 'scan', 'c');
   });
 });
 
 it('whoever watches a semaphore knows how many wait, whichever way they leave', () => {
   const seen: number[] = [];
-  const semaphore = new FairSemaphore({ ...WIDE, units: 1 }, (waiting) => seen.push(waiting));
+  const semaphore = new FairSemaphore({ ...WIDE, units: 1 }, { onWaiting: (waiting) => seen.push(waiting) });
   const first = held(ask(semaphore, 'a'));
   expect(seen).toEqual([]);
   queue(semaphore, [], 'granted', 'b');

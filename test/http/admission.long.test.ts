@@ -49,6 +49,37 @@ it('the seventeenth concurrent scan of a shard gets 429 with Retry-After while a
   expect(await stat(service, 'winnow_admission_refused_total', { reason: 'shard_full' })).toBe(1);
 });
 
+it('a fifth shard is served while four others hold the default total', async () => {
+  const service = await start();
+  for (const shard of ['a', 'b', 'c', 'd']) await holdSlots(service, shard, 16);
+  await holdSlots(service, 'quiet', 1);
+  expect((await ask(service, { headers: { 'winnow-shard': 'quiet' }, body: scanBody() })).status).toBe(200);
+});
+
+it('another shard is served while one holds the inline bytes and waits for more', async () => {
+  const service = await start({ WINNOW_ADMISSION_INLINE_BYTES_MAX: '1 MiB' });
+  const segments = [{ format: 'ndjson', bytes: Buffer.alloc(1_000_000).toString('base64') }];
+  const greedy = [1, 2].map(() => open(service, { headers: { 'winnow-shard': 'greedy' } }));
+  held.push(...greedy);
+  for (const request of greedy) request.end(scanBody({ ...script('endless'), segments }));
+  await eventually(async () => (await stat(service, 'winnow_admission_queue_depth')) === 1);
+  const reply = await ask(service, { headers: { 'winnow-shard': 'quiet' }, body: scanBody({ segments }) });
+  expect(reply.status).toBe(200);
+  expect(await stat(service, 'winnow_admission_queue_depth')).toBe(1);
+});
+
+it('the metrics and the log name the shard that was refused, and the one that had a worker', async () => {
+  const service = await start({ WINNOW_ADMISSION_SCANS_PER_SHARD: '1' });
+  await holdSlots(service, 'eager', 1);
+  for (const shard of ['eager', 'calm']) await ask(service, { headers: { 'winnow-shard': shard }, body: scanBody() });
+  const of = (name: string) => Promise.all(['eager', 'calm'].map((shard) => stat(service, name, { shard })));
+  expect(await of('winnow_shard_refused_total')).toEqual([1, 0]);
+  expect((await of('winnow_shard_worker_seconds_total')).map(Math.sign)).toEqual([0, 1]);
+  expect(service.lines.filter(({ status }) => status === 429)).toMatchObject([
+    { shard: 'eager', reason: expect.stringContaining('This shard has reached its limit') },
+  ]);
+});
+
 it('a full shard is refused from its headers, before its body has arrived', async () => {
   const service = await start({ WINNOW_ADMISSION_SCANS_PER_SHARD: '1' });
   await holdSlots(service, 'a', 1);

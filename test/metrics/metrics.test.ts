@@ -236,6 +236,17 @@ describe('labels', () => {
     expect(sum((await sink.snapshot())['winnow_scans_running'])).toBe(0);
   });
 
+  it('a shard that is often refused keeps its count while many others come and go', async () => {
+    const sink = metrics();
+    for (let index = 0; index < 3 * SHARD_LABELS_MAX; index += 1) {
+      sink.recordShardRefusal('eager');
+      sink.recordTurn(`shard-${index}`, 1);
+    }
+    const refused = (await sink.snapshot())['winnow_shard_refused_total'];
+    expect(refused).toHaveLength(SHARD_LABELS_MAX + 1);
+    expect(refused).toContainEqual({ labels: { shard: 'eager' }, value: 3 * SHARD_LABELS_MAX });
+  });
+
   it('a label whose shard is idle is given to a new shard', async () => {
     const sink = metrics();
     for (let index = 0; index < SHARD_LABELS_MAX; index += 1) sink.scanStarted(`shard-${index}`)();

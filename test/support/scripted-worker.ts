@@ -70,7 +70,15 @@ function slice(spec: ScanSpec, before: number, stop: 'cancelled' | 'deadline' | 
   return {
     begin: [{ id: 'f', policy: { dialect: 'laser', digest: 'd' } }],
     pages: hasPage
-      ? [{ filter: 0, bytes: new TextEncoder().encode(`${JSON.stringify(page)}\n`), stop: pageStop, delivered: 0 }]
+      ? [
+          {
+            filter: 0,
+            bytes: new TextEncoder().encode(`${JSON.stringify(page)}\n`),
+            stop: pageStop,
+            delivered: 0,
+            counts: { examined: 0 },
+          },
+        ]
       : [],
     state: sliceState(examined, 0, {
       ...(done ? { stop: pageStop } : {}),

@@ -32,6 +32,7 @@ import { scanAccess } from '../../core/access/scan-access.js';
 import { cutWhenNotTaken, SinglePageSink, ScanStream } from '../reply-stream.js';
 import { faultPlace } from '../log.js';
 import { route, type RouteCall, type RouteGroup } from '../route.js';
+import { ScanSummary } from '../scan-summary.js';
 import { queryOf, waitOf } from '../scan-query.js';
 import { DELETIONS, OTHER_LANGUAGES, RECORD, REQUEST_ID, SATELLITES_POLICY, SCAN_EXAMPLE } from './openapi-examples.js';
 import { SEARCH } from './search.js';
@@ -158,7 +159,8 @@ async function prepare(
   body: ScanRequest,
   held: Held,
 ): Promise<{ form: ScanReplyForm; prepared: PreparedScan }> {
-  const { request, trace, runner, groupMonitor, config } = call;
+  const { request, trace, runner, groupMonitor, config, metrics } = call;
+  const summary = (trace.scan = new ScanSummary(body, metrics));
   const audit = new ScanAudit(trace.audit, body, body.filters);
   const mayRead = scanAccess(trace, body);
   const accept = new Accept(request.headers.accept);
@@ -184,7 +186,7 @@ async function prepare(
   const wait = waitOf(body, Number(request.headers['content-length'] ?? config.http.json_body_max));
   if (wait !== undefined) held.slot = await runner().waits.wait(run, wait, trace.gone);
   const prepared = audit.watched(await runner().prepare({ ...run, slot: held.slot }, trace.gone));
-  return { form, prepared: groupMonitor?.monitored(query, prepared, trace.rights) ?? prepared };
+  return { form, prepared: summary.watched(groupMonitor?.monitored(query, prepared, trace.rights) ?? prepared) };
 }
 
 /** Returns a function that prepares a scan as this caller, only to see whether it is refused. */

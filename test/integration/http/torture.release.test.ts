@@ -220,8 +220,8 @@ describe('an event loop that is late', () => {
   const SHEDDING_ENV = { ...INLINE_ENV, WINNOW_ADMISSION_LOOP_DELAY_MAX: '50ms' };
 
   /** The service runs on this thread's loop, so keeping the thread busy is the overload. */
-  async function scanWhileLate(service: TestService): ReturnType<typeof replyTo> {
-    const request = open(service, {});
+  async function scanWhileLate(service: TestService, shard = 'default'): ReturnType<typeof replyTo> {
+    const request = open(service, { headers: { 'winnow-shard': shard } });
     held.push(request);
     const reply = replyTo(request);
     for (let turn = 0; turn < 30; turn += 1) {
@@ -237,7 +237,7 @@ describe('an event loop that is late', () => {
     expect((await scanWhileLate(await start(SHEDDING_ENV))).status).toBe(200);
   });
 
-  it('refuses further scans with 429 until it is on time again', async () => {
+  it('refuses further scans of a busy shard with 429, and none of a quiet one, until it is on time again', async () => {
     const service = await start(SHEDDING_ENV);
     // A scan whose body is still arriving holds its slot.
     const running = open(service, {});
@@ -246,6 +246,7 @@ describe('an event loop that is late', () => {
     running.write(' ');
     await eventually(async () => (await stat(service, 'winnow_scans_running')) === 1);
     const reply = await scanWhileLate(service);
+    expect((await scanWhileLate(service, 'quiet')).status).toBe(200);
     running.end(scanBody());
     expect((await first).status).toBe(200);
     expect(reply.status).toBe(429);

@@ -1,0 +1,60 @@
+/**
+ * Sums up the pages of one `POST /v1/scan`, for its line in the log and for the alerts on a broker's readers
+ * (docs/operating/monitoring.md). Those readers have no group in the catalog, so nothing else watches them.
+ *
+ * Invariant: it holds names and counts, and nothing of a record or a filter.
+ */
+import { isStuckStop, type StopName } from '../core/stop-names.js';
+import type { Metrics } from '../metrics/metrics.js';
+import type { PreparedScan } from '../run/run-request.js';
+import type { PageOut } from '../run/sink.js';
+import type { ScanRequest } from '../wire/scan-request.js';
+
+/** The members that a scan adds to its request's line. */
+interface LoggedScan {
+  readonly stream: string;
+  readonly topic: string;
+  readonly partition: number;
+  examined?: number;
+  delivered?: number;
+  left_out?: Record<string, number>;
+  /** That of the last page, unless a reader got stuck before. */
+  stop?: StopName;
+  fault?: { readonly reason: string; readonly offset: number | undefined };
+}
+
+export class ScanSummary {
+  readonly logged: LoggedScan;
+  readonly #metrics: Metrics;
+  /** By the index of the filter. Groups have their own alerts. */
+  readonly #isOfGroup: readonly boolean[];
+
+  /** It doesn't keep the request. */
+  constructor({ source, partition_id, filters }: ScanRequest, metrics: Metrics) {
+    this.logged = { stream: source.stream, topic: source.topic, partition: Number(partition_id) };
+    this.#metrics = metrics;
+    this.#isOfGroup = filters.map(({ group }) => group !== undefined);
+  }
+
+  watched(prepared: PreparedScan): PreparedScan {
+    const onPage = (page: PageOut): void => {
+      prepared.planned.onPage?.(page);
+      this.#note(page);
+    };
+    return { ...prepared, planned: { ...prepared.planned, onPage } };
+  }
+
+  #note({ filter, stop, fault, delivered, counts: { examined, leftOut = {} } }: PageOut): void {
+    const { logged } = this;
+    if (!this.#isOfGroup[filter]) this.#metrics.recordScanPage(stop, leftOut);
+    logged.examined = (logged.examined ?? 0) + examined;
+    logged.delivered = (logged.delivered ?? 0) + delivered;
+    for (const [reason, count] of Object.entries(leftOut)) {
+      logged.left_out ??= {};
+      logged.left_out[reason] = (logged.left_out[reason] ?? 0) + count;
+    }
+    if (logged.stop !== undefined && isStuckStop(logged.stop)) return;
+    logged.stop = stop;
+    if (fault !== undefined) logged.fault = { reason: fault.reason, offset: fault.offset };
+  }
+}
