@@ -84,6 +84,21 @@ groups:
           summary: Records for {{ or $labels.view $labels.group }} are left out ({{ $labels.reason }})
           description: The filter didn't say no to them, and the log has advice. A record that you skip counts too. This ends 15 minutes after the last one.
 
+      # These two are for callers of POST /v1/scan that bring their own filter, such as brokers.
+      - alert: WinnowScansStuck
+        expr: sum without (instance, pod) (increase(winnow_scan_pages_stuck_total[15m])) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: Scans end at a record that their reader can't pass ({{ $labels.stop }})
+          description: The log's lines with "stop":"{{ $labels.stop }}" name the shard, topic, partition and offset. The reader must start after that record, or change its fault_policy or large_records. This ends 15 minutes after the last such page.
+
+      - alert: WinnowScansLeaveRecordsOut
+        expr: sum without (instance, pod) (increase(winnow_scan_records_left_out_total[15m])) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: Scans leave records out ({{ $labels.reason }})
+          description: The filter didn't say no to them. The log's lines with "left_out" name the shard, topic and partition. This ends 15 minutes after the last one.
+
       # A new group has no commits yet. The wait gives it time for its floors, or without them for its first matches.
       - alert: WinnowGroupMayMissMatches
         expr: max without (instance, pod) (winnow_view_partitions_at_risk or winnow_group_partitions_at_risk) > 0
@@ -150,7 +165,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: Winnow keeps refusing requests ({{ $labels.reason }})
-          description: Follow WinnowLacksCpu, WinnowMainThreadFull or WinnowPoolFull if one fires. Otherwise add replicas for "event_loop", and raise the limits in [admission] for other reasons.
+          description: Follow WinnowLacksCpu, WinnowMainThreadFull or WinnowPoolFull if one fires. Otherwise add replicas for "event_loop", and raise the limits in [admission] for other reasons. winnow_shard_refused_total names the shards.
 
       # What to scale (docs/operating/performance.md). A thread that waits for a core looks busy, and more workers are
       # no use behind a full main thread. So each of the three alerts gives way to those before it.

@@ -127,6 +127,21 @@ tests:
         eval_time: 55m
         exp_samples: [{ labels: '{alertname="WinnowRecordsLeftOut"}', value: 2 }]
 
+  - name: a broker's stuck reader and its left-out record each fire for a quarter of an hour
+    interval: 1m
+    input_series:
+      - { series: 'up{job="winnow", instance="a"}', values: 1x60 }
+      - { series: 'winnow_scan_pages_stuck_total{instance="a", stop="fault"}', values: 0x20 1x40 }
+      - { series: 'winnow_scan_records_left_out_total{instance="a", reason="malformed"}', values: 0x20 1x40 }
+    promql_expr_test:
+      - { expr: *firing, eval_time: 15m, exp_samples: [] }
+      - expr: *firing
+        eval_time: 25m
+        exp_samples:
+          - { labels: '{alertname="WinnowScansStuck"}', value: 1 }
+          - { labels: '{alertname="WinnowScansLeaveRecordsOut"}', value: 1 }
+      - { expr: *firing, eval_time: 40m, exp_samples: [] }
+
   - name: lasting trouble of a replica fires
     interval: 1m
     input_series:

@@ -69,8 +69,8 @@ describe('a Prometheus that scrapes a view and a group, each stuck at a broken r
       partition: 0,
       records: [foreign, { value: '{"level":"alarm"' }],
     });
-    const segments = [{ format: 'ndjson', bytes: btoa('{"n":1}\n') }];
-    const filters = [{ id: 'f', dialect: 'cel', filter_text: 'n == 1' }];
+    const segments = [{ format: 'ndjson', bytes: btoa('{"n":1}\n{"n":"1"}\n{"n":\n') }];
+    const filters = [{ id: 'f', dialect: 'cel', filter_text: 'n > 0' }];
     const scan = { v: 1, source: { stream: 's', topic: 't' }, partition_id: 0, segments, filters };
     const headers = { 'content-type': 'application/json' };
     const reply = await fetch(`${scene.httpAddress}/v1/scan`, { method: 'POST', headers, body: JSON.stringify(scan) });
@@ -106,6 +106,8 @@ describe('a Prometheus that scrapes a view and a group, each stuck at a broken r
       expect(alerts.map(({ annotations }) => annotations.summary)).toEqual(
         expect.arrayContaining([
           `Partition 0 of the view ${view} is stuck at offset 5`,
+          "Scans end at a record that their reader can't pass (fault)",
+          'Scans leave records out (type_mismatch)',
           `Records for ${group} are left out (foreign_codec)`,
           `Records for ${view} are left out (foreign_codec)`,
           `The group ${group} is stuck at offset 5 of ${topic}, partition 0`,
