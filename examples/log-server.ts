@@ -1,20 +1,20 @@
 /**
- * A small log server that lets Winnow filter its reads (docs/guides/call-from-a-broker.md). It keeps one partition of
- * JSON lines in memory.
+ * A small log server that lets Winnow filter its reads (docs/guides/call-from-a-broker.md). It keeps one partition in
+ * memory, and hands it over as a list of records.
  *
  *     POST /records                        appends the body as one record
  *     GET  /records?where=CEL&from=OFFSET  returns a page of matches, and the offset to read next
  *
  * Only the reader keeps a position, and only a page moves it. So a read that fails can always be repeated.
  */
-import { isUtf8 } from 'node:buffer';
 import { createServer, type IncomingMessage, type Server } from 'node:http';
 import { buffer } from 'node:stream/consumers';
 import { setTimeout } from 'node:timers/promises';
 
-/** A segment is sent again for each of its pages, so it is small. Any record then fits a page of 1 MiB, too. */
+/** What a page doesn't reach is sent again, so a segment is small. Any record then fits a page of 1 MiB, too. */
 const SEGMENT_BYTES_MAX = 64 * 1024;
-/** Enough to outlast a burst. A longer overload is passed on to the reader, so that reads don't pile up here. */
+const SEGMENT_RECORDS_MAX = 1000;
+/** Enough to outlast a burst or a quick restart. A longer failure is passed on to the reader, so that reads don't pile up here. */
 const ATTEMPTS_MAX = 4;
 
 export interface LogServerOptions {
@@ -28,35 +28,27 @@ export interface LogServerOptions {
   readonly wait?: (delayMs: number, signal: AbortSignal) => Promise<void>;
 }
 
-interface Segment {
-  readonly baseOffset: number;
-  bytes: Buffer;
+/** A record as Winnow takes and returns it. The payload is in base64. */
+interface ListedRecord {
+  readonly offset: number;
+  readonly payload: string;
 }
 
 /** The members of Winnow's page that this server uses. */
 interface ScanPage {
-  readonly records: readonly { readonly offset: number; readonly payload: string }[];
+  readonly records: readonly ListedRecord[];
   readonly next_scan_offset?: number;
   readonly left_out?: Readonly<Record<string, number>>;
   readonly fault?: { readonly reason: string };
   readonly warnings?: readonly object[];
 }
 
-class Log {
-  readonly segments: Segment[] = [{ baseOffset: 0, bytes: Buffer.alloc(0) }];
-  endOffset = 0;
-
-  append(line: Buffer): number {
-    const last = this.segments.at(-1)!;
-    if (last.bytes.length + line.length <= SEGMENT_BYTES_MAX) last.bytes = Buffer.concat([last.bytes, line]);
-    else this.segments.push({ baseOffset: this.endOffset, bytes: line });
-    return this.endOffset++;
-  }
-}
+/** The payloads, by offset. */
+type Log = Buffer[];
 
 /** Returns the server. Start it with `listen`. */
 export function logServer(options: LogServerOptions): Server {
-  const log = new Log();
+  const log: Log = [];
   const answer = async (request: IncomingMessage, signal: AbortSignal): Promise<Response> => {
     const { pathname, searchParams } = new URL(request.url!, 'http://localhost');
     if (pathname === '/records' && request.method === 'POST') return append(log, request);
@@ -75,11 +67,18 @@ export function logServer(options: LogServerOptions): Server {
 async function append(log: Log, request: IncomingMessage): Promise<Response> {
   if (Number(request.headers['content-length'] ?? Infinity) >= SEGMENT_BYTES_MAX)
     return refusal(413, `A record needs a Content-Length below ${SEGMENT_BYTES_MAX}.`);
-  const bytes = await buffer(request);
-  const line = bytes.toString().trim();
-  // Winnow numbers the lines that aren't blank. Any other record would shift the offsets after it.
-  if (!isUtf8(bytes) || line === '' || line.includes('\n')) return refusal(400, 'A record must be one line of UTF-8.');
-  return Response.json({ offset: log.append(Buffer.from(`${line}\n`)) });
+  return Response.json({ offset: log.push(await buffer(request)) - 1 });
+}
+
+function segmentAt(log: Log, from: number): ListedRecord[] {
+  const records: ListedRecord[] = [];
+  let bytes = 0;
+  for (const payload of log.slice(from, from + SEGMENT_RECORDS_MAX)) {
+    bytes += payload.length;
+    if (bytes > SEGMENT_BYTES_MAX) break;
+    records.push({ offset: from + records.length, payload: payload.toString('base64') });
+  }
+  return records;
 }
 
 async function read(
@@ -91,24 +90,18 @@ async function read(
   const where = query.get('where');
   const from = Number(query.get('from') ?? 0);
   if (where === null) return refusal(400, 'Give a filter in `where`. To read every record, give `true`.');
-  if (!Number.isInteger(from) || from < 0 || from > log.endOffset)
-    return refusal(400, `\`from\` must be an offset from 0 to ${log.endOffset}.`);
+  if (!Number.isInteger(from) || from < 0 || from > log.length)
+    return refusal(400, `\`from\` must be an offset from 0 to ${log.length}.`);
 
-  const segment = log.segments.findLast(({ baseOffset }) => baseOffset <= from)!;
   const request = {
     v: 1,
     source: { stream: 'logs', topic: 'events' },
     partition_id: 0,
-    segments: [{ format: 'ndjson', base_offset: segment.baseOffset, bytes: segment.bytes.toString('base64') }],
+    segments: [{ records: segmentAt(log, from) }],
     filters: [{ id: 'reader', dialect: 'cel', codec: 'json', filter_text: where }],
-    start: { offset: from },
   };
   const reply = await scan(JSON.stringify(request), options, signal);
-  if (!reply.ok) {
-    const retryAfter = reply.headers.get('retry-after');
-    const headers = retryAfter === null ? {} : { 'retry-after': retryAfter };
-    return Response.json(await reply.json(), { status: reply.status, headers });
-  }
+  if (!reply.ok) return reply;
 
   const page = (await reply.json()) as ScanPage;
   const next = page.next_scan_offset ?? from;
@@ -125,22 +118,36 @@ async function read(
     warnings: page.warnings,
     next,
     // Winnow's `end_of_visible` is only the end of the segment that it was sent.
-    is_at_end: next === log.endOffset,
+    is_at_end: next === log.length,
   });
 }
 
-/** Sends a scan, and repeats it while Winnow asks for that. Returns the last reply. */
+/** Sends a scan, and repeats it while it may succeed later. Returns the last reply. */
 async function scan(body: string, options: LogServerOptions, signal: AbortSignal): Promise<Response> {
-  const { address, shard, token, wait = sleep } = options;
+  const { wait = sleep } = options;
+  for (let attempt = 1; ; attempt++) {
+    const reply = await send(body, options, signal);
+    if (reply.ok || attempt === ATTEMPTS_MAX) return reply;
+    const { retryable } = (await reply.clone().json()) as { retryable?: boolean };
+    if (retryable !== true) return reply;
+    // Up to half as long again, so that refused scans don't all come back at once.
+    const seconds = Number(reply.headers.get('retry-after')) || 1;
+    await wait(seconds * 1000 * (1 + Math.random() / 2), signal);
+  }
+}
+
+/** Makes one attempt, and reads its whole reply. A lost connection and a balancer's error become problems too. */
+async function send(body: string, { address, shard, token }: LogServerOptions, signal: AbortSignal): Promise<Response> {
   const headers = new Headers({ 'content-type': 'application/json', 'winnow-shard': shard });
   if (token !== undefined) headers.set('authorization', `Bearer ${token}`);
-  for (let attempt = 1; ; attempt++) {
+  try {
     const reply = await fetch(new URL('/v1/scan', address), { method: 'POST', headers, body, signal });
-    if ((reply.status !== 429 && reply.status !== 503) || attempt === ATTEMPTS_MAX) return reply;
-    await reply.body?.cancel();
-    // Up to half as long again, so that refused scans don't all come back at once.
-    const seconds = Number(reply.headers.get('retry-after') ?? 1);
-    await wait(seconds * 1000 * (1 + Math.random() / 2), signal);
+    const retryAfter = reply.headers.get('retry-after');
+    const passedOn = retryAfter === null ? {} : { 'retry-after': retryAfter };
+    return Response.json(await reply.json(), { status: reply.status, headers: passedOn });
+  } catch (error) {
+    const detail = `Winnow didn't answer: ${String((error as Error).cause ?? error)}`;
+    return Response.json({ detail, retryable: true }, { status: 502 });
   }
 }
 

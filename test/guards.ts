@@ -59,6 +59,7 @@ const AGAINST_LOSS = [
   'integration/cli/grep-output',
   'integration/cli/preview',
   'http/record-lists.long',
+  'integration/mqtt/aedes.plain',
   'http/segments-and-stores.long',
   'integration/http/recovery.long',
   'integration/http/shutdown.plain',

@@ -266,8 +266,8 @@ describe('the import table', () => {
   });
 
   it('shows in examples only what is published', () => {
-    const specifiers = examples.flatMap((file) => file.imports).filter((name) => !name.startsWith('node:'));
-    expect([...new Set(specifiers)]).toEqual(['winnow/client']);
+    const specifiers = examples.flatMap((file) => file.imports).filter((name) => !/^(node:|\.\/)/.test(name));
+    expect(new Set(specifiers)).toEqual(new Set(['winnow/client', 'aedes']));
   });
 
   it('lets the client run where there is no Node', () => {

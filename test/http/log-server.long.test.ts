@@ -53,7 +53,7 @@ async function fillShard(): Promise<() => Promise<void>> {
 const refusals = () => stat(service, 'winnow_admission_refused_total', { reason: 'shard_full' });
 
 it('serves each match once and in order, while the log grows and every page first gets a 429', async () => {
-  // A segment holds ten of these. The second one has no match, and the others have several pages.
+  // A segment holds ten of these. One has no match, and the others have several pages.
   const texts = Array.from({ length: 40 }, (_, n) => `{"n":${n},"id":9007199254740993,"pad":"${'é'.repeat(3200)}"}`);
   const delaysMs: number[] = [];
   let release: () => Promise<void>;
@@ -67,14 +67,14 @@ it('serves each match once and in order, while the log grows and every page firs
   const pages = [];
   do {
     release = await fillShard();
-    pages.push(await log.read('n < 8 || n > 20', pages.at(-1)?.next));
+    pages.push(await log.read('n < 8 || n > 25', pages.at(-1)?.next));
     expect(pages.at(-1).status).toBe(200);
     if (later.length > 0) await log.append(later.shift()!);
   } while (!pages.at(-1).is_at_end);
 
-  const matches = texts.map((text, offset) => ({ offset, text })).filter(({ offset }) => offset < 8 || offset > 20);
+  const matches = texts.map((text, offset) => ({ offset, text })).filter(({ offset }) => offset < 8 || offset > 25);
   expect(pages.flatMap(({ records }) => records)).toEqual(matches);
-  expect(pages).toContainEqual(expect.objectContaining({ records: [], next: 20, is_at_end: false }));
+  expect(pages).toContainEqual(expect.objectContaining({ records: [], next: 26, is_at_end: false }));
   expect((await refusals()) - before).toBe(pages.length);
   expect(delaysMs).toHaveLength(pages.length);
 });
@@ -112,20 +112,27 @@ it('stops at a broken record until the reader skips it, and counts what is left 
   expect(await log.read('n > 0', 2)).toMatchObject({ records: [{ offset: 3 }], left_out: { type_mismatch: 1 } });
 });
 
-it('refuses a wrong filter, an offset past the end, and records that would shift offsets', async () => {
-  const log = await logWith([]);
-  expect(await log.read('n >')).toMatchObject({ status: 400, code: 'invalid_request' });
-  expect(await log.read('true', 1)).toMatchObject({ status: 400 });
-  for (const text of [' ', '{}\n{}']) expect(await log.append(text)).toMatchObject({ status: 400 });
+it('keeps the offsets after an indented record and an empty one', async () => {
+  const log = await logWith(['{\n  "n": 1\n}', '', '{"n":2}']);
+  expect(await log.read('n > 0')).toMatchObject({ records: [{ offset: 0 }], next: 1 });
+  expect(await log.read('n > 0', 1)).toMatchObject({ status: 422 });
+  expect(await log.read('n > 0', 2)).toMatchObject({ records: [{ offset: 2, text: '{"n":2}' }] });
 });
 
-it('fails a read while Winnow is down, and goes on at the same offset after its restart', async () => {
+it('refuses a wrong filter without a retry, and an offset past the end', async () => {
+  const log = await logWith([], { wait: () => Promise.reject(new Error('retried')) });
+  expect(await log.read('n >')).toMatchObject({ status: 400, code: 'invalid_request' });
+  expect(await log.read('true', 1)).toMatchObject({ status: 400 });
+});
+
+it('fails a read while Winnow stays down, and lets one outlast its restart', async () => {
   const first = await serviceWith();
-  const log = await logWith(['{}'], { address: first.address });
+  let meanwhile = async () => undefined;
+  const log = await logWith(['{}'], { address: first.address, wait: () => meanwhile() });
   const { next } = await log.read('true');
   await first.close();
   await log.append('{}');
   expect(await log.read('true', next)).toMatchObject({ status: 502 });
-  await serviceWith({ WINNOW_HTTP_PORT: String(first.port) });
+  meanwhile = async () => void (await serviceWith({ WINNOW_HTTP_PORT: String(first.port) }));
   expect(await log.read('true', next)).toMatchObject({ records: [{ offset: 1 }], is_at_end: true });
 });

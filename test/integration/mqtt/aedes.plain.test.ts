@@ -1,0 +1,178 @@
+/** The plug-in of examples/aedes/ in real Aedes, with ordinary MQTT clients and a whole service. */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { type AddressInfo, createServer } from 'node:net';
+import { createInterface } from 'node:readline';
+import { Aedes } from 'aedes';
+import { connectAsync, type IClientOptions } from 'mqtt';
+import { afterEach, expect, it, onTestFinished } from 'vitest';
+import { type ContentFilterOptions, filterByContent } from '../../../examples/aedes/content-filter.js';
+import { Winnow } from '../../../src/client/client.js';
+import { eventually, open, serviceWith, stat, stopServices } from '../../support/http-service.js';
+import { TEST_SETTINGS } from '../../support/test-settings.js';
+
+afterEach(stopServices);
+
+async function startAedes(address: string, options: Partial<ContentFilterOptions> = {}) {
+  const broker = await Aedes.createBroker();
+  const leftOut: Record<string, number> = {};
+  const errors: string[] = [];
+  broker.on('clientError', (_client, { message }) => errors.push(message));
+  filterByContent(broker, {
+    winnow: new Winnow({ address, shard: 'aedes' }),
+    filterOf: (_client, username) => username,
+    onLeftOut: (_client, counts) => {
+      for (const [reason, count] of Object.entries(counts)) leftOut[reason] = (leftOut[reason] ?? 0) + count;
+    },
+    ...options,
+  });
+  const server = createServer(broker.handle).listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  onTestFinished(() => broker.close(() => server.close()));
+  return { url: `mqtt://127.0.0.1:${(server.address() as AddressInfo).port}`, leftOut, errors };
+}
+
+async function connect(url: string, options: IClientOptions = {}) {
+  const client = await connectAsync(url, { reconnectPeriod: 0, ...options });
+  onTestFinished(() => client.endAsync(true));
+  return client;
+}
+
+async function subscribe(url: string, username: string | undefined, qos: 0 | 1 | 2 = 0) {
+  const client = await connect(url, { username });
+  const got: string[] = [];
+  client.on('message', (topic, payload) => got.push(`${topic} ${payload.toString('hex')}`));
+  await client.subscribeAsync('orders/#', { qos });
+  return { client, got };
+}
+
+const shown = (topic: string, payload: string | Buffer) => `${topic} ${Buffer.from(payload).toString('hex')}`;
+
+it.each([0, 1] as const)(
+  'gives ten subscribers exactly their messages in order, across a 429 and a restart of Winnow (QoS %i)',
+  async (qos) => {
+    const settings = { WINNOW_ADMISSION_SCANS_PER_SHARD: '1', WINNOW_ADMISSION_QUEUE_PER_SHARD: '10' };
+    const first = await serviceWith(settings);
+    // Each scan that failed waits here until the test has ended the trouble.
+    const retries: (() => void)[] = [];
+    const aedes = await startAedes(first.address, { wait: () => new Promise((retry) => retries.push(retry)) });
+    const tenants = await Promise.all(
+      Array.from({ length: 10 }, (_, n) => subscribe(aedes.url, `tenant == ${n}`, qos)),
+    );
+    const control = await subscribe(aedes.url, undefined, qos);
+    const publisher = await connect(aedes.url);
+
+    const messages = Array.from({ length: 2000 }, (_, n) => {
+      const topic = `orders/${n % 3}`;
+      if (n % 97 === 5) return { topic, payload: '' };
+      if (n % 89 === 7) return { topic, payload: Buffer.from([0xff, 0x0a, 0x00, n % 256]) };
+      const tenant = (n * 7 + (n >> 4)) % 10;
+      return { topic, tenant, payload: JSON.stringify({ tenant, n }, null, n % 13 === 0 ? 2 : 0) };
+    });
+    const wanted = (count: number, tenant?: number) =>
+      messages
+        .slice(0, count)
+        .filter((one) => tenant === undefined || one.tenant === tenant)
+        .map(({ topic, payload }) => shown(topic, payload));
+    const publish = (from: number, to: number) => {
+      for (const { topic, payload } of messages.slice(from, to)) publisher.publish(topic, payload, { qos });
+    };
+    const arrived = (count: number) =>
+      eventually(() => tenants.every(({ got }, tenant) => got.length >= wanted(count, tenant).length));
+    const scansRun = (count: number) =>
+      eventually(async () => {
+        const waiting = await stat(first, 'winnow_admission_queue_depth');
+        return waiting + (await stat(first, 'winnow_scans_running')) === count;
+      });
+    const retryAll = () => retries.splice(0).forEach((retry) => retry());
+
+    publish(0, 500);
+    await arrived(500);
+    await eventually(() => control.got.length === 500);
+
+    // Scans whose bodies never end take the shard's slot and its whole queue, once the plug-in's have ended.
+    await eventually(async () => (await stat(first, 'winnow_records_scanned_total')) === 10 * 500);
+    await scansRun(0);
+    const crowd = Array.from({ length: 11 }, () => open(first, { headers: { 'winnow-shard': 'aedes' } }));
+    for (const request of crowd) request.write('{');
+    await scansRun(11);
+    publish(500, 1000);
+    await eventually(() => retries.length === 10);
+    expect(await stat(first, 'winnow_shard_refused_total', { shard: 'aedes' })).toBe(10);
+    for (const request of crowd) request.destroy();
+    await scansRun(0);
+    retryAll();
+    await arrived(1000);
+
+    // This stop comes in the middle of the scans.
+    publish(1000, 1500);
+    await arrived(1010);
+    await first.close();
+    publish(1500, 2000);
+    await eventually(() => retries.length > 0);
+    await serviceWith({ ...settings, WINNOW_HTTP_PORT: String(first.port) });
+    const unreadable = messages.filter(({ tenant }) => tenant === undefined).length;
+    await eventually(() => {
+      retryAll();
+      return (
+        tenants.every(({ got }, tenant) => got.length >= wanted(2000, tenant).length) && control.got.length >= 2000
+      );
+    });
+
+    expect(tenants.map(({ got }) => got)).toEqual(tenants.map((_, tenant) => wanted(2000, tenant)));
+    expect(control.got).toEqual(wanted(2000));
+    expect(aedes).toMatchObject({ leftOut: { malformed: 10 * unreadable }, errors: [] });
+  },
+);
+
+it('filters retained messages, delivers any bytes by their topic, and reports a message that is too large', async () => {
+  const aedes = await startAedes((await serviceWith()).address);
+  const publisher = await connect(aedes.url);
+  for (const total of [15, 40])
+    await publisher.publishAsync(`orders/${total}`, `{"total":${total}}`, { qos: 2, retain: true });
+  const large = await subscribe(aedes.url, 'total > 20');
+  const raw = await subscribe(aedes.url, 'record.key == "orders/raw"', 2);
+  await eventually(() => large.got.length === 1);
+  const payloads = [Buffer.alloc(5 * 2 ** 20), Buffer.alloc(0), Buffer.from([0xff, 0])];
+  for (const payload of payloads) await publisher.publishAsync('orders/raw', payload, { qos: 2 });
+  await eventually(() => raw.got.length === 2);
+  expect(large.got).toEqual([shown('orders/40', '{"total":40}')]);
+  expect(raw.got).toEqual(payloads.slice(1).map((payload) => shown('orders/raw', payload)));
+  expect(aedes.leftOut).toEqual({ too_large: 2, malformed: 2 });
+});
+
+it('disconnects a subscriber whose filter is wrong or stays unanswered, and serves the others', async () => {
+  const service = await serviceWith();
+  const aedes = await startAedes(service.address, { wait: async () => undefined });
+  const [wrong, right, all] = await Promise.all(['n >', 'n > 0', undefined].map((one) => subscribe(aedes.url, one)));
+  await all.client.publishAsync('orders/a', '{"n":1}');
+  await eventually(() => !wrong.client.connected && right.got.length === 1);
+  await service.close();
+  await all.client.publishAsync('orders/a', '{"n":2}');
+  await eventually(() => !right.client.connected && all.got.length === 2);
+  expect([wrong.got.length, right.got.length, aedes.errors.length]).toEqual([0, 1, 2]);
+});
+
+it('refuses a stored session with a filter, whose waiting messages would pass unfiltered', async () => {
+  const aedes = await startAedes((await serviceWith()).address);
+  await expect(connect(aedes.url, { username: 'n > 0', clean: false, clientId: 'a' })).rejects.toThrow(
+    'Not authorized',
+  );
+  await eventually(() => aedes.errors.includes('A filter needs a clean session.'));
+});
+
+it('runs with one command, whose Winnow ends with it', async () => {
+  const env = { ...process.env, ...TEST_SETTINGS, MQTT_PORT: '0' };
+  const child = spawn(process.execPath, ['dist/examples/aedes/main.js'], { env, stdio: ['ignore', 'pipe', 'pipe'] });
+  onTestFinished(() => void child.kill());
+  const [line] = await once(createInterface(child.stdout), 'line');
+  const [url, address] = line.match(/\w+:\/\/[\d.]+:\d+/g);
+  const { client, got } = await subscribe(url, 'total > 20');
+  for (const total of [15, 40]) await client.publishAsync('orders/eu', `{"total":${total}}`);
+  await eventually(() => got.length > 0);
+  expect(got).toEqual([shown('orders/eu', '{"total":40}')]);
+  child.kill();
+  // The service shares the pipe, so it closes only when both have ended.
+  await once(child.stderr.resume(), 'close');
+  await expect(fetch(`${address}/livez`)).rejects.toThrow();
+});
