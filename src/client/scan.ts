@@ -6,13 +6,32 @@
  */
 import type { BeginFrame, EndFrame, ErrorFrame, ProgressFrame } from '../wire/reply-frames.js';
 import type { PageFrame } from '../wire/page.js';
-import type { ScanRequest } from '../wire/scan-request.js';
+import type { FilterEntryInput, ScanRequest, SegmentInput } from '../wire/scan-request.js';
 import type { Connection, Exchange } from './connection.js';
 import { documentText } from './document-text.js';
 import { ConnectionError, ReplyError, ServiceError } from './errors.js';
 import { pageOf, type ScanPage } from './page.js';
 
 type Frame = BeginFrame | PageFrame | ProgressFrame | EndFrame | ErrorFrame;
+
+type WireRecord = NonNullable<SegmentInput['records']>[number];
+type WireHeader = NonNullable<WireRecord['headers']>[number];
+type ExactValue = { kind: 'raw'; value: Uint8Array } | { kind: 'int' | 'uint'; value: bigint };
+
+/** One of a segment's `records`. Give bytes as a `Uint8Array`, and text in `payload_text` or `key_text`. */
+export interface ListedRecord extends Omit<WireRecord, 'offset' | 'timestamp' | 'headers'> {
+  offset: WireRecord['offset'] | bigint;
+  /** Microseconds since 1970. */
+  timestamp?: WireRecord['offset'] | bigint;
+  headers?: readonly (Omit<WireHeader, 'value'> & { value: WireHeader['value'] | ExactValue })[];
+}
+
+/** The members of a scan's request (docs/contract/scan-protocol.md §1 "Request"). */
+export interface ScanOptions extends Omit<ScanRequest, 'segments' | 'filters'> {
+  /** A `filter` is a document or its text, so `` { id: 'eu', ...cel`region == "eu"` } `` is an entry. */
+  filters: readonly (Omit<FilterEntryInput, 'filter'> & { filter?: string | object })[];
+  segments?: readonly (Omit<SegmentInput, 'records'> & { records?: readonly ListedRecord[] })[];
+}
 
 /** How the filters of a scan ended. */
 export type ScanEnd = EndFrame['filters'];
@@ -30,17 +49,22 @@ export class ScanBrokenError extends ServiceError {
 /** Yields every page of a scan, of all its filters, and returns how they ended. Leaving the loop cancels the scan. */
 export async function* scanPages(
   connection: Connection,
-  request: ScanRequest,
+  request: ScanOptions,
   signal?: AbortSignal,
 ): AsyncGenerator<ScanPage, ScanEnd, unknown> {
-  // This only checks. A document is sent as it is, so that the service's refusals point into it.
-  for (const { filter, dialect } of request.filters ?? []) if (filter) documentText(filter, dialect);
+  const filters = request.filters?.map((entry) => {
+    const { filter, ...others } = entry;
+    if (typeof filter === 'string' && entry.filter_text === undefined) return { ...others, filter_text: filter };
+    // This only checks. A document is sent as it is, so that the service's refusals point into it.
+    if (filter) documentText(filter, entry.dialect);
+    return entry;
+  });
   const wanted = {
     partitionId: request.partition_id,
     generation: request.source.generation ?? '',
     isCountOnly: request.reply === 'count',
   };
-  const ask = { method: 'POST', path: '/v1/scan', body: request, signal } as const;
+  const ask = { method: 'POST', path: '/v1/scan', body: { ...request, filters }, signal } as const;
   const exchange = await connection.open(ask, 'application/x-ndjson');
   const warnings = new Map<string, ScanPage['warnings']>();
   for await (const frame of framesOf<Frame>(exchange)) {
