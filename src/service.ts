@@ -85,6 +85,8 @@ export interface Service {
   readonly app: App;
   /** `http://HOST:PORT` or `https://HOST:PORT`, with the port that was taken. Empty without a port. */
   readonly address: string;
+  /** The same for a browser. With TLS, its host is one that the certificate lists, if there is any. */
+  readonly linkAddress: string;
   /** `HOST:PORT` of the Kafka listener, if it is on. */
   readonly kafkaAddress?: string | undefined;
   /**
@@ -343,6 +345,7 @@ async function startWithCatalog(config: Config, options: ServiceOptions, renewal
     return {
       app,
       address,
+      linkAddress: tls?.certified(address) ?? address,
       kafkaAddress: kafka?.address,
       renewKeys: (renewed) => access.replaceKeys(renewed),
       renewAccess: (readGiven) => access.reload(readGiven),

@@ -1,11 +1,12 @@
-/** Gives `fetch` the proxy in `HTTPS_PROXY`, for the client and the sign-in code, which also run in browsers. */
+/** Gives `fetch` certificates and the proxy in `HTTPS_PROXY`, for the client and the sign-in code, which also run in browsers. */
 import { fetchWithTls } from '../config/fetch-with-tls.js';
+import type { TlsOptions } from '../core/tls/options.js';
 
 /** A `Response` refuses a body with these. */
 const BODILESS_STATUSES: readonly number[] = [204, 205, 304];
 
 /** Over HTTPS, the result sends only bodies of text, and follows no redirect. It fails as `fetch` does. */
-export function proxiedFetch(plain: typeof fetch): typeof fetch {
+export function proxiedFetch(plain: typeof fetch, tlsNow?: () => Promise<TlsOptions | undefined>): typeof fetch {
   return async (input, init) => {
     if (input instanceof Request || new URL(input).protocol !== 'https:') return plain(input, init);
     const signal = init?.signal ?? new AbortController().signal;
@@ -15,7 +16,7 @@ export function proxiedFetch(plain: typeof fetch): typeof fetch {
     const fail = (cause: unknown): never => {
       throw signal.aborted ? signal.reason : new TypeError('fetch failed', { cause });
     };
-    const { status, headers, body } = await fetchWithTls(url, sent).catch(fail);
+    const { status, headers, body } = await fetchWithTls(url, sent, await tlsNow?.()).catch(fail);
     const chunks = body![Symbol.asyncIterator]();
     const stream = new ReadableStream<Uint8Array>({
       async pull(controller) {

@@ -7,6 +7,7 @@
  */
 import { masked } from '../core/safe-text.js';
 import { ERROR_CATALOGUE } from '../core/error-codes.js';
+import type { TlsAdvice } from '../core/tls/diagnosis.js';
 import type { LeftOut } from '../wire/page.js';
 import type { ProblemDocument } from '../wire/problem.js';
 import type { Warning } from '../wire/warnings.js';
@@ -34,7 +35,7 @@ export interface WinnowOptions {
   readonly onLeftOut?: (records: LeftOutRecords) => void;
   /** How long the service may stay silent before an attempt fails; default 30,000. Raise it for a slow machine. */
   readonly silenceMs?: number;
-  /** Instead of the global `fetch`, e.g. to go through a proxy. */
+  /** Instead of the global `fetch`, e.g. to go through a proxy or to show a client certificate. */
   readonly fetch?: typeof fetch;
   /** Replaces the system clock and timers, e.g. in tests. */
   readonly timer?: Timer;
@@ -43,6 +44,7 @@ export interface WinnowOptions {
 /** What the command line adds. */
 export interface ConnectionOptions extends WinnowOptions {
   readonly patience?: Patience;
+  readonly tlsAdvice?: TlsAdvice;
   /** Sent with every request. */
   readonly headers?: Readonly<Record<string, string>>;
 }
@@ -195,7 +197,7 @@ export class Connection {
     if (/\/\.\.?(?:[/?]|$)/.test(path))
       throw new WinnowError('invalid_request', 'A name cannot be "." or "..". Choose another name.');
     const { timer } = this;
-    const { patience, token: given } = this.options;
+    const { patience, tlsAdvice, token: given } = this.options;
     const token = typeof given === 'function' ? await tokenFrom(given, timer, this.silenceMs, signal) : given;
     const credentials = token === undefined ? {} : { authorization: authorizationOf(token) };
     signal?.throwIfAborted();
@@ -205,6 +207,7 @@ export class Connection {
       name: `${method} ${path} at ${this.origin}`,
       timer,
       patience,
+      tlsAdvice,
       silence,
       cut,
       signal,
@@ -277,6 +280,7 @@ interface ExchangeParts {
   readonly name: string;
   readonly timer: Timer;
   readonly patience: Patience | undefined;
+  readonly tlsAdvice: TlsAdvice | undefined;
   /** Resolves when one step has taken too long, or once `over` aborts. */
   readonly silence: (over: AbortSignal) => Promise<void>;
   readonly cut: AbortController;
@@ -298,7 +302,7 @@ export class Exchange {
 
   /** Waits for one step of the exchange, and aborts it if the service is silent. A failure becomes a `ConnectionError`. */
   async wait<T>(part: Promise<T>): Promise<T> {
-    const { name, timer, patience, silence, cut, signal } = this.parts;
+    const { name, timer, patience, tlsAdvice, silence, cut, signal } = this.parts;
     const over = new AbortController();
     const startedAtMs = timer.nowMs();
     let isSilent = false;
@@ -313,7 +317,7 @@ export class Exchange {
       signal?.throwIfAborted();
       const ms = timer.nowMs() - startedAtMs;
       patience?.noteUnanswered(ms);
-      if (!isSilent) throw new ConnectionError(networkFaultText(cause, name), { cause });
+      if (!isSilent) throw new ConnectionError(networkFaultText(cause, name, tlsAdvice), { cause });
       const what = this.response === undefined ? 'did not answer within' : 'began its reply, but did not go on within';
       throw new ConnectionError(
         `The service ${what} ${Math.round(ms / 1000)} s (${name}). It may hang, or wait for its catalog or a broker. See its log.`,

@@ -10,7 +10,6 @@ import type { Capabilities } from '../wire/capabilities.js';
 import type { OutcomeReply } from '../wire/catalog.js';
 import type { GroupList, GroupStatus } from '../wire/group-status.js';
 import type { KafkaLoad } from '../wire/kafka-load.js';
-import type { ScanRequest } from '../wire/scan-request.js';
 import type { SignInReply } from '../wire/sign-in.js';
 import type { ViewList, ViewStatus } from '../wire/views.js';
 import { Connection, type WinnowOptions } from './connection.js';
@@ -21,7 +20,7 @@ import { Me } from './me.js';
 import type { ScanPage } from './page.js';
 import { integer } from './reader-builder.js';
 import { withRepeatedReads } from './repeated-reads.js';
-import { type ScanEnd, scanPages } from './scan.js';
+import { type ScanEnd, type ScanOptions, scanPages } from './scan.js';
 import { Search, type SearchOptions } from './search.js';
 import { type OptionNames, warnOfUnknownOptions } from './unknown-options.js';
 import { askStatus, View, type ViewStatusOptions } from './view.js';
@@ -47,8 +46,8 @@ export class Winnow {
 
   /** Throws `invalid_request` if the address isn't an HTTP URL. */
   constructor(options: WinnowOptions) {
-    // `patience` is the command line's own.
-    warnOfUnknownOptions('new Winnow()', { ...options, patience: undefined }, OPTIONS);
+    // These two are the command line's own.
+    warnOfUnknownOptions('new Winnow()', { ...options, patience: undefined, tlsAdvice: undefined }, OPTIONS);
     this.connection = new Connection(options);
     this.filters = new SavedFilters(this.connection);
   }
@@ -72,7 +71,7 @@ export class Winnow {
    * Scans one partition without a group (docs/contract/scan-protocol.md §1). Yields pages and returns how each filter
    * ended. A broken scan throws and isn't retried, because the application already has some of its pages.
    */
-  scan(request: ScanRequest, signal?: AbortSignal): AsyncGenerator<ScanPage, ScanEnd, void> {
+  scan(request: ScanOptions, signal?: AbortSignal): AsyncGenerator<ScanPage, ScanEnd, void> {
     return withRepeatedReads(scanPages(this.connection, request, signal), this.connection.timer);
   }
 

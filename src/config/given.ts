@@ -28,7 +28,15 @@ export interface GivenValue {
 }
 
 /** Variables that commands read themselves. They are no settings, and the same shell may start a service. */
-const COMMAND_VARIABLES = ['WINNOW_ADDRESS', 'WINNOW_TOKEN', 'WINNOW_TOKEN_FILE', 'WINNOW_CONFIG'];
+const COMMAND_VARIABLES = [
+  'WINNOW_ADDRESS',
+  'WINNOW_TOKEN',
+  'WINNOW_TOKEN_FILE',
+  'WINNOW_TLS_CA',
+  'WINNOW_TLS_CERT',
+  'WINNOW_TLS_KEY',
+  'WINNOW_CONFIG',
+];
 
 /**
  * The `NAME=VALUE` pairs that Kubernetes gives a pod for each Service of its namespace. The value counts too, because a

@@ -8,7 +8,7 @@
  * - Only a connection that this file has judged can be trusted.
  * - Every connection shows its certificate, because no session is resumed or renegotiated.
  */
-import { constants } from 'node:crypto';
+import { constants, X509Certificate } from 'node:crypto';
 import type { Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
 import type { FollowedTls } from '../config/followed-tls.js';
@@ -28,7 +28,7 @@ const NOT_TLS: Problem = { code: 'invalid_request', detail: 'This port uses TLS.
 
 const NO_CERTIFICATE =
   'This service requires a client certificate from a CA in its http.tls_ca, and got none. Give your client one. ' +
-  'The winnow command reads WINNOW_TLS_CERT and WINNOW_TLS_KEY.';
+  'The winnow command takes --tls-cert and --tls-key, or WINNOW_TLS_CERT and WINNOW_TLS_KEY.';
 
 /** By OpenSSL's reason. */
 const CERTIFICATE_ADVICE: Readonly<Record<string, string>> = {
@@ -86,6 +86,15 @@ export class TlsPort {
         pass(secure);
       });
     });
+  }
+
+  /** Takes a URL with an IP address. If the certificate doesn't list that, returns it with the certificate's first name. */
+  certified(address: string): string {
+    const certificate = new X509Certificate(this.#files.value.cert as Buffer);
+    const name = /(?:^|, )DNS:([\w.-]+)(?:,|$)/.exec(certificate.subjectAltName ?? '')?.[1];
+    const [, ip = ''] = /^https:\/\/\[?([\da-f.:]+?)\]?:\d+$/.exec(address) ?? [];
+    if (name === undefined || ip === '' || certificate.checkIP(ip) !== undefined) return address;
+    return `https://${name}${address.slice(address.lastIndexOf(':'))}`;
   }
 
   /** Returns why this connection gets nothing but health checks, or undefined if it is trusted. */

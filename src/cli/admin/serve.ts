@@ -108,7 +108,7 @@ async function serve(options: ConfigArguments): Promise<void> {
   }
 }
 
-function linksText({ address, kafkaAddress }: Service, config: Config): string {
+function linksText({ linkAddress: address, kafkaAddress }: Service, config: Config): string {
   const links = [
     ...(config.console.enabled ? [`Console   ${address}/console/`] : []),
     `HTTP API  ${address}/docs`,

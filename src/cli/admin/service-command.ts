@@ -1,5 +1,5 @@
 /**
- * The shared part of commands that call a running service over HTTP: address, token, and printing of refusals.
+ * The shared part of commands that call a running service over HTTP: address, token, TLS, and printing of refusals.
  *
  * Exit codes: 0 success, 2 the service refused, was unreachable or hung, or the command line is wrong. Commands that
  * give a verdict document their own.
@@ -13,6 +13,7 @@ import { commandText, shellWord } from '../../core/shell-word.js';
 import { type CommandOutput, EXIT_TROUBLE, guarded, problemLines, STANDARD_OUTPUT } from '../command-output.js';
 import { addOptions } from '../help.js';
 import { aligned, shown } from '../terminal-text.js';
+import type { TlsArguments } from './service-tls.js';
 
 /** Exit code of a command that has no verdict to give. */
 export const EXIT_DONE = 0;
@@ -20,7 +21,7 @@ export const EXIT_DONE = 0;
 const DEFAULT_ADDRESS = 'http://127.0.0.1:7373';
 
 /** The options as the command line and the environment give them. */
-export interface ServiceArguments {
+export interface ServiceArguments extends TlsArguments {
   readonly address: string;
   readonly token?: string;
   readonly tokenFile?: string;
@@ -41,12 +42,13 @@ export function addressOption(): Option {
 
 /** A command to paste that calls the same service. It leaves out `--token` and a password, which are secrets. */
 export function commandFor(
-  { address, tokenFile }: ServiceArguments,
+  { address, tokenFile, tlsCa, tlsCert, tlsKey }: ServiceArguments,
   ...[command, names, ...flags]: Parameters<typeof commandText>
 ): string {
   if (address !== DEFAULT_ADDRESS || process.env['WINNOW_ADDRESS'] !== undefined)
     flags.push(`--address ${shellWord(address.replace(/\/\/[^/]*@/, '//'))}`);
-  if (tokenFile) flags.push(`--token-file ${shellWord(tokenFile)}`);
+  const files = { '--token-file': tokenFile, '--tls-ca': tlsCa, '--tls-cert': tlsCert, '--tls-key': tlsKey };
+  for (const [flag, file] of Object.entries(files)) if (file) flags.push(`${flag} ${shellWord(file)}`);
   return commandText(command, names, ...flags);
 }
 
@@ -60,6 +62,15 @@ export function serviceOptions(): Option[] {
     new Option('--token-file <file>', 'a file with the key or JWT, which is read for each request').env(
       'WINNOW_TOKEN_FILE',
     ),
+    ...tlsFileOptions(),
+  ];
+}
+
+export function tlsFileOptions(): Option[] {
+  return [
+    new Option('--tls-ca <file>', "the service's CA as PEM, in place of the public ones").env('WINNOW_TLS_CA'),
+    new Option('--tls-cert <file>', 'a client certificate as PEM').env('WINNOW_TLS_CERT'),
+    new Option('--tls-key <file>', "its key, unless the certificate's file has it").env('WINNOW_TLS_KEY'),
   ];
 }
 
@@ -84,7 +95,8 @@ export async function withService(
     const { Patience } = await import('../../client/network/patience.js');
     const { ServiceError, WinnowError } = await import('../../client/errors.js');
     const { tokenOption, unauthenticatedText } = await import('./token-file.js');
-    const credentials = tokenOption(given);
+    const { tlsOptions } = await import('./service-tls.js');
+    const credentials = { ...tokenOption(given), ...(await tlsOptions(given.address, given)) };
     try {
       const told = new Set<string>();
       const onRetry = ({ message }: Error): void => {

@@ -15,6 +15,7 @@ import { failureOf, opaqueTokenText } from '../../oidc/failure.js';
 import { fetchMetadata, JWT_PATTERN, mayNameResource, revokeToken } from '../../oidc/public-client.js';
 import type { Setup, Tokens } from '../../oidc/public-client.js';
 import { EXIT_DONE, unless } from '../admin/service-command.js';
+import { type ServiceTls, type TlsArguments, tlsOptions } from '../admin/service-tls.js';
 import { countOf, guarded, messageOf, STANDARD_OUTPUT } from '../command-output.js';
 import { hasBrowser } from '../ui/open-browser.js';
 import { audiencesOf, confirmAudiences, confirmProvider } from './audience.js';
@@ -23,7 +24,7 @@ import { type Login, LoginFile } from './login-file.js';
 import { providerError } from './provider-error.js';
 import { timesOf } from './renewal.js';
 
-interface LoginArguments {
+interface LoginArguments extends TlsArguments {
   readonly device?: boolean;
   readonly browser?: boolean;
   readonly port: string;
@@ -52,12 +53,13 @@ const { out, error: say } = STANDARD_OUTPUT;
 
 export function runLogin(address: string, options: LoginArguments): Promise<void> {
   return withLoginFile('login', address, async (file) => {
-    const { consoleClient, ...setup } = await setupOf(file.address, options);
+    const tls = await tlsOptions(file.address, options);
+    const { consoleClient, ...setup } = await setupOf(file.address, tls, options);
     await confirmProvider(setup, options.yes);
     const attempt = { ...options, consoleClient };
     const login = await withRefreshToken(await signIn(setup, attempt), attempt);
     await confirmAudiences(login, file.address, options.yes);
-    const { name, notice } = (await clientOf(file.address, login.bearer).me()).info;
+    const { name, notice } = (await clientOf(file.address, tls, login.bearer).me()).info;
     await file.locked(async () => file.write(login));
     out(`Signed in to ${file.address} as ${name}.`);
     if (notice !== undefined) say(notice);
@@ -107,13 +109,17 @@ async function withLoginFile(name: string, address: string, work: (file: LoginFi
 }
 
 /** It never sends a stored login, which may be what needs replacing. */
-function clientOf(address: string, token?: string): Winnow {
-  const options = { address, patience: new Patience(), ...(token && { token }) };
+function clientOf(address: string, tls: ServiceTls, token?: string): Winnow {
+  const options = { address, ...tls, patience: new Patience(), ...(token && { token }) };
   return new Winnow(options);
 }
 
-async function setupOf(address: string, options: LoginArguments): Promise<Setup & Pick<Attempt, 'consoleClient'>> {
-  const { oidc } = (await unless(clientOf(address).signInOptions(), 'not_found', 'unauthenticated')) ?? {};
+async function setupOf(
+  address: string,
+  tls: ServiceTls,
+  options: LoginArguments,
+): Promise<Setup & Pick<Attempt, 'consoleClient'>> {
+  const { oidc } = (await unless(clientOf(address, tls).signInOptions(), 'not_found', 'unauthenticated')) ?? {};
   if (oidc === undefined)
     refuse('unsupported', `No service with single sign-on is at ${address}. For an API key, set WINNOW_TOKEN.`);
   const { issuer, audience } = oidc;

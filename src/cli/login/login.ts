@@ -1,6 +1,7 @@
 /** `winnow login` and `winnow logout` (docs/operating/single-sign-on.md). Exit codes: 0 done, 2 not done. */
 import { type Command, Option } from 'commander';
-import { addressOption } from '../admin/service-command.js';
+import { addressOption, tlsFileOptions } from '../admin/service-command.js';
+import { addOptions } from '../help.js';
 
 const EXAMPLES = `
 Examples:
@@ -11,7 +12,7 @@ Commands that call this service then act as you, unless WINNOW_TOKEN or
 WINNOW_TOKEN_FILE is set.`;
 
 export function register(program: Command): void {
-  commandOf(program, 'login', 'Sign in to a service with single sign-on')
+  addOptions(commandOf(program, 'login', 'Sign in to a service with single sign-on'), 'service', tlsFileOptions())
     .addOption(
       new Option('--device', 'show a code to enter on another device; the default without a browser').conflicts([
         'browser',

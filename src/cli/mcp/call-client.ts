@@ -1,5 +1,5 @@
 /** Makes the client for one call of a tool. All its requests end with the call, and an outage is told in time. */
-import type { ConnectionOptions, WinnowOptions } from '../../client/connection.js';
+import type { ConnectionOptions } from '../../client/connection.js';
 import { Patience } from '../../client/network/patience.js';
 import { Winnow } from '../../client/winnow.js';
 
@@ -9,7 +9,7 @@ import { Winnow } from '../../client/winnow.js';
  */
 const RETRY_MS_MAX = 5_000;
 
-export type ServiceAddress = Pick<WinnowOptions, 'address' | 'token' | 'fetch'>;
+export type ServiceAddress = Pick<ConnectionOptions, 'address' | 'token' | 'fetch' | 'tlsAdvice'>;
 
 export function callClient(access: ServiceAddress, signal: AbortSignal): Winnow {
   const send = access.fetch ?? fetch;

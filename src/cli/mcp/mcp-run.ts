@@ -7,7 +7,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Command } from 'commander';
 import { asRefusal, type Refusal, refuse } from '../../core/error-codes.js';
-import { EXIT_DONE, type ServiceArguments } from '../admin/service-command.js';
+import { EXIT_DONE, type ServiceArguments, serviceOptions } from '../admin/service-command.js';
 import { EXIT_TROUBLE, STANDARD_OUTPUT } from '../command-output.js';
 import type { UiArguments } from '../ui/ui-config.js';
 import { REPLY_BYTES_DEFAULT, REPLY_BYTES_MIN } from './reply-sizes.js';
@@ -19,7 +19,7 @@ export interface McpArguments extends UiArguments, ServiceArguments {
   readonly maxReplyBytes?: string;
 }
 
-const SERVICE_FLAGS = new Set(['--address', '--token', '--token-file']);
+const SERVICE_FLAGS = new Set(serviceOptions().map(({ long }) => long));
 
 /** These apply to the tools, whichever service they call. */
 const TOOL_FLAGS = new Set(['--codec', '--max-reply-bytes']);
@@ -38,7 +38,7 @@ export async function runMcp(names: readonly string[], options: McpArguments, co
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, exit);
   const replyBytesMax = replyBytesOf(options.maxReplyBytes ?? String(REPLY_BYTES_DEFAULT));
   const service = wantsRunningService(names, options, command)
-    ? runningService(options)
+    ? await runningService(options)
     : await (await import('./own-service.js')).startOwnService(names, options, say);
   const { isReached } = await visitAll(service);
   // This must load last. zod finds out only once whether it may generate code, and a service forbids that as it starts.

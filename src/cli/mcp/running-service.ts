@@ -3,14 +3,16 @@ import { ServiceError, WinnowError } from '../../client/errors.js';
 import type { Winnow } from '../../client/winnow.js';
 import { refuse } from '../../core/error-codes.js';
 import type { ServiceArguments } from '../admin/service-command.js';
+import { tlsOptions } from '../admin/service-tls.js';
 import { tokenOption, unauthenticatedText } from '../admin/token-file.js';
 import { callClient } from './call-client.js';
 import type { ToolService } from './tool.js';
 
-export function runningService(given: ServiceArguments): ToolService {
+export async function runningService(given: ServiceArguments): Promise<ToolService> {
   const { address } = given;
   const { token } = tokenOption(given);
-  const clientFor = (signal: AbortSignal): Winnow => callClient({ address, ...(token && { token }) }, signal);
+  const tls = await tlsOptions(address, given);
+  const clientFor = (signal: AbortSignal): Winnow => callClient({ address, ...tls, ...(token && { token }) }, signal);
   const visit = async (): Promise<void> => {
     try {
       const winnow = clientFor(new AbortController().signal);

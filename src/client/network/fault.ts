@@ -1,7 +1,13 @@
 /** Explains why `fetch` failed. Node names the cause in a code, and a browser doesn't. */
-import { HTTPS_ADVICE, NO_TUNNEL, tlsTrouble } from '../../core/tls/diagnosis.js';
+import { HTTPS_ADVICE, NO_TUNNEL, type TlsAdvice, tlsTrouble } from '../../core/tls/diagnosis.js';
 
 const ADVICE = 'Check the address and that the service is running.';
+
+const CLIENT_ADVICE: TlsAdvice = {
+  ...HTTPS_ADVICE,
+  trust: `${HTTPS_ADVICE.trust}. If the client's option fetch has its own CAs, add it there`,
+  identify: "Show one with the client's option fetch, as in docs/reference/client.md",
+};
 
 /** The faults that come before any byte of the request is sent. */
 const NOT_CONNECTED = new Map([
@@ -13,8 +19,8 @@ const NOT_CONNECTED = new Map([
 ]);
 
 /** `request` is such as `GET /v1/views at http://127.0.0.1:7373`. */
-export function networkFaultText(cause: unknown, request: string): string {
-  const trouble = tlsTrouble(cause, HTTPS_ADVICE);
+export function networkFaultText(cause: unknown, request: string, advice = CLIENT_ADVICE): string {
+  const trouble = tlsTrouble(cause, advice);
   if (trouble !== undefined) return `The service (${request}) ${trouble.text}.`;
   const why = whyNotConnected(cause);
   if (why === undefined) return `The service was not reached, or broke off (${request}). ${ADVICE}`;

@@ -35,6 +35,9 @@ export const NO_TUNNEL = 'WINNOW_NO_TUNNEL';
 
 const UNTRUSTED = /^(UNABLE_TO_(GET_ISSUER|VERIFY)|(DEPTH_ZERO_)?SELF_SIGNED|CERT_(UNTRUSTED|SIGNATURE))/;
 
+/** Node reads the files of a program's own `fetch` only when it connects. */
+const OWN_FILES = /^ERR_OSSL_(PEM_|X509_KEY_|UNSUPPORTED|(EVP_)?BAD_DECRYPT)/;
+
 /** Takes the error of a socket or of `fetch`. Returns undefined if TLS isn't the cause. */
 export function tlsTrouble(thrown: unknown, advice: TlsAdvice): TlsTrouble | undefined {
   const error = ((thrown as Error | undefined)?.cause ?? thrown) as Partial<Record<string, unknown>> | undefined;
@@ -48,6 +51,11 @@ export function tlsTrouble(thrown: unknown, advice: TlsAdvice): TlsTrouble | und
     isFinal: true,
     kind,
   });
+  if (OWN_FILES.test(code))
+    return final(
+      "wasn't asked, because the client certificate or its key can't be used",
+      "Check that both are PEM text, aren't swapped, and belong together, and that the key has no password",
+    );
   if (UNTRUSTED.test(code)) return final("has a certificate that isn't trusted", advice.trust);
   if (code === 'ERR_TLS_CERT_ALTNAME_INVALID')
     return final(

@@ -17,11 +17,13 @@ import {
   stopProviders,
   type TestProvider,
 } from '../../support/identity-provider.js';
+import { HttpTls } from '../../support/http-tls.js';
 import { encodeIggySegment } from '../../support/segment/iggy-frames.js';
 import { TEST_SETTINGS } from '../../support/test-settings.js';
 import { Host } from '../mcp/host.js';
 
 const folder = mkdtempSync(join(tmpdir(), 'winnow-login-'));
+const tls = new HttpTls();
 const PATIENT = { timeout: 50_000 };
 /** More than the sockets hold, so a search stays open until its reply is read. */
 const RECORDS = Array.from({ length: 600 }, (_, offset) => ({
@@ -120,6 +122,15 @@ afterAll(async () => {
   service.child.kill();
   await Promise.all([service.ended, stopProviders()]);
   rmSync(folder, { recursive: true });
+});
+
+it('signs in to a service with mutual TLS', async () => {
+  const secure = await serve({ ...provider.settings, ...tls.mutual });
+  const flags = ['--tls-ca', tls.ca.cert, '--tls-cert', tls.client.both];
+  expect(await run('login', secure)).toMatchObject(failure('--tls-ca'));
+  expect(await run('login', secure, ...flags.slice(0, 2))).toMatchObject(failure('--tls-cert'));
+  const { out, error } = await logInAt(provider, [secure, '--port', '0', ...flags], { account: 'analyst' });
+  expect(out, error).toBe(`Signed in to ${secure} as analyst.\n`);
 });
 
 it('commands use a private login until logout revokes it, and WINNOW_TOKEN wins', async () => {
