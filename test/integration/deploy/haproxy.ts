@@ -65,7 +65,7 @@ export async function startHaproxy(config: string, variables: Variables, port: n
     log: () => log,
     expectReplica: (at, state) =>
       vi.waitFor(() => {
-        const changes = [...log.matchAll(new RegExp(`winnow-checks/replica-${at} is (UP|DOWN)`, 'g'))];
+        const changes = [...log.matchAll(new RegExp(`winnow-(?:checks|http)/replica-${at} is (UP|DOWN)`, 'g'))];
         expect(changes.at(-1)?.[1], log).toBe(state);
       }, PATIENCE),
   };
