@@ -23,6 +23,13 @@ secrets:
   # The chart makes a Secret of these. Helm also keeps them in its record of the release. Quote any that look like numbers.
   values: {}
 
+# TLS on the HTTP port (docs/operating/kubernetes.md). The listener has its own, in `settings.kafka`.
+httpTls:
+  # The name of a Secret of yours with tls.crt and tls.key, as cert-manager or `kubectl create secret tls` makes it.
+  secret: ''
+  # If true, callers need a client certificate from a CA in that Secret's ca.crt. Probes need none.
+  mutual: false
+
 # The Kafka listener (docs/guides/kafka-listener.md). It is on if `settings.kafka.broker` or the secret kafka_broker is
 # set. If that broker has SASL credentials, `settings.kafka.fetch_once: true` makes views share their fetches, and
 # `settings.kafka.private_bases` lists the topics that may have private views.
@@ -66,6 +73,7 @@ resources:
   limits: { memory: 1Gi }
 
 # How long a pod goes on serving after it is told to stop, so that balancers stop sending it new connections first.
+# It then serves for as long again (http.drain_time), to finish its scans and close the connections that callers keep.
 drainSeconds: 5
 
 # For the Prometheus Operator.
@@ -74,6 +82,9 @@ serviceMonitor:
   labels: {}
   # The `name` and `key` of a Secret that holds an API key with the grant `admin`.
   apiKeySecret: {}
+  # Required if the HTTP port has TLS: the endpoint's `tlsConfig`, with `ca`, and for mutual TLS `cert` and `keySecret`.
+  # Its `serverName` is the Service's by default, NAME.NAMESPACE.svc.
+  tlsConfig: {}
 
 # The replicas' identity, for a cloud's role. Without `create` or `name`, they use the namespace's default account.
 # HAProxy always does.

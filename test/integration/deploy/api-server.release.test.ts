@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest';
 import { ROOT } from '../../docs/pages.js';
 import { type ApiServer, startApiServer } from './api-server.js';
-import { CLOUD_VALUES, helm, type Manifest, render, SQLITE_VALUES, TLS_VALUES } from './chart.js';
+import { CLOUD_VALUES, helm, HTTPS_VALUES, type Manifest, render, SQLITE_VALUES, TLS_VALUES } from './chart.js';
 import { Host, run } from './host.js';
 
 const RELEASE = '5ee4879b';
@@ -47,6 +47,7 @@ it.each(['127.0.0.1', '::1'] as const)(
       {},
       SQLITE_VALUES,
       { ...HAPROXY, ...TLS_VALUES },
+      { httpTls: HTTPS_VALUES.httpTls },
       { ...HAPROXY, ...CLOUD_VALUES, podLabels: { team: 'logs' }, extraEnvFrom: [{ secretRef: { name: 'proxy' } }] },
       { listener: { serviceType: 'LoadBalancer', advertisedHost: 'winnow.example' } },
     ]) {

@@ -27,11 +27,13 @@ function valuesOf(settings: Manifest): object {
   const { auth, catalog } = settings;
   const { listen, ports = ['0=9193'], server_names, advertised_host, advertised_ports, ...rest } = settings.kafka ?? {};
   const { handover_time, ...kafka } = rest;
+  const { drain_time, ...http } = settings.http ?? {};
   const hasLogin = auth?.keys?.length > 0 || auth?.oidc_issuer || auth?.jwt_algorithm || auth?.allow_anonymous;
   return {
     ...(catalog?.file && SQLITE_VALUES),
     image: { repository: 'registry.example/winnow' },
-    settings: { ...settings, kafka: { ...(listen?.startsWith('127.') && { allow_anonymous: true }), ...kafka } },
+    ...(drain_time && { drainSeconds: parseInt(drain_time) }),
+    settings: { ...settings, http, kafka: { ...(listen?.startsWith('127.') && { allow_anonymous: true }), ...kafka } },
     listener: listen && {
       port: Number(listen.split(':').at(-1)),
       advertisedHost: advertised_host,
@@ -120,8 +122,9 @@ it.each([
   for (const [section, { example }] of NAMED) settings[section] = parse(example);
   const url = 'kafkas://kafka?ca=ca.pem&cert=../cert.pem&key=./key.pem&token_file=token&assertion_file=assertion';
   Object.assign(settings.kafka, { ...brokers, listen: '0.0.0.0:9100', handover_time: '45s', broker: url });
-  // The chart decides this one itself, and refuses it.
+  // The chart decides these itself, and refuses them.
   delete settings.kafka.behind_balancer;
+  delete settings.http.drain_time;
   Object.assign(settings.brokers, { url, client: 'file:../kafka/client.properties?ca=ca.pem' });
   Object.assign(settings.catalog, SQLITE_VALUES.settings.catalog);
   settings.registries.url = settings.schemas.registry_url = 'https://registry?ca=ca.pem';

@@ -10,6 +10,7 @@ export type Manifest = ReturnType<typeof JSON.parse>;
 export const CHART = join(DEPLOY, 'helm');
 const PAGE_VALUES = PAGE_BLOCKS.find(({ file }) => file === 'winnow-values.yaml')!.text;
 export const TLS_VALUES = parse(PAGE_BLOCKS.find(({ file }) => file === 'tls-values.yaml')!.text);
+export const HTTPS_VALUES = parse(PAGE_BLOCKS.find(({ file }) => file === 'https-values.yaml')!.text);
 export const CLOUD_VALUES = parse(PAGE_BLOCKS.find(({ file }) => file === 'cloud-values.yaml')!.text);
 export const SQLITE_VALUES = {
   replicas: 1,
@@ -28,7 +29,8 @@ export function helm(
 ): Promise<string> {
   const host = new Host();
   host.write('page.yaml', page);
-  host.write('changes.yaml', JSON.stringify(changes));
+  // Helm 4.2 ignores a last line of 4,096 bytes that has no line end.
+  host.write('changes.yaml', `${JSON.stringify(changes)}\n`);
   // Helm must not find the user's own cluster.
   const env = { HOME: host.root, PATH: process.env['PATH'] };
   return run([helmProgram(), ...command, chart, '-f', 'page.yaml', '-f', 'changes.yaml'], { cwd: host.root, env });

@@ -12,6 +12,7 @@ import { SHUTDOWN_GRACE_MS } from '../../../src/core/limits/service-limits.js';
 import { read } from '../../docs/pages.js';
 import { startPostgres } from '../../support/catalog/postgres.js';
 import { makeIdentity } from '../../support/certificates.js';
+import { askSecurely, HttpTls } from '../../support/http-tls.js';
 import { helmProgram } from '../../support/installed.js';
 import { freePorts } from '../../support/free-ports.js';
 import { TEST_SETTINGS } from '../../support/test-settings.js';
@@ -20,6 +21,7 @@ import {
   CLOUD_VALUES,
   find,
   helm,
+  HTTPS_VALUES,
   type Manifest,
   render,
   SQLITE_VALUES,
@@ -29,12 +31,13 @@ import {
 import { Host, run, serve, statusOf, type Variables } from './host.js';
 import { mountPod, podOf } from './pod.js';
 
+const tls = new HttpTls();
 const NAMES = TLS_VALUES.listener.serverNames;
 const HAPROXY = { haproxy: { enabled: true } };
 const NO_SECRETS = { existing: '', existingKeys: [] };
 /** The chart checks these in `settings`. */
 const OWN_SETTINGS =
-  /^(http\.(host|port)|kafka\.(listen|ports|server_names|advertised_(host|ports)|handover_time|behind_balancer)|catalog\.file)$/;
+  /^(http\.(host|port|drain_time)|kafka\.(listen|ports|server_names|advertised_(host|ports)|handover_time|behind_balancer)|catalog\.file)$/;
 
 /** Only `helm install` prints the notes, and it may call a cluster. So a copy of the chart renders them as an object. */
 async function notesOf(changes: object): Promise<string> {
@@ -87,6 +90,41 @@ it('renders settings and secrets that start replicas over PostgreSQL, which answ
   expect(await Promise.all(replicas.map(({ stop }) => stop()))).toEqual([0, 0]);
 });
 
+it('serves HTTP over mutual TLS with the files of a Secret, and lets probes, checks and the scrape through', async () => {
+  const host = new Host();
+  await host.makeKeys();
+  const values = { ...HTTPS_VALUES, ...SQLITE_VALUES, settings: { ...SQLITE_VALUES.settings, kafka: null } };
+  const objects = await render({ ...values, listener: { brokerPorts: null } });
+  host.write('/var/lib/winnow/catalog.db', '');
+  const own = { 'tls.crt': tls.server.cert, 'tls.key': tls.server.key, 'ca.crt': tls.ca.cert };
+  const keys = { auth_keys: host.path('auth_keys'), continuation_keys: host.path('continuation_keys') };
+  const texts = Object.entries({ ...own, ...keys }).map(([name, path]) => [name, readFileSync(path, 'utf8')]);
+  const variables = mountPod(host, objects, Object.fromEntries(texts));
+  const options = host.withWinnow({ ...variables, ...TEST_SETTINGS, WINNOW_HTTP_HOST: '127.0.0.1' });
+  const { address } = await serve(['winnow', 'serve'], options);
+
+  for (const probe of ['startupProbe', 'livenessProbe', 'readinessProbe']) {
+    const { scheme, path } = podOf(objects).spec.containers[0][probe].httpGet;
+    expect([scheme, (await askSecurely(address + path, tls.showing())).status]).toEqual(['HTTPS', 200]);
+  }
+  // The checks of HAProxy and of the image use no TLS.
+  expect(await statusOf(`${address.replace('https:', 'http:')}/readyz`)).toBe(200);
+  const headers = { authorization: `Bearer ${host.read('prometheus.key')}` };
+  expect((await askSecurely(`${address}/metrics`, { ...tls.showing(), headers })).status).toBe(403);
+  expect((await askSecurely(`${address}/metrics`, { ...tls.showing(tls.client), headers })).status).toBe(200);
+  expect(find(objects, 'ServiceMonitor').spec.endpoints).toMatchObject([
+    { scheme: 'https', tlsConfig: { ...HTTPS_VALUES.serviceMonitor.tlsConfig, serverName: 'winnow.logs.svc' } },
+  ]);
+  expect(await notesOf(HTTPS_VALUES)).toMatch(/at https:\/\/winnow\..*WINNOW_TLS_CERT/s);
+});
+
+it('has a pod finish its scans after SIGTERM, unless its image is too old for that', async () => {
+  const objects = await render({ drainSeconds: 40, listener: { handoverSeconds: 0 } });
+  expect(find(objects, 'ConfigMap').data['winnow.toml']).toContain('drain_time = "40s"');
+  expect(podOf(objects).spec.terminationGracePeriodSeconds).toBeGreaterThan(40 + 40 + SHUTDOWN_GRACE_MS / 1000);
+  expect(find(await render({ image: { tag: '0.7.0' } }), 'ConfigMap').data['winnow.toml']).not.toContain('drain_time');
+});
+
 it('moves every setting that the service declares as secret into the Secret, and no other', async () => {
   const names = [
     ...[...FIXED].flatMap(([section, keys]) => Object.keys(keys).map((key) => [section, key])),
@@ -94,7 +132,7 @@ it('moves every setting that the service declares as secret into the Secret, and
   ].filter(([section, key]) => !OWN_SETTINGS.test(`${section}.${key}`));
   const settings: Record<string, Record<string, string>> = {};
   for (const [section, key] of names) (settings[section] ??= {})[key] = `<${section}_${key}>`;
-  const objects = await render({ settings, secrets: NO_SECRETS });
+  const objects = await render({ settings, secrets: NO_SECRETS, serviceMonitor: HTTPS_VALUES.serviceMonitor });
 
   const others = JSON.stringify(objects.filter(({ kind }) => kind !== 'Secret'));
   const variables = mountPod(new Host(), objects, {});
@@ -250,7 +288,7 @@ it.each([{ image: { tag: '0.6.0' } }, { ...SQLITE_VALUES, image: { tag: 'pinned'
   async (values) => {
     const settings = find(await render(values), 'ConfigMap').data['winnow.toml'];
     expect(settings).toContain('advertised_host');
-    expect(settings).not.toMatch(/handover_time|behind_balancer|advertised_ports/);
+    expect(settings).not.toMatch(/handover_time|behind_balancer|advertised_ports|drain_time/);
   },
 );
 
@@ -415,7 +453,7 @@ it("replaces HAProxy's pods when the number of replicas changes, but not for a s
 });
 
 it('renders the values of an older release, which lack haproxy, and refuses a name too long for it', async () => {
-  expect(find(await render({ haproxy: null }), 'Deployment')).toBeDefined();
+  expect(find(await render({ haproxy: null, httpTls: null }), 'Deployment')).toBeDefined();
   await expect(render(HAPROXY, 'a'.repeat(46))).rejects.toThrow('at most 52 characters');
 });
 
@@ -423,6 +461,12 @@ it.each<[string, object]>([
   ['haproxy.enabled is set, but no broker', { ...HAPROXY, settings: { kafka: null }, listener: { brokerPorts: null } }],
   ['Set haproxy.image', { haproxy: { enabled: true, image: null } }],
   ['replicas', { haproxy: { enabled: true, replicas: 0 } }],
+  ['Set httpTls.secret', { httpTls: { mutual: true } }],
+  ['Set serviceMonitor.tlsConfig if', { httpTls: { secret: 'https' } }],
+  ['Set serviceMonitor.tlsConfig if', { serviceMonitor: HTTPS_VALUES.serviceMonitor }],
+  ['Prometheus needs a client certificate', { ...HTTPS_VALUES, serviceMonitor: { tlsConfig: { serverName: 'a' } } }],
+  ['Remove them from settings', { ...HTTPS_VALUES, settings: { http: { tls_cert: '/etc/own.pem' } } }],
+  ['Set drainSeconds', { settings: { http: { drain_time: '1m' } } }],
   ['Set image.repository', { image: { repository: '' } }],
   ['Move the tag', { image: { repository: 'registry.example:5000/winnow:0.3.0' } }],
   ['image.tag must be text', { image: { tag: 20_261_227 } }],

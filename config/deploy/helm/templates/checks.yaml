@@ -60,6 +60,7 @@
 {{- end }}
 
 {{- $instead := dict
+  "http.drain_time" "Set drainSeconds."
   "kafka.listen" "Set listener.port."
   "kafka.ports" "Set listener.brokerPorts."
   "kafka.server_names" "Set listener.serverNames."
@@ -75,7 +76,7 @@
   {{- end }}
 {{- end }}
 {{- range .Values.extraEnv }}
-  {{- if regexMatch "^WINNOW_(CONFIG|CATALOG_FILE|HTTP_(HOST|PORT)|KAFKA_(LISTEN|PORTS|SERVER_NAMES|ADVERTISED_HOST|HANDOVER_TIME))$" .name }}
+  {{- if regexMatch "^WINNOW_(CONFIG|CATALOG_FILE|HTTP_(HOST|PORT|DRAIN_TIME)|KAFKA_(LISTEN|PORTS|SERVER_NAMES|ADVERTISED_HOST|HANDOVER_TIME))$" .name }}
     {{- fail (printf "Remove %s from extraEnv, and use settings or listener. The chart's objects depend on it." .name) }}
   {{- else if and (hasPrefix "WINNOW_" .name) (has (trimPrefix "WINNOW_" .name | trimSuffix "_FILE" | lower) $secrets) }}
     {{- fail (printf "%s in extraEnv is also given in secrets or settings. Remove one of them." .name) }}
@@ -111,6 +112,23 @@
 {{- end }}
 {{- if and .Values.serviceMonitor.enabled (not $isAnonymous) (not .Values.serviceMonitor.apiKeySecret) }}
   {{- fail "Set serviceMonitor.apiKeySecret. Prometheus needs a key with the grant admin." }}
+{{- end }}
+
+{{- $httpTls := .Values.httpTls | default dict }}
+{{- if and $httpTls.mutual (not $httpTls.secret) }}
+  {{- fail "Set httpTls.secret. Without it, httpTls.mutual would check nobody." }}
+{{- end }}
+{{- if and $httpTls.secret (or (has "http_tls_cert" $given) (has "http_tls_key" $given) (and $httpTls.mutual (has "http_tls_ca" $given))) }}
+  {{- fail "httpTls sets http.tls_cert and tls_key, and with mutual also tls_ca. Remove them from settings and extraEnv." }}
+{{- end }}
+{{- if .Values.serviceMonitor.enabled }}
+  {{- $scrape := .Values.serviceMonitor.tlsConfig | default dict }}
+  {{- if ne (empty $scrape) (eq (include "winnow.scheme" .) "http") }}
+    {{- fail "Set serviceMonitor.tlsConfig if the HTTP port has TLS (httpTls.secret), and only then. Give it the certificate's ca, or for a public CA its serverName." }}
+  {{- end }}
+  {{- if and (or $httpTls.mutual (has "http_tls_ca" $given)) (not (or $scrape.cert $scrape.certFile)) }}
+    {{- fail "Set serviceMonitor.tlsConfig.cert and keySecret. With mutual TLS, Prometheus needs a client certificate." }}
+  {{- end }}
 {{- end }}
 
 {{- if include "winnow.listenerPorts" . | fromJsonArray }}
@@ -175,6 +193,7 @@
 {{- end }}
 
 {{- $ownVolumes := list "settings" "secrets" "data" }}
+{{- if $httpTls.secret }}{{ $ownVolumes = append $ownVolumes "http-tls" }}{{ end }}
 {{- range .Values.extraVolumeMounts }}
   {{- if eq (clean .mountPath) "/var/lib/winnow" }}{{ $ownVolumes = without $ownVolumes "data" }}{{ end }}
 {{- end }}

@@ -3,6 +3,7 @@
 {{- $secretValues := include "winnow.secretValues" . | fromJson }}
 {{- $hasHaproxy := include "winnow.hasHaproxy" . }}
 {{- $given := include "winnow.given" . | fromJsonArray }}
+{{- $probeScheme := eq (include "winnow.scheme" .) "https" | ternary ", scheme: HTTPS" "" }}
 {{- $hasOwnData := false }}
 {{- range .Values.extraVolumeMounts }}{{ if eq (clean .mountPath) "/var/lib/winnow" }}{{ $hasOwnData = true }}{{ end }}{{ end }}
 apiVersion: apps/v1
@@ -45,8 +46,8 @@ spec:
       serviceAccount: {{ quote . }}
       {{- end }}
       automountServiceAccountToken: false
-      # The service takes up to 10 s to stop, after the drain and the handover.
-      terminationGracePeriodSeconds: {{ add .Values.drainSeconds (include "winnow.handoverSeconds" .) 15 }}
+      # The service takes up to 10 s to stop, after preStop and the longer of http.drain_time and the handover.
+      terminationGracePeriodSeconds: {{ add .Values.drainSeconds (max .Values.drainSeconds (include "winnow.handoverSeconds" .)) 15 }}
       securityContext: {{- toYaml .Values.podSecurityContext | nindent 8 }}
       imagePullSecrets: {{- toYaml .Values.image.pullSecrets | nindent 8 }}
       nodeSelector: {{- toYaml .Values.nodeSelector | nindent 8 }}
@@ -91,16 +92,16 @@ spec:
             {{- end }}
           # The port opens once the catalog is migrated, which is allowed to take five minutes.
           startupProbe:
-            httpGet: { path: /livez, port: http }
+            httpGet: { path: /livez, port: http{{ $probeScheme }} }
             periodSeconds: 2
             failureThreshold: 150
           livenessProbe:
-            httpGet: { path: /livez, port: http }
+            httpGet: { path: /livez, port: http{{ $probeScheme }} }
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
           readinessProbe:
-            httpGet: { path: /readyz, port: http }
+            httpGet: { path: /readyz, port: http{{ $probeScheme }} }
             {{- if $hasHaproxy }}
             # Many releases of Kubernetes ignore minReadySeconds for Parallel pods, so this wait paces an upgrade.
             initialDelaySeconds: 15
@@ -119,6 +120,9 @@ spec:
           volumeMounts:
             - { name: settings, mountPath: /etc/winnow/settings, readOnly: true }
             - { name: secrets, mountPath: /etc/winnow/secrets, readOnly: true }
+            {{- if (.Values.httpTls).secret }}
+            - { name: http-tls, mountPath: /etc/winnow/http-tls, readOnly: true }
+            {{- end }}
             {{- if not $hasOwnData }}
             - { name: data, mountPath: /var/lib/winnow }
             {{- end }}
@@ -141,6 +145,20 @@ spec:
                     - { key: {{ . }}, path: {{ . }} }
                     {{- end }}
               {{- end }}
+        {{- with (.Values.httpTls).secret }}
+        - name: http-tls
+          projected:
+            defaultMode: 288
+            sources:
+              - secret:
+                  name: {{ quote . }}
+                  items:
+                    - { key: tls.crt, path: tls.crt }
+                    - { key: tls.key, path: tls.key }
+                    {{- if $.Values.httpTls.mutual }}
+                    - { key: ca.crt, path: ca.crt }
+                    {{- end }}
+        {{- end }}
         {{- if not $hasOwnData }}
         # For a folder of columns.
         - name: data

@@ -12,6 +12,11 @@ spec:
     matchLabels: {{- include "winnow.selector" . | nindent 6 }}
   endpoints:
     - port: http
+      {{- if eq (include "winnow.scheme" .) "https" }}
+      scheme: https
+      # Prometheus connects to each pod's address, which no certificate lists.
+      tlsConfig: {{- merge (dict) .Values.serviceMonitor.tlsConfig (dict "serverName" (include "winnow.httpHost" .)) | toYaml | nindent 8 }}
+      {{- end }}
       {{- with .Values.serviceMonitor.apiKeySecret }}
       authorization:
         credentials: {{- toYaml . | nindent 10 }}

@@ -6,7 +6,8 @@ metadata:
 spec:
   selector: {{- include "winnow.selector" . | nindent 4 }}
   ports:
-    - { name: http, port: 7373, targetPort: http }
+    {{- /* Meshes and gateways would go by the port's name. */}}
+    - { name: http, port: 7373, targetPort: http{{ if eq (include "winnow.scheme" .) "https" }}, appProtocol: https{{ end }} }
 {{- with include "winnow.listenerPorts" . | fromJsonArray }}
 ---
 # The listener has a Service of its own, so that a load balancer doesn't publish the HTTP port too.
