@@ -53,6 +53,11 @@ export class Accept {
     return this.ranges.some(({ range, quality }) => range === type && quality > 0);
   }
 
+  /** True if the header lists this type and no other. */
+  namesOnly(type: string): boolean {
+    return this.ranges.length === 1 && this.names(type);
+  }
+
   /**
    * Returns the client's preferred type, if any. Ties go by the order in the header, then by the order of `types`. A
    * wildcard never selects CBOR, so a client that doesn't know it never gets it.
@@ -94,9 +99,25 @@ export function scanReplyForm(accept: Accept, isSinglePage: boolean): ScanReplyF
   return type === undefined ? undefined : { type, framed, encoding: encodingOf(type) };
 }
 
+/** The same for the route that always streams. */
+export function scanStreamForm(accept: Accept): ScanReplyForm | undefined {
+  const type = streamType(accept, FRAME_TYPES);
+  return type === undefined ? undefined : { type, framed: true, encoding: encodingOf(type) };
+}
+
+export type FormChoice = typeof scanReplyForm;
+
 /** True if the client accepts at least one form of scan reply. This can be checked before the body is read. */
-export function acceptsAnyScanReply(accept: Accept): boolean {
-  return accept.best([...PAGE_TYPES, ...FRAME_TYPES]) !== undefined;
+export function acceptsAnyScanReply(accept: Accept, formOf: FormChoice = scanReplyForm): boolean {
+  return (formOf(accept, true) ?? formOf(accept, false)) !== undefined;
+}
+
+/**
+ * Chooses the type of a route that has only streams. Of such a route's types, Java's generated client for OkHttp names
+ * just that of its errors, because it looks for JSON. That gets the first of `types`.
+ */
+export function streamType(accept: Accept, types: readonly string[]): string | undefined {
+  return accept.namesOnly(PROBLEM_TYPE) ? types[0] : accept.best(types);
 }
 
 /** Chooses the media type of a single-object reply. Returns `undefined` if none is acceptable (406). */

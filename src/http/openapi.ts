@@ -5,6 +5,7 @@ import type { Schema } from '../wire/check.js';
 import { ProblemSchema } from '../wire/problem.js';
 import { JSON_TYPE, LENIENT_TYPES, MSGPACK_TYPE, OBJECT_TYPES, PROBLEM_TYPE } from './accept.js';
 import { askedBy } from './auth/access.js';
+import { published } from './openapi-schemas.js';
 import type { RouteGroup, Route } from './route.js';
 import { BAD_REQUEST, PATH_EXAMPLES, UNAVAILABLE } from './routes/openapi-examples.js';
 
@@ -19,6 +20,21 @@ const SHARD_HEADER = {
     type: 'string',
     pattern: '^[A-Za-z0-9._/:-]{1,64}$',
     description: 'Requests with the same shard share one limit on concurrent scans. Defaults to `default`.',
+  },
+};
+
+const TRACE_HEADER = {
+  traceparent: { type: 'string', description: "As in W3C Trace Context. Its trace id goes into the service's log." },
+};
+
+const REQUEST_ID_HEADER = {
+  'X-Request-Id': { type: 'string', description: "The `request_id`, by which the service's log names this request." },
+};
+
+const RETRY_HEADER = {
+  'Retry-After': {
+    type: 'integer',
+    description: 'The seconds to wait before the next try. It comes with a 429 or 503 that is `retryable`.',
   },
 };
 
@@ -51,27 +67,31 @@ export function openApiOptions(
 export function describeRoute(app: FastifyInstance, route: Route, tag: string, isGuarded: boolean): FastifySchema {
   const { id, summary, description, query, body, examples } = route;
   const params = paramsOf(route);
-  const headers = { ...(body && SHARD_HEADER), ...route.headers };
+  const isScan = route.countsAs === 'scan';
+  const headers = { ...(body && SHARD_HEADER), ...(isScan && TRACE_HEADER), ...route.headers };
   const problem = (text: string, example: object): object => ({
     description: text,
-    content: { [PROBLEM_TYPE]: { schema: referenceTo(app, ProblemSchema), example } },
+    headers: { ...RETRY_HEADER, ...(isScan && REQUEST_ID_HEADER) },
+    content: { [PROBLEM_TYPE]: { schema: published(app, ProblemSchema), example } },
   });
-  // The examples are part of the schema, so this throws if another route has the same body.
-  if (body !== undefined) app.addSchema({ ...body, examples });
   return {
     operationId: id,
     tags: [tag],
     summary,
     ...(description !== undefined && { description }),
     ...(isGuarded && { security: securityOf(route) }),
-    params: { type: 'object', required: Object.keys(params), properties: params },
+    params: published(app, { type: 'object', required: Object.keys(params), properties: params }),
     headers: { type: 'object', properties: headers },
     ...(typeof query === 'object' && {
-      querystring: { type: 'object', properties: query, required: requiredOf(query) },
+      querystring: published(app, { type: 'object', properties: query, required: requiredOf(query) }),
     }),
-    ...(body && { consumes: [JSON_TYPE, MSGPACK_TYPE], body: referenceTo(app, body) }),
+    ...(body && { consumes: [JSON_TYPE, MSGPACK_TYPE], body: published(app, { ...body, examples }) }),
     response: {
-      200: { description: route.reply.description, content: contentOf(app, route) },
+      200: {
+        description: route.reply.description,
+        ...(isScan && { headers: REQUEST_ID_HEADER }),
+        content: contentOf(app, route),
+      },
       '4XX': problem('The request was refused. `detail` says why.', BAD_REQUEST),
       '5XX': problem('The service could not answer. `retryable` says whether to try again.', UNAVAILABLE),
     },
@@ -102,21 +122,21 @@ function securityOf({ access }: Route): Record<string, string[]>[] {
 
 function contentOf(app: FastifyInstance, { reply }: Route): object {
   if ('content' in reply) {
-    const media = Object.entries(reply.content);
-    return Object.fromEntries(media.map(([type, one]) => [type, { ...one, schema: referenceTo(app, one.schema) }]));
+    return Object.fromEntries(
+      Object.entries(reply.content).map(([type, { schema, isStream, ...examples }]) => [
+        type,
+        { schema: published(app, isStream ? streamOf(type, schema) : schema), ...examples },
+      ]),
+    );
   }
-  const schema = referenceTo(app, reply.schema);
+  const schema = published(app, reply.schema);
   const types = reply.isLenient ? LENIENT_TYPES : OBJECT_TYPES;
   return Object.fromEntries(
     types.map((type) => [type, type === JSON_TYPE ? { schema, example: reply.example } : { schema }]),
   );
 }
 
-/** A schema with an `$id` appears once, under `components.schemas`. Any other is written in place. */
-function referenceTo(app: FastifyInstance, schema: Schema | readonly Schema[]): object {
-  if (Array.isArray(schema)) return { oneOf: schema.map((one: Schema) => referenceTo(app, one)) };
-  const { $id } = schema as { $id?: string };
-  if ($id === undefined) return schema;
-  if (app.getSchema($id) === undefined) app.addSchema(schema);
-  return { $ref: `${$id}#` };
+/** A generated client hands over the bytes of such a body. If it were a frame, the client would read only the first. */
+function streamOf(type: string, frame: Schema): Schema {
+  return { type: 'string', format: 'binary', contentMediaType: type, contentSchema: { type: 'array', items: frame } };
 }

@@ -57,13 +57,13 @@ interface ObjectReply {
   readonly isConstant?: true;
 }
 
-/** A reply that the handler sends itself. In `content`, by media type, a list of schemas means one of them. */
+/** A reply that the handler sends itself, by media type. With `isStream`, `schema` is that of each frame. */
 interface OwnReply {
   readonly description: string;
   readonly content: Readonly<
     Record<
       string,
-      { readonly schema: Schema | readonly Schema[]; readonly example?: unknown; readonly examples?: object }
+      { readonly schema: Schema; readonly isStream?: true; readonly example?: unknown; readonly examples?: object }
     >
   >;
 }
@@ -81,7 +81,7 @@ interface Declaration<Url extends string, Body extends Schema, Name extends stri
   readonly query?: Readonly<Record<Name, Schema>> | 'ignored';
   /** The schemas of the headers that the handler reads. */
   readonly headers?: Readonly<Record<string, Schema>>;
-  /** It needs an `$id` that no other route's body has. */
+  /** It needs an `$id`. Routes with the same body also share its examples. */
   readonly body?: Body;
   /** Bodies that run as they stand. The reply's example answers the first. */
   readonly examples?: readonly object[];

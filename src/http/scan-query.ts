@@ -4,6 +4,25 @@ import type { ScanQuery } from '../run/run-request.js';
 import type { Wait } from '../run/scan-waits.js';
 import { type ScanRequest, WAIT_MS_MAX } from '../wire/scan-request.js';
 
+/**
+ * Removes the members that some generated clients send although nobody set them: an empty list, or null for one that
+ * had no type in the document of 0.7.0. A member goes only if that means the same, or if another takes its place.
+ */
+export function dropUnset(request: ScanRequest): ScanRequest {
+  const { segments, store, broker, wait_for: others, filters, schemas } = request;
+  if (others?.length === 0) delete request.wait_for;
+  if (segments?.length === 0 && (store ?? broker) !== undefined) delete request.segments;
+  for (const segment of segments ?? []) if (segment.bytes === null) delete segment.bytes;
+  for (const { source } of schemas ?? []) if (source.descriptor_set === null) delete source.descriptor_set;
+  for (const entry of filters) {
+    if (entry.schema_refs?.length === 0) delete entry.schema_refs;
+    // The filter is JSON text here.
+    if (entry.filter === 'null' && (entry.filter_text ?? entry.group ?? entry.revision) !== undefined)
+      delete entry.filter;
+  }
+  return request;
+}
+
 /** `request` fits its schema. Throws `version_skew` for a version that this release doesn't speak. */
 export function queryOf(request: ScanRequest): ScanQuery {
   const { v: version, source, partition_id, store, broker, segments, isolation } = request;

@@ -5,7 +5,7 @@
 import * as Type from 'typebox';
 import { ENGINE_NAMES, type EngineName } from '../core/engine.js';
 import { EvaluationLimitsSchema, BudgetsSchema } from './page.js';
-import { Int64Output, Uint53 } from './primitives.js';
+import { numberOrText, Uint53 } from './primitives.js';
 
 /** The supported value of a filter's `evaluator_version`. */
 export const EVALUATOR_VERSION = 1;
@@ -18,7 +18,7 @@ const DialectDetailsSchema = Type.Object({
   beside: Type.Array(Type.String(), {
     description: 'The options that a request may set next to a filter in this language.',
   }),
-  limits: Type.Record(Type.String(), Int64Output, { description: 'The limits that apply to each filter.' }),
+  limits: Type.Record(Type.String(), numberOrText('A limit'), { description: 'The limits that apply to each filter.' }),
 });
 export type DialectDetails = Type.Static<typeof DialectDetailsSchema>;
 
@@ -33,20 +33,18 @@ export const CapabilitiesSchema = Type.Object(
     ),
     formats: Type.Array(Type.String()),
     engine: Type.Unsafe<EngineName>({ type: 'string', enum: [...ENGINE_NAMES] }),
-    limits: Type.Intersect([
-      EvaluationLimitsSchema,
-      Type.Object({
-        filters_per_scan: Uint53,
-        segments_per_scan: Uint53,
-        json_body_max: Uint53,
-        msgpack_body_max: Uint53,
-        inline_bytes_max: Uint53,
-        scans_per_shard: Uint53,
-        scans_total: Uint53,
-        searches_per_shard: Type.Optional(Uint53),
-        searches_total: Type.Optional(Uint53),
-      }),
-    ]),
+    limits: Type.Object({
+      ...EvaluationLimitsSchema.properties,
+      filters_per_scan: Uint53,
+      segments_per_scan: Uint53,
+      json_body_max: Uint53,
+      msgpack_body_max: Uint53,
+      inline_bytes_max: Uint53,
+      scans_per_shard: Uint53,
+      scans_total: Uint53,
+      searches_per_shard: Type.Optional(Uint53),
+      searches_total: Type.Optional(Uint53),
+    }),
     caps: BudgetsSchema,
   },
   { $id: 'Capabilities' },

@@ -13,9 +13,11 @@ import {
 } from '../core/limits/catalog-limits.js';
 import { JSON_SCHEMA_MEMBERS } from './filter-options.js';
 import { PROBLEM_MEMBERS } from './problem.js';
-import { CLOSED, Uint53, words } from './primitives.js';
+import { anyObjectOf, CLOSED, Uint53, words } from './primitives.js';
 import { FILTER_MEMBERS, SCHEMA_MEMBERS } from './scan-request.js';
 import { WARNINGS_MEMBER } from './warnings.js';
+
+const OperationId = Type.String({ pattern: '^[1-9][0-9]{0,38}$' });
 
 /** Filter ids and revision numbers are u32. */
 const ID_MAX = 0xffffffff;
@@ -25,11 +27,12 @@ const Id = (description: string) => Type.Integer({ minimum: 1, maximum: ID_MAX, 
 /** The member that every change accepts. */
 export const OPERATION_MEMBER = {
   operation_id: Type.Optional(
-    Type.Union([Type.String({ pattern: '^[1-9][0-9]{0,38}$' }), Type.Integer({ minimum: 1 })], {
+    Type.Union([OperationId, Type.Integer({ minimum: 1 })], {
       description:
         'Makes the change safe to retry: the same id with the same content returns the first outcome. A ' +
         'non-zero 128-bit number in decimal. You can send it in the Idempotency-Key header instead. ' +
         'Generated if omitted.',
+      'x-published': OperationId,
     }),
   ),
 } as const;
@@ -235,12 +238,18 @@ export type ViewTenant = NonNullable<Type.Static<typeof ViewObjectSchema>['tenan
  */
 export const OutcomeSchema = Type.Object(
   {
-    operation_id: Type.String({ pattern: '^[1-9][0-9]{0,38}$' }),
+    operation_id: OperationId,
     status: words(['applied', 'rejected'], 'The status is final.'),
     result: Type.Optional(
-      Type.Union([FilterObjectSchema, RevisionSchema, ResetGroupSchema, GroupObjectSchema, ViewObjectSchema], {
-        description: 'The changed object, if the change was applied.',
-      }),
+      anyObjectOf(
+        [FilterObjectSchema, RevisionSchema, ResetGroupSchema, GroupObjectSchema, ViewObjectSchema],
+        {
+          $id: 'ChangedObject',
+          description:
+            'The changed filter, revision, group or view, if the change was applied. It has only its own members.',
+        },
+        { state: Type.String({ description: 'As in a filter or a view.' }) },
+      ),
     ),
     problem: Type.Optional(Type.Object(PROBLEM_MEMBERS, { description: 'The reason, if the change was rejected.' })),
     catalog_position: Type.Integer({

@@ -40,6 +40,7 @@ export type Checked<T extends Schema> = Type.Static<T>;
 export function checked<T extends Schema>(schema: T, value: unknown): Checked<T> {
   if (quickCheckOf(schema)(value)) return value as Type.Static<T>;
   refuseOutsize(schema, value, '');
+  dropNullLists(schema, value);
   if (Value.Check(schema, value)) return value as Type.Static<T>;
   const faults = distinct(Value.Errors(schema, value) as SchemaFault[]).slice(0, ERRORS_REPORTED_MAX);
   const problems = faults.map((fault) => advised(schema, problemFor(fault, value)));
@@ -56,8 +57,10 @@ function advised(schema: Schema & { readonly 'x-advice'?: object }, problem: Pro
   return advice === undefined ? problem : { ...problem, detail: `${problem.detail} ${advice[1]}` };
 }
 
-/** The schema keywords that {@link refuseOutsize} reads. */
+/** The schema keywords that {@link refuseOutsize} and {@link dropNullLists} read. */
 interface SizedSchema {
+  readonly type?: unknown;
+  readonly required?: readonly string[];
   readonly maxItems?: number;
   readonly items?: SizedSchema;
   readonly properties?: Readonly<Record<string, SizedSchema>>;
@@ -94,6 +97,17 @@ function refuseOutsize(schema: SizedSchema, value: unknown, field: string): void
     if (Object.hasOwn(value, name)) {
       refuseOutsize(inner, (value as Record<string, unknown>)[name], `${field}/${name}`);
     }
+  }
+}
+
+/** An optional list that is null counts as absent. `http/openapi-schemas.ts` says why. */
+function dropNullLists({ items, properties = {}, required = [] }: SizedSchema, value: unknown): void {
+  if (typeof value !== 'object' || value === null) return;
+  if (Array.isArray(value)) return items && value.forEach((item) => dropNullLists(items, item));
+  const members = value as Record<string, unknown>;
+  for (const [name, inner] of Object.entries(properties)) {
+    if (members[name] === null && inner.type === 'array' && !required.includes(name)) delete members[name];
+    else dropNullLists(inner, members[name]);
   }
 }
 

@@ -201,7 +201,7 @@ export const ExplanationSchema = Type.Object({
     properties: {
       label: { type: 'string' },
       span: SpanSchema,
-      truth: { enum: ['match', 'no_match', 'unknown'] },
+      truth: { type: 'string', enum: ['match', 'no_match', 'unknown'] },
       children: { type: 'array', items: { type: 'object' } },
     },
   }),

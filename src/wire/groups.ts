@@ -18,8 +18,8 @@ import {
 } from './catalog.js';
 import { TestRequestSchema } from './filter-request.js';
 import { PreviewRequestSchema, RANGE_MEMBERS } from './preview.js';
-import { CLOSED, Uint53, Uint64Input, words } from './primitives.js';
-import { ISOLATIONS } from './scan-request.js';
+import { CLOSED, Uint53, words } from './primitives.js';
+import { AtOffsetSchema, AtTimeSchema, ISOLATIONS } from './scan-request.js';
 
 export const PartitionId = Type.Integer({ minimum: 0, maximum: 0xffffffff });
 export const Generation = Type.String({
@@ -185,8 +185,8 @@ export const ResetOffsetRequestSchema = Type.Object(
           ['earliest', 'latest'],
           '`earliest` is the oldest retained record. `latest` is the next record to be written.',
         ),
-        Type.Object({ offset: Uint64Input }, CLOSED),
-        Type.Object({ timestamp: Uint64Input }, CLOSED),
+        AtOffsetSchema,
+        AtTimeSchema,
       ],
       {
         description:

@@ -6,9 +6,9 @@
  * acknowledgment can state the policy under which the page was read. Only an unfiltered read has no digest.
  */
 import * as Type from 'typebox';
-import { Uint53 } from './primitives.js';
+import { anyObjectOf, Uint53, words } from './primitives.js';
 
-export const PagePolicySchema = Type.Union(
+export const PagePolicySchema = anyObjectOf(
   [
     Type.Object({
       mode: Type.Optional(Type.Literal('filtered')),
@@ -22,10 +22,12 @@ export const PagePolicySchema = Type.Union(
     Type.Object({ mode: Type.Literal('unfiltered'), policy_generation: Uint53, group_id: Uint53 }),
   ],
   {
+    $id: 'PagePolicy',
     description:
       'The filter that was applied. A saved filter adds `mode`, `filter_id` and `revision`. A group adds ' +
       '`policy_generation` and `group_id`. The mode `unfiltered` means that the group has no filter.',
   },
+  { mode: words(['filtered', 'unfiltered'], 'Absent for a filter that came with the request.') },
 );
 export type PagePolicy = Type.Static<typeof PagePolicySchema>;
 

@@ -12,7 +12,7 @@ import { ExplanationSchema, SpanSchema } from './filter-request.js';
 import { STOP_NAMES } from '../core/stop-names.js';
 import { FAULT_SCHEMA_MEMBERS, FaultCauseSchema, FaultDetailSchema, LeftOutSchema, PageFaultSchema } from './page.js';
 import { PagePolicySchema } from './policy.js';
-import { CLOSED, Uint53, Uint64Input, words } from './primitives.js';
+import { CLOSED, RecordTime, Uint53, uint64Input, words } from './primitives.js';
 import {
   FILTER_MEMBERS,
   CATALOG_MEMBERS,
@@ -44,10 +44,7 @@ export const RANGE_MEMBERS = {
   broker,
   isolation,
   ...SCHEMA_MEMBERS,
-  from_offset: Type.Optional({
-    ...Uint64Input,
-    description: 'Default: 0 in `segments`, and the newest records of a topic.',
-  }),
+  from_offset: Type.Optional(uint64Input('Default: 0 in `segments`, and the newest records of a topic.')),
   max_examined: Type.Optional(
     Type.Integer({
       minimum: 1,
@@ -186,10 +183,7 @@ export const FunnelSchema = Type.Object({
 export const PreviewRecordSchema = Type.Object({
   ...ORIGIN_MEMBERS,
   offset: Uint53,
-  timestamp: Type.Unsafe<number | bigint>({
-    type: ['integer', 'string'],
-    description: 'Microseconds since the epoch. In JSON, values above 2^53−1 are decimal strings.',
-  }),
+  timestamp: Type.Unsafe<number | bigint>(RecordTime),
   verdict: words(['rejected', 'selected', 'fault'], 'What a scan would decide for this record.'),
   fault: Type.Optional(
     Type.String({ description: 'Why the record could not be evaluated. Also set if a `reject` policy rejected it.' }),

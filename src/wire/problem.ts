@@ -7,7 +7,7 @@
 import * as Type from 'typebox';
 import { ERROR_CATALOGUE, type ErrorCode, type Problem } from '../core/error-codes.js';
 import { masked } from '../core/safe-text.js';
-import { words } from './primitives.js';
+import { numberOrText, words } from './primitives.js';
 import { FindingSchema, RemedySchema } from './warnings.js';
 
 const CODES = Object.keys(ERROR_CATALOGUE) as ErrorCode[];
@@ -19,8 +19,8 @@ export const PROBLEM_MEMBERS = {
   field: Type.Optional(Type.String({ description: 'JSON pointer into the request body.' })),
   filter_field: Type.Optional(Type.String({ description: 'JSON pointer into the filter given as filter_text.' })),
   filter_code: Type.Optional(words(['INVALID_FILTER', 'INVALID_FILTER_PATH'], 'Only for the iii dialect.')),
-  limit: Type.Optional(Type.Union([Type.Number(), Type.String()])),
-  given: Type.Optional(Type.Union([Type.Number(), Type.String()])),
+  limit: Type.Optional(numberOrText('The limit that the request broke')),
+  given: Type.Optional(numberOrText('What the request had')),
   position: Type.Optional(Type.Integer({ minimum: 0 })),
   segment: Type.Optional(Type.Integer({ minimum: 0 })),
   offset_before: Type.Optional(Type.Integer({ minimum: 0 })),
@@ -34,7 +34,7 @@ export const ProblemSchema = Type.Object(
     instance: Type.Optional(Type.String()),
     ...PROBLEM_MEMBERS,
     remedy: Type.Optional(RemedySchema),
-    retryable: Type.Boolean(),
+    retryable: Type.Boolean({ description: 'True if the same request may succeed later.' }),
     request_id: Type.String(),
     operation_id: Type.Optional(Type.String({ description: 'Set for catalog changes. Use this id when you retry.' })),
     catalog_position: Type.Optional(
@@ -43,7 +43,11 @@ export const ProblemSchema = Type.Object(
         description: 'Set if the rejection is final: a retry with the same id gets the same answer.',
       }),
     ),
-    errors: Type.Optional(Type.Array(Type.Object(PROBLEM_MEMBERS))),
+    errors: Type.Optional(
+      Type.Array(Type.Object(PROBLEM_MEMBERS, { $id: 'ProblemItem' }), {
+        description: 'All faults, if there are several.',
+      }),
+    ),
     findings: Type.Optional(
       Type.Array(FindingSchema, { description: 'Set if `views.strict` refuses a view: what its checks found.' }),
     ),

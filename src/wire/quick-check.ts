@@ -37,7 +37,7 @@ const NOTES = [
   'default',
   'examples',
   'x-advice',
-  'contentEncoding',
+  'x-published',
   '~kind',
   '~optional',
   '~unsafe',

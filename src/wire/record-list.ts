@@ -5,7 +5,7 @@
 import * as Type from 'typebox';
 import { LISTED_RECORDS_MAX } from '../segment/list/record-lists.js';
 import { HeaderValueSchema } from './page.js';
-import { Bytes, CLOSED, Uint64Input } from './primitives.js';
+import { Bytes, CLOSED, uint64Input } from './primitives.js';
 
 const ListedHeaderSchema = Type.Object(
   {
@@ -15,12 +15,12 @@ const ListedHeaderSchema = Type.Object(
     ),
     value: Type.Union([HeaderValueSchema, Type.Null()], { description: 'Null if the header has no value.' }),
   },
-  CLOSED,
+  { ...CLOSED, $id: 'ListedHeader' },
 );
 
 const ListedRecordSchema = Type.Object(
   {
-    offset: { ...Uint64Input, description: 'Above that of the record before, and below 2^53. Gaps are allowed.' },
+    offset: uint64Input('Above that of the record before, and below 2^53. Gaps are allowed.'),
     payload: Type.Optional(
       Type.Union([Bytes, Type.Null()], { description: 'Any bytes, also none. Null for a tombstone.' }),
     ),
@@ -28,9 +28,9 @@ const ListedRecordSchema = Type.Object(
     key: Type.Optional(Type.Union([Bytes, Type.Null()], { description: 'Null or absent if the record has none.' })),
     key_text: Type.Optional(Type.String({ description: 'The key as text, in place of `key`.' })),
     headers: Type.Optional(Type.Array(ListedHeaderSchema)),
-    timestamp: Type.Optional({ ...Uint64Input, description: 'Microseconds since 1970. 0 or absent means none.' }),
+    timestamp: Type.Optional(uint64Input('Microseconds since 1970. 0 or absent means none.')),
   },
-  CLOSED,
+  { ...CLOSED, $id: 'ListedRecord' },
 );
 
 export const RecordListSchema = Type.Array(ListedRecordSchema, {

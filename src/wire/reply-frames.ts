@@ -8,8 +8,17 @@
 import * as Type from 'typebox';
 import { PagePolicySchema } from './policy.js';
 import { STOP_NAMES } from '../core/stop-names.js';
-import { BudgetsSchema, HELD_BACK_MEMBER, LeftOutSchema, PageFaultSchema, UNVALIDATED_MEMBER } from './page.js';
-import { Uint53, words } from './primitives.js';
+import {
+  BudgetsSchema,
+  ContinuationSchema,
+  COUNT_MEMBERS,
+  FrontierSchema,
+  HELD_BACK_MEMBER,
+  PageFaultSchema,
+  PageFrameSchema,
+  PLACE_MEMBERS,
+} from './page.js';
+import { anyFrameOf, Uint53, words } from './primitives.js';
 import { ProblemSchema } from './problem.js';
 import { WARNINGS_MEMBER } from './warnings.js';
 
@@ -18,7 +27,9 @@ export const BeginFrameSchema = Type.Object(
     frame: Type.Literal('begin'),
     request_id: Type.String(),
     budgets: BudgetsSchema,
-    filters: Type.Array(Type.Object({ id: Type.String(), policy: PagePolicySchema, ...WARNINGS_MEMBER })),
+    filters: Type.Array(
+      Type.Object({ id: Type.String(), policy: PagePolicySchema, ...WARNINGS_MEMBER }, { $id: 'FilterBegin' }),
+    ),
   },
   { $id: 'BeginFrame' },
 );
@@ -29,43 +40,40 @@ export const ProgressFrameSchema = Type.Object(
     frame: Type.Literal('progress'),
     records_scanned: Uint53,
     bytes_scanned: Uint53,
-    filters: Type.Array(Type.Object({ id: Type.String(), matched: Uint53, next_scan_offset: Type.Optional(Uint53) })),
+    filters: Type.Array(
+      Type.Object(
+        { id: Type.String(), matched: Uint53, next_scan_offset: PLACE_MEMBERS.next_scan_offset },
+        { $id: 'FilterProgress' },
+      ),
+    ),
   },
   { $id: 'ProgressFrame' },
 );
 export type ProgressFrame = Type.Static<typeof ProgressFrameSchema>;
 
-export const TotalsSchema = Type.Object({
-  pages: Uint53,
-  examined: Uint53,
-  matched: Uint53,
-  rejected: Uint53,
-  unevaluated_count: Uint53,
-  dropped: Uint53,
-  left_out: Type.Optional(LeftOutSchema),
-  ...UNVALIDATED_MEMBER,
-  examined_bytes: Uint53,
-});
+export const TotalsSchema = Type.Object({ pages: Uint53, ...COUNT_MEMBERS }, { $id: 'FilterTotals' });
 
 export const EndFrameSchema = Type.Object(
   {
     frame: Type.Literal('end'),
     filters: Type.Array(
-      Type.Object({
-        id: Type.String(),
-        stop: words(STOP_NAMES, 'Why the scan ended for this filter.'),
-        budget: Type.Optional(
-          words(['examined', 'examined_bytes', 'pages'], 'Which budget ran out, if `stop` is `budget`.'),
-        ),
-        filled_by: Type.Optional(words(['count', 'reply_bytes'], 'Which limit the last page reached.')),
-        fault: Type.Optional(PageFaultSchema),
-        frontier: Type.Optional(Uint53),
-        ...HELD_BACK_MEMBER,
-        totals: TotalsSchema,
-        next_scan_offset: Type.Optional(Uint53),
-        safe_ack_offset: Type.Optional(Uint53),
-        continuation: Type.String(),
-      }),
+      Type.Object(
+        {
+          id: Type.String(),
+          stop: words(STOP_NAMES, 'Why the scan ended for this filter.'),
+          budget: Type.Optional(
+            words(['examined', 'examined_bytes', 'pages'], 'Which budget ran out, if `stop` is `budget`.'),
+          ),
+          filled_by: Type.Optional(words(['count', 'reply_bytes'], 'Which limit the last page reached.')),
+          fault: Type.Optional(PageFaultSchema),
+          frontier: Type.Optional(FrontierSchema),
+          ...HELD_BACK_MEMBER,
+          totals: TotalsSchema,
+          ...PLACE_MEMBERS,
+          continuation: ContinuationSchema,
+        },
+        { $id: 'FilterEnd' },
+      ),
     ),
   },
   { $id: 'EndFrame' },
@@ -77,14 +85,17 @@ export const ErrorFrameSchema = Type.Object(
     frame: Type.Literal('error'),
     problem: ProblemSchema,
     filters: Type.Array(
-      Type.Object({
-        id: Type.String(),
-        next_scan_offset: Type.Optional(Uint53),
-        safe_ack_offset: Type.Optional(Uint53),
-        continuation: Type.String(),
-      }),
+      Type.Object({ id: Type.String(), ...PLACE_MEMBERS, continuation: ContinuationSchema }, { $id: 'FilterFailure' }),
     ),
   },
   { $id: 'ErrorFrame' },
 );
 export type ErrorFrame = Type.Static<typeof ErrorFrameSchema>;
+
+export const ScanFrameSchema = anyFrameOf('ScanFrame', [
+  BeginFrameSchema,
+  PageFrameSchema,
+  ProgressFrameSchema,
+  EndFrameSchema,
+  ErrorFrameSchema,
+]);

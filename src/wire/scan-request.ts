@@ -7,14 +7,21 @@
 import * as Type from 'typebox';
 import { SCHEMA_ID_MAX } from '../core/record/header-value.js';
 import {
+  COUNT_DEFAULT,
+  DEADLINE_MS_DEFAULT,
   FILTERS_PER_SCAN_MAX,
+  MAX_EXAMINED_BYTES_DEFAULT,
+  MAX_EXAMINED_DEFAULT,
+  MAX_REPLY_BYTES_DEFAULT,
   MESSAGE_TYPE_BYTES_MAX,
+  PAGES_DEFAULT,
+  PROGRESS_MS_DEFAULT,
   SCHEMAS_PER_SCAN_MAX,
   SEGMENTS_PER_SCAN_MAX,
 } from '../core/limits/limits.js';
 import { ABORTED_TRANSACTIONS_MAX } from '../core/limits/read-limits.js';
 import { OPTION_MEMBERS, VIEW_MEMBERS } from './filter-options.js';
-import { Budget, Bytes, CLOSED, JsonValue, Uint53, Uint64Input, words } from './primitives.js';
+import { BASE64, Budget, Bytes, CLOSED, JsonValue, Uint53, uint64Input, words } from './primitives.js';
 import { RecordListSchema } from './record-list.js';
 
 /** The segment formats. A test checks that this list matches the readers in `segment/formats.ts`. */
@@ -31,6 +38,14 @@ export const WAIT_MS_MAX = 20_000;
 /** The partitions in `wait_for`. They go into every waiting Fetch, twice a second. */
 export const WAIT_FOR_MAX = 1024;
 
+const Microseconds = uint64Input('Microseconds since 1970.');
+
+export const AtOffsetSchema = Type.Object(
+  { offset: uint64Input('The first offset to read.') },
+  { ...CLOSED, $id: 'AtOffset' },
+);
+export const AtTimeSchema = Type.Object({ timestamp: Microseconds }, { ...CLOSED, $id: 'AtTime' });
+
 /** Where a scan begins; an entry's own `start` overrides the request's. */
 export const StartSchema = Type.Union(
   [
@@ -38,11 +53,12 @@ export const StartSchema = Type.Union(
       ['first', 'last', 'next'],
       'The first visible record, the last visible record, or the record after the stored offset of a group.',
     ),
-    Type.Object({ offset: Uint64Input }, CLOSED),
-    Type.Object({ timestamp: Uint64Input }, CLOSED),
-    Type.Object({ continue: Type.String({ minLength: 1, maxLength: 1024 }) }, CLOSED),
+    AtOffsetSchema,
+    AtTimeSchema,
+    Type.Object({ continue: Type.String({ minLength: 1, maxLength: 1024 }) }, { ...CLOSED, $id: 'AtContinuation' }),
   ],
   {
+    $id: 'Start',
     description:
       'Where to start: "first", "last", {"offset": n}, {"timestamp": microseconds}, {"continue": token} or ' +
       '"next". A timestamp starts at the first record at or after that time and reads on in offset order ' +
@@ -63,20 +79,19 @@ export const SourceSchema = Type.Object(
       }),
     ),
   },
-  CLOSED,
+  { ...CLOSED, $id: 'Source' },
 );
 
 /** A transaction of a producer, from its first record to its marker. */
 const AbortedSchema = Type.Object(
   {
-    producer_id: Uint64Input,
-    first_offset: Uint64Input,
-    last_offset: Type.Optional({
-      ...Uint64Input,
-      description: "The marker's offset. With `bytes` you may omit it, as a Fetch reply does.",
-    }),
+    producer_id: uint64Input('As in the batches of the transaction.'),
+    first_offset: uint64Input("The offset of the transaction's first record."),
+    last_offset: Type.Optional(
+      uint64Input("The marker's offset. With `bytes` you may omit it, as a Fetch reply does."),
+    ),
   },
-  CLOSED,
+  { ...CLOSED, $id: 'AbortedTransaction' },
 );
 
 export const SegmentSchema = Type.Object(
@@ -96,8 +111,8 @@ export const SegmentSchema = Type.Object(
         description: 'A path relative to the store, separated by `/`. Links and `..` cannot leave the store.',
       }),
     ),
-    base_offset: Type.Optional(Uint64Input),
-    last_offset: Type.Optional(Uint64Input),
+    base_offset: Type.Optional(uint64Input('Only for ndjson: the offset of the first line. Default 0.')),
+    last_offset: Type.Optional(uint64Input('The highest visible offset. Records above it are not read.')),
     sealed: Type.Optional(
       Type.Boolean({
         description: 'Whether the segment is complete. Defaults to true for inline bytes and false in a store.',
@@ -108,11 +123,11 @@ export const SegmentSchema = Type.Object(
         description: 'By default, every checksum other than 0 is verified. With true, a Kafka CRC of 0 is damage too.',
       }),
     ),
-    log_start: Type.Optional({
-      ...Uint64Input,
-      description:
+    log_start: Type.Optional(
+      uint64Input(
         "The log's first retained offset. Records below it count as deleted, and a reader behind it gets `skipped_offsets`.",
-    }),
+      ),
+    ),
     aborted: Type.Optional(
       Type.Array(AbortedSchema, {
         maxItems: ABORTED_TRANSACTIONS_MAX,
@@ -121,7 +136,7 @@ export const SegmentSchema = Type.Object(
       }),
     ),
   },
-  CLOSED,
+  { ...CLOSED, $id: 'Segment' },
 );
 
 /** The members of a filter entry that `validate`, `test` and `scan` share. */
@@ -155,7 +170,7 @@ export const CATALOG_MEMBERS = {
         filter_id: Type.Integer({ minimum: 0, maximum: 0xffffffff }),
         revision: Type.Integer({ minimum: 1, maximum: 0xffffffff }),
       },
-      { ...CLOSED, description: 'Use this revision of a saved filter.' },
+      { ...CLOSED, $id: 'SavedRevision', description: 'Use this revision of a saved filter.' },
     ),
   ),
   group: Type.Optional(
@@ -179,7 +194,7 @@ export const FilterEntrySchema = Type.Object(
     ...CATALOG_MEMBERS,
     start: Type.Optional(StartSchema),
   },
-  CLOSED,
+  { ...CLOSED, $id: 'FilterEntry' },
 );
 
 /**
@@ -192,7 +207,7 @@ export const SchemaSourceSchema = Type.Object(
     schema: Type.Optional(Type.String({ description: 'The Avro schema, JSON as text; at most 1 MiB.' })),
     descriptor_set: Type.Optional(
       Type.Unsafe<string | Uint8Array | readonly unknown[]>({
-        contentEncoding: 'base64',
+        'x-published': BASE64,
         description:
           'A FileDescriptorSet with all its imports, at most 1 MiB: base64 text or a list of byte numbers, bin in ' +
           'MessagePack.',
@@ -202,7 +217,7 @@ export const SchemaSourceSchema = Type.Object(
       Type.String({ minLength: 1, maxLength: MESSAGE_TYPE_BYTES_MAX, description: 'The full name of the message.' }),
     ),
   },
-  CLOSED,
+  { ...CLOSED, $id: 'SchemaSource' },
 );
 
 /** Writer schemas sent with the request, in addition to those in the registry. */
@@ -218,7 +233,7 @@ const SchemasSchema = Type.Array(
       }),
       source: SchemaSourceSchema,
     },
-    CLOSED,
+    { ...CLOSED, $id: 'WriterSchema' },
   ),
   {
     maxItems: SCHEMAS_PER_SCAN_MAX,
@@ -242,7 +257,7 @@ export const ScanRequestSchema = Type.Object(
   {
     v: Type.Integer({ description: 'The version of the request format. Must be 1.' }),
     source: SourceSchema,
-    partition_id: Type.Integer({ minimum: 0, maximum: 0xffffffff }),
+    partition_id: Type.Integer({ minimum: 0, maximum: 0xffffffff, description: "The partition's number." }),
     segments: Type.Optional(
       Type.Array(SegmentSchema, {
         maxItems: SEGMENTS_PER_SCAN_MAX,
@@ -280,17 +295,18 @@ export const ScanRequestSchema = Type.Object(
     start: Type.Optional(StartSchema),
     until: Type.Optional(
       Type.Object(
-        { timestamp: Uint64Input },
+        { timestamp: Microseconds },
         {
           ...CLOSED,
+          $id: 'Until',
           description:
             'Each filter stops with `until` before its first record at or after this time, in microseconds (not ' +
             'for ndjson). Send it again with each continuation.',
         },
       ),
     ),
-    count: Type.Optional(Budget(1)),
-    max_reply_bytes: Type.Optional(Budget(1)),
+    count: Type.Optional(Budget(1, `The most records in a page. Default ${COUNT_DEFAULT}.`)),
+    max_reply_bytes: Type.Optional(Budget(1, `The most stored bytes in a page. Default ${MAX_REPLY_BYTES_DEFAULT}.`)),
     large_records: Type.Optional(
       Type.Boolean({
         description:
@@ -298,26 +314,46 @@ export const ScanRequestSchema = Type.Object(
           "the service's `max_payload_bytes`.",
       }),
     ),
-    max_examined: Type.Optional(Budget(1)),
-    max_examined_bytes: Type.Optional(Budget(1)),
-    deadline_ms: Type.Optional(Budget(1)),
-    wait_ms: Type.Optional(Budget(0)),
-    wait_for: Type.Optional(
-      Type.Array(Type.Object({ partition_id: Type.Integer({ minimum: 0 }), offset: Uint53 }, CLOSED), {
-        maxItems: WAIT_FOR_MAX,
-        description: "Other partitions of a broker's topic. The wait also ends once one of them has that offset.",
-      }),
+    max_examined: Type.Optional(
+      Budget(1, `The most records to examine for the whole reply. Default ${MAX_EXAMINED_DEFAULT}.`),
     ),
-    pages: Type.Optional(Budget(0)),
+    max_examined_bytes: Type.Optional(
+      Budget(1, `The most stored bytes to examine for the whole reply. Default ${MAX_EXAMINED_BYTES_DEFAULT}.`),
+    ),
+    deadline_ms: Type.Optional(
+      Budget(1, `When the scan stops, counted from the request's arrival. Default ${DEADLINE_MS_DEFAULT}.`),
+    ),
+    wait_ms: Type.Optional(
+      Budget(0, `How long to wait for a new record at the end of a \`store\` or \`broker\`, up to ${WAIT_MS_MAX}.`),
+    ),
+    wait_for: Type.Optional(
+      Type.Array(
+        Type.Object(
+          { partition_id: Type.Integer({ minimum: 0 }), offset: Uint53 },
+          { ...CLOSED, $id: 'AwaitedOffset' },
+        ),
+        {
+          maxItems: WAIT_FOR_MAX,
+          description: "Other partitions of a broker's topic. The wait also ends once one of them has that offset.",
+        },
+      ),
+    ),
+    pages: Type.Optional(
+      Budget(
+        0,
+        `The most pages for each filter. Default ${PAGES_DEFAULT}, and any other number needs a stream. With 0, only the other budgets end it.`,
+      ),
+    ),
     reply: Type.Optional(words(REPLY_FORMS, 'What to return for the matches. Default `records`.')),
-    progress_ms: Type.Optional(Budget(1)),
+    progress_ms: Type.Optional(
+      Budget(1, `The time between a stream's \`progress\` frames. Default ${PROGRESS_MS_DEFAULT}.`),
+    ),
     diagnostic: Type.Optional(
       Type.Boolean({ description: 'If true, pages have no `safe_ack_offset` and cannot be acknowledged.' }),
     ),
-    min_catalog_position: Type.Optional({
-      ...Uint64Input,
-      description: 'Fail with `catalog_unavailable` unless the catalog has reached this position.',
-    }),
+    min_catalog_position: Type.Optional(
+      uint64Input('Fail with `catalog_unavailable` unless the catalog has reached this position.'),
+    ),
   },
   { ...CLOSED, $id: 'ScanRequest' },
 );

@@ -6,28 +6,37 @@ const LEVELS = ['mistake', 'unchecked', 'note'] as const;
 
 export const RemedySchema = Type.Object(
   { cli: Type.String(), console: Type.String() },
-  { description: 'For the console, which shows `console` where the message has `cli`. Other clients can ignore it.' },
+  {
+    $id: 'Remedy',
+    description: 'For the console, which shows `console` where the message has `cli`. Other clients can ignore it.',
+  },
 );
 
 export const WarningsSchema = Type.Array(
-  Type.Object({
-    level: Type.Optional(words(LEVELS, 'As in a finding. A note always has it, and stops no change.')),
-    pointer: Type.String({ description: 'A JSON pointer into the filter.' }),
-    position: Type.Optional(
-      Type.Integer({ minimum: 0, description: 'Only for the cel dialect: UTF-8 bytes into the text.' }),
-    ),
-    reason: Type.String({ description: 'A stable code that programs can match on.' }),
-    hint: Type.String(),
-    remedy: Type.Optional(RemedySchema),
-  }),
+  Type.Object(
+    {
+      level: Type.Optional(words(LEVELS, 'As in a finding. A note always has it, and stops no change.')),
+      pointer: Type.String({ description: 'A JSON pointer into the filter.' }),
+      position: Type.Optional(
+        Type.Integer({ minimum: 0, description: 'Only for the cel dialect: UTF-8 bytes into the text.' }),
+      ),
+      reason: Type.String({ description: 'A stable code that programs can match on.' }),
+      hint: Type.String(),
+      remedy: Type.Optional(RemedySchema),
+    },
+    { $id: 'Warning' },
+  ),
 );
 export type Warning = Type.Static<typeof WarningsSchema>[number];
 
 /** A warning of the checks before a change (docs/contract/filter-check.md). */
-export const FindingSchema = Type.Object({
-  ...WarningsSchema.items.properties,
-  level: words(LEVELS, 'A likely mistake, a check that failed, or something to know.'),
-});
+export const FindingSchema = Type.Object(
+  {
+    ...WarningsSchema.items.properties,
+    level: words(LEVELS, 'A likely mistake, a check that failed, or something to know.'),
+  },
+  { $id: 'Finding' },
+);
 
 /** The member of every other reply to a request with a filter. */
 export const WARNINGS_MEMBER = {

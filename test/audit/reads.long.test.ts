@@ -83,6 +83,7 @@ describe('each route that reads', () => {
   const orders = inStore('orders');
   const REQUESTS: Record<string, [path: string, body: object, line: object, method?: string]> = {
     scan: ['/v1/scan', { ...SCAN, ...orders }, { records: 4, counted: 0 }],
+    streamScan: ['/v1/scan/stream', { ...SCAN, ...orders }, { records: 4, counted: 0 }],
     search: ['/v1/search', { ...SEARCH, ...orders }, { records: 4, counted: 0 }],
     listFields: ['/v1/fields', orders, { records: 0, counted: 10 }],
     previewFilter: ['/v1/filters/preview', { ...LARGE, ...orders, max_records: 3 }, { records: 3, counted: 7 }],

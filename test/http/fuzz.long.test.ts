@@ -129,7 +129,7 @@ function countScan(reply: Reply): void {
 }
 
 function isScan({ method, path }: Shot): boolean {
-  return method === 'POST' && path.split('?', 1)[0] === '/v1/scan';
+  return method === 'POST' && ['/v1/scan', '/v1/scan/stream'].includes(path.split('?', 1)[0]!);
 }
 
 function checkReply(shot: Shot, reply: Reply): void {

@@ -55,7 +55,7 @@ it('small requests pass while large ones wait, and those go on when the slot is 
   const [upload, scan] = await Promise.all([holding(VALIDATE), holding('/v1/scan')]);
   const waiting = [{}, CHUNKED].map((headers) => replyTo(open(service, { path: VALIDATE, headers }).end(LARGE_FILTER)));
   for (const { id, method, path, example } of allRoutes()) {
-    if (id === 'scan') continue;
+    if (id === 'scan' || id === 'streamScan') continue;
     const request = open(service, { method, path, headers: example ? CHUNKED : {} });
     const { status } = await replyTo(request.end(example && JSON.stringify(example)));
     // These two run scans.

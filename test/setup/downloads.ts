@@ -1,6 +1,7 @@
 /** The brokers, client libraries and tools that tests need beside `node_modules`. All but Node are pinned. */
 import { CLIENTS, MIRRORS } from '../integration/clients/clients.js';
 import { INSTALLS } from '../integration/clients/installs.js';
+import { GENERATOR_DOWNLOADS } from '../integration/generated-clients/generators.js';
 import { GLUE_DOWNLOADS } from '../integration/glue/programs.js';
 import { DEBEZIUM } from '../integration/tables/programs.js';
 import { PLATFORMATIC_FOLDER } from '../support/consumers/libraries.js';
@@ -43,7 +44,9 @@ export function downloads(): Download[] {
       ],
     },
     ...(testSuite === 'release' ? RELEASE_NODES : NEWEST_NODES).map(nodeDownload),
-    ...(testSuite === 'release' ? [DEBEZIUM, DUCKDB, KUBERNETES, INSTALLS.iam.download!, ...GLUE_DOWNLOADS] : []),
+    ...(testSuite === 'release'
+      ? [DEBEZIUM, DUCKDB, KUBERNETES, INSTALLS.iam.download!, ...GLUE_DOWNLOADS, ...GENERATOR_DOWNLOADS]
+      : []),
     ...(findOnPath('helm') === undefined ? [HELM] : []),
   ];
 }

@@ -1,8 +1,8 @@
 /**
  * `npm run test:setup`: gets everything that the suites other than `npm test` need and `npm ci` doesn't bring.
  * It prints every command before it runs it, and does nothing if all is there. With `TEST_SUITE=release` it also
- * gets the heavy Kafka clients, Kafka's commands, the older broker, Debezium, DuckDB, Kubernetes and Prometheus's
- * node exporter.
+ * gets the heavy Kafka clients, Kafka's commands, the older broker, Debezium, DuckDB, Kubernetes, the generators
+ * of OpenAPI clients and Prometheus's node exporter.
  */
 import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';

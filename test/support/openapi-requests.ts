@@ -319,8 +319,8 @@ export class RequestSource {
     if (variants !== undefined) return this.valueOf(this.random.pick(variants), depth);
     if (schema['enum'] !== undefined) return this.random.pick(schema['enum'] as readonly Json[]);
     if ('const' in schema) return schema['const'];
-    if (schema['contentEncoding'] === 'base64') return Buffer.from(this.text(40)).toString('base64');
-    switch (schema['type']) {
+    if (schema['format'] === 'byte') return Buffer.from(this.text(40)).toString('base64');
+    switch ([schema['type']].flat()[0]) {
       case 'object':
         return this.objectOf(schema, depth);
       case 'array': {

@@ -4,6 +4,7 @@
  */
 export const READING_ROUTES: ReadonlySet<string> = new Set([
   'scan',
+  'streamScan',
   'search',
   'listFields',
   'previewFilter',

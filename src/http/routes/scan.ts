@@ -1,5 +1,5 @@
 /**
- * Handles `POST /v1/scan` (docs/contract/scan-protocol.md §1, §4).
+ * Handles `POST /v1/scan` and `POST /v1/scan/stream` (docs/contract/scan-protocol.md §1, §4).
  *
  * The order of the steps matters:
  * - The scan takes its admission slot before any of the body is read, so a refused scan costs little.
@@ -11,33 +11,33 @@ import { PAGES_DEFAULT } from '../../core/limits/limits.js';
 import type { RefusalListener } from '../../status/group-monitor.js';
 import { BodyMemory } from '../../run/body-memory.js';
 import type { PreparedScan, RunRequest, ScanQuery, ScanSlot } from '../../run/run-request.js';
-import { BeginFrameSchema, EndFrameSchema, ErrorFrameSchema, ProgressFrameSchema } from '../../wire/reply-frames.js';
-import { PageFrameSchema, PageSchema } from '../../wire/page.js';
+import { ScanFrameSchema } from '../../wire/reply-frames.js';
+import { PageSchema } from '../../wire/page.js';
 import { ScanRequestSchema, type ScanRequest } from '../../wire/scan-request.js';
 import {
   Accept,
   acceptsAnyScanReply,
   CBOR_TYPE,
   CURL_ADVICE,
+  type FormChoice,
   JSON_TYPE,
   MSGPACK_FRAMES_TYPE,
   MSGPACK_TYPE,
   NDJSON_TYPE,
   scanReplyForm,
   type ScanReplyForm,
+  scanStreamForm,
 } from '../accept.js';
 import { ScanAudit } from '../audit/scan-audit.js';
 import { permitUnnamed } from '../../core/access/caller.js';
 import { scanAccess } from '../../core/access/scan-access.js';
 import { cutWhenNotTaken, SinglePageSink, ScanStream } from '../reply-stream.js';
 import { faultPlace } from '../log.js';
-import { route, type RouteCall, type RouteGroup } from '../route.js';
+import { route, type Route, type RouteCall, type RouteGroup } from '../route.js';
+import { dropUnset, queryOf, waitOf } from '../scan-query.js';
 import { ScanSummary } from '../scan-summary.js';
-import { queryOf, waitOf } from '../scan-query.js';
 import { DELETIONS, OTHER_LANGUAGES, RECORD, REQUEST_ID, SATELLITES_POLICY, SCAN_EXAMPLE } from './openapi-examples.js';
 import { SEARCH } from './search.js';
-
-const FRAMES = [BeginFrameSchema, PageFrameSchema, ProgressFrameSchema, EndFrameSchema, ErrorFrameSchema];
 
 /** The parts of the example replies. */
 const HEAD = {
@@ -78,65 +78,85 @@ export const SCANS: RouteGroup = {
   name: 'Scans',
   description: 'Read a partition through one or more filters, or search a whole topic.',
   routes: [
-    route({
+    scanRoute(scanReplyForm, {
       id: 'scan',
-      method: 'POST',
       url: '/v1/scan',
-      label: 'scan',
-      access: ['scan', 'source:read'],
-      countsAs: 'scan',
       summary: 'Scan one partition',
-      description: 'Returns the matching records, how far the scan got and why it stopped.',
-      query: 'ignored',
-      body: ScanRequestSchema,
-      examples: [
-        SCAN_EXAMPLE,
-        // These are streamed, because they have several pages or several filters.
-        { ...SCAN_EXAMPLE, start: { offset: 0 }, count: 1, pages: 5, reply: 'offsets' },
-        { ...SCAN_EXAMPLE, filters: [...SCAN_EXAMPLE.filters, { id: 'deleted', ...DELETIONS, start: { offset: 1 } }] },
-        { ...SCAN_EXAMPLE, filters: OTHER_LANGUAGES.map((entry) => ({ id: entry.dialect, ...entry })) },
-      ],
+      description:
+        'Returns the matching records, how far the scan got and why it stopped. A page needs one filter and ' +
+        '`pages` of 1. For any other scan, generated clients use `POST /v1/scan/stream`. Other callers get that ' +
+        "route's stream here too, if `Accept` allows it, and always if `Accept` names its type.",
+      // No stream is listed. A generated client would ask for it, and take its first frame for an empty page.
       reply: {
-        description:
-          'A single page if the request has one filter, asks for one page and names no frame type in `Accept`. ' +
-          'Otherwise a stream of frames, which is complete only if it ends with `end` or `error`.',
+        description: 'One page.',
         content: {
           [JSON_TYPE]: { schema: PageSchema, example: { ...HEAD, ...PAGE } },
           [MSGPACK_TYPE]: { schema: PageSchema },
+        },
+      },
+    }),
+    scanRoute(scanStreamForm, {
+      id: 'streamScan',
+      url: '/v1/scan/stream',
+      summary: 'Scan one partition, and stream the pages',
+      description: 'Takes the same request as `POST /v1/scan`, with any number of filters and pages.',
+      reply: {
+        description: 'A stream of `ScanFrame`s, which is complete only if it ends with `end` or `error`.',
+        content: {
           [NDJSON_TYPE]: {
-            schema: FRAMES,
+            schema: ScanFrameSchema,
+            isStream: true,
             examples: {
               begin: { value: { frame: 'begin', ...HEAD, filters: [{ id: PAGE.id, policy: PAGE.policy }] } },
               page: { value: { frame: 'page', ...PAGE } },
               end: { value: { frame: 'end', filters: [{ ...STOP, totals: { pages: 1, ...COUNTS } }] } },
             },
           },
-          [MSGPACK_FRAMES_TYPE]: { schema: FRAMES },
+          [MSGPACK_FRAMES_TYPE]: { schema: ScanFrameSchema, isStream: true },
         },
-      },
-      before: takeSlot,
-      // Only `prepare` gets the body (up to 65 MiB), so that it can be freed while the scan runs.
-      handle: ({ body, ...call }) => {
-        const { slot } = call.trace;
-        if (slot === null) return void call.reply.hijack();
-        // Take over the slot. It must be released when the worker has stopped, not when the client disconnects.
-        call.trace.slot = null;
-        const held: Held = { slot };
-        return prepare(call, body, held)
-          .then(({ form, prepared }) => (form.framed ? stream : sendPage)(call, form, prepared))
-          .catch(async (thrown: unknown) => {
-            await held.onRefusal?.(thrown);
-            throw thrown;
-          })
-          .finally(() => {
-            call.trace.bodyMemory?.release();
-            held.slot.release();
-          });
       },
     }),
     SEARCH,
   ],
 };
+
+function scanRoute(formOf: FormChoice, own: Pick<Route, 'id' | 'url' | 'summary' | 'description' | 'reply'>): Route {
+  return route({
+    ...own,
+    method: 'POST',
+    label: 'scan',
+    access: ['scan', 'source:read'],
+    countsAs: 'scan',
+    query: 'ignored',
+    body: ScanRequestSchema,
+    examples: [
+      SCAN_EXAMPLE,
+      // These are streamed, because they have several pages or several filters.
+      { ...SCAN_EXAMPLE, start: { offset: 0 }, count: 1, pages: 5, reply: 'offsets' },
+      { ...SCAN_EXAMPLE, filters: [...SCAN_EXAMPLE.filters, { id: 'deleted', ...DELETIONS, start: { offset: 1 } }] },
+      { ...SCAN_EXAMPLE, filters: OTHER_LANGUAGES.map((entry) => ({ id: entry.dialect, ...entry })) },
+    ],
+    before: (call) => takeSlot(call, formOf),
+    // Only `prepare` gets the body (up to 65 MiB), so that it can be freed while the scan runs.
+    handle: ({ body, ...call }) => {
+      const { slot } = call.trace;
+      if (slot === null) return void call.reply.hijack();
+      // Take over the slot. It must be released when the worker has stopped, not when the client disconnects.
+      call.trace.slot = null;
+      const held: Held = { slot };
+      return prepare(call, dropUnset(body), held, formOf)
+        .then(({ form, prepared }) => (form.framed ? stream : sendPage)(call, form, prepared))
+        .catch(async (thrown: unknown) => {
+          await held.onRefusal?.(thrown);
+          throw thrown;
+        })
+        .finally(() => {
+          call.trace.bodyMemory?.release();
+          held.slot.release();
+        });
+    },
+  });
+}
 
 /** What a scan keeps until its end. */
 interface Held {
@@ -144,9 +164,9 @@ interface Held {
   onRefusal?: RefusalListener | undefined;
 }
 
-async function takeSlot({ request, reply, trace, runner }: RouteCall): Promise<void> {
+async function takeSlot({ request, reply, trace, runner }: RouteCall, formOf: FormChoice): Promise<void> {
   const accept = new Accept(request.headers.accept);
-  if (!acceptsAnyScanReply(accept)) refuseAccept(accept);
+  if (!acceptsAnyScanReply(accept, formOf)) refuseAccept(accept);
   trace.slot = await runner().admit(trace.shard, trace.arrivedAtMs, trace.gone, trace.callerId);
   // The client disconnected while it was queued, so send no reply.
   if (trace.slot === null) reply.hijack();
@@ -158,6 +178,7 @@ async function prepare(
   call: RouteCall,
   body: ScanRequest,
   held: Held,
+  formOf: FormChoice,
 ): Promise<{ form: ScanReplyForm; prepared: PreparedScan }> {
   const { request, trace, runner, groupMonitor, config, metrics } = call;
   const summary = (trace.scan = new ScanSummary(body, metrics));
@@ -165,7 +186,7 @@ async function prepare(
   const mayRead = scanAccess(trace, body);
   const accept = new Accept(request.headers.accept);
   const isSinglePage = body.filters.length === 1 && Number(body.pages ?? PAGES_DEFAULT) === 1;
-  const form = scanReplyForm(accept, isSinglePage) ?? refuseAccept(accept);
+  const form = formOf(accept, isSinglePage) ?? refuseAccept(accept);
   const { encoding, framed } = form;
   const query = queryOf(body);
   const run: RunRequest = {
@@ -244,6 +265,7 @@ function refuseAccept(accept: Accept): never {
   const detail =
     (accept.names(CBOR_TYPE) ? 'Scans are not sent as CBOR. ' : '') +
     'The Accept header must allow application/x-ndjson or application/vnd.winnow.frames+msgpack. A scan ' +
-    `with one filter and one page can also return application/json or application/msgpack. ${CURL_ADVICE}`;
+    'with one filter and one page can also return application/json or application/msgpack, at /v1/scan. ' +
+    `With a generated client, call streamScan. ${CURL_ADVICE}`;
   refuse('invalid_request', detail, { status: 406 });
 }

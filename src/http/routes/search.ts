@@ -15,13 +15,13 @@ import type { FoundRecord, SearchBegin, SearchEvent, SearchQuery, SearchStatus }
 import { search } from '../../search/search.js';
 import { problemDocument } from '../../wire/problem.js';
 import {
-  SEARCH_FRAMES,
   type SearchFrame,
+  SearchFrameSchema,
   type SearchRequest,
   SearchRequestSchema,
   VALUE_BYTES_DEFAULT,
 } from '../../wire/browse/search.js';
-import { Accept, CURL_ADVICE, NDJSON_TYPE } from '../accept.js';
+import { Accept, CURL_ADVICE, NDJSON_TYPE, streamType } from '../accept.js';
 import { SearchAudit } from '../audit/search-audit.js';
 import { cutWhenNotTaken, ReplyStream } from '../reply-stream.js';
 import { faultPlace } from '../log.js';
@@ -63,10 +63,10 @@ export const SEARCH = route({
   ],
   reply: {
     description: 'A stream of frames, which is complete only if it ends with `end` or `error`.',
-    content: { [NDJSON_TYPE]: { schema: SEARCH_FRAMES, example: RECORD_FRAME } },
+    content: { [NDJSON_TYPE]: { schema: SearchFrameSchema, isStream: true, example: RECORD_FRAME } },
   },
   before: ({ request, trace, runner }) => {
-    if (new Accept(request.headers.accept).qualityOf(NDJSON_TYPE) === 0)
+    if (streamType(new Accept(request.headers.accept), [NDJSON_TYPE]) === undefined)
       refuse('invalid_request', `The Accept header must allow ${NDJSON_TYPE}. ${CURL_ADVICE}`, { status: 406 });
     // The reply may have closed while a token was checked. Nothing would release the slot then.
     if (trace.gone.aborted) refuseClientGone();

@@ -204,6 +204,7 @@ export const SERVICE: RouteGroup = {
             paths: { type: 'object' },
             components: { type: 'object' },
           },
+          additionalProperties: true,
         },
         example: {
           openapi: '3.1.0',

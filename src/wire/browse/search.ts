@@ -4,6 +4,7 @@
  * A complete stream ends with exactly one `end` or `error` frame. A stream without one was cut off.
  */
 import * as Type from 'typebox';
+import { DEADLINE_MS_DEFAULT } from '../../core/limits/limits.js';
 import {
   FAULT_SCHEMA_MEMBERS,
   FaultCauseSchema,
@@ -13,7 +14,7 @@ import {
   UNVALIDATED_MEMBER,
 } from '../page.js';
 import { PagePolicySchema } from '../policy.js';
-import { Budget, CLOSED, Uint53, words } from '../primitives.js';
+import { anyFrameOf, Budget, CLOSED, Uint53, words } from '../primitives.js';
 import { ProblemSchema } from '../problem.js';
 import { CATALOG_MEMBERS, FILTER_MEMBERS, ScanRequestSchema } from '../scan-request.js';
 import { WARNINGS_MEMBER, WarningsSchema } from '../warnings.js';
@@ -104,9 +105,11 @@ export const SearchRequestSchema = Type.Object(
     ),
     count_each: paths('Send no records. Count the most frequent values at each of these paths on its own.'),
     limit: Type.Optional(Type.Integer({ ...Uint53, minimum: 1, description: 'The most matches in this reply.' })),
-    max_examined: Type.Optional(Budget(1)),
-    max_examined_bytes: Type.Optional(Budget(1)),
-    deadline_ms: Type.Optional(Budget(1)),
+    max_examined: Type.Optional(Budget(1, 'The most records to examine for this reply.')),
+    max_examined_bytes: Type.Optional(Budget(1, 'The most stored bytes to examine for this reply.')),
+    deadline_ms: Type.Optional(
+      Budget(1, `When this reply ends. Default ${DEADLINE_MS_DEFAULT}, or never with \`follow\`.`),
+    ),
     continuation: Type.Optional(Type.String({ minLength: 1, description: 'Go on where an earlier reply ended.' })),
     histogram: flag('Count the examined and matched records by time. It needs the grants of a preview.'),
     max_value_bytes: Type.Optional(
@@ -186,29 +189,35 @@ const COUNTS_MEMBERS = {
 };
 
 const PartitionsSchema = Type.Array(
-  Type.Object({
-    ...TOPIC_MEMBER,
-    partition: PartitionId,
-    range: Type.Optional(Type.Object({ start: Uint53, end: Type.Optional(Uint53) }, { description: 'Half-open.' })),
-    read: Type.Optional(
-      Type.Object({ start: Uint53, end: Uint53 }, { description: 'The part of `range` that is done so far.' }),
-    ),
-    deleted: Type.Optional(Uint53),
-    ...UNREAD_MEMBER,
-    problem: Type.Optional(ProblemSchema),
-  }),
+  Type.Object(
+    {
+      ...TOPIC_MEMBER,
+      partition: PartitionId,
+      range: Type.Optional(Type.Object({ start: Uint53, end: Type.Optional(Uint53) }, { description: 'Half-open.' })),
+      read: Type.Optional(
+        Type.Object({ start: Uint53, end: Uint53 }, { description: 'The part of `range` that is done so far.' }),
+      ),
+      deleted: Type.Optional(Uint53),
+      ...UNREAD_MEMBER,
+      problem: Type.Optional(ProblemSchema),
+    },
+    { $id: 'SearchPartition' },
+  ),
 );
 
-const TotalsSchema = Type.Object({
-  examined: Uint53,
-  examined_bytes: Uint53,
-  matched: Uint53,
-  broken: Uint53,
-  deleted: Uint53,
-  left_out: LeftOutSchema,
-  ...UNVALIDATED_MEMBER,
-  torn_bytes: Type.Optional(Uint53),
-});
+const TotalsSchema = Type.Object(
+  {
+    examined: Uint53,
+    examined_bytes: Uint53,
+    matched: Uint53,
+    broken: Uint53,
+    deleted: Uint53,
+    left_out: LeftOutSchema,
+    ...UNVALIDATED_MEMBER,
+    torn_bytes: Type.Optional(Uint53),
+  },
+  { $id: 'SearchTotals' },
+);
 
 const TOPIC_STATE_MEMBERS = { topic: Type.String(), ...HELD_BACK_MEMBER, problem: Type.Optional(ProblemSchema) };
 
@@ -311,6 +320,8 @@ export const SEARCH_FRAMES = [
   }),
   frame('error', { problem: ProblemSchema, ...LAST_MEMBERS }),
 ] as const;
+
+export const SearchFrameSchema = anyFrameOf('SearchFrame', SEARCH_FRAMES);
 
 type AnyFrame = Type.Static<(typeof SEARCH_FRAMES)[number]>;
 export type SearchFrame<Name extends AnyFrame['frame'] = AnyFrame['frame']> = Extract<AnyFrame, { frame: Name }>;

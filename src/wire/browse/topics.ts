@@ -3,7 +3,7 @@
  * 0.
  */
 import * as Type from 'typebox';
-import { Int64Output, Uint53, words } from '../primitives.js';
+import { RecordTime, Uint53, words } from '../primitives.js';
 
 const SourceKindSchema = words(['broker', 'store'], 'The member of a request that takes the name.');
 
@@ -35,7 +35,7 @@ const FIGURES = {
   records: Type.Optional(
     Type.Integer({ minimum: 0, description: 'Counts offsets, so compaction and transactions leave fewer records.' }),
   ),
-  newest_timestamp: Type.Optional(Int64Output),
+  newest_timestamp: Type.Optional(RecordTime),
   problem: Type.Optional(
     Type.Object({ code: Type.String(), detail: Type.String() }, { description: 'Why figures are missing.' }),
   ),

@@ -61,6 +61,7 @@ function requestsOn(topic: Topic): Request[] {
   const scan = { v: 1, source, partition_id: 0, filters: [{ id: 'a', ...ENTRY }] };
   const bodies: Record<string, object> = {
     scan: { ...scan, broker: 'kafka' },
+    streamScan: { ...scan, broker: 'kafka' },
     search: { ...log, ...ENTRY },
     listFields: log,
     previewFilter: { ...log, ...ENTRY },
@@ -102,7 +103,7 @@ const ANY_KEY = 'getCapabilities getMe getSignIn getOperation getLiveness getRea
 const TRIALS = 'validateFilter testFilter listViews getKafkaLoad';
 const BROWSING = `${TRIALS} listSources listTopics listSchemas listGroups`;
 const SEARCHING =
-  'scan search listFields previewFilter diffFilters getGroup getGroupById getOffsets getView getViewHistory';
+  'scan streamScan search listFields previewFilter diffFilters getGroup getGroupById getOffsets getView getViewHistory';
 const WATCHING =
   'getGroup getGroupById getGroupFilter testGroupFilter getFilter listRevisions getView checkView checkFilter ' +
   'getViewHistory ' +

@@ -126,16 +126,13 @@ it('every route answers its first example request with its example reply', async
   broker.commits.set('billing', VIEW.name);
   await check('rewindViewGroups');
 
-  // These replies are too long to show, so their examples are excerpts. A search has only frames.
-  expect([...unchecked.keys()]).toEqual(['search', 'getMetrics', 'getStats', 'getOpenApi']);
+  // These replies are too long to show, so their examples are excerpts. Two routes have only frames.
+  expect([...unchecked.keys()]).toEqual(['streamScan', 'search', 'getMetrics', 'getStats', 'getOpenApi']);
 });
 
 it('the example scan streams the example frames', async () => {
-  const { text } = await ask(service, {
-    body: JSON.stringify(SCAN_EXAMPLE),
-    headers: { accept: 'application/x-ndjson' },
-  });
-  const { examples } = document.paths['/v1/scan']!['post']!.responses['200']!.content['application/x-ndjson']!;
+  const { text } = await ask(service, { path: '/v1/scan/stream', body: JSON.stringify(SCAN_EXAMPLE) });
+  const { examples } = document.paths['/v1/scan/stream']!['post']!.responses['200']!.content['application/x-ndjson']!;
   const frames = framesOfText(text).filter(({ frame }) => frame !== 'progress');
   expect(stable(Object.values(examples!).map(({ value }) => value))).toEqual(stable(frames));
 });

@@ -18,8 +18,9 @@ import { encodeIggySegment } from '../../support/segment/iggy-frames.js';
 import { decodeMsgpackFrames } from '../../support/msgpack-frames.js';
 
 interface Media {
-  readonly schema: { readonly $ref?: string };
+  readonly schema: { readonly $ref?: string; readonly contentSchema?: { readonly items: object } };
   readonly example?: unknown;
+  readonly examples?: Record<string, { readonly value: unknown }>;
 }
 interface Operation {
   readonly operationId?: string;
@@ -138,9 +139,26 @@ function* operations(): Generator<{ path: string; method: string; operation: Ope
   }
 }
 
-/** True where `value` is what `schema`, which may refer into the document, says. */
-function fits(schema: object, value: unknown): boolean {
-  return Schema.Check({ ...schema, components: document.components } as object, value);
+/**
+ * True where `value`, or a frame, is what `schema` says, which may refer into the document. A member that it doesn't
+ * list is wrong, because Java's default client throws on one.
+ */
+function fits(schema: Media['schema'], value: unknown, type = 'application/json'): boolean {
+  const isPacked = type.includes('msgpack');
+  if (!strictComponents.has(isPacked)) strictComponents.set(isPacked, strict(document.components, isPacked));
+  const components = strictComponents.get(isPacked);
+  return Schema.Check({ ...strict(schema.contentSchema?.items ?? schema, isPacked), components } as object, value);
+}
+
+const strictComponents = new Map<boolean, object>();
+
+/** Closes every object. `isPacked` gives the forms of MessagePack. */
+function strict(schemas: object, isPacked: boolean): object {
+  return JSON.parse(JSON.stringify(schemas), (_key, part) => {
+    if (isPacked && part?.['x-msgpack'] !== undefined) return part['x-msgpack'];
+    if (isPacked && part?.format === 'byte') return {};
+    return part?.type === 'object' && part.properties ? { additionalProperties: false, ...part } : part;
+  });
 }
 
 /** Reads CBOR with the decoder for payloads, which shares no code with the writer. Only wide integers stay bigints. */
@@ -183,12 +201,12 @@ it('its examples run as they stand, in both encodings, and every reply is what t
             headers: { accept: type, 'content-type': `application/${encoding}` },
             ...(body === undefined ? {} : { body: encoding === 'json' ? JSON.stringify(body) : encodeMsgpack(body) }),
           });
-          // A scan has either a page or frames for an answer.
+          // A scan of several pages or filters needs a stream.
           if (reply.status === 406 && path === '/v1/scan') continue;
           expect(reply.status, `${path} ${type}: ${reply.text}`).toBe(200);
           expect(reply.headers['content-type']).toContain(type);
           for (const value of valuesIn(reply, type)) {
-            expect(fits(schema, value), `${path} ${type}: ${JSON.stringify(value).slice(0, 400)}`).toBe(true);
+            expect(fits(schema, value, type), `${path} ${type}: ${JSON.stringify(value).slice(0, 400)}`).toBe(true);
           }
           run.set(`${method} ${path} ${type}`, (run.get(`${method} ${path} ${type}`) ?? 0) + 1);
         }
@@ -231,7 +249,7 @@ describe('Accept: application/cbor', () => {
       expect([cbor.status, cbor.headers['content-type'], cbor.headers.vary], path).toEqual([200, CBOR, 'Accept']);
       expect(cborValue(cbor), path).toStrictEqual(JSON.parse(json.text));
     }
-    expect(without).toEqual(['/v1/scan', '/v1/search', '/metrics']);
+    expect(without).toEqual(['/v1/scan', '/v1/scan/stream', '/v1/search', '/metrics']);
   });
 
   it('gets an integer beyond 2^53 as an integer, where JSON has text', async () => {
@@ -277,11 +295,10 @@ describe('Accept: application/cbor', () => {
 it('every route has an example reply that fits its schema', () => {
   for (const { path, operation } of operations()) {
     const media = Object.values(operation.responses['200']!.content!);
-    for (const { schema, example } of media) if (example !== undefined) expect(fits(schema, example), path).toBe(true);
-    expect(
-      media.some(({ example }) => example !== undefined),
-      path,
-    ).toBe(true);
+    const shown = media.flatMap(({ schema, example, examples = {} }) =>
+      [example ?? Object.values(examples).map(({ value }) => value)].flat().map((value) => fits(schema, value)),
+    );
+    expect(new Set(shown), path).toEqual(new Set([true]));
   }
 });
 

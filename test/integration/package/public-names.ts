@@ -77,7 +77,7 @@ async function servedNames(main: string): Promise<string[]> {
         ),
       ),
       ...Object.entries(components.schemas).flatMap(([schema, body]) =>
-        membersOf(body).map((name) => `schema ${schema} ${name}`),
+        membersOf(body, components.schemas).map((name) => `schema ${schema} ${name}`),
       ),
     ];
   } finally {
@@ -87,13 +87,14 @@ async function servedNames(main: string): Promise<string[]> {
   }
 }
 
-/** Finds the names of members and parameters at any depth of a part of an OpenAPI document. */
-function membersOf(part: unknown): string[] {
+/** Finds the names of members and parameters at any depth of a part of an OpenAPI document, also in the `named` schemas. */
+function membersOf(part: unknown, named: Readonly<Record<string, unknown>> = {}): string[] {
   if (typeof part !== 'object' || part === null) return [];
   return Object.entries(part).flatMap(([key, value]) => {
     if (/^examples?$/.test(key)) return [];
+    if (key === '$ref') return membersOf(named[value.split('/').at(-1)], named);
     if (key === 'parameters' && Array.isArray(value)) return value.map(({ name }) => name);
-    return [...(key === 'properties' ? Object.keys(value) : []), ...membersOf(value)];
+    return [...(key === 'properties' ? Object.keys(value) : []), ...membersOf(value, named)];
   });
 }
 
