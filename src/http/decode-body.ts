@@ -7,6 +7,7 @@ import { Refusal, refuse } from '../core/error-codes.js';
 import {
   SMALL_BODY_BYTES_MAX,
   WORKER_BODY_BYTES_MIN,
+  WORKER_LIST_BYTES_MIN,
   WORKER_SEGMENTS_BYTES_MIN,
 } from '../core/limits/service-limits.js';
 import type { BodyMemory } from '../run/body-memory.js';
@@ -18,8 +19,13 @@ import { bytesIn, SegmentRoom } from '../wire/segment-room.js';
 import { JSON_TYPE, MSGPACK_TYPE } from './accept.js';
 import type { RequestTrace } from './trace.js';
 
-/** A frame has up to 60 bytes more than its record in MessagePack. So this fits records of 240 bytes or more. */
-const ROOM_PER_MSGPACK_BYTE = 1.25;
+/** A frame has up to 60 bytes more than its record in a list. So this fits records of 240 bytes or more. */
+const ROOM_PER_LIST_BYTE = 1.25;
+
+/** The name is also a form of reply, and a generated client sends an empty list beside `bytes`. */
+const LIST_NAME = Buffer.from('"records"');
+const LIST_START = /^"records"\s*:\s*\[\s*\{/;
+const LIST_GUESSES_MAX = 4;
 
 /** How a body begins, read as Latin-1: with an object, or with a map whose first key is a short text. */
 const JSON_START = /^\s*\{\s*["}]/;
@@ -36,10 +42,11 @@ export async function decodeBody(
     checkType(bytes, isMsgpack);
     const inPlace = isMsgpack ? readMsgpackInPlace(bytes) : undefined;
     if (inPlace !== undefined) return inPlace;
-    const roomBytes = isMsgpack ? Math.ceil(bytes.length * ROOM_PER_MSGPACK_BYTE) : roomNeededBy(bytes);
+    const mayBeList = isMsgpack || seemsLargeJsonList(bytes);
+    const roomBytes = mayBeList ? Math.ceil(bytes.length * ROOM_PER_LIST_BYTE) : roomNeededBy(bytes);
     const room = roomBytes > 0 ? bodyMemory?.take(roomBytes) : undefined;
     const task: BodyTask = { kind: 'body', bytes, isMsgpack, room };
-    let body = isMsgpack ? undefined : readJsonIfCheap(task);
+    let body = mayBeList ? undefined : readJsonIfCheap(task);
     if (body === undefined) body = await runner.parseBody(task, shard, gone);
     bodyMemory?.giveBack(bytes);
     if (bodyMemory !== undefined) gatherSegments(body, room, bodyMemory);
@@ -59,6 +66,18 @@ function checkType(bytes: Buffer, isMsgpack: boolean): void {
     : [JSON_TYPE, 'MessagePack', MSGPACK_TYPE];
   const detail = `The body looks like ${found}, but its Content-Type is ${given}. Send Content-Type: ${right}.`;
   refuse('invalid_request', detail, { position: 0 });
+}
+
+/** A wrong guess costs only time. The search is as short as the bodies that the main thread would otherwise parse. */
+function seemsLargeJsonList(bytes: Buffer): boolean {
+  if (bytes.length < WORKER_LIST_BYTES_MIN) return false;
+  const start = bytes.subarray(0, WORKER_BODY_BYTES_MIN);
+  for (let guess = 0, at = -1; guess < LIST_GUESSES_MAX; guess += 1) {
+    at = start.indexOf(LIST_NAME, at + 1);
+    if (at < 0) break;
+    if (LIST_START.test(bytes.toString('latin1', at, at + START_BYTES))) return true;
+  }
+  return false;
 }
 
 /** Returns undefined if a worker must read the body. */

@@ -19,7 +19,7 @@ export interface BodyTask {
   readonly kind: 'body';
   readonly bytes: Uint8Array;
   readonly isMsgpack?: boolean;
-  /** Takes the decoded segments. For JSON it has the length that `roomNeededBy` gives. */
+  /** Takes the decoded segments. For JSON it has at least the length that `roomNeededBy` gives. */
   readonly room?: Uint8Array | undefined;
 }
 

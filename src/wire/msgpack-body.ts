@@ -17,6 +17,7 @@ import { NumberedMembers } from '../core/json/numbered-members.js';
 import { JSON_DEPTH_MAX, JSON_VALUES_MAX } from '../core/limits/limits.js';
 import { WORKER_BODY_BYTES_MIN, WORKER_LIST_BYTES_MIN } from '../core/limits/service-limits.js';
 import { type Head, type Mistake, MsgpackReader } from '../core/msgpack-reader.js';
+import { PackedRecords } from '../segment/list/packed-records.js';
 import { KNOWN_POINTER_LENGTH_MAX, staysJsonText } from './exact-members.js';
 import { SegmentRoom } from './segment-room.js';
 
@@ -33,9 +34,6 @@ const MISTAKES: Readonly<Record<Mistake, string>> = {
 
 const LIST_POINTER = /^\/segments\/\d+\/records$/;
 const BYTES_POINTER = /^\/segments\/\d+\/bytes$/;
-
-/** Enough for the names of a record's members, and those of most headers. */
-const REPEATED_TEXT_BYTES_MAX = 16;
 
 const FOR_A_WORKER = new Error('This body is too much work for the main thread.');
 
@@ -69,7 +67,6 @@ class Reader extends MsgpackReader {
   /** The position at which a read in place gives up. */
   private cheapEnd = WORKER_BODY_BYTES_MIN;
   private readonly numbered = new NumberedMembers();
-  private readonly texts: (string | undefined)[] = [];
 
   constructor(bytes: Uint8Array, room: SegmentRoom, isInPlace: boolean) {
     super(bytes);
@@ -132,7 +129,18 @@ class Reader extends MsgpackReader {
   private records(count: number, pointer: string): Plain[] {
     if (this.isInPlace && this.bytes.length >= WORKER_LIST_BYTES_MIN) throw FOR_A_WORKER;
     this.isInList = true;
-    const list = this.room.takeList(pointer, count, (index) => this.plain(`${pointer}/${index}`));
+    const packed = new PackedRecords(this.bytes);
+    const list = this.room.takeList(pointer, {
+      count,
+      usual: () => {
+        const record = packed.read(this.at, JSON_VALUES_MAX - this.values);
+        if (record === undefined) return undefined;
+        this.at = packed.at;
+        this.values = JSON_VALUES_MAX - packed.valuesLeft;
+        return record;
+      },
+      plain: (index) => this.plain(`${pointer}/${index}`),
+    });
     this.isInList = false;
     return list;
   }
@@ -143,23 +151,9 @@ class Reader extends MsgpackReader {
     return this.isInPlace || this.isInList || isAt(pointer, BYTES_POINTER) ? bytes : new Uint8Array(bytes);
   }
 
-  /** PERF: each record of a list repeats the same names, and decoding one takes five times as long as comparing it. */
   protected override text(length: number): string {
     this.spend(length);
-    if (length > REPEATED_TEXT_BYTES_MAX) return super.text(length);
-    const { bytes, at } = this;
-    const slot = (bytes[at]! * 7 + length) & 0xff;
-    const known = this.texts[slot] ?? '';
-    let same = 0;
-    while (same < known.length && known.charCodeAt(same) === bytes[at + same]) same += 1;
-    if (same === length && known.length === length) {
-      this.at += length;
-      return known;
-    }
-    const text = super.text(length);
-    // Only ASCII has a character for each byte.
-    if (text.length === length) this.texts[slot] = text;
-    return text;
+    return super.text(length);
   }
 
   /** Call it before the next `length` bytes are decoded. */

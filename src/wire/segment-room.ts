@@ -2,7 +2,7 @@
 import { decodeBase64 } from '../core/base64.js';
 import { copyBytes } from '../core/copy-bytes.js';
 import { SEGMENTS_PER_SCAN_MAX } from '../core/limits/limits.js';
-import { type FramedList, isFramed, RecordLists } from '../segment/list/record-lists.js';
+import { type FramedList, isFramed, type ListReader, RecordLists } from '../segment/list/record-lists.js';
 
 /** A segment whose shape isn't checked yet. */
 type UncheckedSegment = { bytes?: unknown; records?: unknown } | null;
@@ -33,14 +33,17 @@ export class SegmentRoom {
     for (const [at, segment] of segmentsIn(body).entries()) {
       const records = segment?.records;
       if (Array.isArray(records) && records.length > 0)
-        segment!.records = this.takeList(`/segments/${at}/records`, records.length, (index) => records[index]);
+        segment!.records = this.takeList(`/segments/${at}/records`, {
+          count: records.length,
+          plain: (index) => records[index],
+        });
     }
     return body;
   }
 
   /** See {@link RecordLists.frame}. */
-  takeList(field: string, count: number, recordAt: (index: number) => unknown): FramedList {
-    const list = this.#lists.frame(field, count, recordAt, this.#free);
+  takeList(field: string, reader: ListReader): FramedList {
+    const list = this.#lists.frame(field, reader, this.#free);
     if (list.bytes.buffer === this.#free.buffer) this.#take(list.bytes.length);
     return list;
   }

@@ -176,6 +176,15 @@ describe.each(['json', 'msgpack'])('in %s,', (encoding) => {
     expect(write).not.toHaveBeenCalled();
   });
 
+  it('a list of 100 kB is read by a worker, and a short one is not', async () => {
+    const parse = vi.spyOn(Runner.prototype, 'parseBody');
+    for (const [tasks, count] of [300, 3000].entries()) {
+      const page = await scanIn(encoding, [{ records: numbered(count) }], where('n % 100 == 0'));
+      expect(page.matched).toBe(count / 100);
+      expect(parse).toHaveBeenCalledTimes(tasks);
+    }
+  });
+
   it("lists of many sizes that share the pool's memory each get their own records", async () => {
     const lanes = ['a', 'b', 'c', 'd'].map(async (owner) => {
       for (const bytes of [3000, 20, 700, 100, 2900, 300, 70_000]) {

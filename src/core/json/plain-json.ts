@@ -66,13 +66,10 @@ function plainObject(
     const name = paired(key, pointer);
     const memberPointer = `${pointer}/${pointerToken(name)}`;
     if (Object.hasOwn(plain, name)) fault(memberPointer, 'This member is given more than once. Keep only one.');
-    // Defined rather than assigned: a member named `__proto__` must be a member, not a prototype.
-    Object.defineProperty(plain, name, {
-      value: plainJson(document, value, takeOver, memberPointer),
-      enumerable: true,
-      configurable: true,
-      writable: true,
-    });
+    const member = plainJson(document, value, takeOver, memberPointer);
+    // Assigning `__proto__` would set the prototype instead of a member. PERF: defining takes far longer.
+    if (name !== '__proto__') plain[name] = member;
+    else Object.defineProperty(plain, name, { value: member, enumerable: true, configurable: true, writable: true });
   }
   return plain;
 }

@@ -42,7 +42,7 @@ export const SHARED_BODY_BYTES_MIN = 256 * KIB;
  */
 export const WORKER_BODY_BYTES_MIN = 256 * KIB;
 
-/** The same for a MessagePack body with a list of records. A smaller one has at most 3,700, which take a few ms. */
+/** The same for a body with a list of records. A smaller one has at most 3,700, which take a few ms. */
 export const WORKER_LIST_BYTES_MIN = 64 * KIB;
 
 /**

@@ -36,13 +36,23 @@ export function isFramed(records: unknown): records is FramedList {
   return Array.isArray(records) && 'bytes' in records;
 }
 
+/** Gives the records of a list. Each is asked for once, in order. */
+export interface ListReader {
+  readonly count: number;
+  /** Returns the next record if that is quick and it is valid. Otherwise it stays the next. */
+  usual?(): ListedRecord | undefined;
+  /** Returns the next record as plain values, unchecked. */
+  plain(index: number): unknown;
+}
+
 /** The lists of one request. */
 export class RecordLists {
   #count = 0;
-  #lastOffset = -1n;
+  #lastOffset = -1;
 
-  /** Frames the `count` records of the list at `field`, in `room` if they fit. It asks for each record once, in order. */
-  frame(field: string, count: number, recordAt: (index: number) => unknown, room: Buffer): FramedList {
+  /** Frames the records of the list at `field`, in `room` if they fit. */
+  frame(field: string, reader: ListReader, room: Buffer): FramedList {
+    const { count } = reader;
     this.#count += count;
     if (this.#count > LISTED_RECORDS_MAX) {
       const detail = `The request lists ${this.#count} records, but the limit is ${LISTED_RECORDS_MAX}. Send them in several requests.`;
@@ -51,11 +61,12 @@ export class RecordLists {
     const writer = new FrameWriter(room);
     let hasTimes = false;
     for (let index = 0; index < count; index += 1) {
-      const given = recordAt(index);
+      const usual = reader.usual?.();
+      const given = usual ?? reader.plain(index);
       try {
-        const record = recordOf(given);
+        const record = usual ?? recordOf(given);
         this.#follow(record.offset);
-        hasTimes ||= record.timestamp > 0n;
+        hasTimes ||= record.timestamp > 0;
         checkSize(writer.write(record));
       } catch (thrown) {
         throw below(`${field}/${index}`, thrown);
@@ -64,10 +75,10 @@ export class RecordLists {
     return Object.assign([], { bytes: writer.frames, hasTimes });
   }
 
-  #follow(offset: bigint): void {
+  #follow(offset: number): void {
     if (offset <= this.#lastOffset) {
       const detail = `Offset ${offset} follows offset ${this.#lastOffset}. List the records in rising order, each offset once.`;
-      refuse('invalid_request', detail, { field: '/offset', given: Number(offset) });
+      refuse('invalid_request', detail, { field: '/offset', given: offset });
     }
     this.#lastOffset = offset;
   }
@@ -80,7 +91,7 @@ function recordOf(given: unknown): ListedRecord {
   if (payload === undefined)
     refuse('invalid_request', 'A record needs `payload` or `payload_text`. Either may be empty.');
   return {
-    offset: integerOf(record['offset'], 0n, HIGHEST_OFFSET, '/offset', 'offset'),
+    offset: Number(integerOf(record['offset'], 0n, HIGHEST_OFFSET, '/offset', 'offset')),
     timestamp: integerOf(record['timestamp'] ?? 0n, 0n, U64_MAX, '/timestamp', 'timestamp'),
     key: contentOf(record, '', 'key', 'key_text') ?? null,
     headers: headersIn(record, '').map(listedHeaderOf),
