@@ -75,6 +75,11 @@ export function spreadOf(values: readonly number[]): Spread {
   return { median, min: sorted[0]!, max: sorted.at(-1)! };
 }
 
+/** The value that `share` of the values lie below, such as 0.99. NaN if there are none. */
+export function quantileOf(values: readonly number[], share: number): number {
+  return values.toSorted((a, b) => a - b)[Math.floor(share * values.length)] ?? Number.NaN;
+}
+
 /** Makes a value when it is first asked for, once. */
 export function once<T>(make: () => T): () => T {
   let made: { readonly value: T } | undefined;
@@ -98,11 +103,11 @@ export class Checksum {
 export async function inTurns<One, Result>(
   sides: readonly One[],
   rounds: number,
-  run: (side: One) => Promise<Result>,
+  run: (side: One, round: number) => Promise<Result>,
 ): Promise<Result[][]> {
   const turns = sides.map((side) => ({ side, results: [] as Result[] }));
   for (let round = 0; round < rounds; round += 1)
-    for (const { side, results } of round % 2 === 0 ? turns : turns.toReversed()) results.push(await run(side));
+    for (const { side, results } of round % 2 === 0 ? turns : turns.toReversed()) results.push(await run(side, round));
   return turns.map(({ results }) => results);
 }
 

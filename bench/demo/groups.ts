@@ -15,7 +15,7 @@ import { writeSegmentFile } from '../datasets/write.js';
 import { oracleOffsets } from '../oracle-offsets.js';
 import { type GroupJob, readGroup } from '../read-group.js';
 import { withService } from './service.js';
-import { temporaryFolder } from './temporary-folder.js';
+import { temporaryFolder } from '../temporary-folder.js';
 
 /** A group, and what it has to examine and select. */
 interface Check extends GroupJob {

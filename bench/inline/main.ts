@@ -3,13 +3,17 @@ import { mkdirSync, mkdtempSync, readdirSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { profileFileMarkdown } from '../cpu-profile.js';
-import { spreadOf } from '../harness.js';
+import { quantileOf, spreadOf } from '../harness.js';
 import { builtLastRelease, LAST_RELEASE } from '../last-release.js';
 import { medianOf, printHead, printRow, ratiosOf } from '../listener/table.js';
 import { integer, named, variableOf } from '../option-values.js';
 import { PATIENT_SETTINGS, startService } from '../service-process.js';
-import { LOADS } from './loads.js';
+import { COMPARISONS, printForms, printFormsHead } from './forms.js';
+import { type InlineLoad, LOADS } from './loads.js';
 import { measureLoad, type Round, type Server } from './measure.js';
+import { compareShards, GREEDY_LOADS } from './shards.js';
+
+type Build = Server & { readonly profileFolder?: string | undefined };
 
 const COLUMNS: readonly { heading: string; decimals: number; of(round: Round): number }[] = [
   { heading: 'CPU ms', decimals: 2, of: (round) => round.allThreadsMs },
@@ -17,13 +21,19 @@ const COLUMNS: readonly { heading: string; decimals: number; of(round: Round): n
   { heading: 'Latency, ms', decimals: 2, of: (round) => spreadOf(round.latenciesMs).median },
   { heading: 'Peak MiB', decimals: 0, of: (round) => round.peakMiB },
 ];
-/** The log is at its default level, because its line is part of a request's cost. */
-const SETTINGS = { ...PATIENT_SETTINGS, WINNOW_LOG_LEVEL: 'info' };
+const FLOOR: Server = {
+  name: 'floor',
+  isFloor: true,
+  start: () => startService({}, [], join(import.meta.dirname, 'floor.js')),
+};
+const SHARDS_TURN_MS = 5000;
 
 const { values } = parseArgs({
   options: {
     against: { type: 'string', multiple: true, default: [] },
     alone: { type: 'boolean', default: false },
+    forms: { type: 'boolean', default: false },
+    shards: { type: 'boolean', default: false },
     only: { type: 'string', multiple: true, default: [''] },
     rounds: { type: 'string', default: '3' },
     set: { type: 'string', multiple: true, default: [] },
@@ -32,52 +42,87 @@ const { values } = parseArgs({
   },
 });
 const roundCount = values.smoke ? 1 : integer('--rounds', values.rounds, 1);
-const loads = named(values.only, LOADS).map((load) =>
-  values.smoke ? { ...load, requests: 4, warmUpRounds: 0 } : load,
-);
-const ownSettings = { ...SETTINGS, ...Object.fromEntries(values.set.map(variableOf)) };
+if (values.forms && values.shards) throw new Error('Give --forms or --shards, not both.');
+/** The log is at its default level, because its line is part of a request's cost. Shards are isolated by the defaults. */
+const settings = { ...(!values.shards && PATIENT_SETTINGS), WINNOW_LOG_LEVEL: 'info' };
+const ownSettings = { ...settings, ...Object.fromEntries(values.set.map(variableOf)) };
 const profiles: string[] = [];
-const otherBuilds = values.against.map((checkout) => ({ name: 'other build', checkout }));
-if (otherBuilds.length === 0 && !values.alone && !values.smoke)
-  otherBuilds.push({ name: LAST_RELEASE.version, checkout: await builtLastRelease() });
 
 console.log(`Node ${process.version}, ${roundCount} rounds, for one request: median (min–max)\n`);
-printHead(['Load', 'Side', ...COLUMNS.flatMap(({ heading }) => [heading, '÷ this']), 'p99, ms', 'CPU ÷ floor']);
-for (const load of loads) {
-  const folder = values.profile === undefined ? undefined : newFolderIn(values.profile, load.name);
-  const servers = serversOf(folder === undefined ? [] : ['--cpu-prof', `--cpu-prof-dir=${folder}`]);
-  const { roundsByServer, warmAtUs } = await measureLoad(load, servers, roundCount);
-  for (const [index, rounds] of roundsByServer.entries())
-    printRow([load.name, servers[index]!.name, ...cellsOf(rounds, roundsByServer[0]!, roundsByServer.at(-1)!)]);
-  if (folder !== undefined)
-    profiles.push(load.name, ...readdirSync(folder).map((file) => profileFileMarkdown(join(folder, file), warmAtUs)));
-}
+if (values.forms) await compareForms();
+else if (values.shards) await measureQuietShard();
+else await compareBuilds();
 for (const profile of profiles) console.log(`\n${profile}`);
+
+async function compareBuilds(): Promise<void> {
+  const [loads, others] = [chosen(LOADS), await otherBuilds()];
+  printHead(['Load', 'Side', ...COLUMNS.flatMap(({ heading }) => [heading, '÷ this']), 'p99, ms', 'CPU ÷ floor']);
+  for (const load of loads) {
+    const servers = [thisBuild(load.name), ...others, FLOOR];
+    const roundsByServer = await measure(load, servers);
+    for (const [index, rounds] of roundsByServer.entries())
+      printRow([load.name, servers[index]!.name, ...cellsOf(rounds, roundsByServer[0]!, roundsByServer.at(-1)!)]);
+  }
+}
+
+async function compareForms(): Promise<void> {
+  const loads = chosen(COMPARISONS);
+  printFormsHead();
+  for (const load of loads) {
+    const servers = Object.entries(load.forms).map(([name, form]) => ({ ...thisBuild(`${load.name}, ${name}`), form }));
+    printForms(load, await measure(load, servers));
+  }
+}
+
+async function measureQuietShard(): Promise<void> {
+  const loads = chosen(GREEDY_LOADS);
+  const servers = [thisBuild('shards'), ...(await otherBuilds())];
+  await compareShards(servers, loads, roundCount, values.smoke ? 100 : SHARDS_TURN_MS);
+}
+
+function chosen<Load extends InlineLoad>(loads: readonly Load[]): Load[] {
+  return named(values.only, loads).map((load) => (values.smoke ? { ...load, requests: 4, warmUpRounds: 0 } : load));
+}
+
+async function measure(load: InlineLoad, servers: readonly Build[]): Promise<Round[][]> {
+  const { roundsByServer, warmAtUs } = await measureLoad(load, servers, roundCount);
+  for (const folder of servers.flatMap(({ profileFolder }) => profileFolder ?? []))
+    profiles.push(folder, ...readdirSync(folder).map((file) => profileFileMarkdown(join(folder, file), warmAtUs)));
+  return roundsByServer;
+}
+
+function thisBuild(profileName: string): Build {
+  const profileFolder = values.profile === undefined ? undefined : newFolderIn(values.profile, profileName);
+  const nodeArguments = profileFolder === undefined ? [] : ['--cpu-prof', `--cpu-prof-dir=${profileFolder}`];
+  return {
+    name: 'this build',
+    profileFolder,
+    start: (more) => startService({ ...ownSettings, ...more }, nodeArguments),
+  };
+}
+
+async function otherBuilds(): Promise<Server[]> {
+  const builds = values.against.map((checkout) => ({ name: 'other build', checkout }));
+  if (builds.length === 0 && !values.alone && !values.smoke)
+    builds.push({ name: LAST_RELEASE.version, checkout: await builtLastRelease() });
+  return builds.map(({ name, checkout }) => ({
+    name,
+    start: () => startService(settings, [], resolve(checkout, 'dist/src/cli/main.js')),
+  }));
+}
 
 function newFolderIn(parent: string, name: string): string {
   mkdirSync(parent, { recursive: true });
   return mkdtempSync(resolve(parent, `${name} `.replace(/\W+/g, '-')));
 }
 
-/** This build comes first, and the floor last. */
-function serversOf(nodeArguments: readonly string[]): Server[] {
-  return [
-    { name: 'this build', start: () => startService(ownSettings, nodeArguments) },
-    ...otherBuilds.map(({ name, checkout }) => ({
-      name,
-      start: () => startService(SETTINGS, [], resolve(checkout, 'dist/src/cli/main.js')),
-    })),
-    { name: 'floor', isFloor: true, start: () => startService({}, [], join(import.meta.dirname, 'floor.js')) },
-  ];
-}
-
 function cellsOf(rounds: readonly Round[], own: readonly Round[], floor: readonly Round[]): string[] {
   const dividedBy = (other: readonly Round[], of: (round: Round) => number): string =>
     other === rounds ? '' : ratiosOf(rounds.map(of), other.map(of));
-  const latenciesMs = rounds.flatMap((round) => round.latenciesMs).sort((a, b) => a - b);
+  const latenciesMs = rounds.flatMap((round) => round.latenciesMs);
   return [
     ...COLUMNS.flatMap(({ of, decimals }) => [medianOf(rounds.map(of), decimals), dividedBy(own, of)]),
-    latenciesMs[Math.floor(0.99 * latenciesMs.length)]!.toFixed(1),
+    quantileOf(latenciesMs, 0.99).toFixed(1),
     dividedBy(floor, (round) => round.allThreadsMs),
   ];
 }

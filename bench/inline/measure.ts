@@ -1,4 +1,4 @@
-/** Runs one inline load on new servers, which take turns. Replies are checked after each round's timing. */
+/** Runs inline loads on new servers, which take turns. Replies are checked after each round's timing. */
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { Agent } from 'node:https';
 import { tmpdir } from 'node:os';
@@ -7,17 +7,19 @@ import { makeIdentity } from '../../test/support/certificates.js';
 import { inTurns } from '../harness.js';
 import { usageOf } from '../macro/process-usage.js';
 import { ScanClient } from '../macro/scan-client.js';
-import { type ServiceProcess, startService } from '../service-process.js';
-import { bodyOf, checkPages, type InlineLoad } from './loads.js';
+import type { ServiceProcess } from '../service-process.js';
+import { bodyOf, checkPages, type InlineLoad, typeOf } from './loads.js';
 
 export interface Server {
   readonly name: string;
   readonly isFloor?: boolean;
-  start(): Promise<ServiceProcess>;
+  /** What it changes in the load, for itself. */
+  readonly form?: Partial<InlineLoad>;
+  start(settings: Record<string, string>): Promise<ServiceProcess>;
 }
 
 export interface Round {
-  /** CPU time of one request, without the caller's and the proxy's. */
+  /** CPU time of one request, without the caller's. */
   readonly allThreadsMs: number;
   readonly mainThreadMs: number;
   readonly latenciesMs: readonly number[];
@@ -45,8 +47,6 @@ export async function measureLoad(
   servers: readonly Server[],
   rounds: number,
 ): Promise<{ roundsByServer: Round[][]; warmAtUs: number }> {
-  const body = bodyOf(load);
-  const type = load.isJson ? 'application/json' : 'application/msgpack';
   const folder = mkdtempSync(join(tmpdir(), 'winnow-bench-inline-'));
   const cleanUps: (() => unknown)[] = [() => rmSync(folder, { recursive: true })];
   try {
@@ -61,25 +61,24 @@ export async function measureLoad(
     await Promise.all(cleanUps.map(async (cleanUp) => cleanUp()));
   }
 
-  async function open({ start, isFloor }: Server): Promise<Side> {
-    const { address, pid, stop } = await start();
+  async function open({ start, isFloor, form }: Server): Promise<Side> {
+    const own = { ...load, ...form };
+    const [body, type] = [bodyOf(own), typeOf(own)];
+    const tls = own.isTls ? makeIdentity(folder, 'winnow', 2, ['127.0.0.1']) : undefined;
+    const { address, pid, stop } = await start(
+      tls ? { WINNOW_HTTP_TLS_CERT: tls.cert, WINNOW_HTTP_TLS_KEY: tls.key } : {},
+    );
     cleanUps.push(stop);
-    const newClient = load.isTls ? await startProxy(new URL(address).port) : () => new ScanClient(address);
-    const clients = Array.from({ length: load.callers ?? 1 }, newClient);
+    const clients = Array.from(
+      { length: load.callers ?? 1 },
+      () => new ScanClient(address, tls && { agent: new Agent({ keepAlive: true, ca: readFileSync(tls.cert) }) }),
+    );
     cleanUps.push(...clients.map((client) => () => client.close()));
     return {
       pid,
       callers: clients.map((client) => () => client.post(body, type, type)),
-      check: (replies) => (isFloor ? checkFloor(body, replies) : checkPages(load, replies)),
+      check: (replies) => (isFloor ? checkFloor(body, replies) : checkPages(own, replies)),
     };
-  }
-
-  async function startProxy(port: string): Promise<() => ScanClient> {
-    const { cert, both } = makeIdentity(folder, `proxy-${port}`);
-    const main = join(import.meta.dirname, 'tls-proxy.js');
-    const { address, stop } = await startService({ IDENTITY: both, TARGET_PORT: port }, [], main);
-    cleanUps.push(stop);
-    return () => new ScanClient(address, new Agent({ keepAlive: true, ca: readFileSync(cert) }));
   }
 }
 

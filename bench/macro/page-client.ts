@@ -8,14 +8,14 @@ const REPLY_BYTES_MAX = 2 << 20;
 
 export class PageClient {
   private readonly socket: Socket;
-  private readonly host: string;
+  private readonly headers: string;
   private readonly reply = Buffer.alloc(REPLY_BYTES_MAX);
   private received = 0;
   private waiting: { resolve(body: Buffer): void; reject(fault: Error): void } | undefined;
 
-  constructor(address: string) {
+  constructor(address: string, shard?: string) {
     const { host, hostname, port } = new URL(address);
-    this.host = host;
+    this.headers = `host: ${host}\r\n${shard === undefined ? '' : `winnow-shard: ${shard}\r\n`}`;
     const onread = { buffer: () => this.reply.subarray(this.received), callback: (bytes: number) => this.read(bytes) };
     this.socket = connect({ host: hostname, port: Number(port), noDelay: true, onread });
     this.socket.on('error', (fault) => this.waiting?.reject(fault));
@@ -25,12 +25,17 @@ export class PageClient {
   /** Posts a scan. The reply's body is valid until the next call. Rejects unless the status is 200. */
   post(body: Uint8Array, accept: string): Promise<Buffer> {
     const head =
-      `POST /v1/scan HTTP/1.1\r\nhost: ${this.host}\r\naccept: ${accept}\r\n` +
+      `POST /v1/scan HTTP/1.1\r\n${this.headers}accept: ${accept}\r\n` +
       `content-type: application/msgpack\r\ncontent-length: ${body.length}\r\n\r\n`;
     return new Promise((resolve, reject) => {
       this.waiting = { resolve, reject };
       this.socket.write(Buffer.concat([Buffer.from(head), body]), (fault) => fault && reject(fault));
     });
+  }
+
+  /** All that went through the socket, in both directions. */
+  get socketBytes(): number {
+    return this.socket.bytesRead + this.socket.bytesWritten;
   }
 
   close(): void {

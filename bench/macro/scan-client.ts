@@ -22,25 +22,29 @@ export interface ReplyFrame {
 export class ScanClient {
   private readonly agent: Agent;
   private readonly address: string;
+  private readonly headers: Record<string, string>;
 
   /** An `https` address needs an agent of `node:https`. */
-  constructor(address: string, agent: Agent = new Agent({ keepAlive: true, maxSockets: 1 })) {
-    this.agent = agent;
+  constructor(address: string, { agent, shard }: { agent?: Agent; shard?: string } = {}) {
+    this.agent = agent ?? new Agent({ keepAlive: true, maxSockets: 1 });
+    this.headers = shard === undefined ? {} : { 'winnow-shard': shard };
     this.address = address;
   }
 
   /** Posts a scan and resolves with the whole body of its reply. Rejects unless it is answered 200. */
   post(body: Uint8Array, accept: string, type = 'application/msgpack'): Promise<Buffer> {
     return new Promise((resolve, reject) => {
-      const headers = { 'content-type': type, 'content-length': body.length, accept };
+      const headers = { ...this.headers, 'content-type': type, 'content-length': body.length, accept };
       const sent = request(`${this.address}/v1/scan`, { method: 'POST', agent: this.agent, headers }, (reply) => {
         const chunks: Buffer[] = [];
         reply.on('data', (chunk: Buffer) => chunks.push(chunk));
         reply.on('error', reject);
         reply.on('end', () => {
           const bytes = Buffer.concat(chunks);
-          if (reply.statusCode === 200) resolve(bytes);
-          else reject(new Error(`a scan was answered ${reply.statusCode}: ${bytes.toString('latin1').slice(0, 500)}`));
+          const status = reply.statusCode;
+          if (status === 200) return resolve(bytes);
+          const fault = new Error(`a scan was answered ${status}: ${bytes.toString('latin1', 0, 500)}`);
+          reject(Object.assign(fault, { status }));
         });
       });
       sent.on('error', reject);
@@ -65,6 +69,16 @@ export class ScanClient {
 
   close(): void {
     this.agent.destroy();
+  }
+}
+
+/** Takes a call of {@link ScanClient.post}, and gives undefined if it is answered 429. */
+export async function unlessRefused(reply: Promise<Buffer>): Promise<Buffer | undefined> {
+  try {
+    return await reply;
+  } catch (thrown) {
+    if ((thrown as { status?: number }).status === 429) return undefined;
+    throw thrown;
   }
 }
 

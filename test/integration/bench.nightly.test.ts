@@ -74,10 +74,33 @@ it('a case that the other build cannot run is named', async () => {
 });
 
 it('inline scans are compared with another build and the floor', { timeout: BENCHMARKS_MS_MAX }, async () => {
-  const args = ['--smoke', '--against', ROOT, '--only', 'JSON 16', '--only', 'zstd', '--only', 'TLS'];
+  const args = ['--smoke', '--against', ROOT, '--only', 'JSON 16', '--only', 'zstd', '--only', 'four'];
   const { out } = await runBuilt([join(DIST, 'bench/inline/main.js'), ...args], BENCHMARKS_MS_MAX);
   expect(tablesIn(out)[0]).toHaveLength(9);
   expect(out.match(/ \| other build( \| [\d.]+){10} \|$/gm)).toHaveLength(3);
+});
+
+it('the forms of a segment are compared', { timeout: BENCHMARKS_MS_MAX }, async () => {
+  const only = ['MessagePack 4', 'headers, 256', 'Checksums, 256', 'JSON 16'].flatMap((text) => ['--only', text]);
+  const { out } = await runBuilt(
+    [join(DIST, 'bench/inline/main.js'), '--smoke', '--forms', ...only],
+    BENCHMARKS_MS_MAX,
+  );
+  expect(tablesIn(out)[0]).toHaveLength(10);
+  expect(out.match(/ \| (list|list of text|batches over TLS|verified)( \| [\d.]+){4} \|$/gm)).toHaveLength(6);
+});
+
+it('a quiet shard is timed alone and beside a greedy one', { timeout: BENCHMARKS_MS_MAX }, async () => {
+  const args = ['--smoke', '--shards', '--against', ROOT, '--only', 'batches', ...PATIENTLY];
+  const { out } = await runBuilt([join(DIST, 'bench/inline/main.js'), ...args], BENCHMARKS_MS_MAX);
+  expect(tablesIn(out)[0]).toHaveLength(4);
+  expect(out).toMatch(/^\| this build \| 4 MB of batches( \| [\d.,]+){3} \| \d+ \| 0 \| \d+ \|$/m);
+});
+
+it('four groups select the same records through Winnow and without it', { timeout: BENCHMARKS_MS_MAX }, async () => {
+  const { out } = await runBuilt([join(DIST, 'bench/offload/main.js'), '--records', '8000'], BENCHMARKS_MS_MAX);
+  expect(tablesIn(out).map((rows) => rows.length)).toEqual([12, 5]);
+  expect(out).toMatch(/^\| All groups \| 992 \| 96\.9% \| 96\.\d% \|$/m);
 });
 
 it('the pages of two builds are compared', async () => {
