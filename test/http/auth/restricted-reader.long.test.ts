@@ -121,6 +121,7 @@ const FILTER: Makers<Omit<FilterEntryInput, 'id' | 'start'>> = {
 const ENTRY: Makers<FilterEntryInput> = { ...FILTER, id: oneOf('x'), start };
 
 const SEGMENT: Makers<SegmentInput> = {
+  records: oneOf([], [{ offset: 0, payload_text: '{}' }]),
   format: oneOf('ndjson', 'ndjson', ...FORMAT_NAMES),
   bytes: oneOf(''),
   store: oneOf('shop'),

@@ -119,7 +119,10 @@ it('a service that shuts down ends the waits', async () => {
 it('a wait that could do nothing is refused', async () => {
   const segments = [{ format: 'ndjson', bytes: '' }];
   expect(await scan('any', { segments })).toMatchObject({ status: 400, field: '/wait_ms' });
-  expect(await scan('any', { store: 'data', wait_for: [] })).toMatchObject({ status: 400, field: '/wait_for' });
+  expect(await scan('any', { store: 'data', wait_for: [{ partition_id: 1, offset: 0 }] })).toMatchObject({
+    status: 400,
+    field: '/wait_for',
+  });
 });
 
 it('an idle consumer has one waiting scan for all its partitions, and gets the records of each', async () => {
