@@ -1,13 +1,15 @@
 /** config/deploy/haproxy/http.cfg in a real HAProxy, before two replicas. TLS is mutual on both sides of it. */
 import { once } from 'node:events';
+import { readFileSync, writeFileSync } from 'node:fs';
 import type { ServerResponse } from 'node:http';
 import { connect } from 'node:http2';
 import { Agent, createServer } from 'node:https';
+import { join } from 'node:path';
 import type { Readable } from 'node:stream';
 import { text as textOf } from 'node:stream/consumers';
 import { createGunzip } from 'node:zlib';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { issueIdentity } from '../../support/certificates.js';
+import { issueIdentity, makeIdentity } from '../../support/certificates.js';
 import { winnow } from '../../support/command.js';
 import { freePorts } from '../../support/free-ports.js';
 import { framesOfText, scanBody } from '../../support/http-service.js';
@@ -134,6 +136,26 @@ it('passes each frame on over HTTP/2 before the next one is written, also with g
   }
 });
 
+it.each(['TLSv1.2', 'TLSv1.3'] as const)(
+  'refuses a caller of %s without a good certificate, also in a resumed session',
+  async (maxVersion) => {
+    const expired = makeIdentity(tls.folder, 'expired', -1);
+    const authorities = join(tls.folder, 'two.crt');
+    writeFileSync(authorities, Buffer.concat([tls.ca, expired].map(({ cert }) => readFileSync(cert))));
+    const { address } = await startBalancer({ CALLER_CA: authorities });
+    const namesake = issueIdentity(tls.folder, 'namesake', '/CN=ca');
+    const forged = issueIdentity(tls.folder, 'forged', '/CN=broker', namesake);
+    for (const identity of [undefined, expired, makeIdentity(tls.folder, 'stranger'), forged]) {
+      // It keeps sessions, but no connections.
+      const agent = new Agent(tls.showing(identity));
+      for (let round = 0; round < 2; round++) {
+        const { text } = await askSecurely(`${address}/stats`, { agent, maxVersion });
+        expect(JSON.parse(text)).toMatchObject({ status: 403, code: 'forbidden', retryable: false });
+      }
+    }
+  },
+);
+
 releaseTest('serves a whole stream and the command, and tells callers what is wrong', async () => {
   const { address, startReplica } = await startBalancer();
   const topics = (...flags: string[]) => winnow(['topics', '--address', address, '--tls-ca', tls.ca.cert, ...flags]);
@@ -150,5 +172,5 @@ releaseTest('serves a whole stream and the command, and tells callers what is wr
   expect(frames.at(-1)).toMatchObject({ frame: 'end' });
 
   expect((await topics('--tls-cert', tls.client.both)).code).toBe(0);
-  expect(await topics()).toMatchObject({ code: 2, error: expect.stringContaining('Name one in --tls-cert') });
+  expect(await topics()).toMatchObject({ code: 2, error: expect.stringContaining('takes one in --tls-cert') });
 });
