@@ -23,6 +23,8 @@ export interface InlineLoad {
   readonly hasHeaders?: boolean;
   /** Turns `verify_checksums` off. */
   readonly isUnchecked?: boolean;
+  /** Sends all forms to one service, because two services differ by more than a checksum costs. */
+  readonly sharesServer?: boolean;
 }
 
 /** The time is in milliseconds. */

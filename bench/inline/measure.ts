@@ -49,9 +49,11 @@ export async function measureLoad(
 ): Promise<{ roundsByServer: Round[][]; warmAtUs: number }> {
   const folder = mkdtempSync(join(tmpdir(), 'winnow-bench-inline-'));
   const cleanUps: (() => unknown)[] = [() => rmSync(folder, { recursive: true })];
+  let shared: ServiceProcess | undefined;
   try {
     const sides: Side[] = [];
     for (const server of servers) sides.push(await open(server));
+    const timeRound = load.sharesServer ? timeEachRequest : timeWholeRound;
     for (let round = 0; round < load.warmUpRounds; round++) await timeRound(sides, load.requests);
     const warmAtUs = Number(process.hrtime.bigint() / 1000n);
     const measured: Round[][] = [];
@@ -65,10 +67,11 @@ export async function measureLoad(
     const own = { ...load, ...form };
     const [body, type] = [bodyOf(own), typeOf(own)];
     const tls = own.isTls ? makeIdentity(folder, 'winnow', 2, ['127.0.0.1']) : undefined;
-    const { address, pid, stop } = await start(
-      tls ? { WINNOW_HTTP_TLS_CERT: tls.cert, WINNOW_HTTP_TLS_KEY: tls.key } : {},
-    );
-    cleanUps.push(stop);
+    const settings = tls ? { WINNOW_HTTP_TLS_CERT: tls.cert, WINNOW_HTTP_TLS_KEY: tls.key } : {};
+    const service = shared ?? (await start(settings));
+    if (service !== shared) cleanUps.push(service.stop);
+    if (load.sharesServer) shared = service;
+    const { address, pid } = service;
     const clients = Array.from(
       { length: load.callers ?? 1 },
       () => new ScanClient(address, tls && { agent: new Agent({ keepAlive: true, ca: readFileSync(tls.cert) }) }),
@@ -83,7 +86,7 @@ export async function measureLoad(
 }
 
 /** CPU time is read around the whole round, so it includes the garbage that a side collects after its turn. */
-async function timeRound(sides: readonly Side[], requests: number): Promise<Round[]> {
+async function timeWholeRound(sides: readonly Side[], requests: number): Promise<Round[]> {
   const usagesBefore = sides.map(({ pid }) => usageOf(pid));
   if (usagesBefore.includes(null)) throw new Error('Reading the CPU time of threads needs Linux.');
   const turnCount = Math.ceil(requests / TURN_REQUESTS);
@@ -99,6 +102,17 @@ async function timeRound(sides: readonly Side[], requests: number): Promise<Roun
       peakMiB: after.peakRssBytes / 2 ** 20,
     };
   });
+}
+
+/** For sides that share a server. They must leave the same garbage, because any of them may collect it. */
+async function timeEachRequest(sides: readonly Side[], requests: number): Promise<Round[]> {
+  const turns = await inTurns(sides, requests, async (side) => (await timeWholeRound([side], 1))[0]!);
+  return turns.map((own) => ({
+    allThreadsMs: own.reduce((sum, turn) => sum + turn.allThreadsMs, 0) / requests,
+    mainThreadMs: own.reduce((sum, turn) => sum + turn.mainThreadMs, 0) / requests,
+    latenciesMs: own.flatMap((turn) => turn.latenciesMs),
+    peakMiB: own.at(-1)!.peakMiB,
+  }));
 }
 
 async function takeTurn({ callers }: Side, requests: number): Promise<Call[]> {
