@@ -19,7 +19,8 @@ const CODES: Partial<Record<FrameFault, ErrorCode>> = {
 /** A newer Iggy may keep a batch's records in object storage, and then sends them as an ordinary batch. */
 const NEWER_FILE = ' Read the topic from the broker instead of its files, or upgrade Winnow.';
 
-const CUT_FETCH = ' A Fetch reply may end like that. Send it as the last segment, with "sealed": false.';
+const CUT_FETCH =
+  ' A Fetch reply may end like that. Send it as the last segment, with "sealed": false and its "last_offset".';
 
 /** The location of the damage, as problems and pages report it. */
 export interface DamagePlace {

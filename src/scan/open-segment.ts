@@ -111,6 +111,7 @@ export function openCursor(
     kernel: cursor.kernel,
     unpacked: cursor.unpacked,
     batchBytesMax: cursor.batchBytesMax,
+    ...('inline' in segment.place && lastVisible < OFFSET_MAX && { writtenOffset: lastVisible }),
     ...(logStart === undefined ? {} : { logStart }),
     ...(aborted === undefined ? {} : { aborted }),
   };

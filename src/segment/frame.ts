@@ -125,6 +125,8 @@ export interface ReaderOptions {
   readonly verifyChecksums: boolean;
   /** `kafka`: in a sealed segment, a CRC of 0 counts as not set. A caller that builds batches may leave it so. */
   readonly mayLackChecksums?: boolean | undefined;
+  /** A Kafka batch up to this offset has been written. If it has its whole length, a wrong checksum is damage. */
+  readonly writtenOffset?: number;
   /**
    * True for a file in the data folder of a broker whose offsets have no gaps (Iggy). Every checksum must then be set.
    */

@@ -80,6 +80,15 @@ it('a Fetch reply that ends inside a batch gets advice that works', () => {
   expect(scan({ bytes, sealed: false })).toMatchObject({ offsets: [0], next_scan_offset: 1, stop: 'end_of_visible' });
 });
 
+it('a whole last batch with a wrong checksum is damage in an unsealed segment, unless it lies past `last_offset`', () => {
+  const { bytes } = FORMATS.kafka([0, 1]);
+  const cut = { bytes: bytes.subarray(0, -3), sealed: false, last_offset: 1 };
+  expect(scan(cut)).toMatchObject({ offsets: [0], stop: 'end_of_visible' });
+  bytes[bytes.lastIndexOf('100')] ^= 8;
+  expect(scan({ bytes, sealed: false, last_offset: 1 })).toMatchObject({ offsets: [0], stop: 'corrupt' });
+  expect(scan({ bytes, sealed: false, last_offset: 0 })).toMatchObject({ offsets: [0], stop: 'end_of_visible' });
+});
+
 describe.each(Object.entries({ ...FORMATS, lines }))('retention in %s', (_, segmentOf) => {
   const segment = { ...segmentOf([10, 11, 12, 13]), log_start: 12 };
 
@@ -126,6 +135,20 @@ describe('aborted transactions', () => {
     expect(page).toMatchObject({ offsets, warnings: [{ reason }] });
     expect(scan({ bytes, aborted }, { start: { continue: page.continuation } }).warnings).toEqual(page.warnings);
     expect(scan({ bytes, aborted }, { isolation: 'uncommitted' })).not.toHaveProperty('warnings');
+  });
+
+  it.each([
+    ['each has the whole list', () => [from(0), from(4)]],
+    ['only the first has the list', (at) => (at === 0 ? [from(0), from(4)] : [])],
+  ])('hide the same records if a reply is split into segments, and %s', (_, listOf) => {
+    const segments = log.now.batches.map((batch, at) => ({ bytes: batch.bytes, aborted: listOf(at) }));
+    expect(scan(segments).offsets).toEqual([2]);
+  });
+
+  it("don't reach across a gap between segments, in which their marker may lie", () => {
+    const [first, , committed, marker] = log.now.batches.map((batch) => batch.bytes);
+    const segments = [{ bytes: first, aborted: [from(0)] }, { bytes: Buffer.concat([committed, marker]) }];
+    expect(scan(segments).offsets).toEqual([2]);
   });
 
   it('need their last offset for a file', () => {

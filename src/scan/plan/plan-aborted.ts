@@ -62,12 +62,42 @@ export function checkAbortedCount(segments: readonly SegmentInput[]): void {
   );
 }
 
+/** What a request's earlier segments show of the transactions that are listed without their end. */
+export class EarlierSegments {
+  /** Each producer's last marker, and the first offset of its aborted transaction that has none yet. */
+  readonly #markers = new Map<bigint, number>();
+  readonly #unended = new Map<bigint, number>();
+  #nextOffset = 0;
+
+  /** Returns `listed` without those that have ended before these batches, and with those that reach into them. */
+  openIn(bytes: Uint8Array, listed: readonly AbortedFrom[]): AbortedFrom[] {
+    const isUnended = ({ producerId, firstOffset }: AbortedFrom): boolean =>
+      (this.#markers.get(BigInt(producerId)) ?? -1) < firstOffset;
+    const open = listed.filter(isUnended);
+    const batches = new FetchedBatches(bytes, []);
+    if (batches.bytes.length === 0) return open;
+    // A marker may lie in a gap between two segments.
+    if (batches.firstOffsetOf(0) !== this.#nextOffset) this.#unended.clear();
+    this.#nextOffset = batches.lastOffset + 1;
+    for (let at = 0; at < batches.bytes.length; at = batches.endOf(at)) {
+      const producerId = batches.producerOf(at);
+      if (producerId === undefined) continue;
+      const firstOffset = this.#unended.get(producerId);
+      if (this.#unended.delete(producerId)) open.push({ producerId, firstOffset: firstOffset! });
+      if (batches.isMarker(at)) this.#markers.set(producerId, batches.firstOffsetOf(at));
+    }
+    for (const one of open) if (isUnended(one)) this.#unended.set(BigInt(one.producerId), one.firstOffset);
+    return open;
+  }
+}
+
 /** Ends the listed transactions at their markers, and compares the list with those. `bytes` are inline Kafka batches. */
 export function planAborted(
   listed: readonly Listed[],
   segment: SegmentSpec,
   bytes: Uint8Array | undefined,
   field: string,
+  earlier: EarlierSegments | undefined,
 ): Pick<SegmentSpec, 'aborted' | 'warning'> {
   const ended = listed.filter((one) => 'lastOffset' in one);
   const open = listed.filter((one) => !('lastOffset' in one));
@@ -77,7 +107,7 @@ export function planAborted(
       'Only Kafka batches in `bytes` are searched for the end of a transaction. For a file, give the `last_offset` from its .txnindex.';
     refuse('invalid_request', detail, { field: `${field}/${listed.indexOf(open[0]!)}` });
   }
-  const batches = new FetchedBatches(bytes, open);
+  const batches = new FetchedBatches(bytes, earlier?.openIn(bytes, open) ?? open);
   const { aborted } = batches;
   for (const one of ended) aborted.push(one);
   const warning = batches.hasTransactions ? contradiction(batches, segment, field) : undefined;

@@ -58,7 +58,7 @@ export function planRange(
   filter: FilterTextSpec,
   { requestId, arrivedAtMs, caps, deadlineMs }: RangeInput,
 ): ScanPlan {
-  const { segments, inline } = planSegments(request.segments ?? []);
+  const { segments, inline } = planSegments(request.segments ?? [], request.isolation);
   const budgets = {
     // Records are counted, never delivered: no page fills before the range ends.
     count: OFFSET_MAX,

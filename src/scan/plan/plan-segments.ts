@@ -8,7 +8,7 @@ import { seemsDecrypted } from '../../segment/iggy/layout.js';
 import { isKafka } from '../../segment/kafka/recognise.js';
 import { type FramedList, isFramed } from '../../segment/list/record-lists.js';
 import type { SegmentInput } from '../../wire/scan-request.js';
-import { checkAbortedCount, listedAborted, planAborted } from './plan-aborted.js';
+import { checkAbortedCount, EarlierSegments, listedAborted, planAborted } from './plan-aborted.js';
 import { offsetOf } from './plan-offset.js';
 import type { TopicPlace } from './query.js';
 import type { SegmentSpec } from './spec.js';
@@ -32,6 +32,8 @@ export function planSegments(
 ): { segments: SegmentSpec[]; inline: Uint8Array[] } {
   const inline: Uint8Array[] = [];
   if (isolation === 'committed') checkAbortedCount(inputs);
+  const earlier =
+    inputs.length > 1 && inputs.some(({ aborted }) => aborted?.length) ? new EarlierSegments() : undefined;
   const segments = inputs.map((input, index): SegmentSpec => {
     const field = `/segments/${index}`;
     const listed = listedAborted(input.aborted ?? [], `${field}/aborted`);
@@ -43,7 +45,7 @@ export function planSegments(
     return {
       ...segment,
       ...(input.verify_checksums === undefined && checksByDefault(bytes, format, index)),
-      ...(isolation === 'committed' && planAborted(listed, segment, batches, `${field}/aborted`)),
+      ...(isolation === 'committed' && planAborted(listed, segment, batches, `${field}/aborted`, earlier)),
     };
   });
   return { segments, inline };

@@ -52,7 +52,7 @@ export class FetchedBatches {
       if (epoch === run?.epoch) run.last = last;
       else if (epoch >= 0) this.epochs.push((run = { epoch, first: this.firstOffsetOf(at), last }));
       this.lastOffset = Math.max(this.lastOffset, last);
-      if (this.has(at, CONTROL_BIT)) open?.endAt(this.producerOf(at)!, this.lastOffset);
+      if (this.isMarker(at)) open?.endAt(this.producerOf(at)!, this.lastOffset);
       at = end;
     }
     this.aborted = open?.upTo(this.lastOffset) ?? [];
@@ -138,9 +138,13 @@ export class FetchedBatches {
     return this.has(at, TRANSACTIONAL_BIT | CONTROL_BIT) ? this.view.getBigInt64(at + PRODUCER_ID_AT) : undefined;
   }
 
+  isMarker(at: number): boolean {
+    return this.has(at, CONTROL_BIT);
+  }
+
   /** Returns what a transaction's batch has. `nothing` is what compaction may leave, of a marker too. */
   partOf(at: number): 'records' | 'abort' | 'commit' | 'nothing' {
-    if (this.has(at, CONTROL_BIT)) return outcomeOf(this.view, at, this.endOf(at)) ?? 'nothing';
+    if (this.isMarker(at)) return outcomeOf(this.view, at, this.endOf(at)) ?? 'nothing';
     return this.view.getInt32(at + RECORD_COUNT_AT) === 0 ? 'nothing' : 'records';
   }
 

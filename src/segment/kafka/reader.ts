@@ -76,6 +76,7 @@ class KafkaReader implements BatchReader {
   readonly #checksChecksums: boolean;
   readonly #mayLackChecksums: boolean;
   readonly #logStart: number;
+  readonly #writtenOffset: number;
   readonly #batchBytesMax: number;
   readonly #aborted: AbortedBatches | null;
   readonly #unpacked: UnpackedBytes;
@@ -111,6 +112,7 @@ class KafkaReader implements BatchReader {
     this.#checksChecksums = options.verifyChecksums || !options.sealed;
     this.#mayLackChecksums = options.mayLackChecksums === true && options.sealed;
     this.#logStart = options.logStart ?? 0;
+    this.#writtenOffset = options.writtenOffset ?? -Infinity;
     this.#batchBytesMax = options.batchBytesMax ?? BATCH_BYTES_MAX;
     this.#aborted = options.aborted === undefined ? null : new AbortedBatches(options.aborted);
     this.#unpacked = options.unpacked ?? new UnpackedBytes(options.kernel);
@@ -144,7 +146,7 @@ class KafkaReader implements BatchReader {
       const content = this.#magic === 2 ? this.#readBatch(view, batch) : this.#readMessage(bytes, view, batch);
       return content === '' ? FRAME_OK : corrupt(batch, content);
     }
-    if (this.#isSealed) return corrupt(batch, fault);
+    if (this.#isSealed || readLong(view, at) <= this.#writtenOffset) return corrupt(batch, fault);
     // A batch that is still being written is followed only by zeros or the end of the file.
     const behind = Math.max(batchBytes, HEAD_BYTES);
     const seen = Math.min(behind + HEAD_BYTES, left);

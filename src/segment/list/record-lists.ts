@@ -18,7 +18,7 @@ import { FrameWriter, type ListedHeader, type ListedRecord } from './frame-write
 
 /**
  * The most records in all lists of a request. A scan with the default budgets gets through as many, and a worker turns
- * them into frames in about a tenth of a second.
+ * them into frames in a tenth of a second from MessagePack, or about a second from JSON.
  */
 export const LISTED_RECORDS_MAX = MAX_EXAMINED_DEFAULT;
 
