@@ -15,6 +15,11 @@ const SCAN_RECORDS_MAX = 1000;
 const SCAN_BYTES_MAX = 4 * 2 ** 20;
 /** At a second or more each, they outlast a restart of Winnow. */
 const ATTEMPTS_MAX = 30;
+/** Half of what a shard may run by default. */
+const CALLS_AT_ONCE = 8;
+
+/** MQTT's reasons for refusing a connection. */
+const [SERVER_UNAVAILABLE, NOT_AUTHORIZED] = [3, 5] as const;
 
 export interface ContentFilterOptions {
   readonly winnow: Winnow;
@@ -44,30 +49,57 @@ interface Waiting {
 /** Call it after you have set `broker.authenticate`, and before clients connect. */
 export function filterByContent(broker: Aedes, options: ContentFilterOptions): void {
   const authenticate = broker.authenticate.bind(broker);
+  const turns = new Turns();
   broker.authenticate = (client, username, password, done) =>
     authenticate(client, username, password, (error, isKnown) => {
       const filter = isKnown ? options.filterOf(client, username) : undefined;
       if (filter === undefined) return done(error, isKnown);
+      const refuse = (returnCode: 3 | 5, message: string): void =>
+        done(Object.assign(new Error(message), { returnCode }), false);
       // Aedes sends a stored session's messages by another way, on which nothing can wait for a scan.
-      if (!client.clean)
-        return done(Object.assign(new Error('A filter needs a clean session.'), { returnCode: 5 as const }), false);
-      new FilteredQueue(client as Subscriber, filter, options).attach();
-      done(null, true);
+      if (!client.clean) return refuse(NOT_AUTHORIZED, 'A filter needs a clean session.');
+      new FilteredQueue(client as Subscriber, filter, options, turns).attach();
+      turns
+        .take(() => options.winnow.filters.validate({ dialect: 'cel', filter }))
+        .then(
+          () => done(null, true),
+          ({ retryable, message }: WinnowError) => refuse(retryable ? SERVER_UNAVAILABLE : NOT_AUTHORIZED, message),
+        );
     });
+}
+
+/** Keeps the broker within its shard's limit, however many subscribers it has. */
+class Turns {
+  readonly #waiting: (() => void)[] = [];
+  #free = CALLS_AT_ONCE;
+
+  async take<T>(call: () => Promise<T>): Promise<T> {
+    if (this.#free > 0) this.#free -= 1;
+    else await new Promise<void>((begin) => this.#waiting.push(begin));
+    try {
+      return await call();
+    } finally {
+      const next = this.#waiting.shift();
+      if (next === undefined) this.#free += 1;
+      else next();
+    }
+  }
 }
 
 class FilteredQueue {
   readonly #client: Subscriber;
   readonly #filter: string;
   readonly #options: ContentFilterOptions;
+  readonly #turns: Turns;
   readonly #waiting: Waiting[] = [];
   #nextOffset = 0;
   #isDraining = false;
 
-  constructor(client: Subscriber, filter: string, options: ContentFilterOptions) {
+  constructor(client: Subscriber, filter: string, options: ContentFilterOptions, turns: Turns) {
     this.#client = client;
     this.#filter = filter;
     this.#options = options;
+    this.#turns = turns;
   }
 
   attach(): void {
@@ -96,7 +128,8 @@ class FilteredQueue {
 
   async #drain(): Promise<void> {
     try {
-      while (this.#waiting.length > 0 && !this.#client.closed) await this.#retried(() => this.#filterNext());
+      while (this.#waiting.length > 0 && !this.#client.closed)
+        await this.#retried(() => this.#turns.take(() => this.#filterNext()));
     } catch (error) {
       // Aedes disconnects the client, and emits `clientError`.
       this.#client.emit('error', error);

@@ -141,16 +141,24 @@ it('filters retained messages, delivers any bytes by their topic, and reports a 
   expect(aedes.leftOut).toEqual({ too_large: 2, malformed: 2 });
 });
 
-it('disconnects a subscriber whose filter is wrong or stays unanswered, and serves the others', async () => {
+it('refuses a wrong filter at once, and disconnects a subscriber whose scans stay unanswered', async () => {
   const service = await serviceWith();
   const aedes = await startAedes(service.address, { wait: async () => undefined });
-  const [wrong, right, all] = await Promise.all(['n >', 'n > 0', undefined].map((one) => subscribe(aedes.url, one)));
-  await all.client.publishAsync('orders/a', '{"n":1}');
-  await eventually(() => !wrong.client.connected && right.got.length === 1);
+  await expect(connect(aedes.url, { username: 'n >' })).rejects.toThrow('Not authorized');
+  const [filtered, all] = await Promise.all(['n > 0', undefined].map((one) => subscribe(aedes.url, one)));
   await service.close();
   await all.client.publishAsync('orders/a', '{"n":2}');
-  await eventually(() => !right.client.connected && all.got.length === 2);
-  expect([wrong.got.length, right.got.length, aedes.errors.length]).toEqual([0, 1, 2]);
+  await eventually(() => !filtered.client.connected && all.got.length === 1);
+  expect([filtered.got.length, aedes.errors.length]).toEqual([0, 2]);
+});
+
+it('serves more subscribers than its shard has slots, without a 429', async () => {
+  const service = await serviceWith();
+  const aedes = await startAedes(service.address);
+  const subscribers = await Promise.all(Array.from({ length: 40 }, () => subscribe(aedes.url, 'n > 0')));
+  await subscribers[0].client.publishAsync('orders/a', '{"n":1}');
+  await eventually(() => subscribers.every(({ got }) => got.length === 1));
+  expect(await stat(service, 'winnow_admission_refused_total')).toBe(0);
 });
 
 it('refuses a stored session with a filter, whose waiting messages would pass unfiltered', async () => {
