@@ -5,7 +5,7 @@
  * Because of the turns, shards alternate between slices, however many scans each one runs. Other tasks, such as
  * `validate`, go through the `tasks` semaphore before they wait for a turn.
  *
- * All but the turns can be held for long, so they have a reserve for shards that hold little.
+ * What a scan holds to its end has a reserve for shards that hold little.
  */
 import { ADMISSION_QUEUE_MAX } from '../core/limits/service-limits.js';
 import { Callers } from './callers.js';
@@ -39,13 +39,15 @@ export interface Admission {
   readonly waitingBytes: FairSemaphore;
   /** Units: worker tasks other than scans, running or waiting for a turn. When it is full, it refuses at once. */
   readonly tasks: FairSemaphore;
+  /** Units: large bodies that workers parse. That is one long turn, so they leave a worker to the other shards. */
+  readonly largeBodies: FairSemaphore;
   /** Units: slices and other worker tasks. */
   readonly turns: FairSemaphore;
 }
 
 /**
  * The reserve for light shards, as a share of a resource. It comes on top, so that shards which the total was sized for
- * never wait. By default that is 16 slots, and it takes 12 busy shards to use them up.
+ * never wait. By default that is 16 slots, and it takes 16 busy shards to use them up.
  */
 const RESERVE_SHARE = 1 / 4;
 
@@ -73,6 +75,7 @@ export function createAdmission(caps: AdmissionCaps, turnWatchers?: SemaphoreWat
     }),
     waitingBytes: new FairSemaphore({ ...anyShard, ...withReserve(WAITING_BYTES_MAX), queue: 0 }),
     tasks: new FairSemaphore({ ...anyShard, ...tasks, queue: 0 }),
+    largeBodies: new FairSemaphore({ ...anyShard, units: Math.max(caps.workers - 1, 1), queue: turnsAwaitedMax }),
     turns: new FairSemaphore({ ...anyShard, units: caps.workers, queue: turnsAwaitedMax }, turnWatchers),
   };
 }

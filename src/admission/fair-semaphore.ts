@@ -203,7 +203,9 @@ export class FairSemaphore {
   private fitsReserve(state: ShardState, units: number): boolean {
     const { units: total, reserve = 0, holdersPerShard } = this.caps;
     const isLight = state.holders < holdersPerShard && state.units < total * LIGHT_SHARE;
-    return reserve > 0 && isLight && this.all.units + units <= total + reserve;
+    // Half is kept for shards that hold nothing, so that it lasts for more of them.
+    const allowed = state.holders === 0 ? reserve : reserve / 2;
+    return reserve > 0 && isLight && this.all.units + units <= total + allowed;
   }
 
   /** True if a shard below its own cap is waiting for units. A newcomer must not overtake it. */

@@ -8,6 +8,7 @@ import { isStuckStop, type StopName } from '../core/stop-names.js';
 import type { Metrics } from '../metrics/metrics.js';
 import type { PreparedScan } from '../run/run-request.js';
 import type { PageOut } from '../run/sink.js';
+import type { PageFault } from '../wire/page.js';
 import type { ScanRequest } from '../wire/scan-request.js';
 
 /** The members that a scan adds to its request's line. */
@@ -20,7 +21,8 @@ interface LoggedScan {
   left_out?: Record<string, number>;
   /** That of the last page, unless a reader got stuck before. */
   stop?: StopName;
-  fault?: { readonly reason: string; readonly offset: number | undefined };
+  /** Without the detail, which may quote the record. */
+  fault?: Omit<PageFault, 'detail' | 'cause'>;
 }
 
 export class ScanSummary {
@@ -55,6 +57,8 @@ export class ScanSummary {
     }
     if (logged.stop !== undefined && isStuckStop(logged.stop)) return;
     logged.stop = stop;
-    if (fault !== undefined) logged.fault = { reason: fault.reason, offset: fault.offset };
+    if (fault === undefined) return;
+    const { detail: _detail, cause: _cause, ...place } = fault;
+    logged.fault = place;
   }
 }

@@ -13,6 +13,7 @@ import { SHED_RETRY_AFTER_S } from '../admission/loop-delay.js';
 import type { Definition } from '../catalog/catalog.js';
 import { Refusal, refuse } from '../core/error-codes.js';
 import { DEADLINE_MS_DEFAULT } from '../core/limits/limits.js';
+import { SHORT_PARSE_BYTES_MAX } from '../core/limits/service-limits.js';
 import type { Gain } from '../core/view-gain.js';
 import type { FetchJob, FetchPassReply, FetchTaskReply } from '../scan/fetch/fetch-task.js';
 import type { PlainPage } from '../scan/pages/plain-page.js';
@@ -209,8 +210,16 @@ export class Runner {
    * its turn without a limit: the request's deadline is in the body.
    */
   async parseBody(task: BodyTask, shard: string, gone: AbortSignal): Promise<unknown> {
-    const { ok: body } = await this.onTurn(task, shard, Infinity, gone);
-    return gone.aborted ? refuseClientGone() : withOwnRoom(body, task);
+    const { admission, clock } = this.options;
+    const ask = { shard, units: 1, deadlineAtMs: Infinity };
+    const permit =
+      task.bytes.length > SHORT_PARSE_BYTES_MAX && (await this.takePermit(admission.largeBodies, ask, gone));
+    try {
+      const { ok: body } = await this.onTurn(task, shard, Infinity, gone);
+      return gone.aborted ? refuseClientGone() : withOwnRoom(body, task);
+    } finally {
+      if (permit) permit.release(clock.nowMs());
+    }
   }
 
   /** Returns what writes the frames of one search's records. */

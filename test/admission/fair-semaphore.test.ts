@@ -188,7 +188,7 @@ describe('the shared queue', () => {
 });
 
 describe('the reserve', () => {
-  const caps = { units: 64, reserve: 3, holdersPerShard: 100, queuePerShard: 0, queue: 10 };
+  const caps = { units: 64, reserve: 4, holdersPerShard: 100, queuePerShard: 0, queue: 10 };
 
   it('goes only to shards that hold little, ahead of the others, and is bounded', () => {
     const semaphore = new FairSemaphore(caps);
@@ -200,12 +200,14 @@ describe('the reserve', () => {
     held(ask(semaphore, 'a'));
     queue(semaphore, log, 'third of a', 'a');
     held(ask(semaphore, 'b'));
+    queue(semaphore, log, 'second of b', 'b');
+    held(ask(semaphore, 'd'));
     queue(semaphore, log, 'c', 'c');
-    expect([semaphore.used, log]).toEqual([67, []]);
+    expect([semaphore.used, log]).toEqual([68, []]);
     small.release(1);
     expect(log).toEqual(['c']);
     busy.release(2);
-    expect(log).toEqual(['c', 'busy', 'third of a']);
+    expect(log).toEqual(['c', 'busy', 'third of a', 'second of b']);
   });
 
   it('serves a large waiter once its own shard has let go, however many small ones overtake it', () => {
@@ -338,7 +340,7 @@ describe('under any sequence of requests, releases and expiries', () => {
 
 describe('the semaphores of a service', () => {
   const DEFAULTS = { ...loadConfig('', {}).admission, workers: 2 };
-  const { callers: _callers, turns: _turns, ...heldForLong } = createAdmission(DEFAULTS);
+  const { callers: _callers, turns: _turns, largeBodies: _largeBodies, ...heldForLong } = createAdmission(DEFAULTS);
 
   it.each(Object.entries(heldForLong))('%s serve a quiet shard while four others take all they can', (_name, one) => {
     const units = Math.max(1, one.units / 256);

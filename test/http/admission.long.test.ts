@@ -1,7 +1,9 @@
 /** Admission over real HTTP: shards are isolated, slots come back on every path, refusals say when to come again. */
 import { once } from 'node:events';
 import type { ClientRequest } from 'node:http';
-import { afterEach, expect, it } from 'vitest';
+import { afterEach, expect, it, onTestFinished, vi } from 'vitest';
+import { ScanPool } from '../../src/pool/scan-pool.js';
+import { Runner } from '../../src/run/runner.js';
 import {
   ask,
   eventually,
@@ -66,6 +68,28 @@ it('another shard is served while one holds the inline bytes and waits for more'
   const reply = await ask(service, { headers: { 'winnow-shard': 'quiet' }, body: scanBody({ segments }) });
   expect(reply.status).toBe(200);
   expect(await stat(service, 'winnow_admission_queue_depth')).toBe(1);
+});
+
+it("a shard's large bodies leave a worker to the others", async () => {
+  const service = await serviceWith({ WINNOW_POOL_WORKERS: '2' });
+  const { run } = ScanPool.prototype;
+  // Each parse keeps its turn until the quiet shard has been served.
+  const parses: (() => void)[] = [];
+  const spy = vi.spyOn(ScanPool.prototype, 'run').mockImplementation(async function (task, ...more) {
+    if (task.kind === 'body') await new Promise<void>((go) => parses.push(go));
+    return run.call(this, task, ...more);
+  });
+  onTestFinished(() => spy.mockRestore());
+  const waits = vi.spyOn(Runner.prototype, 'parseBody');
+  onTestFinished(() => waits.mockRestore());
+  const records = Array.from({ length: 20_000 }, (_, offset) => ({ offset, payload_text: '{"b":1}' }));
+  const body = scanBody({ segments: [{ records }] });
+  const greedy = [1, 2].map(() => ask(service, { headers: { 'winnow-shard': 'greedy' }, body }));
+  await eventually(() => waits.mock.calls.length === 2);
+  expect((await ask(service, { headers: { 'winnow-shard': 'quiet' }, body: scanBody() })).status).toBe(200);
+  spy.mockRestore();
+  for (const go of parses) go();
+  expect([parses.length, ...(await Promise.all(greedy)).map(({ status }) => status)]).toEqual([1, 200, 200]);
 });
 
 it('the metrics and the log name the shard that was refused, and the one that had a worker', async () => {

@@ -67,6 +67,12 @@ export const BODY_SPARE_BYTES_MAX = 32 * MIB;
 export const SHARED_BODY_SEGMENTS_SHARE_MIN = 0.9;
 
 /**
+ * A worker parses a body in one turn. Even a JSON list of tiny records takes only about ten slices' time at this size.
+ * Larger bodies never get all workers at once.
+ */
+export const SHORT_PARSE_BYTES_MAX = MIB / 2;
+
+/**
  * Scans that may wait for a slot or for inline bytes, over all shards. A waiting request has only its headers, or its
  * body, in memory; past 256 waiters the drain rate of a loaded service makes the wait longer than most deadlines.
  */

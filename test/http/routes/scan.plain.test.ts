@@ -412,11 +412,11 @@ it('a client that hangs up in the middle of a stream ends its scan far from its 
   expect((await stat(service, 'winnow_records_scanned_total')) - before).toBe(scanned + 3);
 });
 
-it('the log names requests by their id and holds neither payloads nor header values', async () => {
+it('the log names requests by their id and holds no payload, and no header value but the shard', async () => {
   const secret = Buffer.from('{"a":"payload-secret"}\n').toString('base64');
   const reply = await scan(
     { segments: [{ format: 'ndjson', bytes: secret }] },
-    { authorization: 'header-secret', 'winnow-shard': 'header-secret' },
+    { authorization: 'header-secret', 'x-note': 'header-secret', traceparent: 'header-secret' },
   );
   const { request_id } = JSON.parse(reply.text) as { request_id: string };
   expect(service.lines.filter((line) => line['request_id'] === request_id)).toEqual([
