@@ -87,7 +87,7 @@ const IS_RESOLVED = 4;
 /** Describes `options` in error messages. */
 const OPTIONS = 'codec, policies, schemas, net_compat or document';
 const RESTART = 'Start a new scan without it.';
-const REPEAT_OR_RESTART = 'Repeat the original request, or start a new scan.';
+const REPEAT_OR_RESTART = 'Repeat the original request, or start a new scan at an offset.';
 
 const START_KINDS = ['offset', 'first', 'last', 'timestamp'] as const;
 

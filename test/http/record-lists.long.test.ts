@@ -61,6 +61,16 @@ describe.each([
     expect(page.offsets).toEqual([0, 14, 35].map((delta) => 2 ** 32 + delta));
   });
 
+  it.each([
+    [1_800_000_000, 'time_not_in_microseconds'],
+    [1_800_000_000_000, 'time_not_in_microseconds'],
+    [1_800_000_000_000_000, undefined],
+    [1_800_000_000_000_000_000n, 'time_not_in_microseconds'],
+  ])('with the time %s has the warning %s', async (timestamp, reason) => {
+    const page = await scan([{ offset: 0, timestamp, payload_text: '{"n":1}' }], where('n == 1'));
+    expect([page.matched, page.warnings?.[0].reason]).toEqual([1, reason]);
+  });
+
   const headers = [
     header('text', 'string', 'é'.repeat(200)),
     header('empty', 'string', ''),

@@ -184,7 +184,7 @@ function outcomeOf(run) {
 
 const bodyOf = (lists) => ({ segments: lists.map((records) => ({ records })) });
 const framesIn = (body) =>
-  bytesIn(body).map(({ bytes, hasTimes }: any) => [Buffer.from(bytes).toString('hex'), hasTimes]);
+  bytesIn(body).map(({ bytes, firstTime }: any) => [Buffer.from(bytes).toString('hex'), firstTime > 0]);
 const withoutFastReader = () => vi.spyOn(PackedRecords.prototype, 'read').mockReturnValue(undefined);
 
 describe.each([

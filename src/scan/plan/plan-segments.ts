@@ -80,7 +80,8 @@ function planSegment(input: SegmentInput, field: string, inline: Uint8Array[]): 
   return {
     ...(format === undefined ? {} : { format }),
     place,
-    ...(list && list.bytes.length > 0 && !list.hasTimes && { lacksTimes: true }),
+    ...(list && list.bytes.length > 0 && list.firstTime === 0 && { lacksTimes: true }),
+    ...(list && doubtOfTime(list.firstTime, field)),
     // Only NDJSON lines are numbered from a base. Frames in other formats carry their own offsets.
     baseOffset: input.base_offset === undefined ? 0 : offsetOf(input.base_offset, `${field}/base_offset`),
     ...(input.last_offset === undefined ? {} : { lastOffset: offsetOf(input.last_offset, `${field}/last_offset`) }),
@@ -88,6 +89,15 @@ function planSegment(input: SegmentInput, field: string, inline: Uint8Array[]): 
     verifyChecksums: input.verify_checksums ?? false,
     ...(input.log_start === undefined ? {} : { logStart: offsetOf(input.log_start, `${field}/log_start`) }),
   };
+}
+
+/** Warns of a time that is a date since 2001 in seconds, milliseconds or nanoseconds. Tests of time would miss it. */
+function doubtOfTime(time: number, field: string): Pick<SegmentSpec, 'warning'> {
+  if ((time < 1e9 || time >= 1e13) && time < 1e18) return {};
+  const hint =
+    `The first \`timestamp\` in ${field} is ${time}, which lies ${time < 1e13 ? 'in 1970' : 'after the year 30000'}. ` +
+    'Give times in microseconds: multiply milliseconds by 1000, or divide nanoseconds by 1000.';
+  return { warning: { pointer: '', reason: 'time_not_in_microseconds', hint } };
 }
 
 /** Hides the records from `end` on, and leaves out the listed files that begin there or later. */
@@ -102,13 +112,13 @@ export function endingAt(end: number, segments: readonly SegmentSpec[]): Segment
 }
 
 /** Returns the segment's records, if it is a list. An empty one beside another form is a generated client's "unset". */
-function listOf(input: SegmentInput, field: string): Pick<FramedList, 'bytes' | 'hasTimes'> | undefined {
+function listOf(input: SegmentInput, field: string): Pick<FramedList, 'bytes' | 'firstTime'> | undefined {
   const { records } = input;
   if (records === undefined) return undefined;
   const other = NOT_OF_A_LIST.find((name) => input[name] !== undefined);
   if (!isFramed(records)) {
     if (records.length > 0) throw new Error("A list of records must pass through a body's reader.");
-    return other === undefined ? { bytes: new Uint8Array(0), hasTimes: false } : undefined;
+    return other === undefined ? { bytes: new Uint8Array(0), firstTime: 0 } : undefined;
   }
   if (other === undefined) return records;
   return refuse('invalid_request', `A segment with \`records\` takes no \`${other}\`. Remove one of them.`, {

@@ -30,7 +30,11 @@ const HIGHEST_OFFSET = BigInt(OFFSET_MAX);
  * What replaces a list in the body. To the request's schema it is an empty list. No caller can forge one, because the
  * lists of JSON and MessagePack have no named members.
  */
-export type FramedList = never[] & { bytes: Uint8Array; readonly hasTimes: boolean };
+export type FramedList = never[] & {
+  bytes: Uint8Array;
+  /** 0 if no record has a time. */
+  readonly firstTime: number;
+};
 
 export function isFramed(records: unknown): records is FramedList {
   return Array.isArray(records) && 'bytes' in records;
@@ -59,20 +63,20 @@ export class RecordLists {
       refuse('too_large', detail, { field, limit: LISTED_RECORDS_MAX, given: this.#count });
     }
     const writer = new FrameWriter(room);
-    let hasTimes = false;
+    let firstTime = 0;
     for (let index = 0; index < count; index += 1) {
       const usual = reader.usual?.();
       const given = usual ?? reader.plain(index);
       try {
         const record = usual ?? recordOf(given);
         this.#follow(record.offset);
-        hasTimes ||= record.timestamp > 0;
+        firstTime ||= Number(record.timestamp);
         checkSize(writer.write(record));
       } catch (thrown) {
         throw below(`${field}/${index}`, thrown);
       }
     }
-    return Object.assign([], { bytes: writer.frames, hasTimes });
+    return Object.assign([], { bytes: writer.frames, firstTime });
   }
 
   #follow(offset: number): void {
