@@ -59,6 +59,7 @@ const AGAINST_LOSS = [
   'integration/cli/grep-output',
   'integration/cli/preview',
   'http/record-lists.long',
+  'wire/record-lists.long',
   'http/routes/generated-callers.long',
   'integration/mqtt/aedes.plain',
   'http/segments-and-stores.long',

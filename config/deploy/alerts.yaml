@@ -90,7 +90,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: Scans end at a record that their reader can't pass ({{ $labels.stop }})
-          description: The log's lines with "stop":"{{ $labels.stop }}" name the shard, topic, partition and offset. The reader must start after that record, or change its fault_policy or large_records. This ends 15 minutes after the last such page.
+          description: The log's lines with "stop":"{{ $labels.stop }}" name the shard, topic, partition and offset. The reader can start after that offset. For fault, it can also set fault_policy to drop, and must then start at an offset in place of its continuation. For oversized_record, it can set large_records. This ends 15 minutes after the last such page.
 
       - alert: WinnowScansLeaveRecordsOut
         expr: sum without (instance, pod) (increase(winnow_scan_records_left_out_total[15m])) > 0
@@ -151,8 +151,14 @@ groups:
           summary: The replica {{ $labels.instance }} can't read its catalog, or can't finish measuring the groups
           description: Filtered consumers wait while the catalog is down, and lag isn't measured. With catalog.grace, ordinary views go on until that is over, and may miss a change or pause.
 
+      # Health checks fail for a moment at each restart, so they count only if most of a replica's do.
       - alert: WinnowRequestsFail
-        expr: sum without (instance, pod) (rate(winnow_requests_total{outcome=~"backend|source_corrupt|unavailable"}[5m])) > 0
+        expr: |
+          sum without (instance, pod) (
+            rate(winnow_requests_total{outcome=~"backend|source_corrupt|unavailable"}[5m]) > 0
+            unless rate(winnow_requests_total{route="readyz"}[5m])
+              < ignoring (outcome) group_left rate(winnow_requests_total{route="readyz",outcome="ok"}[5m])
+          )
         for: 10m
         labels: { severity: warning }
         annotations:

@@ -142,6 +142,16 @@ tests:
           - { labels: '{alertname="WinnowScansLeaveRecordsOut"}', value: 1 }
       - { expr: *firing, eval_time: 40m, exp_samples: [] }
 
+  - name: health checks that fail during restarts fire nothing, but those of a replica that stays unready do
+    interval: 1m
+    input_series:
+      - { series: 'up{job="winnow", instance="a"}', values: 1x50 }
+      - { series: 'winnow_requests_total{instance="a", route="readyz", outcome="ok"}', values: 0+55x25 1375x25 }
+      - { series: 'winnow_requests_total{instance="a", route="readyz", outcome="unavailable"}', values: 0+5x50 }
+    promql_expr_test:
+      - { expr: *firing, eval_time: 24m, exp_samples: [] }
+      - { expr: *firing, eval_time: 48m, exp_samples: [{ labels: '{alertname="WinnowRequestsFail"}', value: 1 }] }
+
   - name: lasting trouble of a replica fires
     interval: 1m
     input_series:
