@@ -92,10 +92,11 @@ describe.each<[string, (records: IggyRecord[]) => Uint8Array]>([
     }
   });
 
-  it('still reads a record whose payload was edited, unless checksums are asked for', () => {
+  it('still reads a record whose payload was edited, if checksums are turned off', () => {
     const bytes = Buffer.from(logWith(3));
     for (let at; (at = bytes.indexOf('kept')) >= 0;) bytes.write('****', at);
-    expect(alone({ bytes })).toMatchObject({ pages: [{ offsets: OFFSETS, stop: 'end_of_visible' }] });
+    const reply = alone({ bytes, verify_checksums: false });
+    expect(reply).toMatchObject({ pages: [{ offsets: OFFSETS, stop: 'end_of_visible' }] });
   });
 
   it.each(

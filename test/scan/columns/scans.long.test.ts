@@ -140,8 +140,12 @@ describe('columns', () => {
     const bytes = Buffer.concat(batches);
     const lengthAt = batches[0]!.length + 8;
     bytes.writeInt32BE(bytes.readInt32BE(lengthAt) + batches[2]!.length, lengthAt);
-    const { scan } = staged(bytes, { format: 'kafka' });
+    const { scan } = staged(bytes, { format: 'kafka', verify_checksums: false });
     for (const reply of [scan(), scan()]) expect(reply).toMatchObject({ pages: [{ examined: 200, stop: 'corrupt' }] });
+    // By default, its checksum gives the batch away before its records are read.
+    const { scan: checked } = staged(bytes, { format: 'kafka' });
+    for (const reply of [checked(), checked()])
+      expect(reply).toMatchObject({ pages: [{ examined: 100, stop: 'corrupt' }] });
   });
 
   it('are ignored if their bytes are no block', () => {
