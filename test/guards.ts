@@ -35,6 +35,7 @@ const AGAINST_LOSS = [
   'integration/clients/position.long',
   'integration/clients/traps.long',
   'integration/deploy/handover.long',
+  'integration/kafka/copy-offsets.plain',
   'integration/kafka/undo.long',
   'integration/listener/cluster.long',
   'integration/listener/consumers.long',

@@ -12,7 +12,7 @@ import { Refusal, refuse } from '../core/error-codes.js';
 import { listedPartitions } from '../core/partition-list.js';
 import { shellWord } from '../core/shell-word.js';
 import type { Commits } from '../kafka/client/questions.js';
-import { commitOf } from '../kafka/floor.js';
+import { commitOf, floorOf } from '../kafka/floor.js';
 import { KAFKA_ERRORS } from '../kafka/protocol/error-codes.js';
 import type { CopiedPartition, CopyOffsetsRequest, OffsetCopy } from '../wire/offset-copy.js';
 import type { Warning } from '../wire/warnings.js';
@@ -31,6 +31,8 @@ type Planned = PlannedOffset & Pick<CopiedPartition, 'partition_id'> & { readonl
 export interface CopiedView extends Pick<StoredView, 'name' | 'topic'> {
   /** Commits that the source is known to have had. Where one is above 0 and the source is now at 0, it has fallen. */
   readonly earlier: Commits;
+  /** True if the source's group was seen to start below its floors, so that it may have yet to read there. */
+  readonly startsEarlier?: boolean;
 }
 
 export function sidesOf(view: Pick<StoredView, 'name' | 'topic'>, request: CopyOffsetsRequest): Sides {
@@ -98,7 +100,9 @@ async function planOf(admin: TopicAdmin, view: CopiedView, request: CopyOffsetsR
     const earlier = view.earlier.get(partition_id) ?? 0;
     const hasFallen = earlier > 0 && facts.source !== undefined && commitOf(facts.source) === 0;
     const fellFrom = hasFallen && request.if_fallen !== 'copy' ? earlier : undefined;
-    return { partition_id, fellFrom, ...planOffset({ ...facts, fellFrom }, request.auto_offset_reset) };
+    const hasBacklog = view.startsEarlier === true && facts.source !== undefined && floorOf(facts.source) !== undefined;
+    const policy = request.auto_offset_reset ?? (hasBacklog ? 'earliest' : undefined);
+    return { partition_id, fellFrom, ...planOffset({ ...facts, fellFrom }, policy) };
   });
 }
 

@@ -9,7 +9,7 @@
  */
 import type { Catalog } from '../catalog/catalog.js';
 import { noteDigest } from '../catalog/groups/start-note.js';
-import { beginsAtFloor, startsBelow } from '../catalog/groups/start-rules.js';
+import { beginsAtFloor, startsEarlier } from '../catalog/groups/start-rules.js';
 import type { KnownOffset, StoredView } from '../catalog/views/view.js';
 import { WALL_CLOCK } from '../core/clock.js';
 import { asRefusal, Refusal, refuse } from '../core/error-codes.js';
@@ -88,13 +88,13 @@ async function planOf(job: Rewinding, group: string, ranges: readonly Range[]): 
   const { admin, catalog, view, history, request } = job;
   const notes = await catalog.starts.ofGroup(noteDigest(view.stream, group), view.name);
   const floors = new Map(notes.filter(beginsAtFloor).map(({ partition, floor }) => [partition, floor]));
-  const startsEarlier = notes.some(({ state }) => startsBelow(state));
+  const isEarliest = startsEarlier(notes);
   const known = await knownOffsetsOf(catalog.topicNotes, { topicId: view.topic_id, group });
   const trails = new Map(known.map((one) => [one.partition, one]));
   const onBase = await admin.offsetsOf(group).read(view.topic);
   const stored = await admin.offsetsOf(group).read(view.name);
   const partitions = ranges.map(({ start: logStart }, partition) => {
-    const seen = startsEarlier ? 'earliest' : floors.has(partition) ? 'latest' : undefined;
+    const seen = isEarliest ? 'earliest' : floors.has(partition) ? 'latest' : undefined;
     return planRewind(history, request.to_change, {
       group,
       partition,

@@ -100,6 +100,11 @@ export function startsBelow(state: StartNote['state'] | undefined): boolean {
   return state === 'below' || state === 'earlier';
 }
 
+/** True if a group with these notes on a topic may have yet to read below its floors. Its policy holds for all partitions. */
+export function startsEarlier(notes: readonly StartNote[]): boolean {
+  return notes.some(({ state }) => startsBelow(state));
+}
+
 export function afterAsking(note: StartNote, nowMs: number): StartNote {
   return { ...note, isAsked: true, untilMs: nowMs + RESUME_MS_MAX };
 }

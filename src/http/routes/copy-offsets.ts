@@ -2,6 +2,8 @@
  * Copies a Kafka group's offsets between a view and its base (docs/contract/views.md). Winnow commits with its own login,
  * so the caller needs `offset:store` for both the group that is read and the one that is written.
  */
+import { noteDigest } from '../../catalog/groups/start-note.js';
+import { startsEarlier } from '../../catalog/groups/start-rules.js';
 import { checkGroupKey } from '../../catalog/naming.js';
 import { refuseMissingView } from '../../catalog/views/views.js';
 import { MANAGE_VIEW, maySeeView } from '../../core/access/caller.js';
@@ -26,11 +28,13 @@ export async function copyViewOffsets(call: RouteCall, request: CopyOffsetsReque
   }
   const { admin } = kafkaOf(call);
   await checkTopics(admin, view, to);
-  const { topicNotes } = call.catalog();
+  const { topicNotes, starts } = call.catalog();
   const onView = { topicId: view.topic_id, group: (request.to_base ? from : to).group };
   const offsets = request.to_base ? await knownOffsetsOf(topicNotes, onView) : [];
   const earlier = new Map(offsets.map(({ partition, offset }) => [partition, offset]));
-  const copy = await copyOffsets(admin, { ...view, earlier }, request, (partitions) =>
+  const notes = await starts.ofGroup(noteDigest(stream, from.group), from.topic);
+  const known = { ...view, earlier, startsEarlier: startsEarlier(notes) };
+  const copy = await copyOffsets(admin, known, request, (partitions) =>
     call.log.info({ ...whoOf(call), stream, view: name, from, to, partitions }, 'offsets copied'),
   );
   // The offsets are copied, so a note that fails must not fail the request.

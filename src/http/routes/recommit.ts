@@ -1,6 +1,6 @@
 /** The route that commits for stopped Kafka groups. Winnow uses its own login, so the caller needs `offset:store`. */
 import { noteDigest } from '../../catalog/groups/start-note.js';
-import { startsBelow } from '../../catalog/groups/start-rules.js';
+import { startsEarlier } from '../../catalog/groups/start-rules.js';
 import { checkTopicName } from '../../catalog/naming.js';
 import { permitUnnamed } from '../../core/access/caller.js';
 import { refuse } from '../../core/error-codes.js';
@@ -44,8 +44,7 @@ async function recommitGroups(call: RouteCall, request: wire.RecommitRequest): P
     );
   const recommitOne = async (target: FilteredGroup): Promise<wire.RecommittedGroup> => {
     const notes = await call.catalog().starts.ofGroup(noteDigest(stream, target.group), target.topic);
-    const startsEarlier = notes.some(({ state }) => startsBelow(state));
-    const done = await recommit(admin, target, { ...request, mayUpgrade, startsEarlier });
+    const done = await recommit(admin, target, { ...request, mayUpgrade, startsEarlier: startsEarlier(notes) });
     if (request.dry_run === true || done.partitions.length === 0) return done;
     call.log.info({ ...whoOf(call), stream, action, ...done }, 'offsets recommitted');
     if (action === 'renew_offsets' && done.obstacle === undefined)

@@ -142,6 +142,20 @@ it('back on the base, a group goes on at its floor, and at the log start if rete
   await (await startConsumer(broker.address, base)).stopAfter('0:3', '0:4', '1:2');
 });
 
+it.each([
+  ['earliest', [], '0'],
+  ['earliest', ['--auto-offset-reset', 'latest'], '3'],
+  ['latest', [], '3'],
+])('a group that began at %s and has only floors is copied with %j to offset %s', async (policy, flags, offset) => {
+  await Promise.all([write(0, 'x.x'), write(1, 'x.x'), create()]);
+  const settings = [`auto.offset.reset=${policy}`, 'enable.auto.offset.store=false', 'enable.auto.commit=false'];
+  const options = settings.flatMap((setting) => ['-X', setting]);
+  await promisify(execFile)('kcat', ['-b', service.kafkaAddress, '-G', group, ...options, '-e', view]);
+  expect(await storedOn(view)).toEqual(['0 winnow:3@0', '0 winnow:3@0']);
+  expect(await copy('--to-base', '--overwrite', ...flags)).toMatchObject({ code: 0 });
+  expect(await storedOn(base)).toEqual([offset, offset]);
+});
+
 it('a commit takes its metadata along, and replaces a floor without --overwrite', async () => {
   await write(0, 'x.x');
   await create();
