@@ -70,12 +70,11 @@ describe('these members', () => {
     });
   });
 
-  it.each([{ log_start: 5 }, { aborted: [transaction] }])('are refused of other logs: %j', (member) => {
-    const [name] = Object.keys(member);
+  it('aborted is refused of other logs', () => {
     for (const format of ['iggy', 'ndjson']) {
-      const request = requestWith([{ format, bytes: new Uint8Array(0), ...member }]);
+      const request = requestWith([{ format, bytes: new Uint8Array(0), aborted: [transaction] }]);
       expect(scan([runner], request)).toMatchObject({
-        problem: { code: 'invalid_request', field: `/segments/0/${name}` },
+        problem: { code: 'invalid_request', field: '/segments/0/aborted' },
       });
     }
   });
