@@ -33,8 +33,8 @@ export async function copyViewOffsets(call: RouteCall, request: CopyOffsetsReque
   const offsets = request.to_base ? await knownOffsetsOf(topicNotes, onView) : [];
   const earlier = new Map(offsets.map(({ partition, offset }) => [partition, offset]));
   const notes = await starts.ofGroup(noteDigest(stream, from.group), from.topic);
-  const known = { ...view, earlier, startsEarlier: startsEarlier(notes) };
-  const copy = await copyOffsets(admin, known, request, (partitions) =>
+  const copied = { ...view, earlier, startsEarlier: startsEarlier(notes) };
+  const copy = await copyOffsets(admin, copied, request, (partitions) =>
     call.log.info({ ...whoOf(call), stream, view: name, from, to, partitions }, 'offsets copied'),
   );
   // The offsets are copied, so a note that fails must not fail the request.
