@@ -5,7 +5,7 @@
  * Because of the turns, shards alternate between slices, however many scans each one runs. Other tasks, such as
  * `validate`, go through the `tasks` semaphore before they wait for a turn.
  *
- * What a scan holds to its end has a reserve for shards that hold little.
+ * Resources that can be held for long, such as slots, have a reserve for quiet shards.
  */
 import { ADMISSION_QUEUE_MAX } from '../core/limits/service-limits.js';
 import { Callers } from './callers.js';
@@ -46,8 +46,8 @@ export interface Admission {
 }
 
 /**
- * The reserve for light shards, as a share of a resource. It comes on top, so that shards which the total was sized for
- * never wait. By default that is 16 slots, and it takes 16 busy shards to use them up.
+ * The reserve for quiet shards, as a share of a resource. It comes on top of the total, so four shards of 16 scans
+ * still fit the default of 64. The reserve is then 16 slots, and it takes 16 busy shards to use them up.
  */
 const RESERVE_SHARE = 1 / 4;
 
@@ -66,7 +66,7 @@ export function createAdmission(caps: AdmissionCaps, turnWatchers?: SemaphoreWat
     slots: new FairSemaphore({ ...scans, queuePerShard: caps.queue_per_shard, queue: ADMISSION_QUEUE_MAX }),
     searches: new FairSemaphore({ ...scans, queuePerShard: 0, queue: 0 }),
     uploads: new FairSemaphore({ ...scans, queuePerShard: ADMISSION_QUEUE_MAX, queue: ADMISSION_QUEUE_MAX }),
-    // A scan's body is in memory before it asks for these, so a light shard's wait would save nothing.
+    // A scan's body is in memory before it asks for these, so a quiet shard's wait would save nothing.
     inlineBytes: new FairSemaphore({
       ...anyShard,
       units: caps.inline_bytes_max,

@@ -10,15 +10,15 @@
  * - Shards are served in rotation, and the waiters of one shard by deadline. The shard that was served last goes behind
  *   all others, so no shard is served twice while another waits.
  * - A shard at its own cap is skipped. A waiter that is merely too big for the free units isn't, or it would starve.
- * - Only a light shard gets the reserve, and it doesn't wait behind others for that.
+ * - Only a quiet shard gets the reserve, and it doesn't wait behind others for that.
  * - A shard without holders or waiters leaves no trace, so shard names can't fill memory.
  */
 
 /**
- * A shard is light while it holds less than this share of the units. With the defaults that is one scan, or under 8 MiB
- * of segments. So a quiet shard with one long stream still gets its next scan at once.
+ * A shard is quiet while it holds less than this share of the units. With the defaults that is one scan, or under 8 MiB
+ * of segments. So a shard with one long stream still gets its next scan at once.
  */
-const LIGHT_SHARE = 1 / 32;
+const QUIET_SHARE = 1 / 32;
 
 /**
  * Shortest and longest `Retry-After` in seconds: whole seconds are all the header carries; no deadline exceeds 60 s.
@@ -30,7 +30,7 @@ const RETRY_AFTER_S_MAX = 60;
 export interface SemaphoreCaps {
   /** Units in use at once over all shards, beside the reserve. */
   readonly units: number;
-  /** Further units for light shards, so that those who have taken all others can't lock them out. */
+  /** Further units for quiet shards, so that those who have taken all others can't lock them out. */
   readonly reserve?: number;
   /** Holders at once per shard. */
   readonly holdersPerShard: number;
@@ -202,10 +202,10 @@ export class FairSemaphore {
 
   private fitsReserve(state: ShardState, units: number): boolean {
     const { units: total, reserve = 0, holdersPerShard } = this.caps;
-    const isLight = state.holders < holdersPerShard && state.units < total * LIGHT_SHARE;
+    const isQuiet = state.holders < holdersPerShard && state.units < total * QUIET_SHARE;
     // Half is kept for shards that hold nothing, so that it lasts for more of them.
     const allowed = state.holders === 0 ? reserve : reserve / 2;
-    return reserve > 0 && isLight && this.all.units + units <= total + allowed;
+    return reserve > 0 && isQuiet && this.all.units + units <= total + allowed;
   }
 
   /** True if a shard below its own cap is waiting for units. A newcomer must not overtake it. */

@@ -37,7 +37,7 @@ export interface Wait {
 /** A log that can't wait for its records, such as a store, is looked at this often. */
 const POLL_MS = 250;
 
-/** A waiting scan also holds a socket. At this size 2,048 may wait, and 512 more of light shards. */
+/** A waiting scan also holds a socket. At this size 2,048 may wait, and 512 more of quiet shards. */
 const WAITING_BYTES_MIN = 32 * 2 ** 10;
 
 export class ScanWaits {

@@ -22,6 +22,7 @@ import {
   stopServices,
   type TestService,
 } from '../../support/http-service.js';
+import { ModelLog } from '../../support/kafka/model-log.js';
 import { digestOf } from '../../support/scan/page-policy.js';
 
 const FILTER = { v: 1, evaluator_version: 1, expr: { present: 'a' }, codec: 'json' };
@@ -57,6 +58,18 @@ async function answered<T>(path: string, body: object): Promise<T> {
 }
 
 describe('a preview', () => {
+  it.each([
+    ['committed', 0],
+    ['uncommitted', 1],
+  ])('of a segment with an aborted record and the isolation %s has %i matches', async (isolation, matched) => {
+    const log = new ModelLog(0, () => undefined);
+    log.append(['{"a":1}'], { producer: 7 });
+    log.endTransaction(7, 'abort');
+    const bytes = Buffer.concat(log.now.batches.map((batch) => batch.bytes)).toString('base64');
+    const sent = [{ bytes, aborted: [{ producer_id: 7, first_offset: 0 }] }];
+    expect(await answered(PREVIEW, { filter: FILTER, segments: sent, isolation })).toMatchObject({ matched });
+  });
+
   const segments = lines('{"a":1}', '{"b":1}', '{"a":2}');
 
   it('answers with counts, records in order and the funnel', async () => {
