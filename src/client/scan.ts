@@ -70,7 +70,8 @@ export async function* scanPages(
   for await (const frame of framesOf<Frame>(exchange)) {
     if (frame.frame === 'begin') for (const filter of frame.filters) warnings.set(filter.id, filter.warnings);
     else if (frame.frame === 'page') {
-      yield { ...pageOf(frame, wanted), warnings: warnings.get(frame.id) };
+      const all = [...(warnings.get(frame.id) ?? []), ...(frame.warnings ?? [])];
+      yield { ...pageOf(frame, wanted), warnings: all.length > 0 ? all : undefined };
       warnings.delete(frame.id);
     } else if (frame.frame === 'error') throw new ScanBrokenError(frame);
     else if (frame.frame === 'end') return frame.filters;

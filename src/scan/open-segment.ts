@@ -86,16 +86,21 @@ export function frameFormatOf(
   );
 }
 
-/** Places the cursor at `mark` in segment `index`. No filter needs records below `wantedFrom`. */
+/**
+ * Places the cursor at `mark` in segment `index`. No filter needs records below `wantedFrom`. If the request didn't ask
+ * for checksums, a wrong one of Iggy's is only noted in `opened`, unless `isStrict` is set.
+ */
 export function openCursor(
   cursor: FrameCursor,
   spec: ScanSpec,
   index: number,
   source: SegmentSource,
-  { format }: OpenedSegment,
+  opened: OpenedSegment,
   mark: CursorMark,
   wantedFrom: number,
+  isStrict = false,
 ): void {
+  const { format } = opened;
   const segment = spec.segments[index]!;
   const { baseOffset, verifyChecksums, mayLackChecksums, lastOffset = OFFSET_MAX, logStart, aborted } = segment;
   const { firstOffset, endsBefore, followsOffset, isGapless = false, lastVisible = lastOffset } = segment;
@@ -107,6 +112,7 @@ export function openCursor(
     numbersLines: segment.numbersLines,
     verifyChecksums,
     mayLackChecksums,
+    onWrongChecksum: mayLackChecksums && !isStrict ? () => void (opened.hasWrongChecksum = true) : undefined,
     isGapless,
     kernel: cursor.kernel,
     unpacked: cursor.unpacked,

@@ -242,7 +242,7 @@ export class SliceRunner {
         if (bufferedBytes >= OPEN_PAGES_BYTES_MAX) control.endSlice();
       },
       faultFacts: faultFacts(scan.schemas, this.compiler.limits, control),
-      warningsOf: (filter) => this.warnings.of(scan, filter),
+      warningsOf: (filter) => this.warnings.ofPage(scan, filter, state.cursor.opened),
       proofOf: this.prover(sources, scan, state.cursor.opened),
       nowMs: () => clock.nowMs(),
     };
@@ -293,7 +293,7 @@ export class SliceRunner {
       ...(task.state === null && {
         begin: scan.entries.map(({ policy, lowered }, filter) => ({
           ...policy,
-          ...context.warningsOf(filter),
+          ...this.warnings.atStart(scan, filter),
           ...(spec.boundsOf && { bounds: boundsOf(lowered, spec.boundsOf === 'rejected') }),
         })),
       }),

@@ -133,6 +133,8 @@ export interface ScanState {
 /** A segment as the first slice found it. */
 export interface OpenedSegment extends OpenedBefore {
   readonly format: SegmentFormatName;
+  /** Set once any slice has read a record in spite of its checksum. */
+  hasWrongChecksum?: true;
 }
 
 /** Where the pass is. */

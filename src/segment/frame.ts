@@ -125,6 +125,11 @@ export interface ReaderOptions {
   readonly verifyChecksums: boolean;
   /** `kafka`: in a sealed segment, a CRC of 0 counts as not set. A caller that builds batches may leave it so. */
   readonly mayLackChecksums?: boolean | undefined;
+  /**
+   * Iggy: if set, a wrong checksum is no damage, and the first one is reported here. A caller may have edited the
+   * payloads, and Iggy 0.8 sends decrypted records with the checksums of the encrypted ones.
+   */
+  readonly onWrongChecksum?: (() => void) | undefined;
   /** A Kafka batch up to this offset has been written. If it has its whole length, a wrong checksum is damage. */
   readonly writtenOffset?: number;
   /**

@@ -218,12 +218,13 @@ const PAGE_MEMBERS = {
   torn_bytes: Type.Optional(Uint53),
   records: Type.Optional(PageRecordsSchema),
   offsets: Type.Optional(Type.Array(Uint53, { description: 'The matches, if `reply` is `offsets`.' })),
+  ...WARNINGS_MEMBER,
   continuation: ContinuationSchema,
 } as const;
 
 /** The body of a single-page reply. */
 export const PageSchema = Type.Object(
-  { request_id: Type.String(), budgets: BudgetsSchema, ...WARNINGS_MEMBER, ...PAGE_MEMBERS },
+  { request_id: Type.String(), budgets: BudgetsSchema, ...PAGE_MEMBERS },
   { $id: 'Page' },
 );
 export type Page = Type.Static<typeof PageSchema>;

@@ -5,6 +5,7 @@ import { ModelLog } from '../support/kafka/model-log.js';
 import { CODECS } from '../support/kafka/producer-codecs.js';
 import { newRunner, planOf, runPlan, SteppingClock, WIDE_BOUNDS } from '../support/scan/scan-harness.js';
 import { encodeIggySegment, encodePolledBody } from '../support/segment/iggy-frames.js';
+import { encodeBatch, encodeEarlySegment } from '../support/segment/iggy-writer.js';
 import { piecewiseSource } from '../support/segment/segment-drain.js';
 
 const VALUE = '{"n":"100"}'.padEnd(100);
@@ -46,8 +47,9 @@ const FORMATS = {
 const lines = (offsets) => ({ base_offset: offsets[0], bytes: Buffer.from(`${VALUE}\n`.repeat(offsets.length)) });
 
 describe('checksums', () => {
-  it.each(Object.entries(FORMATS))('of %s show a flipped bit, unless the request turns them off', (_, segmentOf) => {
-    const [early, late] = [segmentOf([0, 1, 2]), segmentOf([0, 1, 2])];
+  it.each(Object.entries(FORMATS))('of %s show a flipped bit, unless the request turns them off', (name, segmentOf) => {
+    const asked = name.startsWith('iggy') && { verify_checksums: true };
+    const [early, late] = [0, 1].map(() => ({ ...segmentOf([0, 1, 2]), ...asked }));
     early.bytes[early.bytes.indexOf('100')] ^= 8;
     late.bytes[late.bytes.lastIndexOf('100')] ^= 8;
     expect(scan(early)).toMatchObject({ code: 'source_corrupt' });
@@ -65,12 +67,41 @@ describe('checksums', () => {
     },
   );
 
-  it.each(['iggy', 'iggy_polled'])('that are all wrong in %s, as after decryption, give a warning', (format) => {
-    const segment = FORMATS[format]([0, 1, 2, 3, 4]);
-    const bytes = Buffer.from(segment.bytes.toString('latin1').replaceAll('100', '900'), 'latin1');
-    expect(scan({ format, bytes })).toMatchObject({ matched: 5, warnings: [{ reason: 'checksums_not_verified' }] });
-    expect(scan({ format, bytes, verify_checksums: false })).not.toHaveProperty('warnings');
-    expect(scan({ format, bytes, verify_checksums: true })).toMatchObject({ code: 'source_corrupt' });
+  const IGGY = {
+    iggy: FORMATS.iggy,
+    iggy_polled: FORMATS.iggy_polled,
+    'early frames': (offsets) => ({ bytes: Buffer.from(encodeEarlySegment(iggyRecords(offsets))) }),
+    iggy_batch: (offsets) => ({
+      bytes: Buffer.concat(iggyRecords(offsets).map((one) => encodeBatch({ partitionId: 0, records: [one] }))),
+    }),
+  };
+
+  describe.each(Object.entries(IGGY))('of %s', (_, segmentOf) => {
+    const offsets = [...Array(40).keys()];
+    const edited = (isEdited) => {
+      const segment = segmentOf(offsets);
+      for (let index = 0, at = 0; (at = segment.bytes.indexOf('"100"', at) + 1) > 0; index += 1)
+        if (isEdited(index)) segment.bytes.write('900', at);
+      return segment;
+    };
+
+    it.each([
+      ['the first record', (index) => index === 0],
+      ['a later record', (index) => index === 17],
+      ['the last record', (index) => index === 39],
+      ['every record, as after decryption', () => true],
+    ])('give only a warning if %s was changed, in any slice', (_what, isEdited) => {
+      const warned = { offsets, warnings: [{ reason: 'wrong_checksum' }] };
+      expect(scan(edited(isEdited))).toMatchObject(warned);
+      const sliced = { runner: newRunner({ clock: new SteppingClock(1) }), bounds: { ...WIDE_BOUNDS, timeMaxMs: 0 } };
+      expect(scan(edited(isEdited), {}, sliced)).toMatchObject(warned);
+      expect(scan({ ...edited(isEdited), verify_checksums: false })).not.toHaveProperty('warnings');
+      expect(scan({ ...edited(isEdited), verify_checksums: true }).offsets).not.toEqual(offsets);
+    });
+
+    it('give no warning if they are right', () => {
+      expect(scan(segmentOf(offsets))).not.toHaveProperty('warnings');
+    });
   });
 });
 

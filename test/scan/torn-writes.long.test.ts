@@ -92,11 +92,10 @@ describe.each<[string, (records: IggyRecord[]) => Uint8Array]>([
     }
   });
 
-  it('still reads a record whose payload was edited, if checksums are turned off', () => {
+  it('still reads a record whose payload was edited, unless checksums are asked for', () => {
     const bytes = Buffer.from(logWith(3));
     for (let at; (at = bytes.indexOf('kept')) >= 0;) bytes.write('****', at);
-    const reply = alone({ bytes, verify_checksums: false });
-    expect(reply).toMatchObject({ pages: [{ offsets: OFFSETS, stop: 'end_of_visible' }] });
+    expect(alone({ bytes })).toMatchObject({ pages: [{ offsets: OFFSETS, stop: 'end_of_visible' }] });
   });
 
   it.each(

@@ -83,11 +83,10 @@ class _ScanRun:
     def _take(self, frame: Json) -> ScanPage | None:
         match frame["frame"]:
             case "begin":
-                self.warnings.update({one["id"]: one["warnings"] for one in frame["filters"] if one.get("warnings")})
-                for id, warnings in self.warnings.items():
-                    for warning in warnings:
-                        self._tell(id, warning["reason"], warning["hint"])
+                for one in frame["filters"]:
+                    self._warn(one)
             case "page":
+                self._warn(frame)
                 return self._page(frame)
             case "end":
                 self._end({one["id"]: filter_end_of(one) for one in frame["filters"]})
@@ -96,6 +95,13 @@ class _ScanRun:
                 self.positions.update({one["id"]: position_of(one) for one in frame["filters"]})
                 raise ServiceError(frame["problem"])
         return None
+
+    def _warn(self, of_filter: Json) -> None:
+        id = of_filter["id"]
+        for warning in of_filter.get("warnings") or ():
+            if warning not in self.warnings.setdefault(id, []):
+                self.warnings[id].append(warning)
+                self._tell(id, warning["reason"], warning["hint"])
 
     def _page(self, frame: Json) -> ScanPage:
         request, id = self.request, frame["id"]

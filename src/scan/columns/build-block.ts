@@ -34,7 +34,8 @@ export function buildBlock(
   // The block also serves scans that may see further than this one.
   const segments = scan.spec.segments.with(segment, { ...scan.spec.segments[segment]!, lastOffset: OFFSET_MAX });
   cursor.readAheadBytes = columns.spanBytes / 8;
-  openCursor(cursor, { ...scan.spec, segments }, segment, source, opened, leadIn, 0);
+  // A wrong checksum ends the blocks, since a scan that jumped over it couldn't warn.
+  openCursor(cursor, { ...scan.spec, segments }, segment, source, opened, leadIn, 0, true);
 
   // The cursor has no prefilter now, so every record has its bytes and is validated, whatever the filters ask for.
   const program = scan.columns.recording();

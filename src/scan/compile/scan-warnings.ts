@@ -8,7 +8,7 @@
  */
 import { RecentlyUsed } from '../../core/recently-used.js';
 import type { Warning } from '../../wire/warnings.js';
-import type { FilterPolicy } from '../task.js';
+import type { FilterPolicy, ScanCursorState } from '../task.js';
 import type { CompiledScan, ScanCompiler } from './compile.js';
 import { validateFilter } from './filter-tasks.js';
 
@@ -27,11 +27,22 @@ export class ScanWarnings {
     this.compiler = compiler;
   }
 
-  of(scan: CompiledScan, index: number): Pick<FilterPolicy, 'warnings'> {
+  /** Returns the warnings that are known before any record is read. A stream has them in its first frame. */
+  atStart(scan: CompiledScan, index: number): Pick<FilterPolicy, 'warnings'> {
     if (scan.spec.warns !== true) return {};
     const ofSegment = scan.spec.segments.find(({ warning }) => warning !== undefined)?.warning;
     const warnings = this.ofFilter(scan, index).concat(ofSegment ?? []);
     return warnings.length === 0 ? {} : { warnings };
+  }
+
+  ofPage(scan: CompiledScan, index: number, opened: ScanCursorState['opened']): Pick<FilterPolicy, 'warnings'> {
+    const known = scan.spec.framed ? {} : this.atStart(scan, index);
+    const segment = opened.findIndex((one) => one?.hasWrongChecksum);
+    if (segment < 0) return known;
+    const hint =
+      `A record of segment ${segment} doesn't fit its checksum, so it may be damaged. It was scanned anyway. To stop at ` +
+      'such a record, set `verify_checksums` to true. Set it to false if you edit records, or if Iggy 0.8 decrypts them.';
+    return { warnings: [...(known.warnings ?? []), { pointer: '', reason: 'wrong_checksum', hint }] };
   }
 
   private ofFilter({ spec, schemas }: CompiledScan, index: number): Warning[] {

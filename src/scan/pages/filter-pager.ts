@@ -55,7 +55,7 @@ export interface SliceContext {
   readonly heldBack?: number | undefined;
   /** Called with the memory that each delivered record takes. Ends the slice when the scan's limit is reached. */
   kept(bytes: number): void;
-  /** Returns the member `warnings` for a filter, if it gets one. */
+  /** Returns the member `warnings` for a filter's page, if it gets one. */
   warningsOf(filter: number): Pick<FilterPolicy, 'warnings'>;
   /** Returns the proof that the hinted frame has `offset`, if its format needs one. */
   proofOf(hint: ContinuationHint, offset: number): number | undefined;
@@ -320,8 +320,7 @@ export class FilterPager {
       ...(skipped === 0 ? {} : { skipped_offsets: skipped }),
       ...(frontier < 0 ? {} : { frontier }),
       ...(heldBack === undefined ? {} : { held_back: heldBack }),
-      // A stream has them in its first frame.
-      ...(spec.framed ? {} : context.warningsOf(index)),
+      ...context.warningsOf(index),
       continuation,
     });
     table.closePage(index, offsets.next_scan_offset ?? -1);

@@ -4,7 +4,6 @@ import { refuse } from '../../core/error-codes.js';
 import { OFFSET_MAX } from '../../core/limits/limits.js';
 import type { LogState } from '../../core/same-log.js';
 import { checkSegmentFormat, SEGMENT_FORMATS } from '../../segment/formats.js';
-import { seemsDecrypted } from '../../segment/iggy/layout.js';
 import { isKafka } from '../../segment/kafka/recognise.js';
 import { type FramedList, isFramed } from '../../segment/list/record-lists.js';
 import type { SegmentInput } from '../../wire/scan-request.js';
@@ -44,26 +43,11 @@ export function planSegments(
     const batches = format === 'kafka' ? bytes : undefined;
     return {
       ...segment,
-      ...(input.verify_checksums === undefined && checksByDefault(bytes, format, index)),
+      ...(input.verify_checksums === undefined && { verifyChecksums: true, mayLackChecksums: true }),
       ...(isolation === 'committed' && planAborted(listed, segment, batches, `${field}/aborted`, earlier)),
     };
   });
   return { segments, inline };
-}
-
-/** Verifies the checksums that a sound segment can be expected to have. */
-function checksByDefault(
-  bytes: Uint8Array | undefined,
-  format: SegmentSpec['format'],
-  index: number,
-): Partial<SegmentSpec> {
-  const mayBeIggy = format === undefined || SEGMENT_FORMATS[format].frameFormat === 'iggy';
-  if (bytes === undefined || !mayBeIggy || !seemsDecrypted(bytes))
-    return { verifyChecksums: true, mayLackChecksums: true };
-  const hint =
-    `Segment ${index} wasn't checked for damage, because none of its first records fits its checksum. Iggy 0.8 sends ` +
-    'such records if it encrypts them at rest. In that case set `verify_checksums` to false, and otherwise to true.';
-  return { warning: { pointer: '', reason: 'checksums_not_verified', hint } };
 }
 
 function planSegment(input: SegmentInput, field: string, inline: Uint8Array[]): SegmentSpec {

@@ -94,6 +94,8 @@ class IggyBatchReader implements CountableReader, RecordFinder {
     lengthsAt: 32,
     writeFields: (view, from, into, to) => this.#writeFields(view, from, into, to),
   });
+  /** Set until it has been called. */
+  #onWrongChecksum: ReaderOptions['onWrongChecksum'];
   /** Where the unpacked batch starts. */
   #batchStart = 0;
   /** Offset deltas of the first and last record of the batch that `#faultOf` checked last. */
@@ -107,6 +109,7 @@ class IggyBatchReader implements CountableReader, RecordFinder {
     this.#checks = checksOf(options);
     this.#bytesMax = options.batchBytesMax ?? BATCH_BYTES_MAX;
     this.#checksums = new Checksums(options.kernel);
+    this.#onWrongChecksum = options.onWrongChecksum;
   }
 
   get needed(): number {
@@ -183,10 +186,15 @@ class IggyBatchReader implements CountableReader, RecordFinder {
     batch.hasRecords = true;
     this.offsetAfter = batch.lastOffset + 1;
     if (batch.lastOffset > OFFSET_MAX) return corrupt(batch, 'offset');
-    if (this.#checks !== CHECK_SEAMS || followsOn(this, view, at, end, batch)) return FRAME_OK;
+    const isAtSeam = this.#checks === CHECK_SEAMS && !followsOn(this, view, at, end, batch);
     // A batch that was cut anywhere has lost its last frame.
-    const isUncut = this.#matches(view, bytes, this.#lastFrame, this.#lastFrame + 8, batch.next);
-    return isUncut ? FRAME_OK : judgeChanged(this, view, at, end, left, batch);
+    const mayBeCut = isAtSeam && !this.#matches(view, bytes, this.#lastFrame, this.#lastFrame + 8, batch.next);
+    const status = mayBeCut ? judgeChanged(this, view, at, end, left, batch) : FRAME_OK;
+    if (status === FRAME_OK && this.#onWrongChecksum && this.#faultOf(view, bytes, at, at + size, true) !== '') {
+      this.#onWrongChecksum();
+      this.#onWrongChecksum = undefined;
+    }
+    return status;
   }
 
   /** What is wrong with the batch that fills `bytes[at, end)`, or ''. */

@@ -52,12 +52,20 @@ export class FrameRules implements RecordFinder {
   readonly #options: ReaderOptions;
   readonly #checksums: Checksums;
   readonly #views = new ViewOfBytes();
+  /** Set until it has been called. */
+  #onWrongChecksum: ReaderOptions['onWrongChecksum'];
 
   constructor(headerBytes: number, options: ReaderOptions) {
     this.headerBytes = headerBytes;
     this.checks = checksOf(options);
     this.#options = options;
     this.#checksums = new Checksums(options.kernel);
+    this.#onWrongChecksum = options.onWrongChecksum;
+  }
+
+  /** The kernel leaves a frame that fails these checks to `read`. */
+  get kernelChecks(): ChecksumRule {
+    return this.#onWrongChecksum === undefined ? this.checks : CHECK_SET;
   }
 
   /** Reads one frame, or returns why there is none. See {@link FrameReader.read}. */
@@ -110,8 +118,15 @@ export class FrameRules implements RecordFinder {
     frame.frameEnd = frame.headersEnd;
     frame.next = frame.headersEnd;
     this.offsetAfter = offset + 1;
-    if (this.checks !== CHECK_SEAMS || !isSet || followsOn(this, view, at, end, frame)) return FRAME_OK;
-    return this.isWhole(view, bytes, at, frame.next) ? FRAME_OK : judgeChanged(this, view, at, end, left, frame);
+    const isAtSeam = this.checks === CHECK_SEAMS && isSet && !followsOn(this, view, at, end, frame);
+    const isCompared = isAtSeam || (isSet && this.#onWrongChecksum !== undefined);
+    if (!isCompared || this.isWhole(view, bytes, at, frame.next)) return FRAME_OK;
+    const status = isAtSeam ? judgeChanged(this, view, at, end, left, frame) : FRAME_OK;
+    if (status === FRAME_OK) {
+      this.#onWrongChecksum?.();
+      this.#onWrongChecksum = undefined;
+    }
+    return status;
   }
 
   sizeAt(view: DataView, at: number): number {
@@ -142,9 +157,9 @@ export class FrameRules implements RecordFinder {
 }
 
 /** Which checksums the options ask for. */
-export function checksOf({ verifyChecksums, isGapless, isReply }: ReaderOptions): ChecksumRule {
+export function checksOf({ verifyChecksums, onWrongChecksum, isGapless, isReply }: ReaderOptions): ChecksumRule {
   if (isGapless === true) return CHECK_ALL;
-  if (verifyChecksums) return CHECK_SET;
+  if (verifyChecksums && onWrongChecksum === undefined) return CHECK_SET;
   return isReply === true ? CHECK_NONE : CHECK_SEAMS;
 }
 
@@ -164,13 +179,15 @@ class IggyReader implements FrameReader {
   readonly isSeekable = true;
   readonly announcedOffset = -1;
   readonly framesAhead = Number.POSITIVE_INFINITY;
-  readonly checks: ChecksumRule;
   ordinal = 0;
   readonly #rules: FrameRules;
 
   constructor(options: ReaderOptions) {
     this.#rules = new FrameRules(IGGY_HEADER_BYTES, options);
-    this.checks = this.#rules.checks;
+  }
+
+  get checks(): ChecksumRule {
+    return this.#rules.kernelChecks;
   }
 
   readPrefix(): FrameStatus {

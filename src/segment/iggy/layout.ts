@@ -128,27 +128,6 @@ export function isIggyPolled({ bytes, length }: SegmentHead): boolean {
   return behind >= LIKELY && behind > strongest(view, bytes, 0, length).evidence;
 }
 
-/** Damage that leaves the lengths of so many frames intact, and changes each of them, is unlikely. */
-const DECRYPTED_FRAMES_SEEN = 4;
-
-/**
- * True if a segment or a poll reply begins with frames that all have a wrong checksum. A server before 0.9 that encrypts
- * at rest sends decrypted records with the checksums of the encrypted ones.
- */
-export function seemsDecrypted(bytes: Uint8Array): boolean {
-  const view = viewOf(bytes);
-  const areAllWrong = (start: number, headerBytes: number): boolean => {
-    let at = start;
-    for (let seen = 0; seen < DECRYPTED_FRAMES_SEEN && at < bytes.length; seen += 1) {
-      const end = frameEnd(view, at, bytes.length - at, headerBytes);
-      if (end < 0 || end > bytes.length || !isStamped(view, at) || isWhole(view, bytes, at, end)) return false;
-      at = end;
-    }
-    return at > start;
-  };
-  return [0, PREFIX_BYTES].some((at) => areAllWrong(at, FRAME_HEADER_BYTES) || areAllWrong(at, EARLY_HEADER_BYTES));
-}
-
 /** Returns the most likely layout of a record at `at`. The segment has `left` bytes from there on. */
 function strongest(
   view: DataView,

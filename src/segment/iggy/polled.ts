@@ -69,12 +69,14 @@ class IggyPolledReader implements FrameReader {
   ordinal = 0;
   readonly #prefix: Prefix;
   readonly #rules: FrameRules;
-  readonly checks: ChecksumRule;
 
   constructor(options: ReaderOptions) {
     this.#prefix = new Prefix(POLLED_PREFIX_BYTES, options.partitionId);
     this.#rules = new FrameRules(IGGY_HEADER_BYTES, options);
-    this.checks = this.#rules.checks;
+  }
+
+  get checks(): ChecksumRule {
+    return this.#rules.kernelChecks;
   }
 
   get announcedOffset(): number {

@@ -5,6 +5,7 @@ import math
 import os
 import pickle
 import socket
+import struct
 import time
 from datetime import UTC, datetime
 from pathlib import Path
@@ -92,6 +93,15 @@ def test_each_form_of_reply(scan, reply, payloads, offsets, diagnostic):
     assert [record.payload for page in pages for record in page.records] == payloads
     assert (offsets_of(pages), sum(page.matched for page in pages)) == (offsets, 2)
     assert max(page.safe_ack_offset or 0 for page in pages) == (0 if diagnostic else 4)
+
+
+def test_a_warning_that_comes_with_the_pages_is_kept_once(scan):
+    def frame(offset):
+        return struct.pack("<Q16xQQ8xII8x", 1, offset, 1_800_000_000_000_000, 0, 2) + b"{}"
+
+    pages = scan(Segment.of_bytes(frame(0) + frame(1), format="iggy"), ALL, count=1)
+    assert offsets_of(pages) == [0, 1]
+    assert [warning["reason"] for warning in pages.warnings["filter"]] == ["wrong_checksum"]
 
 
 def test_bytes_and_files_take_the_checks_of_a_segment(scan):

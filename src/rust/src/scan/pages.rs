@@ -56,6 +56,11 @@ struct Seen {
 struct Head {
     frame: String,
     problem: Option<Problem>,
+    /// A page has these two.
+    #[serde(default)]
+    id: String,
+    #[serde(default)]
+    warnings: Vec<Warning>,
 }
 
 /// A `begin`, `end` or `error` frame.
@@ -163,8 +168,15 @@ impl Pages {
         let head: Head = decode(frame)?;
         self.has_begun = true;
         match head.frame.as_str() {
-            "begin" => self.begin(decode::<Filters<_>>(frame)?.filters),
-            "page" => return self.page(decode(frame)?).map(Some),
+            "begin" => {
+                for Begun { id, warnings } in decode::<Filters<_>>(frame)?.filters {
+                    self.warn(&id, warnings);
+                }
+            }
+            "page" => {
+                self.warn(&head.id, head.warnings);
+                return self.page(decode(frame)?).map(Some);
+            }
             "end" => self.end(decode::<Filters<_>>(frame)?.filters, decode::<Filters<_>>(frame)?.filters)?,
             "error" => {
                 let problem = head.problem.ok_or_else(|| invalid_end("say why the scan broke off"))?;
@@ -176,12 +188,12 @@ impl Pages {
         Ok(None)
     }
 
-    fn begin(&mut self, filters: Vec<Begun>) {
-        for Begun { id, warnings } in filters.into_iter().filter(|filter| !filter.warnings.is_empty()) {
-            for Warning { reason, hint, .. } in &warnings {
-                self.tell(&id, reason, hint);
+    fn warn(&mut self, id: &str, warnings: Vec<Warning>) {
+        for warning in warnings {
+            if self.warnings.get(id).is_none_or(|known| !known.contains(&warning)) {
+                self.tell(id, &warning.reason, &warning.hint);
+                self.warnings.entry(id.to_owned()).or_default().push(warning);
             }
-            self.warnings.insert(id, warnings);
         }
     }
 
