@@ -15,26 +15,23 @@ import { LoopDelayGuard } from './admission/loop-delay.js';
 import type { Audit } from './audit/audit.js';
 import { openAudit } from './audit/open-audit.js';
 import type { Catalog } from './catalog/catalog.js';
-import type { StoredView } from './catalog/views/view.js';
 import { listedSchema } from './registry/listed-schema.js';
 import { openCatalog } from './catalog/open-catalog.js';
 import { readSchemaFolder } from './registry/schema-folder.js';
 import { followBrokers, followCatalog, followRegistries } from './config/followed-tls.js';
 import type { GivenSettings } from './config/given.js';
 import type { ApiKey } from './config/grant.js';
-import { type ListenerSettings, NO_CATALOG } from './config/listener-settings.js';
+import { NO_CATALOG } from './config/listener-settings.js';
 import { Renewals } from './config/renewals.js';
 import { PROCESS_CLOCK, WALL_CLOCK } from './core/clock.js';
 import { isLoopback } from './core/loopback.js';
 import { slowEngineWarning } from './core/engine.js';
 import { refuse } from './core/error-codes.js';
 import { SHUTDOWN_GRACE_MS } from './core/limits/service-limits.js';
-import { ADMIN_ANSWER_MS_MAX } from './core/limits/broker-limits.js';
 import { VERSION } from './core/version.js';
 import type { Dialect } from './filter/dialect/compiled-filter.js';
 import { DIALECTS } from './filter/dialect/dialects.js';
 import { isGuarded } from './http/auth/access.js';
-import type { KafkaSide, ViewReader } from './http/app-options.js';
 import { buildApp } from './http/app.js';
 import { KeyRing } from './http/auth/key-ring.js';
 import { RenewedAccess } from './http/auth/renewed-access.js';
@@ -46,35 +43,22 @@ import { ROUTE_LABELS } from './http/routes/resources.js';
 import { TlsPort } from './http/tls-port.js';
 import { ColumnIndex } from './column-cache/column-index.js';
 import { ColumnCache } from './column-cache/column-cache.js';
-import { Cluster } from './kafka/client/cluster.js';
+import { KafkaService } from './kafka-service.js';
+import type { Cluster } from './kafka/client/cluster.js';
 import { LeaderLookup } from './kafka/client/leader-lookup.js';
-import { KafkaOffsetLookup } from './kafka/client/offset-lookup.js';
-import { PartitionLog } from './kafka/client/partition-log.js';
-import type { FilteringOptions } from './listener/fetch-options.js';
-import type { KafkaListener } from './listener/kafka-listener.js';
 import { type LiveFigures, Metrics } from './metrics/metrics.js';
 import { renewalSeries } from './metrics/renewal-figures.js';
 import { decompressionPaths } from './segment/kafka/codecs.js';
 import { engineOf, loadModules } from './pool/modules.js';
 import { usableCores, usableProcessors } from './pool/processors.js';
 import { ScanPool } from './pool/scan-pool.js';
-import { CatalogGrace } from './run/groups/catalog-grace.js';
-import { STATUS_SHARD } from './status/group-lag.js';
 import { FaultLog } from './status/fault-log.js';
 import { GroupMonitor } from './status/group-monitor.js';
-import { JointPasses } from './status/joint-passes.js';
-import { MatchLag } from './status/match-lag.js';
 import { Policies } from './run/groups/policies.js';
 import { type Runtime, type RuntimeOptions, startRuntime } from './runtime.js';
 import { optionMembers } from './scan/plan/plan-options.js';
 import { SocketThreads } from './source/remote/socket-threads.js';
 import { handOver, stopService } from './stop-service.js';
-import { ExpiryWatch } from './views/expiry-watch.js';
-import { FilterProblems } from './views/filter-problems.js';
-import { PrivateProblems } from './views/private-problems.js';
-import { logProxyRights } from './views/proxy-rights.js';
-import { TopicAdmin } from './views/topic-admin.js';
-import { ViewReconciler } from './views/view-reconciler.js';
 import { type DialectDetails, EVALUATOR_VERSION } from './wire/capabilities.js';
 
 /** The HTTP instance, with its routes built. */
@@ -169,10 +153,8 @@ export async function startService(config: Config, options: ServiceOptions): Pro
 
 /** Starts a service with `options.catalog`, or with no catalog if that is absent. */
 async function startWithCatalog(config: Config, options: ServiceOptions, renewals: Renewals): Promise<Service> {
-  const { log } = options;
-  if (config.kafka !== undefined && options.catalog === undefined) {
-    refuse('invalid_request', NO_CATALOG);
-  }
+  const { log, catalog } = options;
+  if (config.kafka !== undefined && catalog === undefined) refuse('invalid_request', NO_CATALOG);
   followBrokers(config, renewals);
   followRegistries(config, renewals);
   const tls = config.http.tls && new TlsPort(config.http.tls, renewals, log);
@@ -182,36 +164,40 @@ async function startWithCatalog(config: Config, options: ServiceOptions, renewal
   const modules = await loadModules(config.pool.engine, options.modulesUrl);
   const engine = engineOf(modules);
   let runtime: Runtime<ScanPool> | undefined;
-  const live = (): LiveFigures => liveFiguresOf(runtime!, renewals, socketThreads);
+  // SAFETY: nothing asks for the runtime before a socket is open.
+  const running = (): Runtime<ScanPool> => runtime!;
+  const live = (): LiveFigures => liveFiguresOf(running(), renewals, socketThreads);
   const metrics = new Metrics(VERSION, EVALUATOR_VERSION, [...DIALECTS.keys()], live, ROUTE_LABELS);
   metrics.noteEngine(engine);
   const audit =
     options.audit ?? openAudit(config.audit, log, { onFailed: (output) => metrics.recordAuditFailure(output) });
   const keys = new KeyRing(config.auth.keys);
-  const policies = options.catalog && policiesOf(options.catalog, config, metrics, log);
+  const saved = catalog && { catalog, policies: policiesOf(catalog, config, metrics, log) };
   const cache = new ColumnCache({ config, metrics, warn: (fields, message) => log.warn(fields, message) });
-  const stopping = new AbortController();
-  const brokerSide =
+  const kafka =
+    saved &&
     config.kafka &&
-    brokerSideOf(config.kafka, config.views.hash_secret, options.catalog!, policies!, log, stopping.signal);
-  const groupMonitor = options.catalog && groupMonitorOf(options.catalog, policies!, brokerSide?.cluster, log);
-  const kafkaSide = brokerSide && {
-    ...brokerSide,
-    matchLag: matchLagOf(brokerSide, options.catalog!, groupMonitor!, () => runtime!, metrics, log),
-    grace: graceOf(config, options.catalog!, policies!, log),
-    isTrial: options.isTrial === true,
-    address: () => kafka!.address,
-    load: () => kafka!.usage.load.report(),
-    openView: (view: StoredView, reader: ViewReader) => openView(runtime!, policies!, view, reader),
-    filterOf: (...asked: Parameters<KafkaSide['filterOf']>) => filterOf(runtime!, ...asked),
-  };
+    new KafkaService({
+      ...saved,
+      settings: config.kafka,
+      hashSecret: config.views.hash_secret,
+      catalogGraceMs: config.catalog.grace,
+      isTrial: options.isTrial === true,
+      groupMonitorOf: (cluster) => groupMonitorOf(saved, cluster, log),
+      running,
+      metrics,
+      audit,
+      renewals,
+      log,
+    });
+  const groupMonitor = kafka?.groupMonitor ?? (saved && groupMonitorOf(saved, undefined, log));
   const isRunning = () => runtime !== undefined && runtime.pool.workers > 0 && !runtime.runner.stopped.aborted;
   let isDraining = false;
   const app = await buildApp({
     tls,
     groupMonitor,
-    isCatalogUp: options.catalog && catalogProbeOf(options.catalog),
-    kafka: kafkaSide,
+    isCatalogUp: catalog && catalogProbeOf(catalog),
+    kafka,
     config,
     keys,
     audit,
@@ -223,12 +209,12 @@ async function startWithCatalog(config: Config, options: ServiceOptions, renewal
     clock: PROCESS_CLOCK,
     wallClock: WALL_CLOCK,
     log,
-    ...(options.catalog === undefined ? {} : { catalog: options.catalog }),
-    runner: () => runtime!.runner,
+    ...(catalog === undefined ? {} : { catalog }),
+    runner: () => running().runner,
     index: () => index,
     isDraining: () => isDraining,
-    handover: () => kafka?.handover,
-    whyNotReady: readinessOf(isRunning, options.catalog, kafkaSide, PROCESS_CLOCK),
+    handover: () => kafka?.listener?.handover,
+    whyNotReady: readinessOf(isRunning, catalog, kafka, PROCESS_CLOCK),
   });
   const loopDelays = monitorEventLoopDelay({ resolution: LOOP_DELAY_PERIOD_MS });
   runtime = await startRuntime({
@@ -247,7 +233,7 @@ async function startWithCatalog(config: Config, options: ServiceOptions, renewal
     inputs: options.inputs,
     onSlice: (...slice) => index.noteSlice(...slice),
     loopDelay: new LoopDelayGuard(loopDelays, LOOP_DELAY_PERIOD_MS, config.admission.loop_delay_max),
-    ...(policies === undefined ? {} : { policies }),
+    ...(saved === undefined ? {} : { policies: saved.policies }),
     startPool: (poolOptions, warmUp) =>
       ScanPool.start(
         {
@@ -282,7 +268,6 @@ async function startWithCatalog(config: Config, options: ServiceOptions, renewal
   if (sharing !== undefined) log.warn({}, sharing);
   loopDelays.enable();
   groupMonitor?.start();
-  kafkaSide?.grace?.start();
   cache.start();
   renewals.start();
   if (!isGuarded(config.auth) && config.http.tls_ca === '' && !isLoopback(config.http.host)) {
@@ -301,18 +286,13 @@ async function startWithCatalog(config: Config, options: ServiceOptions, renewal
     workers,
     onLost: (fault) => log.error({ fault: faultPlace(fault) }, 'a socket thread was lost'),
   });
-  const reconciling = kafkaSide?.reconciler.run(stopping.signal);
   const listener = new HttpListener(app, log);
-  let kafka: KafkaListener | undefined;
   const stop = async (graceMs: number): Promise<void> => {
     renewals.stop();
-    await stopService(app.server, listener, runtime, graceMs, kafka);
+    await stopService(app.server, listener, runtime, graceMs, kafka?.listener);
     await audit?.close();
     groupMonitor?.stop();
-    kafkaSide?.grace?.stop();
-    stopping.abort();
-    await reconciling;
-    await kafkaSide?.cluster.close();
+    await kafka?.close();
     await runtime.close();
     socketThreads.close();
     await cache.close();
@@ -322,23 +302,7 @@ async function startWithCatalog(config: Config, options: ServiceOptions, renewal
   try {
     const access = new RenewedAccess({ auth: config.auth, keys, renewals, clock: WALL_CLOCK, log });
     if (options.given !== undefined) await access.start(options.given);
-    if (config.kafka !== undefined) {
-      const { fetchFilter } = runtime;
-      const broker = { cluster: kafkaSide!.cluster, stopped: stopping.signal };
-      kafka = await openKafka(
-        config.kafka,
-        broker,
-        log,
-        { audit, renewals },
-        {
-          policies: policies!,
-          grace: kafkaSide!.grace,
-          groupMonitor: groupMonitor!,
-          fetchFilter,
-          metrics,
-        },
-      );
-    }
+    await kafka?.open();
     const address = options.hasPort === false ? '' : await listener.open(config.http);
     let closed: Promise<void> | undefined;
     const graceMs = options.graceMs ?? SHUTDOWN_GRACE_MS - GRACE_MARGIN_MS;
@@ -346,13 +310,13 @@ async function startWithCatalog(config: Config, options: ServiceOptions, renewal
       app,
       address,
       linkAddress: tls?.certified(address) ?? address,
-      kafkaAddress: kafka?.address,
+      kafkaAddress: kafka?.address(),
       renewKeys: (renewed) => access.replaceKeys(renewed),
       renewAccess: (readGiven) => access.reload(readGiven),
       renewFiles: () => renewals.check(),
       handOver: () => {
         isDraining = config.http.drain_time > 0;
-        return handOver(config.http.drain_time, graceMs, kafka);
+        return handOver(config.http.drain_time, graceMs, kafka?.listener);
       },
       close: () => (closed ??= stop(graceMs)),
     };
@@ -360,149 +324,6 @@ async function startWithCatalog(config: Config, options: ServiceOptions, renewal
     await stop(0);
     throw thrown;
   }
-}
-
-function brokerSideOf(
-  settings: ListenerSettings,
-  hashSecret: string,
-  catalog: Catalog,
-  policies: Policies,
-  log: Logger,
-  stopped: AbortSignal,
-): Omit<KafkaSide, 'grace' | 'matchLag' | 'isTrial' | 'address' | 'load' | 'openView' | 'filterOf'> {
-  const cluster = new Cluster('kafka.broker', settings.broker, ADMIN_ANSWER_MS_MAX);
-  const admin = new TopicAdmin(cluster, settings.broker, stopped);
-  const topics = () => policies.kafkaTopics(settings.stream);
-  const privateProblems = new PrivateProblems(admin, settings.private_bases);
-  const warn = (fields: object, message: string): void => log.warn(fields, message);
-  const expiry = new ExpiryWatch({ admin, catalog, settings, unixMs: WALL_CLOCK.unixMs, warn });
-  const reconciler = new ViewReconciler({
-    admin,
-    expiry,
-    privateProblems,
-    filterProblems: new FilterProblems(catalog, hashSecret),
-    catalog,
-    views: async () => (await topics()).views,
-    info: (fields, message) => log.info(fields, message),
-    warn,
-    onFault: (fault) => log.error({ fault: faultPlace(fault) }, 'fault in the check of views'),
-  });
-  const lastTopics = () => policies.lastKafkaTopics(settings.stream);
-  return { settings, cluster, admin, privateProblems, reconciler, expiry, topics, lastTopics };
-}
-
-function graceOf(config: Config, catalog: Catalog, policies: Policies, log: Logger): CatalogGrace | undefined {
-  if (config.kafka === undefined || config.catalog.grace === 0) return undefined;
-  return new CatalogGrace({
-    graceMs: config.catalog.grace,
-    stream: config.kafka.stream,
-    catalog,
-    policies,
-    clock: PROCESS_CLOCK,
-    log,
-    onFault: (fault) => log.error({ fault: faultPlace(fault) }, 'catalog fault'),
-  });
-}
-
-/** Without `kafka.fetch_once`, nobody has agreed that Winnow's principal reads records and uses up its quota. */
-function matchLagOf(
-  { settings, cluster }: Pick<KafkaSide, 'settings' | 'cluster'>,
-  catalog: Catalog,
-  { gaps }: GroupMonitor,
-  running: () => Runtime,
-  metrics: Metrics,
-  log: Logger,
-): MatchLag | undefined {
-  if (!settings.fetch_once || settings.match_lag_rate === 0) return undefined;
-  const passes = new JointPasses((...turn) => running().runner.runPasses(STATUS_SHARD, ...turn));
-  const runPass = passes.run.bind(passes);
-  return new MatchLag({
-    catalog,
-    gaps,
-    open: (name, signal) => PartitionLog.open(cluster, name, signal, true),
-    clock: PROCESS_CLOCK,
-    bytesPerSecond: settings.match_lag_rate,
-    finderOf: async (entry, topic) => {
-      const { ViewFilter } = await import('./listener/by-name/view-filter.js');
-      const { fetched, fetchFilter } = running();
-      return new ViewFilter(entry, topic, { clock: PROCESS_CLOCK, fetched, costly: fetchFilter.costly, runPass });
-    },
-    onFetch: (bytes) => metrics.recordMatchLagFetch(bytes),
-    warn: (fields, message) => log.warn(fields, message),
-  });
-}
-
-/** Loads the listener's code only for a service that uses it. */
-async function openKafka(
-  settings: ListenerSettings,
-  broker: { readonly cluster: Cluster; readonly stopped: AbortSignal },
-  log: Logger,
-  parts: { readonly audit: Audit | undefined; readonly renewals: Renewals },
-  filtering: Omit<FilteringOptions, 'settings' | 'rangesOf' | 'clock' | 'log' | 'onFault'>,
-): Promise<KafkaListener> {
-  const { KafkaListener } = await import('./listener/kafka-listener.js');
-  const { createFetchHandler } = await import('./listener/fetch/handler.js');
-  const { rejectedRangeTest } = await import('./listener/fetch/rejected-ranges.js');
-  const { LostViews } = await import('./listener/views/lost-views.js');
-  if (settings.isOpen) {
-    log.warn({ host: settings.listen.host }, 'anyone who can reach the Kafka listener can reach the broker behind it');
-  }
-  const shared = {
-    clock: PROCESS_CLOCK,
-    warn: (fields: object, message: string) => log.warn(fields, message),
-    onFault: (fault: unknown) => log.error({ fault: faultPlace(fault) }, 'Kafka listener fault'),
-  };
-  logProxyRights(settings, broker, log).catch(shared.onFault);
-  const onWithheld = (clientId: string, view: string): void => {
-    filtering.metrics.fetches.recordWithheld('view_lost');
-    filtering.groupMonitor.lostViewReaders.note(clientId, view);
-  };
-  // A lookup remembers the brokers that have failed, so each question gets its own.
-  const rangesOf: FilteringOptions['rangesOf'] = (...asked) =>
-    new KafkaOffsetLookup(broker.cluster, broker.stopped).ranges(...asked);
-  const fetching = { ...filtering, ...shared, settings, rangesOf, log };
-  const listener = await KafkaListener.open({
-    ...shared,
-    ...parts,
-    settings,
-    lostViews: new LostViews({ ...shared, ...broker, onWithheld }),
-    topics: filtering.policies,
-    grace: filtering.grace,
-    places: {
-      policies: filtering.policies,
-      rangesOf,
-      placesOf: (...asked) => new KafkaOffsetLookup(broker.cluster, broker.stopped).places(...asked),
-      isRejected: rejectedRangeTest(fetching, settings.clients),
-      onLost: (why) => filtering.metrics.fetches.recordLostPlace(why),
-    },
-    costOf: (entry) => filtering.fetchFilter.find(entry),
-    handleFetch: createFetchHandler(fetching),
-  });
-  for (const pool of ['requests', 'replies', 'filtered'] as const)
-    filtering.metrics.fetches.watchPool(pool, listener.pools[pool]);
-  filtering.metrics.fetches.watchConnections(listener.usage.users);
-  return listener;
-}
-
-async function openView(
-  { runner, fetched, fetchFilter: { costly } }: Runtime,
-  policies: Policies,
-  view: StoredView,
-  { shard, mayReadBase }: ViewReader,
-): ReturnType<KafkaSide['openView']> {
-  const { ViewSource } = await import('./listener/by-name/view-source.js');
-  const broker = runner.logs.broker(view.stream).remote;
-  const runPass = runner.runPass.bind(runner, shard);
-  return ViewSource.of(view, { clock: PROCESS_CLOCK, fetched, costly, policies, broker, mayReadBase, runPass });
-}
-
-async function filterOf(
-  { runner, fetched, fetchFilter: { costly } }: Runtime,
-  ...[entry, base, shard]: Parameters<KafkaSide['filterOf']>
-): ReturnType<KafkaSide['filterOf']> {
-  const { ViewFilter } = await import('./listener/by-name/view-filter.js');
-  const runPass = runner.runPass.bind(runner, shard);
-  return new ViewFilter(entry, base, { clock: PROCESS_CLOCK, fetched, costly, runPass });
 }
 
 function liveFiguresOf(
@@ -532,8 +353,7 @@ function policiesOf(catalog: Catalog, config: Config, metrics: Metrics, log: Log
 }
 
 function groupMonitorOf(
-  { progress }: Catalog,
-  policies: Policies,
+  { catalog: { progress }, policies }: { readonly catalog: Catalog; readonly policies: Policies },
   cluster: Cluster | undefined,
   log: Logger,
 ): GroupMonitor {

@@ -232,7 +232,15 @@ const ENTRY_POINTS = [
 ];
 
 /** They put the parts together, and may import anything. */
-const ROOTS = ['service.ts', 'stop-service.ts', 'runtime.ts', 'open-remote-log.ts', 'open-registries.ts', 'cli'];
+const ROOTS = [
+  'service.ts',
+  'kafka-service.ts',
+  'stop-service.ts',
+  'runtime.ts',
+  'open-remote-log.ts',
+  'open-registries.ts',
+  'cli',
+];
 
 /** Pure folders: time, processes and timers come in as values (docs/internals/architecture.md). */
 const PURE = ['core', 'wire', 'segment', 'codec', 'filter', 'admission'];

@@ -1,0 +1,235 @@
+/**
+ * The Kafka side of a service: the listener, Winnow's own connection to the broker behind it, and the checks of views.
+ *
+ * The HTTP routes need it before the runtime exists (`service.ts` explains why). So the constructor starts nothing, and
+ * `open` comes once the workers run. The listener's code is loaded only by a service that uses it.
+ */
+import type { Audit } from './audit/audit.js';
+import type { Catalog } from './catalog/catalog.js';
+import type { StoredView } from './catalog/views/view.js';
+import type { KafkaTopics } from './catalog/views/views.js';
+import type { ListenerSettings } from './config/listener-settings.js';
+import type { Renewals } from './config/renewals.js';
+import { PROCESS_CLOCK, WALL_CLOCK } from './core/clock.js';
+import { ADMIN_ANSWER_MS_MAX } from './core/limits/broker-limits.js';
+import type { KafkaSide, ViewReader } from './http/app-options.js';
+import { faultPlace, type Logger } from './http/log.js';
+import { Cluster } from './kafka/client/cluster.js';
+import { KafkaOffsetLookup } from './kafka/client/offset-lookup.js';
+import { PartitionLog } from './kafka/client/partition-log.js';
+import type { FilteringOptions } from './listener/fetch-options.js';
+import type { KafkaListener } from './listener/kafka-listener.js';
+import type { Metrics } from './metrics/metrics.js';
+import { CatalogGrace } from './run/groups/catalog-grace.js';
+import type { Policies } from './run/groups/policies.js';
+import type { RemoteView } from './run/logs/logs.js';
+import type { Runtime } from './runtime.js';
+import { STATUS_SHARD } from './status/group-lag.js';
+import type { GroupMonitor } from './status/group-monitor.js';
+import { JointPasses } from './status/joint-passes.js';
+import { MatchLag } from './status/match-lag.js';
+import type { FateFinder, ResolvedEntry } from './status/record-fate.js';
+import { ExpiryWatch } from './views/expiry-watch.js';
+import { FilterProblems } from './views/filter-problems.js';
+import { PrivateProblems } from './views/private-problems.js';
+import { logProxyRights } from './views/proxy-rights.js';
+import { TopicAdmin } from './views/topic-admin.js';
+import { ViewReconciler } from './views/view-reconciler.js';
+import type { LoadReport } from './wire/kafka-load.js';
+
+export interface KafkaServiceParts {
+  readonly settings: ListenerSettings;
+  /** `views.hash_secret`. */
+  readonly hashSecret: string;
+  /** `catalog.grace`. 0 turns it off. */
+  readonly catalogGraceMs: number;
+  readonly isTrial: boolean;
+  readonly catalog: Catalog;
+  readonly policies: Policies;
+  /** Called once. The monitor asks that cluster for the leaders of partitions. */
+  groupMonitorOf(cluster: Cluster): GroupMonitor;
+  /** Not called before `open`. */
+  running(): Runtime;
+  readonly metrics: Metrics;
+  /** Absent if it is turned off. */
+  readonly audit: Audit | undefined;
+  readonly renewals: Renewals;
+  readonly log: Logger;
+}
+
+export class KafkaService implements KafkaSide {
+  readonly settings: ListenerSettings;
+  readonly isTrial: boolean;
+  readonly cluster: Cluster;
+  readonly admin: TopicAdmin;
+  readonly groupMonitor: GroupMonitor;
+  readonly privateProblems: PrivateProblems;
+  readonly expiry: ExpiryWatch;
+  readonly reconciler: ViewReconciler;
+  readonly grace: CatalogGrace | undefined;
+  readonly matchLag: MatchLag | undefined;
+  /** Present once `open` has succeeded. */
+  listener: KafkaListener | undefined;
+  readonly #parts: KafkaServiceParts;
+  readonly #stopping = new AbortController();
+  #reconciling: Promise<void> | undefined;
+
+  constructor(parts: KafkaServiceParts) {
+    const { settings, catalog, log } = parts;
+    const warn = (fields: object, message: string): void => log.warn(fields, message);
+    this.#parts = parts;
+    this.settings = settings;
+    this.isTrial = parts.isTrial;
+    this.cluster = new Cluster('kafka.broker', settings.broker, ADMIN_ANSWER_MS_MAX);
+    this.admin = new TopicAdmin(this.cluster, settings.broker, this.#stopping.signal);
+    this.groupMonitor = parts.groupMonitorOf(this.cluster);
+    this.privateProblems = new PrivateProblems(this.admin, settings.private_bases);
+    this.expiry = new ExpiryWatch({ admin: this.admin, catalog, settings, unixMs: WALL_CLOCK.unixMs, warn });
+    this.reconciler = new ViewReconciler({
+      admin: this.admin,
+      expiry: this.expiry,
+      privateProblems: this.privateProblems,
+      filterProblems: new FilterProblems(catalog, parts.hashSecret),
+      catalog,
+      views: async () => (await this.topics()).views,
+      info: (fields, message) => log.info(fields, message),
+      warn,
+      onFault: (fault) => log.error({ fault: faultPlace(fault) }, 'fault in the check of views'),
+    });
+    this.grace = graceOf(parts);
+    this.matchLag = matchLagOf(parts, this.cluster, this.groupMonitor);
+  }
+
+  /** Starts the checks and opens the listener. Call `close` even if it rejects. */
+  async open(): Promise<void> {
+    const stopped = this.#stopping.signal;
+    this.grace?.start();
+    this.#reconciling = this.reconciler.run(stopped);
+    this.listener = await openListener(this.#parts, this, stopped);
+  }
+
+  /** Stops the checks, and leaves the broker. `stopService` closes the listener before that, together with HTTP. */
+  async close(): Promise<void> {
+    this.grace?.stop();
+    this.#stopping.abort();
+    await this.#reconciling;
+    await this.cluster.close();
+  }
+
+  // These are properties, so that a route can take them out of the object.
+  readonly address = (): string => this.#opened().address;
+  readonly load = (): LoadReport => this.#opened().usage.load.report();
+  readonly topics = (): Promise<KafkaTopics> => this.#parts.policies.kafkaTopics(this.settings.stream);
+  readonly lastTopics = (): KafkaTopics | undefined => this.#parts.policies.lastKafkaTopics(this.settings.stream);
+
+  async openView(view: StoredView, { shard, mayReadBase }: ViewReader): Promise<RemoteView> {
+    const { ViewSource } = await import('./listener/by-name/view-source.js');
+    const { policies } = this.#parts;
+    const { runner, fetched, fetchFilter } = this.#parts.running();
+    const { costly } = fetchFilter;
+    const broker = runner.logs.broker(view.stream).remote;
+    const runPass = runner.runPass.bind(runner, shard);
+    return ViewSource.of(view, { clock: PROCESS_CLOCK, fetched, costly, policies, broker, mayReadBase, runPass });
+  }
+
+  async filterOf(entry: ResolvedEntry, base: string, shard: string): Promise<FateFinder> {
+    const { ViewFilter } = await import('./listener/by-name/view-filter.js');
+    const { runner, fetched, fetchFilter } = this.#parts.running();
+    const runPass = runner.runPass.bind(runner, shard);
+    return new ViewFilter(entry, base, { clock: PROCESS_CLOCK, fetched, costly: fetchFilter.costly, runPass });
+  }
+
+  #opened(): KafkaListener {
+    if (this.listener === undefined) throw new Error("The Kafka listener isn't open yet.");
+    return this.listener;
+  }
+}
+
+function graceOf({ catalogGraceMs, settings, catalog, policies, log }: KafkaServiceParts): CatalogGrace | undefined {
+  if (catalogGraceMs === 0) return undefined;
+  return new CatalogGrace({
+    graceMs: catalogGraceMs,
+    stream: settings.stream,
+    catalog,
+    policies,
+    clock: PROCESS_CLOCK,
+    log,
+    onFault: (fault) => log.error({ fault: faultPlace(fault) }, 'catalog fault'),
+  });
+}
+
+/** Without `kafka.fetch_once`, nobody has agreed that Winnow's principal reads records and uses up its quota. */
+function matchLagOf(
+  { settings, catalog, running, metrics, log }: KafkaServiceParts,
+  cluster: Cluster,
+  { gaps }: GroupMonitor,
+): MatchLag | undefined {
+  if (!settings.fetch_once || settings.match_lag_rate === 0) return undefined;
+  const passes = new JointPasses((...turn) => running().runner.runPasses(STATUS_SHARD, ...turn));
+  const runPass = passes.run.bind(passes);
+  return new MatchLag({
+    catalog,
+    gaps,
+    open: (name, signal) => PartitionLog.open(cluster, name, signal, true),
+    clock: PROCESS_CLOCK,
+    bytesPerSecond: settings.match_lag_rate,
+    finderOf: async (entry, topic) => {
+      const { ViewFilter } = await import('./listener/by-name/view-filter.js');
+      const { fetched, fetchFilter } = running();
+      return new ViewFilter(entry, topic, { clock: PROCESS_CLOCK, fetched, costly: fetchFilter.costly, runPass });
+    },
+    onFetch: (bytes) => metrics.recordMatchLagFetch(bytes),
+    warn: (fields, message) => log.warn(fields, message),
+  });
+}
+
+async function openListener(
+  { settings, policies, running, metrics, audit, renewals, log }: KafkaServiceParts,
+  { cluster, grace, groupMonitor }: KafkaService,
+  stopped: AbortSignal,
+): Promise<KafkaListener> {
+  const { KafkaListener } = await import('./listener/kafka-listener.js');
+  const { createFetchHandler } = await import('./listener/fetch/handler.js');
+  const { rejectedRangeTest } = await import('./listener/fetch/rejected-ranges.js');
+  const { LostViews } = await import('./listener/views/lost-views.js');
+  if (settings.isOpen) {
+    log.warn({ host: settings.listen.host }, 'anyone who can reach the Kafka listener can reach the broker behind it');
+  }
+  const { fetchFilter } = running();
+  const broker = { cluster, stopped };
+  const shared = {
+    clock: PROCESS_CLOCK,
+    warn: (fields: object, message: string) => log.warn(fields, message),
+    onFault: (fault: unknown) => log.error({ fault: faultPlace(fault) }, 'Kafka listener fault'),
+  };
+  logProxyRights(settings, broker, log).catch(shared.onFault);
+  const onWithheld = (clientId: string, view: string): void => {
+    metrics.fetches.recordWithheld('view_lost');
+    groupMonitor.lostViewReaders.note(clientId, view);
+  };
+  // A lookup remembers the brokers that have failed, so each question gets its own.
+  const rangesOf: FilteringOptions['rangesOf'] = (...asked) => new KafkaOffsetLookup(cluster, stopped).ranges(...asked);
+  const fetching = { ...shared, policies, grace, groupMonitor, fetchFilter, metrics, settings, rangesOf, log };
+  const listener = await KafkaListener.open({
+    ...shared,
+    audit,
+    renewals,
+    settings,
+    lostViews: new LostViews({ ...shared, ...broker, onWithheld }),
+    topics: policies,
+    grace,
+    places: {
+      policies,
+      rangesOf,
+      placesOf: (...asked) => new KafkaOffsetLookup(cluster, stopped).places(...asked),
+      isRejected: rejectedRangeTest(fetching, settings.clients),
+      onLost: (why) => metrics.fetches.recordLostPlace(why),
+    },
+    costOf: (entry) => fetchFilter.find(entry),
+    handleFetch: createFetchHandler(fetching),
+  });
+  for (const pool of ['requests', 'replies', 'filtered'] as const)
+    metrics.fetches.watchPool(pool, listener.pools[pool]);
+  metrics.fetches.watchConnections(listener.usage.users);
+  return listener;
+}
