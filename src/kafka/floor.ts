@@ -12,6 +12,9 @@ export const NO_OFFSET = -1n;
 
 export const FLOOR_PREFIX = 'winnow:';
 
+/** The metadata of a commit of 0 that Winnow has made, or a tool through the listener. */
+export const RESET_MARK = `${FLOOR_PREFIX}reset`;
+
 /** 15 digits are always a safe integer. */
 const FLOOR = new RegExp(`^${FLOOR_PREFIX}(\\d{1,15})(?:@(\\d{1,15}))?$`);
 
@@ -32,9 +35,14 @@ export function commitOf(stored: Commit): number | undefined {
   return isReal ? Math.min(Number(stored.offset), Number.MAX_SAFE_INTEGER) : undefined;
 }
 
-/** Returns a real commit's metadata, unless the client has only repeated that of a floor. */
+/** True for a 0 that someone has asked for. Any other 0 may be a fall at a view's empty topic. */
+export function isReset({ offset, metadata }: Commit): boolean {
+  return offset === 0n && metadata === RESET_MARK;
+}
+
+/** Returns a real commit's metadata, unless that is Winnow's: the mark, or a floor's that the client has repeated. */
 export function metadataOf({ metadata }: Commit): string | null {
-  return FLOOR.test(metadata ?? '') ? '' : metadata;
+  return metadata === RESET_MARK || FLOOR.test(metadata ?? '') ? '' : metadata;
 }
 
 /** True for a floor in the format of 0.6.0. */

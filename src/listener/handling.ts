@@ -6,6 +6,7 @@
 import type { ApiName } from '../kafka/protocol/apis.js';
 import type { ConnectionAudit } from './connection-audit.js';
 import { ConnectionFault } from './connection-fault.js';
+import { setCommitMetadata } from './floors/commit-metadata.js';
 import { hideFloors } from './floors/hidden-floors.js';
 import type { PlaceKeeper } from './floors/place-keeper.js';
 import type { NamedPartition } from './pace.js';
@@ -116,7 +117,7 @@ export const HANDLING: Readonly<Record<ApiName, Handling>> = {
     after: [prepareAssignment],
   },
   StreamsGroupHeartbeat: { groups: memberGroup },
-  OffsetCommit: { groups: memberGroup, before: (call) => call.keeper?.keepFloors(call) },
+  OffsetCommit: { groups: memberGroup, before: setCommitMetadata },
   OffsetFetch: {
     groups: fetchedGroups,
     isStart: true,

@@ -71,6 +71,8 @@ export interface TopicReaders {
   readonly commits: Map<string, Map<string, () => Commits>>;
   /** In the same way. */
   readonly floors: Map<string, Map<string, () => Floors>>;
+  /** In the same way: those of the commits that are a 0 with the mark of a reset (../floor.ts). */
+  readonly resets: Map<string, Map<string, () => Commits>>;
   /** By group: whether it has a floor of 0.6.0 on any topic. */
   readonly hasOldFloor: Map<string, () => boolean>;
   /** Why some groups may be missing. */
@@ -295,13 +297,14 @@ export class KafkaOffsetLookup implements OffsetLookup {
   }
 
   async #findReaders(): Promise<TopicReaders> {
-    const readers: TopicReaders = { commits: new Map(), floors: new Map(), hasOldFloor: new Map() };
+    const readers: TopicReaders = { commits: new Map(), floors: new Map(), resets: new Map(), hasOldFloor: new Map() };
     const askFor = async (node: BrokerAddress, names: readonly string[]): Promise<void> => {
-      for (const { group, error, topics, floors, hasOldFloor } of await this.#ask(node, commitsOf(names))) {
+      for (const { group, error, topics, floors, resets, hasOldFloor } of await this.#ask(node, commitsOf(names))) {
         if (error !== KAFKA_ERRORS.none) readers.refusal ??= this.#refusal(error);
         readers.hasOldFloor.set(group, hasOldFloor);
         for (const [topic, read] of topics) groupsOn(readers.commits, topic).set(group, read);
         for (const [topic, read] of floors) groupsOn(readers.floors, topic).set(group, read);
+        for (const [topic, read] of resets) groupsOn(readers.resets, topic).set(group, read);
       }
     };
     const refusal = await this.#forGroups(() => true, askFor);

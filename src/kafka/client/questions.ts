@@ -4,7 +4,7 @@ import { TIME_LOOKUP_MS_MAX } from '../../core/limits/broker-limits.js';
 import type { EpochEnd } from '../../core/same-log.js';
 import type { ReplyMemory } from '../../source/remote/reply-socket.js';
 import { BrokerFault } from '../../source/remote/retries.js';
-import { type Commit, commitOf, floorOf, isOldFloor } from '../floor.js';
+import { type Commit, commitOf, floorOf, isOldFloor, isReset } from '../floor.js';
 import type { Api } from '../protocol/apis.js';
 import type { Messages } from '../protocol/declare.js';
 import { KAFKA_ERRORS } from '../protocol/error-codes.js';
@@ -380,6 +380,8 @@ export interface GroupCommits {
   readonly topics: ReadonlyMap<string, () => Commits>;
   /** For the same topics. A floor is never among the commits. */
   readonly floors: ReadonlyMap<string, () => Floors>;
+  /** For the same topics: those of the commits that are resets to 0. */
+  readonly resets: ReadonlyMap<string, () => Commits>;
   readonly hasOldFloor: () => boolean;
 }
 
@@ -398,13 +400,16 @@ function groupCommits({
   group,
   error,
   topics,
-}: ValueOf<typeof groupMessages.OFFSET_FETCH_FULL.reply>['groups'][number]) {
+}: ValueOf<typeof groupMessages.OFFSET_FETCH_FULL.reply>['groups'][number]): GroupCommits {
+  const byTopic = (decode: typeof commitOf): Map<string, () => Commits> =>
+    new Map(topics.map(({ name, partitions }) => [name, () => decoded(partitions.decode(), decode)]));
   return {
     group,
     error: error === KAFKA_ERRORS.groupNotFound ? KAFKA_ERRORS.none : error,
-    topics: new Map(topics.map(({ name, partitions }) => [name, () => decoded(partitions.decode(), commitOf)])),
+    topics: byTopic(commitOf),
     hasOldFloor: () => topics.some(({ partitions }) => partitions.decode().some(isOldFloor)),
-    floors: new Map(topics.map(({ name, partitions }) => [name, () => decoded(partitions.decode(), floorOf)])),
+    floors: byTopic(floorOf),
+    resets: byTopic((stored) => (isReset(stored) ? 0 : undefined)),
   };
 }
 

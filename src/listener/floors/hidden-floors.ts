@@ -1,10 +1,11 @@
 /**
- * Takes floors out of a reply to OffsetFetch. A program may parse the metadata of its commits, and must find none.
+ * Takes floors and the marks of resets out of a reply to OffsetFetch. A program may parse or repeat the metadata of its
+ * commits, and must find none of ours.
  *
  * A consumer names its partitions, and a floor is "no commit" to it. A tool asks for all of a group's commits, and gets
  * a plain one. Left out, that partition would be missing from `--all-topics`, and `--to-current` would take its end.
  */
-import { FLOOR_PREFIX, floorOf, NO_OFFSET } from '../../kafka/floor.js';
+import { FLOOR_PREFIX, floorOf, NO_OFFSET, RESET_MARK } from '../../kafka/floor.js';
 import { KAFKA_ERRORS } from '../../kafka/protocol/error-codes.js';
 import type { ValueOf } from '../../kafka/protocol/fields.js';
 import { OFFSET_FETCH_FULL } from '../../kafka/protocol/group-messages.js';
@@ -28,7 +29,7 @@ export interface FloorReader {
   beginningAtFloors(call: ViewCall, floored: readonly Floored[]): Promise<ReadonlySet<number>[]>;
 }
 
-/** Returns undefined if the reply has no floor. Without `reader`, floors mean nothing, and lists leave them out. */
+/** Returns undefined if the reply has neither. Without `reader`, floors mean nothing, and lists leave them out. */
 export async function hideFloors(call: ViewCall, body: Buffer, reader?: FloorReader): Promise<Uint8Array | undefined> {
   const { version } = call.request;
   const reply = body.includes(FLOOR_PREFIX) ? ifReadable(() => OFFSET_FETCH_FULL.reply.read(body, version)) : undefined;
@@ -50,7 +51,7 @@ export async function hideFloors(call: ViewCall, body: Buffer, reader?: FloorRea
   const atFloors = new Map(listed.map(({ topic }, at) => [topic, found?.[at]]));
   const hidden = withCommits(reply, (stored, topic) => {
     const floor = floorOf(stored);
-    if (floor === undefined) return [stored];
+    if (floor === undefined) return [stored.metadata === RESET_MARK ? { ...stored, metadata: '' } : stored];
     if (!atFloors.has(topic)) return [plain(stored, NO_OFFSET)];
     if (reader === undefined) return [];
     return [plain(stored, BigInt(atFloors.get(topic)!.has(stored.index) ? floor : Math.max(Number(stored.offset), 0)))];

@@ -11,7 +11,6 @@ import { REPLY_HELD_MS_MAX } from '../../core/limits/start-limits.js';
 import { type AskBroker, VERSIONS, type Versions } from '../../kafka/client/questions.js';
 import { NO_OFFSET } from '../../kafka/floor.js';
 import type { ApiName } from '../../kafka/protocol/apis.js';
-import { OFFSET_COMMIT } from '../../kafka/protocol/commit-messages.js';
 import { KAFKA_ERRORS } from '../../kafka/protocol/error-codes.js';
 import { SYNC_GROUP } from '../../kafka/protocol/member-messages.js';
 import { ifReadable } from '../../kafka/protocol/message-reader.js';
@@ -23,6 +22,7 @@ import type { ViewCall } from '../views/bases.js';
 import { offsetsAskedFor } from '../views/offsets.js';
 import type { ViewRequests } from '../views/view-requests.js';
 import { type Assigning, prepareAssignment, renewCommits } from './assignment.js';
+import type { CommitRequest } from './commit-metadata.js';
 import type { ClientOfConnection, Floors } from './floors.js';
 import type { Floored, FloorReader } from './hidden-floors.js';
 import { ResumedReads } from './resumed-reads.js';
@@ -129,20 +129,19 @@ export class PlaceKeeper implements FloorReader {
   }
 
   /** kafkajs commits −1 when it is out of range. Without a floor in that commit, its next restart would skip matches. */
-  async keepFloors({ request }: ViewCall): Promise<Uint8Array | undefined> {
-    const commit = ifReadable(() => OFFSET_COMMIT.request.read(request.body, request.version));
+  async keepFloors(commit: CommitRequest): Promise<CommitRequest> {
     const erases = (one: { offset: bigint; metadata: string | null }): boolean =>
       one.offset === NO_OFFSET && !one.metadata;
-    const erased = commit?.topics.filter(
+    const erased = commit.topics.filter(
       ({ name, partitions }) => partitions.some(erases) && this.reads.mayBeFiltered(name),
     );
-    if (!erased?.length) return undefined;
+    if (erased.length === 0) return commit;
     await this.#options.confirmLogin();
     const notes = await this.#resumeOffsetsOf([...new Set(erased.map(({ name }) => name))]);
     const { floors } = this.#options;
     const isOwn = ({ state, owner, unread }: StartNote): boolean =>
-      state === 'overtaken' || (unread !== undefined && owner === floors.digest(commit!.group));
-    const topics = commit!.topics.map((topic) => ({
+      state === 'overtaken' || (unread !== undefined && owner === floors.digest(commit.group));
+    const topics = commit.topics.map((topic) => ({
       ...topic,
       partitions: topic.partitions.map((one) => {
         const note = notes?.get(keyOf({ topic: topic.name, index: one.index }))?.find(isOwn);
@@ -150,7 +149,7 @@ export class PlaceKeeper implements FloorReader {
         return { ...one, ...floors.format.commit(note.floor, Math.max(note.start ?? note.floor, 0)) };
       }),
     }));
-    return OFFSET_COMMIT.request.write({ ...commit, topics }, request.version);
+    return { ...commit, topics };
   }
 
   get #habits(): Pick<Assigning, 'recovery' | 'asksForEnd'> {

@@ -42,12 +42,14 @@ export class Coordinator {
       }),
     }));
     broker.on(OFFSET_COMMIT, ({ group, member, generation, topics }) => ({
-      topics: topics.map(({ name, partitions }) => ({
+      topics: topics.map(({ name, id, partitions }) => ({
         name,
+        id,
         partitions: partitions.map(({ index, offset, metadata }) => {
-          const isMember = member === MEMBER && generation === GENERATION;
+          const isMember = generation < 0 || (member === MEMBER && generation === GENERATION);
+          const topic = name || [...broker.topics].find(([, one]) => one.id === id)![0];
           const error = isMember ? this.commitError : KAFKA_ERRORS.unknownMember;
-          if (error === 0) this.commits.set(`${group} ${name} ${index}`, { offset, metadata });
+          if (error === 0) this.commits.set(`${group} ${topic} ${index}`, { offset, metadata });
           return { index, error };
         }),
       })),

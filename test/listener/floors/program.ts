@@ -77,10 +77,16 @@ export class Program {
     return topics.flatMap(({ partitions }) => partitions.decode()).map((one) => [Number(one.offset), one.metadata]);
   }
 
-  async commit(offset: number): Promise<void> {
-    const topics = [{ name: this.#topic, partitions: [{ index: 0, offset: BigInt(offset) }] }];
+  async commit(offset: number, metadata: string | null = null): Promise<void> {
+    const topics = [{ name: this.#topic, partitions: [{ index: 0, offset: BigInt(offset), metadata }] }];
     const member = { group: this.#group, generation: GENERATION, member: MEMBER };
     await this.#ask('coordinator', OFFSET_COMMIT, 5, { ...member, topics });
+  }
+
+  /** Commits without a generation, as a tool does, or a consumer with `assign()`. `id` is the topic's, for version 10. */
+  async commitFromOutside(offset: number, metadata = '', id?: string): Promise<void> {
+    const topics = [{ name: this.#topic, id, partitions: [{ index: 0, offset: BigInt(offset), metadata }] }];
+    await this.#ask('coordinator', OFFSET_COMMIT, id === undefined ? 8 : 10, { group: this.#group, topics });
   }
 
   /** Asks for the latest offset, or for that at a time. Returns an error as a text. */
