@@ -29,7 +29,7 @@ import type { GroupMonitor } from './status/group-monitor.js';
 import { JointPasses } from './status/joint-passes.js';
 import { MatchLag } from './status/match-lag.js';
 import type { FateFinder, ResolvedEntry } from './status/record-fate.js';
-import { ExpiryWatch } from './views/expiry-watch.js';
+import { ExpiryWatch } from './positions/ages.js';
 import { FilterProblems } from './views/filter-problems.js';
 import { PrivateProblems } from './views/private-problems.js';
 import { logProxyRights } from './views/proxy-rights.js';

@@ -28,7 +28,7 @@ const AGAINST_LOSS = [
   'listener/view-logs/simulation.plain',
   'listener/view-logs/tenants.long',
   'views/copy-offsets.long',
-  'views/rewind-plan',
+  'positions/rewind-plan',
   // The listener, with real brokers and clients
   'integration/clients/defaults.long',
   'integration/clients/joined-batches.long',

@@ -174,7 +174,7 @@ export const SLOW_FILES: readonly string[] = [
   'source/record-stamps',
   'source/store',
   'status/match-turns',
-  'views/expiry-watch',
+  'positions/expiry-watch',
   'views/view-reconciler',
   'wire/quick-check',
 ];

@@ -87,11 +87,12 @@ const MAY_IMPORT: Record<string, readonly string[]> = {
   catalog: ['wire', 'segment', 'codec', 'filter', 'admission', 'source'],
   pool: ['wire', 'segment', 'codec', 'filter', 'scan'],
   run: ['wire', 'source', 'registry', 'admission', 'pool', 'metrics', 'catalog', 'scan'],
-  status: ['wire', 'source', 'kafka', 'metrics', 'catalog', 'scan', 'run'],
+  status: ['wire', 'source', 'kafka', 'metrics', 'catalog', 'scan', 'run', 'positions'],
   search: ['wire', 'source', 'filter', 'scan', 'run', 'status'],
   'column-cache': ['wire', 'config', 'metrics', 'source', 'scan', 'run'],
   listener: ['wire', 'admission', 'config', 'source', 'kafka', 'metrics', 'audit', 'scan', 'catalog', 'run', 'status'],
-  views: ['wire', 'config', 'source', 'kafka', 'catalog'],
+  views: ['wire', 'config', 'source', 'kafka', 'catalog', 'positions'],
+  positions: ['wire', 'source', 'kafka', 'catalog', 'views'],
   http: [
     'wire',
     'run',
@@ -106,6 +107,7 @@ const MAY_IMPORT: Record<string, readonly string[]> = {
     'config',
     'kafka',
     'views',
+    'positions',
   ],
   client: ['wire', 'filter'],
   oidc: [],
@@ -500,7 +502,9 @@ describe('the files', () => {
       {
         pattern: /\b(Math\.(max|min)\([^()]*|(push|unshift)\(\s*)(?<!\[)\.\.\./,
         where: source.filter(({ path }) =>
-          /^src\/(cli\/(admin|apply|browse|terminal)|client|console|http|kafka|metrics|run|status|views)/.test(path),
+          /^src\/(cli\/(admin|apply|browse|terminal)|client|console|http|kafka|metrics|positions|run|status|views)/.test(
+            path,
+          ),
         ),
         why: 'lists here grow with an installation, and a call with 125,000 arguments overflows the stack',
       },

@@ -19,7 +19,7 @@ import type { FateFinder, ResolvedEntry } from '../status/record-fate.js';
 import type { MatchLag } from '../status/match-lag.js';
 import type { RemoteView } from '../run/logs/logs.js';
 import type { Runner } from '../run/runner.js';
-import type { ExpiryWatch } from '../views/expiry-watch.js';
+import type { ExpiryWatch } from '../positions/ages.js';
 import type { PrivateProblems } from '../views/private-problems.js';
 import type { TopicAdmin } from '../views/topic-admin.js';
 import type { ViewReconciler } from '../views/view-reconciler.js';

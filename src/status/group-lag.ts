@@ -40,7 +40,7 @@ import {
 } from './kafka-lag.js';
 import { knownRanges, type KnownRanges } from './known-ranges.js';
 import { KnownStarts } from './known-starts.js';
-import { lacksEvidence, lacksPlace, risksOf } from './place-risks.js';
+import { lacksEvidence, lacksPlace, risksOf } from '../positions/risks.js';
 import { SharedRanges } from './shared-ranges.js';
 
 /** Lag measurements have their own shard, so they don't use up the slots of a consumer's. */

@@ -6,7 +6,7 @@ import type { KafkaGroup } from '../kafka/client/group-members.js';
 import type { GroupPlaces } from '../kafka/client/offset-lookup.js';
 import type { Range } from '../source/remote/remote-log.js';
 import type { GroupMember, LagProblem, Membership, PartitionStatus } from '../wire/group-status.js';
-import type { PlaceFacts } from './place-risks.js';
+import type { PlaceFacts } from '../positions/risks.js';
 
 export type Figures = Omit<PartitionStatus, 'partition_id' | 'stuck' | 'last_fault'>;
 

@@ -14,7 +14,7 @@ import { sqlCatalog } from '../../src/catalog/sql-catalog.js';
 import { aligned } from '../../src/cli/terminal-text.js';
 import { SavedFilters } from '../../src/client/filters.js';
 import { CATALOG_LIMITS } from '../../src/core/limits/catalog-limits.js';
-import { ExpiryWatch } from '../../src/views/expiry-watch.js';
+import { ExpiryWatch } from '../../src/positions/ages.js';
 import { runHere } from '../cli/run-here.js';
 import { CatalogScene, PAID } from '../support/catalog/catalog-scene.js';
 import { testDatabases } from '../support/catalog/databases.js';

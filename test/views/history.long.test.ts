@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, expect, it, onTestFinished } from 'vitest';
 import { cel, Winnow } from '../../src/client/client.js';
 import { LIST_GROUPS } from '../../src/kafka/protocol/group-messages.js';
-import { withinLimits } from '../../src/views/offset-snapshots.js';
+import { withinLimits } from '../../src/positions/snapshots.js';
 import { runHere } from '../cli/run-here.js';
 import { CatalogScene } from '../support/catalog/catalog-scene.js';
 import { newCatalog } from '../support/catalog/catalog.js';

@@ -10,7 +10,7 @@ import { ADMIN_ANSWER_MS_MAX } from '../../core/limits/broker-limits.js';
 import { listedPartitions } from '../../core/partition-list.js';
 import { Cluster } from '../../kafka/client/cluster.js';
 import { isWriteLock } from '../../kafka/client/view-topics.js';
-import { copyOffsets } from '../../views/copy-offsets.js';
+import { copyOffsets } from '../../positions/copy.js';
 import { TopicAdmin } from '../../views/topic-admin.js';
 import type { CopyOffsetsRequest, OffsetCopy } from '../../wire/offset-copy.js';
 import type { Warning } from '../../wire/warnings.js';

@@ -14,7 +14,7 @@ import { refuse } from '../../core/error-codes.js';
 import { type FieldLists, rewritesRecords, tableFormOf } from '../../core/options/filter-options.js';
 import { shellWord } from '../../core/shell-word.js';
 import { viewKey } from '../../core/view-key.js';
-import { changeNumbered, haveSameFilter } from '../../views/rewind-plan.js';
+import { changeNumbered, haveSameFilter } from '../../positions/plans/rewind-plan.js';
 import type { HistoryEntry } from '../../wire/view-history.js';
 import type { ViewStatus } from '../../wire/views.js';
 import { type CheckArguments, checkFirst, checkOptions } from '../check/check-first.js';

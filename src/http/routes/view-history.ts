@@ -4,7 +4,7 @@ import { MANAGE_VIEW, mayDo, maySeeView, SEE_VIEW } from '../../core/access/call
 import { onceForEach } from '../../core/once-for-each.js';
 import { RecentlyUsed } from '../../core/recently-used.js';
 import { viewKey } from '../../core/view-key.js';
-import { OffsetReading } from '../../views/offset-snapshots.js';
+import { OffsetReading } from '../../positions/snapshots.js';
 import { BATCH_HEADER } from '../../wire/tenant-sample.js';
 import { type HistoryEntry, type OffsetSnapshot, ViewHistorySchema } from '../../wire/view-history.js';
 import type { KafkaSide } from '../app-options.js';

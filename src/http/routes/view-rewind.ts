@@ -2,7 +2,7 @@
 import { checkGroupKey } from '../../catalog/naming.js';
 import { MANAGE_VIEW, maySeeView } from '../../core/access/caller.js';
 import { PROCESS_CLOCK } from '../../core/clock.js';
-import { rewindGroups, type Rewinding } from '../../views/rewind.js';
+import { rewindGroups, type Rewinding } from '../../positions/rewind.js';
 import * as wire from '../../wire/view-rewind.js';
 import { route, type RouteCall } from '../route.js';
 import { whoOf } from './catalog-change.js';

@@ -10,7 +10,7 @@ import { hidesFields } from '../../core/options/filter-options.js';
 import { viewKey } from '../../core/view-key.js';
 import type { LagOptions } from '../../status/group-lag.js';
 import type { AskedBases } from '../../views/acls.js';
-import { fallOf } from '../../views/offset-watch.js';
+import { fallOf } from '../../positions/watch.js';
 import { deletionWarning } from '../../views/other-winnow.js';
 import type { ViewStatus } from '../../wire/views.js';
 import type { KafkaSide } from '../app-options.js';

@@ -17,7 +17,7 @@ import type { RouteCall } from '../route.js';
 import { kafkaOf, livingView } from '../routes/view-call.js';
 import { statusesOf } from '../routes/view-status.js';
 import { type AskedRecord, findRecord, type StoredRecord, tryRevision } from './base-record.js';
-import { type Candidate, candidatesOf, type GroupPlace } from './candidates.js';
+import { type Candidate, candidatesOf, type GroupPlace } from '../../positions/timeline.js';
 import { answerOf, answerWithoutRecord, type GroupFacts } from './group-answer.js';
 
 const LOST: WhyVerdict = { verdict: 'unknown', detail: 'The history lacks an earlier filter.' };

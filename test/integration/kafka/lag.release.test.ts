@@ -7,7 +7,7 @@ import { type BrokerSettings, readBrokerUrl } from '../../../src/config/broker-u
 import { Cluster } from '../../../src/kafka/client/cluster.js';
 import { type ApiName, APIS } from '../../../src/kafka/protocol/apis.js';
 import type { GroupStatus, PartitionStatus } from '../../../src/wire/group-status.js';
-import { ExpiryWatch } from '../../../src/views/expiry-watch.js';
+import { ExpiryWatch } from '../../../src/positions/ages.js';
 import { runHere } from '../../cli/run-here.js';
 import { newCatalog } from '../../support/catalog/catalog.js';
 import { ask, serviceWith, stat, stopServices, type TestService } from '../../support/http-service.js';

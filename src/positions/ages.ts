@@ -15,7 +15,7 @@ import type { TopicReaders } from '../kafka/client/offset-lookup.js';
 import type { TopicRanges } from '../source/remote/remote-log.js';
 import type { PlaceRisk, PlaceRisks } from '../wire/group-status.js';
 import { type FilteredGroup, filteredGroupsIn, type Filters, filtersOf, placeKey } from './filtered-groups.js';
-import type { TopicAdmin } from './topic-admin.js';
+import type { TopicAdmin } from '../views/topic-admin.js';
 
 const MINUTE_MS = 60_000;
 

@@ -16,9 +16,9 @@ import type { KafkaOffsetLookup } from '../kafka/client/offset-lookup.js';
 import { isWriteLock, WRITE_LIMIT, WRITE_LOCK } from '../kafka/client/view-topics.js';
 import { KAFKA_ERRORS } from '../kafka/protocol/error-codes.js';
 import type { Warning } from '../wire/warnings.js';
-import { check, isThere, writeLimitOf } from './empty-topic.js';
-import { groupsPastZeroIn, listed } from './topic-groups.js';
-import type { TopicAdmin } from './topic-admin.js';
+import { check, isThere, writeLimitOf } from '../views/empty-topic.js';
+import { groupsPastZeroIn, listed } from '../views/topic-groups.js';
+import type { TopicAdmin } from '../views/topic-admin.js';
 
 export interface Giving {
   readonly admin: TopicAdmin;

@@ -5,7 +5,7 @@ import { openCatalog } from '../../src/catalog/open-catalog.js';
 import { DEFAULT_SETTINGS } from '../../src/catalog/settings.js';
 import type { StoredView } from '../../src/catalog/views/view.js';
 import type { KafkaGroup } from '../../src/kafka/client/group-members.js';
-import { ExpiryWatch } from '../../src/views/expiry-watch.js';
+import { ExpiryWatch } from '../../src/positions/ages.js';
 import type { TopicAdmin } from '../../src/views/topic-admin.js';
 import type { PlaceRisks } from '../../src/wire/group-status.js';
 import { testDatabases } from '../support/catalog/databases.js';

@@ -14,7 +14,7 @@ import { commandText, shellWord } from '../core/shell-word.js';
 import type { Commits } from '../kafka/client/questions.js';
 import type { TopicReaders } from '../kafka/client/offset-lookup.js';
 import type { OffsetFall } from '../wire/views.js';
-import { withTrails } from './group-trail.js';
+import { withTrails } from './trail.js';
 
 const CAUSE =
   "Unless someone reset it on purpose, a consumer has the broker's address in bootstrap.servers. At the broker, a view is an empty topic.";

@@ -13,10 +13,10 @@ import type { StoredOffset } from '../kafka/client/group-offsets.js';
 import { commitOf, floorCommit, floorOf, isOldFloor } from '../kafka/floor.js';
 import type { Range } from '../source/remote/remote-log.js';
 import type { RecommitRequest, RecommittedGroup } from '../wire/recommit.js';
-import { causeOf, obstaclesToCommit } from './commit-obstacles.js';
+import { causeOf, obstaclesToCommit } from './move.js';
 import type { FilteredGroup } from './filtered-groups.js';
-import { hasPlace, planOffset } from './offset-plan.js';
-import type { TopicAdmin } from './topic-admin.js';
+import { hasPlace, planOffset } from './plans/copy-plan.js';
+import type { TopicAdmin } from '../views/topic-admin.js';
 
 export interface Recommitting extends RecommitRequest {
   /** False while a replica may run that knows only the old format of floors. */

@@ -1,6 +1,6 @@
 /** Where a rewind takes one partition, for histories that are hard to make with a broker. */
 import { expect, it } from 'vitest';
-import { planRewind, type RewindFacts } from '../../src/views/rewind-plan.js';
+import { planRewind, type RewindFacts } from '../../src/positions/plans/rewind-plan.js';
 import type { GroupSnapshot, HistoryEntry } from '../../src/wire/view-history.js';
 
 type Step = Partial<HistoryEntry>;

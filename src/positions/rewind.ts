@@ -19,11 +19,11 @@ import { commitOf, floorOf } from '../kafka/floor.js';
 import type { Range } from '../source/remote/remote-log.js';
 import type { HistoryEntry } from '../wire/view-history.js';
 import type { RewindRequest } from '../wire/view-rewind.js';
-import { causeOf, obstaclesToCommit } from './commit-obstacles.js';
-import { editKnownOffsets, knownOffsetsOf } from './group-trail.js';
-import { hasPlace } from './offset-plan.js';
-import { changeNumbered, haveSameFilter, knowsGroup, type PlannedRewind, planRewind } from './rewind-plan.js';
-import type { TopicAdmin } from './topic-admin.js';
+import { causeOf, obstaclesToCommit } from './move.js';
+import { editKnownOffsets, knownOffsetsOf } from './trail.js';
+import { hasPlace } from './plans/copy-plan.js';
+import { changeNumbered, haveSameFilter, knowsGroup, type PlannedRewind, planRewind } from './plans/rewind-plan.js';
+import type { TopicAdmin } from '../views/topic-admin.js';
 
 /** Changes a group's note, so that a watch which still holds the old commits can't save them. The next one drops it. */
 const NO_PARTITION: KnownOffset = { partition: -1, offset: 0 };

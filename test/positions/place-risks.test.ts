@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { Refusal } from '../../src/core/error-codes.js';
 import { committedFigures, placeFactsOf, unreadRange } from '../../src/status/kafka-lag.js';
-import { risksOf } from '../../src/status/place-risks.js';
+import { risksOf } from '../../src/positions/risks.js';
 
 const LOG = { start: 5, end: 20 };
 const NAMES = { group: 'my group', topic: 'eu' };

@@ -1,7 +1,7 @@
 /** Where a group goes on in one partition, after it has moved between a base and its view. */
 import { expect, it } from 'vitest';
 import type { StoredOffset } from '../../src/kafka/client/group-offsets.js';
-import { planOffset } from '../../src/views/offset-plan.js';
+import { planOffset } from '../../src/positions/plans/copy-plan.js';
 
 const range = { start: 10, end: 100 };
 const commit = (offset: number, metadata = ''): StoredOffset => ({ index: 0, offset: BigInt(offset), metadata });

@@ -5,10 +5,10 @@
  * - No planned offset lies below the log start, where a `latest` consumer would jump to the end.
  * - The end is planned only where nothing is known of the group, so a second copy never moves it past records.
  */
-import type { StoredOffset } from '../kafka/client/group-offsets.js';
-import { commitOf, floorOf, metadataOf } from '../kafka/floor.js';
-import type { Range } from '../source/remote/remote-log.js';
-import type { CopiedPartition, CopyOffsetsRequest } from '../wire/offset-copy.js';
+import type { StoredOffset } from '../../kafka/client/group-offsets.js';
+import { commitOf, floorOf, metadataOf } from '../../kafka/floor.js';
+import type { Range } from '../../source/remote/remote-log.js';
+import type { CopiedPartition, CopyOffsetsRequest } from '../../wire/offset-copy.js';
 
 export interface PartitionFacts {
   readonly source: StoredOffset | undefined;

@@ -1,8 +1,8 @@
 /** Tells the offsets that go with a view's topic, so that a group can still be given its place on the base. */
 import type { StoredView, TopicNotes } from '../catalog/views/view.js';
 import type { Warning } from '../wire/warnings.js';
-import { isThere } from './empty-topic.js';
-import type { TopicAdmin } from './topic-admin.js';
+import { isThere } from '../views/empty-topic.js';
+import type { TopicAdmin } from '../views/topic-admin.js';
 
 /** About a screen of them. The log has all. */
 const GROUPS_TOLD_MAX = 50;

@@ -3,9 +3,9 @@ import { shellWord } from '../core/shell-word.js';
 import { KAFKA_ERRORS } from '../kafka/protocol/error-codes.js';
 import { groupRight, hasAcls } from '../kafka/rights-kind.js';
 import type { OffsetCopy } from '../wire/offset-copy.js';
-import { grantOptions } from './acl-rules.js';
-import { askOwnPrincipal } from './own-principal.js';
-import type { TopicAdmin } from './topic-admin.js';
+import { grantOptions } from '../views/acl-rules.js';
+import { askOwnPrincipal } from '../views/own-principal.js';
+import type { TopicAdmin } from '../views/topic-admin.js';
 
 /** What a tool's commit gets from a group with members: ILLEGAL_GENERATION, UNKNOWN_MEMBER_ID, REBALANCE_IN_PROGRESS. */
 const MEMBER_ERRORS: readonly number[] = [22, 25, 27];

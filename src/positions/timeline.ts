@@ -6,8 +6,8 @@
  *
  * Invariant: whatever isn't known adds candidates, and never removes one.
  */
-import type { KnownOffset } from '../../catalog/views/view.js';
-import type { HistoryEntry } from '../../wire/view-history.js';
+import type { KnownOffset } from '../catalog/views/view.js';
+import type { HistoryEntry } from '../wire/view-history.js';
 
 /** A change takes effect a moment after its time, and a producer's clock differs a little from ours. */
 const CHANGE_MICROS_MAX = 1_000_000;

@@ -16,11 +16,11 @@ import { commitOf, floorOf } from '../kafka/floor.js';
 import { KAFKA_ERRORS } from '../kafka/protocol/error-codes.js';
 import type { CopiedPartition, CopyOffsetsRequest, OffsetCopy } from '../wire/offset-copy.js';
 import type { Warning } from '../wire/warnings.js';
-import { causeOf, obstaclesToCommit } from './commit-obstacles.js';
-import { check } from './empty-topic.js';
-import { hasPlace, planOffset, type PlannedOffset } from './offset-plan.js';
-import type { TopicAdmin } from './topic-admin.js';
-import { mismatchesOf } from './view-problems.js';
+import { causeOf, obstaclesToCommit } from './move.js';
+import { check } from '../views/empty-topic.js';
+import { hasPlace, planOffset, type PlannedOffset } from './plans/copy-plan.js';
+import type { TopicAdmin } from '../views/topic-admin.js';
+import { mismatchesOf } from '../views/view-problems.js';
 
 const OTHER_WAY = ', or copy to a new group id';
 

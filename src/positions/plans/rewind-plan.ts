@@ -5,11 +5,11 @@
  * - No commit moves forwards, and a partition without a commit gets none. The present filter applies from its floor.
  * - Whatever is unknown leads further back, so it can only repeat records.
  */
-import type { KnownOffset } from '../catalog/views/view.js';
-import { refuse } from '../core/error-codes.js';
-import type { Range } from '../source/remote/remote-log.js';
-import type { HistoryEntry } from '../wire/view-history.js';
-import type { RewindRequest, RewoundPartition } from '../wire/view-rewind.js';
+import type { KnownOffset } from '../../catalog/views/view.js';
+import { refuse } from '../../core/error-codes.js';
+import type { Range } from '../../source/remote/remote-log.js';
+import type { HistoryEntry } from '../../wire/view-history.js';
+import type { RewindRequest, RewoundPartition } from '../../wire/view-rewind.js';
 
 export interface RewindFacts {
   readonly group: string;
