@@ -252,7 +252,7 @@ export class AdminBroker {
     }));
   }
 
-  private declareGroups(): void {
+  protected declareGroups(): void {
     const offsetsOf = (group: string): readonly number[] =>
       this.offsets.get(group) ??
       Array.from({ length: this.topics.get(this.commits.get(group)!)?.partitions ?? 0 }, () => 1);

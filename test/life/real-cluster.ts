@@ -1,0 +1,63 @@
+/** A life's cluster as a real broker. Its consumer is kcat, which joins, reads to the end, commits and leaves in one go. */
+import { execFile } from 'node:child_process';
+import { promisify } from 'node:util';
+import kafkajs from 'kafkajs';
+import { eventually } from '../support/http-service.js';
+import type { Cluster, Reading, Subscription } from './cluster.js';
+
+const KCAT_MS_MAX = 60_000;
+
+export async function realCluster(address: string): Promise<Cluster> {
+  const kafka = new kafkajs.Kafka({ brokers: [address], logLevel: kafkajs.logLevel.NOTHING, retry: { retries: 12 } });
+  const admin = kafka.admin();
+  const producer = kafka.producer({ createPartitioner: kafkajs.Partitioners.DefaultPartitioner });
+  await Promise.all([admin.connect(), producer.connect()]);
+  const deleteGroup = async (group: string): Promise<void> => {
+    if ((await admin.listGroups()).groups.some(({ groupId }) => groupId === group)) await admin.deleteGroups([group]);
+  };
+  return {
+    isMock: false,
+    address,
+    url: address,
+    async createTopic(topic, _view, numPartitions) {
+      await admin.createTopics({ topics: [{ topic, numPartitions }], waitForLeaders: false });
+      await eventually(() => admin.fetchTopicOffsets(topic).then(Boolean, () => false));
+    },
+    async deleteTopic(topic, groups) {
+      for (const group of groups) await deleteGroup(group);
+      await admin.deleteTopics({ topics: [topic] });
+    },
+    async append(topic, records) {
+      await producer.send({ topic, messages: records.map(({ key, value, partition }) => ({ key, value, partition })) });
+    },
+    deleteRecords: (topic, partition, before) =>
+      admin.deleteTopicRecords({ topic, partitions: [{ partition, offset: String(before) }] }),
+    deleteGroup,
+    setOpen() {
+      throw new Error('This broker has no authorizer.');
+    },
+    join: async (subscription) => ({
+      read: () => readWithKcat(subscription),
+      reconnect: async () => undefined,
+      leave: async () => undefined,
+    }),
+    stop: async () => void (await Promise.all([admin.disconnect(), producer.disconnect()])),
+  };
+}
+
+async function readWithKcat({ address, topic, group, policy }: Subscription): Promise<Reading> {
+  const settings = [`auto.offset.reset=${policy}`, `client.id=${group}`, 'fetch.wait.max.ms=20'];
+  const words = ['-b', address, '-e', '-J', ...settings.flatMap((one) => ['-X', one]), '-G', group, topic];
+  const { stdout, stderr } = await promisify(execFile)('kcat', words, { timeout: KCAT_MS_MAX, killSignal: 'SIGKILL' });
+  const positions: number[] = [];
+  for (const [, partition, offset] of stderr.matchAll(/Reached end of topic \S+ \[(\d+)\] at offset (\d+)/g))
+    positions[Number(partition)] = Number(offset);
+  const lines = stdout.split('\n').filter(Boolean);
+  const deliveries = lines.map(
+    (line) => JSON.parse(line) as { partition: number; offset: number; payload: string | null },
+  );
+  return {
+    deliveries: deliveries.map(({ partition, offset, payload }) => ({ partition, offset, value: payload })),
+    positions,
+  };
+}

@@ -1,0 +1,53 @@
+/** The records of a life: Debezium's change events of a small table of orders, and some that are cut off. */
+
+export interface Row {
+  readonly id: number;
+  readonly org: string;
+  readonly region: string;
+  /** A string is a mismatch for the conditions that test it. */
+  readonly total: number | string;
+  readonly email: string;
+  readonly phone: string;
+}
+
+/** What a producer does to one row. A `delete` of a row that doesn't exist inserts it. */
+export interface Write extends Pick<Row, 'id' | 'region' | 'total'> {
+  readonly kind: 'put' | 'delete' | 'broken';
+}
+
+export interface Change {
+  readonly id: number;
+  readonly before: Row | null;
+  readonly after: Row | null;
+  readonly isBroken: boolean;
+}
+
+export interface Place {
+  readonly partition: number;
+  readonly offset: number;
+}
+
+export interface LogRecord extends Change, Place {
+  readonly key: string;
+  readonly value: string;
+}
+
+/** What a consumer's program has got. */
+export interface Delivery extends Place {
+  readonly value: string | null;
+}
+
+/** A row never changes hands. */
+export function rowOf({ id, region, total }: Write): Row {
+  return { id, org: id % 3 === 2 ? 'birch' : 'acme', region, total, email: `mail-${id}`, phone: `phone-${id}` };
+}
+
+export function encoded({ id, before, after, isBroken }: Change): Pick<LogRecord, 'key' | 'value'> {
+  const op = before === null ? 'c' : after === null ? 'd' : 'u';
+  const value = JSON.stringify({ before, after, source: { db: 'shop', table: 'orders' }, op });
+  return { key: JSON.stringify({ id }), value: isBroken ? value.slice(0, -3) : value };
+}
+
+export function placeText({ partition, offset }: Place): string {
+  return `offset ${offset} of partition ${partition}`;
+}
