@@ -29,7 +29,8 @@ import type { GroupMonitor } from './status/group-monitor.js';
 import { JointPasses } from './status/joint-passes.js';
 import { MatchLag } from './status/match-lag.js';
 import type { FateFinder, ResolvedEntry } from './status/record-fate.js';
-import { ExpiryWatch } from './positions/ages.js';
+import { OffsetAges } from './positions/ages.js';
+import { OffsetWatch } from './positions/watch.js';
 import { FilterProblems } from './views/filter-problems.js';
 import { PrivateProblems } from './views/private-problems.js';
 import { logProxyRights } from './views/proxy-rights.js';
@@ -64,7 +65,8 @@ export class KafkaService implements KafkaSide {
   readonly admin: TopicAdmin;
   readonly groupMonitor: GroupMonitor;
   readonly privateProblems: PrivateProblems;
-  readonly expiry: ExpiryWatch;
+  readonly ages: OffsetAges;
+  readonly watch: OffsetWatch;
   readonly reconciler: ViewReconciler;
   readonly grace: CatalogGrace | undefined;
   readonly matchLag: MatchLag | undefined;
@@ -72,7 +74,7 @@ export class KafkaService implements KafkaSide {
   listener: KafkaListener | undefined;
   readonly #parts: KafkaServiceParts;
   readonly #stopping = new AbortController();
-  #reconciling: Promise<void> | undefined;
+  #checking: Promise<unknown> | undefined;
 
   constructor(parts: KafkaServiceParts) {
     const { settings, catalog, log } = parts;
@@ -84,17 +86,20 @@ export class KafkaService implements KafkaSide {
     this.admin = new TopicAdmin(this.cluster, settings.broker, this.#stopping.signal);
     this.groupMonitor = parts.groupMonitorOf(this.cluster);
     this.privateProblems = new PrivateProblems(this.admin, settings.private_bases);
-    this.expiry = new ExpiryWatch({ admin: this.admin, catalog, settings, unixMs: WALL_CLOCK.unixMs, warn });
-    this.reconciler = new ViewReconciler({
+    const checks = {
       admin: this.admin,
-      expiry: this.expiry,
-      privateProblems: this.privateProblems,
-      filterProblems: new FilterProblems(catalog, parts.hashSecret),
       catalog,
       views: async () => (await this.topics()).views,
-      info: (fields, message) => log.info(fields, message),
       warn,
-      onFault: (fault) => log.error({ fault: faultPlace(fault) }, 'fault in the check of views'),
+      onFault: (fault: unknown) => log.error({ fault: faultPlace(fault) }, 'fault in the check of views'),
+    };
+    this.ages = new OffsetAges({ ...checks, settings, unixMs: WALL_CLOCK.unixMs });
+    this.watch = new OffsetWatch({ ...checks, stream: settings.stream, ages: this.ages });
+    this.reconciler = new ViewReconciler({
+      ...checks,
+      privateProblems: this.privateProblems,
+      filterProblems: new FilterProblems(catalog, parts.hashSecret),
+      info: (fields, message) => log.info(fields, message),
     });
     this.grace = graceOf(parts);
     this.matchLag = matchLagOf(parts, this.cluster, this.groupMonitor);
@@ -104,7 +109,7 @@ export class KafkaService implements KafkaSide {
   async open(): Promise<void> {
     const stopped = this.#stopping.signal;
     this.grace?.start();
-    this.#reconciling = this.reconciler.run(stopped);
+    this.#checking = Promise.all([this.reconciler.run(stopped), this.watch.run(stopped)]);
     this.listener = await openListener(this.#parts, this, stopped);
   }
 
@@ -112,7 +117,7 @@ export class KafkaService implements KafkaSide {
   async close(): Promise<void> {
     this.grace?.stop();
     this.#stopping.abort();
-    await this.#reconciling;
+    await this.#checking;
     await this.cluster.close();
   }
 

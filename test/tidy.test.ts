@@ -91,7 +91,7 @@ const MAY_IMPORT: Record<string, readonly string[]> = {
   search: ['wire', 'source', 'filter', 'scan', 'run', 'status'],
   'column-cache': ['wire', 'config', 'metrics', 'source', 'scan', 'run'],
   listener: ['wire', 'admission', 'config', 'source', 'kafka', 'metrics', 'audit', 'scan', 'catalog', 'run', 'status'],
-  views: ['wire', 'config', 'source', 'kafka', 'catalog', 'positions'],
+  views: ['wire', 'config', 'source', 'kafka', 'catalog'],
   positions: ['wire', 'source', 'kafka', 'catalog', 'views'],
   http: [
     'wire',

@@ -19,7 +19,8 @@ import type { FateFinder, ResolvedEntry } from '../status/record-fate.js';
 import type { MatchLag } from '../status/match-lag.js';
 import type { RemoteView } from '../run/logs/logs.js';
 import type { Runner } from '../run/runner.js';
-import type { ExpiryWatch } from '../positions/ages.js';
+import type { OffsetAges } from '../positions/ages.js';
+import type { OffsetWatch } from '../positions/watch.js';
 import type { PrivateProblems } from '../views/private-problems.js';
 import type { TopicAdmin } from '../views/topic-admin.js';
 import type { ViewReconciler } from '../views/view-reconciler.js';
@@ -69,7 +70,8 @@ export interface KafkaSide {
   readonly admin: TopicAdmin;
   readonly privateProblems: PrivateProblems;
   readonly reconciler: ViewReconciler;
-  readonly expiry: ExpiryWatch;
+  readonly ages: OffsetAges;
+  readonly watch: OffsetWatch;
   /** Returns the `HOST:PORT` that clients are told. */
   address(): string;
   load(): LoadReport;

@@ -11,7 +11,7 @@ import { NOTES_PER_WRITE } from '../core/limits/status-limits.js';
 import { listedPartitions } from '../core/partition-list.js';
 import { shellWord } from '../core/shell-word.js';
 import type { KafkaGroup } from '../kafka/client/group-members.js';
-import type { TopicReaders } from '../kafka/client/offset-lookup.js';
+import type { KafkaOffsetLookup, TopicReaders } from '../kafka/client/offset-lookup.js';
 import type { TopicRanges } from '../source/remote/remote-log.js';
 import type { PlaceRisk, PlaceRisks } from '../wire/group-status.js';
 import { type FilteredGroup, filteredGroupsIn, type Filters, filtersOf, placeKey } from './filtered-groups.js';
@@ -28,22 +28,28 @@ const WARNING_SHARE = 0.6;
 /** An age is then too low by at most 5% of the retention. */
 const ROUNDS_PER_RETENTION = 20;
 
-export interface ExpiryOptions {
-  readonly admin: TopicAdmin;
+export interface AgeOptions {
+  readonly admin: Pick<TopicAdmin, 'offsetRetentionMinutes'>;
   readonly catalog: Pick<Catalog, 'topicNotes' | 'progress' | 'views' | 'position'>;
   readonly settings: { readonly stream: string; readonly keep_place: boolean };
   unixMs(): number;
   warn(fields: object, message: string): void;
 }
 
-export class ExpiryWatch {
-  /** How long the next round can wait. It is 0 during a warning, so that a cure shows soon. */
+/** The ages in the catalog, by {@link placeKey}, and the filters that decide which groups have them. */
+interface KnownAges {
+  readonly filters: Filters;
+  readonly ages: ReadonlyMap<string, readonly PlaceAge[]>;
+}
+
+export class OffsetAges {
+  /** How long the next look can wait. It is 0 during a warning, so that a cure shows soon. */
   restMs = 0;
-  readonly #options: ExpiryOptions;
+  readonly #options: AgeOptions;
   #filters: (Filters & { readonly position: number }) | undefined;
   #risks: ReadonlyMap<string, PlaceRisk> = new Map();
 
-  constructor(options: ExpiryOptions) {
+  constructor(options: AgeOptions) {
     this.#options = options;
   }
 
@@ -53,17 +59,20 @@ export class ExpiryWatch {
     return risk === undefined ? status : { ...status, may_miss: [...(status.may_miss ?? []), risk] };
   }
 
-  /** A group that the broker doesn't tell about keeps its ages and its warning. */
-  async round(): Promise<void> {
-    const { admin, catalog, settings, unixMs } = this.#options;
+  /** Returns undefined if no group can have a filter. */
+  async known(): Promise<KnownAges | undefined> {
+    const { catalog, settings } = this.#options;
     const position = await catalog.position();
     if (this.#filters?.position !== position)
       this.#filters = { ...(await filtersOf(catalog, settings.stream)), position };
     const filters = this.#filters;
-    if (filters.views.length + filters.bound.size === 0) return;
-    const known = await catalog.topicNotes.agesOf(settings.stream);
-    // The broker is asked second, so that its answer is never older than the note that it replaces.
-    const lookup = admin.offsetLookup();
+    if (filters.views.length + filters.bound.size === 0) return undefined;
+    return { filters, ages: await catalog.topicNotes.agesOf(settings.stream) };
+  }
+
+  /** A group that the broker doesn't tell about keeps its ages and its warning. */
+  async follow({ filters, ages: known }: KnownAges, lookup: KafkaOffsetLookup): Promise<void> {
+    const { admin, catalog, settings, unixMs } = this.#options;
     const [readers, minutes] = await Promise.all([lookup.readers(), admin.offsetRetentionMinutes()]);
     const retentionMs = (minutes ?? DEFAULT_MINUTES) * MINUTE_MS;
     const targets = filteredGroupsIn(readers, filters);
@@ -80,7 +89,7 @@ export class ExpiryWatch {
       const log = logs.get(topic)!;
       if (group instanceof Refusal || log instanceof Refusal) continue;
       const ends = log.partitions.map((range) => (range instanceof Refusal ? undefined : range.end));
-      const now = this.#follow(before, target, group, ends);
+      const now = this.#aged(before, target, group, ends);
       ages.set(key, now);
       // If the log stands still, the offset would expire without a filter too.
       const old = now.filter(
@@ -100,7 +109,7 @@ export class ExpiryWatch {
         this.#logVanished(saved, readers);
   }
 
-  #follow(
+  #aged(
     before: readonly PlaceAge[],
     { topic, commits, floors }: FilteredGroup,
     group: KafkaGroup,

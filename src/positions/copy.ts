@@ -1,6 +1,6 @@
 /**
  * Copies a Kafka group's offsets between a base and its view, with Winnow's own login (docs/contract/views.md "Copying
- * a group's offsets"). `offset-plan.ts` chooses the offsets.
+ * a group's offsets"). `plans/copy-plan.ts` chooses the offsets.
  *
  * Invariants:
  * - Everything that can be checked is checked before the one request that writes.
@@ -12,15 +12,17 @@ import { Refusal, refuse } from '../core/error-codes.js';
 import { listedPartitions } from '../core/partition-list.js';
 import { shellWord } from '../core/shell-word.js';
 import type { Commits } from '../kafka/client/questions.js';
-import { commitOf, floorOf } from '../kafka/floor.js';
+import { isReset, metadataOf } from '../kafka/floor.js';
 import { KAFKA_ERRORS } from '../kafka/protocol/error-codes.js';
-import type { CopiedPartition, CopyOffsetsRequest, OffsetCopy } from '../wire/offset-copy.js';
-import type { Warning } from '../wire/warnings.js';
-import { causeOf, obstaclesToCommit } from './move.js';
 import { check } from '../views/empty-topic.js';
-import { hasPlace, planOffset, type PlannedOffset } from './plans/copy-plan.js';
 import type { TopicAdmin } from '../views/topic-admin.js';
 import { mismatchesOf } from '../views/view-problems.js';
+import type { CopiedPartition, CopyOffsetsRequest, OffsetCopy } from '../wire/offset-copy.js';
+import type { Warning } from '../wire/warnings.js';
+import { moveGroup, obstaclesToCommit } from './move.js';
+import { planOffset, type PlannedOffset } from './plans/copy-plan.js';
+import { type GroupPositions, readPositions, type Sources } from './read.js';
+import { isDeleted } from './trail.js';
 
 const OTHER_WAY = ', or copy to a new group id';
 
@@ -28,11 +30,9 @@ type Side = OffsetCopy['to'];
 type Sides = Pick<OffsetCopy, 'from' | 'to'>;
 type Planned = PlannedOffset & Pick<CopiedPartition, 'partition_id'> & { readonly fellFrom?: number | undefined };
 
-export interface CopiedView extends Pick<StoredView, 'name' | 'topic'> {
-  /** Commits that the source is known to have had. Where one is above 0 and the source is now at 0, it has fallen. */
-  readonly earlier: Commits;
-  /** True if the source's group was seen to start below its floors, so that it may have yet to read there. */
-  readonly startsEarlier?: boolean;
+export interface CopiedView extends Pick<StoredView, 'name' | 'topic'>, Partial<Pick<StoredView, 'topic_id'>> {
+  /** Without a catalog: commits that the group is known to have reached on the view. */
+  readonly reached?: Commits;
 }
 
 export function sidesOf(view: Pick<StoredView, 'name' | 'topic'>, request: CopyOffsetsRequest): Sides {
@@ -46,22 +46,43 @@ export function sidesOf(view: Pick<StoredView, 'name' | 'topic'>, request: CopyO
  * fail.
  */
 export async function copyOffsets(
-  admin: TopicAdmin,
+  sources: Sources,
   view: CopiedView,
   request: CopyOffsetsRequest,
-  onWritten: (partitions: readonly CopiedPartition[]) => void,
+  onWritten?: (partitions: readonly CopiedPartition[]) => void,
 ): Promise<OffsetCopy> {
+  const { admin } = sources;
   const { from, to } = sidesOf(view, request);
-  const plan = await planOf(admin, view, request);
+  const read = (side: Side): Promise<GroupPositions> =>
+    readPositions(sources, { ...side, viewId: side.topic === view.name ? view.topic_id : undefined });
+  const [source, destination] = await Promise.all([read(from), read(to)]);
+  const plan = await planOf(admin, view, source, destination, request);
   const changes = plan.filter(({ offset, before }) => offset !== before);
   const obstacles = [...fallTexts(plan, from, request), ...(await obstaclesTo(admin, { from, to }, changes, request))];
   const sourceRuns = from.group !== to.group && (await admin.offsetsOf(from.group).hasMembers());
-  if (request.dry_run !== true) {
-    if (obstacles.length > 0) refuse('conflict', `Nothing was copied. ${obstacles.join(' ')}`);
-    if (changes.length > 0) await write(admin, to, changes, onWritten);
-  }
   const warnings = warningsOf(plan, { from, to }, request, sourceRuns);
-  return { from, to, partitions: plan.map(inReply), warnings, obstacles };
+  const reply = { from, to, partitions: plan.map(inReply), warnings, obstacles };
+  if (request.dry_run === true) return reply;
+  if (obstacles.length > 0) refuse('conflict', `Nothing was copied. ${obstacles.join(' ')}`);
+  const { partitions, failure, notNoted } = await moveGroup(sources, {
+    from: destination,
+    // A commit keeps what its consumer stored with it. Kafka Streams has its stream time there.
+    commits: changes.map(({ partition_id: index, offset, basis }) => ({
+      index,
+      offset: BigInt(offset!),
+      metadata: basis === 'commit' ? metadataOf(source.stored.get(index)!) : '',
+    })),
+    isCopy: true,
+    otherWay: OTHER_WAY,
+    onMoved: (moved) => onWritten?.(reply.partitions.filter(({ partition_id }) => moved.has(partition_id))),
+  });
+  if (notNoted !== undefined) warnings.push({ pointer: '', reason: 'not_noted', hint: notNoted });
+  if (failure === undefined) return reply;
+  const outcome =
+    partitions.size === 0
+      ? 'Nothing was copied.'
+      : `The copy failed for ${failure.where}. Don't start the consumers before a second run has copied the rest.`;
+  return refuse('conflict', `${outcome} ${failure.cause}`);
 }
 
 /** An offset counts the records of one log, so both topics must be those that the view was created with. */
@@ -84,29 +105,43 @@ export async function checkTopics(admin: TopicAdmin, view: StoredView, to: Side)
     );
 }
 
-async function planOf(admin: TopicAdmin, view: CopiedView, request: CopyOffsetsRequest): Promise<Planned[]> {
-  const { from, to } = sidesOf(view, request);
-  const read = ({ group, topic }: Side) => admin.offsetsOf(group).read(topic);
-  const [source, destination] = await Promise.all([read(from), read(to)]);
-  if (![...source.values()].some(hasPlace))
-    refuse('not_found', `The group ${from.group} has no offsets on ${from.topic}. Check its name and the direction.`, {
+async function planOf(
+  admin: TopicAdmin,
+  view: CopiedView,
+  source: GroupPositions,
+  destination: GroupPositions,
+  request: CopyOffsetsRequest,
+): Promise<Planned[]> {
+  const { group, topic } = source;
+  if (source.stored.size === 0)
+    refuse('not_found', `The group ${group} has no offsets on ${topic}. Check its name and the direction.`, {
       field: '/group',
     });
   // The last stable offset is the end that no consumer is past, whatever its isolation level.
   const { partitions } = await admin.offsetLookup().ranges({ topic: view.topic, isCommitted: true }, {});
   return partitions.map((range, partition_id) => {
     if (range instanceof Refusal) throw range;
-    const facts = { source: source.get(partition_id), destination: destination.get(partition_id), range };
-    const earlier = view.earlier.get(partition_id) ?? 0;
-    const hasFallen = earlier > 0 && facts.source !== undefined && commitOf(facts.source) === 0;
-    const fellFrom = hasFallen && request.if_fallen !== 'copy' ? earlier : undefined;
-    const hasBacklog = view.startsEarlier === true && facts.source !== undefined && floorOf(facts.source) !== undefined;
-    const policy = request.auto_offset_reset ?? (hasBacklog ? 'earliest' : undefined);
-    return { partition_id, fellFrom, ...planOffset({ ...facts, fellFrom }, policy) };
+    const fellFrom = fallIn(source, partition_id, view, request);
+    const facts = { source: source.at(partition_id), destination: destination.at(partition_id), range, fellFrom };
+    return { partition_id, fellFrom, ...planOffset(facts, request.auto_offset_reset) };
   });
 }
 
-/** A reset on purpose looks like a fall, and its records must not be skipped. So the user chooses. */
+/** Returns the commit before a fall to 0. A reset through the listener is none, unless the user says so. */
+function fallIn(
+  source: GroupPositions,
+  partition: number,
+  { reached }: CopiedView,
+  { if_fallen }: CopyOffsetsRequest,
+): number | undefined {
+  const { commit, trail } = source.at(partition);
+  if (commit !== 0 || if_fallen === 'copy' || (trail !== undefined && isDeleted(trail))) return undefined;
+  const hasFallen = trail === undefined ? !isReset(source.stored.get(partition)!) : trail.hasFallen;
+  const earlier = trail?.offset ?? reached?.get(partition) ?? 0;
+  return earlier > 0 && (hasFallen || if_fallen === 'restore') ? earlier : undefined;
+}
+
+/** A reset at the broker looks like a fall, and its records must not be skipped. So the user chooses. */
 function fallTexts(plan: readonly Planned[], from: Side, request: CopyOffsetsRequest): string[] {
   const fallen = plan.filter(({ fellFrom }) => fellFrom !== undefined);
   const [first] = fallen;
@@ -136,30 +171,6 @@ async function obstaclesTo(
       ].join(' '),
     );
   return [...obstacles, ...ofRights];
-}
-
-async function write(
-  admin: TopicAdmin,
-  to: Side,
-  changes: readonly Planned[],
-  onWritten: (partitions: readonly CopiedPartition[]) => void,
-): Promise<void> {
-  const commits = changes.map(({ partition_id: index, offset, metadata = '' }) => ({
-    index,
-    offset: BigInt(offset!),
-    metadata,
-  }));
-  const errors = await admin.offsetsOf(to.group).write(to.topic, commits);
-  const written = changes.filter(({ partition_id }) => !errors.has(partition_id));
-  if (written.length > 0) onWritten(written.map(inReply));
-  const [error] = errors.values();
-  if (error === undefined) return;
-  const failed = listed(changes.filter(({ partition_id }) => errors.has(partition_id)));
-  const outcome =
-    written.length === 0
-      ? 'Nothing was copied.'
-      : `The copy failed for ${failed}. Don't start the consumers before a second run has copied the rest.`;
-  refuse('conflict', `${outcome} ${await causeOf(error, admin, to, OTHER_WAY)}`);
 }
 
 /** Says that a copy would move the group back, if it would. Mostly its direction is then wrong. */
@@ -242,12 +253,7 @@ function warningsOf(
   return warnings;
 }
 
-function inReply({
-  metadata: _metadata,
-  isRaised: _isRaised,
-  fellFrom: _fellFrom,
-  ...partition
-}: Planned): CopiedPartition {
+function inReply({ isRaised: _isRaised, fellFrom: _fellFrom, ...partition }: Planned): CopiedPartition {
   return partition;
 }
 

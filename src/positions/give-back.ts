@@ -19,6 +19,8 @@ import type { Warning } from '../wire/warnings.js';
 import { check, isThere, writeLimitOf } from '../views/empty-topic.js';
 import { groupsPastZeroIn, listed } from '../views/topic-groups.js';
 import type { TopicAdmin } from '../views/topic-admin.js';
+import { moveGroup } from './move.js';
+import { readPositions } from './read.js';
 
 export interface Giving {
   readonly admin: TopicAdmin;
@@ -48,7 +50,7 @@ export async function giveBack(giving: Giving, view: StoredView): Promise<Warnin
   if (!(await isThere(admin, view))) return giving.forget(view).then(() => []);
   const groups = await groupsPastZero(admin.offsetLookup(), view);
   for (const [group, commits] of groups) {
-    await moveToZero(admin, view.name, group, commits);
+    await moveToZero(admin, view, group, commits);
     giving.onMoved(group, commits);
   }
   await release(giving, view);
@@ -105,9 +107,15 @@ async function groupsPastZero(lookup: KafkaOffsetLookup, { name }: StoredView): 
   return groupsPastZeroIn(readers, name);
 }
 
-async function moveToZero(admin: TopicAdmin, name: string, group: string, commits: Commits): Promise<void> {
-  const zeros = Array.from(commits.keys(), (index) => ({ index, offset: 0n, metadata: '' }));
-  const [error] = (await admin.offsetsOf(group).write(name, zeros)).values();
+async function moveToZero(
+  admin: TopicAdmin,
+  { stream, name }: StoredView,
+  group: string,
+  past: Commits,
+): Promise<void> {
+  const commits = Array.from(past.keys(), (index) => ({ index, offset: 0n, metadata: '' }));
+  const from = await readPositions({ admin, stream }, { group, topic: name });
+  const error = (await moveGroup({ admin, stream }, { from, commits })).failure?.error;
   if (error === undefined) return;
   const isForbidden = error === KAFKA_ERRORS.groupForbidden || error === KAFKA_ERRORS.topicForbidden;
   const why = isForbidden ? "Winnow's principal in kafka.broker may not move" : `Kafka error ${error} came from moving`;

@@ -7,35 +7,35 @@
  * - The same request finishes what a failure has left.
  */
 import { asRefusal, Refusal, refuse } from '../core/error-codes.js';
-import { listedPartitions } from '../core/partition-list.js';
 import { shellWord } from '../core/shell-word.js';
 import type { StoredOffset } from '../kafka/client/group-offsets.js';
-import { commitOf, floorCommit, floorOf, isOldFloor } from '../kafka/floor.js';
+import { floorCommit, isOldFloor } from '../kafka/floor.js';
 import type { Range } from '../source/remote/remote-log.js';
 import type { RecommitRequest, RecommittedGroup } from '../wire/recommit.js';
-import { causeOf, obstaclesToCommit } from './move.js';
+import { moveGroup, obstaclesToCommit } from './move.js';
 import type { FilteredGroup } from './filtered-groups.js';
-import { hasPlace, planOffset } from './plans/copy-plan.js';
+import { planOffset } from './plans/copy-plan.js';
+import { placeOf } from './position.js';
+import { type GroupPositions, readPositions, type Sources } from './read.js';
 import type { TopicAdmin } from '../views/topic-admin.js';
 
 export interface Recommitting extends RecommitRequest {
   /** False while a replica may run that knows only the old format of floors. */
   readonly mayUpgrade: boolean;
-  /** True if the group was seen to start at the log's start, so that it may have yet to read below its floors. */
-  readonly startsEarlier: boolean;
 }
 
 type Change = Omit<RecommittedGroup['partitions'][number], 'partition_id'> & { readonly commit: StoredOffset };
 
 /** A refusal becomes the `obstacle`, so that other groups are still done. */
 export async function recommit(
-  admin: TopicAdmin,
+  sources: Sources,
   target: FilteredGroup,
   request: Recommitting,
 ): Promise<RecommittedGroup> {
-  const { group, topic } = target;
+  const [{ admin }, { group, topic }] = [sources, target];
   try {
-    const changes = await changesOf(admin, target, request);
+    const from = await readPositions(sources, { group, topic });
+    const changes = await changesOf(admin, target, from, request);
     if (changes.length === 0) return { group, topic, partitions: [] };
     if (!target.isInCatalog && request.topic === undefined)
       refuse(
@@ -47,27 +47,31 @@ export async function recommit(
     const obstacles = [...ofMembers, ...ofRights];
     if (obstacles.length > 0) refuse('conflict', obstacles.join(' '));
     const commits = changes.map(({ commit }) => commit);
-    const errors = request.dry_run ? new Map<number, number>() : await admin.offsetsOf(group).write(topic, commits);
+    const moved = request.dry_run ? undefined : await moveGroup(sources, { from, commits });
     const partitions = changes.flatMap(({ commit: { index }, ...change }) =>
-      errors.has(index) ? [] : { partition_id: index, ...change },
+      moved?.partitions.has(index) === false ? [] : { partition_id: index, ...change },
     );
-    const [error] = errors.values();
-    if (error === undefined) return { group, topic, partitions };
-    const obstacle = `The commit failed for ${listedPartitions([...errors.keys()])}. ${await causeOf(error, admin, target)}`;
-    return { group, topic, partitions, obstacle };
+    if (moved?.failure === undefined) return { group, topic, partitions };
+    const { where, cause } = moved.failure;
+    return { group, topic, partitions, obstacle: `The commit failed for ${where}. ${cause}` };
   } catch (thrown) {
     return { group, topic, partitions: [], obstacle: asRefusal(thrown).problem.detail };
   }
 }
 
-async function changesOf(admin: TopicAdmin, target: FilteredGroup, request: Recommitting): Promise<Change[]> {
-  const stored = [...(await admin.offsetsOf(target.group).read(target.topic)).values()].filter(hasPlace);
+async function changesOf(
+  admin: TopicAdmin,
+  target: FilteredGroup,
+  { stored, at }: GroupPositions,
+  request: Recommitting,
+): Promise<Change[]> {
   // The ranges are asked for second, so that no floor is newer than they are.
   const ranges = await rangesOf(admin, target);
   const changes: Change[] = [];
-  for (const source of stored.toSorted((a, b) => a.index - b.index)) {
-    const [{ index }, floor] = [source, floorOf(source)];
-    const [before, range] = [floor ?? commitOf(source)!, ranges[index]];
+  for (const source of [...stored.values()].toSorted((a, b) => a.index - b.index)) {
+    const { index } = source;
+    const position = at(index);
+    const [{ floor }, before, range] = [position, placeOf(position)!, ranges[index]];
     if (range instanceof Refusal) throw range;
     if (request.action !== 'commit_floors') {
       const isUpgraded = request.mayUpgrade && isOldFloor(source);
@@ -78,7 +82,7 @@ async function changesOf(admin: TopicAdmin, target: FilteredGroup, request: Reco
       if (range === undefined || before > range.end) refuseStrayFloor(admin, target, index);
       if (
         floor !== undefined &&
-        request.startsEarlier &&
+        position.policy === 'earliest' &&
         request.auto_offset_reset === 'latest' &&
         request.group === undefined
       )
@@ -86,7 +90,7 @@ async function changesOf(admin: TopicAdmin, target: FilteredGroup, request: Reco
           'conflict',
           "It was seen to start at the log's start, so latest could skip matches. Name it with --group, and give its own policy.",
         );
-      const { offset, isRaised } = planOffset({ source, destination: undefined, range }, request.auto_offset_reset);
+      const { offset, isRaised } = planOffset({ source: position, destination: {}, range }, request.auto_offset_reset);
       const basis = isRaised ? 'raised' : offset === floor ? 'floor' : 'log_start';
       changes.push({ before, offset: offset!, basis, commit: { index, offset: BigInt(offset!), metadata: '' } });
     }

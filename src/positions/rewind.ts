@@ -1,6 +1,6 @@
 /**
  * Takes stopped Kafka groups back to where they stood at a change of their view, with Winnow's own login.
- * `rewind-plan.ts` chooses the offsets.
+ * `plans/rewind-plan.ts` chooses the offsets.
  *
  * Invariants:
  * - All groups are checked before the first one moves.
@@ -8,28 +8,21 @@
  * - The same request finishes what a failure has left.
  */
 import type { Catalog } from '../catalog/catalog.js';
-import { noteDigest } from '../catalog/groups/start-note.js';
-import { beginsAtFloor, startsEarlier } from '../catalog/groups/start-rules.js';
-import type { KnownOffset, StoredView } from '../catalog/views/view.js';
+import type { StoredView } from '../catalog/views/view.js';
 import { WALL_CLOCK } from '../core/clock.js';
-import { asRefusal, Refusal, refuse } from '../core/error-codes.js';
+import { Refusal, refuse } from '../core/error-codes.js';
+import { tableFormOf } from '../core/options/filter-options.js';
 import { listedPartitions } from '../core/partition-list.js';
-import type { StoredOffset } from '../kafka/client/group-offsets.js';
-import { commitOf, floorOf } from '../kafka/floor.js';
 import type { Range } from '../source/remote/remote-log.js';
 import type { HistoryEntry } from '../wire/view-history.js';
 import type { RewindRequest } from '../wire/view-rewind.js';
-import { causeOf, obstaclesToCommit } from './move.js';
-import { editKnownOffsets, knownOffsetsOf } from './trail.js';
-import { hasPlace } from './plans/copy-plan.js';
-import { changeNumbered, haveSameFilter, knowsGroup, type PlannedRewind, planRewind } from './plans/rewind-plan.js';
-import type { TopicAdmin } from '../views/topic-admin.js';
+import { moveGroup, obstaclesToCommit } from './move.js';
+import { changeNumbered, haveSameFilter, type PlannedRewind, planRewind } from './plans/rewind-plan.js';
+import { placeOf } from './position.js';
+import { type GroupPositions, readPositions, type Sources } from './read.js';
+import { knowsGroup } from './timeline.js';
 
-/** Changes a group's note, so that a watch which still holds the old commits can't save them. The next one drops it. */
-const NO_PARTITION: KnownOffset = { partition: -1, offset: 0 };
-
-export interface Rewinding {
-  readonly admin: TopicAdmin;
+export interface Rewinding extends Sources {
   readonly catalog: Pick<Catalog, 'history' | 'starts' | 'topicNotes'>;
   readonly view: StoredView;
   readonly history: readonly HistoryEntry[];
@@ -41,6 +34,7 @@ export interface Rewinding {
 
 export interface GroupPlan {
   readonly group: string;
+  readonly from: GroupPositions;
   /** These two are by partition. A place is the present commit or floor. */
   readonly partitions: readonly PlannedRewind[];
   readonly places: (number | null)[];
@@ -54,13 +48,19 @@ export async function rewindGroups(job: Rewinding): Promise<{ plans: GroupPlan[]
       'not_undone',
       `The view runs the filter of change ${to_change}. If it is wrong, undo it before consumers start.`,
     );
+  if (tableFormOf(history.at(-1)!.definition?.beside ?? {}) === 'debezium')
+    warn(
+      'table_changed',
+      "A rewind doesn't delete the rows that only a wrong filter selected. If it selected any, rebuild each reader's " +
+        'table instead: stop the reader, empty the table, and reset its group to the earliest offset.',
+    );
   const groups = [...new Set(request.groups)];
   const ranges = await rangesOf(job);
   const obstacles: string[] = [];
   for (const group of groups) {
     const { ofMembers, ofRights } = await obstaclesToCommit(admin, { group, topic: view.name });
     for (const obstacle of [...ofMembers, ...ofRights]) obstacles.push(obstacle);
-    if (![...(await admin.offsetsOf(group).read(view.name)).values()].some(hasPlace))
+    if ((await readPositions(job, { group, topic: view.name })).stored.size === 0)
       obstacles.push(`The group ${group} has no offsets on ${view.name}. Check its name, or leave it out.`);
   }
   if (obstacles.length > 0 && !dry_run) refuse('conflict', `No group was moved. ${obstacles.join(' ')}`);
@@ -85,75 +85,49 @@ async function rangesOf({ admin, view }: Rewinding): Promise<Range[]> {
 }
 
 async function planOf(job: Rewinding, group: string, ranges: readonly Range[]): Promise<GroupPlan> {
-  const { admin, catalog, view, history, request } = job;
-  const notes = await catalog.starts.ofGroup(noteDigest(view.stream, group), view.name);
-  const floors = new Map(notes.filter(beginsAtFloor).map(({ partition, floor }) => [partition, floor]));
-  const isEarliest = startsEarlier(notes);
-  const known = await knownOffsetsOf(catalog.topicNotes, { topicId: view.topic_id, group });
-  const trails = new Map(known.map((one) => [one.partition, one]));
-  const onBase = await admin.offsetsOf(group).read(view.topic);
-  const stored = await admin.offsetsOf(group).read(view.name);
+  const { view, history, request } = job;
+  const onBase = await readPositions(job, { group, topic: view.topic });
+  const from = await readPositions(job, { group, topic: view.name, viewId: view.topic_id });
   const partitions = ranges.map(({ start: logStart }, partition) => {
-    const seen = isEarliest ? 'earliest' : floors.has(partition) ? 'latest' : undefined;
-    return planRewind(history, request.to_change, {
-      group,
-      partition,
-      logStart,
-      commit: stored.has(partition) ? commitOf(stored.get(partition)!) : undefined,
-      policy: request.auto_offset_reset ?? seen,
-      firstFloor: floors.get(partition),
-      placeOnBase: placeOf(onBase.get(partition)),
-      trail: trails.get(partition),
-    });
+    const position = from.at(partition);
+    const policy = request.auto_offset_reset ?? position.policy;
+    const facts = { ...position, group, partition, logStart, policy, placeOnBase: placeOf(onBase.at(partition)) };
+    return planRewind(history, request.to_change, facts);
   });
-  const fallen = known.map(({ partition }) => partition).filter((partition) => partitions[partition]?.before === 0);
+  const fallen = [...from.stored.keys()].filter((partition) => from.at(partition).trail?.hasFallen);
   if (fallen.length > 0)
     job.warn(
       'fell_to_zero',
       `The offset of ${group} fell to 0 in ${listedPartitions(fallen)}, so it gets all matches there. If you restore ` +
         'it as "winnow view show" advises, rewind it again afterwards.',
     );
-  return { group, partitions, places: ranges.map((_, partition) => placeOf(stored.get(partition)) ?? null) };
-}
-
-function placeOf(stored: StoredOffset | undefined): number | undefined {
-  return stored && (commitOf(stored) ?? floorOf(stored));
+  return { group, from, partitions, places: ranges.map((_, partition) => placeOf(from.at(partition)) ?? null) };
 }
 
 async function write(job: Rewinding, plan: GroupPlan, ranges: readonly Range[]): Promise<void> {
-  const { admin, view } = job;
-  const { group, partitions } = plan;
+  const { group, from, partitions } = plan;
   const commits = partitions
     .filter(isMoved)
     .map(({ partition_id: index, offset }) => ({ index, offset: BigInt(offset!), metadata: '' }));
-  if (commits.length === 0) return;
-  await forgetOffsets(job, plan);
-  const errors = await admin.offsetsOf(group).write(view.name, commits);
-  const offsets = partitions.map((one) => (isMoved(one) && !errors.has(one.partition_id) ? one.offset! : null));
-  if (errors.size < commits.length) {
-    job.log({ group, before: plan.places, offsets });
-    const noted = await note(job, plan, offsets, ranges).catch(asRefusal);
-    if (noted instanceof Refusal)
-      job.warn('not_noted', `The group ${group} has moved, but the catalog may not say so. ${noted.problem.detail}`);
-  }
-  const [error] = errors.values();
-  if (error === undefined) return;
+  const onMoved = (moved: ReadonlySet<number>): Promise<void> => note(job, plan, moved, ranges);
+  const { failure, notNoted } = await moveGroup(job, { from, commits, onMoved });
+  if (notNoted !== undefined) job.warn('not_noted', notNoted);
+  if (failure === undefined) return;
   refuse(
     'conflict',
-    `The rewind ended at the group ${group}, which didn't move in ${listedPartitions([...errors.keys()])}. Run it ` +
-      `again before consumers start. ${await causeOf(error, admin, { group, topic: view.name })}`,
+    `The rewind ended at the group ${group}, which didn't move in ${failure.where}. Run it again before consumers ` +
+      `start. ${failure.cause}`,
   );
 }
 
 async function note(
-  job: Rewinding,
-  plan: GroupPlan,
-  offsets: (number | null)[],
+  { catalog, view, request, author, log }: Rewinding,
+  { group, partitions, places }: GroupPlan,
+  moved: ReadonlySet<number>,
   ranges: readonly Range[],
 ): Promise<void> {
-  const { catalog, view, request, author } = job;
-  const { group, partitions, places } = plan;
-  await forgetOffsets(job, plan, [NO_PARTITION]);
+  const offsets = partitions.map(({ partition_id, offset }) => (moved.has(partition_id) ? offset! : null));
+  log({ group, before: places, offsets });
   const floor_partitions = partitions.flatMap(({ basis }, at) => (basis === 'none' && places[at] !== null ? at : []));
   const snapshot = {
     at_micros: Math.floor(WALL_CLOCK.unixMs() * 1000),
@@ -165,20 +139,6 @@ async function note(
     snapshot,
     rewind: { group, to_change: request.to_change, offsets },
   });
-}
-
-/** Keeps `offset-watch.ts` from taking a rewind to 0 for a fall. It runs before the commit and after it. */
-async function forgetOffsets(
-  { catalog: { topicNotes }, view: { topic_id: topicId } }: Rewinding,
-  { group, partitions }: GroupPlan,
-  more: readonly KnownOffset[] = [],
-): Promise<void> {
-  const zeros = new Set(partitions.filter((one) => isMoved(one) && one.offset === 0).map((one) => one.partition_id));
-  if (zeros.size === 0) return;
-  await editKnownOffsets(topicNotes, { topicId, group }, (before) => [
-    ...more,
-    ...before.filter(({ partition }) => !zeros.has(partition)),
-  ]);
 }
 
 function isMoved({ offset, before }: PlannedRewind): boolean {

@@ -40,6 +40,7 @@ import {
 } from './kafka-lag.js';
 import { knownRanges, type KnownRanges } from './known-ranges.js';
 import { KnownStarts } from './known-starts.js';
+import { positionsOf } from '../positions/position.js';
 import { lacksEvidence, lacksPlace, risksOf } from '../positions/risks.js';
 import { SharedRanges } from './shared-ranges.js';
 
@@ -165,9 +166,13 @@ export class LagMeasurement {
       const { rangesOf, starts } = this.#listenerOf(stream);
       const whole = await rangesOf({ stream, topic, isCommitted: false }, new Map()).catch(asRefusal);
       if (whole instanceof Refusal) break;
-      const notes = await starts.of(group, view ?? topic);
+      const seen = positionsOf({
+        commits: NONE,
+        floors: NONE,
+        notes: (await starts.of(group, view ?? topic))?.values(),
+      });
       const ranges = partitions.map((one) =>
-        unreadRange(one, whole.partitions[one.partition_id], notes?.get(one.partition_id)),
+        unreadRange(one, whole.partitions[one.partition_id], seen(one.partition_id).policy),
       );
       if (ranges.every((range) => range !== undefined)) unread.set(group, ranges);
     }

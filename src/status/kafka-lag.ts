@@ -1,11 +1,11 @@
 /** Turns a Kafka group's commits and members, and the ranges of its topic, into its status (docs/contract/catalog.md §8). */
 import type { StartNote } from '../catalog/groups/start-note.js';
-import { beginsAtFloor } from '../catalog/groups/start-rules.js';
 import { Refusal } from '../core/error-codes.js';
 import type { KafkaGroup } from '../kafka/client/group-members.js';
 import type { GroupPlaces } from '../kafka/client/offset-lookup.js';
 import type { Range } from '../source/remote/remote-log.js';
 import type { GroupMember, LagProblem, Membership, PartitionStatus } from '../wire/group-status.js';
+import { nextOffsetOf, type ResetPolicy } from '../positions/position.js';
 import type { PlaceFacts } from '../positions/risks.js';
 
 export type Figures = Omit<PartitionStatus, 'partition_id' | 'stuck' | 'last_fault'>;
@@ -67,14 +67,13 @@ function floorIn(range: Range | undefined, { floors }: KnownPlaces, partition: n
 
 /**
  * Returns the offsets that a group has yet to commit, or undefined if they aren't known. `whole` is the log's range.
- * A floor counts only on evidence, because a group that resets to `earliest` has yet to read what lies below it.
  */
 export function unreadRange(
   { lag, floor, end_offset, problem }: Figures,
   whole: Range | Refusal | undefined,
-  note?: StartNote,
+  policy?: ResetPolicy,
 ): Range | undefined {
-  if (problem === NO_COMMIT || (floor !== undefined && !beginsAtFloor(note)))
+  if (problem === NO_COMMIT || (floor !== undefined && nextOffsetOf({ floor, policy }) === undefined))
     return whole instanceof Refusal ? undefined : whole;
   return lag === undefined ? undefined : { start: end_offset! - lag, end: end_offset! };
 }

@@ -1,8 +1,7 @@
 /**
  * Compares the views with their topics on the broker, every few seconds and for each status (docs/contract/views.md).
  * It grows an empty topic whose base has gained partitions, forgets a deleted view whose topic is gone, and reports
- * what it can't fix. It also follows the groups' offsets. Every replica does this; the broker and the catalog let only
- * one of them succeed.
+ * what it can't fix. Every replica does this; the broker and the catalog let only one of them succeed.
  *
  * Invariants:
  * - A view that couldn't be compared has the problem `unknown`.
@@ -11,15 +10,13 @@
 import { randomUUID } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Catalog } from '../catalog/catalog.js';
-import type { KnownGroup, StoredView } from '../catalog/views/view.js';
+import type { StoredView } from '../catalog/views/view.js';
 import { PROCESS_CLOCK } from '../core/clock.js';
 import { Refusal } from '../core/error-codes.js';
 import { LoopShare } from '../core/loop-share.js';
-import type { TopicReaders } from '../kafka/client/offset-lookup.js';
+import { repeat } from '../core/repeat.js';
 import type { ViewProblem } from '../wire/views.js';
-import type { ExpiryWatch } from '../positions/ages.js';
 import type { FilterProblems } from './filter-problems.js';
-import { watchOffsets } from '../positions/watch.js';
 import type { PrivateProblems } from './private-problems.js';
 import { isGone, type TopicAdmin, type TopicSize } from './topic-admin.js';
 import { lockProblem, mismatchesOf, recordsProblem, type Sighting } from './view-problems.js';
@@ -30,13 +27,6 @@ const ROUND_MS = 3000;
 /** About a minute. Locks seldom go, and a broker logs each question about settings that it denies. */
 const ROUNDS_PER_LOCK_CHECK = 20;
 
-/**
- * Kafka tells the commits of all groups or none, which takes long on a large cluster. So the watch rests 19 times as
- * long as it has worked, and asks at most 5% of the time. After a broker's failure it still goes on within 5 minutes.
- */
-const WATCH_REST_FACTOR = 19;
-const WATCH_REST_MS_MAX = 300_000;
-
 /** Half of the time after which our client gives a request up. */
 const STATUS_MS_MAX = 15_000;
 
@@ -44,8 +34,7 @@ export interface ReconcilerOptions {
   readonly admin: TopicAdmin;
   readonly privateProblems: PrivateProblems;
   readonly filterProblems: Pick<FilterProblems, 'of'>;
-  readonly expiry: Pick<ExpiryWatch, 'round' | 'restMs'>;
-  readonly catalog: Pick<Catalog, 'apply' | 'topicNotes' | 'starts'>;
+  readonly catalog: Pick<Catalog, 'apply'>;
   /** Must be cheap while the catalog doesn't change. */
   views(): Promise<readonly StoredView[]>;
   info(fields: object, message: string): void;
@@ -69,23 +58,13 @@ export class ViewReconciler {
   }
 
   /** Runs until `stopped` aborts. */
-  async run(stopped: AbortSignal): Promise<void> {
-    const { expiry } = this.#options;
-    const watchRestMs = (tookMs: number): number =>
-      Math.min(Math.max(tookMs * WATCH_REST_FACTOR, ROUND_MS), WATCH_REST_MS_MAX);
-    await Promise.all([
-      this.#repeat(
-        stopped,
-        () => this.round(),
-        () => ROUND_MS,
-      ),
-      this.#repeat(stopped, async () => this.follow(await this.#options.views()), watchRestMs),
-      this.#repeat(
-        stopped,
-        () => expiry.round(),
-        (tookMs) => Math.max(watchRestMs(tookMs), expiry.restMs),
-      ),
-    ]);
+  run(stopped: AbortSignal): Promise<void> {
+    return repeat(
+      stopped,
+      () => this.round(),
+      () => ROUND_MS,
+      this.#options.onFault,
+    );
   }
 
   /**
@@ -110,13 +89,6 @@ export class ViewReconciler {
     return Promise.race([this.#problemsOf(views, true), pause(STATUS_MS_MAX, late, { ref: false })]);
   }
 
-  /** Notes the offsets that groups have on the views, logs those that fell to 0, and returns what is known. */
-  follow(views: readonly StoredView[], readers?: () => Promise<TopicReaders>): Promise<readonly KnownGroup[]> {
-    const { admin, catalog, warn } = this.#options;
-    const options = { notes: catalog.topicNotes, starts: catalog.starts, warn };
-    return watchOffsets(options, views, readers ?? (() => admin.offsetLookup().readers()));
-  }
-
   /** Forgets a deleted view, unless it has changed since it was read. */
   async forget({ stream, name, changed_at }: StoredView): Promise<void> {
     const mutation = { kind: 'delete_view', stream, name, forget: true } as const;
@@ -124,21 +96,6 @@ export class ViewReconciler {
     const log = (fields: object, message: string) =>
       this.#options.info({ caller: operation.caller, ...fields }, message);
     await this.#options.catalog.apply({ ...operation, mutation, if_changed_at: [changed_at] }, () => {}, log);
-  }
-
-  /** `restMs` gets the time that the last round took. */
-  async #repeat(
-    stopped: AbortSignal,
-    round: () => Promise<unknown>,
-    restMs: (tookMs: number) => number,
-  ): Promise<void> {
-    for (let tookMs = 0; await pause(restMs(tookMs), true, { signal: stopped }).catch(() => false);) {
-      const startedAtMs = PROCESS_CLOCK.nowMs();
-      await round().catch((thrown: unknown) => {
-        if (!(thrown instanceof Refusal) && !stopped.aborted) this.#options.onFault(thrown);
-      });
-      tookMs = PROCESS_CLOCK.nowMs() - startedAtMs;
-    }
   }
 
   /** Most rounds ask only whether the locks that were missing are back. */

@@ -14,7 +14,7 @@ import { sqlCatalog } from '../../src/catalog/sql-catalog.js';
 import { aligned } from '../../src/cli/terminal-text.js';
 import { SavedFilters } from '../../src/client/filters.js';
 import { CATALOG_LIMITS } from '../../src/core/limits/catalog-limits.js';
-import { ExpiryWatch } from '../../src/positions/ages.js';
+import { OffsetAges } from '../../src/positions/ages.js';
 import { runHere } from '../cli/run-here.js';
 import { CatalogScene, PAID } from '../support/catalog/catalog-scene.js';
 import { testDatabases } from '../support/catalog/databases.js';
@@ -83,7 +83,7 @@ describe.each(testDatabases())('%s', (_name, databases) => {
     };
     for (let at = 0; at < GROUPS; at += 5) await Promise.all([0, 1, 2, 3, 4].map((more) => add(at + more)));
     // It reads every group at a moment of its own, which would count as a command's rows.
-    vi.spyOn(ExpiryWatch.prototype, 'round').mockResolvedValue();
+    vi.spyOn(OffsetAges.prototype, 'known').mockResolvedValue(undefined);
     service = await serviceWith(broker.env, { catalog });
   }, 600_000);
 

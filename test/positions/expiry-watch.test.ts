@@ -5,7 +5,7 @@ import { openCatalog } from '../../src/catalog/open-catalog.js';
 import { DEFAULT_SETTINGS } from '../../src/catalog/settings.js';
 import type { StoredView } from '../../src/catalog/views/view.js';
 import type { KafkaGroup } from '../../src/kafka/client/group-members.js';
-import { ExpiryWatch } from '../../src/positions/ages.js';
+import { OffsetAges } from '../../src/positions/ages.js';
 import type { TopicAdmin } from '../../src/views/topic-admin.js';
 import type { PlaceRisks } from '../../src/wire/group-status.js';
 import { testDatabases } from '../support/catalog/databases.js';
@@ -43,14 +43,14 @@ async function warnedOn(day: number, changes: Partial<typeof kafka> = {}, keep_p
   Object.assign(kafka, changes, { day });
   const { topicNotes, progress } = catalog;
   const views = async () => [{ name: 'eu', topic: 'orders' } as StoredView];
-  const watch = new ExpiryWatch({
+  const watch = new OffsetAges({
     admin,
     catalog: { topicNotes, progress, views, position: () => catalog.position() },
     settings: { stream: 'kafka', keep_place },
     unixMs: () => day * 86_400_000,
     warn: (fields) => logged.push(fields),
   });
-  await watch.round();
+  await watch.follow((await watch.known())!, admin.offsetLookup());
   return watch.addTo<PlaceRisks>({}, 'eu', 'billing').may_miss?.[0]?.partitions ?? [];
 }
 

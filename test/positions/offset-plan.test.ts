@@ -1,11 +1,10 @@
 /** Where a group goes on in one partition, after it has moved between a base and its view. */
 import { expect, it } from 'vitest';
-import type { StoredOffset } from '../../src/kafka/client/group-offsets.js';
 import { planOffset } from '../../src/positions/plans/copy-plan.js';
 
 const range = { start: 10, end: 100 };
-const commit = (offset: number, metadata = ''): StoredOffset => ({ index: 0, offset: BigInt(offset), metadata });
-const floor = (offset: number): StoredOffset => commit(2, `winnow:${offset}@2`);
+const commit = (offset: number) => ({ commit: offset });
+const floor = (offset: number) => ({ floor: offset });
 const none = undefined;
 
 it.each([
@@ -13,23 +12,16 @@ it.each([
   ["a commit wins over the consumers' setting", commit(50), none, 'latest', 50, 'commit'],
   ['a commit below the log start becomes the start', commit(3), none, 'latest', 10, 'log_start'],
   ['a floor becomes a commit', floor(40), commit(20), none, 40, 'floor'],
-  ['so does a floor of 0.6.0', commit(-1, 'winnow:40'), none, none, 40, 'floor'],
   ['a floor below the log start becomes the start', floor(3), none, 'latest', 10, 'log_start'],
   ['an earliest group may not have reached its floor', floor(40), none, 'earliest', 10, 'log_start'],
   ["the destination's commit stays if the source has none", none, commit(20), 'latest', 20, 'kept'],
   ['that commit is not left below the log start either', none, commit(3), none, 10, 'log_start'],
   ['a latest group without a commit gets the end', none, none, 'latest', 100, 'log_end'],
   ["the end never replaces the destination's floor", none, floor(40), 'latest', 40, 'floor'],
-  ['without the setting, a partition without a commit gets none', commit(-1), none, none, none, 'none'],
-] as const)('%s', (_name, source, destination, policy, offset, basis) => {
+  ['without the setting, a partition without a commit gets none', none, none, none, none, 'none'],
+] as const)('%s', (_name, source = {}, destination = {}, policy, offset, basis) => {
   const planned = planOffset({ source, destination, range }, policy);
   expect([planned.offset, planned.basis]).toEqual([offset, basis]);
-});
-
-it("a commit keeps its own metadata, but never a floor's", () => {
-  const metadataOf = (source: StoredOffset) => planOffset({ source, destination: none, range }, none).metadata ?? '';
-  const sources = [commit(50, 'mine'), commit(3, 'mine'), commit(50, 'winnow:40'), floor(40)];
-  expect(sources.map(metadataOf)).toEqual(['mine', '', '', '']);
 });
 
 it('a floor at the destination is no commit that would be overwritten', () => {

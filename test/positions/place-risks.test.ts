@@ -109,6 +109,6 @@ describe('a floor', () => {
   });
 
   it('is where the match lag begins for a group that was seen to start at the end', () => {
-    expect(unreadRange(figuresAt(12), LOG, AT_END)).toEqual({ start: 12, end: 20 });
+    expect(unreadRange(figuresAt(12), LOG, 'latest')).toEqual({ start: 12, end: 20 });
   });
 });

@@ -34,7 +34,6 @@ beforeEach(async () => {
     admin,
     privateProblems: new PrivateProblems(admin, []),
     filterProblems: { of: async () => [] },
-    expiry: { round: async () => {}, restMs: 0 },
     catalog: {
       topicNotes: new FakeCatalog().topicNotes,
       starts: new FakeCatalog().starts,

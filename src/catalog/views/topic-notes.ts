@@ -8,6 +8,7 @@
  * - Notes are no changes: they have no operation id, and don't move the catalog's position.
  * - Backups have only the limit.
  */
+import { readEpoch } from '../change.js';
 import type { Database, Sql, SqlRow } from '../db/database.js';
 import { rowsIn } from '../db/rows-in.js';
 import { textOf } from '../rows.js';
@@ -17,6 +18,7 @@ const SAVE_TAKE_OVER = `INSERT INTO taken_topics (topic_id, former_limit) VALUES
   ON CONFLICT (topic_id) DO UPDATE SET former_limit = excluded.former_limit`;
 const ADD_ORIGIN = `INSERT INTO view_commits (topic_id, kafka_group, offsets) VALUES (?, '', ?)
   ON CONFLICT (topic_id, kafka_group) DO`;
+const REPLACE = 'UPDATE SET offsets = excluded.offsets';
 /** The view may have been forgotten since its groups were read. */
 const ADD_GROUP = `INSERT INTO view_commits (topic_id, kafka_group, offsets)
   SELECT CAST(? AS TEXT), CAST(? AS TEXT), CAST(? AS TEXT) WHERE EXISTS (SELECT 1 FROM views WHERE topic_id = ?)
@@ -46,7 +48,7 @@ export function sqlTopicNotes(database: Pick<Database, 'read' | 'write'>, nowMic
       return row && (textOf(row, 'offsets') as TopicOrigin);
     },
     async noteOrigin(topicId, origin) {
-      const ifNoted = origin === 'made' ? 'UPDATE SET offsets = excluded.offsets' : 'NOTHING';
+      const ifNoted = origin === 'made' ? REPLACE : 'NOTHING';
       await database.write((sql) => sql.run(`${ADD_ORIGIN} ${ifNoted}`, originKey(topicId), origin));
     },
     async noteCreation(name) {
@@ -74,6 +76,15 @@ export function sqlTopicNotes(database: Pick<Database, 'read' | 'write'>, nowMic
         for (const change of changes) if ((await saveGroup(sql, change)) > 0) made.push(change);
         return made;
       }),
+    unwatchedEpoch: (stream) =>
+      database.read(async (sql) => {
+        const epoch = await readEpoch(sql);
+        const [row] = epoch === 0 ? [] : await rowsIn(sql, SELECT_GROUPS, [epochKey(stream)]);
+        return epoch === Number(row?.['offsets'] ?? 0) ? undefined : epoch;
+      }),
+    async noteWatched(stream, epoch) {
+      await database.write((sql) => sql.run(`${ADD_ORIGIN} ${REPLACE}`, epochKey(stream), String(epoch)));
+    },
     async agesOf(stream) {
       const rows = await database.read((sql) => rowsIn(sql, SELECT_GROUPS, [agesKey(stream)]));
       return new Map(rows.map((row) => [textOf(row, 'kafka_group'), JSON.parse(textOf(row, 'offsets')) as PlaceAge[]]));
@@ -106,6 +117,11 @@ function creationKey(name: string): string {
 /** Like an origin, with a row for each group and topic. Earlier releases would strip the ages from a group's own row. */
 function agesKey(stream: string): string {
   return `ages ${stream}`;
+}
+
+/** Like an origin. */
+function epochKey(stream: string): string {
+  return `epoch ${stream}`;
 }
 
 export async function dropTopicNotes(sql: Sql, topicId: string): Promise<void> {

@@ -66,9 +66,20 @@ export interface KnownOffset {
   readonly partition: number;
   readonly offset: number;
   readonly hasFallen?: true;
-  /** Where the group was seen to start, and when its commit was seen to go back (`views/group-trail.ts`). */
+  /** Where the group was seen to start, and whether a copy put it there (`positions/trail.ts`). */
   readonly began?: number;
-  readonly resets?: readonly { readonly to: number; readonly atMicros: number }[];
+  readonly isCopied?: true;
+  readonly resets?: readonly Jump[];
+}
+
+/** A commit that didn't come from reading on. It went back, unless `skippedFrom` is set. */
+export interface Jump {
+  readonly to: number;
+  readonly atMicros: number;
+  /** The group has passed the offsets from here to `to`, but perhaps not under a filter of the view's history. */
+  readonly skippedFrom?: number;
+  /** The commit was deleted or has expired, so the consumers' own setting decides where they go on. */
+  readonly isDeletion?: true;
 }
 
 /** The offsets of a group on the empty topic with this id, by ascending partition. */
@@ -121,6 +132,9 @@ export interface TopicNotes {
    * offsets `before`, because another replica has seen it since. Returns the changes that it has made.
    */
   noteGroups<Change extends GroupChange>(changes: readonly Change[]): Promise<Change[]>;
+  /** Returns the catalog's epoch, unless the stream's groups have been looked at since it began. */
+  unwatchedEpoch(stream: string): Promise<number | undefined>;
+  noteWatched(stream: string, epoch: number): Promise<void>;
   agesOf(stream: string): Promise<ReadonlyMap<string, readonly PlaceAge[]>>;
   /** Works like {@link noteGroups}. */
   noteAges(stream: string, changes: readonly AgeChange[]): Promise<AgeChange[]>;

@@ -33,8 +33,8 @@ export async function copyAtBroker(
   try {
     const admin = new TopicAdmin(cluster, settings, new AbortController().signal, 'your principal');
     await checkFit(admin, name, topic, request.group);
-    const { commits: earlier } = await admin.offsetLookup().places(request.group, topic);
-    const copy = await copyOffsets(admin, { name, topic, earlier }, request, () => {});
+    const { commits: reached } = await admin.offsetLookup().places(request.group, topic);
+    const copy = await copyOffsets({ admin, stream: given.broker }, { name, topic, reached }, request);
     return { ...copy, warnings: [...copy.warnings, ...doubtsOf(copy)] };
   } finally {
     await cluster.close();

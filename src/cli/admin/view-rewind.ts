@@ -67,7 +67,8 @@ function tableOf({ groups }: Rewind): string[] {
 }
 
 function outcomeOf({ group, partitions, counts }: RewoundGroup): string {
-  if (partitions.every(({ offset, before }) => offset === before)) return `The group ${group} stays where it is.`;
+  if (partitions.every(({ offset, before }) => offset === before))
+    return `The group ${group} stays where it is. Its consumers go on at its commits when they start, so they get whatever they had passed without committing.`;
   return `The group ${group} ${counts === undefined ? 'has gone back. Start its consumers.' : countsText(counts)}`;
 }
 

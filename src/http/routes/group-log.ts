@@ -83,7 +83,7 @@ export function lagMeasurementOf(
     clock,
     kafka: kafka && { cluster: kafka.cluster, stream: kafka.settings.stream, keepsPlace: kafka.settings.keep_place },
     starts: () => options.catalog().starts,
-    withExpiry: (status, topic, group) => kafka?.expiry.addTo(status, topic, group) ?? status,
+    withExpiry: (status, topic, group) => kafka?.ages.addTo(status, topic, group) ?? status,
     tallies: groupMonitor?.tallies,
     fetches: metrics.fetches,
     isInKafka: (progress) => isInKafka(progress, { config }),

@@ -1,6 +1,4 @@
 /** The route that commits for stopped Kafka groups. Winnow uses its own login, so the caller needs `offset:store`. */
-import { noteDigest } from '../../catalog/groups/start-note.js';
-import { startsEarlier } from '../../catalog/groups/start-rules.js';
 import { checkTopicName } from '../../catalog/naming.js';
 import { permitUnnamed } from '../../core/access/caller.js';
 import { refuse } from '../../core/error-codes.js';
@@ -43,8 +41,7 @@ async function recommitGroups(call: RouteCall, request: wire.RecommitRequest): P
         'Upgrade all replicas, wait a minute, and try again.',
     );
   const recommitOne = async (target: FilteredGroup): Promise<wire.RecommittedGroup> => {
-    const notes = await call.catalog().starts.ofGroup(noteDigest(stream, target.group), target.topic);
-    const done = await recommit(admin, target, { ...request, mayUpgrade, startsEarlier: startsEarlier(notes) });
+    const done = await recommit({ admin, catalog: call.catalog(), stream }, target, { ...request, mayUpgrade });
     if (request.dry_run === true || done.partitions.length === 0) return done;
     call.log.info({ ...whoOf(call), stream, action, ...done }, 'offsets recommitted');
     if (action === 'renew_offsets' && done.obstacle === undefined)

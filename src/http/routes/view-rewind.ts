@@ -59,6 +59,7 @@ async function rewindView(call: RouteCall, request: wire.RewindRequest): Promise
   const job: Rewinding = {
     admin: kafkaOf(call).admin,
     catalog: call.catalog(),
+    stream,
     view,
     history: await call.catalog().history.of(view),
     request,

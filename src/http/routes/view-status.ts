@@ -10,7 +10,7 @@ import { hidesFields } from '../../core/options/filter-options.js';
 import { viewKey } from '../../core/view-key.js';
 import type { LagOptions } from '../../status/group-lag.js';
 import type { AskedBases } from '../../views/acls.js';
-import { fallOf } from '../../positions/watch.js';
+import { fallOf } from '../../positions/falls.js';
 import { deletionWarning } from '../../views/other-winnow.js';
 import type { ViewStatus } from '../../wire/views.js';
 import type { KafkaSide } from '../app-options.js';
@@ -85,7 +85,7 @@ export async function statusesOf(
     // Commits that are older than the notes must not be followed, because a rise from 0 would look like a fall.
     const known = await (isReused
       ? topicNotes.groupsOf(topicIds)
-      : reconciler.follow(views, () => lags.kafkaReaders(settings.stream)));
+      : kafka.watch.follow(views, () => lags.kafkaReaders(settings.stream)));
     const [byName, histories] = await Promise.all([
       progress.ofViews(settings.stream, names),
       topicNotes.historyOf(topicIds),

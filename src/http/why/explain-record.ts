@@ -3,12 +3,15 @@
  *
  * Invariant: nothing is read unless the caller may search the base.
  */
-import { noteDigest } from '../../catalog/groups/start-note.js';
-import { beginsAtFloor } from '../../catalog/groups/start-rules.js';
 import type { StoredView } from '../../catalog/views/view.js';
 import { topicAccess } from '../../core/access/scan-access.js';
 import { asRefusal, refuse } from '../../core/error-codes.js';
 import { viewKey } from '../../core/view-key.js';
+import type { KafkaOffsetLookup } from '../../kafka/client/offset-lookup.js';
+import { candidatesOf, type GroupPlace } from '../../positions/candidates.js';
+import { nextOffsetOf } from '../../positions/position.js';
+import { positionsOnView } from '../../positions/read.js';
+import type { Candidate } from '../../positions/timeline.js';
 import { listed } from '../../views/topic-groups.js';
 import type { HistoryEntry } from '../../wire/view-history.js';
 import type { WhyGroup, WhyReply, WhyRequest, WhyVerdict } from '../../wire/view-why.js';
@@ -17,7 +20,6 @@ import type { RouteCall } from '../route.js';
 import { kafkaOf, livingView } from '../routes/view-call.js';
 import { statusesOf } from '../routes/view-status.js';
 import { type AskedRecord, findRecord, type StoredRecord, tryRevision } from './base-record.js';
-import { type Candidate, candidatesOf, type GroupPlace } from '../../positions/timeline.js';
 import { answerOf, answerWithoutRecord, type GroupFacts } from './group-answer.js';
 
 const LOST: WhyVerdict = { verdict: 'unknown', detail: 'The history lacks an earlier filter.' };
@@ -39,8 +41,9 @@ export async function explainRecord(call: RouteCall, { partition_id, offset, gro
   const asked = { call, view, partition: partition_id, offset };
   const { stored, ...found } = await findRecord(asked);
   call.trace.audit.note(subject, 0, stored ? 1 : 0);
-  const status = (await statusesOf(call, kafkaOf(call), [view]))[0]!;
-  const places = await placesOf(asked, status, group);
+  const kafkaGroups = kafkaOf(call).admin.offsetLookup();
+  const status = (await statusesOf(call, kafkaOf(call), [view], { kafkaGroups }))[0]!;
+  const places = await placesOf(asked, status, kafkaGroups, group);
   const notes = status.groups_problem ? [`Groups may be missing. ${status.groups_problem.detail}`] : [];
   const head = { topic, partition_id, offset, ...found };
   if (stored === undefined) {
@@ -68,30 +71,24 @@ function named({ group, commit }: GroupPlace): Pick<WhyGroup, 'group' | 'commit'
 async function placesOf(
   { call, view, partition }: AskedRecord,
   status: ViewStatus,
+  lookup: KafkaOffsetLookup,
   only: string | undefined,
 ): Promise<(GroupPlace & Pick<GroupFacts, 'began'>)[]> {
   const readers = status.groups.filter(({ group }) => only === undefined || group === only);
   if (only !== undefined && readers.length === 0) refuseGroup(status, only);
-  const { topicNotes, starts } = call.catalog();
-  const watched = new Map((await topicNotes.groupsOf([view.topic_id])).map(({ group, offsets }) => [group, offsets]));
-  const notes = await starts.ofGroups(readers.map(({ group }) => noteDigest(view.stream, group)));
-  const atFloor = notes.filter(
-    (note) => note.topic === view.name && note.partition === partition && beginsAtFloor(note),
-  );
-  const lateOwners = new Set(atFloor.map(({ owner }) => owner));
-  return readers.map(({ group, partitions, problem }) => {
-    const { stored_offset, floor, lag } =
-      partitions.find(({ partition_id }) => partition_id === partition) ??
+  const names = readers.map(({ group }) => group);
+  const positions =
+    names.length === 0 ? [] : await positionsOnView(call.catalog(), view, names, await lookup.readers());
+  return readers.map(({ group, partitions, problem }, at) => {
+    if (!partitions.some(({ partition_id }) => partition_id === partition))
       refuse('unavailable', `The commit of the group ${group} isn't known. ${problem?.detail ?? 'Try again.'}`);
-    const { began, resets = [] } = watched.get(group)?.find((one) => one.partition === partition) ?? {};
-    if (floor !== undefined)
-      return { group, commit: undefined, began: lateOwners.has(noteDigest(view.stream, group)) ? floor : undefined };
-    // A status shows a commit of 0 only by its lag.
+    const position = positions[at]!(partition);
+    const { commit, trail } = position;
     return {
       group,
-      commit: (stored_offset ?? lag) === undefined ? undefined : (stored_offset ?? -1) + 1,
-      began,
-      resets,
+      commit,
+      began: trail ? trail.began : commit === undefined ? nextOffsetOf(position) : undefined,
+      resets: trail?.resets ?? [],
     };
   });
 }

@@ -7,7 +7,7 @@ import { type BrokerSettings, readBrokerUrl } from '../../../src/config/broker-u
 import { Cluster } from '../../../src/kafka/client/cluster.js';
 import { type ApiName, APIS } from '../../../src/kafka/protocol/apis.js';
 import type { GroupStatus, PartitionStatus } from '../../../src/wire/group-status.js';
-import { ExpiryWatch } from '../../../src/positions/ages.js';
+import { OffsetAges } from '../../../src/positions/ages.js';
 import { runHere } from '../../cli/run-here.js';
 import { newCatalog } from '../../support/catalog/catalog.js';
 import { ask, serviceWith, stat, stopServices, type TestService } from '../../support/http-service.js';
@@ -346,7 +346,7 @@ describe('a wide topic', () => {
   );
 
   // It asks for the same ranges, at times of its own.
-  beforeEach(() => void vi.spyOn(ExpiryWatch.prototype, 'round').mockResolvedValue());
+  beforeEach(() => void vi.spyOn(OffsetAges.prototype, 'known').mockResolvedValue(undefined));
 
   it('has the lag of all partitions from one request for the starts and one for the ends', async () => {
     await newGroup('wide-kafka', 'kafka', 'wide');
