@@ -28,7 +28,9 @@ const LIBRARIES: readonly (Library & { readonly software: RegExp })[] = [
   //
   // A commit of the last match can't show that the queue is empty. A Fetch names no group, and behind a balancer the
   // commits that a replica sees may be those of another program with the same client id.
-  { software: /rdkafka|^confluent-kafka-/, marker: 'empty', codecs: 'lz4', resets: 'here' },
+  //
+  // Karafka and ClickHouse give librdkafka their own names.
+  { software: /rdkafka|^confluent-kafka-|^karafka$|^ClickHouse$/, marker: 'empty', codecs: 'lz4', resets: 'here' },
   // franz-go.
   { software: /^kgo$/, marker: 'commit', codecs: 'all', resets: 'elsewhere' },
   { software: /^sarama$/, marker: 'commit', codecs: 'all', resets: 'checks' },

@@ -44,6 +44,12 @@ export interface StartNote {
   readonly unread?: { readonly from: number; readonly to: number; readonly isReached: boolean } | undefined;
 }
 
+/** A floor, and the offset of the commit in which Kafka keeps it. */
+export interface StoredFloor {
+  readonly floor: number;
+  readonly offset: number;
+}
+
 /** A partition that is assigned without a commit. `floor` is undefined if this assignment gives it its first. */
 export interface Uncommitted {
   readonly partition: number;
@@ -52,6 +58,8 @@ export interface Uncommitted {
   readonly end: number;
   /** Only with the first floor on a view: the group's commit or floor on the base. */
   readonly baseCommit?: number | undefined;
+  /** Only with an earlier floor on a topic that is no view. */
+  readonly stored?: StoredFloor | undefined;
 }
 
 /** A connection's first Fetch of a partition, or its first after it was told a floor. */

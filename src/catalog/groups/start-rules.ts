@@ -19,21 +19,29 @@
  * A note's `evidence` is for the status, and changes no resume offset. A partition with a commit has a note, `committed`,
  * only if the status may have to warn of it.
  *
- * A floor without a note gets a resume offset.
+ * On a view, a floor without a note gets a resume offset. On a topic it gets no note, and becomes a plain commit.
  */
 import { RESUME_AFTER_START_MS, RESUME_MS_MAX } from '../../core/limits/start-limits.js';
-import { EVIDENCE, type NotedAssignment, type Start, type StartNote, type Uncommitted } from './start-note.js';
+import {
+  EVIDENCE,
+  type NotedAssignment,
+  type Start,
+  type StartNote,
+  type StoredFloor,
+  type Uncommitted,
+} from './start-note.js';
 
 /**
- * `before` has the group's notes on the topic, by partition. A floor without a note gets its resume offset, because the
- * catalog may have been away at the group's first run. A floor that the log's start has reached needs no resume offset:
- * every policy leads there.
+ * `before` has the group's notes on the topic, by partition. A view's floor without a note gets its resume offset,
+ * because the catalog may have been away at the group's first run. A floor that the log's start has reached needs no
+ * resume offset: every policy leads there.
  */
 export function notesOf(
-  { assignee, uncommitted, committed, isNewcomer }: NotedAssignment,
+  { assignee, uncommitted: all, committed, isNewcomer }: NotedAssignment,
   before: ReadonlyMap<number, StartNote>,
   nowMs: number,
 ): StartNote[] {
+  const uncommitted = all.filter(({ partition, stored }) => !stored || !mayBeMirrored(stored, before.get(partition)));
   const stateOf = ({ partition, floor }: Uncommitted): StartNote['state'] => {
     // Without a floor, an old note is from before the group was deleted or had a commit.
     if (floor === undefined) return isNewcomer ? 'new' : 'running';
@@ -73,6 +81,19 @@ export function notesOf(
     });
   }
   return notes;
+}
+
+/**
+ * True if a floor on a topic may be another cluster's, so that only its `offset` counts, as a plain commit. MirrorMaker
+ * translates that offset, but copies the floor in the metadata as it is. Each cluster has its own catalog, whose notes
+ * prove its own floors. A note that is lost only repeats records.
+ *
+ * Don't ask this of a view, whose offsets MirrorMaker leaves out. It also leaves out the negative ones of 0.6.0.
+ */
+export function mayBeMirrored({ floor, offset }: StoredFloor, note: StartNote | undefined): boolean {
+  // While a group hasn't started, its note follows the log's end.
+  const isNoted = note !== undefined && note.state !== 'committed' && floor <= note.floor;
+  return offset >= 0 && floor > offset && !isNoted;
 }
 
 /** Returns the offsets that a group may have passed when it switched from the base. `commit` is that on the view. */

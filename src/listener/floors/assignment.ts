@@ -5,31 +5,41 @@
  * |------------------------------------------|---------------------------------------------------------------------|
  * | neither commit nor floor                 | a floor at its last stable offset, or at a lower commit on the base |
  * | a floor that the log's start has reached | a commit at the log's start                                         |
+ * | a floor that may be another cluster's    | a commit at its stored offset                                       |
  * | another floor                            | a resume offset, if its group starts at the end                     |
  * | a commit below the log's start           | a commit at the log's start, if no Fetch would lead the client there |
  *
  * Invariants:
- * - A commit that is written here skips no record: it is a floor, the log's start, or the same commit again.
+ * - A commit that is written here skips no record: it is a floor, the log's start, or the same offset again.
  * - A returning member hears of its partitions only once its notes are stored, so any replica can answer it next.
  * - After any other failure the assignment goes on, and the failure is reported.
  */
 import { randomUUID } from 'node:crypto';
 import { setMaxListeners } from 'node:events';
 import type { GroupStarts, NotedClient, StartNote, Uncommitted } from '../../catalog/groups/start-note.js';
-import { becomesCommit, notesOf, startsBelow } from '../../catalog/groups/start-rules.js';
+import { becomesCommit, mayBeMirrored, notesOf, startsBelow } from '../../catalog/groups/start-rules.js';
 import type { StoredView } from '../../catalog/views/view.js';
 import { WALL_CLOCK } from '../../core/clock.js';
 import { asRefusal, Refusal } from '../../core/error-codes.js';
 import { REPLY_HELD_MS_MAX, UNWRITTEN_NOTES_AWAITED_MS } from '../../core/limits/start-limits.js';
-import type { AskBroker } from '../../kafka/client/questions.js';
+import type { GroupPlaces } from '../../kafka/client/offset-lookup.js';
+import type { AskBroker, Commits } from '../../kafka/client/questions.js';
 import { type Commit, commitOf, floorOf, metadataOf, NO_OFFSET } from '../../kafka/floor.js';
 import { KAFKA_ERRORS } from '../../kafka/protocol/error-codes.js';
 import type { Range } from '../../source/remote/remote-log.js';
 import { ifTold } from '../../source/remote/retries.js';
 import { findBases, type ViewCall } from '../views/bases.js';
+import type { ViewRequests } from '../views/view-requests.js';
 import type { ClientOfConnection, Floors } from './floors.js';
-import { type FoundCommit, type PartitionCommit, readCommits, renewed, replaceCommits } from './member-commits.js';
-import type { Assigned } from './membership.js';
+import {
+  describeMember,
+  type FoundCommit,
+  type PartitionCommit,
+  readCommits,
+  renewed,
+  replaceCommits,
+} from './member-commits.js';
+import type { Assigned, Member } from './membership.js';
 import { NOT_STORED } from './start-notes.js';
 
 /** The group has moved on, and the member's next assignment gets another try. */
@@ -39,6 +49,9 @@ const SUPERSEDED: ReadonlySet<number> = new Set([
   KAFKA_ERRORS.rebalancing,
   KAFKA_ERRORS.staleMemberEpoch,
 ]);
+
+/** A member that has left already has nothing to renew. */
+const GONE: ReadonlySet<number> = new Set([KAFKA_ERRORS.unknownMember, KAFKA_ERRORS.groupNotFound]);
 
 export interface Assigning extends Required<Pick<StartNote, 'recovery' | 'asksForEnd'>> {
   readonly floors: Floors;
@@ -67,7 +80,7 @@ export async function prepareAssignment(assigning: Assigning, assigned: Assigned
   const partitions = await filteredOf(floors, client, assigned, late);
   if (partitions.size === 0) return true;
   const topics = [...partitions.keys()];
-  const views = topics.flatMap((topic) => viewNamed(floors, topic) ?? []);
+  const views = topics.flatMap((topic) => floors.viewNamed(topic) ?? []);
   const asked = new Map(partitions);
   for (const { name, topic: base } of views.filter((view) => !view.private))
     asked.set(base, [...new Set([...(asked.get(base) ?? []), ...partitions.get(name)!])]);
@@ -87,9 +100,16 @@ export async function prepareAssignment(assigning: Assigning, assigned: Assigned
 
 /** For a KIP-848 member that leaves. It has stopped reading, and still owns its partitions. */
 export async function renewCommits(
-  { floors, ask, client }: Pick<Assigning, 'floors' | 'ask' | 'client'>,
-  leaving: Pick<Assigned, 'member' | 'partitions'>,
+  { floors, ask, client, views }: Pick<Assigning, 'floors' | 'ask' | 'client'> & { readonly views: ViewRequests },
+  named: Pick<Member, 'group' | 'member'>,
 ): Promise<void> {
+  const warn = (what: string, error: number, topic?: string): void => {
+    const why = `the broker refused to ${what} when a member left (Kafka error ${error})`;
+    floors.options.warn("a group's offsets may expire", why, { group: named.group, topic, client_id: client.clientId });
+  };
+  const leaving = await describeMember(ask, named);
+  if ('error' in leaving) return GONE.has(leaving.error) ? undefined : warn('describe the group', leaving.error);
+  await views.recent();
   const { member } = leaving;
   const late = AbortSignal.timeout(REPLY_HELD_MS_MAX);
   setMaxListeners(0, late);
@@ -97,10 +117,7 @@ export async function renewCommits(
   if (partitions.size === 0) return;
   const found = await readCommits(ask, member, partitions);
   const commits = new Map(Array.from(found, ([topic, stored]) => [topic, stored.flatMap(renewed)]));
-  for (const { topic, error } of await replaceCommits(ask, member, found, commits)) {
-    const why = `the broker refused to renew them when a member left (Kafka error ${error})`;
-    floors.options.warn("a group's offsets may expire", why, fieldsOf({ floors, client, member, topic }));
-  }
+  for (const { topic, error } of await replaceCommits(ask, member, found, commits)) warn('renew them', error, topic);
 }
 
 async function filteredOf(
@@ -136,10 +153,6 @@ async function basesOf(
   return bases;
 }
 
-function viewNamed({ options: { policies, settings } }: Floors, topic: string): StoredView | undefined {
-  return policies.lastKafkaTopics(settings.stream)?.viewNamed(topic);
-}
-
 /** Returns what is to be committed. */
 async function prepareTopic(
   preparing: Preparing,
@@ -157,7 +170,9 @@ async function prepareTopic(
     base !== undefined && (lacking.length > 0 || recovery !== 'reset') ? rangesOf(preparing, base) : [],
     base !== undefined && base !== topic && bare.length > 0 ? commitsOnBase(preparing, base, found) : undefined,
   ]);
-  const uncommitted = lacking.flatMap((one) => uncommittedOf(one, ranges[one.index], onBase?.get(one.index)));
+  const uncommitted = lacking.flatMap((one) =>
+    uncommittedOf(one, ranges[one.index], onBase?.get(one.index), base === topic),
+  );
   if (uncommitted.length < lacking.length)
     reportNoFloor(preparing, "the principal in kafka.broker wasn't told the log's end");
   const written = await noteAssignment(preparing, uncommitted, commits);
@@ -175,12 +190,18 @@ async function prepareTopic(
   return (await Promise.all(changed)).flat();
 }
 
-function uncommittedOf(stored: FoundCommit, range: Range | undefined, baseCommit: number | undefined): Uncommitted[] {
-  const [partition, floor] = [stored.index, floorOf(stored)];
-  if (range === undefined) return floor === undefined ? [] : [{ partition, floor, start: -1, end: floor }];
+function uncommittedOf(
+  found: FoundCommit,
+  range: Range | undefined,
+  baseCommit: number | undefined,
+  isTopic: boolean,
+): Uncommitted[] {
+  const [partition, floor] = [found.index, floorOf(found)];
+  const stored = isTopic && floor !== undefined ? { floor, offset: Number(found.offset) } : undefined;
+  if (range === undefined) return floor === undefined ? [] : [{ partition, floor, start: -1, end: floor, stored }];
   const { start, end } = range;
   // A floor beyond the end is from a log that was cut or replaced.
-  if (floor !== undefined) return [{ partition, floor: floor > end ? undefined : floor, start, end }];
+  if (floor !== undefined) return [{ partition, floor: floor > end ? undefined : floor, start, end, stored }];
   return [{ partition, floor, start, end, baseCommit: baseCommit && Math.min(baseCommit, end) }];
 }
 
@@ -188,10 +209,16 @@ function uncommittedOf(stored: FoundCommit, range: Range | undefined, baseCommit
 async function forFloor(
   preparing: Preparing,
   stored: FoundCommit,
-  { partition, floor, start, end, baseCommit }: Uncommitted,
+  { partition, floor, start, end, baseCommit, stored: kept }: Uncommitted,
   note: StartNote | undefined,
 ): Promise<Commit | undefined> {
-  const { format } = preparing.floors;
+  const { format, options } = preparing.floors;
+  // Only a floor that may be another cluster's gets no note.
+  if (note === undefined && kept !== undefined && kept.floor > start) {
+    const why = "the catalog has no note of its floor, as after a failover or a restore. It goes on at Kafka's commit";
+    options.warn('a group may get older matches', why, { ...fieldsOf(preparing), partition, floor: kept.floor });
+    return { offset: BigInt(Math.max(kept.offset, start)), metadata: '' };
+  }
   if (floor === undefined) return format.commit(baseCommit ?? end, start);
   if (becomesCommit(note, floor, start) || (floor < start && (await isRejected(preparing, partition, floor, start))))
     return { offset: BigInt(start), metadata: '' };
@@ -222,17 +249,28 @@ async function isRejected(preparing: Preparing, partition: number, from: number,
   return (await ifTold(late, () => floors.options.isRejected(range))) === true;
 }
 
-/** By partition. The member of a private view may not ask for them, so Winnow's own client does. */
-async function commitsOnBase(
-  preparing: Preparing,
-  base: string,
-  found: Found,
-): Promise<ReadonlyMap<number, number | undefined> | undefined> {
+/** By partition. A floor counts as a commit, but only as one of 0 if it may be another cluster's. */
+async function commitsOnBase(preparing: Preparing, base: string, found: Found): Promise<Commits | undefined> {
+  const places = await placesOnBase(preparing, base, found);
+  if (!places?.floors.size) return places?.commits;
+  const notes = await preparing.floors.notesOf(preparing.member.group, base);
+  const commits = new Map(places.commits);
+  for (const [index, floor] of places.floors)
+    commits.set(index, mayBeMirrored({ floor, offset: 0 }, notes?.get(index)) ? 0 : floor);
+  return commits;
+}
+
+/** The member of a private view may not ask for them, so Winnow's own client does. */
+async function placesOnBase(preparing: Preparing, base: string, found: Found): Promise<GroupPlaces | undefined> {
   const { floors, topic, member, late } = preparing;
-  if (!viewNamed(floors, topic)?.private)
-    return new Map(found.get(base)?.map((one) => [one.index, commitOf(one) ?? floorOf(one)]));
+  if (!floors.viewNamed(topic)?.private) {
+    const stored = found.get(base) ?? [];
+    const byIndex = (of: typeof floorOf): Map<number, number> =>
+      new Map(stored.flatMap((one) => (of(one) === undefined ? [] : [[one.index, of(one)!]])));
+    return { commits: byIndex(commitOf), floors: byIndex(floorOf) };
+  }
   const places = await ifTold(late, () => floors.options.placesOf(member.group, base).catch(asRefusal));
-  if (places !== undefined && !(places instanceof Refusal)) return new Map([...places.floors, ...places.commits]);
+  if (places !== undefined && !(places instanceof Refusal)) return places;
   const why = `if it has just switched from the base, run "winnow view copy-offsets". ${places?.problem.detail ?? ''}`;
   floors.options.warn("a new group's commits on the base couldn't be read", why.trim(), fieldsOf(preparing));
   return undefined;

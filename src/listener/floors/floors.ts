@@ -3,7 +3,8 @@
  * share, and `place-keeper.ts` what each does.
  */
 import { randomUUID } from 'node:crypto';
-import { type NotedClient, noteDigest } from '../../catalog/groups/start-note.js';
+import { type NotedClient, noteDigest, type StartNote } from '../../catalog/groups/start-note.js';
+import type { StoredView } from '../../catalog/views/view.js';
 import type { ListenerSettings } from '../../config/listener-settings.js';
 import { clientEntry } from '../../config/name-patterns.js';
 import { asRefusal, Refusal } from '../../core/error-codes.js';
@@ -75,6 +76,17 @@ export class Floors {
     return noteDigest(this.options.settings.stream, ...texts);
   }
 
+  /** By partition. Returns undefined unless the catalog answers soon. */
+  async notesOf(group: string, topic: string): Promise<ReadonlyMap<number, StartNote> | undefined> {
+    const notes = await this.notes.read((starts) => starts.ofGroup(this.digest(group), topic));
+    return notes && new Map(notes.map((note) => [note.partition, note]));
+  }
+
+  /** It goes by the catalog's last answer. */
+  viewNamed(topic: string): StoredView | undefined {
+    return this.options.policies.lastKafkaTopics(this.options.settings.stream)?.viewNamed(topic);
+  }
+
   close(): void {
     this.notes.close();
     this.format.close();
@@ -97,7 +109,7 @@ export class Floors {
     const { policies, settings, grace } = this.options;
     const { stream } = settings;
     if (!this.mayBeFiltered(topic, hasNamedFilter)) return false;
-    if (hasNamedFilter || policies.lastKafkaTopics(stream)?.viewNamed(topic) !== undefined) return true;
+    if (hasNamedFilter || this.viewNamed(topic) !== undefined) return true;
     if (!group) return false;
     if (grace?.isServing === true) return true;
     const found = await policies.ofKafkaGroup({ stream, topic, group }).catch(asRefusal);

@@ -4,6 +4,7 @@
  *
  * A consumer names its partitions, and a floor is "no commit" to it. A tool asks for all of a group's commits, and gets
  * a plain one. Left out, that partition would be missing from `--all-topics`, and `--to-current` would take its end.
+ * Both get a plain commit for a floor that may be another cluster's.
  */
 import { FLOOR_PREFIX, floorOf, NO_OFFSET, RESET_MARK } from '../../kafka/floor.js';
 import { KAFKA_ERRORS } from '../../kafka/protocol/error-codes.js';
@@ -20,13 +21,18 @@ type Stored = ReturnType<Topic['partitions']['decode']>[number];
 export interface Floored extends Pick<Topic, 'name' | 'id'> {
   readonly group: string;
   readonly partitions: readonly number[];
+  /** True if the client has asked for all of the group's commits. */
+  readonly isListed: boolean;
 }
+
+/** Returns the offset that the client is told for a stored floor. */
+export type ShowsFloor = (stored: Stored) => bigint;
 
 export interface FloorReader {
   /** Returns false if the member must ask again, because its resume offsets aren't stored yet. */
   noteAsked(call: ViewCall, floored: readonly Floored[]): Promise<boolean>;
-  /** Returns, for each topic, the partitions in which the group has nothing to read below its floor. */
-  beginningAtFloors(call: ViewCall, floored: readonly Floored[]): Promise<ReadonlySet<number>[]>;
+  /** Returns one for each topic. */
+  showing(call: ViewCall, floored: readonly Floored[]): Promise<ShowsFloor[]>;
 }
 
 /** Returns undefined if the reply has neither. Without `reader`, floors mean nothing, and lists leave them out. */
@@ -40,21 +46,18 @@ export async function hideFloors(call: ViewCall, body: Buffer, reader?: FloorRea
   const floored = [{ ...reply, group: request?.group ?? '' }, ...reply.groups].flatMap(({ group, topics }) =>
     topics.flatMap((topic) => {
       const partitions = topic.partitions.decode().flatMap((one) => (floorOf(one) === undefined ? [] : one.index));
-      return partitions.length === 0 ? [] : { ...topic, topic, group, partitions };
+      return partitions.length === 0 ? [] : { ...topic, topic, group, partitions, isListed: inFull.has(group) };
     }),
   );
   // Only tools ask for several groups at once.
   const mayBeMember = asked.length === 1 && inFull.size === 0;
   if (mayBeMember && (await reader?.noteAsked(call, floored)) === false) return askAgain(reply, version);
-  const listed = floored.filter(({ group }) => inFull.has(group));
-  const found = await reader?.beginningAtFloors(call, listed);
-  const atFloors = new Map(listed.map(({ topic }, at) => [topic, found?.[at]]));
+  const showing = await reader?.showing(call, floored);
+  const byTopic = new Map(floored.map(({ topic, isListed }, at) => [topic, { isListed, show: showing?.[at] }]));
   const hidden = withCommits(reply, (stored, topic) => {
-    const floor = floorOf(stored);
-    if (floor === undefined) return [stored.metadata === RESET_MARK ? { ...stored, metadata: '' } : stored];
-    if (!atFloors.has(topic)) return [plain(stored, NO_OFFSET)];
-    if (reader === undefined) return [];
-    return [plain(stored, BigInt(atFloors.get(topic)!.has(stored.index) ? floor : Math.max(Number(stored.offset), 0)))];
+    if (floorOf(stored) === undefined) return [stored.metadata === RESET_MARK ? { ...stored, metadata: '' } : stored];
+    const { isListed, show } = byTopic.get(topic)!;
+    return show === undefined && isListed ? [] : [plain(stored, show?.(stored) ?? NO_OFFSET)];
   });
   return OFFSET_FETCH_FULL.reply.write(hidden, version);
 }

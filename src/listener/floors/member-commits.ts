@@ -3,13 +3,14 @@ import { type AskBroker, speak } from '../../kafka/client/questions.js';
 import { type Commit, commitOf, floorOf } from '../../kafka/floor.js';
 import { OFFSET_COMMIT } from '../../kafka/protocol/commit-messages.js';
 import { KAFKA_ERRORS } from '../../kafka/protocol/error-codes.js';
-import { OFFSET_FETCH_FULL } from '../../kafka/protocol/group-messages.js';
-import type { Member } from './membership.js';
+import { CONSUMER_GROUP_DESCRIBE, OFFSET_FETCH_FULL } from '../../kafka/protocol/group-messages.js';
+import type { Assigned, Member } from './membership.js';
 
 /** Version 7 is the first that tells of pending transactions, and the last with one group. */
 const OFFSET_FETCH_OF_ONE = speak(OFFSET_FETCH_FULL, 1, 7);
 /** KIP-848 needs version 9, and version 10 has ids in place of names. */
 const COMMIT = speak(OFFSET_COMMIT, 2, 9);
+const DESCRIBE = speak(CONSUMER_GROUP_DESCRIBE, 0, 0);
 
 export interface PartitionCommit extends Commit {
   readonly index: number;
@@ -19,6 +20,23 @@ export interface PartitionCommit extends Commit {
 export interface FoundCommit extends PartitionCommit {
   /** True if a transaction is about to replace it, so that it must not be written to. */
   readonly isPending: boolean;
+}
+
+/**
+ * Returns a KIP-848 member's epoch and partitions, or Kafka's error. Heartbeats name the partitions only when those
+ * change, so a new connection never sees them.
+ */
+export async function describeMember(
+  ask: AskBroker,
+  { group, member }: Pick<Member, 'group' | 'member'>,
+): Promise<Pick<Assigned, 'member' | 'partitions'> | { readonly error: number }> {
+  const described = await ask(DESCRIBE.question({ groups: [group] }, ({ groups }) => groups[0]));
+  const found = described?.members.find(({ memberId }) => memberId === member);
+  if (found === undefined) return { error: described?.error || KAFKA_ERRORS.unknownMember };
+  return {
+    member: { group, member, generation: found.epoch, instanceId: found.instanceId },
+    partitions: new Map(found.assignment.topics.map(({ name, partitions }) => [name, partitions])),
+  };
 }
 
 /** By topic. Leaves out a partition for which the broker has an error. */

@@ -39,10 +39,8 @@ const NONE: Partitions = new Map();
 /** Give a method its request before its memory is given back. It and its result throw `BrokenMessage`. */
 export class Membership {
   signs: Partial<MemberSigns> = {};
-  /** Set by the heartbeat with which a KIP-848 member leaves: all that it still owns. */
-  leaving: Pick<Assigned, 'member' | 'partitions'> | undefined;
-  /** A KIP-848 member's last epoch, and the broker's last assignment. */
-  #last: Pick<Assigned, 'member' | 'partitions'> | undefined;
+  /** Set by the heartbeat with which a KIP-848 member leaves. */
+  leaving: Pick<Member, 'group' | 'member'> | undefined;
   /** Undefined for a classic group whose members are no consumers, such as Connect's workers. */
   #owned: Partitions | undefined = NONE;
   #heldMsMax = ASSIGNMENT_HELD_MS_MAX;
@@ -84,20 +82,14 @@ export class Membership {
     const { group, member, epoch, instanceId, owned } = messages.CONSUMER_GROUP_HEARTBEAT.request.read(body, version);
     this.#isNewcomer ??= epoch === 0;
     this.signs = { usesKip848: true };
-    const last = this.#last?.member.member === member && this.#last.member.group === group ? this.#last : undefined;
-    this.leaving = epoch < 0 ? last : undefined;
-    if (epoch <= 0) this.#last = undefined;
+    this.leaving = epoch < 0 ? { group, member } : undefined;
     if (epoch <= 0 || owned !== null) this.#owned = byId(epoch <= 0 ? [] : owned!);
     return (reply) => {
       const answer = messages.CONSUMER_GROUP_HEARTBEAT.reply.read(reply, version);
-      if (answer.error !== KAFKA_ERRORS.none || epoch < 0) return undefined;
-      const assigned =
-        answer.hasAssignment === 1
-          ? byId(messages.HEARTBEAT_ASSIGNMENT.read(Buffer.from(answer.rest), 0).topics)
-          : undefined;
+      if (answer.error !== KAFKA_ERRORS.none || epoch < 0 || answer.hasAssignment !== 1) return undefined;
+      const assigned = byId(messages.HEARTBEAT_ASSIGNMENT.read(Buffer.from(answer.rest), 0).topics);
       const named = { group, generation: answer.epoch, member: answer.member ?? member, instanceId };
-      this.#last = { member: named, partitions: assigned ?? last?.partitions ?? this.#owned ?? NONE };
-      return assigned && this.#take(named, assigned, true);
+      return this.#take(named, assigned, true);
     };
   }
 

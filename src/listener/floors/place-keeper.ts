@@ -5,11 +5,11 @@
  * Invariant: a message that can't be read here passes unchanged. What is wrong with it is for the broker to say.
  */
 import type { NotedClient, StartNote } from '../../catalog/groups/start-note.js';
-import { beginsAtFloor } from '../../catalog/groups/start-rules.js';
+import { beginsAtFloor, mayBeMirrored } from '../../catalog/groups/start-rules.js';
 import type { Clock } from '../../core/clock.js';
 import { REPLY_HELD_MS_MAX } from '../../core/limits/start-limits.js';
 import { type AskBroker, VERSIONS, type Versions } from '../../kafka/client/questions.js';
-import { NO_OFFSET } from '../../kafka/floor.js';
+import { floorOf, NO_OFFSET } from '../../kafka/floor.js';
 import type { ApiName } from '../../kafka/protocol/apis.js';
 import { KAFKA_ERRORS } from '../../kafka/protocol/error-codes.js';
 import { SYNC_GROUP } from '../../kafka/protocol/member-messages.js';
@@ -24,7 +24,7 @@ import type { ViewRequests } from '../views/view-requests.js';
 import { type Assigning, prepareAssignment, renewCommits } from './assignment.js';
 import type { CommitRequest } from './commit-metadata.js';
 import type { ClientOfConnection, Floors } from './floors.js';
-import type { Floored, FloorReader } from './hidden-floors.js';
+import type { Floored, FloorReader, ShowsFloor } from './hidden-floors.js';
 import { ResumedReads } from './resumed-reads.js';
 import { lowerEnds } from './lowered-ends.js';
 import { type Assigned, Membership, type ReadsAssignment } from './membership.js';
@@ -61,8 +61,7 @@ export class PlaceKeeper implements FloorReader {
     this.#readsAssignment = ifReadable(() => this.#membership[step](call.request));
     const { leaving } = this.#membership;
     if (step !== 'heartbeat' || leaving === undefined) return;
-    const partitions = await this.#maybeFiltered(call, { ...leaving, hasIds: true });
-    await renewCommits({ ...this.#options, ask: this.#ask }, { ...leaving, partitions });
+    await renewCommits({ ...this.#options, ask: this.#ask }, leaving);
   }
 
   /** The reply is held until this is done. Returns another one if the member must join again. */
@@ -119,11 +118,17 @@ export class PlaceKeeper implements FloorReader {
     return !(await Promise.all(writes)).includes(NOT_STORED);
   }
 
-  async beginningAtFloors(call: ViewCall, floored: readonly Floored[]): Promise<ReadonlySet<number>[]> {
+  async showing(call: ViewCall, floored: readonly Floored[]): Promise<ShowsFloor[]> {
     const { floors } = this.#options;
-    const found = (await this.#named(call, floored)).map(async ({ group, name }) => {
-      const notes = await floors.notes.read((starts) => starts.ofGroup(floors.digest(group), name));
-      return new Set(notes?.filter(beginsAtFloor).map(({ partition }) => partition));
+    const found = (await this.#named(call, floored)).map(async ({ group, name, isListed }): Promise<ShowsFloor> => {
+      // The note of a floor that was just written may still wait for the catalog.
+      const isChecked = floors.viewNamed(name) === undefined && !floors.notes.hasUnwritten;
+      const notes = isListed || isChecked ? await floors.notesOf(group, name) : undefined;
+      return (stored) => {
+        const [floor, offset, note] = [floorOf(stored)!, Number(stored.offset), notes?.get(stored.index)];
+        if (isChecked && notes !== undefined && mayBeMirrored({ floor, offset }, note)) return stored.offset;
+        return isListed ? BigInt(beginsAtFloor(note) ? floor : Math.max(offset, 0)) : NO_OFFSET;
+      };
     });
     return Promise.all(found);
   }
@@ -163,10 +168,7 @@ export class PlaceKeeper implements FloorReader {
   }
 
   /** Returns the partitions by the names of their topics. */
-  async #maybeFiltered(
-    { ask }: ViewCall,
-    { partitions, hasIds }: Pick<Assigned, 'partitions' | 'hasIds'>,
-  ): Promise<Assigned['partitions']> {
+  async #maybeFiltered({ ask }: ViewCall, { partitions, hasIds }: Assigned): Promise<Assigned['partitions']> {
     const { topicIds } = this.#options;
     if (hasIds) await topicIds.learn([...partitions.keys()], ask);
     const byName = new Map<string, readonly number[]>();

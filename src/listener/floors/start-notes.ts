@@ -46,6 +46,10 @@ export class StartNotes {
     this.#options = options;
   }
 
+  get hasUnwritten(): boolean {
+    return this.#unwritten.length > 0;
+  }
+
   /** Returns undefined if the write has to wait. It is dropped if too many do. */
   async write<Result>(write: NoteWrite<Result>): Promise<Result | undefined> {
     const result = await this.#tryNow(write);

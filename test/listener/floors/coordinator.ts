@@ -1,7 +1,11 @@
 /** Gives a mock broker a group coordinator, which assigns each member what the test says. */
 import { OFFSET_COMMIT } from '../../../src/kafka/protocol/commit-messages.js';
 import { KAFKA_ERRORS } from '../../../src/kafka/protocol/error-codes.js';
-import { CLASSIC_ASSIGNMENT, OFFSET_FETCH_FULL } from '../../../src/kafka/protocol/group-messages.js';
+import {
+  CLASSIC_ASSIGNMENT,
+  CONSUMER_GROUP_DESCRIBE,
+  OFFSET_FETCH_FULL,
+} from '../../../src/kafka/protocol/group-messages.js';
 import * as members from '../../../src/kafka/protocol/member-messages.js';
 import { SASL_AUTHENTICATE } from '../../../src/kafka/protocol/messages.js';
 
@@ -15,6 +19,7 @@ export class Coordinator {
   /** The next reply's assignment. */
   assignment = { topic: '', partitions: [0] };
   commitError = 0;
+  describeError = 0;
 
   constructor(broker) {
     broker.on(SASL_AUTHENTICATE, ({ bytes }, _, { session }) => {
@@ -30,6 +35,12 @@ export class Coordinator {
       const topics = [{ id: broker.topics.get(this.assignment.topic).id, partitions: this.assignment.partitions }];
       const rest = Buffer.concat([members.HEARTBEAT_ASSIGNMENT.write({ topics }, 0), Buffer.of(0)]);
       return { member: MEMBER, epoch: GENERATION, hasAssignment: 1, rest };
+    });
+    broker.on(CONSUMER_GROUP_DESCRIBE, ({ groups: [group] }) => {
+      const topics = [{ name: this.assignment.topic, partitions: this.assignment.partitions }];
+      const own = { memberId: MEMBER, epoch: GENERATION, assignment: { topics }, target: { topics } };
+      const other = { memberId: 'other', epoch: GENERATION + 1, assignment: { topics: [] }, target: { topics: [] } };
+      return { groups: [{ group, error: this.describeError, members: this.describeError ? [] : [other, own] }] };
     });
     broker.on(OFFSET_FETCH_FULL, ({ group, topics, isStable }) => ({
       topics: (topics ?? this.#topicsOf(group)).map(({ name, partitions }) => {

@@ -5,6 +5,7 @@ import { KAFKA_ERRORS } from '../../../src/kafka/protocol/error-codes.js';
 import { stat } from '../../support/http-service.js';
 import { until } from '../relay/stage.js';
 import { only } from '../view-logs/stage.js';
+import { Program } from './program.js';
 import {
   stage,
   coordinator,
@@ -98,12 +99,27 @@ describe('at default settings', () => {
           const member = await run().heartbeat(0, [0, 1]);
           const before = [commitOf(0), commitOf(1)];
           if (isPending) coordinator.pending.add(`g ${view} 1`);
-          await member.heartbeat(epoch, []);
+          await member.leave(epoch);
           expect([commitOf(0), commitOf(1)]).toEqual(before);
           expect(before.map((one, at) => one !== commitOf(at))).toEqual([true, !isPending]);
         }
       },
     );
+
+    it('is renewed when a member leaves on a new connection to another replica', async () => {
+      await run().heartbeat(0, [0]);
+      const before = commitOf();
+      await new Program(await secondReplica(), coordinator, view, {}).leave();
+      expect(commitOf()).toEqual(before);
+      expect(commitOf()).not.toBe(before);
+    });
+
+    it("that can't be renewed is reported, and the member still leaves", async () => {
+      const member = await run().heartbeat(0, [0]);
+      coordinator.describeError = KAFKA_ERRORS.topicForbidden;
+      await member.leave();
+      expect(JSON.stringify(stage.service.lines)).toContain('refused to describe the group when a member left');
+    });
 
     it('never replaces a commit that comes while the assignment is held', async () => {
       const commit = { offset: 4n, metadata: '' };
@@ -170,6 +186,19 @@ describe('at default settings', () => {
         const again = await run().join();
         expect([await again.resetToLatest(), await again.end()]).toEqual([10, 15]);
       }
+    });
+
+    it('goes on at its floor if its library asks for the end first, and for its commits only then', async () => {
+      const start = async () => {
+        const member = await run({ software: 'platformatic-kafka' }).getAssigned();
+        const end = await member.end();
+        await member.committed();
+        await member.fetch(end);
+        return end;
+      };
+      expect(await start()).toBe(10);
+      base.write('..a..');
+      expect([await start(), await start()]).toEqual([10, 10]);
     });
 
     it('goes on at its floor after a rebalance on the same connections', async () => {

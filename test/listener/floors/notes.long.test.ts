@@ -9,6 +9,7 @@ import {
   useStage,
   run,
   commitOf,
+  filterGroup,
   floor,
   noteOf,
   iam,
@@ -81,9 +82,16 @@ describe('a group that switches from the base', () => {
   });
 
   it('takes its floor along, if it had a filter there', async () => {
-    coordinator.commits.set(`g ${base.name} 0`, floor(3));
+    coordinator.commits.clear();
+    await filterGroup();
+    await startAndStop({}, base.name);
     await run().join();
-    expect(commitOf()).toEqual(floor(3));
+    expect(commitOf()).toEqual(floor(10));
+  });
+
+  it.each(['karafka', 'ClickHouse'])('is sent back under the name %s, which is librdkafka', async (software) => {
+    const member = await run({ software }).join();
+    expect([await member.resetToLatest(), await member.resetToLatest()]).toEqual([10, 4]);
   });
 
   it("doesn't send back a new group with its client id", async () => {

@@ -64,6 +64,11 @@ export class Program {
     return this;
   }
 
+  /** Leaves with KIP-848, and owns its partitions until then. */
+  async leave(epoch = -1): Promise<void> {
+    await this.#ask('coordinator', members.CONSUMER_GROUP_HEARTBEAT, 1, { group: this.#group, member: MEMBER, epoch });
+  }
+
   async committed(partitions = [0]): Promise<object[]> {
     const topics = [{ name: this.#topic, partitions }];
     return (

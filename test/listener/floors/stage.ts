@@ -7,7 +7,7 @@ import { noteDigest } from '../../../src/catalog/groups/start-note.js';
 import { WALL_CLOCK } from '../../../src/core/clock.js';
 import { Refusal } from '../../../src/core/error-codes.js';
 import { serviceWith } from '../../support/http-service.js';
-import { type Base, Stage, type StageOptions } from '../view-logs/stage.js';
+import { type Base, Stage, only, type StageOptions } from '../view-logs/stage.js';
 import { Coordinator } from './coordinator.js';
 import { Program, type Who } from './program.js';
 
@@ -32,6 +32,14 @@ export const run = (who: Who = {}, topic = view) => new Program(stage.service.ka
 export const commitOf = (partition = 0, topic = view, group = 'g') =>
   coordinator.commits.get(`${group} ${topic} ${partition}`);
 export const floor = (offset: number, start = 0) => ({ offset: BigInt(start), metadata: `winnow:${offset}@${start}` });
+
+/** Gives the group a filter on the base. */
+export const filterGroup = (group = 'g') =>
+  stage.winnow
+    .stream('kafka')
+    .topic(base.name)
+    .consumerGroup(group)
+    .create({ filter: only('a') });
 
 /** The catalog's note on the first partition, from which the status takes its warnings. */
 export async function noteOf(group = 'g') {
