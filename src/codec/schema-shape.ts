@@ -31,6 +31,8 @@ export type PathShape =
       readonly meanings?: readonly Meaning[];
       /** Set only for `cel`: every text that the value can be, if Avro enums are its only texts. */
       readonly symbols?: readonly string[];
+      /** Set only for `cel`: the value may be a floating-point number with 32 bits. */
+      readonly isFloat32?: true;
       /** Set only for `cel`: this Protobuf field reads as its default if it isn't written, so it is never missing. */
       readonly isAlwaysThere?: boolean;
     };

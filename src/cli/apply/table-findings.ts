@@ -20,6 +20,9 @@ const EXAMINED_MAX = 100;
 /** From here on, a 32-bit float stands for several integers. */
 const FLOAT_EXACT_MAX = 2n ** 24n;
 
+/** The same for 64 bits. */
+const DOUBLE_EXACT_MAX = 2n ** 53n;
+
 /** Checks the views of tenants that get a filter in this run. `stream` is that of all views. */
 export async function tableFindings(winnow: Winnow, stream: string, steps: readonly ApplyStep[]): Promise<Placed[]> {
   const types = new Map<string, FieldType>();
@@ -58,11 +61,17 @@ function typeFinding(type: FieldType, value: TenantValue): Finding | undefined {
     reason: 'tenant_type',
     hint,
   });
-  if (typeof value === 'bigint' && types.includes('double') && (value < 0n ? -value : value) >= FLOAT_EXACT_MAX)
+  const size = typeof value === 'bigint' && types.includes('double') ? (value < 0n ? -value : value) : 0n;
+  if (size >= (type.is_float32 ? FLOAT_EXACT_MAX : DOUBLE_EXACT_MAX))
     return found(
       'mistake',
       `The schema has ${path} as a floating-point number, which may round an id this large to another tenant's. Use a ` +
         'field that is a string or an integer.',
+    );
+  if (size >= FLOAT_EXACT_MAX)
+    return found(
+      'note',
+      `The schema has ${path} as a floating-point number. An id this large is exact only as long as that has 64 bits.`,
     );
   // Of the names that share a number, the sample lists only the first.
   const at = typeof value === 'string' ? names?.indexOf(JSON.stringify(value)) : undefined;

@@ -44,6 +44,7 @@ export function describePath(schema: AvroSchema, path: Path, isTyped: boolean = 
     types: new Set(types.map((type) => SHAPES[type.kind as keyof typeof SHAPES])),
     ...(meanings.length > 0 && { meanings }),
     ...(isTyped && isEnum && { symbols }),
+    ...(isTyped && types.some(({ kind }) => kind === 'float') && { isFloat32: true }),
   };
 }
 

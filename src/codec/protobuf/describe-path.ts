@@ -72,7 +72,9 @@ function describeFrom(root: ProtobufMessage, path: Path, isTyped: boolean): Path
   }
   if (isTyped && message?.anyTypes !== undefined) return { kind: 'open' };
   if (isTyped && message !== null && meaningOfMessage(message)?.kind === 'wrapper') {
-    return message.fields.length > 1 ? { kind: 'open' } : oneType(typeOf(message.fields[0]!, false));
+    if (message.fields.length > 1) return { kind: 'open' };
+    const inner = message.fields[0]!;
+    return { ...oneType(typeOf(inner, false)), ...(inner.type === 'float' && { isFloat32: true }) };
   }
   if (field === null) return oneType('object');
   const types = new Set([typeOf(field, isElement)]);
@@ -83,6 +85,7 @@ function describeFrom(root: ProtobufMessage, path: Path, isTyped: boolean): Path
     types,
     meanings: meaning ? [meaning] : [],
     isAlwaysThere: field.presence === 'implicit' && !isElement,
+    ...(field.type === 'float' && { isFloat32: true }),
   };
 }
 

@@ -78,6 +78,7 @@ function merge(declared: Declarations, field: DeclaredField, shape: PathShape & 
   if (symbols !== undefined) meant.set('string', 'enum');
   const types = Array.from(shape.types, (type) => meant.get(type) ?? TYPE_NAMES[type] ?? type);
   field.schema_types = [...new Set([...field.schema_types, ...types])];
+  if (shape.isFloat32) field.is_float32 = true;
   const ofProtobuf = meanings.flatMap((meaning) =>
     [...(meaning.symbols?.values() ?? [])].map(({ names }) => names[0]!),
   );

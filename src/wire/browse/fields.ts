@@ -22,6 +22,7 @@ export type TopValue = Type.Static<typeof TopValueSchema>;
 const DeclaredFieldSchema = Type.Object({
   path: Type.String({ description: 'As CEL.' }),
   schema_types: Type.Array(Type.String(), { description: "The types that the records' schemas allow." }),
+  is_float32: Type.Optional(Type.Literal(true, { description: 'Its `double` has only 32 bits in a schema.' })),
   enum_values: Type.Optional(Type.Array(Type.String(), { description: "CEL literals, in the schema's order." })),
   has_more_enum_values: Type.Optional(Type.Literal(true)),
 });
