@@ -317,7 +317,7 @@ async function mutate(
     case 'put_view':
       return putView(change, mutation, snapshot);
     case 'set_view_rate':
-      return setViewRate(change, mutation);
+      return setViewRate(change, mutation, snapshot);
     case 'set_view_paused':
       return setViewPaused(change, mutation);
     case 'delete_view':

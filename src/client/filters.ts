@@ -68,7 +68,7 @@ export type PreviewRange = RangeRequest & Pick<PreviewRequest, 'max_records' | '
 export type CheckTarget =
   | ({ readonly view: string; readonly topic?: string | undefined } & Pick<
       CreateViewOptions,
-      'private' | 'widen' | 'leaveTenant'
+      'private' | 'widen' | 'leaveTenant' | 'tenantCondition'
     >)
   | { readonly stream: string; readonly topic: string; readonly group: string }
   | { readonly saved: string; readonly topic?: string | undefined };
@@ -165,7 +165,12 @@ export class SavedFilters {
       'view' in target && target.topic !== undefined
         ? await this.checkName(target.view, target.topic, target.private)
         : [];
-    const consent = { widen: undefined, leaveTenant: undefined, ...('view' in target && wideningOf(target)) };
+    const consent = {
+      widen: undefined,
+      leaveTenant: undefined,
+      tenantCondition: undefined,
+      ...('view' in target && wideningOf(target)),
+    };
     const body = { ...target, ...consent, sample, ...(filter && 'filter' in filter ? definitionBody(filter) : filter) };
     const reply = await this.post<FilterCheck>('/v1/filters/check', body).catch((thrown: unknown) => ({
       findings: [uncheckedOf(thrown, 'filter_not_checked', 'the filter')],

@@ -35,6 +35,8 @@ export interface ChangeViewOptions extends ChangeOptions {
   readonly widen?: boolean | undefined;
   /** Says that a tenant's view is to be that no longer, so that its filter may select other tenants' records. */
   readonly leaveTenant?: boolean | undefined;
+  /** Makes the view a tenant's, as with `org == "acme"`. Its filter must have that condition, from now on. */
+  readonly tenantCondition?: string | undefined;
   /** As in {@link View.setByteRate}. Without it, the view keeps its rate. */
   readonly byteRate?: number | null | undefined;
 }
@@ -56,6 +58,7 @@ const CREATE_OPTIONS: OptionNames<CreateViewOptions> = {
   private: true,
   widen: true,
   leaveTenant: true,
+  tenantCondition: true,
   byteRate: true,
   operationId: true,
   ifChangedAt: true,
@@ -105,7 +108,8 @@ export class View {
    * Replaces the filter and its lists. The new one applies from each consumer's position on. If the view hides fields,
    * repeat its lists and its `hash_context`, or give empty ones to stop that. With no list at all this throws `conflict`.
    * If it only lacks one, the warning comes when readers already get the fields, unless the service has `views.strict`.
-   * So call `filters.check` first. A filter without `as_table` keeps the view's, and `'none'` turns it off.
+   * So call `filters.check` first. Other options that you leave out, such as `fault_policy`, get their defaults, with the
+   * warning `option_reset`. A filter without `as_table` keeps the view's, and `'none'` turns it off.
    */
   change(filter: ViewFilter | ViewFaults, options?: ChangeViewOptions): Promise<Warned<ViewObject>> {
     const path = `${this.path}?replace=true`;
@@ -174,11 +178,14 @@ function privacyOf(options: Pick<CreateViewOptions, 'private'> | undefined): obj
   return options?.private ? { private: true } : {};
 }
 
-/** As for `private`, each member is sent only if it is true. */
-export function wideningOf(options: Pick<ChangeViewOptions, 'widen' | 'leaveTenant'> | undefined): object {
+/** As for `private`, each member is sent only if it is set. */
+export function wideningOf(
+  options: Pick<ChangeViewOptions, 'widen' | 'leaveTenant' | 'tenantCondition'> | undefined,
+): object {
   return {
     ...(options?.widen === true && { widen: true }),
     ...(options?.leaveTenant === true && { leave_tenant: true }),
+    ...(options?.tenantCondition !== undefined && { tenant_condition: options.tenantCondition }),
   };
 }
 

@@ -10,7 +10,9 @@ import type { HidingOptions } from './options/filter-options.js';
  * | `hashes` | other hashes of the same values, which they can join with those of other views |
  * | `unknown` | any of these, because the definitions can't be compared |
  */
-export type GainKind = 'records' | 'fields' | 'values' | 'hashes' | 'unknown';
+export const GAIN_KINDS = ['records', 'fields', 'values', 'hashes', 'unknown'] as const;
+
+export type GainKind = (typeof GAIN_KINDS)[number];
 
 export interface Gain {
   readonly kind: GainKind;

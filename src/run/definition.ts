@@ -11,7 +11,15 @@ import type { DefinedFilter, DefineTask } from '../scan/task.js';
 import type { RegistryChoice } from './registries.js';
 
 export { covers, touches, pathsOf, type RecordPath } from '../scan/plan/field-lists.js';
-export { expressionEntry, isKeyField, tenantCondition, tenantIn } from '../scan/plan/expression-entry.js';
+export {
+  beginsWith,
+  checkedCondition,
+  expressionEntry,
+  isKeyField,
+  tenantCondition,
+  tenantIn,
+  withTenantFirst,
+} from '../scan/plan/expression-entry.js';
 export type { DefineRequest };
 
 /** Where a filter is to run. */

@@ -206,24 +206,31 @@ export const ResetGroupSchema = Type.Object({
   ),
 });
 
+/** What a view's definition has beside its revision (`catalog/views/definition.ts`). */
+export const VIEW_PROPERTY_MEMBERS = {
+  private: Type.Optional(
+    Type.Literal(true, { description: "Its consumers need Read on the view's topic, and no ACL on the base." }),
+  ),
+  tenant: Type.Optional(
+    Type.Object(
+      { name: Type.String(), condition: Type.String({ description: 'What its filter begins with, in CEL.' }) },
+      { description: 'Present if the view comes from a table with `tenants`, or was given a `tenant_condition`.' },
+    ),
+  ),
+  byte_rate: Type.Optional(
+    Type.Integer({ description: 'The bytes a second that each replica sends to all its consumers together.' }),
+  ),
+} as const;
+
+export type ViewProperties = Readonly<Type.Static<Type.TObject<typeof VIEW_PROPERTY_MEMBERS>>>;
+
 export const ViewObjectSchema = Type.Object({
   ...VIEW_NAME_MEMBERS,
   topic: Type.String({ description: 'The base topic, which has the records.' }),
   base_id: Type.String({ description: "Kafka's id of the base, in 32 hex digits." }),
   topic_id: Type.String({ description: "Kafka's id of the empty topic that has the view's name." }),
   state: words(['active', 'paused', 'deleted'], 'The consumers of a paused or deleted view wait.'),
-  private: Type.Optional(
-    Type.Literal(true, { description: "Its consumers need Read on the view's topic, and no ACL on the base." }),
-  ),
-  tenant: Type.Optional(
-    Type.Object(
-      { name: Type.String(), condition: Type.String({ description: 'What its filter must begin with, in CEL.' }) },
-      { description: 'Present if the view comes from a table with `tenants` in a file of `winnow apply`.' },
-    ),
-  ),
-  byte_rate: Type.Optional(
-    Type.Integer({ description: 'The bytes a second that each replica sends to all its consumers together.' }),
-  ),
+  ...VIEW_PROPERTY_MEMBERS,
   faults_of: Type.Optional(Type.String({ description: 'The view whose faults it delivers.' })),
   binding: GroupObjectSchema.properties.binding,
   policy_generation: GroupObjectSchema.properties.policy_generation,

@@ -36,6 +36,18 @@ export const CONSENT_MEMBERS = {
   ),
 } as const;
 
+/** It is a property of the view, and no option of its filter. */
+export const TENANT_MEMBER = {
+  tenant_condition: Type.Optional(
+    Type.String({
+      minLength: 1,
+      description:
+        "Makes the view a tenant's: FIELD == VALUE in CEL, which its filter must have. If this is absent, the view " +
+        'keeps its tenant.',
+    }),
+  ),
+} as const;
+
 /** The options that go with a filter only where it is validated, checked or saved. */
 export const JSON_SCHEMA_MEMBERS = membersOf<JsonSchemaName>(({ value }) => value.kind === 'jsonSchema');
 

@@ -8,8 +8,9 @@
 import * as Type from 'typebox';
 import { DEPTH_CEILING } from '../core/limits/limits.js';
 import { PREVIEW_EXAMINED_MAX, PREVIEW_RECORDS_MAX } from '../core/limits/service-limits.js';
+import { GAIN_KINDS } from '../core/view-gain.js';
 import { SEARCH_FRAMES } from './browse/search.js';
-import { JSON_SCHEMA_MEMBERS, VIEW_MEMBERS, CONSENT_MEMBERS } from './filter-options.js';
+import { JSON_SCHEMA_MEMBERS, VIEW_MEMBERS, CONSENT_MEMBERS, TENANT_MEMBER } from './filter-options.js';
 import { FAULT_SCHEMA_MEMBERS, FaultCauseSchema, FaultDetailSchema } from './page.js';
 import { CLOSED, JsonValue, Uint53, words } from './primitives.js';
 import { FILTER_MEMBERS, SCHEMA_MEMBERS, SourceSchema } from './scan-request.js';
@@ -124,6 +125,7 @@ export const CheckRequestSchema = Type.Object(
     revision: Type.Optional(Type.Integer({ minimum: 1, maximum: 0xffffffff, description: 'Its revision.' })),
     ...VIEW_MEMBERS,
     ...CONSENT_MEMBERS,
+    ...TENANT_MEMBER,
     view: nameOf('The view that is to get the filter.'),
     group: nameOf('The group that is to get the filter. It needs `stream` and `topic`.'),
     saved: nameOf('The name of the saved filter whose latest revision it is to be.'),
@@ -144,6 +146,11 @@ const ShownRecordSchema = Type.Object(RecordFrameSchema.properties);
 export const FilterCheckSchema = Type.Object(
   {
     findings: Type.Array(FindingSchema),
+    gains: Type.Optional(
+      Type.Array(words(GAIN_KINDS, '`values` come in place of hashes. `hashes` are other ones of the same values.'), {
+        description: 'With the finding `shows_more`: what readers get more of.',
+      }),
+    ),
     is_strict: Type.Optional(
       Type.Boolean({ description: "True if the service will itself refuse this view's mistakes (`views.strict`)." }),
     ),

@@ -1,6 +1,6 @@
 /** Schemas for the reply of `/v1/views/{name}/history` (docs/contract/views.md, "History"). */
 import * as Type from 'typebox';
-import { BindingSchema, RevisionSchema } from './catalog.js';
+import { BindingSchema, RevisionSchema, VIEW_PROPERTY_MEMBERS } from './catalog.js';
 import { Uint53, words } from './primitives.js';
 
 const ByPartition = (description: string) =>
@@ -32,7 +32,11 @@ const RewindNoteSchema = Type.Object({
 });
 
 const HistoryEntrySchema = Type.Object({
-  number: Type.Integer({ minimum: 1, description: "If the first isn't 1, older entries have been removed." }),
+  number: Type.Integer({
+    minimum: 1,
+    description:
+      "If the first isn't 1, older entries have been removed. A later gap had only rewinds, or changes with `keeps_filter`.",
+  }),
   kind: words(['create', 'change', 'rewind'], 'A rewind moves a group, and leaves the filter as it is.'),
   at_micros: Uint53,
   author: Type.Optional(Type.String({ description: 'Only with `filter:read`, and if it is known.' })),
@@ -41,6 +45,13 @@ const HistoryEntrySchema = Type.Object({
   definition: Type.Optional(
     Type.Object(RevisionSchema.properties, { description: 'What ran from then on. Only with `filter:read`.' }),
   ),
+  properties: Type.Optional(
+    Type.Object(VIEW_PROPERTY_MEMBERS, {
+      description:
+        "What else the view had from then on. Absent for a rewind, or if an earlier release didn't record it.",
+    }),
+  ),
+  keeps_filter: Type.Optional(Type.Literal(true, { description: 'Only `properties` have changed.' })),
   dropped: Type.Optional(Type.Literal(true, { description: 'The filter was dropped, so its definition is gone.' })),
   snapshot: Type.Optional(OffsetSnapshotSchema),
   inferred: Type.Optional(

@@ -2,7 +2,7 @@
 import * as Type from 'typebox';
 import { BYTE_RATE_MIN } from '../core/limits/catalog-limits.js';
 import { OPERATION_MEMBER, DEFINITION_MEMBERS, ViewObjectSchema } from './catalog.js';
-import { VIEW_MEMBERS, CONSENT_MEMBERS } from './filter-options.js';
+import { VIEW_MEMBERS, CONSENT_MEMBERS, TENANT_MEMBER } from './filter-options.js';
 import { RUNNING_MEMBERS, ViewFiguresSchema } from './group-status.js';
 import { ConfigureGroupRequestSchema, PartitionId } from './groups.js';
 import { CLOSED, Uint53, words } from './primitives.js';
@@ -32,6 +32,7 @@ export const PutViewRequestSchema = Type.Object(
     topic: Type.Optional(Type.String({ description: 'The base topic. Required without `replace` or `faults_of`.' })),
     private: IsPrivate,
     byte_rate: ByteRate,
+    ...TENANT_MEMBER,
     filter_id,
     revision,
     ...DEFINITION_MEMBERS,

@@ -5,7 +5,7 @@ import { backupCatalog, restoreCatalog } from '../../src/catalog/backup.js';
 import { migrate } from '../../src/catalog/db/migrations.js';
 import { type CatalogPlace, openDatabase } from '../../src/catalog/open-catalog.js';
 import { sqlCatalog } from '../../src/catalog/sql-catalog.js';
-import { HISTORY_ENTRIES_MAX, SNAPSHOT_BYTES_MAX } from '../../src/core/limits/catalog-limits.js';
+import { HISTORY_ENTRIES_MAX, HISTORY_REWINDS_MAX, SNAPSHOT_BYTES_MAX } from '../../src/core/limits/catalog-limits.js';
 import { CatalogScene, OPEN, PAID } from '../support/catalog/catalog-scene.js';
 import { testDatabases } from '../support/catalog/databases.js';
 import { newFolder, removeFolders } from '../support/scan/column-store.js';
@@ -18,6 +18,8 @@ const CHANGE = { ...UNDO, use: { definition: OPEN } } as const;
 const BILLING = { group: 'bill\0ing', has_members: true, offsets: [7, null, 2 ** 53 - 1] };
 const SNAPSHOT = { at_micros: 1, end_offsets: [9], groups: [{ ...BILLING, group: 'audit' }, BILLING] };
 const REWIND = { author: 'ops', rewind: { group: BILLING.group, to_change: 2, offsets: [3] }, snapshot: SNAPSHOT };
+
+const rateOf = (byte_rate: number | null) => ({ kind: 'set_view_rate', ...VIEW, byte_rate }) as const;
 
 afterAll(removeFolders);
 
@@ -94,15 +96,49 @@ describe.each(testDatabases())('on %s', (_, databases) => {
     expect(await history()).toMatchObject([{ filter_id: id, dropped: true }, { definition: OPEN }]);
   });
 
-  it('removes the oldest entries beyond its limits of count and bytes', async () => {
-    const { scene, history, rows } = await open(databases.createPlace());
+  it('has each change of a byte rate, also one that 0.7.0 made without an entry', async () => {
+    const { scene, history, run } = await open(databases.createPlace());
+    for (const mutation of [CREATE, rateOf(2048), rateOf(2048)]) await scene.done(mutation);
+    await run('UPDATE views SET byte_rate = 4096');
+    const entries = [
+      { number: 1, properties: {} },
+      { number: 2, properties: { byte_rate: 2048 }, keeps_filter: true },
+      { number: 3, properties: { byte_rate: 4096 }, keeps_filter: true, inferred: true },
+    ];
+    expect(await history()).toMatchObject(entries);
+    await scene.catalog.history.noteRewind(VIEW, REWIND);
+    expect(await history()).toMatchObject([...entries, { number: 4, kind: 'rewind' }]);
+  });
+
+  it("gives an earlier release's last change the properties that the next change replaces", async () => {
+    const { scene, history, run } = await open(databases.createPlace());
+    await scene.done({ ...CREATE, byte_rate: 2048 });
+    await run('DELETE FROM view_changes');
+    expect((await history())[0]).not.toHaveProperty('properties');
+    await scene.done(rateOf(null));
+    expect((await history()).map(({ properties }) => properties)).toEqual([{ byte_rate: 2048 }, {}]);
+  });
+
+  it('keeps its changes of filter through any number of rewinds and rates, and leaves a gap for those', async () => {
+    const { scene, history } = await open(databases.createPlace());
     await scene.done(CREATE);
     const { noteRewind } = scene.catalog.history;
-    await Promise.all(Array.from({ length: HISTORY_ENTRIES_MAX }, () => noteRewind(VIEW, REWIND)));
+    await Promise.all(Array.from({ length: HISTORY_REWINDS_MAX + 1 }, () => noteRewind(VIEW, REWIND)));
+    for (let at = 0; at <= HISTORY_ENTRIES_MAX; at++) await scene.done(rateOf(2048 + at));
+    const numbers = (await history()).map(({ number }) => number);
+    expect(numbers).toHaveLength(1 + HISTORY_REWINDS_MAX + HISTORY_ENTRIES_MAX);
+    expect(numbers.filter((number) => !numbers.includes(number - 1))).toEqual([1, 3, HISTORY_REWINDS_MAX + 4]);
+  });
+
+  it('removes the oldest changes beyond its limits of count and bytes, with all that is older', async () => {
+    const { scene, history, rows } = await open(databases.createPlace());
+    await scene.done(CREATE);
+    await scene.catalog.history.noteRewind(VIEW, REWIND);
+    for (let at = 0; at <= HISTORY_ENTRIES_MAX; at++) await scene.apply(at % 2 ? UNDO : CHANGE);
     expect(await rows()).toHaveLength(HISTORY_ENTRIES_MAX);
-    expect((await history())[0]).toMatchObject({ number: 2, definition: PAID });
+    expect((await history())[0]).toMatchObject({ number: 4, definition: PAID });
     const snapshot = { ...SNAPSHOT, incomplete: 'x'.repeat(SNAPSHOT_BYTES_MAX) };
-    for (let at = 0; at < 10; at++) await scene.apply(at % 2 ? UNDO : CHANGE, { snapshot });
+    for (let at = 0; at < 10; at++) await scene.apply(at % 2 ? CHANGE : UNDO, { snapshot });
     expect(await rows()).toHaveLength(8);
   });
 });

@@ -4,6 +4,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 import { cel, Winnow } from '../../src/client/client.js';
+import { SavedFilters } from '../../src/client/filters.js';
 import { View } from '../../src/client/view.js';
 import { TENANT_HEADER } from '../../src/wire/tenant-sample.js';
 import { serviceWith, stopServices, type TestService } from '../support/http-service.js';
@@ -30,6 +31,7 @@ beforeAll(async () => {
   );
   service = await serviceWith({
     ...broker.env,
+    WINNOW_VIEWS_HASH_SECRET: 'only-for-tests-0123456789abcdefghijklmnop',
     WINNOW_AUTH_KEYS: keys.join(),
     WINNOW_CATALOG_FILE: join(newFolder(), 'catalog.db'),
   });
@@ -85,7 +87,7 @@ it('leaves a change that comes while it runs', async () => {
 it('removes a list only with --widen, and restores lists and options', async () => {
   await view.change({ ...cel`a == 1`, hide: ['card'], fault_policy: 'drop' });
   const hiding = await running();
-  expect(await undo()).toMatchObject(refusal('has no hide.*--widen'));
+  expect(await undo()).toMatchObject(refusal(/were hidden: card[^]*--widen/));
   expect((await undo('--widen')).out).toMatch(/^was +a == 1, with .*hide=card/m);
   expect((await running()).revision).toBe(1);
   await undo('--to', '2');
@@ -95,11 +97,25 @@ it('removes a list only with --widen, and restores lists and options', async () 
 it.each([
   [{ hide: ['card'] }, { hide: ['card', 'phone'] }],
   [{ keep: ['a', 'phone'] }, { keep: ['a'] }],
+  [
+    { keep: ['a'], hash: ['email', 'phone'] },
+    { keep: ['a'], hash: ['email'] },
+  ],
 ])('goes back to %j from %j only with --widen', async (earlier, later) => {
   for (const lists of [earlier, later]) await view.change({ ...cel`a == 1`, ...lists });
-  expect(await undo()).toMatchObject(refusal('may show more: phone.*--widen'));
+  expect(await undo()).toMatchObject(refusal(/may show more.*phone[^]*--widen/));
   await undo('--widen');
   expect((await running()).beside).toMatchObject(earlier);
+});
+
+it('selects more records without --widen, and takes only the same lists if the check fails', async () => {
+  for (const filter of [cel`a > 1`, cel`a > 5`]) await view.change({ ...filter, hide: ['card'] });
+  expect(await undo()).toMatchObject({ code: 0 });
+  const findings = [{ level: 'unchecked', pointer: '', reason: 'filter_not_checked', hint: 'It is busy.' } as const];
+  const spy = vi.spyOn(SavedFilters.prototype, 'check').mockResolvedValue({ findings });
+  onTestFinished(() => spy.mockRestore());
+  expect(await undo('--to', '1')).toMatchObject(refusal('--widen'));
+  expect(await undo('--to', '3')).toMatchObject({ code: 0 });
 });
 
 it("keeps a tenant's view to its tenant", async () => {

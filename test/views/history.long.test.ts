@@ -77,7 +77,6 @@ it('view show leads to each change with its author, its difference and the offse
   const [, wrong, undone] = out.replaceAll(/ +/g, ' ').split('\n\n');
   expect(wrong!.split('\n ')).toEqual([
     expect.stringMatching(/^Change 2: changed \S+Z by owner$/),
-    expect.stringMatching(/^revision 2 of filter \d+$/),
     '- filter region == "eu"',
     '+ filter region == "uk"',
     '- fault_policy stop',

@@ -1,8 +1,9 @@
 /** A view keeps its tenant and its `as_table`, and `apply` warns of unfit tables. It runs against a mock cluster. */
-import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { entriesIn } from '../../src/cli/apply/catalog-file.js';
 import { sizeFindings } from '../../src/cli/apply/table-findings.js';
 import { Winnow } from '../../src/client/client.js';
+import { SavedFilters } from '../../src/client/filters.js';
 import type { View, ViewDefinition } from '../../src/client/view.js';
 import { tomlValue } from '../../src/config/toml.js';
 import { runHere } from '../cli/run-here.js';
@@ -143,6 +144,16 @@ describe('as_table', () => {
   });
 });
 
+it('apply reads the catalog again if a filter was deleted meanwhile', async () => {
+  await view.create(base, where(ACME));
+  // The first list of filters lacks the one that the view was just seen to run.
+  const list = vi.spyOn(SavedFilters.prototype, 'list').mockResolvedValueOnce([]);
+  onTestFinished(() => list.mockRestore());
+  expect(await run('export')).toMatchObject({ code: 0, out: expect.stringContaining(name) });
+  list.mockResolvedValue([]);
+  expect(await run('export')).toMatchObject({ code: 2, error: expect.stringContaining('changed while it was read') });
+});
+
 describe('apply warns', () => {
   it('of tenants without private, unless the table says that this is meant', async () => {
     expect((await apply({}, '--dry-run')).error).toContain('tenants_not_private');
@@ -153,12 +164,14 @@ describe('apply warns', () => {
     ['org', ['BIRCH', 'BIRCH_LTD'], /an alias.*\n.*tenant BIRCH_LTD\./],
     ['org', ['ACME', 'BIRCH'], /zero value.*\n.*tenant ACME\./],
     ['id', [0, 1], /zero value.*\n.*tenant 0\./],
-    ['rough', [1, 123456790], /floating-point.*\n.*tenant 123456790\./],
-  ])("if the type of %s gives one of %j another's records", async (tenant_field, tenants, warning) => {
+    ['rough', [1, 123456790], /may round.*\n.*tenant 123456790\./],
+    ['exact', [1, 123456790], /note .*as long as that has 64 bits.*\n.*tenant 123456790\./],
+    ['exact', [1, 2n ** 53n], /may round.*\n.*tenant 9007199254740992\./],
+  ])("if the type of %s gives one of %o another's records", async (tenant_field, tenants, warning) => {
     const orgs = 'enum Org { option allow_alias = true; ACME = 0; BIRCH = 1; BIRCH_LTD = 1; }';
     registry.add(
       1,
-      `syntax = "proto3"; ${orgs} message Order { Org org = 1; int32 id = 2; float rough = 3; }`,
+      `syntax = "proto3"; ${orgs} message Order { Org org = 1; int32 id = 2; float rough = 3; double exact = 4; }`,
       [],
       'PROTOBUF',
     );

@@ -47,6 +47,8 @@ const HISTORY = [
   },
 ];
 
+const TENANT_LINE = /^tenant_condition = 'region == "(eu|us)"'\n/gm;
+
 interface Release {
   readonly release: string;
   readonly key: string;
@@ -159,6 +161,9 @@ describe.each(RELEASES)('release $release', ({ release, key, views, applied = []
     const address = ['--address', service.address];
     const apply = ['apply', join(folder, 'views.toml'), '--prune', '--dry-run', '--exit-code'];
     expect(await runHere([...apply, ...address])).toMatchObject({ code: 0 });
-    expect((await runHere(['export', ...address])).out).toBe(textOf('views.toml'));
+    // No earlier release exported a view's tenant.
+    const { out } = await runHere(['export', ...address]);
+    expect(out.replaceAll(TENANT_LINE, '')).toBe(textOf('views.toml'));
+    expect(out.match(TENANT_LINE) ?? []).toHaveLength(2 * applied.length);
   });
 });

@@ -2,6 +2,10 @@
 import { refuse } from '../../core/error-codes.js';
 import { type GivenOptions, tableFormOf } from '../../core/options/filter-options.js';
 
+export const REBUILD =
+  'To rebuild a table, stop its reader, empty the table, reset its group to the earliest offset, and start it again. ' +
+  'If the base no longer has every row, take a new snapshot too.';
+
 /** For a request that doesn't name `as_table`. Throws `conflict` if the view would get another form. */
 export function checkSameForm(view: string, before: GivenOptions<'as_table'>, after: GivenOptions<'as_table'>): void {
   const [old, next] = [before, after].map((options) => tableFormOf(options) ?? 'none');

@@ -26,10 +26,11 @@ import { beginIdentity, checkRoom, findGroupRow, groupRow } from '../groups/grou
 import { checkView } from '../naming.js';
 import { readRevision } from '../revisions.js';
 import { textOf } from '../rows.js';
+import { haveSameProperties } from './definition.js';
 import { checkFollowable, checkSameKind, followedIn } from './fault-views.js';
 import { renewFollowers } from './following.js';
 import { checkListsNamed } from './hiding.js';
-import { appendEntry, dropHistory } from './history.js';
+import { dropHistory, noteChange } from './history.js';
 import { rememberDelivery } from './last-delivery.js';
 import { checkPrivateFilter, checkSamePrivacy, sealOf } from './privacy.js';
 import { checkSameForm } from './table-form.js';
@@ -38,6 +39,8 @@ import type { ViewName, StoredView, ViewTopics } from './view.js';
 import { findView, livingOf, readView, refuseMissingView } from './views.js';
 
 type Asked<Kind extends Mutation['kind']> = Extract<Mutation, { kind: Kind }>;
+
+type SavedView = Omit<StoredView, 'policy_generation' | 'changed_at' | 'byte_rate'> & Pick<ViewUse, 'byte_rate'>;
 
 const SAVE_VIEW = `INSERT INTO views (stream, name, base, base_id, topic_id, state, private_seal, tenant, byte_rate)
   VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)
@@ -67,16 +70,30 @@ export async function putView(
   if (current === undefined) await checkRoom(change, key);
   const kept = living && current;
   const chosen = await chooseFilter(change, key, kept, asked);
-  const rateBefore = living?.byte_rate ?? null;
-  const { byte_rate = rateBefore } = asked;
+  const { byte_rate = living?.byte_rate ?? null } = asked;
   const view = { ...asked, byte_rate, state: living?.state ?? 'active' };
-  const isSame = living?.tenant?.condition === asked.tenant?.condition && byte_rate === rateBefore;
-  if (chosen === undefined) return isSame ? living! : saveView(change, view);
+  if (chosen === undefined) return setProperties(change, living!, view, snapshot);
   const row = kept ?? (await beginIdentity(change, key, '', current));
-  const entry = { at_micros: change.nowMicros, author: change.author, snapshot };
-  await appendEntry(sql, row, await setBinding(change, row, chosen), { kind: kept ? 'change' : 'create', ...entry });
+  const bound = await setBinding(change, row, chosen);
+  const saved = await saveView(change, view);
+  await noteChange(change, { row, view: living }, { group: bound, view: saved }, snapshot);
   await renewFollowers(change, asked);
-  return saveView(change, view);
+  return saved;
+}
+
+/** For a view that keeps its filter. */
+async function setProperties(
+  change: Change,
+  before: StoredView,
+  wanted: SavedView,
+  snapshot: OffsetSnapshot | undefined,
+): Promise<StoredView> {
+  const { byte_rate, ...others } = wanted;
+  if (haveSameProperties(before, { ...others, ...(byte_rate && { byte_rate }) })) return before;
+  const row = await groupRow(change.sql, viewKey(before.stream, before.name));
+  const saved = await saveView(change, wanted);
+  await noteChange(change, { row, view: before }, { group: row.group, view: saved }, snapshot);
+  return saved;
 }
 
 async function checkFilter(sql: Sql, living: StoredView | undefined, asked: Asked<'put_view'>): Promise<void> {
@@ -104,10 +121,13 @@ export async function setViewPaused(change: Change, asked: Asked<'set_view_pause
   return view.state === state ? view : saveView(change, { ...view, state });
 }
 
-export async function setViewRate(change: Change, asked: Asked<'set_view_rate'>): Promise<StoredView> {
+export async function setViewRate(
+  change: Change,
+  asked: Asked<'set_view_rate'>,
+  snapshot: OffsetSnapshot | undefined,
+): Promise<StoredView> {
   const view = livingOf(await readView(change.sql, asked));
-  const { byte_rate } = asked;
-  return (view.byte_rate ?? null) === byte_rate ? view : saveView(change, { ...view, byte_rate });
+  return setProperties(change, view, { ...view, byte_rate: asked.byte_rate }, snapshot);
 }
 
 /** Drops the view's own filter and its history, remembers what it delivered, and returns the view's last state. */
@@ -128,10 +148,7 @@ export async function deleteView(change: Change, asked: Asked<'delete_view'>): P
   return view;
 }
 
-async function saveView(
-  change: Change,
-  view: Omit<StoredView, 'policy_generation' | 'changed_at' | 'byte_rate'> & Pick<ViewUse, 'byte_rate'>,
-): Promise<StoredView> {
+async function saveView(change: Change, view: SavedView): Promise<StoredView> {
   const { stream, name, topic, base_id, topic_id, state } = view;
   await change.sql.run(
     `UPDATE group_identities SET changed_at = ? WHERE stream = ? AND topic = ? AND group_name = '' AND is_current = 1`,

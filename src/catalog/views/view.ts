@@ -2,7 +2,7 @@
  * A view as the catalog keeps it (docs/contract/catalog.md §9). A view is a topic name that stands
  * for a base topic and a filter. The filter is an ordinary binding under the view's key (`core/view-key.ts`).
  */
-import type { Binding, ViewTenant } from '../../wire/catalog.js';
+import type { Binding, ViewProperties } from '../../wire/catalog.js';
 import type { HistoryEntry, OffsetSnapshot, RewindNote } from '../../wire/view-history.js';
 
 export const VIEW_STATES = ['active', 'paused', 'deleted'] as const;
@@ -21,14 +21,9 @@ export interface ViewTopics {
   readonly topic_id: string;
 }
 
-export interface StoredView extends ViewName, ViewTopics {
+/** A deleted view keeps its tenant, because its readers keep their ACLs. */
+export interface StoredView extends ViewName, ViewTopics, ViewProperties {
   readonly state: (typeof VIEW_STATES)[number];
-  /** Its readers need Read on its own topic, and no right on the base. */
-  readonly private?: true;
-  /** A deleted view keeps it, because its readers keep their ACLs. */
-  readonly tenant?: ViewTenant;
-  /** The bytes a second that each replica sends to all its consumers together. */
-  readonly byte_rate?: number;
   /** The view whose faults it delivers. Its revision says so. */
   readonly faults_of?: string;
   /** Only a deleted view has none. */

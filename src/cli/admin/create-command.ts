@@ -1,4 +1,5 @@
 /** Writes the `winnow view create` that makes a view again as it is, for a POSIX shell. */
+import { writtenProperties } from '../../catalog/views/definition.js';
 import { FILTER_OPTION_LIST } from '../../core/options/filter-options.js';
 import { commandText, shellWord } from '../../core/shell-word.js';
 import type { Revision } from '../../client/change.js';
@@ -7,16 +8,14 @@ import { EXPRESSION_DIALECT } from '../filter-options.js';
 
 /** `revision` is the one that the view runs. */
 export function createCommand(view: ViewStatus, revision: Revision): string {
-  const { name, topic, saved_filter } = view;
+  const { name, topic, saved_filter, faults_of } = view;
   const { dialect, filter_text, beside } = revision;
+  const ofProperties = writtenProperties(view).map(
+    ([key, value]) => `--${key.replaceAll('_', '-')}${value === true ? '' : ` ${shellWord(String(value))}`}`,
+  );
   const create = (names: readonly string[], ...flags: string[]): string =>
-    commandText(
-      'winnow view create',
-      names,
-      `--topic ${shellWord(topic)}`,
-      ...(view.private ? ['--private'] : []),
-      ...flags,
-    );
+    commandText('winnow view create', names, `--topic ${shellWord(topic)}`, ...ofProperties, ...flags);
+  if (faults_of !== undefined) return create([name], ...flagsOf({ faults_of }));
   if (saved_filter !== undefined)
     return create([name], `--saved ${revision.filter_id} --revision ${revision.revision}`);
   const text = shellWord(filter_text);

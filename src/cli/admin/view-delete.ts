@@ -49,9 +49,9 @@ async function definitionAdvice({ winnow }: DeleteCall, view: ViewStatus): Promi
   const hasPast = view.saved_filter === undefined && revision.revision > 1;
   const revisions = hasPast ? await unless(winnow.filters.revisions(revision.filter_id)) : undefined;
   const hiding = revisions?.find(({ beside }) => hidesFields(beside));
-  if (hiding === undefined) return view.private ? [again] : [];
+  if (hiding === undefined) return [again];
   const flags = flagsOf(listsIn(hiding.beside)).join(' ');
-  return [again, `Its revision ${hiding.revision} hid fields. To hide them again, add: ${flags}`];
+  return [again, `An earlier definition hid fields. To hide them again, add: ${flags}`];
 }
 
 /** Refuses if the command would change the view's topic, and the findings about that stop it. */

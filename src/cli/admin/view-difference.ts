@@ -1,4 +1,5 @@
 /** Says what a change of a view has replaced. The labels are short, so that the other lines keep their columns. */
+import { changedParts, haveSameProperties, partsOf } from '../../catalog/views/definition.js';
 import type { FilterDefinition, Revision } from '../../client/change.js';
 import { countingOptions } from '../../core/options/view-options.js';
 import type { Finding } from '../../wire/filter-request.js';
@@ -9,16 +10,20 @@ import { type PrintedMember, type ServiceAccess, type ServiceArguments, unless }
 /** Call it after the change, so that a slow sample doesn't delay that. `findings` are those of its check. */
 export async function differenceMembers(
   { winnow, options }: ServiceAccess & { readonly options: ServiceArguments },
-  { stream, topic, revision: old }: ViewStatus,
-  next: Revision | undefined,
+  before: ViewStatus,
+  after: Partial<ViewStatus>,
   findings: readonly Finding[],
 ): Promise<PrintedMember[]> {
+  const [{ stream, topic, revision: old }, { revision: next }] = [before, after];
   if (options.json === true || old === undefined || next === undefined) return [];
-  if (old.filter_id === next.filter_id && old.revision === next.revision) return [];
-  const changed = Object.keys({ ...old.beside, ...next.beside })
-    .filter((option) => String(old.beside[option]) !== String(next.beside[option]))
-    .map((option) => (option in old.beside ? `${option}=${String(old.beside[option])}` : `no ${option}`));
+  const isSameFilter = old.filter_id === next.filter_id && old.revision === next.revision;
+  if (isSameFilter && haveSameProperties(before, after)) return [];
+  const parts = partsOf(old, before);
+  const changed = changedParts(parts, partsOf(next, after))
+    .filter((name) => name !== 'filter')
+    .map((name) => (parts.has(name) ? `${name}=${String(parts.get(name))}` : `no ${name}`));
   const was: PrintedMember = ['was', old.filter_text + (changed.length > 0 ? `, with ${changed.join(', ')}` : '')];
+  if (isSameFilter) return [was];
   // What has kept the check from the records would make the command wait a second time.
   const diff = findings.some(({ level, reason }) => level === 'unchecked' && /^(?:records|topic)_/.test(reason))
     ? undefined

@@ -1,10 +1,9 @@
 /** `winnow view history`: each change of a view, what it changed, and where the groups stood. */
+import { changedParts, partsOf, writtenProperties } from '../../catalog/views/definition.js';
 import type { View } from '../../client/view.js';
 import type { HistoryEntry, OffsetSnapshot } from '../../wire/view-history.js';
 import { shown } from '../terminal-text.js';
 import { memberLines, type PrintedMember, timeText } from './service-command.js';
-
-type Definition = NonNullable<HistoryEntry['definition']>;
 
 /** More don't fit a few lines. */
 const OFFSETS_SHOWN_MAX = 24;
@@ -21,10 +20,13 @@ export async function showHistory({ view }: { readonly view: View }): Promise<[r
   const first = changes[0]?.number ?? 1;
   const lines = changes.flatMap((entry, at) => {
     const { number, kind, at_micros, author, after_gap } = entry;
+    const before = changes.slice(0, at).findLast((one) => one.kind !== 'rewind');
+    const lost = number - (changes[at - 1]?.number ?? number - 1) - 1;
     const members: PrintedMember[] = [
-      ...(kind === 'rewind' ? rewindMembers(entry) : filterMembers(entry, changes[at - 1]?.definition)),
+      ...(kind === 'rewind' ? rewindMembers(entry) : definitionMembers(entry, before)),
       ...snapshotMembers(entry),
       ['note', after_gap && 'Other filters may have run before this one, without a record.'],
+      ['note', lost > 0 ? `Entries before this one are no longer kept: ${lost}. None changed the filter.` : undefined],
     ];
     return [
       shown(`Change ${number}: ${KIND_TEXTS[kind]} ${timeText(at_micros)}${author ? ` by ${author}` : ''}`),
@@ -36,32 +38,27 @@ export async function showHistory({ view }: { readonly view: View }): Promise<[r
   return [{ changes }, [...lines, `Offsets are PARTITION:OFFSET, from just before each change.${removed}`]];
 }
 
-function filterMembers(entry: HistoryEntry, before: Definition | undefined): PrintedMember[] {
-  const { definition, dropped, filter_id, revision } = entry;
-  const named: PrintedMember = ['revision', `${revision} of filter ${filter_id}`];
+function definitionMembers(entry: HistoryEntry, before: HistoryEntry | undefined): PrintedMember[] {
+  const { definition, dropped, properties } = entry;
+  const textOf = (value: unknown): string | undefined => (typeof value === 'string' ? value : JSON.stringify(value));
   if (definition === undefined)
-    return [named, ['filter', dropped ? 'unknown: it has been dropped' : 'not shown without the grant filter:read']];
-  const parts = partsOf(definition);
-  if (before === undefined) return [named, ...parts];
-  const old = partsOf(before);
-  const changed = [...new Set([...old.keys(), ...parts.keys()])].filter((name) => old.get(name) !== parts.get(name));
+    return [
+      ['filter', dropped ? 'unknown: it has been dropped' : 'not shown without the grant filter:read'],
+      ...writtenProperties(properties ?? {}).map(([name, value]): PrintedMember => [name, textOf(value)]),
+    ];
+  const parts = partsOf(definition, properties);
+  if (before?.definition === undefined) return Array.from(parts, ([name, value]) => [name, textOf(value)]);
+  // What an earlier release didn't record is no difference.
+  const old = partsOf(before.definition, properties && (before.properties ?? properties));
+  const changed = changedParts(old, parts);
   if (changed.length === 0)
     return [
-      named,
-      ['filter', `the same${before.options === definition.options ? '' : ', with other schemas or hashes'}`],
+      ['filter', `the same${before.definition.options === definition.options ? '' : ', with other schemas or hashes'}`],
     ];
-  const sidesOf = (name: string): PrintedMember[] => [
-    [`- ${name}`, old.get(name)],
-    [`+ ${name}`, parts.get(name)],
-  ];
-  return [named, ...changed.flatMap(sidesOf)];
-}
-
-/** The text of a view of faults is only a placeholder. */
-function partsOf({ filter_text, dialect, beside }: Definition): Map<string, string> {
-  const { faults_of } = beside;
-  const parts = Object.entries(faults_of === undefined ? { filter: filter_text, dialect, ...beside } : { faults_of });
-  return new Map(parts.map(([name, value]) => [name, typeof value === 'string' ? value : JSON.stringify(value)]));
+  return changed.flatMap((name): PrintedMember[] => [
+    [`- ${name}`, textOf(old.get(name))],
+    [`+ ${name}`, textOf(parts.get(name))],
+  ]);
 }
 
 function rewindMembers({ rewind }: HistoryEntry): PrintedMember[] {

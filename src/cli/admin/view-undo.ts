@@ -6,24 +6,26 @@
  * - Run twice, as by two people at once, it doesn't bring the wrong filter back.
  */
 import type { Command } from 'commander';
-import { droppedLists } from '../../catalog/views/hiding.js';
+import { changedParts, haveSameProperties, partsOf } from '../../catalog/views/definition.js';
+import { droppedLists, listsIn } from '../../catalog/views/hiding.js';
 import type { Revision } from '../../client/change.js';
-import type { View, ViewFilter } from '../../client/view.js';
+import type { ChangeViewOptions, View, ViewFilter } from '../../client/view.js';
 import { askForAction } from '../../core/access/advice.js';
 import { refuse } from '../../core/error-codes.js';
-import { type FieldLists, rewritesRecords, tableFormOf } from '../../core/options/filter-options.js';
-import { shellWord } from '../../core/shell-word.js';
+import { rewritesRecords, tableFormOf } from '../../core/options/filter-options.js';
 import { viewKey } from '../../core/view-key.js';
 import { changeNumbered, haveSameFilter } from '../../positions/plans/rewind-plan.js';
+import type { FilterCheck, Finding } from '../../wire/filter-request.js';
 import type { HistoryEntry } from '../../wire/view-history.js';
 import type { ViewStatus } from '../../wire/views.js';
-import { type CheckArguments, checkFirst, checkOptions } from '../check/check-first.js';
+import { type CheckArguments, checkFirst, checkOptions, decide } from '../check/check-first.js';
 import { countOf } from '../command-output.js';
-import { shown } from '../terminal-text.js';
+import { printWarnings } from '../warnings.js';
 import { presentOf } from './preview-commands.js';
 import { commandFor, type ServiceAccess, type ServiceArguments, unless } from './service-command.js';
 import { differenceMembers } from './view-difference.js';
 import { consentOptions } from './view-filter.js';
+import { recoveryOf } from './view-recovery.js';
 import { definitionLines } from './view-status.js';
 
 export interface UndoArguments extends ServiceArguments, CheckArguments {
@@ -48,46 +50,106 @@ export async function undo(call: UndoCall): Promise<[reply: object, lines: strin
   // The status is read first, so that its ETag also covers the history.
   const before = await view.status();
   const history = (await view.history()).changes;
-  if (before.faults_of !== undefined)
-    refuse('invalid_request', `A view of faults has no filter of its own. Undo the change of ${before.faults_of}.`);
+  if (!history.some(({ keeps_filter }) => keeps_filter)) checkHasFilter(before);
   if (before.revision === undefined)
     refuse('forbidden', `Undoing requires filter:read. ${askForAction(['filter:read'], viewKey(before.stream, name))}`);
   const changes = history.filter(({ kind }) => kind !== 'rewind');
   const wanted =
     options.to === undefined ? previousIn(changes, call) : changeNumbered(history, countOf(options.to, '--to'));
-  const wrong = changes.find(({ number }) => number > wanted.number);
-  if (wrong === undefined)
+  if (wanted === changes.at(-1))
     refuse('conflict', `Change ${wanted.number} is the latest. Give --to the last change that was right.`);
-  const filter = filterOf(wanted, before.revision, options);
-  const consent = { widen: options.widen, leaveTenant: options.leaveTenant };
-  const proposal = { target: { view: name, ...consent }, filter, file: undefined };
-  const { findings, ...reply } = await checkFirst(call, proposal, options, async (check) => ({
-    ...(await view.change(filter, { ...consent, ifChangedAt: before.changed_at })),
-    findings: check.findings,
-  }));
+  const doubts = options.to === undefined ? unrecordedFindings(wanted, changes.at(-1)!, before) : [];
+  printWarnings(call.output, doubts);
+  await decide(doubts, options, undefined);
+  const { findings, ...reply } = await restore(call, before, wanted, changes.at(-1)!);
   const after = (await unless(view.status())) ?? { ...before, revision: wanted.definition! };
-  const groups = after.groups.map(({ group }) => `--group=${shellWord(group)}`);
-  const flags = [...(groups.length > 0 ? groups : ['--group=GROUP']), `--to-change ${wrong.number}`];
-  const command = commandFor(options, 'winnow view rewind', [name], ...flags);
+  const recovery = recoveryOf(options, after, changes, wanted);
   const lines = [
-    ...definitionLines(after, await differenceMembers(call, before, after.revision, findings), findings),
+    ...definitionLines(after, await differenceMembers(call, before, after, findings), findings),
     '',
     `The view has the definition of change ${wanted.number} again, from each consumer's position on.`,
+    ...keptLines(wanted, after),
     ...(options.to === undefined && wanted !== changes[0]
       ? [
           `If that was wrong too, give --to an earlier change from: ${commandFor(options, 'winnow view history', [name])}`,
         ]
       : []),
-    ...recoveryLines(after, wrong, command),
+    ...recovery.lines,
   ];
-  return [{ ...reply, restored_change: wanted.number, ...(groups.length > 0 && { rewind_command: command }) }, lines];
+  return [{ ...reply, restored_change: wanted.number, ...recovery.reply }, lines];
+}
+
+async function restore(
+  call: UndoCall,
+  before: ViewStatus,
+  wanted: HistoryEntry,
+  last: HistoryEntry,
+): Promise<{ readonly findings: readonly Finding[] }> {
+  const { view, name, options } = call;
+  const { byteRate, ...consent } = propertyOptions(wanted, before, options);
+  const ifChangedAt = before.changed_at;
+  if (haveSameFilter(wanted, last) && !consent.leaveTenant && consent.tenantCondition === undefined) {
+    if (byteRate !== undefined) return { ...(await view.setByteRate(byteRate, { ifChangedAt })), findings: [] };
+    if (wanted.properties && !haveSameProperties(wanted.properties, before))
+      refuse('conflict', `Change ${wanted.number} differs only in its tenant. If that is meant, add --leave-tenant.`);
+  }
+  checkHasFilter(before);
+  const filter = filterOf(wanted, before.revision!, options);
+  const proposal = { target: { view: name, ...consent }, filter, file: undefined, meant: 'option_reset' };
+  return checkFirst(call, proposal, options, async (check) => {
+    if (!options.widen && baresFields(check, before.revision!, wanted.definition!))
+      refuse('conflict', `Change ${wanted.number} may show what the view hides now. If that is meant, add --widen.`);
+    return { ...(await view.change(filter, { ...consent, byteRate, ifChangedAt })), findings: check.findings };
+  });
+}
+
+function checkHasFilter({ faults_of }: ViewStatus): void {
+  if (faults_of !== undefined)
+    refuse('invalid_request', `A view of faults has no filter of its own. Undo the change of ${faults_of}.`);
+}
+
+/** Names only the properties that must change. A view leaves its tenant only with the flag. */
+function propertyOptions(
+  { properties }: HistoryEntry,
+  present: ViewStatus,
+  { widen, leaveTenant }: UndoArguments,
+): Pick<ChangeViewOptions, 'widen' | 'leaveTenant' | 'tenantCondition' | 'byteRate'> {
+  const { tenant, byte_rate } = properties ?? present;
+  const getsTenant = tenant?.condition !== present.tenant?.condition && (leaveTenant || present.tenant === undefined);
+  return {
+    widen,
+    leaveTenant,
+    tenantCondition: getsTenant ? tenant?.condition : undefined,
+    byteRate: byte_rate === present.byte_rate ? undefined : (byte_rate ?? null),
+  };
+}
+
+function keptLines({ number, properties }: HistoryEntry, { tenant, byte_rate }: ViewStatus): string[] {
+  if (properties === undefined)
+    return (tenant ?? byte_rate) ? [`Change ${number} has no record of the byte rate or tenant, so they stay.`] : [];
+  return tenant && tenant.condition !== properties.tenant?.condition
+    ? ['It keeps its tenant, which only --leave-tenant takes away.']
+    : [];
+}
+
+/** A replica of 0.7.0 changes a byte rate or tenant without an entry. So its `last` entry may not be the last change. */
+function unrecordedFindings(wanted: HistoryEntry, last: HistoryEntry, present: ViewStatus): Finding[] {
+  if (last.properties !== undefined) return [];
+  const hasSign = wanted.properties ? !haveSameProperties(wanted.properties, present) : present.byte_rate !== undefined;
+  const hint =
+    `An earlier release made change ${last.number}, and kept no record of byte rates and tenants. If one of those changed ` +
+    `later, this undo still restores the filter of change ${wanted.number}. To say that you mean it, add --to ${wanted.number}.`;
+  return [{ level: hasSign ? 'unchecked' : 'note', pointer: '', reason: 'history_incomplete', hint }];
 }
 
 /** Returns the change before the last. Refuses if that may not be what is meant. */
 function previousIn(changes: readonly HistoryEntry[], { name, options }: UndoCall): HistoryEntry {
   const [previous, last] = [changes.at(-2), changes.at(-1)!];
   if (previous === undefined) refuse('conflict', `The history of ${name} has no earlier definition.`);
-  if (!last.after_gap && !changes.slice(0, -1).some((one) => haveSameFilter(one, last))) return previous;
+  const isRepeated = (one: HistoryEntry): boolean =>
+    haveSameFilter(one, last) &&
+    (!last.keeps_filter || (one.properties !== undefined && haveSameProperties(one.properties, last.properties!)));
+  if (!last.after_gap && !changes.slice(0, -1).some(isRepeated)) return previous;
   const doubt = last.after_gap
     ? `other filters may have run before change ${last.number}`
     : `change ${last.number} has already restored an earlier definition`;
@@ -107,14 +169,6 @@ function filterOf({ number, definition }: HistoryEntry, present: Revision, optio
     refuse('conflict', `The filter of change ${number} is paused, so consumers would wait. First run: ${enable}`);
   }
   const lost = droppedLists(present.beside, beside);
-  if (lost.length > 0 && !options.widen)
-    refuse(
-      'conflict',
-      `Change ${number} has no ${lost.join(' or ')}, so it shows more. If that is meant, add --widen.`,
-    );
-  const bared = baredFields(present.beside, beside);
-  if (bared.length > 0 && !options.widen)
-    refuse('conflict', `Change ${number} may show more: ${shown(bared.join(', '))}. If that is meant, add --widen.`);
   return {
     // Only a text takes lists, and the service's present secret.
     ...(rewritesRecords(beside) ? presentOf(definition) : { filter_id, revision }),
@@ -123,28 +177,16 @@ function filterOf({ number, definition }: HistoryEntry, present: Revision, optio
   };
 }
 
-/** Nobody types the lists of an undo, so it mustn't show a field unasked. */
-function baredFields({ keep = [], hide = [], hash = [] }: FieldLists, next: FieldLists): string[] {
-  const masked = [...hide, ...hash.filter((field) => !next.hash?.includes(field))];
-  const added = keep.length === 0 ? [] : (next.keep ?? []).filter((field) => !keep.includes(field));
-  return [...masked, ...added].filter((field) => !next.hide?.includes(field));
-}
-
-function recoveryLines({ groups, groups_problem }: ViewStatus, wrong: HistoryEntry, command: string): string[] {
-  if (groups.length === 0 && groups_problem === undefined)
-    return ['No group has offsets on it, so none needs a rewind.'];
-  const { number, snapshot } = wrong;
-  const hadCommits = ({ group }: { group: string }): boolean => {
-    const seen = snapshot?.groups.find((one) => one.group === group);
-    if (seen === undefined || seen.floor_partitions?.length || snapshot!.end_offsets.length === 0) return false;
-    return snapshot!.end_offsets.every((_, partition) => typeof seen.offsets[partition] === 'number');
-  };
-  return [
-    ...(groups_problem ? [shown(`Groups may be missing below, so name them yourself. ${groups_problem.detail}`)] : []),
-    ...(groups.every(hadCommits)
-      ? []
-      : [`Where change ${number} has no commit of a group, it may go back to the log start.`]),
-    `To get what was missed since change ${number}, stop the consumers and run this. With --dry-run it only counts.`,
-    `  ${command}`,
-  ];
+/**
+ * Nobody types the lists of an undo, so it mustn't show a field unasked. More records are what it is for. Where the check
+ * can't tell, as when it fails or the service is older, only the same lists pass.
+ */
+function baresFields({ gains, findings }: FilterCheck, present: Revision, next: Revision): boolean {
+  const isUntold = findings.some(({ reason }) => reason === 'shows_more' || reason === 'filter_not_checked');
+  const changed = changedParts(partsOf(present), partsOf(next));
+  return (gains ?? (isUntold ? (['unknown'] as const) : [])).some((kind) => {
+    if (kind === 'unknown') return changed.some((name) => name in listsIn({ ...present.beside, ...next.beside }));
+    if (kind === 'hashes') return droppedLists(present.beside, next.beside).includes('hash_context');
+    return kind !== 'records';
+  });
 }

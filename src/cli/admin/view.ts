@@ -74,6 +74,7 @@ interface ViewArguments
   readonly topic?: string;
   readonly private?: true;
   readonly leaveTenant?: true;
+  readonly tenantCondition?: string;
   readonly byteRate?: string;
   readonly partition: string;
   readonly offset: string;
@@ -124,6 +125,7 @@ export function register(program: Command): void {
     command('create', 'create a view, and an empty topic of its name on the broker', create)
       .option('--topic <name>', 'the topic whose records the view filters; required without --faults-of')
       .option('--private', 'let consumers read it with an ACL on the view alone, and no ACL on that topic')
+      .option('--tenant-condition <cel>', "make it a tenant's view, whose filter must always have this FIELD == VALUE")
       .option(...BYTE_RATE),
   );
   viewChoiceOptions(command('change', "replace a view's filter, or only some of its options", change))
@@ -182,7 +184,8 @@ async function create(call: ViewCall): Promise<Result> {
   const topic = faults ? await baseOfFaults(call, faults) : options.topic;
   if (topic === undefined) refuse('invalid_request', "Name the view's base with --topic, or give --faults-of.");
   const filter = faults ?? (await newViewFilter(winnow.filters, file, options));
-  const how = { private: options.private, widen: options.widen, leaveTenant: options.leaveTenant };
+  const { widen, leaveTenant, tenantCondition } = options;
+  const how = { private: options.private, widen, leaveTenant, tenantCondition };
   const byteRate = byteRateOf(options.byteRate, '--byte-rate');
   const target = { view: name, topic, ...how };
   const created = await checkFirst(call, { target, filter, file }, options, async (check) => ({
@@ -248,9 +251,10 @@ async function change(call: ViewCall): Promise<Result> {
     leaveTenant && isSameFilter
       ? { filter_id, revision }
       : await chosenViewFilter(winnow.filters, file, options, status);
+  const meant = isSameFilter ? 'hash_secret' : options.resetOptions && 'option_reset';
   const changed = await checkFirst(
     call,
-    { target: { view: call.name, widen, leaveTenant }, filter, file, meant: isSameFilter ? 'hash_secret' : undefined },
+    { target: { view: call.name, widen, leaveTenant }, filter, file, meant },
     options,
     async (check) => ({
       ...(await view.change(filter, { ifChangedAt: status.changed_at, widen, leaveTenant, byteRate })),
@@ -275,7 +279,7 @@ async function described(
   before?: ViewStatus,
 ): Promise<Result> {
   const status: ViewObject & Partial<ViewStatus> = (await unless(call.view.status())) ?? (reply as ViewObject);
-  const difference = before && (await differenceMembers(call, before, status.revision, check.findings));
+  const difference = before && (await differenceMembers(call, before, status, check.findings));
   return [
     { ...reply, address: status.address, access: status.access },
     [...definitionLines(status, difference, check.findings), '', ...lastLines(status)],

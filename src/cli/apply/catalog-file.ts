@@ -13,6 +13,7 @@ import { Refusal, refuse } from '../../core/error-codes.js';
 import { hidesFields, tableFormOf } from '../../core/options/filter-options.js';
 import { deliveryIn } from '../../core/options/view-options.js';
 import { compareByCodePoint } from '../../core/text-order.js';
+import { checkedCondition } from '../../scan/plan/expression-entry.js';
 import { checked, WHOLE_BODY } from '../../wire/check.js';
 import { JSON_SCHEMA_MEMBERS, SAVED_MEMBERS, VIEW_MEMBERS } from '../../wire/filter-options.js';
 import { FILTER_MEMBERS } from '../../wire/scan-request.js';
@@ -28,7 +29,13 @@ const { filter_text: FILTER, dialect: DIALECT } = FILTER_MEMBERS;
 
 const JSON_SCHEMA_TEXTS = Object.fromEntries(Object.keys(JSON_SCHEMA_MEMBERS).map((name) => [name, TEXT]));
 
-const ONLY_OF_VIEWS = { ...VIEW_MEMBERS, byte_rate: {}, tenant_field: TEXT, tenants: { type: 'array' } };
+const ONLY_OF_VIEWS = {
+  ...VIEW_MEMBERS,
+  byte_rate: {},
+  tenant_condition: TEXT,
+  tenant_field: TEXT,
+  tenants: { type: 'array' },
+};
 
 const tableWith = (more: object, required: string[] = []) => ({
   type: 'object',
@@ -125,10 +132,14 @@ function refuseWiden(): never {
   refuse('invalid_request', detail);
 }
 
-function viewEntriesOf(name: string, { byte_rate, ...table }: EntryTable): ApplyEntry[] {
+function viewEntriesOf(name: string, { byte_rate, tenant_condition, ...table }: EntryTable): ApplyEntry[] {
   const heading = headingOf('views', name);
   const byteRate = at(heading, () => byteRateOf(byte_rate, 'byte_rate')) ?? undefined;
-  if (!hasTenants(name, table)) return [{ ...at(heading, () => viewEntryOf(name, table)), byteRate }];
+  const tenantCondition =
+    tenant_condition === undefined ? undefined : at(heading, () => checkedCondition(tenant_condition));
+  if (!hasTenants(name, table)) return [{ ...at(heading, () => viewEntryOf(name, table)), byteRate, tenantCondition }];
+  if (tenantCondition !== undefined)
+    refuse('invalid_request', `${heading}: tenant_condition is for one view. Remove it from a table with tenants.`);
   return at(heading, () => tablesOfTenants(name, table)).map(([tenant, own]) => {
     const place = placeOf({ section: 'views', names: [name], tenant });
     return { ...at(place, () => viewEntryOf(filledIn(name, tenant.value), own)), tenant, byteRate };
@@ -227,6 +238,7 @@ export function tableOf(entry: ApplyEntry): object {
     archived,
     saved,
     ...definition,
+    tenant_condition: entry.tenantCondition,
     byte_rate: entry.byteRate,
   });
   return Object.fromEntries(members.filter(([key, value]) => value !== undefined && value !== defaults[key]));

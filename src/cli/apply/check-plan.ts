@@ -70,7 +70,12 @@ export async function checkPlan(
     const losesFilter = after.lacksFilter === true && before?.definition?.filter !== EVERY_RECORD;
     // The service takes lists without a filter only beside a base, as for a new view.
     const target = targetOf(after, before === undefined || losesFilter);
-    await check(heading, target, writtenFilterOf(after, losesFilter, steps));
+    const tenantCondition = before?.tenantCondition ? undefined : after.tenantCondition;
+    await check(
+      heading,
+      { ...target, ...(tenantCondition && { tenantCondition }) },
+      writtenFilterOf(after, losesFilter, steps),
+    );
     if (!widen && before && losesTenantsFilter(before, after))
       findings.set(heading, findings.get(heading)!.map(asLostLine));
   }

@@ -25,6 +25,8 @@ export interface ApplyEntry {
   readonly topic?: string | undefined;
   readonly private?: boolean | undefined;
   readonly byteRate?: number | undefined;
+  /** What keeps a view to its tenant. A table with `tenants` gives `tenant` instead. */
+  readonly tenantCondition?: string | undefined;
   /** The lists and `as_table` that the file gives a view. `definition` lacks those that turn something off. */
   readonly lists?: DeliveryOptions;
   /** True if the file gives a view only lists. `definition` then selects every record. */
@@ -59,6 +61,7 @@ export type EntryTable = Pick<
   Partial<AppliedFilter> &
   GivenOptions<JsonSchemaName> & {
     readonly byte_rate?: unknown;
+    readonly tenant_condition?: string;
     readonly tenant_field?: string;
     readonly tenants?: readonly unknown[];
   };

@@ -18,6 +18,7 @@ import { pathNamed } from '../../client/group-address.js';
 import { wideningOf } from '../../client/view.js';
 import { refuse } from '../../core/error-codes.js';
 import { commandText } from '../../core/shell-word.js';
+import { withTenantFirst } from '../../scan/plan/expression-entry.js';
 import type { Warning } from '../../wire/warnings.js';
 import { everyFilter, everyRevision } from '../admin/saved-filter.js';
 import type { ServiceAccess } from '../admin/service-command.js';
@@ -136,7 +137,22 @@ export class Planner {
       await filters.test({ ...sent, ...(source && { stream: source.stream }) }, { payload: null });
       if (tenant) this.#validTables.add(tenant.pattern);
     }
-    this.#wanted.set(heading, { ...entry, registry, definition: definition ?? latest });
+    const checked = { ...entry, registry, definition: definition ?? latest };
+    this.#wanted.set(heading, section === 'views' && tenant === undefined ? this.#keptToTenant(checked) : checked);
+  }
+
+  /** Returns a view's entry with the text that the service will store, so that the next run finds no difference. */
+  #keptToTenant(entry: ApplyEntry): ApplyEntry {
+    const { names, saved, definition, tenantCondition } = entry;
+    const present = this.#held.views.get(names[0]!)?.tenant?.condition;
+    const condition = tenantCondition ?? present;
+    if (present !== undefined && condition !== present) {
+      const leave = commandText('winnow view change', names, '--leave-tenant');
+      refuse('conflict', `The view's tenant has the condition ${present}. To give it another, first run \`${leave}\`.`);
+    }
+    if (condition === undefined || saved !== undefined) return entry;
+    const filter = withTenantFirst({ dialect: definition!.dialect, filter_text: definition!.filter }, condition);
+    return { ...entry, definition: { ...definition!, filter } };
   }
 
   /** A saved filter that needs schemas takes them from the cluster of its first user, unless it names another. */
@@ -206,14 +222,17 @@ export class Planner {
     if (section === 'filters') return undefined;
     if (held !== undefined && generation !== undefined && generation !== held.generation)
       refuse('conflict', 'The group has another generation, and would lose its offsets. Leave generation out.');
+    // A view keeps its tenant if the file names none, so that is no difference.
+    const before = held && { ...held, tenantCondition: entry.tenantCondition && held.tenantCondition };
+    const tenantCondition = before?.tenantCondition ? undefined : entry.tenantCondition;
     const isBound = definition
-      ? saved === held?.saved && isSavedAs(definition, held?.revision)
+      ? saved === held?.saved && isSavedAs(definition, held?.revision) && tenantCondition === undefined
       : held && !held.revision;
     const isOwn = definition !== undefined && saved === undefined;
     const isDescribed = !isOwn || description === (held?.filter?.description ?? '');
     const rate = entry.byteRate === held?.byteRate ? undefined : { byte_rate: entry.byteRate ?? null };
     if (isBound && isDescribed && !rate) return undefined;
-    const step = { heading, before: held, after: { ...entry, generation: generation ?? held?.generation } };
+    const step = { heading, before, after: { ...entry, generation: generation ?? held?.generation } };
     const path = pathOf(entry);
     if (section === 'groups' && this.#held.views.get(names[1]!)?.stream === names[0])
       refuse('conflict', `${names[1]} is a view, and gives every group the same records.`);
@@ -242,7 +261,7 @@ export class Planner {
       if (isBound && rate) await this.#send('PATCH', path, this.#held.views.get(names[0]!)!.changed_at, rate);
       if (isBound) return;
       const use = isOwn ? bodyOf(definition) : this.#revisions.get(key);
-      const body = { ...entry.lists, ...use, ...more, ...rate, ...wideningOf({ widen }) };
+      const body = { ...entry.lists, ...use, ...more, ...rate, ...wideningOf({ widen, tenantCondition }) };
       const { binding } = await this.#send(
         'PUT',
         target + query,

@@ -95,7 +95,8 @@ export class Printer {
     this.#findings.clear();
   }
 
-  difference(step: ApplyStep, note: string | undefined): void {
+  /** `advice` is printed for each entry, because its commands differ. */
+  difference(step: ApplyStep, note: string | undefined, advice: readonly string[] = []): void {
     const { heading } = step;
     const [before, after] = [linesOf(step.before), linesOf(step.after)];
     const lines = [
@@ -107,6 +108,7 @@ export class Printer {
     const first = this.#differences.get(key);
     if (first === undefined) this.#differences.set(key, heading);
     this.#output.out(`${actionOf(step)} ${heading}${first === undefined ? lines : `: like ${first}`}`);
+    for (const line of advice) this.#output.out(`  ${line}`);
   }
 
   /** Returns the same for texts about tenants of one table, if they differ only in the tenant and its views' names. */

@@ -5,8 +5,10 @@
  */
 import type { FilterObject, Revision } from '../../client/change.js';
 import { queryText } from '../../client/filters.js';
-import { refuse } from '../../core/error-codes.js';
+import { Refusal, refuse } from '../../core/error-codes.js';
 import { LIST_PAGE_MAX } from '../../core/limits/catalog-limits.js';
+import { beginsWith } from '../../scan/plan/expression-entry.js';
+import type { ViewProperties } from '../../wire/catalog.js';
 import type { GroupFilterList } from '../../wire/groups.js';
 import type { ViewStatus } from '../../wire/views.js';
 import { everyFilter } from '../admin/saved-filter.js';
@@ -31,7 +33,27 @@ export interface HeldCatalog {
   readonly views: ReadonlyMap<string, ViewStatus>;
 }
 
+/** A read has several requests, and another caller may change the catalog between them. */
+const READS_MAX = 3;
+
+const CHANGING = new Refusal({
+  code: 'conflict',
+  detail: 'The catalog changed while it was read. Run the command again.',
+});
+
 export async function readCatalog(access: ServiceAccess): Promise<HeldCatalog> {
+  for (let reads = 1; ; reads++) {
+    try {
+      return await readOnce(access);
+    } catch (thrown) {
+      // A saved filter that was dropped meanwhile is `not_found`.
+      const hasChanged = thrown === CHANGING || (thrown as { code?: string }).code === 'not_found';
+      if (!hasChanged || reads === READS_MAX) throw thrown;
+    }
+  }
+}
+
+async function readOnce(access: ServiceAccess): Promise<HeldCatalog> {
   const { winnow } = access;
   // This comes first, because it refuses a caller from whom the other lists would hide something.
   const groups = await everyGroup(access);
@@ -58,20 +80,11 @@ export async function readCatalog(access: ServiceAccess): Promise<HeldCatalog> {
     const generation = identity.source_generation;
     add({ section: 'groups', names: [stream, topic, group], generation, changedAt, revision, hasOffsets });
   }
-  for (const { name, topic, private: isPrivate, state, changed_at: changedAt, revision, byte_rate } of views.values()) {
+  for (const view of views.values()) {
+    const { name, topic, state, changed_at: changedAt } = view;
     if (state === 'deleted') continue;
-    add(
-      {
-        section: 'views',
-        names: [name],
-        topic,
-        private: isPrivate,
-        changedAt,
-        byteRate: byte_rate,
-        revision: revision ?? refuseChanging(),
-      },
-      state,
-    );
+    const revision = view.revision ?? refuseChanging();
+    add({ section: 'views', names: [name], topic, changedAt, revision, ...entryPropertiesOf(view, revision) }, state);
   }
   for (const filter of filters.values()) {
     const { id, name, state, changed_at: changedAt, owner_view } = filter;
@@ -86,6 +99,17 @@ export async function readCatalog(access: ServiceAccess): Promise<HeldCatalog> {
     add({ section: 'filters', names: [name], archived: state === 'archived', changedAt, revision });
   }
   return { entries, views };
+}
+
+/** A tenant whose condition an older replica has removed is left out, because no file could have it. */
+function entryPropertiesOf(view: ViewStatus, revision: Revision): Partial<ApplyEntry> {
+  const condition = view.tenant?.condition;
+  const all: Record<keyof ViewProperties, Partial<ApplyEntry>> = {
+    private: { private: view.private },
+    tenant: { tenantCondition: condition && beginsWith(revision, condition) ? condition : undefined },
+    byte_rate: { byteRate: view.byte_rate },
+  };
+  return Object.assign({}, ...Object.values(all));
 }
 
 /** True if another caller has created the view since the views were listed. The result is the catalog before that. */
@@ -118,5 +142,5 @@ function ownerOf({ owner, owner_view }: FilterObject): string | undefined {
 }
 
 function refuseChanging(): never {
-  refuse('conflict', 'The catalog changed while it was read. Run the command again.');
+  throw CHANGING;
 }

@@ -15,6 +15,7 @@ import { type ApplyStep, headingOf } from './entry.js';
 import { Planner } from './plan.js';
 import { actionOf, Printer, printProgress } from './printer.js';
 import { readCatalog } from './read-catalog.js';
+import { recoveryAfter } from './recovery-advice.js';
 import { sizeFindings, tableFindings } from './table-findings.js';
 import { formerTenants } from './tenants.js';
 
@@ -32,12 +33,14 @@ export interface ApplyArguments extends ServiceArguments, CheckArguments {
 
 export async function exportCatalog(access: ServiceAccess, { json }: ServiceArguments): Promise<number> {
   const { output } = access;
-  const { entries } = await readCatalog(access);
+  const { entries, views } = await readCatalog(access);
   for (const [at, [heading, held]] of inOrder(entries).entries()) {
     const entry = exported(held, entries);
     if (json === true) output.out(JSON.stringify({ section: held.section, names: held.names, ...tableOf(entry) }));
     else output.out([...(at === 0 ? [] : ['']), heading, ...linesOf(entry)].join('\n'));
     if (held.isPaused) output.error(`warning   ${heading} is paused. The file doesn't hold pauses.`);
+    if (held.section === 'views' && views.get(held.names[0]!)!.tenant && held.tenantCondition === undefined)
+      output.error(`warning   ${heading} lacks its tenant's condition, so the file doesn't hold its tenant.`);
   }
   return EXIT_DONE;
 }
@@ -101,8 +104,9 @@ export async function applyFile(service: ServiceAccess, file: string, options: A
     const hints = found.filter(({ reason }) => IN_THE_DIFFERENCE.includes(reason)).map(({ hint }) => hint);
     const note = [step.note, ...hints].filter(Boolean).join(' ') || undefined;
     const tables = { before: before && tableOf(before), after: after && tableOf(after) };
-    if (json) output.out(JSON.stringify({ heading, action: actionOf(step), ...tables, note }));
-    else printer.difference(step, note);
+    const recovery = dryRun ? undefined : await recoveryAfter(access, options, held, step);
+    if (json) output.out(JSON.stringify({ heading, action: actionOf(step), ...tables, note, ...recovery?.reply }));
+    else printer.difference(step, note, recovery?.lines);
     printer.warn(heading, besides(found, after === undefined ? reply?.warnings : step.warnings));
   }
   printer.flush();

@@ -99,7 +99,11 @@ export const BYTE_RATE_MIN = 1024;
 export const SNAPSHOT_GROUPS_MAX = 100;
 export const SNAPSHOT_BYTES_MAX = 64 * 1024;
 
-/** One view's history. A change stays in it while it is undone and each group of a full snapshot is rewound. */
+/**
+ * One view's history. Changes of filter, other changes and rewinds each have these limits for themselves, so that one kind
+ * can't push out another. There is room for a rewind of 500 groups, which is the most that one request names.
+ */
+export const HISTORY_REWINDS_MAX = 512;
 export const HISTORY_ENTRIES_MAX = 128;
 export const HISTORY_BYTES_MAX = 8 * SNAPSHOT_BYTES_MAX;
 

@@ -96,6 +96,11 @@ export interface Tenancy {
   /** Returns what writes a tenant's filter, as canonical text. */
   filtersOf(field: string, filter: string | undefined): (value: TenantValue) => string;
   tenantIn(text: string): TenantFilter | undefined;
+  /**
+   * Returns the same filter with the tenant's `condition` first, as canonical text. It is undefined if the filter may
+   * select a record without that condition.
+   */
+  withTenantFirst(text: string, condition: string): string | undefined;
   /** Returns the term that gives a record's tenant. */
   leafOf(field: string, regex: RegexEngine): ExpressionLeaf;
 }

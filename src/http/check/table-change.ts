@@ -1,14 +1,11 @@
 /**
  * Says what a change of a view does to its readers' tables (docs/guides/copy-part-of-a-table.md "Change the filter").
  */
+import { REBUILD } from '../../catalog/views/table-form.js';
 import { tableFormOf } from '../../core/options/filter-options.js';
 import type { Finding } from '../../wire/filter-request.js';
 import { mistake, note } from './finding.js';
 import type { ViewChange } from './view-change.js';
-
-const REBUILD =
-  'To rebuild a table, stop its reader, empty the table, reset its group to the earliest offset, and start it again. ' +
-  'If the base no longer has every row, take a new snapshot too.';
 
 export function tableChangeFindings({ last, definition, isStrict }: ViewChange): Finding[] {
   const before = last.delivery?.definition;

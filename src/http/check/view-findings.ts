@@ -13,6 +13,7 @@ import {
   listFindings,
   secretFindings,
 } from './list-findings.js';
+import { resetOptionFindings } from './reset-options.js';
 import { showsMoreFindings } from './shows-more.js';
 import { tableChangeFindings } from './table-change.js';
 import type { PlannedView, ViewChange } from './view-change.js';
@@ -44,6 +45,7 @@ export function changeFindings(change: ViewChange): Finding[] {
     ...droppedPathFindings(change),
     ...droppedListFindings(present, next, gains.length > 0),
     ...listFindings(view, present, next),
+    ...resetOptionFindings(change),
     ...tableChangeFindings(change),
     ...change.twinNotes,
   ];

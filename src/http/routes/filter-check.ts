@@ -25,9 +25,15 @@ import { ifThere } from './catalog-change.js';
 import { definitionIn, filterUseOf } from './groups.js';
 import { SATELLITES } from './openapi-examples.js';
 import { viewToFollow, viewUseOf, type WantedFilter, withTableForm, withText } from './view-filter.js';
-import { tenantAfter } from './view-tenant.js';
+import { conditionFor, tenantAfter } from './view-tenant.js';
 
-const ONLY_FOR_VIEWS: readonly string[] = [...Object.keys(VIEW_MEMBERS), 'sample', 'widen', 'leave_tenant'];
+const ONLY_FOR_VIEWS: readonly string[] = [
+  ...Object.keys(VIEW_MEMBERS),
+  'sample',
+  'widen',
+  'leave_tenant',
+  'tenant_condition',
+];
 
 const CHECK_ROUTE = route({
   id: 'checkFilter',
@@ -84,7 +90,14 @@ function checkTarget(request: CheckRequest): void {
 /** Returns undefined if the request only asks about the topic. */
 function filterIn(request: CheckRequest): WantedFilter | undefined {
   const { view: _view, group: _group, saved: _saved, stream: _stream, topic: _topic, ...others } = request;
-  const { private: _private, sample: _sample, widen: _widen, leave_tenant: _leave, ...given } = others;
+  const {
+    private: _private,
+    sample: _sample,
+    widen: _widen,
+    leave_tenant: _leave,
+    tenant_condition: _tenant,
+    ...given
+  } = others;
   return Object.keys(given).length === 0 ? undefined : given;
 }
 
@@ -115,8 +128,9 @@ async function checkOfView(call: RouteCall, name: string, request: CheckRequest)
     return { ...(await checkFilter(call, undefined, [readingOf(view)])), ...(await aboutRegistry(call, view)) };
   const stored = await ifThere(() => call.catalog().view(view.stream, name));
   const wanted = await withTableForm(call, written, request.topic === undefined ? stored : undefined);
-  const definition = await definitionIn(call, (await viewUseOf(call, wanted, view.private)).use);
-  await tenantAfter(call, request.leave_tenant ? undefined : stored, definition);
+  const { use } = await viewUseOf(call, wanted, view.private, conditionFor(call, stored, request));
+  const definition = await definitionIn(call, use);
+  await tenantAfter(call, stored, request, definition);
   if (view.private) checkPrivateFilter(definition);
   const change = await compareChange(call, { view, given, wanted, widen }, definition);
   const mayGetGroups = change.last.state !== 'living' && faults_of === undefined;
@@ -126,7 +140,14 @@ async function checkOfView(call: RouteCall, name: string, request: CheckRequest)
     mayGetGroups ? baseGroupNotes(call, name, view.topic) : [],
   ]);
   const findings = [...check.findings, ...ofGroups];
-  return { ...check, findings, ...(change.isStrict && { is_strict: true }), ...about };
+  const gains = [...new Set(change.gains.map(({ kind }) => kind))];
+  return {
+    ...check,
+    findings,
+    ...(gains.length > 0 && { gains }),
+    ...(change.isStrict && { is_strict: true }),
+    ...about,
+  };
 }
 
 /** Returns what the advice to give the view's subject an alias needs. Glue has no aliases. */

@@ -30,13 +30,14 @@ import { checkGuarded, checkSwitchable, permitPublishing } from './private-views
 import { ADMIN, changeView, kafkaOf, livingView, permit, storedView, viewOf } from './view-call.js';
 import { permitFollowing, viewToFollow, viewUseOf, withTableForm, withText } from './view-filter.js';
 import { snapshotFor } from './view-history.js';
-import { tenantAfter } from './view-tenant.js';
+import { conditionFor, tenantAfter } from './view-tenant.js';
 import { withMoreWarnings, withWarnings } from './warnings.js';
 
 type Save = (topics: ViewTopics) => Promise<OperationOutcome>;
 
 export async function putView(call: RouteCall, body: PutViewRequest, isReplacing: boolean): Promise<OperationOutcome> {
-  const { operation_id, topic: named, private: wantsPrivate, widen = false, leave_tenant, byte_rate, ...given } = body;
+  const { operation_id, topic: named, private: wantsPrivate, widen = false, byte_rate, ...others } = body;
+  const { leave_tenant, tenant_condition, ...given } = others;
   const written = withText(given, isReplacing);
   const { faults_of } = written;
   const view = viewOf(call);
@@ -60,11 +61,12 @@ export async function putView(call: RouteCall, body: PutViewRequest, isReplacing
   };
   permitOnBase();
   const wanted = await withTableForm(call, written, isReplacing ? stored : undefined);
-  const chosen = await viewUseOf(call, wanted, isPrivate);
+  const chosen = await viewUseOf(call, wanted, isPrivate, conditionFor(call, stored, body));
   // The catalog rejects a revision that doesn't exist. It may be saved by then, and a tenant must not get it unchecked.
   const definition = first ? undefined : await ifThere(() => definitionIn(call, chosen.use));
-  if (!first && !definition && stored?.tenant) refuse('not_found', 'There is no such revision. Check both numbers.');
-  const tenant = definition ? await tenantAfter(call, leave_tenant ? undefined : stored, definition) : stored?.tenant;
+  if (!first && !definition && (stored?.tenant ?? tenant_condition))
+    refuse('not_found', 'There is no such revision. Check both numbers.');
+  const tenant = definition ? await tenantAfter(call, stored, body, definition) : stored?.tenant;
   const use: ViewUse = {
     ...chosen,
     ...(given.as_table !== undefined && { names_table: true }),

@@ -9,7 +9,7 @@ import { listenersCluster } from '../../config/registries.js';
 import { MANAGE_VIEW } from '../../core/access/caller.js';
 import { hidesFields, tableFormOf } from '../../core/options/filter-options.js';
 import { viewKey } from '../../core/view-key.js';
-import { expressionEntry } from '../../run/definition.js';
+import { expressionEntry, withTenantFirst } from '../../run/definition.js';
 import type { PutViewRequest } from '../../wire/views.js';
 import type { RouteCall } from '../route.js';
 import { ifThere } from './catalog-change.js';
@@ -17,7 +17,7 @@ import { filterUseOf } from './groups.js';
 
 export type WantedFilter = Omit<
   PutViewRequest,
-  'operation_id' | 'topic' | 'private' | 'widen' | 'leave_tenant' | 'byte_rate'
+  'operation_id' | 'topic' | 'private' | 'widen' | 'leave_tenant' | 'tenant_condition' | 'byte_rate'
 >;
 
 /**
@@ -51,13 +51,23 @@ export function namesFilter({ filter, filter_text, filter_id, revision }: Wanted
   return (filter ?? filter_text ?? filter_id ?? revision) !== undefined;
 }
 
-export async function viewUseOf(call: RouteCall, wanted: WantedFilter, isPrivate: boolean): Promise<ViewUse> {
+/** `condition` is that of the view's tenant. It moves to the front of the view's own filter. */
+export async function viewUseOf(
+  call: RouteCall,
+  wanted: WantedFilter,
+  isPrivate: boolean,
+  condition: string | undefined,
+): Promise<ViewUse> {
   const isSaved = wanted.filter_id !== undefined;
   if (isSaved) hiding.checkListsOfSaved(wanted);
-  const use = await filterUseOf(call, isSaved ? hiding.withoutLists(wanted) : wanted, {
-    broker: listenersCluster(call.config),
-    isPrivate,
-  });
+  const place = { broker: listenersCluster(call.config), isPrivate };
+  let use = await filterUseOf(call, isSaved ? hiding.withoutLists(wanted) : wanted, place);
+  if (condition !== undefined && 'definition' in use.use) {
+    const filter_text = withTenantFirst(use.use.definition, condition);
+    const { filter: _filter, ...options } = wanted;
+    if (filter_text !== use.use.definition.filter_text)
+      use = await filterUseOf(call, { ...options, filter_text }, place);
+  }
   return {
     ...use,
     ...(hiding.namesList(wanted) && { names_list: true }),

@@ -8,9 +8,19 @@ import { passPolicyOf } from '../../catalog/selection.js';
 import type { StoredView } from '../../catalog/views/view.js';
 import { refuse } from '../../core/error-codes.js';
 import { tableFormOf } from '../../core/options/filter-options.js';
-import { covers, isKeyField, pathsOf, tenantCondition, tenantIn } from '../../run/definition.js';
+import {
+  beginsWith,
+  checkedCondition,
+  covers,
+  expressionEntry,
+  isKeyField,
+  pathsOf,
+  tenantCondition,
+  tenantIn,
+} from '../../run/definition.js';
 import type { ViewTenant } from '../../wire/catalog.js';
 import { TENANT_HEADER, TENANT_LENGTH_MAX } from '../../wire/tenant-sample.js';
+import type { PutViewRequest } from '../../wire/views.js';
 import type { Warning } from '../../wire/warnings.js';
 import type { RouteCall } from '../route.js';
 
@@ -20,18 +30,31 @@ const SCHEMA_OPTIONS = ['reader_schema', 'schema_refs'] as const;
 /** The paths in which Debezium's events have a row's other owner. */
 const OF_OTHER_OWNER = /\bbefore\b|__debezium|^headers(\.\*)?$/i;
 
-/**
- * Returns the tenant that a view has with this definition. Throws `conflict` if it would leave the tenant of `kept`, which
- * is the stored view, or undefined with `leave_tenant`.
- */
+/** What a request says about the tenant. */
+type TenantRequest = Pick<PutViewRequest, 'tenant_condition' | 'leave_tenant'>;
+
+/** Returns the condition that the view's next filter must have. That of a table with `tenants` has it first anyway. */
+export function conditionFor(
+  call: RouteCall,
+  stored: StoredView | undefined,
+  request: TenantRequest,
+): string | undefined {
+  if (request.tenant_condition !== undefined) return checkedCondition(request.tenant_condition);
+  return request.leave_tenant || isOfTable(call) ? undefined : stored?.tenant?.condition;
+}
+
+/** Returns the tenant that a view has with this definition. Throws `conflict` if it would leave its tenant unasked. */
 export async function tenantAfter(
   call: RouteCall,
-  kept: StoredView | undefined,
+  stored: StoredView | undefined,
+  request: TenantRequest,
   definition: Definition,
 ): Promise<ViewTenant | undefined> {
-  const declared = call.request.headers[TENANT_HEADER] === 'true' ? declaredIn(definition) : undefined;
+  const kept = request.leave_tenant ? undefined : stored;
+  const named = request.tenant_condition && checkedCondition(request.tenant_condition);
+  const declared = named || isOfTable(call) ? declaredIn(definition, named) : undefined;
   if (kept?.tenant === undefined) return declared;
-  if (declared?.name === kept.tenant.name) return declared;
+  if (isOfTable(call) && declared?.name === kept.tenant.name) return declared;
   const { delivery } = await call.catalog().lastDelivery(kept.stream, kept.name);
   const cause = escapeIn(definition, kept.tenant) ?? (delivery && escapeBetween(delivery.definition, definition));
   if (cause === undefined) return kept.tenant;
@@ -52,8 +75,13 @@ export function tenantWarnings({ tenant, revision }: { tenant?: ViewTenant; revi
   return [{ pointer: '', reason: 'tenant_left', hint }];
 }
 
-function declaredIn(definition: Definition): ViewTenant {
-  const found = tenantIn(definition);
+function isOfTable({ request }: RouteCall): boolean {
+  return request.headers[TENANT_HEADER] === 'true';
+}
+
+/** Without a `condition`, the filter's first one names the tenant. */
+function declaredIn(definition: Definition, condition: string | undefined): ViewTenant {
+  const found = tenantIn(condition === undefined ? definition : expressionEntry(condition));
   if (found === undefined || String(found.value).length > TENANT_LENGTH_MAX)
     refuse(
       'invalid_request',
@@ -66,14 +94,14 @@ function declaredIn(definition: Definition): ViewTenant {
 
 /** Says how the definition would deliver something of another tenant. */
 function escapeIn(definition: Definition, { condition }: ViewTenant): string | undefined {
-  const found = tenantIn(definition);
-  if (found === undefined || tenantCondition(found) !== condition)
+  if (!beginsWith(definition, condition))
     return `Its filter must have the form \`${condition} && (…)\`, with any "or" inside the parentheses.`;
   const policy = passPolicyOf(definition.options);
   if (policy !== undefined) return `The ${policy} "pass" would deliver records of any tenant.`;
-  if (tableFormOf(definition.beside) !== 'upsert' || isKeyField(found.field)) return undefined;
+  const { field } = tenantIn(definition)!;
+  if (tableFormOf(definition.beside) !== 'upsert' || isKeyField(field)) return undefined;
   return (
-    `With as_table = "upsert", tombstones would show the keys of all tenants, because ${found.field} isn't in the key. ` +
+    `With as_table = "upsert", tombstones would show the keys of all tenants, because ${field} isn't in the key. ` +
     'Use a tenant_field such as record.key.org, or as_table = "debezium" on change events with REPLICA IDENTITY FULL.'
   );
 }

@@ -22,7 +22,7 @@ import { RECOMMIT_ROUTE } from './recommit.js';
 import { SATELLITES } from './openapi-examples.js';
 import { putView } from './put-view.js';
 import { ADMIN, changeView, DELETE, kafkaOf, MOVE, permit, storedView, viewOf } from './view-call.js';
-import { VIEW_HISTORY_ROUTE } from './view-history.js';
+import { snapshotFor, VIEW_HISTORY_ROUTE } from './view-history.js';
 import { listViews } from './view-list.js';
 import { REWIND_ROUTE } from './view-rewind.js';
 import { statusesOf } from './view-status.js';
@@ -44,7 +44,8 @@ async function patchView(call: RouteCall, body: wire.ChangeViewRequest): Promise
   const view = (await storedView(call)) ?? refuseMissingView(viewOf(call).name);
   const permitMore = (): void => permit(call, ADMIN, view.topic);
   permitMore();
-  return changeView(call, operation_id, ADMIN, { kind: 'set_view_rate', ...viewOf(call), byte_rate }, { permitMore });
+  const guards = { permitMore, snapshot: await snapshotFor(call, view) };
+  return changeView(call, operation_id, ADMIN, { kind: 'set_view_rate', ...viewOf(call), byte_rate }, guards);
 }
 
 const MATCH_LAG = { type: 'boolean', description: 'If true, groups get `match_lag`. That can take 5 s longer.' };

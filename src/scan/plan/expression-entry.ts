@@ -1,4 +1,5 @@
 /** Lets the service write a filter of its own, and recognise a tenant's, without naming a language. */
+import { refuse } from '../../core/error-codes.js';
 import type { TenantFilter } from '../../filter/dialect/compiled-filter.js';
 import { EXPRESSIONS } from '../../filter/dialect/dialects.js';
 
@@ -21,6 +22,31 @@ export function tenantIn({
 /** Returns the first condition of a tenant's filter, as canonical text. */
 export function tenantCondition({ field, value }: TenantFilter): string {
   return EXPRESSIONS.tenancy!.filtersOf(field, undefined)(value);
+}
+
+/** True if the filter begins with this canonical condition. It must have proved valid. */
+export function beginsWith(filter: Parameters<typeof tenantIn>[0], condition: string): boolean {
+  const found = tenantIn(filter);
+  return found !== undefined && tenantCondition(found) === condition;
+}
+
+/** Reads a `tenant_condition`, and returns it as canonical text. */
+export function checkedCondition(text: string): string {
+  const found = tenantIn(expressionEntry(text));
+  if (found !== undefined && !found.hasFilter) return tenantCondition(found);
+  refuse('invalid_request', 'tenant_condition must be FIELD == VALUE, such as org == "acme".');
+}
+
+/**
+ * Returns the text that a tenant's view stores for a valid filter. The engine and replicas of 0.7.0 take the first
+ * condition for the tenant's. A filter that doesn't keep to the tenant stays as it is.
+ */
+export function withTenantFirst(
+  { dialect, filter_text }: Record<'dialect' | 'filter_text', string>,
+  condition: string,
+): string {
+  if (dialect !== EXPRESSIONS.name || beginsWith({ dialect, filter_text }, condition)) return filter_text;
+  return EXPRESSIONS.tenancy!.withTenantFirst(filter_text, condition) ?? filter_text;
 }
 
 /** True if a tenant's field, as canonical text, is the record's key or a part of it. */

@@ -229,7 +229,7 @@ describe('view delete', () => {
 
   it('names the lists of an earlier revision, which a replica of 0.3.0 may have dropped', async () => {
     await viewAt(lenient).change({ ...EU, hide: [], hash: [] });
-    expect((await run(`view delete ${name}`)).out).toMatch(/revision 1 hid fields.*--hide card --hash email/);
+    expect((await run(`view delete ${name}`)).out).toMatch(/earlier definition hid fields.*--hide card --hash email/);
   });
 });
 

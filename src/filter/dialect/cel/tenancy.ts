@@ -53,11 +53,25 @@ export const TENANCY: Tenancy = {
     return { field: canonicalText(field), value, hasFilter: rest.length > 0, ofAnyTenant };
   },
 
+  withTenantFirst(text, condition) {
+    const operands = operandsOf('&&', parsed(text));
+    const found = operands.find((one) => spellingsOf(one).includes(condition));
+    if (found === undefined && !operands.some((one) => one.kind === 'literal' && one.value === false)) return undefined;
+    const args = [parsed(condition), ...operands.filter((one) => one !== found)];
+    return canonicalText({ ...NOWHERE, kind: 'call', name: '&&', args });
+  },
+
   leafOf: (field, regex) => expressionLeaf(parsed(field), new Patterns(field, regex, refuseIn(field))),
 };
 
 function parsed(text: string): CelNode {
   return parseCel(text, refuseIn(text));
+}
+
+/** Returns the canonical text of an equality, with its sides in both orders. */
+function spellingsOf(node: CelNode): string[] {
+  if (node.kind !== 'call' || node.name !== '==') return [];
+  return [canonicalText(node), canonicalText({ ...node, args: node.args.toReversed() })];
 }
 
 function isField(node: CelNode): boolean {

@@ -1,0 +1,52 @@
+/** Says how a view's groups get what they missed under a wrong filter. `undo` and `apply` both ask here. */
+import { REBUILD } from '../../catalog/views/table-form.js';
+import { tableFormOf } from '../../core/options/filter-options.js';
+import { shellWord } from '../../core/shell-word.js';
+import { haveSameFilter } from '../../positions/plans/rewind-plan.js';
+import type { HistoryEntry } from '../../wire/view-history.js';
+import type { ViewStatus } from '../../wire/views.js';
+import { shown } from '../terminal-text.js';
+import { commandFor, type ServiceArguments } from './service-command.js';
+
+export interface Recovery {
+  /** What `--json` prints. */
+  readonly reply: { readonly rewind_command?: string };
+  readonly lines: readonly string[];
+}
+
+/** The view runs the filter of `restored` again. `changes` are those of its history, without rewinds. */
+export function recoveryOf(
+  options: ServiceArguments,
+  { name, groups, groups_problem }: ViewStatus,
+  changes: readonly HistoryEntry[],
+  restored: HistoryEntry,
+): Recovery {
+  const wrong = changes.find(
+    (one) => one.number > restored.number && (one.after_gap === true || !haveSameFilter(one, restored)),
+  );
+  if (wrong === undefined) return { reply: {}, lines: ['Its filter is unchanged, so no group needs a rewind.'] };
+  if (groups.length === 0 && groups_problem === undefined)
+    return { reply: {}, lines: ['No group has offsets on it, so none needs a rewind.'] };
+  const { number } = wrong;
+  const named = groups.length > 0 ? groups.map(({ group }) => `--group=${shellWord(group)}`) : ['--group=GROUP'];
+  const command = commandFor(options, 'winnow view rewind', [name], ...named, `--to-change ${number}`);
+  const reply = groups.length > 0 ? { rewind_command: command } : {};
+  // With `upsert`, a second reading sends a tombstone for each such row.
+  if (tableFormOf(restored.definition?.beside ?? {}) === 'debezium')
+    return { reply, lines: [`A rewind can't remove the rows that only a wrong filter selected. ${REBUILD}`] };
+  const lines = [
+    ...(groups_problem ? [shown(`Groups may be missing below, so name them yourself. ${groups_problem.detail}`)] : []),
+    ...(groups.every(({ group }) => hadCommits(wrong, group))
+      ? []
+      : [`Where change ${number} has no commit of a group, it may go back to the log start.`]),
+    `To get what was missed since change ${number}, stop the consumers and run this. With --dry-run it only counts.`,
+    `  ${command}`,
+  ];
+  return { reply, lines };
+}
+
+function hadCommits({ snapshot }: HistoryEntry, group: string): boolean {
+  const seen = snapshot?.groups.find((one) => one.group === group);
+  if (seen === undefined || seen.floor_partitions?.length || snapshot!.end_offsets.length === 0) return false;
+  return snapshot!.end_offsets.every((_, partition) => typeof seen.offsets[partition] === 'number');
+}
