@@ -32,6 +32,7 @@ import type { FateFinder, ResolvedEntry } from './status/record-fate.js';
 import { OffsetAges } from './positions/ages.js';
 import { OffsetWatch } from './positions/watch.js';
 import { FilterProblems } from './views/filter-problems.js';
+import { KnownAccess } from './views/known-access.js';
 import { PrivateProblems } from './views/private-problems.js';
 import { logProxyRights } from './views/proxy-rights.js';
 import { TopicAdmin } from './views/topic-admin.js';
@@ -65,11 +66,12 @@ export class KafkaService implements KafkaSide {
   readonly admin: TopicAdmin;
   readonly groupMonitor: GroupMonitor;
   readonly privateProblems: PrivateProblems;
+  readonly knownAccess: KnownAccess;
   readonly ages: OffsetAges;
   readonly watch: OffsetWatch;
   readonly reconciler: ViewReconciler;
   readonly grace: CatalogGrace | undefined;
-  readonly matchLag: MatchLag | undefined;
+  readonly matchLag: MatchLag;
   /** Present once `open` has succeeded. */
   listener: KafkaListener | undefined;
   readonly #parts: KafkaServiceParts;
@@ -86,6 +88,7 @@ export class KafkaService implements KafkaSide {
     this.admin = new TopicAdmin(this.cluster, settings.broker, this.#stopping.signal);
     this.groupMonitor = parts.groupMonitorOf(this.cluster);
     this.privateProblems = new PrivateProblems(this.admin, settings.private_bases);
+    this.knownAccess = new KnownAccess(this.admin, PROCESS_CLOCK);
     const checks = {
       admin: this.admin,
       catalog,
@@ -102,7 +105,7 @@ export class KafkaService implements KafkaSide {
       info: (fields, message) => log.info(fields, message),
     });
     this.grace = graceOf(parts);
-    this.matchLag = matchLagOf(parts, this.cluster, this.groupMonitor);
+    this.matchLag = matchLagOf(parts, this);
   }
 
   /** Starts the checks and opens the listener. Call `close` even if it rejects. */
@@ -163,13 +166,14 @@ function graceOf({ catalogGraceMs, settings, catalog, policies, log }: KafkaServ
   });
 }
 
-/** Without `kafka.fetch_once`, nobody has agreed that Winnow's principal reads records and uses up its quota. */
 function matchLagOf(
   { settings, catalog, running, metrics, log }: KafkaServiceParts,
-  cluster: Cluster,
-  { gaps }: GroupMonitor,
-): MatchLag | undefined {
-  if (!settings.fetch_once || settings.match_lag_rate === 0) return undefined;
+  {
+    cluster,
+    groupMonitor: { gaps },
+    privateProblems,
+  }: Pick<KafkaService, 'cluster' | 'groupMonitor' | 'privateProblems'>,
+): MatchLag {
   const passes = new JointPasses((...turn) => running().runner.runPasses(STATUS_SHARD, ...turn));
   const runPass = passes.run.bind(passes);
   return new MatchLag({
@@ -178,6 +182,8 @@ function matchLagOf(
     open: (name, signal) => PartitionLog.open(cluster, name, signal, true),
     clock: PROCESS_CLOCK,
     bytesPerSecond: settings.match_lag_rate,
+    isFetchOnce: settings.fetch_once,
+    whyUnlisted: (base) => privateProblems.whyUnlisted(base),
     finderOf: async (entry, topic) => {
       const { ViewFilter } = await import('./listener/by-name/view-filter.js');
       const { fetched, fetchFilter } = running();

@@ -55,8 +55,16 @@ groups:
         for: 5m
         labels: { severity: critical }
         annotations:
-          summary: "Views with a broken base or empty topic: {{ $value }}"
+          summary: "Views that are broken: {{ $value }}"
           description: '"winnow view list" names them, and "winnow view show NAME" says what to do.'
+
+      - alert: WinnowViewNotPrivate
+        expr: max without (instance, pod) (winnow_view_conditions{code=~"open_base|no_acl|no_authorizer"}) > 0
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "Private views whose records others may be able to read ({{ $labels.code }}): {{ $value }}"
+          description: '"winnow view list" names them, and "winnow view show NAME" says how to close them.'
 
       # A stuck partition has its own alert, and somebody meant to pause a view or a revision. A slow catalog, worker or
       # broker holds a fetch back now and then, but a client that really waits is counted at least every 10 s.

@@ -1,4 +1,5 @@
 /** The files that are derived from the source, wholly or in part. `npm run generate` writes them. */
+import { checkTables, conditionTables, reasonTables } from './code-reference.js';
 import { commandTables } from './command-reference.js';
 import { CONSOLE_FUNCTIONS_FILE, consoleFunctions, functionTable } from './function-reference.js';
 import { withGenerated } from './markdown.js';
@@ -16,6 +17,9 @@ export const GENERATED_FILES: Readonly<Record<string, (present: string) => strin
   'docs/reference/cel-functions.md': (page) => withGenerated(page, functionTable()),
   'docs/reference/commands-and-flags.md': (page) => withGenerated(page, commandTables()),
   'docs/reference/filters.md': (page) => withGenerated(page, optionTable()),
+  'docs/reference/http.md': (page) => withGenerated(page, reasonTables()),
+  'docs/reference/command-line.md': (page) => withGenerated(page, checkTables()),
+  'docs/operating/monitoring.md': (page) => withGenerated(page, conditionTables()),
   'docs/reference/metrics.md': (page) => withGenerated(page, metricTable()),
   'docs/reference/routes.md': (page) => withGenerated(page, routeTables()),
   ...versionFiles(),

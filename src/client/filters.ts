@@ -11,7 +11,7 @@ import type {
   ValidateReply,
   ValidateRequest,
 } from '../wire/filter-request.js';
-import { nameFindingOf } from '../wire/findings.js';
+import { withLevel } from '../wire/findings.js';
 import type { DiffReply, PreviewReply, PreviewRequest, RangeRequest } from '../wire/preview.js';
 import {
   change,
@@ -181,7 +181,7 @@ export class SavedFilters {
   private async checkName(name: string, topic: string, isPrivate: boolean | undefined): Promise<Finding[]> {
     try {
       const { warnings = [], notes = [] } = await new View(this.connection, name).check(topic, { private: isPrivate });
-      return [...warnings, ...notes].map(nameFindingOf);
+      return [...warnings, ...notes].map(withLevel);
     } catch (thrown) {
       return [uncheckedOf(thrown, 'name_not_checked', "the view's name")];
     }

@@ -365,7 +365,7 @@ export const SETTINGS = {
       max: '1 GiB',
       doc:
         'Most bytes a second that a replica fetches to measure the ' +
-        '[match lag](operating/monitoring.md#the-match-lag), which needs `kafka.fetch_once`. 0 turns it off.',
+        '[match lag](operating/monitoring.md#the-match-lag), which needs a private view or `kafka.fetch_once`. 0 turns it off.',
     }),
     tls_cert: path('file', { doc: 'The PEM certificate that clients see. Empty turns TLS off.' }),
     tls_key: path('file', { doc: 'Its PEM key.' }),

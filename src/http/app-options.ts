@@ -19,6 +19,7 @@ import type { FateFinder, ResolvedEntry } from '../status/record-fate.js';
 import type { MatchLag } from '../status/match-lag.js';
 import type { RemoteView } from '../run/logs/logs.js';
 import type { Runner } from '../run/runner.js';
+import type { KnownAccess } from '../views/known-access.js';
 import type { OffsetAges } from '../positions/ages.js';
 import type { OffsetWatch } from '../positions/watch.js';
 import type { PrivateProblems } from '../views/private-problems.js';
@@ -69,6 +70,7 @@ export interface KafkaSide {
   readonly cluster: Cluster;
   readonly admin: TopicAdmin;
   readonly privateProblems: PrivateProblems;
+  readonly knownAccess: KnownAccess;
   readonly reconciler: ViewReconciler;
   readonly ages: OffsetAges;
   readonly watch: OffsetWatch;
@@ -80,14 +82,19 @@ export interface KafkaSide {
   lastTopics(): KafkaTopics | undefined;
   /** Present with `catalog.grace`. */
   readonly grace: CatalogGrace | undefined;
-  /** Absent if it is turned off. */
-  readonly matchLag: MatchLag | undefined;
+  readonly matchLag: MatchLag;
   /** True if a service with another catalog is likely to take these views over. */
   readonly isTrial: boolean;
   /** Returns a view as a log, for one request. Throws `conflict` if it is paused or deleted. */
   openView(view: StoredView, reader: ViewReader): Promise<RemoteView>;
   /** Returns any revision as the listener would run it on `base`. */
   filterOf(entry: ResolvedEntry, base: string, shard: string): Promise<FateFinder>;
+}
+
+/** What routes ask of `group-gauges.ts`. */
+export interface GaugeRounds {
+  refresh(): Promise<void>;
+  refreshMatchLags(isLaterPage: boolean): Promise<void>;
 }
 
 export interface ViewReader {

@@ -7,7 +7,7 @@
  *   round that failed, or when the next is overdue. What was `ok` is then `unmeasured`.
  * - The waits of this replica's readers are as new as the scrape.
  */
-import type { Catalog, GroupProgress, ViewProgress } from '../catalog/catalog.js';
+import type { Catalog, ViewProgress } from '../catalog/catalog.js';
 import type { StoredView } from '../catalog/views/view.js';
 import { Refusal } from '../core/error-codes.js';
 import { LIST_PAGE_MAX } from '../core/limits/catalog-limits.js';
@@ -23,13 +23,17 @@ import {
   STATUS_LIST_MS,
 } from '../core/limits/status-limits.js';
 import { viewKey } from '../core/view-key.js';
-import { type GaugeSeries, GroupFigures } from '../metrics/group-figures.js';
+import { type GaugeSeries, GroupFigures, type KnownView } from '../metrics/group-figures.js';
 import type { FilteredTopic } from '../status/match-lag.js';
 import { STOPPED } from '../status/reader-waits.js';
 import { RunningGroups } from '../status/running-groups.js';
-import type { AppOptions } from './app-options.js';
+import type { AppOptions, GaugeRounds, KafkaSide } from './app-options.js';
 import { faultPlace } from './log.js';
 import { lagMeasurementOf } from './routes/group-log.js';
+import { byTopicAndGroup, type KnownGroups, warningsInStatus, withFalls } from './routes/view-status.js';
+
+/** A sound broker lists ACLs in milliseconds. A later answer serves the next round. */
+const ACCESS_WAIT_MS = 250;
 
 /** Returns a test of whether the catalog answers within a scrape's wait. Scrapes share a question that is open. */
 export function catalogProbeOf(catalog: Pick<Catalog, 'position'>): () => Promise<boolean> {
@@ -44,7 +48,7 @@ export function catalogProbeOf(catalog: Pick<Catalog, 'position'>): () => Promis
   return () => (open ??= ask().finally(() => (open = undefined)));
 }
 
-export class GroupGauges {
+export class GroupGauges implements GaugeRounds {
   readonly #options: AppOptions;
   readonly #running: RunningGroups;
   /** Resolves when the latest round has ended or has been waited for long enough. */
@@ -73,8 +77,12 @@ export class GroupGauges {
   async refresh(): Promise<void> {
     const { catalog, isCatalogUp, clock, metrics, kafka } = this.#options;
     if (catalog === undefined) return;
-    this.#beginIfDue(catalog);
-    const [isUp = true] = await Promise.all([isCatalogUp?.(), this.#waited]);
+    const measure = async (): Promise<void> => {
+      if (kafka !== undefined) await withinWait(this.#refreshAccess(kafka), ACCESS_WAIT_MS);
+      this.#beginIfDue(catalog);
+      await this.#waited;
+    };
+    const [isUp = true] = await Promise.all([isCatalogUp?.(), measure()]);
     const nowMs = clock.nowMs();
     const isTrusted = isUp && nowMs <= Math.min(this.#staleAtMs, this.#lateAtMs);
     const figures = isTrusted ? this.#figures.copy() : this.#unmeasured();
@@ -83,7 +91,10 @@ export class GroupGauges {
       ...figures.series(),
       group_match_lag: isTrusted ? this.#matchLags : [],
       // Only a replica with the listener knows of views. And counts that are all 0 would look like good news.
-      ...((kafka === undefined || (!isTrusted && kafka.lastTopics() === undefined)) && { views: [] }),
+      ...((kafka === undefined || (!isTrusted && kafka.lastTopics() === undefined)) && {
+        views: [],
+        view_conditions: [],
+      }),
       ...(!isTrusted && { group_partitions_omitted: [], ...(!figures.hasGroups && { groups: [] }) }),
       group_status_age_seconds:
         this.#measuredAtMs === undefined ? [] : [[{}, Math.floor((nowMs - this.#measuredAtMs) / 1000)]],
@@ -93,12 +104,27 @@ export class GroupGauges {
   }
 
   /** Shares the rounds of the scrapes and their rests, so any number of callers costs no more than those. */
-  async refreshMatchLags(): Promise<void> {
-    const { catalog, clock, kafka } = this.#options;
-    if (catalog === undefined || kafka?.matchLag === undefined) return;
+  async refreshMatchLags(isLaterPage: boolean): Promise<void> {
+    const { catalog, clock } = this.#options;
+    if (catalog === undefined) return;
     const areRecent = clock.nowMs() - (this.#measuredAtMs ?? -Infinity) < MATCH_SHOWN_AGE_MS_MAX / 2;
+    if (areRecent && isLaterPage) return;
     this.#beginIfDue(catalog);
     await (areRecent ? this.#waited : this.#searched);
+  }
+
+  async #refreshAccess(kafka: KafkaSide): Promise<void> {
+    try {
+      await kafka.knownAccess.refresh((await kafka.topics()).views);
+    } catch (thrown) {
+      this.#logIfFault(thrown);
+    }
+  }
+
+  #logIfFault(thrown: unknown): void {
+    const { runner, log } = this.#options;
+    if (!(thrown instanceof Refusal) && !runner().stopped.aborted)
+      log.error({ fault: faultPlace(thrown) }, 'internal fault');
   }
 
   #beginIfDue(catalog: Catalog): void {
@@ -112,7 +138,7 @@ export class GroupGauges {
   /** The listener may know of views that no round has seen. */
   #unmeasured(): GroupFigures {
     const views = this.#options.kafka?.lastTopics()?.views ?? [];
-    return this.#figures.unmeasured(views.flatMap((view) => this.#withState(view) ?? []));
+    return this.#figures.unmeasured(views.flatMap((view) => this.#known(view) ?? []));
   }
 
   /** A round knows whether a fault still stops its reader, so the waits at faults count only without one. */
@@ -125,15 +151,26 @@ export class GroupGauges {
     }
   }
 
-  #withState(view: StoredView): Parameters<GroupFigures['addView']>[0] | undefined {
-    if (view.state === 'deleted') return undefined;
-    return { ...view, state: this.#options.kafka!.reconciler.broken.has(view.name) ? 'broken' : view.state };
+  /** Returns what this replica last found out of a view's status, without asking anyone. A deleted view doesn't count. */
+  #known(view: StoredView, revision?: ViewProgress['revision']): KnownView | undefined {
+    const { kafka, groupMonitor } = this.#options;
+    if (view.state === 'deleted' || kafka === undefined || groupMonitor === undefined) return undefined;
+    const running = revision ? { revision } : {};
+    return {
+      ...view,
+      ...running,
+      problems: kafka.reconciler.problems.get(view.name) ?? [],
+      warnings: warningsInStatus({ ...view, ...running }),
+      access: kafka.knownAccess.of(view),
+      fetching: { detail: groupMonitor.baseReads.of(view.topic).fallback },
+      ...(view.byte_rate !== undefined && groupMonitor.byteRates.isThrottled(view.name) && { throttled: true }),
+    };
   }
 
   /** Calls `release` when a scrape has nothing more to wait for. */
   async #round(catalog: Catalog, release: () => void): Promise<void> {
     const { progress } = catalog;
-    const { clock, runner, groupMonitor, kafka, log } = this.#options;
+    const { clock, runner, groupMonitor, kafka } = this.#options;
     const { stopped } = runner();
     const startedAtMs = clock.nowMs();
     this.#dueAtMs = Infinity;
@@ -154,7 +191,7 @@ export class GroupGauges {
         const status = await lags.measure(one);
         const running = status.offsets_in_kafka && (await lags.runningOn(status.stream, status.topic));
         figures.add(status, running && this.#running.absences(status.topic, [status], running));
-        if (status.offsets_in_kafka && one.revision !== null) {
+        if (status.offsets_in_kafka && one.revision !== null && kafka?.matchLag.whyOff() === undefined) {
           const { stream, topic, identity } = status;
           const unread = await lags.unreadOf(stream, topic, [status]);
           filtered.push({
@@ -167,15 +204,17 @@ export class GroupGauges {
         }
         if (stopped.aborted) return;
       }
-      for await (const [view, ofView] of withProgress(progress, (await kafka?.topics())?.views ?? [])) {
-        const shown = this.#withState(view);
+      for await (const [view, ofView, known] of withProgress(catalog, (await kafka?.topics())?.views ?? [])) {
+        const shown = this.#known(view, ofView?.revision);
         if (shown === undefined) continue;
         const { stream, name, topic } = view;
         const key = viewKey(stream, name);
-        const status = await lags.ofView(ofView, view);
+        const status = withFalls(await lags.ofView(ofView, view), view, known, kafka!.address());
         figures.addView(shown, status, this.#running.absences(name, status.groups, await lags.runningOn(stream, name)));
-        const unread = await lags.unreadOf(stream, topic, status.groups, name);
-        filtered.push({ key, view, generation: '', topic, hasFaults: ofView?.faults.size !== 0, unread });
+        if (kafka!.matchLag.whyOff(view) === undefined) {
+          const unread = await lags.unreadOf(stream, topic, status.groups, name);
+          filtered.push({ key, view, generation: '', topic, hasFaults: ofView?.faults.size !== 0, unread });
+        }
         if (stopped.aborted) return;
       }
       const searchedAtMs = clock.nowMs();
@@ -185,7 +224,7 @@ export class GroupGauges {
       if (this.#matchLags.length === 0) this.#measuredAtMs = startedAtMs;
       this.#staleAtMs = searchedAtMs + SCRAPE_OVERDUE_MS;
       if (this.#lastSearchMs >= MATCH_SEARCH_MS_MIN) release();
-      this.#matchLags = (await kafka?.matchLag?.measure(filtered, stopped)) ?? [];
+      this.#matchLags = (await kafka?.matchLag.measure(filtered, stopped)) ?? [];
       this.#lastSearchMs = clock.nowMs() - searchedAtMs;
       paidMs = Math.max(this.#lastSearchMs - MATCH_SEARCH_MS_MIN, 0);
       this.#measuredAtMs = startedAtMs;
@@ -195,7 +234,7 @@ export class GroupGauges {
       this.#staleAtMs = clock.nowMs() + this.#lastRoundMs * (SCRAPE_REST_FACTOR + 1) + SCRAPE_OVERDUE_MS;
     } catch (thrown) {
       this.#staleAtMs = -Infinity;
-      if (!(thrown instanceof Refusal) && !stopped.aborted) log.error({ fault: faultPlace(thrown) }, 'internal fault');
+      this.#logIfFault(thrown);
     } finally {
       this.#lateAtMs = Infinity;
       const unpaidMs = clock.nowMs() - startedAtMs - paidMs;
@@ -207,14 +246,15 @@ export class GroupGauges {
 
 /** Reads a page at a time, because an embedded catalog answers on this thread. */
 async function* withProgress(
-  progress: GroupProgress,
+  { progress, topicNotes }: Catalog,
   views: readonly StoredView[],
-): AsyncGenerator<[StoredView, ViewProgress | undefined]> {
+): AsyncGenerator<[StoredView, ViewProgress | undefined, KnownGroups]> {
   for (let from = 0; from < views.length; from += LIST_PAGE_MAX) {
     const page = views.slice(from, from + LIST_PAGE_MAX);
     const names = page.map(({ name }) => name);
     const byName = await progress.ofViews(page[0]!.stream, names);
-    for (const view of page) yield [view, byName.get(view.name)];
+    const known = byTopicAndGroup(await topicNotes.groupsOf(page.map(({ topic_id }) => topic_id)));
+    for (const view of page) yield [view, byName.get(view.name), known];
   }
 }
 

@@ -18,10 +18,9 @@ import { encodeCbor } from '../wire/cbor.js';
 import { checked, type Checked, type Schema } from '../wire/check.js';
 import { encodeMsgpack } from '../wire/msgpack.js';
 import { Accept, CBOR_TYPE, JSON_TYPE, lenientReplyType, objectReplyType, type ObjectType } from './accept.js';
-import type { AppOptions } from './app-options.js';
+import type { AppOptions, GaugeRounds } from './app-options.js';
 import { askedBy } from './auth/access.js';
 import { type CountedRoute, enterCaller } from './caller-limit.js';
-import type { GroupGauges } from './group-gauges.js';
 import { groupOf } from './routes/catalog-request.js';
 import type { RequestTrace } from './trace.js';
 
@@ -29,7 +28,7 @@ import type { RequestTrace } from './trace.js';
 export interface RouteDeps extends Omit<AppOptions, 'catalog'> {
   /** Throws `unsupported` if the service has no catalog. */
   readonly catalog: () => Catalog;
-  readonly groupGauges: GroupGauges;
+  readonly groupGauges: GaugeRounds;
 }
 
 /** One request, with the service that answers it. */

@@ -3,6 +3,14 @@
  * kept first, then those of running groups, and among equals those with the most lag.
  */
 import { PARTITION_LABELS_MAX } from '../core/limits/status-limits.js';
+import {
+  type Condition,
+  CONDITIONS,
+  conditionsOf,
+  type HealthFacts,
+  type HealthState,
+  healthStateOf,
+} from '../core/view-health.js';
 import { isViewKey, namesOf, viewKey } from '../core/view-key.js';
 import type { MetricName } from './table.js';
 
@@ -27,7 +35,11 @@ interface Figures extends Pick<PartitionFigures, 'stuck' | 'lag'> {
   readonly partitions: readonly PartitionFigures[];
   readonly waiting?: readonly Wait[];
   readonly left_out?: Readonly<Record<string, number>>;
-  readonly may_miss?: readonly { readonly reason: string; readonly partitions: readonly number[] }[];
+  readonly may_miss?: readonly {
+    readonly reason: string;
+    readonly partitions: readonly number[];
+    readonly detail?: string;
+  }[];
 }
 
 interface OneGroup extends Figures {
@@ -40,7 +52,7 @@ interface OneGroup extends Figures {
 
 interface OneView extends Figures {
   readonly groups: readonly (Figures & { readonly group: string })[];
-  readonly groups_problem?: object;
+  readonly groups_problem?: { readonly detail?: string };
 }
 
 type Labels = Readonly<Record<string, string>>;
@@ -49,7 +61,8 @@ type Labels = Readonly<Record<string, string>>;
 export type GaugeSeries = Partial<Record<MetricName, readonly (readonly [Labels, number | undefined])[]>>;
 
 type GroupName = Pick<OneGroup, 'stream' | 'topic' | 'group'>;
-type ViewState = Readonly<Record<'stream' | 'name' | 'state', string>>;
+/** A view, with what is known of its health without a measurement. */
+export type KnownView = Readonly<Record<'stream' | 'name', string>> & HealthFacts;
 type Partition = PartitionFigures & { readonly labels: Labels; readonly absence?: Absence | undefined };
 type Absence = 'stopped' | 'abandoned';
 /** The Kafka groups without members, by name. */
@@ -57,18 +70,22 @@ export type Absences = ReadonlyMap<string, Absence>;
 
 const GROUP_STATES = ['ok', 'stuck', 'unmeasured'] as const;
 const VIEW_STATES = ['ok', 'stuck', 'paused', 'broken', 'unmeasured'] as const;
-type State = (typeof VIEW_STATES)[number];
+
+/** Nobody is assigned these partitions. If they counted, each abandoned group would alert until its offsets expire. */
+const UNASSIGNED: ReadonlySet<string> = new Set(['no_commit_unassigned', 'start_unproven_unassigned']);
 
 export class GroupFigures {
   /** By `keyOf` their names. */
-  #groups = new Map<string, State>();
-  #views = new Map<string, State>();
+  #groups = new Map<string, HealthState>();
+  #views = new Map<string, HealthState>();
   #worst: Partition[] = [];
   #omitted = 0;
   /** By `keyOf` their names and partition. */
   #waiting = new Map<string, [Labels, number]>();
   #leftOut: [Labels, number][] = [];
   #atRisk: [Labels, number][] = [];
+  /** The codes of all views' conditions, by `keyOf` the view and the code, so that each counts once. */
+  #conditions = new Map<string, string>();
 
   get hasGroups(): boolean {
     return this.#groups.size > 0;
@@ -82,13 +99,11 @@ export class GroupFigures {
     if (offsets_in_kafka && status.binding) this.#addRisks(namesOf(status), status);
   }
 
-  addView({ stream, name: view, state }: ViewState, figures: OneView, absences?: Absences): void {
-    const { stuck, groups, groups_problem } = figures;
-    const isMeasured = groups_problem === undefined && groups.every(isAnswered);
-    const measured = stuck ? 'stuck' : isMeasured ? 'ok' : 'unmeasured';
-    this.#views.set(keyOf({ stream, view }), state === 'paused' || state === 'broken' ? state : measured);
+  addView(known: KnownView, figures: OneView, absences?: Absences): void {
+    const { stream, name: view } = known;
+    this.#addConditions({ stream, view }, conditionsOf({ ...known, ...figures }));
     this.#addSeries({ stream, view }, figures);
-    for (const reader of groups) {
+    for (const reader of figures.groups) {
       const names = { stream, view, group: reader.group };
       this.#addSeries(names, reader, absences?.get(reader.group));
       this.#addRisks(names, reader);
@@ -102,8 +117,9 @@ export class GroupFigures {
     if (state === undefined || state === 'paused') return;
     const labels = { ...names, partition: String(wait.partition_id) };
     this.#waiting.set(keyOf(names) + wait.partition_id, [{ ...labels, reason: wait.reason }, wait.offset]);
+    if (isViewKey(group)) this.#addConditions(names, conditionsOf({ waiting: [wait], stuck: stall !== undefined }));
+    else if (stall !== undefined) states.set(keyOf(names), 'stuck');
     if (stall === undefined) return;
-    if (state !== 'broken') states.set(keyOf(names), 'stuck');
     const at = this.#worst.findIndex((one) => one.partition_id === wait.partition_id && areOfOne(one.labels, names));
     if (this.#worst[at]?.stuck) return;
     const [before] = at < 0 ? [] : this.#worst.splice(at, 1);
@@ -119,6 +135,7 @@ export class GroupFigures {
     copy.#waiting = new Map(this.#waiting);
     copy.#leftOut = this.#leftOut;
     copy.#atRisk = this.#atRisk;
+    copy.#conditions = new Map(this.#conditions);
     return copy;
   }
 
@@ -126,20 +143,27 @@ export class GroupFigures {
    * Returns what is left of these figures once they are out of date, for the `views` that there are now. Nothing is `ok`,
    * and there are no offsets or waits. A fault stays until it is known to be passed, so that its alert doesn't end.
    */
-  unmeasured(views: readonly ViewState[]): GroupFigures {
+  unmeasured(views: readonly KnownView[]): GroupFigures {
     const left = new GroupFigures();
     left.#leftOut = this.#leftOut;
     left.#worst = this.#worst
       .filter(({ stuck, last_fault }) => stuck && last_fault!.reason !== 'stalled')
       .map(({ partition_id, labels, last_fault }) => ({ partition_id, labels, stuck: true, last_fault: last_fault! }));
     const stuck = new Set(left.#worst.map(({ labels }) => keyOf(labels)));
-    const stateOf = (key: string): State => (stuck.has(key) ? 'stuck' : 'unmeasured');
+    const stateOf = (key: string): HealthState => (stuck.has(key) ? 'stuck' : 'unmeasured');
     for (const key of this.#groups.keys()) left.#groups.set(key, stateOf(key));
-    for (const { stream, name, state } of views) {
-      const key = keyOf(namesOf(viewKey(stream, name)));
-      left.#views.set(key, state === 'paused' || state === 'broken' ? state : stateOf(key));
+    for (const view of views) {
+      const names = namesOf(viewKey(view.stream, view.name));
+      left.#addConditions(names, conditionsOf({ ...view, stuck: stuck.has(keyOf(names)), groups_problem: {} }));
     }
     return left;
+  }
+
+  /** The view keeps a worse state that it has already. */
+  #addConditions(names: Labels, conditions: readonly Condition[]): void {
+    const key = keyOf(names);
+    this.#views.set(key, healthStateOf([{ state: this.#views.get(key) ?? 'ok' }, ...conditions]));
+    for (const { code } of conditions) this.#conditions.set(key + code, code);
   }
 
   #addSeries(names: Labels, { partitions, waiting = [], left_out = {} }: Figures, absence?: Absence): void {
@@ -153,9 +177,8 @@ export class GroupFigures {
     for (const [reason, count] of Object.entries(left_out)) this.#leftOut.push([{ ...names, reason }, count]);
   }
 
-  /** A partition that nobody is assigned doesn't count, or each abandoned group would alert until its offsets expire. */
   #addRisks(names: Labels, figures: Figures): void {
-    const risks = figures.may_miss?.filter(({ reason }) => !reason.endsWith('_unassigned')) ?? [];
+    const risks = figures.may_miss?.filter(({ reason }) => !UNASSIGNED.has(reason)) ?? [];
     const count = new Set(risks.flatMap(({ partitions }) => partitions)).size;
     if (count > 0 || isMeasuredHere(figures)) this.#atRisk.push([names, count]);
   }
@@ -173,9 +196,11 @@ export class GroupFigures {
   series(): GaugeSeries {
     this.#keepWorst();
     const worst = this.#worst;
+    const codes = [...this.#conditions.values()];
     return {
       groups: countsOf(GROUP_STATES, this.#groups),
       views: countsOf(VIEW_STATES, this.#views),
+      view_conditions: Object.keys(CONDITIONS).map((code) => [{ code }, codes.filter((one) => one === code).length]),
       group_partitions_omitted: [[{}, this.#omitted]],
       group_stored_offset: worst.map((one) => [one.labels, one.stored_offset]),
       group_end_offset: worst.map((one) => [one.labels, one.end_offset]),
@@ -201,7 +226,7 @@ function highestOf(series: readonly [Labels, number][]): [Labels, number][] {
   return series.toSorted(([, a], [, b]) => b - a).slice(0, PARTITION_LABELS_MAX);
 }
 
-function countsOf(states: readonly State[], all: ReadonlyMap<string, State>): [Labels, number][] {
+function countsOf(states: readonly HealthState[], all: ReadonlyMap<string, HealthState>): [Labels, number][] {
   const values = [...all.values()];
   return states.map((state) => [{ state }, values.filter((one) => one === state).length]);
 }

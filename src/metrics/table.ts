@@ -183,6 +183,7 @@ export const METRICS = {
   }),
   groups: gauge('Consumer groups', { state: ['ok', 'stuck', 'unmeasured'] }),
   views: gauge('Views that are not deleted', { state: ['ok', 'stuck', 'paused', 'broken', 'unmeasured'] }),
+  view_conditions: gauge('Views that have a condition, such as `open_base`', { code: [] }),
   ...READER_METRICS,
   ...forViews(READER_METRICS),
   group_estimated_matches_left: gauge('Records that a group has yet to handle, from a sample', PARTITION_LABELS),

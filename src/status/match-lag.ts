@@ -11,7 +11,7 @@
  */
 import type { Catalog, GroupKey } from '../catalog/catalog.js';
 import type { StoredView } from '../catalog/views/view.js';
-import { asRefusal, Refusal } from '../core/error-codes.js';
+import { asRefusal } from '../core/error-codes.js';
 import {
   LOOKUP_ANSWER_MS_MAX,
   MATCH_FETCHES_AT_ONCE,
@@ -28,17 +28,30 @@ import { RecentlyUsed } from '../core/recently-used.js';
 import { namesOf } from '../core/view-key.js';
 import type { ResolvedEntry } from '../scan/plan/plan-resolved.js';
 import type { Range } from '../source/remote/remote-log.js';
+import type { LagProblem, ViewReader } from '../wire/group-status.js';
 import { abortedBy } from '../run/abort.js';
 import { MatchCursor, type MatchFinder } from './match-cursor.js';
 import { MatchWalk, type WalkDeps } from './match-walk.js';
 import { entryOfPolicy } from '../run/groups/policies.js';
 import { versionOf } from './gaps.js';
 
-const TOO_MANY = `Only ${MATCH_GROUPS_MAX} groups with ${MATCH_PARTITIONS_MAX} partitions in all are measured.`;
+const TOO_MANY: LagProblem = {
+  code: 'too_large',
+  detail: `Only ${MATCH_GROUPS_MAX} groups with ${MATCH_PARTITIONS_MAX} partitions in all are measured.`,
+};
+
+const UNSETTLED: LagProblem = {
+  code: 'unavailable',
+  detail: "The search for the first waiting match hasn't ended. If that lasts, raise kafka.match_lag_rate.",
+};
 
 export interface MatchLagOptions extends Pick<WalkDeps, 'open' | 'clock' | 'gaps'> {
   readonly catalog: Pick<Catalog, 'policy' | 'progress'>;
   readonly bytesPerSecond: number;
+  /** The setting `kafka.fetch_once`. */
+  readonly isFetchOnce: boolean;
+  /** Returns undefined if private views may have this base. */
+  whyUnlisted(base: string): string | undefined;
   finderOf(entry: ResolvedEntry, topic: string): Promise<MatchFinder>;
   onFetch(bytes: number): void;
   warn(fields: object, message: string): void;
@@ -84,6 +97,8 @@ export class MatchLag {
     string,
     { readonly lag: number; readonly unread: readonly Range[]; readonly atMs: number }
   >();
+  /** Why the last measurement failed, by {@link readerKey}. */
+  #failures: ReadonlyMap<string, LagProblem> = new Map();
   #measuredAtMs = -Infinity;
   #warnedAtMs = -Infinity;
 
@@ -91,35 +106,71 @@ export class MatchLag {
     this.#options = options;
   }
 
+  /**
+   * Says why the settings rule out the match lag of a view, or else of a group with a filter. Winnow's principal reads
+   * records, and uses up its quota, only where the operator has agreed: by `kafka.fetch_once` or `kafka.private_bases`.
+   */
+  whyOff(view?: StoredView): string | undefined {
+    const { bytesPerSecond, isFetchOnce, whyUnlisted } = this.#options;
+    if (bytesPerSecond === 0) return 'The match lag is off, because kafka.match_lag_rate is 0.';
+    if (isFetchOnce) return undefined;
+    if (view?.private) return whyUnlisted(view.topic);
+    return "The match lag needs kafka.fetch_once = true or a private view, because Winnow's principal reads the base for it.";
+  }
+
   /** Returns a series for each group whose figure is known. Calls must not overlap. */
   async measure(topics: readonly FilteredTopic[], gone: AbortSignal): Promise<[Labels, number | undefined][]> {
     const readers: Reader[] = [];
+    const failures = new Map<string, LagProblem>();
+    const fail = (
+      names: Labels,
+      view: StoredView | undefined,
+      groups: Iterable<string>,
+      { code, detail }: LagProblem,
+    ) => {
+      if (code !== 'revision_disabled') this.#warn(names, detail);
+      if (view !== undefined) for (const group of groups) failures.set(readerKey(view, group), { code, detail });
+    };
     let partitions = 0;
+    let isFull = false;
     const share = new LoopShare(this.#options.clock);
     for (const one of topics) {
       await share.yieldIfDue();
       for (const { length } of one.unread.values()) partitions += length;
-      if (readers.length + one.unread.size > MATCH_GROUPS_MAX || partitions > MATCH_PARTITIONS_MAX) {
-        this.#warn(namesOf(one.key), TOO_MANY);
-        break;
-      }
-      const found = await this.#readersOf(one).catch(asRefusal);
-      if (found instanceof Refusal) {
-        if (found.code !== 'revision_disabled') this.#warn(namesOf(one.key), found.problem.detail);
-        continue;
-      }
-      for (const reader of found) readers.push(reader);
+      isFull ||= readers.length + one.unread.size > MATCH_GROUPS_MAX || partitions > MATCH_PARTITIONS_MAX;
+      const found = isFull ? undefined : await this.#readersOf(one).catch(asRefusal);
+      if (Array.isArray(found)) for (const reader of found) readers.push(reader);
+      else fail(namesOf(one.key), one.view, one.unread.keys(), found?.problem ?? TOO_MANY);
     }
     await this.#search(readers, gone);
     this.#settled.clear();
+    this.#failures = failures;
     if (gone.aborted) return [];
-    return readers.map((reader) => {
-      const { labels, view, cursors, unread } = reader;
-      const lag = this.#lagOf(reader);
-      if (view !== undefined && lag !== undefined && !cursors.some(({ wantsMore }) => wantsMore))
-        this.#settled.set(readerKey(view, labels['group']!), { lag, unread, atMs: this.#measuredAtMs });
+    return readers.map(({ labels, view, cursors, unread }) => {
+      const group = labels['group']!;
+      const failure = cursors.find((cursor) => cursor.failure !== undefined)?.failure;
+      if (failure !== undefined) {
+        fail(labels, view, [group], failure.problem);
+        return [labels, undefined];
+      }
+      const lag = cursors.reduce((sum, cursor) => sum + cursor.lag, 0);
+      if (view !== undefined && !cursors.some(({ wantsMore }) => wantsMore))
+        this.#settled.set(readerKey(view, group), { lag, unread, atMs: this.#measuredAtMs });
       return [labels, lag];
     });
+  }
+
+  /** Returns the figure of {@link lastOf} for a status, or why there is none. */
+  membersOf(
+    view: StoredView,
+    group: string,
+    unread: readonly Range[],
+  ): Pick<ViewReader, 'match_lag' | 'match_lag_problem'> {
+    const detail = this.whyOff(view);
+    if (detail !== undefined) return { match_lag_problem: { code: 'unsupported', detail } };
+    const match_lag = this.lastOf(view, group, unread);
+    if (match_lag !== undefined) return { match_lag };
+    return { match_lag_problem: this.#failures.get(readerKey(view, group)) ?? UNSETTLED };
   }
 
   /**
@@ -202,13 +253,6 @@ export class MatchLag {
     this.#options.onFetch(bytes);
     this.#bytesLeft -= bytes;
     return ++this.#fetches;
-  }
-
-  #lagOf({ labels, cursors }: Reader): number | undefined {
-    const failure = cursors.find((cursor) => cursor.failure !== undefined)?.failure;
-    if (failure === undefined) return cursors.reduce((sum, { lag }) => sum + lag, 0);
-    this.#warn(labels, failure.problem.detail);
-    return undefined;
   }
 
   #warn(names: Labels, detail: string): void {

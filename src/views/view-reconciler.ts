@@ -24,7 +24,7 @@ import { lockProblem, mismatchesOf, recordsProblem, type Sighting } from './view
 /** Small beside the 5 minutes that Java's client takes to notice a new partition. */
 const ROUND_MS = 3000;
 
-/** About a minute. Locks seldom go, and a broker logs each question about settings that it denies. */
+/** About a minute. Locks seldom go, records come only after that, and a broker logs each question about settings that it denies. */
 const ROUNDS_PER_LOCK_CHECK = 20;
 
 /** Half of the time after which our client gives a request up. */
@@ -44,13 +44,15 @@ export interface ReconcilerOptions {
 }
 
 export class ViewReconciler {
-  /** The names of the views in which the last round found a problem. */
-  broken: ReadonlySet<string> = new Set();
+  /** What the last round found, by the view's name. */
+  problems: ReadonlyMap<string, readonly ViewProblem[]> = new Map();
   readonly #options: ReconcilerOptions;
   /** The problems of the last round. The log names each only when it appears. */
   #logged: ReadonlySet<string> = new Set();
   /** The names of the views in which the last round found no lock. */
   #unlocked: ReadonlySet<string> = new Set();
+  /** The ids of the empty topics in which the last look found records. */
+  readonly #written = new Set<string>();
   #rounds = 0;
 
   constructor(options: ReconcilerOptions) {
@@ -74,16 +76,14 @@ export class ViewReconciler {
   async round(): Promise<void> {
     const views = await this.#options.views();
     const problems = await this.#problemsOf(views, false);
-    this.broken = new Set(
-      views.flatMap(({ name }, at) => (problems[at]!.some(({ code }) => code !== 'unknown') ? name : [])),
-    );
+    this.problems = new Map(views.map(({ name }, at) => [name, problems[at]!]));
     const codes = new Map(problems.flat().map(({ code, detail }) => [detail, code]));
     for (const [detail, code] of codes)
       if (!this.#logged.has(detail)) this.#options.warn({ code, detail }, 'a view has a problem');
     this.#logged = new Set(codes.keys());
   }
 
-  /** Returns the problems of each view as they are now. Unlike a round, it also looks for records. */
+  /** Returns the problems of each view as they are now. Most rounds don't look for locks and records. */
   problemsOf(views: readonly StoredView[]): Promise<ViewProblem[][]> {
     const late = views.map(() => [unknown("The broker doesn't answer in time.")]);
     return Promise.race([this.#problemsOf(views, true), pause(STATUS_MS_MAX, late, { ref: false })]);
@@ -99,14 +99,12 @@ export class ViewReconciler {
   }
 
   /** Most rounds ask only whether the locks that were missing are back. */
-  async #unlockedAmong(all: readonly Sighting[], isForStatus: boolean): Promise<ReadonlySet<string>> {
+  async #unlockedAmong(all: readonly Sighting[], isForStatus: boolean, isDue: boolean): Promise<ReadonlySet<string>> {
     const { admin } = this.#options;
     const names = all.flatMap(({ view, own }) =>
       view.state !== 'deleted' && own.id === view.topic_id ? view.name : [],
     );
     if (isForStatus) return admin.unlocked(names);
-    this.#rounds += 1;
-    const isDue = this.#rounds % ROUNDS_PER_LOCK_CHECK === 0;
     this.#unlocked = await admin.unlocked(names.filter((name) => isDue || this.#unlocked.has(name)));
     return this.#unlocked;
   }
@@ -124,9 +122,16 @@ export class ViewReconciler {
       const refusals = await admin.grow(all.flatMap(growthOf));
       for (const { view, own } of all)
         if (view.state === 'deleted' && isGone(own, view.topic_id)) await this.forget(view);
-      const sought = all.flatMap(({ view, own }) => (isForStatus && own.id === view.topic_id ? [view.name] : []));
+      if (!isForStatus) this.#rounds += 1;
+      const isDue = isForStatus || this.#rounds % ROUNDS_PER_LOCK_CHECK === 0;
+      const owned = all.flatMap(({ view, own }) => (own.id === view.topic_id ? view : []));
+      const sought = isDue ? owned.map(({ name }) => name) : [];
       const written = await admin.written(sought);
-      const unlocked = await this.#unlockedAmong(all, isForStatus);
+      for (const { name, topic_id } of owned) {
+        if (written.get(name)) this.#written.add(topic_id);
+        else if (written.has(name)) this.#written.delete(topic_id);
+      }
+      const unlocked = await this.#unlockedAmong(all, isForStatus, isDue);
       const guarded = new Set(views.filter((view) => view.private && view.state !== 'deleted'));
       const ofBases = await privateProblems.of(
         Array.from(guarded, ({ topic }) => topic),
@@ -144,8 +149,9 @@ export class ViewReconciler {
         const problems =
           state === 'deleted' ? [] : [...mismatchesOf(admin, one, refusals.get(name)), ...ofBase, ...ofFilters[at]!];
         if (unlocked.has(name)) problems.push(lockProblem(admin, name));
-        const isDoubtful = sought.includes(name) && written.get(name) !== false;
-        return isDoubtful ? [...problems, recordsProblem(admin, one.view, written.get(name))] : problems;
+        const isWritten = one.own.id === one.view.topic_id && this.#written.has(one.view.topic_id);
+        const isDoubtful = isWritten || (isForStatus && sought.includes(name) && !written.has(name));
+        return isDoubtful ? [...problems, recordsProblem(admin, one.view, isWritten)] : problems;
       });
     } catch (thrown) {
       if (!(thrown instanceof Refusal)) throw thrown;

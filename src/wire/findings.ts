@@ -1,30 +1,53 @@
-/** What findings mean, for the service and its clients alike (docs/contract/filter-check.md). */
+/**
+ * Makes warnings and findings, and says what they mean, for the service and its clients alike
+ * (docs/contract/filter-check.md). The makers take only the codes of `core/warning-codes.ts`, at a level that it allows.
+ */
+import { type CodeOf, usualLevelOf, type WarningCode } from '../core/warning-codes.js';
 import type { Finding } from './filter-request.js';
 import type { Warning } from './warnings.js';
 
-/** For warnings without a level, as a service up to 0.5.0 sends them. The others of a view's check are mistakes. */
-const NAME_LEVELS: Readonly<Record<string, Finding['level']>> = {
-  base_not_checked: 'unchecked',
-  acls_not_checked: 'unchecked',
-  wide_acl: 'note',
-  roles_not_checked: 'note',
-};
+export function mistake(reason: CodeOf<'mistake'>, hint: string): Finding {
+  return { level: 'mistake', pointer: '', reason, hint };
+}
 
-/** Gives a warning or note of `POST /v1/views/{name}/check` its level. */
-export function nameFindingOf(warning: Warning): Finding {
-  return { level: NAME_LEVELS[warning.reason] ?? 'mistake', ...warning };
+export function note(reason: CodeOf<'note'>, hint: string): Finding {
+  return { level: 'note', pointer: '', reason, hint };
+}
+
+/** `why` is whole sentences. */
+export function unchecked(reason: CodeOf<'unchecked'>, what: string, why: string): Finding {
+  return { level: 'unchecked', pointer: '', reason, hint: `Couldn't check ${what}. ${why}` };
+}
+
+/** A finding at its code's usual level. */
+export function finding(reason: CodeOf<Finding['level']>, hint: string): Finding {
+  return withLevel(warning(reason, hint));
+}
+
+/** A warning without a level. */
+export function warning(reason: WarningCode, hint: string): Warning {
+  return { pointer: '', reason, hint };
+}
+
+/** Gives a warning that lacks a level its usual one. If it has none, or is of a later release, it counts as a mistake. */
+export function withLevel(given: Warning): Finding {
+  const usual = usualLevelOf(given.reason);
+  return { level: usual === undefined || usual === 'warning' ? 'mistake' : usual, ...given };
+}
+
+/** Returns a test for these codes, which the compiler checks although a warning's own may be any string. */
+export function hasCode(...codes: readonly WarningCode[]): (given: Pick<Warning, 'reason'>) => boolean {
+  return ({ reason }) => codes.some((code) => code === reason);
 }
 
 /** These findings all say that a view shows more, so `widen` makes them notes. It waives nothing else. */
-export function isWaivable({ reason }: Finding): boolean {
-  return reason === 'shows_more' || reason === 'list_dropped' || reason === 'path_dropped';
-}
+export const isWaivable = hasCode('shows_more', 'list_dropped', 'path_dropped');
 
 /**
  * Returns the findings for which `views.strict` refuses a view. `isLiving` is false for a new or deleted one. A failed
  * check never keeps an owner from showing less.
  */
 export function refusedFindings(findings: readonly Finding[], isLiving: boolean): Finding[] {
-  const showsMore = !isLiving || findings.some(({ reason }) => reason === 'shows_more');
+  const showsMore = !isLiving || findings.some(hasCode('shows_more'));
   return findings.filter(({ level }) => level === 'mistake' || (level === 'unchecked' && showsMore));
 }

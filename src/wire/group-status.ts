@@ -179,6 +179,12 @@ const ViewReaderSchema = Type.Object({
   ),
   lag,
   match_lag: Figure('Only on request: the lag from the first waiting match on, measured within the last minute.'),
+  match_lag_problem: Type.Optional(
+    Type.Object(LagProblemSchema.properties, {
+      description:
+        'Why `match_lag` is absent, unless `problem` says so. `unsupported` means that a setting rules it out.',
+    }),
+  ),
   problem,
   partitions: Type.Array(Type.Object({ ...OFFSET_MEMBERS, lag, problem })),
   ...PlaceRisksSchema.properties,

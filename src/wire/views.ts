@@ -1,6 +1,7 @@
 /** Schemas for the requests and replies of `/v1/views` (docs/contract/views.md). */
 import * as Type from 'typebox';
 import { BYTE_RATE_MIN } from '../core/limits/catalog-limits.js';
+import { PROBLEM_CODES } from '../core/view-health.js';
 import { OPERATION_MEMBER, DEFINITION_MEMBERS, ViewObjectSchema } from './catalog.js';
 import { VIEW_MEMBERS, CONSENT_MEMBERS, TENANT_MEMBER } from './filter-options.js';
 import { RUNNING_MEMBERS, ViewFiguresSchema } from './group-status.js';
@@ -107,25 +108,7 @@ export const ViewSkipReplySchema = Type.Object(
 );
 
 const ViewProblemSchema = Type.Object({
-  code: words(
-    [
-      'unknown',
-      'base_missing',
-      'base_replaced',
-      'topic_missing',
-      'topic_replaced',
-      'topic_has_records',
-      'topic_unlocked',
-      'topic_too_small',
-      'topic_too_large',
-      'base_forbidden',
-      'no_authorizer',
-      'broker_too_old',
-      'hash_secret',
-      'nothing_to_follow',
-    ],
-    '`unknown` means that the broker could not be asked. `topic` is the empty topic.',
-  ),
+  code: words(PROBLEM_CODES, '`unknown` means that the broker could not be asked. `topic` is the empty topic.'),
   detail: Type.String({ description: 'What is wrong, and what to do.' }),
   remedy: Type.Optional(RemedySchema),
 });

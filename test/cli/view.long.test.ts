@@ -212,6 +212,6 @@ it('show has counts, waits, problems and lag, and list gives no highest lag whil
       'group b, lag unknown: No leader.',
     ]),
   );
-  expect(viewRow(full).slice(2, 5)).toEqual(['2', '-', 'waits, topic_too_small']);
+  expect(viewRow(full).slice(2, 5)).toEqual(['2', '-', 'waits, topic_too_small, not measured']);
   expect(viewRow({ ...full, groups: full.groups.slice(0, 1) })[3]).toBe('7');
 });

@@ -4,6 +4,7 @@ import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:f
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
+import { KafkaFindings } from '../../src/cli/admin/kafka-report.js';
 import { checkLogins } from '../../src/cli/admin/kafka-rights.js';
 import { loadConfig } from '../../src/config/load.js';
 import { entryLine, type LoginTable, readLoginsFile } from '../../src/config/logins-file.js';
@@ -47,11 +48,11 @@ test('the file of release 0.5.0 gives each subject the same login', () => {
 });
 
 test("kafka check notes an entry with another principal's certificate or another entry's user", async () => {
-  const notesFor = async (login: string, ...names: string[]): Promise<string[]> => {
-    const notes: string[] = [];
+  const notesFor = async (login: string, ...names: string[]): Promise<readonly string[]> => {
+    const findings = new KafkaFindings();
     read(names.map((name) => `["CN=${name}"]\n${login}\n`).join(''));
-    await checkLogins(settingsOf({}), undefined, { problems: [], warnings: [], notes });
-    return notes;
+    await checkLogins(settingsOf({}), undefined, findings);
+    return findings.members().notes ?? [];
   };
   const ofShop = 'cert = "shop.crt"\nkey = "shop.key"';
   expect(await notesFor(ofShop, 'shop')).toEqual([]);

@@ -1,17 +1,19 @@
 /** What `winnow kafka check` says about groups, views and clients, and what it advises. */
 import { describe, expect, it } from 'vitest';
-import { groupSubject, readerProblems } from '../../src/cli/admin/group-status.js';
+import { addGroupConditions } from '../../src/cli/admin/kafka-conditions.js';
 import { checkReaders } from '../../src/cli/admin/kafka-readers.js';
-import type { KafkaFindings } from '../../src/cli/admin/kafka-report.js';
+import { KafkaFindings } from '../../src/cli/admin/kafka-report.js';
 import type { ServiceAccess } from '../../src/cli/admin/service-command.js';
 import type { Revision } from '../../src/client/change.js';
 import type { KafkaSummary } from '../../src/wire/capabilities.js';
 import type { GroupStatus } from '../../src/wire/group-status.js';
 import type { ViewStatus } from '../../src/wire/views.js';
 
-function problemsOf(status: Partial<GroupStatus>): string[] {
+function problemsOf(status: Partial<GroupStatus>): readonly string[] {
   const whole = { stream: 's', topic: 't', group: 'g', partitions: [], ...status } as GroupStatus;
-  return readerProblems(whole, groupSubject(whole));
+  const findings = new KafkaFindings();
+  addGroupConditions(whole, findings);
+  return findings.members().problems;
 }
 
 function stuckAt(reason: string, named: object = { schema_id: 7 }): string {
@@ -93,11 +95,10 @@ async function check(scene: Scene) {
     error: scene.error ?? 0,
     members: [{ clientId, clientHost: 'h' }],
   }));
-  const findings: KafkaFindings = { problems: [], warnings: [] };
-  return {
-    readers: await checkReaders(settings, inKafka, access, findings, { addresses: [{ host: 'b', port: 1 }] }),
-    ...findings,
-  };
+  const findings = new KafkaFindings();
+  const readers = await checkReaders(settings, inKafka, access, findings, { addresses: [{ host: 'b', port: 1 }] });
+  const { problems, warnings } = findings.members();
+  return { readers, problems, warnings };
 }
 
 describe('views', () => {

@@ -2,6 +2,7 @@
 import { afterEach, describe, expect, it, onTestFinished } from 'vitest';
 import { cel, Winnow } from '../../src/client/client.js';
 import { MATCH_RECHECK_MS } from '../../src/core/limits/status-limits.js';
+import { winnow } from '../support/command.js';
 import { ask, serviceWith, stat, type TestService } from '../support/http-service.js';
 import { releaseTest } from '../support/release-test.js';
 import { until } from './relay/stage.js';
@@ -60,6 +61,34 @@ describe("the match lag in a view's status", () => {
     const { groups } = await new Winnow({ address }).view(view).status({ matchLag: true });
     return [groups[0]!.lag, groups[0]!.match_lag];
   }
+
+  it('is measured for a private view without kafka.fetch_once, and the others say what they lack', async () => {
+    const [guarded, open] = [stage.base(), stage.base()];
+    const env = { WINNOW_KAFKA_FETCH_ONCE: 'false', WINNOW_KAFKA_PRIVATE_BASES: guarded.name };
+    const service = await replica(env);
+    const client = new Winnow({ address: service.address });
+    const [secret, plain] = [`of-${guarded.name}`, await open.view('a')];
+    await client.view(secret).create(guarded.name, cel`false`, { private: true });
+    onTestFinished(async () => void (await client.view(secret).delete({ deleteTopic: true })));
+    for (const base of [guarded, open]) base.write('....');
+    commit('g', secret, 1);
+    commit('h', plain, 1);
+    const [sent, why] = [
+      open.bytesSent(),
+      async (view: string, { address }: TestService) =>
+        (await winnow(['view', 'show', view, '--address', address])).out.match(/^no lag +(.*)/m)?.[1],
+    ];
+    expect([await lags(service), await shown(secret, service)]).toEqual([{ g: 0 }, [3, 0]]);
+    expect(await why(secret, service)).toBeUndefined();
+    expect(await why(plain, service)).toContain('needs kafka.fetch_once = true or a private view');
+    expect(open.bytesSent()).toBe(sent);
+    expect(await why(secret, await replica({ WINNOW_KAFKA_FETCH_ONCE: 'false' }))).toContain(
+      "isn't in kafka.private_bases",
+    );
+    expect(await why(secret, await replica({ ...env, WINNOW_KAFKA_MATCH_LAG_RATE: '0' }))).toContain(
+      'match_lag_rate is 0',
+    );
+  });
 
   it('needs no scrape, and is not 0 once the group has gone back or the filter has changed', async () => {
     const base = stage.base();

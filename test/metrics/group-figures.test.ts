@@ -66,7 +66,10 @@ it("gives a view metrics of its own, and none of a group's", async () => {
   metrics.fetches.recordFiltered(viewKey('kafka', 'eu'), 0, { records: new Uint8Array(4), lastOffset: 4, counts });
   const figures = new GroupFigures();
   figures.addView({ stream: 'kafka', name: 'off', state: 'paused' }, { partitions: [], groups: [] });
-  figures.addView({ stream: 'kafka', name: 'lost', state: 'broken' }, { partitions: [], groups: [] });
+  figures.addView(
+    { stream: 'kafka', name: 'lost', problems: [{ code: 'base_missing' }] },
+    { partitions: [], groups: [] },
+  );
   figures.addView(
     { stream: 'kafka', name: 'blind', state: 'active' },
     { partitions: [], groups: [], groups_problem: {} },

@@ -96,6 +96,7 @@ const CONTRACT_NAMES = [
   'kafka_view_bytes_avoided_total',
   'kafka_view_last_offset',
   'views',
+  'view_conditions',
   'view_stored_offset',
   'view_end_offset',
   'view_lag',

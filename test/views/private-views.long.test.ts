@@ -1,11 +1,13 @@
 /** Who may make a private view, and what routes, client and commands say about it (docs/contract/views.md). */
 import { createHash } from 'node:crypto';
 import { afterEach, beforeEach, describe, expect, it, vi, onTestFinished } from 'vitest';
+import type { CheckReport } from '../../src/cli/admin/kafka-report.js';
 import { cel, Winnow } from '../../src/client/client.js';
 import { loadConfig } from '../../src/config/load.js';
 import { ACTIONS } from '../../src/core/access/permission.js';
 import { KAFKA_ERRORS } from '../../src/kafka/protocol/error-codes.js';
 import { type Operation, OPERATIONS } from '../../src/kafka/protocol/operations.js';
+import { until } from '../listener/relay/stage.js';
 import { LOGIN, Stage } from '../listener/view-logs/stage.js';
 import { winnow } from '../support/command.js';
 
@@ -15,6 +17,7 @@ const [ADMIN, PREVIEW] = ['filter:admin:*/*/*', 'scan stream:kafka/* broker:kafk
 /** A key's name is also its secret. */
 const KEYS = {
   all: `${ACTIONS.map((action) => `${action}:*/*/*`).join(' ')} ${PREVIEW}`,
+  admin: 'admin',
   publisher: `${ADMIN} ${PREVIEW}`,
   'only-admin': ADMIN,
   'no-admin': PREVIEW,
@@ -173,6 +176,39 @@ describe("the ACLs of a private view's base", () => {
     expect(await run('kafka check')).toMatchObject({ code: 1, out: expect.stringContaining('open_base') });
   });
 
+  it('are a problem in the list, the check and the metrics once they are gone, and in none once they are back', async () => {
+    const aclsOn = (...topics: string[]) => ({
+      resources: topics.map((one) => ({ name: one, patternType: 3, acls: allowed(`User:${LOGIN}`, 'All') })),
+    });
+    const scrape = async () => {
+      stage.skipTime(60_000);
+      const reply = await fetch(`${stage.service.address}/metrics`, { headers: { authorization: 'Bearer admin' } });
+      return (await reply.text()).match(/(?<=^winnow_)view(s|_conditions){.*} [^0]/gm);
+    };
+    const told = async () => {
+      const { findings } = JSON.parse((await run('kafka check --json')).out) as CheckReport;
+      return [(await run('view list')).out, findings.filter(({ view }) => view === name)];
+    };
+    stage.broker.aclReply = aclsOn(name, base);
+    await viewFor().create(base, EU, PRIVATE);
+    await until(async () => expect(await scrape()).toEqual(['views{state="ok"} 1']));
+
+    stage.broker.withoutAcl.add(base);
+    stage.broker.aclReply = aclsOn(name);
+    await until(async () =>
+      expect(await scrape()).toEqual(['views{state="broken"} 1', 'view_conditions{code="open_base"} 1']),
+    );
+    expect(await told()).toMatchObject([
+      expect.stringContaining(' open base, private'),
+      [{ code: 'open_base', severity: 'problem', detail: expect.stringContaining(`No ACL matches the base ${base}`) }],
+    ]);
+
+    stage.broker.withoutAcl.delete(base);
+    stage.broker.aclReply = aclsOn(name, base);
+    expect(await told()).toEqual([expect.stringContaining(' ok, private'), []]);
+    await until(async () => expect(await scrape()).toEqual(['views{state="ok"} 1']));
+  });
+
   it('are a note that names a reader of both, but not to a key without a permission on the base', async () => {
     name = 'for-guarded';
     const resources = [name, base].map((one) => ({ name: one, patternType: 3, acls: readBy('User:billing') }));
@@ -200,7 +236,7 @@ describe('the commands', () => {
     const start = `kafka-acls --bootstrap-server ${stage.broker.address} --topic ${name} --add --allow-principal`;
     expect(out).toContain(`${start} User:${LOGIN} --operation Describe`);
     expect(out).toContain(`${start} User:READER --consumer --group GROUP`);
-    expect((await run('view list')).out).toContain('ok, private');
+    expect((await run('view list')).out).toContain('no ACL, private');
     expect((await run(`view show ${name}`)).out).toMatch(/private +yes[^]*ACLs +none/);
     expect(await run('kafka check')).toMatchObject({ code: 1, out: expect.stringContaining('no_acl') });
   });

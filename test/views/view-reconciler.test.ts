@@ -3,6 +3,7 @@ import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import type { Mutation, OperationOutcome } from '../../src/catalog/catalog.js';
 import type { StoredView } from '../../src/catalog/views/view.js';
 import { type BrokerSettings, readBrokerUrl } from '../../src/config/broker-url.js';
+import { conditionsOf, healthStateOf } from '../../src/core/view-health.js';
 import { Cluster } from '../../src/kafka/client/cluster.js';
 import { checkDeletable, checkProvidable, isThere, provideTopic } from '../../src/views/empty-topic.js';
 import { PrivateProblems } from '../../src/views/private-problems.js';
@@ -59,6 +60,12 @@ function addView(name: string, state: StoredView['state'] = 'active'): void {
   views.push({ stream: 'kafka', name, topic: 'orders', base_id, topic_id, state, policy_generation: 1, changed_at: 7 });
 }
 
+function broken(): string[] {
+  const isBroken = ({ name }: StoredView) =>
+    healthStateOf(conditionsOf({ problems: reconciler.problems.get(name) })) === 'broken';
+  return views.filter(isBroken).map(({ name }) => name);
+}
+
 it('asks nothing without views, and one question for a thousand', async () => {
   await reconciler.round();
   expect(broker.asked).toEqual([]);
@@ -90,20 +97,31 @@ it('notices a lock that was removed at the broker within 20 rounds, and its retu
     broker.alter(state, { limit: null });
   }
   for (let round = 0; round < 21; round += 1) await reconciler.round();
-  expect([[...reconciler.broken], warnings]).toMatchObject([['active'], [{ code: 'topic_unlocked' }]]);
+  expect([broken(), warnings]).toMatchObject([['active'], [{ code: 'topic_unlocked' }]]);
   broker.alter('active', { limit: '1' });
   await reconciler.round();
-  expect([...reconciler.broken]).toEqual([]);
+  expect(broken()).toEqual([]);
+});
+
+it('notices records in an empty topic within 20 rounds, and remembers them until the topic is another', async () => {
+  addView('eu');
+  broker.alter('eu', { end: 1 });
+  for (let round = 0; round < 21; round += 1) await reconciler.round();
+  expect([broken(), warnings]).toMatchObject([['eu'], [{ code: 'topic_has_records' }]]);
+  views = [];
+  addView('eu');
+  await reconciler.round();
+  expect(broken()).toEqual([]);
 });
 
 it('names the views that are broken, but none that it could not check', async () => {
   for (const name of ['sound', 'gone']) addView(name);
   broker.topics.delete('gone');
   await reconciler.round();
-  expect([...reconciler.broken]).toEqual(['gone']);
+  expect(broken()).toEqual(['gone']);
   broker.denied.add('Metadata');
   await reconciler.round();
-  expect([...reconciler.broken]).toEqual([]);
+  expect(broken()).toEqual([]);
 });
 
 it('gets past a configured broker that is down, also with two questions at once', async () => {
@@ -189,7 +207,7 @@ describe('a broker that is behind', () => {
       if (other === 'is silent') broker.silent.add(0);
       await reconciler.round();
       const unknown = { code: 'unknown', detail: expect.stringContaining(`One broker lacks the topic ${name},`) };
-      expect([warnings, [...reconciler.broken]]).toEqual([[unknown], []]);
+      expect([warnings, broken()]).toEqual([[unknown], []]);
       await expect(checkProvidable(admin, 'eu', 'orders', views[0])).rejects.toMatchObject({ code: 'unavailable' });
     });
   });

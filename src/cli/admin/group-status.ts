@@ -139,11 +139,6 @@ export function riskLines({ may_miss = [], overtaken }: PlaceRisks): PrintedMemb
   ];
 }
 
-/** The same warnings for `winnow kafka check`. */
-export function riskWarnings({ group, may_miss = [] }: GroupStatus | ViewReader, source: string): string[] {
-  return may_miss.map(({ detail }) => `Group ${group} may miss matches of ${source}. ${detail}`);
-}
-
 /** The lines about a group's members. A service that doesn't tell them gets none. */
 export function membershipLines({
   members,
@@ -220,16 +215,15 @@ function adviceMember(advice: string): PrintedMember {
   return ['', advice];
 }
 
-/** The problems that `winnow kafka check` reports, each with its advice. `told` collects the records that stop several views. */
-export function readerProblems(status: Figures, subject: GroupOrView, told: Set<string> = new Set()): string[] {
+/** Says where a reader is stuck, with advice. `told` collects the records that stop several views, which come once. */
+export function stuckTexts({ partitions, waiting = [] }: Figures, subject: GroupOrView, told: Set<string>): string[] {
   const { kind, title, topic } = subject;
-  const { partitions, waiting = [], left_out = {}, mostly_left_out } = status;
   const problems: string[] = [];
   for (const { partition_id: partition, stuck, last_fault: fault } of partitions) {
     if (!stuck || fault === undefined) continue;
     const skip = `To go past it: ${skipCommand(subject, fault)}`;
     const place = `${topic}, partition ${partition}, offset ${fault.offset}`;
-    // Its wait, below, says the same.
+    // Its wait says the same.
     if (fault.reason === 'stalled' && waiting.some((wait) => wait.partition_id === partition)) continue;
     let advice = groupAdvice([fault], skip, subject);
     if (fault.other_views !== undefined) {
@@ -244,19 +238,19 @@ export function readerProblems(status: Figures, subject: GroupOrView, told: Set<
         : `${title} is stuck at a record (${faultText(fault)}) in ${place}${othersText(fault)}. ${advice.join(' ')}`.trimEnd(),
     );
   }
-  for (const wait of waiting) {
-    const advice = wait.reason === 'schema_pending' ? ` ${faultAdvice(wait)}` : '';
-    problems.push(
-      `${title} waits in ${topic}, partition ${wait.partition_id}, offset ${wait.offset} (${faultText(wait)}).${advice}`,
-    );
-  }
-  if (mostly_left_out === true) {
-    const { counts, faults } = leftOutText(left_out);
-    problems.push(
-      `${title} misses nearly all recent records of ${topic}, because its filter can't evaluate them (of ${judgedText(status)}: ${counts}). ${leftOutAdvice(faults, subject).join(' ')}`,
-    );
-  }
   return problems;
+}
+
+export function waitTexts({ waiting = [] }: Figures, { title, topic }: GroupOrView): string[] {
+  return waiting.map((wait) => {
+    const advice = wait.reason === 'schema_pending' ? ` ${faultAdvice(wait)}` : '';
+    return `${title} waits in ${topic}, partition ${wait.partition_id}, offset ${wait.offset} (${faultText(wait)}).${advice}`;
+  });
+}
+
+export function mostlyLeftOutText(status: Figures, subject: GroupOrView): string {
+  const { counts, faults } = leftOutText(status.left_out ?? {});
+  return `${subject.title} misses nearly all recent records of ${subject.topic}, because its filter can't evaluate them (of ${judgedText(status)}: ${counts}). ${leftOutAdvice(faults, subject).join(' ')}`;
 }
 
 function othersText({ other_views: count }: GroupFault): string {

@@ -28,7 +28,7 @@ import { brokerOf } from '../input/broker-argument.js';
 import type { ClusterArguments } from '../input/cluster-option.js';
 import { namedClusters } from '../input/named-clusters.js';
 import { checkReaders, summaryOf } from './kafka-readers.js';
-import type { CheckReport, KafkaFindings, ReaderDelivery } from './kafka-report.js';
+import { type CheckReport, KafkaFindings, type ReaderDelivery } from './kafka-report.js';
 import { checkHostAcls, checkLogins } from './kafka-rights.js';
 import type { ServiceAccess } from './service-command.js';
 
@@ -75,7 +75,7 @@ export async function checkListener(
   options: ClusterArguments = {},
 ): Promise<CheckReport> {
   const entrance = givenEntrance(settings, url, options) ?? configuredEntrance(settings);
-  const findings: KafkaFindings = { problems: [], warnings: [] };
+  const findings = new KafkaFindings();
   const listener = new Cluster('listener', entrance);
   const broker = settings.broker && new Cluster('kafka.broker', settings.broker);
   try {
@@ -83,14 +83,17 @@ export async function checkListener(
     const seen = await outlineOfListener(listener, entrance.addresses[0]!, settings, findings);
     if (direct instanceof BrokerFault) {
       // A broker may be closed to this machine, or want a login that only clients have.
-      if (seen === undefined) findings.problems.push(`The broker ${direct.message}. Check kafka.broker.`);
+      if (seen === undefined)
+        findings.problem('broker_unreachable', `The broker ${direct.message}. Check kafka.broker.`);
     } else if (seen !== undefined && direct !== undefined && seen.id !== direct.id) {
-      findings.problems.push(
+      findings.problem(
+        'other_cluster',
         `The listener leads to the cluster ${seen.id}, but kafka.broker is ${direct.id}. The service runs with another configuration.`,
       );
     }
     if (isLoopback(settings.advertised_host) && !isLoopback(settings.listen.host)) {
-      findings.warnings.push(
+      findings.warn(
+        'loopback_advertised',
         `Clients on other machines can't reach ${settings.advertised_host}. Set kafka.advertised_host to this machine's name.`,
       );
     }
@@ -106,10 +109,13 @@ export async function checkListener(
         await checkTopics(listener, topics.slice(at, at + TOPICS_PER_QUESTION), findings);
     }
     const answering = direct instanceof BrokerFault ? undefined : broker;
-    const notes = await checkRights(settings, known, answering, seen && listener, findings);
+    await checkRights(settings, known, answering, seen && listener, findings);
     const features = answering && (await checkFeatures(answering, known, readers, findings));
     if (broker === undefined && entrance.login !== undefined)
-      notes.push("To test which features work on this cluster, give the service's file with --config.");
+      findings.note(
+        'features_not_checked',
+        "To test which features work on this cluster, give the service's file with --config.",
+      );
     const brokers = nodes.map(([nodeId, advertised]) => {
       const own = direct instanceof BrokerFault ? undefined : direct?.nodes.get(nodeId);
       return { node_id: nodeId, address: own && addressText(own), advertised: addressText(advertised) };
@@ -120,8 +126,7 @@ export async function checkListener(
       brokers,
       readers,
       ...(features && { features }),
-      ...(notes.length > 0 && { notes }),
-      ...findings,
+      ...findings.members(),
     };
   } finally {
     await Promise.all([listener.close(), broker?.close()]);
@@ -133,33 +138,34 @@ async function checkFeatures(
   cluster: Cluster,
   broker: BrokerSettings,
   readers: readonly ReaderDelivery[],
-  { warnings }: KafkaFindings,
+  findings: KafkaFindings,
 ): Promise<readonly Feature[] | undefined> {
   const bases = readers.flatMap(({ topic }) => topic ?? []);
   const found = await orFault(featuresOf(cluster, broker, bases));
   if (found instanceof BrokerFault)
-    return void warnings.push(`Couldn't test which features work: the broker ${found.message}.`);
-  if (found.warning !== undefined) warnings.push(found.warning);
+    return void findings.warn(
+      'features_not_checked',
+      `Couldn't test which features work: the broker ${found.message}.`,
+    );
+  if (found.warning !== undefined) findings.warn('rights_in_doubt', found.warning);
   return found.features;
 }
 
-/** Pass only the clusters that have answered. Returns the report's notes. */
+/** Pass only the clusters that have answered. */
 async function checkRights(
   { broker, logins_file, certificate_rights: rights }: Settings,
   known: BrokerSettings,
   direct: Cluster | undefined,
   listener: Cluster | undefined,
   findings: KafkaFindings,
-): Promise<string[]> {
-  const notes: string[] = [];
-  if (rights !== undefined) (rights.shared ? findings.warnings : notes).push(rights.detail);
-  if (broker !== undefined && logins_file)
-    await checkLogins({ broker, logins_file }, direct?.addresses[0], { ...findings, notes });
+): Promise<void> {
+  if (rights?.shared) findings.warn('rights_in_doubt', rights.detail);
+  else if (rights !== undefined) findings.note('rights', rights.detail);
+  if (broker !== undefined && logins_file) await checkLogins({ broker, logins_file }, direct?.addresses[0], findings);
   const asked = direct ?? listener;
   const withoutAcls = withoutAclsText(known);
-  if (withoutAcls !== undefined) notes.push(withoutAcls);
+  if (withoutAcls !== undefined) findings.note('rights', withoutAcls);
   else if (asked !== undefined) await checkHostAcls(asked, broker, findings);
-  return notes;
 }
 
 /** Undefined if the command line names no listener. */
@@ -196,7 +202,7 @@ async function outlineOfListener(
   listener: Cluster,
   address: BrokerAddress,
   { server_names, advertised_host, logins_file }: Settings,
-  { problems }: KafkaFindings,
+  findings: KafkaFindings,
 ): Promise<ClusterOutline | undefined> {
   const ask = askAt(listener, address);
   const outline = await orFault(isListener(ask).then((isOurs) => (isOurs ? ask(OUTLINE) : undefined)));
@@ -209,11 +215,12 @@ async function outlineOfListener(
     const openAdvice = outline.kind === 'aws_keys' ? keysAdvice : loginAdvice;
     const advice = isClosed ? 'Start "winnow serve" with this configuration.' : openAdvice;
     const problem = `The listener ${outline.message}. ${advice}`;
-    if (server_names === '' || address.host !== advertised_host) problems.push(problem);
-    else problems.push(nameProblem(outline, address, 'for bootstrap.servers (kafka.advertised_host)') ?? problem);
+    const isNamed = server_names !== '' && address.host === advertised_host;
+    const ofName = isNamed ? nameProblem(outline, address, 'for bootstrap.servers (kafka.advertised_host)') : undefined;
+    findings.problem('listener_unreachable', ofName ?? problem);
     return undefined;
   }
-  if (outline === undefined) problems.push(bypassAt(address));
+  if (outline === undefined) findings.problem('listener_bypassed', bypassAt(address));
   return outline;
 }
 
@@ -223,18 +230,21 @@ async function visitNode(
   nodeId: number,
   address: BrokerAddress,
   { server_names }: Settings,
-  { problems, warnings }: KafkaFindings,
+  findings: KafkaFindings,
 ): Promise<readonly KafkaGroup[]> {
   const ask = askAt(listener, address);
   const isOurs = await orFault(isListener(ask));
   if (isOurs instanceof BrokerFault) {
-    problems.push(nodeProblem(isOurs, nodeId, address, server_names !== ''));
+    findings.problem('listener_unreachable', nodeProblem(isOurs, nodeId, address, server_names !== ''));
     return [];
   }
-  if (!isOurs) problems.push(bypassAt(address));
+  if (!isOurs) findings.problem('listener_bypassed', bypassAt(address));
   const groups = await orFault(askGroups(ask));
   if (!(groups instanceof BrokerFault)) return groups;
-  warnings.push(`Groups without a filter may be missing here: broker ${nodeId} ${groups.message}.`);
+  findings.warn(
+    'groups_not_listed',
+    `Groups without a filter may be missing here: broker ${nodeId} ${groups.message}.`,
+  );
   return [];
 }
 
@@ -260,13 +270,14 @@ function nameProblem({ kind }: BrokerFault, { host, port }: BrokerAddress, role:
   return undefined;
 }
 
-async function checkTopics(listener: Cluster, topics: readonly string[], { warnings }: KafkaFindings): Promise<void> {
+async function checkTopics(listener: Cluster, topics: readonly string[], findings: KafkaFindings): Promise<void> {
   const found = await orFault(listener.ask(undefined, topicsNamed(topics)));
   for (const [at, topic] of topics.entries()) {
     if (found instanceof BrokerFault)
-      warnings.push(`The topic ${topic} wasn't checked: the listener ${found.message}.`);
+      findings.warn('topic_not_checked', `The topic ${topic} wasn't checked: the listener ${found.message}.`);
     else if (isNoTopic(found[at]!.error))
-      warnings.push(
+      findings.warn(
+        'no_topic',
         `Kafka has no topic ${topic}. If that name is misspelt, its groups read the real topic unfiltered.`,
       );
   }

@@ -22,12 +22,12 @@ import { listed } from '../../views/topic-groups.js';
 import type { KafkaSummary } from '../../wire/capabilities.js';
 import type { GroupStatus } from '../../wire/group-status.js';
 import type { ViewStatus } from '../../wire/views.js';
-import { groupSubject, readerProblems, riskWarnings } from './group-status.js';
+import { addGroupConditions, addViewConditions } from './kafka-conditions.js';
 import { fallbackWarning, repeatedFetches } from './kafka-fetching.js';
 import type { Delivery, KafkaFindings, ReaderDelivery } from './kafka-report.js';
 import { everyFilter } from './saved-filter.js';
 import { type ServiceAccess, unless } from './service-command.js';
-import { isServed, viewProblems } from './view-status.js';
+import { isServed } from './view-status.js';
 
 /** The client ids that libraries give every program. Java's holds the group's name, so it tells groups apart. */
 const DEFAULT_CLIENT_ID =
@@ -71,19 +71,21 @@ export async function checkReaders(
     const names = new Set(ofGroups.map(({ name }) => name));
     const guessed = inKafka.filter(({ group }) => names.has(group));
     for (const warning of [...sharedClientIds(guessed, clients), ...memberWarnings(guessed, ofGroups, clients)])
-      findings.warnings.push(warning);
+      findings.warn('client_id_decides', warning);
     const summary = await summaryOf(access);
-    for (const warning of await oldFloorWarnings(access)) findings.warnings.push(warning);
+    for (const warning of await oldFloorWarnings(access)) findings.warn('old_floors', warning);
     // An older service lacks the setting, and doesn't say `is_strict`.
     if (summary?.is_strict === false && (summary.has_private_bases === true || isAnyHiding))
-      findings.warnings.push(STRICT_ADVICE);
-    for (const warning of repeatedFetches(summary ?? {}, ofViews, inKafka)) findings.warnings.push(warning);
+      findings.warn('not_strict', STRICT_ADVICE);
+    for (const warning of repeatedFetches(summary ?? {}, ofViews, inKafka))
+      findings.warn('fetched_repeatedly', warning);
     for (const view of lostViewsIn(summary)) {
       // A client is listed for a few seconds after its view has come back.
-      if (!ofViews.some((reader) => reader.view === view)) findings.problems.push(lostViewText(view));
+      if (!ofViews.some((reader) => reader.view === view)) findings.problem('view_lost', lostViewText(view), { view });
     }
     for (const { client_id, topic } of summary?.unknown_readers ?? []) {
-      findings.problems.push(
+      findings.problem(
+        'group_unknown',
         `Client "${client_id}" waits for ${topic}, because its group is unknown. Let it read a view. Or list it in kafka.clients, which takes patterns such as "flink-*=SAVED_FILTER". If it has a group, give it a client.id of its own.`,
       );
     }
@@ -91,11 +93,14 @@ export async function checkReaders(
       readers.push({ kind: 'client', name, ...(await clientDelivery(name, filter, winnow.filters, findings)) });
     }
     if (readers.every(({ receives }) => receives === 'everything'))
-      findings.warnings.push(`There is no view, and no group has a filter. Add a view with: ${CREATE_VIEW}`);
+      findings.warn('no_filters', `There is no view, and no group has a filter. Add a view with: ${CREATE_VIEW}`);
     return require_filter ? readers.map(waitingIfUnfiltered) : readers;
   } catch (thrown) {
     if (!(thrown instanceof WinnowError)) throw thrown;
-    findings.problems.push(`The catalog can't be read over HTTP (--address, WINNOW_TOKEN). ${thrown.message}`);
+    findings.problem(
+      'catalog_unreadable',
+      `The catalog can't be read over HTTP (--address, WINNOW_TOKEN). ${thrown.message}`,
+    );
     return [];
   }
 }
@@ -120,7 +125,7 @@ function waitingIfUnfiltered(reader: ReaderDelivery): ReaderDelivery {
 async function viewReaders(
   winnow: Winnow,
   inKafka: readonly KafkaGroup[],
-  { problems, warnings }: KafkaFindings,
+  findings: KafkaFindings,
   broker: BrokerSettings,
 ): Promise<{ readers: ReaderDelivery[]; isAnyHiding: boolean }> {
   const readers: ReaderDelivery[] = [];
@@ -129,46 +134,38 @@ async function viewReaders(
   let isAnyHiding = false;
   for await (const status of winnow.views()) {
     const { name: view, topic, state, revision, groups } = status;
-    if (state !== 'deleted') for (const problem of viewProblems(status, told)) problems.push(problem);
-    else if (groups.length === 0) continue;
-    else warnings.push(`View ${view} is deleted, so any consumer that still reads it waits.`);
+    if (state === 'deleted' && groups.length === 0) continue;
+    addViewConditions(status, findings, told);
     isAnyHiding ||= status.private === true || hidesFields(revision?.beside ?? {});
     for (const { reason, pointer, hint } of status.access?.warnings ?? []) {
       // A prefix that opens the view may be just what was meant.
-      if (reason === 'wide_acl' && pointer !== BASE_POINTER) continue;
-      // This one is about the cluster, so all views have it.
-      if (reason === 'acls_not_enforced') {
-        if (!warnings.includes(hint)) warnings.push(hint);
-        continue;
-      }
-      // Without an ACL, either everybody can read the view or nobody can.
-      (reason === 'no_acl' || reason === 'open_base' ? problems : warnings).push(`View ${view}: ${reason}. ${hint}`);
+      if (reason === 'wide_acl' && pointer === BASE_POINTER)
+        findings.warn(reason, `View ${view}: ${reason}. ${hint}`, { view });
     }
-    for (const { hint } of status.access?.notes ?? []) if (!warnings.includes(hint)) warnings.push(hint);
+    for (const { hint } of status.access?.notes ?? []) findings.warn('roles_not_checked', hint, { view });
     const fallback = fallbackWarning(status);
-    if (fallback !== undefined && !warnings.includes(fallback)) warnings.push(fallback);
+    if (fallback !== undefined) findings.warn('fetched_repeatedly', fallback, { view });
     const delivery: Delivery = isServed(status)
       ? { receives: 'matches', ...(revision && { filter_text: revision.filter_text }) }
       : { receives: 'nothing' };
     readers.push({ kind: 'view', name: view, topic, view, ...delivery });
     for (const reader of groups) {
       const { group: name, reads_base, partitions, fell_to_zero: fall } = reader;
-      for (const warning of riskWarnings(reader, `the view ${view}`)) warnings.push(warning);
       readers.push({ kind: 'group', name, topic, view, ...delivery, ...(reads_base && { reads_base }) });
       // After a skip, the commits on the base are the only record of what the group has missed.
       if (reads_base && !reader.may_miss?.some(({ reason }) => reason === 'skipped_at_switch'))
-        warnings.push(bothSidesText(status, reader, broker));
+        findings.warn('reads_both', bothSidesText(status, reader, broker), { view, group: name });
       // A commit of 0 alone proves nothing, because a floor on a young topic becomes one.
       const isAtZero =
         running.has(name) &&
         status.listener === undefined &&
         partitions.every(({ stored_offset }) => stored_offset === undefined) &&
         partitions.some(({ lag = 0, floor }) => lag > 0 && floor === undefined);
-      if (fall !== undefined)
-        warnings.push(`Group ${name} on the view ${view}: ${fall.detail} The command: ${fall.command}`);
-      else if (isAtZero && delivery.receives === 'matches' && !status.stuck)
-        warnings.push(
+      if (fall === undefined && isAtZero && delivery.receives === 'matches' && !status.stuck)
+        findings.warn(
+          'may_bypass',
           `Group ${name} has committed only offset 0 on the view ${view}, and runs without fetching from this replica. Unless it reads through another, check its bootstrap.servers: at the broker, a view is an empty topic.`,
+          { view, group: name },
         );
     }
   }
@@ -220,16 +217,20 @@ async function groupReaders(
   );
   for (const { group: name, error } of inKafka.filter(({ group }) => !inCatalog.has(group))) {
     if (error === KAFKA_ERRORS.groupForbidden && ofViews.length > 0) {
-      findings.warnings.push(
+      findings.warn(
+        'groups_not_listed',
         `Group ${name} can't be described, so it may read a view or everything. Give the principal in kafka.broker ${groupRight(rightsKind)} on that group.`,
+        { group: name },
       );
       continue;
     }
     readers.push({ kind: 'group', name, receives: 'everything' });
     const other = otherStreams.get(name);
     if (other !== undefined) {
-      findings.warnings.push(
+      findings.warn(
+        'other_stream',
         `Group ${name} has a filter in the stream ${other}, but the listener looks in the stream ${stream} (kafka.stream).`,
+        { group: name },
       );
     }
   }
@@ -239,9 +240,8 @@ async function groupReaders(
 async function groupDelivery(status: GroupStatus, revisionOf: RevisionOf, findings: KafkaFindings): Promise<Delivery> {
   const { group, binding } = status;
   if (binding === undefined) return { receives: 'everything' };
-  for (const problem of readerProblems(status, groupSubject(status))) findings.problems.push(problem);
-  for (const warning of riskWarnings(status, status.topic)) findings.warnings.push(warning);
-  return revisionDelivery(`Group ${group}`, binding, await revisionOf(binding), findings);
+  addGroupConditions(status, findings);
+  return revisionDelivery(`Group ${group}`, binding, await revisionOf(binding), findings, group);
 }
 
 async function clientDelivery(
@@ -256,7 +256,8 @@ async function clientDelivery(
     if (name === filter && state === 'active')
       return revisionDelivery(`Client ${clientId}`, wanted, await askRevision(filters, wanted), findings);
   }
-  findings.problems.push(
+  findings.problem(
+    'filter_missing',
     `Client ${clientId} waits, because no active filter is called ${filter}. Save it with "winnow filter register", or correct kafka.clients.`,
   );
   return { receives: 'nothing' };
@@ -275,11 +276,14 @@ function revisionDelivery(
   reader: string,
   name: RevisionName,
   found: Revision | undefined,
-  { problems }: KafkaFindings,
+  findings: KafkaFindings,
+  group?: string,
 ): Delivery {
   if (found?.enabled === true) return { receives: 'matches', filter_text: found.filter_text };
-  problems.push(
+  findings.problem(
+    'paused',
     `${reader} waits, because its filter is paused. To resume it: winnow filter enable ${name.filter_id} ${name.revision}`,
+    group === undefined ? {} : { group },
   );
   return { receives: 'nothing' };
 }

@@ -1,15 +1,55 @@
 /** What `winnow kafka check` found, as `--json` prints it and as text. */
+import type { ConditionCode, Severity } from '../../core/view-health.js';
+import type { CodeOf, WarningCode } from '../../core/warning-codes.js';
 import type { Feature } from '../../views/cluster-features.js';
 import { aligned, cut, shown } from '../terminal-text.js';
 
 /** With the names before it, a filter of this length fits a wide terminal. */
 const FILTER_CHARACTERS_SHOWN = 80;
 
-export interface KafkaFindings {
-  /** Consumers fail, wait or go round the filter. */
-  readonly problems: string[];
-  /** It works, but perhaps not as intended. */
-  readonly warnings: string[];
+interface About {
+  readonly view?: string;
+  readonly group?: string;
+}
+
+export interface KafkaFinding extends About {
+  readonly code: WarningCode | ConditionCode;
+  readonly severity: Severity;
+  readonly detail: string;
+}
+
+export class KafkaFindings {
+  readonly #all: KafkaFinding[] = [];
+  /** Findings that share a sentence, as those about one cluster do, print it once. */
+  readonly #texts = { problem: new Set<string>(), warning: new Set<string>(), note: new Set<string>() };
+
+  add(finding: KafkaFinding): void {
+    this.#all.push(finding);
+    this.#texts[finding.severity].add(finding.detail);
+  }
+
+  /** Adds a finding that the sentence of another covers. */
+  addTold(finding: KafkaFinding): void {
+    this.#all.push(finding);
+  }
+
+  problem(code: CodeOf<'mistake'> | 'paused', detail: string, about?: About): void {
+    this.add({ code, severity: 'problem', ...about, detail });
+  }
+
+  warn(code: WarningCode, detail: string, about?: About): void {
+    this.add({ code, severity: 'warning', ...about, detail });
+  }
+
+  note(code: WarningCode, detail: string): void {
+    this.add({ code, severity: 'note', detail });
+  }
+
+  members(): Pick<CheckReport, 'notes' | 'problems' | 'warnings' | 'findings'> {
+    const { problem, warning, note } = this.#texts;
+    const notes = note.size > 0 && { notes: [...note] };
+    return { ...notes, problems: [...problem], warnings: [...warning], findings: this.#all };
+  }
 }
 
 export interface BrokerRoute {
@@ -36,7 +76,7 @@ export interface ReaderDelivery extends Delivery {
   readonly reads_base?: true;
 }
 
-export interface CheckReport extends KafkaFindings {
+export interface CheckReport {
   readonly bootstrap_servers: string;
   readonly brokers: readonly BrokerRoute[];
   readonly readers: readonly ReaderDelivery[];
@@ -44,6 +84,12 @@ export interface CheckReport extends KafkaFindings {
   readonly features?: readonly Feature[];
   /** What is as it should be, but worth knowing. Absent if there is nothing. */
   readonly notes?: readonly string[];
+  /** Consumers fail, wait or go round the filter. */
+  readonly problems: readonly string[];
+  /** It works, but perhaps not as intended. */
+  readonly warnings: readonly string[];
+  /** All three, with their codes. */
+  readonly findings: readonly KafkaFinding[];
 }
 
 export function reportLines({

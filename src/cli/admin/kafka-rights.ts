@@ -25,18 +25,18 @@ const LOGINS_AT_ONCE = 8;
 export async function checkHostAcls(
   cluster: Cluster,
   configured: BrokerSettings | undefined,
-  { warnings }: KafkaFindings,
+  findings: KafkaFindings,
 ): Promise<void> {
   // Kafka's tools work through the listener too.
   const broker = configured ?? { addresses: cluster.addresses };
   try {
     const answer = await cluster.ask(undefined, ALL_ACLS);
     const why = whyUnlisted(answer);
-    if (why !== undefined) warnings.push(uncheckedText(why, broker));
-    for (const warning of await hostAclWarnings(answer, broker)) warnings.push(warning);
+    if (why !== undefined) findings.warn('acls_not_checked', uncheckedText(why, broker));
+    for (const warning of await hostAclWarnings(answer, broker)) findings.warn('rights_in_doubt', warning);
   } catch (thrown) {
     if (!(thrown instanceof BrokerFault)) throw thrown;
-    warnings.push(uncheckedText(thrown.message, broker));
+    findings.warn('acls_not_checked', uncheckedText(thrown.message, broker));
   }
 }
 
@@ -44,19 +44,21 @@ export async function checkHostAcls(
 export async function checkLogins(
   settings: { readonly logins_file: string; readonly broker: BrokerSettings },
   address: BrokerAddress | undefined,
-  { problems, warnings, notes }: KafkaFindings & { readonly notes: string[] },
+  findings: KafkaFindings,
 ): Promise<void> {
   let table: LoginTable;
   try {
     table = readLoginsFile(settings);
   } catch (thrown) {
     if (!(thrown instanceof Refusal)) throw thrown;
-    return void problems.push(thrown.problem.detail);
+    return void findings.problem('login_refused', thrown.problem.detail);
   }
-  if (table.size === 0) return void warnings.push('kafka.logins_file lists no subject, so every client is refused.');
-  for (const note of copiedEntryNotes(table)) notes.push(note);
+  if (table.size === 0)
+    return void findings.warn('logins_not_checked', 'kafka.logins_file lists no subject, so every client is refused.');
+  for (const note of copiedEntryNotes(table)) findings.note('rights', note);
   if (address === undefined)
-    return void warnings.push(
+    return void findings.warn(
+      'logins_not_checked',
       "The credentials in kafka.logins_file weren't tried, because kafka.broker doesn't answer here.",
     );
   // As in the listener, no login shows Winnow's own certificate.
@@ -75,13 +77,18 @@ export async function checkLogins(
     for (const [index, [subject, { user }]] of some.entries()) {
       const fault = faults[index];
       if (fault === undefined) accepted += 1;
-      else problems.push(`kafka.logins_file: ${entryLine(subject)} can't authenticate as ${user}. ${reasonOf(fault)}`);
+      else
+        findings.problem(
+          'login_refused',
+          `kafka.logins_file: ${entryLine(subject)} can't authenticate as ${user}. ${reasonOf(fault)}`,
+        );
     }
   }
-  notes.push(`The broker accepts ${accepted} of ${table.size} entries in kafka.logins_file.`);
+  findings.note('rights', `The broker accepts ${accepted} of ${table.size} entries in kafka.logins_file.`);
   const hasCertificates = entries.some(([, { sasl }]) => sasl === undefined);
   if (hasCertificates && (await faultOf(destination, undefined, trust)) === undefined)
-    warnings.push(
+    findings.warn(
+      'rights_in_doubt',
       'The broker also takes connections without a certificate. If it asks for none, every certificate in ' +
         'kafka.logins_file has the permissions of User:ANONYMOUS. Set ssl.client.auth=required for that port.',
     );

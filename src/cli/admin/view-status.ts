@@ -4,21 +4,15 @@ import { hidesFields } from '../../core/options/filter-options.js';
 import { deliveryIn } from '../../core/options/view-options.js';
 import { commandText, shellWord } from '../../core/shell-word.js';
 import { shownLag } from '../../core/shown-lag.js';
+import { conditionsOf } from '../../core/view-health.js';
 import { TOPIC_ACTIONS } from '../../kafka/rights-kind.js';
 import type { Finding } from '../../wire/filter-request.js';
+import { hasCode } from '../../wire/findings.js';
 import type { ViewReader } from '../../wire/group-status.js';
 import type { ViewObject, ViewStatus } from '../../wire/views.js';
 import { cut, figure, shown } from '../terminal-text.js';
 import { labelOf } from '../warnings.js';
-import {
-  knownLag,
-  lagText,
-  membershipLines,
-  readerProblems,
-  riskLines,
-  statusMembers,
-  type GroupOrView,
-} from './group-status.js';
+import { knownLag, lagText, membershipLines, riskLines, statusMembers, type GroupOrView } from './group-status.js';
 import { type PrintedMember, memberLines, timeText } from './service-command.js';
 import { aclMembers, grantLines } from './view-access.js';
 
@@ -28,10 +22,7 @@ export const VIEW_HEADINGS = ['view', 'topic', 'groups', 'highest lag', 'state',
 const FILTER_CHARACTERS_SHOWN = 60;
 
 /** The findings that say that the filter can't judge records. */
-const UNJUDGED: readonly string[] = ['registry_missing', 'records_unreadable', 'some_records_unreadable'];
-
-/** Besides those of the base, the problems under which consumers get nothing. */
-const STOPPING: readonly string[] = ['topic_missing', 'broker_too_old', 'hash_secret', 'nothing_to_follow'];
+const isUnjudged = hasCode('registry_missing', 'records_unreadable', 'some_records_unreadable');
 
 export function viewRow(status: ViewStatus): string[] {
   const { name, topic, groups, groups_problem, revision, faults_of } = status;
@@ -63,18 +54,9 @@ function matchLagText(reader: ViewReader): string {
 }
 
 function stateText(view: ViewObject & Partial<ViewStatus>, findings: readonly Finding[] = []): string {
-  const notes = [
-    resumeHint(view) ? 'paused' : view.state === 'deleted' && 'deleted',
-    view.stuck && 'stuck',
-    view.waiting?.length && 'waits',
-    view.throttled && 'throttled',
-    view.mostly_left_out && 'leaves out nearly all records',
-    findings.some(({ reason }) => UNJUDGED.includes(reason)) && "can't evaluate some recent records",
-    view.groups?.some(({ fell_to_zero }) => fell_to_zero) && 'a group fell to 0',
-    view.groups?.some(({ may_miss }) => may_miss) && 'a group may miss matches',
-    ...new Set(view.problems?.map(({ code }) => code)),
-  ];
-  return notes.filter(Boolean).join(', ') || 'ok';
+  const labels = new Set(conditionsOf(view).map(({ label }) => label));
+  if (findings.some(isUnjudged)) labels.add("can't evaluate some recent records");
+  return [...labels].join(', ') || 'ok';
 }
 
 /** What a view is and what is wrong with it, then `more`. `findings` show what the status can't before anyone reads. */
@@ -132,6 +114,7 @@ export function viewLines(status: ViewStatus): string[] {
     ...fetchingMembers(status),
     ['no match', noMatchHint(status)],
     ...groups,
+    ...matchLagMembers(status),
     [
       'groups',
       status.groups_problem
@@ -177,6 +160,14 @@ function groupMembers(status: ViewStatus): PrintedMember[] {
   ]);
 }
 
+/** Most causes are the same for all groups. */
+function matchLagMembers({ groups }: ViewStatus): PrintedMember[] {
+  const details = groups.flatMap(
+    (reader) => (shownLag(reader) === undefined && reader.match_lag_problem?.detail) || [],
+  );
+  return Array.from(new Set(details), (detail) => ['no lag', detail]);
+}
+
 function faultMembers(status: ViewStatus): PrintedMember[] {
   return statusMembers(status, subjectOf(status), ({ reason }, skip) =>
     reason === 'not_rewritable' ? rewriteAdvice(status, skip) : undefined,
@@ -219,30 +210,18 @@ function noMatchHint({ name, revision, listener, faults_of }: ViewStatus): strin
   return `To see why: ${commandText('winnow view preview', [name])}`;
 }
 
-/** Whole sentences, each with its advice. All views of one report share `told`. */
-export function viewProblems(status: ViewStatus, told?: Set<string>): string[] {
-  const { name, problems } = status;
-  const resume = resumeHint(status);
-  return [
-    ...(resume === undefined ? [] : [`View ${name} is paused. ${resume}`]),
-    ...problems.map(({ detail }) => `View ${name}: ${detail}`),
-    ...readerProblems(status, subjectOf(status), told),
-  ];
-}
-
 export function isServed(view: ViewObject & Partial<ViewStatus>): boolean {
-  const isLost = view.problems?.some(({ code }) => code.startsWith('base_') || STOPPING.includes(code));
-  return view.state === 'active' && resumeHint(view) === undefined && !isLost;
+  return !conditionsOf(view).some(({ stops }) => stops);
 }
 
 /** Returns undefined unless the view is paused, or the revision that it runs. */
-function resumeHint({ name, state, revision }: ViewObject & Partial<ViewStatus>): string | undefined {
+export function resumeHint({ name, state, revision }: ViewObject & Partial<ViewStatus>): string | undefined {
   if (state === 'paused') return `To resume it: ${commandText('winnow view resume', [name])}`;
   if (revision?.enabled !== false) return undefined;
   return `To resume its filter: winnow filter enable ${revision.filter_id} ${revision.revision}`;
 }
 
-function subjectOf({ name, topic, faults_of, private: isPrivate, revision }: ViewStatus): GroupOrView {
+export function subjectOf({ name, topic, faults_of, private: isPrivate, revision }: ViewStatus): GroupOrView {
   const mayPass =
     !isPrivate && faults_of === undefined && revision?.beside !== undefined && !hidesFields(revision.beside);
   return { kind: 'view', title: `View ${name}`, topic, names: [name], faultsOf: faults_of, mayPass };

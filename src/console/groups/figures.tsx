@@ -12,8 +12,8 @@ import {
   lagOf,
   lagText,
   leftOutOf,
-  NO_MATCH_LAG,
   statesOf,
+  whyNoMatchLag,
   type GroupOrViewStatus,
 } from './standing.js';
 
@@ -42,7 +42,7 @@ export function Tiles({ status }: { status: GroupOrViewStatus }): VNode {
       <div class="tiles">
         <Tile title={isView(status) ? 'Highest lag' : 'Lag'} figure={lagText(lag)}>
           <LagLine status={status} />
-          {lag.missing ?? (lag.isBound ? NO_MATCH_LAG : lagMeaning(status))}
+          {lag.missing ?? (lag.isBound ? whyNoMatchLag(isView(status) ? status.groups : []) : lagMeaning(status))}
         </Tile>
         {(isInKafka || listener) && (
           <Tile title="Bytes saved" figure={bytesText(listener?.bytes_avoided ?? 0)}>

@@ -6,7 +6,7 @@ import { counted, countText, UNAVAILABLE } from '../parts/format.js';
 import { Visible } from '../records/value-text.js';
 import { Badges } from './figures.js';
 import { type FigureColumn, filterTextOf, type ListRow, sharedFilterText, stateCounts } from './list-rows.js';
-import { type GroupOrViewStatus, inHeldOrder, isPrivateView, isView, NO_MATCH_LAG } from './standing.js';
+import { type GroupOrViewStatus, inHeldOrder, isPrivateView, isView, whyNoMatchLag } from './standing.js';
 import { NO_FILTER_READ, targetOf } from './watched.js';
 
 /** More rows than anyone reads, and few enough to draw at each refresh. */
@@ -97,7 +97,11 @@ function Row({ row: { name, members }, wanted, columns, tenantsHref }: RowProps 
       {columns.map(({ heading, cellOf }) => {
         const { count, text, missing, isBound } = cellOf(members);
         return (
-          <td class={count ? 'figure' : 'figure muted'} data-label={heading} title={isBound ? NO_MATCH_LAG : missing}>
+          <td
+            class={count ? 'figure' : 'figure muted'}
+            data-label={heading}
+            title={isBound ? whyNoMatchLag(members.filter(isView).flatMap(({ groups }) => groups)) : missing}
+          >
             {text}
           </td>
         );

@@ -3,6 +3,7 @@
  */
 import type { GroupStatus, ViewReader, ViewStatus } from '../../client/client.js';
 import { shownLag } from '../../core/shown-lag.js';
+import { type Condition, conditionsOf } from '../../core/view-health.js';
 import { countText, sumOf, UNAVAILABLE } from '../parts/format.js';
 
 export type GroupOrViewStatus = GroupStatus | ViewStatus;
@@ -20,7 +21,15 @@ export interface Lag {
   readonly isBound?: boolean;
 }
 
-export const NO_MATCH_LAG = "It isn't measured whether matches wait.";
+const TONES: readonly State['tone'][] = ['bad', 'warn', 'plain'];
+
+/** In place of labels that are too long for a badge, or say too little without their detail. */
+const BADGES: Partial<Record<Condition['code'], string>> = {
+  mostly_left_out: 'leaves out nearly all',
+  unknown: 'broker unavailable',
+};
+
+const NO_MATCH_LAG = "It isn't measured whether matches wait.";
 
 export function isView(status: GroupOrViewStatus): status is ViewStatus {
   return 'name' in status;
@@ -47,13 +56,18 @@ function lagOfGroup({ lag, problem, partitions }: Pick<ViewReader, 'lag' | 'prob
   return { count, missing: problem?.detail ?? "It wasn't measured." };
 }
 
+export function whyNoMatchLag(readers: readonly ViewReader[]): string {
+  const cause = readers.find((reader) => shownLag(reader) === undefined)?.match_lag_problem;
+  return cause === undefined ? NO_MATCH_LAG : `${NO_MATCH_LAG} ${cause.detail}`;
+}
+
 /** The lag of a view's group counts from its first waiting match. */
 export function lagOfReader(reader: ViewReader): Lag {
   const count = shownLag(reader);
   if (count !== undefined) return { count };
   if (reader.lag) return { count: reader.lag, isBound: true };
   const all = lagOfGroup(reader);
-  return all.count === undefined ? all : { count: undefined, missing: all.missing ?? NO_MATCH_LAG };
+  return all.count === undefined ? all : { count: undefined, missing: all.missing ?? whyNoMatchLag([reader]) };
 }
 
 /** A view has the highest lag of its groups. */
@@ -75,37 +89,24 @@ export function lagText({ count, missing, isBound }: Lag): string {
   return missing === undefined ? countText(count) : `at least ${countText(count)}`;
 }
 
-/** Says why Winnow's login fails for a private view, which then stands still, unless a problem tells that already. */
-export function loginFailureOf(view: ViewStatus): string | undefined {
-  const isTold = view.problems.some(({ code }) => code === 'base_forbidden');
-  return view.private && !isTold ? view.fetching?.detail : undefined;
+/** The worst comes first. */
+export function statesOf(status: GroupOrViewStatus): State[] {
+  const conditions = conditionsOf(isView(status) ? status : { ...status, groups: [status] });
+  const states = new Map(conditions.map((one) => [one.code, { label: badgeOf(one, status), tone: toneOf(one) }]));
+  if (states.size > 0) return [...states.values()].toSorted((a, b) => TONES.indexOf(a.tone) - TONES.indexOf(b.tone));
+  // Only the revision tells whether it is paused.
+  return [status.binding && !status.revision ? { label: 'not stuck', tone: 'plain' } : { label: 'ok', tone: 'good' }];
 }
 
-/** The worst comes first. A missing commit is no failure to measure. */
-export function statesOf(status: GroupOrViewStatus): State[] {
-  const view = isView(status) ? status : undefined;
-  const readers: readonly Pick<ViewReader, 'problem' | 'may_miss'>[] = isView(status) ? status.groups : [status];
-  const problems = [view?.groups_problem, ...readers.map(({ problem }) => problem)];
-  const states: State[] = [];
-  const add = (label: string, tone: State['tone']): number => states.push({ label, tone });
-  if (status.stuck) add('stuck', 'bad');
-  if (status.mostly_left_out) add('leaves out nearly all', 'bad');
-  for (const { code } of view?.problems ?? []) if (code !== 'unknown') add(code.replaceAll('_', ' '), 'bad');
-  if (view !== undefined && loginFailureOf(view) !== undefined) add("can't fetch", 'bad');
-  if (view?.access?.warnings.some(({ reason }) => reason === 'no_acl')) add('no ACL', 'warn');
-  if (view?.access?.warnings.some(({ reason }) => reason === 'open_base')) add('open base', 'warn');
-  if (view?.access?.warnings.some(({ reason }) => reason === 'acls_not_enforced')) add('ACLs in doubt', 'warn');
-  if (view?.groups.some(({ fell_to_zero }) => fell_to_zero)) add('a group fell to 0', 'warn');
-  if (readers.some(({ may_miss }) => may_miss)) add(view ? 'a group may miss matches' : 'may miss matches', 'warn');
-  if (view?.state === 'paused' || status.revision?.enabled === false) add('paused', 'warn');
-  else if (status.waiting !== undefined) add('waits', 'warn');
-  if (view?.throttled) add('throttled', 'plain');
-  if (view?.problems.some(({ code }) => code === 'unknown')) add('broker unavailable', 'warn');
-  else if (problems.some((problem) => problem && problem.code !== 'no_commit')) add('not measured', 'warn');
-  if (view?.state === 'deleted') add('deleted', 'plain');
-  // Only the revision tells whether it is paused.
-  else if (states.length === 0 && status.binding && !status.revision) add('not stuck', 'plain');
-  return states.length === 0 ? [{ label: 'ok', tone: 'good' }] : states;
+function badgeOf({ code, label }: Condition, status: GroupOrViewStatus): string {
+  if (code === 'may_miss' && !isView(status)) return 'may miss matches';
+  return BADGES[code] ?? label.replaceAll('_', ' ');
+}
+
+/** Red is for what the gauge counts as broken or stuck. */
+function toneOf({ state, severity }: Condition): State['tone'] {
+  if (state === 'broken' || state === 'stuck') return 'bad';
+  return severity === 'note' ? 'plain' : 'warn';
 }
 
 /** Stuck ones first, then those with problems, then by lag. */

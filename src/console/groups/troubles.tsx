@@ -2,6 +2,8 @@
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import { faultAdvice, faultText, type GroupFault, type ViewStatus } from '../../client/client.js';
+import { isDamage } from '../../core/record/fault-advice.js';
+import { conditionsOf } from '../../core/view-health.js';
 import { definitionOf, withoutLists } from '../deliver/definition.js';
 import { go, type Params } from '../parts/address.js';
 import { agoText, counted } from '../parts/format.js';
@@ -11,7 +13,7 @@ import { useSession } from '../parts/session.js';
 import { Message, Notes } from '../parts/states.js';
 import { RecordPanel } from '../records/record-panel.js';
 import { SkipDialog, type Watched } from './confirmations.js';
-import { faultsOf, isView, loginFailureOf, type GroupOrViewStatus } from './standing.js';
+import { faultsOf, isView, type GroupOrViewStatus } from './standing.js';
 import { placeOfStatus, rightsOn } from './watched.js';
 
 export function Troubles(watched: Watched): VNode {
@@ -31,7 +33,7 @@ function viewNotesOf(view: ViewStatus): string[] {
   const notes = problems.map(({ code, detail, remedy }) =>
     code === 'base_forbidden' ? `Its consumers wait. ${detail}` : inOwnWords(detail, remedy),
   );
-  const failure = loginFailureOf(view);
+  const failure = conditionsOf(view).find(({ code }) => code === 'cannot_fetch')?.detail;
   if (failure !== undefined) notes.push(`Its consumers wait, because Winnow can't fetch ${topic}. ${failure}`);
   if (fetching?.mode === 'fallback')
     notes.push(`The broker sends ${topic} to each consumer separately. ${fetching.detail}`);
@@ -56,9 +58,8 @@ function Stuck({ ask, fault, isFirst, ...asked }: Watched & { fault: GroupFault;
   const { status } = asked;
   const { partition_id: partition, reason } = fault;
   const place = placeOfStatus(status);
-  const isDamage = reason.startsWith('source_');
   // Damage, an offset of another log, or a long wait is no record.
-  const isRecord = !isDamage && reason !== 'stalled';
+  const isRecord = !isDamage(fault) && reason !== 'stalled';
   const mayLook = isRecord && place !== undefined && me.maySearch(membersOf(place));
   const [offset, setOffset] = useState(isFirst ? fault.offset : undefined);
   const whyHidden = place ? 'You may not search the topic.' : "Its broker or store isn't known.";
@@ -73,7 +74,7 @@ function Stuck({ ask, fault, isFirst, ...asked }: Watched & { fault: GroupFault;
           Its consumers first stopped here {agoText(fault.at_micros)}.{' '}
           {fault.other_views && `It also stops ${counted(fault.other_views, 'other view')}. `}
           {isRecord && <Message text={faultAdvice(fault, '"Change filter" can also leave out all such records.')} />}
-          {isDamage && 'The log is damaged or was replaced. Reset the offset to go on.'}
+          {isDamage(fault) && 'The log is damaged or was replaced. Reset the offset to go on.'}
         </p>
         {isRecord && !mayLook && <p class="muted">The record is unavailable. {whyHidden}</p>}
         <div class="row">

@@ -35,6 +35,11 @@ export interface Advised {
   readonly mayPass?: boolean;
 }
 
+/** True if the log is damaged or was replaced, so that no single record is at fault. */
+export function isDamage({ reason }: NamedFault): boolean {
+  return reason === 'source_corrupt' || reason === 'source_changed';
+}
+
 /** Why a reader of the Kafka listener is stuck at a batch that is too large to unpack. No filter gives this reason. */
 export const OVERSIZED_BATCH = 'oversized_batch';
 

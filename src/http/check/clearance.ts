@@ -10,7 +10,7 @@ import { listsIn } from '../../catalog/views/hiding.js';
 import { checkPrivateFilter } from '../../catalog/views/privacy.js';
 import { refuse } from '../../core/error-codes.js';
 import type { Finding } from '../../wire/filter-request.js';
-import { isWaivable, nameFindingOf, refusedFindings } from '../../wire/findings.js';
+import { isWaivable, withLevel, refusedFindings } from '../../wire/findings.js';
 import type { RouteCall } from '../route.js';
 import { ifThere } from '../routes/catalog-change.js';
 import { definitionIn } from '../routes/groups.js';
@@ -53,7 +53,7 @@ async function strictFindings(call: RouteCall, change: ViewChange, isReplacing: 
   const { view, last } = change;
   const ofFilter = (await checkViewChange(call, change)).findings;
   const { warnings = [] } = isReplacing ? {} : await checkNewView(call, view.topic, view.private);
-  const findings = [...warnings.map(nameFindingOf), ...ofFilter];
+  const findings = [...warnings.map(withLevel), ...ofFilter];
   const refused = refusedFindings(findings, last.state === 'living');
   if (refused.length > 0) refuse('conflict', refusalText(refused), { findings });
   return findings;

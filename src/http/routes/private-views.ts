@@ -57,7 +57,7 @@ function refuseFor(problem: ViewProblem | undefined): void {
 
 /** Returns the member `access` of a status, which only a living private view has. */
 export async function accessInStatus(
-  { admin }: KafkaSide,
+  { admin, knownAccess }: KafkaSide,
   view: StoredView,
   mayManageBase: boolean,
   asked?: AskedBases,
@@ -65,5 +65,7 @@ export async function accessInStatus(
   if (!view.private || view.state === 'deleted') return undefined;
   const access = accessOf(admin, view.name, mayManageBase ? view.topic : undefined, asked);
   const answer = await Promise.race([access, pause(ANSWER_MS_MAX, 'late' as const, { ref: false })]);
-  return answer === 'late' ? unlistedAccess(admin, view.name, "The broker doesn't answer in time.") : answer;
+  if (answer === 'late') return unlistedAccess(admin, view.name, "The broker doesn't answer in time.");
+  if (mayManageBase) knownAccess.note(view, answer);
+  return answer;
 }

@@ -2,7 +2,7 @@
 import type { ViewProgress } from '../../catalog/catalog.js';
 import { inView, validationOf } from '../../catalog/selection.js';
 import { notPrivateWarning } from '../../catalog/views/hiding.js';
-import type { StoredView, TopicHistory, ViewName } from '../../catalog/views/view.js';
+import type { KnownGroup, StoredView, TopicHistory, ViewName } from '../../catalog/views/view.js';
 import { MANAGE_VIEW, mayDo, SEE_VIEW } from '../../core/access/caller.js';
 import type { Action } from '../../core/access/permission.js';
 import { STATUS_LIST_MS } from '../../core/limits/status-limits.js';
@@ -12,7 +12,9 @@ import type { LagOptions } from '../../status/group-lag.js';
 import type { AskedBases } from '../../views/acls.js';
 import { fallOf } from '../../positions/falls.js';
 import { deletionWarning } from '../../views/other-winnow.js';
+import type { ViewFigures } from '../../wire/group-status.js';
 import type { ViewStatus } from '../../wire/views.js';
+import type { Warning } from '../../wire/warnings.js';
 import type { KafkaSide } from '../app-options.js';
 import type { RouteCall } from '../route.js';
 import { fetchingOf, loginFactsOf } from './base-fetching.js';
@@ -36,7 +38,8 @@ export async function statusesOf(
   { hasMembers = false, hasMatchLag = false, kafkaGroups, isReused = false }: StatusOptions = {},
 ): Promise<ViewStatus[]> {
   const { admin, reconciler, address, settings } = kafka;
-  if (hasMatchLag && !isReused) await call.groupGauges.refreshMatchLags();
+  const isAnyMeasured = hasMatchLag && views.some((view) => kafka.matchLag.whyOff(view) === undefined);
+  if (isAnyMeasured) await call.groupGauges.refreshMatchLags(isReused);
   const lags = lagMeasurementOf(call, { gone: call.trace.gone, groupMsMax: STATUS_LIST_MS, kafkaGroups });
   await call.groupMonitor?.saved();
   const measured = async (
@@ -51,8 +54,7 @@ export async function statusesOf(
     const unread = await lags.unreadOf(view.stream, view.topic, hasMatchLag ? figures.groups : [], view.name);
     const groups = figures.groups.map((reader, at) => {
       const ranges = unread.get(reader.group);
-      const match_lag = ranges && kafka.matchLag?.lastOf(view, reader.group, ranges);
-      return { ...reader, ...members[at], ...(match_lag !== undefined && { match_lag }) };
+      return { ...reader, ...members[at], ...(ranges && kafka.matchLag.membersOf(view, reader.group, ranges)) };
     });
     const topic_warning = deletionWarning(
       view.name,
@@ -101,13 +103,8 @@ export async function statusesOf(
     Promise.all(views.map(accessIfShown)),
     inTurn(),
   ]);
-  const byGroup = new Map(known.map((one) => [one.topicId + one.group, one]));
+  const byGroup = byTopicAndGroup(known);
   const whole = statuses.map((status, at) => {
-    const groups = status.groups.map((reader) => {
-      const offsets = status.state === 'deleted' ? undefined : byGroup.get(status.topic_id + reader.group);
-      const fall = offsets && fallOf(offsets, status.name, address());
-      return { ...reader, ...(fall && { fell_to_zero: fall }) };
-    });
     const { stream, topic, state } = status;
     // SAFETY: a service with a listener has a catalog, and so a monitor.
     const fetching = fetchingOf(call.groupMonitor!.baseReads.of(topic), {
@@ -117,11 +114,9 @@ export async function statusesOf(
       maySeeBase: SEE_VIEW.some((action) => may(call, action, { stream, name: topic })),
     });
     const access = accesses[at];
-    const isOpen = !status.private && hidesFields(status.revision?.beside ?? {});
-    const warnings = [...(isOpen ? [notPrivateWarning(status.name, topic)] : []), ...tenantWarnings(status)];
+    const warnings = warningsInStatus(status);
     return {
-      ...status,
-      groups,
+      ...withFalls(status, status, byGroup, address()),
       problems: problems[at]!,
       ...(warnings.length > 0 && { warnings }),
       ...(state !== 'deleted' && { fetching }),
@@ -131,6 +126,32 @@ export async function statusesOf(
     };
   });
   return withSharedStops(call, whole);
+}
+
+export function warningsInStatus(view: StoredView & Pick<ViewStatus, 'revision'>): Warning[] {
+  const isOpen = !view.private && hidesFields(view.revision?.beside ?? {});
+  return [...(isOpen ? [notPrivateWarning(view.name, view.topic)] : []), ...tenantWarnings(view)];
+}
+
+export type KnownGroups = ReadonlyMap<string, KnownGroup>;
+
+export function byTopicAndGroup(known: readonly KnownGroup[]): KnownGroups {
+  return new Map(known.map((one) => [one.topicId + one.group, one]));
+}
+
+/** Gives `fell_to_zero` to the groups of a living view. */
+export function withFalls<Figures extends Pick<ViewFigures, 'groups'>>(
+  figures: Figures,
+  { name, topic_id, state }: StoredView,
+  known: KnownGroups,
+  address: string,
+): Figures & Pick<ViewStatus, 'groups'> {
+  const groups = figures.groups.map((reader) => {
+    const offsets = state === 'deleted' ? undefined : known.get(topic_id + reader.group);
+    const fall = offsets && fallOf(offsets, name, address);
+    return { ...reader, ...(fall && { fell_to_zero: fall }) };
+  });
+  return { ...figures, groups };
 }
 
 function may({ trace: { caller } }: RouteCall, action: Action, { stream, name }: ViewName): boolean {

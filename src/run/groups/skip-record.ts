@@ -9,6 +9,7 @@ import type { Catalog } from '../../catalog/catalog.js';
 import { Refusal, refuse } from '../../core/error-codes.js';
 import { identityOfPage } from '../../core/log-identity.js';
 import { commandText } from '../../core/shell-word.js';
+import { isDamage } from '../../core/record/fault-advice.js';
 import type { ScanQuery, TopicPlace } from '../../scan/plan/query.js';
 import type { PlainPage } from '../../scan/pages/plain-page.js';
 import type { WantedPlace } from './locate-offset.js';
@@ -36,10 +37,7 @@ export async function skipRecord(
   const met = progress?.faults.get(partition_id);
   // Damage isn't one record, and a skip doesn't fix an offset of another log.
   const isInSegments =
-    progress?.place === undefined &&
-    met?.isStuck === true &&
-    met.fault.offset === offset &&
-    !met.fault.reason.startsWith('source_');
+    progress?.place === undefined && met?.isStuck === true && met.fault.offset === offset && !isDamage(met.fault);
   const findInLog = async (): Promise<PlainPage> => {
     const query: ScanQuery = {
       place: { ...log(), source: { stream: group.stream, topic: group.topic, generation }, partition_id, isolation },

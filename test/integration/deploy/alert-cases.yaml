@@ -292,6 +292,20 @@ tests:
         eval_time: 20m
         exp_samples: [{ labels: '{alertname="WinnowRenewalFails"}', value: 1 }]
 
+  - name: an open base fires once for all replicas, but no other condition does, and no ACL that comes soon
+    interval: 1m
+    input_series:
+      - { series: 'up{job="winnow", instance="a"}', values: 1x30 }
+      - { series: 'winnow_view_conditions{instance="a", code="open_base"}', values: 0x9 2x20 }
+      - { series: 'winnow_view_conditions{instance="b", code="open_base"}', values: 0x10 2x19 }
+      - { series: 'winnow_view_conditions{instance="a", code="no_acl"}', values: 1x3 0x26 }
+      - { series: 'winnow_view_conditions{instance="a", code="acls_not_checked"}', values: 1x30 }
+    promql_expr_test:
+      - { expr: 'count_over_time(ALERTS{alertstate="firing"}[14m])', eval_time: 14m, exp_samples: [] }
+      - expr: *firing
+        eval_time: 20m
+        exp_samples: [{ labels: '{alertname="WinnowViewNotPrivate"}', value: 1 }]
+
   - name: a group that may miss matches fires once, but not while it is new
     interval: 1m
     input_series:

@@ -3,7 +3,7 @@
  * (docs/operating/monitoring.md).
  */
 import { expect, it } from 'vitest';
-import { groupSubject, readerProblems } from '../../../src/cli/admin/group-status.js';
+import { groupSubject, mostlyLeftOutText } from '../../../src/cli/admin/group-status.js';
 import { LEFT_OUT_RECENT_RECORDS } from '../../../src/core/limits/status-limits.js';
 import { faultAdvice } from '../../../src/core/record/fault-advice.js';
 import { GROUP } from '../../support/catalog/catalog-scene.js';
@@ -105,9 +105,7 @@ it('warns of a wrong codec although few records are validated, and stops no part
   expect(unvalidated).toBeGreaterThan(1000);
   expect(await stage.counted('records_unvalidated_total')).toEqual({ undefined: unvalidated });
   expect(stage.warnings).toMatchObject([{ advice: expect.stringContaining("filter's codec") }]);
-  expect(readerProblems(status, groupSubject(status))).toEqual([
-    expect.stringContaining(`of ${4000 - unvalidated} validated`),
-  ]);
+  expect(mostlyLeftOutText(status, groupSubject(status))).toContain(`of ${4000 - unvalidated} validated`);
 });
 
 it("doesn't take foreign records for nearly all, although they are nearly all that are validated", async () => {

@@ -1,0 +1,59 @@
+/** Words the conditions of views and groups for `winnow kafka check`. */
+import { type Condition, conditionsOf } from '../../core/view-health.js';
+import type { GroupStatus } from '../../wire/group-status.js';
+import type { ViewStatus } from '../../wire/views.js';
+import { type GroupOrView, groupSubject, mostlyLeftOutText, stuckTexts, waitTexts } from './group-status.js';
+import type { KafkaFindings } from './kafka-report.js';
+import { resumeHint, subjectOf } from './view-status.js';
+
+/** All views of one report share `told`. Nothing about a deleted view is a problem. */
+export function addViewConditions(status: ViewStatus, findings: KafkaFindings, told: Set<string>): void {
+  const { name: view, state } = status;
+  const subject = subjectOf(status);
+  for (const condition of conditionsOf(status)) {
+    const { code, group } = condition;
+    const severity = state === 'deleted' ? 'warning' : condition.severity;
+    const about = { code, severity, view, ...(group !== undefined && { group }) };
+    const texts = readerTexts(condition, status, subject, told) ?? [viewText(condition, status)];
+    for (const detail of texts) findings.add({ ...about, detail });
+    if (texts.length === 0) findings.addTold({ ...about, detail: condition.detail });
+  }
+}
+
+/** The caller looks at the group's revision, which its status may lack. The check doesn't need its lag. */
+export function addGroupConditions(status: GroupStatus, findings: KafkaFindings): void {
+  const { revision: _revision, ...facts } = status;
+  const { group, may_miss = [] } = status;
+  for (const condition of conditionsOf({ ...facts, groups: [{ group, may_miss }] })) {
+    const { code, severity, detail: cause } = condition;
+    const texts = readerTexts(condition, status, groupSubject(status), new Set()) ?? [`Group ${group}: ${cause}`];
+    for (const detail of texts) findings.add({ code, severity, group, detail });
+  }
+}
+
+/** Returns undefined if the condition's own detail says enough, and nothing if another sentence has told of it. */
+function readerTexts(
+  { code, group, detail }: Condition,
+  status: ViewStatus | GroupStatus,
+  subject: GroupOrView,
+  told: Set<string>,
+): string[] | undefined {
+  if (code === 'stuck') return stuckTexts(status, subject, told);
+  if (code === 'waits') return waitTexts(status, subject);
+  if (code === 'mostly_left_out') return [mostlyLeftOutText(status, subject)];
+  if (code !== 'may_miss') return undefined;
+  return [
+    `Group ${group} may miss matches of ${'name' in status ? `the view ${status.name}` : status.topic}. ${detail}`,
+  ];
+}
+
+function viewText({ code, group, detail }: Condition, status: ViewStatus): string {
+  const { name, access, warnings = [] } = status;
+  if (code === 'paused') return `View ${name} is paused. ${resumeHint(status)}`;
+  if (code === 'deleted') return `View ${name} is deleted, so any consumer that still reads it waits.`;
+  // This one is about the cluster, so all views share the sentence.
+  if (code === 'acls_not_enforced') return detail;
+  if (group !== undefined) return `Group ${group} on the view ${name}: ${detail}`;
+  const isWarning = [...warnings, ...(access?.warnings ?? [])].some(({ reason }) => reason === code);
+  return `View ${name}: ${isWarning ? `${code}. ` : ''}${detail}`;
+}
