@@ -195,11 +195,12 @@ export function itWorksIn(project: Project): void {
 /** Declares the test of the installed types. It takes ten seconds alone, and ten times that beside the release suite. */
 export function itHasTypesIn(project: Project): void {
   it(
-    "passes tsc --strict on the client's examples and on the guard, with no other setting",
+    "passes tsc --strict on the client's examples, the guard and the filters that the types refuse, with no other setting",
     { timeout: 600_000 },
     async () => {
       cpSync(project.path('node_modules/winnow/examples'), project.folder, { recursive: true });
       project.write('guard.ts', "export * from 'winnow/guard';");
+      cpSync(join(ROOT, 'test/fixtures/refused-types.ts'), project.path('refused-types.ts'));
       // One example imports this. All of Node's types would hide it if the package needed them.
       project.write(
         'timers.d.ts',

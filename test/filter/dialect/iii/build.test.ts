@@ -1,4 +1,4 @@
-/** The builder: its text is the normal form, its types refuse what the language does, and it runs without Node. */
+/** The builder: its text is the normal form, and it runs without Node. */
 import { readFileSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { describe, expect, it } from 'vitest';
@@ -61,31 +61,19 @@ describe('a path', () => {
   });
 });
 
-it('what the language refuses does not compile, or is refused by the service', () => {
-  const illegal: readonly IiiFilter[] = [
-    // @ts-expect-error no such root
+it('the service refuses what the types do (fixtures/refused-types.ts)', () => {
+  const illegal = [
     { 'inptu.a': { $eq: 1 } },
-    // @ts-expect-error no literal shorthand
     { 'input.a': 1 },
-    // @ts-expect-error at least one operator
     { 'input.a': {} },
-    // @ts-expect-error no such operator
     { 'input.a': { eq: 1 } },
-    // @ts-expect-error an order needs a number or text
     { 'input.a': { $gt: true } },
-    // @ts-expect-error a list
     { 'input.a': { $in: 1 } },
-    // @ts-expect-error no logic among operators
     { 'input.a': { $eq: 1, $not: {} } },
-    // @ts-expect-error the element only inside `$any`
     { '@.a': { $eq: 1 } },
-    // @ts-expect-error inside `$any` paths start at the element
     { 'input.a': { $any: { 'input.b': { $eq: 1 } } } },
-    // @ts-expect-error operators or paths, not both
     { 'input.a': { $any: { $eq: 1, '@.b': { $eq: 1 } } } },
-    // @ts-expect-error at least one filter
     { $or: [] },
-    // @ts-expect-error operators need a path
     { $eq: 1 },
   ];
   for (const filter of illegal) {

@@ -85,13 +85,7 @@ describe('the builder refuses', () => {
     expect(problemFrom(build).code).toBe('invalid_request');
   });
 
-  it('literals that an operator does not take, by type', () => {
-    // @ts-expect-error Booleans have no order.
-    pred('a', 'lt', laser.boolean(true));
-    // @ts-expect-error A header is never compared with null.
-    laser.header('k', 'eq', laser.NULL);
-    // @ts-expect-error `in` takes a list.
-    pred('a', 'in', string('x'));
+  it('an empty list', () => {
     expect(
       problemFrom(() =>
         compileLaser(laser.laserText({ expr: not(pred('a', 'in', laser.list())), codec: 'json' }), strict),
