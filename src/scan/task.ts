@@ -26,6 +26,7 @@ import type { LeftOut, PageFault } from '../wire/page.js';
 import type { PagePolicy } from '../wire/policy.js';
 import type { StartInput } from '../wire/scan-request.js';
 import type { DiffPart, DiffReply, Origin, PreviewRecord, PreviewReply } from '../wire/preview.js';
+import type { AsksWhy, SaysWhy } from '../wire/rejection.js';
 import type { TenantMatches } from '../wire/tenant-sample.js';
 import type { Warning } from '../wire/warnings.js';
 import type { LogState, ReaderPlace } from '../core/same-log.js';
@@ -369,7 +370,7 @@ interface Explaining<Found> {
   readonly origin?: Origin | undefined;
 }
 
-export interface PreviewTask extends Explaining<PreviewFound> {
+export interface PreviewTask extends Explaining<PreviewFound>, AsksWhy {
   readonly kind: 'preview';
   readonly maxRecords: number;
   readonly explain: boolean;
@@ -390,7 +391,7 @@ export interface FieldsTask extends Explaining<Uint8Array> {
 export interface TrialTask extends Explaining<TrialFound>, TrialTerms {}
 
 /** Carried from slice to slice of a preview. */
-export interface PreviewFound {
+export interface PreviewFound extends SaysWhy {
   readonly funnel: FunnelState;
   /** The counts of the parts that are finished. */
   readonly verdicts: Pick<PreviewReply, 'matched' | 'rejected' | 'unevaluated_count' | 'dropped' | 'left_out'>;

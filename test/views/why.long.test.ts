@@ -1,5 +1,5 @@
 /** `winnow view why` on each kind of record and view, and who may ask it, against a mock cluster. */
-import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
+import { afterAll, beforeAll, beforeEach, expect, it, onTestFinished } from 'vitest';
 import { askWhy } from '../../src/cli/admin/why-records.js';
 import { VIEW_WHY } from '../../src/cli/mcp/view-why-tool.js';
 import { cel, Winnow } from '../../src/client/client.js';
@@ -44,15 +44,23 @@ beforeEach(() => {
   log = stage.broker.log(base);
 });
 
-it('names the condition of the revision that ran, and follows the group through a reset', async () => {
+it('names the condition of the change that ran, and follows the group through a reset', async () => {
   log.append([US, EU]);
   await view().create(base, IN_EU);
   commit(2);
   await view().change(cel`id > 0`);
-  const { code, out } = await command(['--where', 'id == 2']);
+  const { code, out, error } = await command(['--where', 'id == 2']);
   expect(code).toBe(0);
-  expect(out).toContain(`${base}, partition 0, offset 0: It is in the log.\nNow: Revision 2 selects it.\n`);
-  expect(out).toContain('billing (commit 2): rejected\n  Revision 1 rejects it, by the condition: region == "eu"\n');
+  expect(out.trimEnd().split('\n')).toEqual([
+    `${base}, partition 0, offset 0: It is in the log.`,
+    '',
+    'billing (commit 2): rejected',
+    '  Change 1 needs region == "eu", but region is "us".',
+    '  The group gets it if it goes back.',
+    '',
+    'Now: Change 2 lets it through.',
+  ]);
+  expect(error).toBe('');
   commit(0);
   await view().pause();
   expect(await answerAt(0)).toMatchObject({
@@ -116,8 +124,107 @@ it.each([
   log.append(values, { each: { key: 'k' } });
   await view().create(base, { ...filter, as_table });
   commit(2);
-  expect((await why(0)).now!.detail).toBe('Revision 1 selects it.');
+  expect((await why(0)).now!.detail).toBe('Change 1 lets it through.');
   expect(await answerAt(1)).toMatchObject({ answer: 'selected', verdicts: [{ as_delete: true }] });
+});
+
+it('says a reason once for all groups that share it', async () => {
+  log.append([US]);
+  await view().create(base, IN_EU);
+  commit(1);
+  stage.broker.commits.set('shipping', name);
+  stage.broker.offsets.set('shipping', [1]);
+  onTestFinished(() => void stage.broker.commits.delete('shipping'));
+  const { out } = await command(['--partition', '0', '--offset', '0']);
+  expect(out).toContain('billing (commit 1): rejected\nshipping (commit 1): rejected\n  Change 1 needs');
+  expect(out.match(/Change 1/g)).toHaveLength(1);
+});
+
+it('numbers a filter by the change that set it, also after a rewind', async () => {
+  log.append([US]);
+  await view().create(base, IN_EU);
+  commit(1);
+  await view().change(cel`id > 5`);
+  const rewind = { groups: ['billing'], to_change: 1, auto_offset_reset: 'earliest' };
+  const { status, text } = await stage.send('owner', `/v1/views/${name}/rewind`, rewind);
+  expect(status, text).toBe(200);
+  expect((await why(0)).now).toMatchObject({ change: 2, revision: 2 });
+  await view().change(cel`id > 6`);
+  expect((await why(0)).now).toMatchObject({ change: 4, revision: 3, detail: expect.stringMatching(/^Change 4 /) });
+});
+
+it.each([
+  ['id > 0 && totl > 5', 'totl > 5, but totl is missing'],
+  ['id == 1 || region == "eu"', 'id == 1 || region == "eu", but id is 2 and region is "us"'],
+  ['id > 0 && !(region == "us")', '!(region == "us"), but region is "us"'],
+  ['region != "us"', 'region != "us", but region is "us"'],
+  ['!has(note)', '!has(note), but note is null'],
+  ['"c" in tags', '"c" in tags, but tags is ["a", "b"]'],
+  ['items.exists(i, i.n > 1)', 'items.exists(i, i.n > 1), but items is [an object]'],
+  ['record.key == "x"', 'record.key == "x", but record.key is "k"'],
+  ['headers.tenant == "x"', 'headers.tenant == "x", but headers.tenant is missing'],
+  ['long == ""', `long == "", but long is "${'é'.repeat(79)}…`],
+  ['search("absent")', `search("absent"), which the record doesn't meet`],
+])('gives the failing condition of %s, with its values', async (filter, needs) => {
+  const more = { note: null, tags: ['a', 'b'], items: [{ n: 1 }], long: 'é'.repeat(500) };
+  log.append([JSON.stringify({ id: 2, region: 'us', ...more })], { each: { key: 'k' } });
+  await view().create(base, { dialect: 'cel', filter });
+  expect((await why(0)).now!.detail).toBe(`Change 1 needs ${needs}.`);
+});
+
+it('gives the value for a filter in another language', async () => {
+  log.append([US]);
+  await view().create(base, { dialect: 'net', filter: { path: 'region', value: 'eu' } });
+  expect((await why(0)).now!.fields).toEqual([{ field: 'region', value: '"us"' }]);
+});
+
+it('audits an answer with a value as a record, and gives none once the view hides a field', async () => {
+  const auditedAt = async (offset: number) => {
+    stage.pass(PERIOD_MS);
+    audited.length = 0;
+    const reply = await why(offset);
+    stage.pass(PERIOD_MS);
+    return [reply, audited.find((line) => 'view' in line && line.view === name)] as const;
+  };
+  log.append([US, '{"id":3}']);
+  await view().create(base, IN_EU);
+  commit(2);
+  expect((await auditedAt(0))[1]).toMatchObject({ records: 1 });
+  await view().change({ ...IN_EU, hide: ['region'] });
+  const [reply, line] = await auditedAt(0);
+  expect(reply.groups[0]!.verdicts).toMatchObject([{ change: 1, condition: 'region == "eu"', fields: [] }]);
+  expect(JSON.stringify(reply)).not.toMatch(/\bus\b/);
+  expect(line).toMatchObject({ records: 0, counted: 1 });
+  expect((await why(1)).now!.detail).toContain('region is missing');
+});
+
+it('explains each kind of change event by the row that the view tests', async () => {
+  const [small, large] = [30, 80].map((total) => ({ region: 'eu', total }));
+  const events = [
+    { op: 'd', before: small, after: null, source: { table: 'orders' } },
+    { op: 'd', before: large, after: null, source: { table: 'orders' } },
+    { op: 'u', before: large, after: small, source: { table: 'orders' } },
+    { op: 't', source: { table: 'orders' } },
+    { op: 't', source: { table: 'users' } },
+  ];
+  log.appendRecords([...events.map((event) => JSON.stringify(event)), null].map((value) => ({ key: 'k', value })));
+  const filter = cel`after.region == "eu" && after.total > 50 && source.table == "orders"`;
+  await view().create(base, { ...filter, as_table: 'debezium' });
+  const replies = await Promise.all([0, 1, 2, 3, 4, 5].map(why));
+  expect(replies.map(({ now }) => [now!.verdict, now!.as_delete, now!.condition, now!.fields])).toEqual([
+    ['rejected', undefined, 'after.total > 50', [{ field: 'before.total', value: '30' }]],
+    ['selected', true, undefined, undefined],
+    ['selected', true, 'after.total > 50', [{ field: 'after.total', value: '30' }]],
+    ['selected', true, undefined, undefined],
+    ['rejected', undefined, 'source.table == "orders"', [{ field: 'source.table', value: '"users"' }]],
+    ['rejected', undefined, undefined, undefined],
+  ]);
+});
+
+it('blames the key if an upsert view sends no tombstone', async () => {
+  log.append([US], { each: { key: 'k' } });
+  await view().create(base, { ...cel`region == "eu" && record.key == "x"`, as_table: 'upsert' });
+  expect((await why(0)).now).toMatchObject({ verdict: 'rejected', condition: 'record.key == "x"' });
 });
 
 it('only a whole search says that no record matches', async () => {

@@ -5,6 +5,7 @@
  */
 import type { Command } from 'commander';
 import { refuse } from '../../core/error-codes.js';
+import { whyAnswersOf } from '../../core/why-answers.js';
 import type { WhyGroup, WhyReply } from '../../wire/view-why.js';
 import { countOf } from '../command-output.js';
 import { microsOf } from '../search/time-options.js';
@@ -71,16 +72,17 @@ async function why({ winnow, output }: ServiceAccess, view: string, options: Why
   return replies.length === 0 ? EXIT_NO_RECORD : EXIT_DONE;
 }
 
-function linesOf({ topic, partition_id, offset, detail, now, groups }: WhyReply): string[] {
+function linesOf(reply: WhyReply): string[] {
+  const { alike, now } = whyAnswersOf(reply.groups, reply.now);
   return [
     '',
-    `${topic}, partition ${partition_id}, offset ${offset}: ${detail}`,
-    ...(now ? [`Now: ${now.detail}`] : []),
-    ...(groups.length === 0 ? ['Winnow sees no group on this view.'] : groups.flatMap(groupLines)),
+    `${reply.topic}, partition ${reply.partition_id}, offset ${reply.offset}: ${reply.detail}`,
+    ...alike.flatMap(({ groups, reasons }) => ['', ...groups.map(headlineOf), ...reasons.map((one) => `  ${one}`)]),
+    ...(alike.length === 0 ? ['Winnow sees no group on this view.'] : []),
+    ...(now ? ['', `Now: ${now}`] : []),
   ].map((line) => shown(line));
 }
 
-function groupLines({ group, answer, commit, detail, verdicts }: WhyGroup): string[] {
-  const head = `${group} (${commit === undefined ? 'no commit' : `commit ${commit}`}): ${HEADLINES[answer]}`;
-  return ['', head, ...verdicts.map((one) => `  ${one.detail}`), `  ${detail}`];
+function headlineOf({ group, answer, commit }: WhyGroup): string {
+  return `${group} (${commit === undefined ? 'no commit' : `commit ${commit}`}): ${HEADLINES[answer]}`;
 }

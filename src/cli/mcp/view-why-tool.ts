@@ -22,7 +22,8 @@ export const VIEW_WHY: Tool<typeof INPUT> = {
   title: "Explain why a view's consumers did or didn't get a record",
   description:
     'Says for each consumer group of a view what became of a record, under the filter that ran at the time. Winnow ' +
-    'sees commits, not deliveries, so pass on the conditions in each detail. If the answer is uncertain, give all verdicts.',
+    'sees commits, not deliveries, so pass on the conditions in each detail. If the answer is uncertain, give all verdicts. ' +
+    'Name a filter by its change, which undo and rewind take, and not by its revision.',
   input: INPUT,
   async run(given, { clientFor }, signal) {
     const since = given.since === undefined ? undefined : timeOf(given.since, 'since');

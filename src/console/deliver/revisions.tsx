@@ -24,9 +24,8 @@ interface RevisionsProps {
 }
 
 export function Revisions({ filterId, running, place, actions }: RevisionsProps): VNode {
-  const { winnow, me } = useSession();
+  const { winnow } = useSession();
   const [below, setBelow] = useState<number>();
-  const [compared, setCompared] = useState<{ before: FilterDefinition; after: FilterDefinition }>();
   // One more than it shows, because the last is compared with the one before it.
   const page = { page_size: PAGE + 1, ...(below !== undefined && { before_id: below }) };
   const load = useLoad(() => winnow.filters.revisions(filterId, page), [filterId, running, below]);
@@ -42,11 +41,7 @@ export function Revisions({ filterId, running, place, actions }: RevisionsProps)
             {agoText(revision.created_at_micros)}
             {revision.created_by && <Visible text={` by ${revision.created_by}`} />}
           </span>
-          {place && before && me.maySearch(membersOf(place)) && (
-            <button class="quiet" onClick={() => setCompared({ before, after })}>
-              Compare on records
-            </button>
-          )}
+          {place && before && <CompareOnRecords title="What the revision changes" {...{ place, before, after }} />}
           {actions?.(revision)}
         </div>
         <TextChange before={before} after={after} />
@@ -63,15 +58,36 @@ export function Revisions({ filterId, running, place, actions }: RevisionsProps)
           </ol>
           {below && <button onClick={() => setBelow(undefined)}>Newest</button>}{' '}
           {next && <button onClick={() => setBelow(next.revision + 1)}>Older</button>}
-          {compared && (
-            <Dialog title="What the revision changes" isWide onClose={() => setCompared(undefined)}>
-              <TextChange {...compared} />
-              <FilterDiff place={place} {...compared} />
-            </Dialog>
-          )}
         </div>
       )}
     </Loaded>
+  );
+}
+
+interface ComparedProps {
+  readonly title: string;
+  readonly place: ShownPlace;
+  readonly before: FilterDefinition;
+  readonly after: FilterDefinition;
+}
+
+/** Shows nothing to a user who may not search the topic. */
+export function CompareOnRecords({ title, place, ...compared }: ComparedProps): VNode | null {
+  const { me } = useSession();
+  const [isOpen, setOpen] = useState(false);
+  if (!me.maySearch(membersOf(place))) return null;
+  return (
+    <>
+      <button class="quiet" onClick={() => setOpen(true)}>
+        Compare on records
+      </button>
+      {isOpen && (
+        <Dialog title={title} isWide onClose={() => setOpen(false)}>
+          <TextChange {...compared} />
+          <FilterDiff place={place} {...compared} />
+        </Dialog>
+      )}
+    </>
   );
 }
 

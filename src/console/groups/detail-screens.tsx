@@ -166,7 +166,8 @@ function Body(watched: Watched): VNode {
                     <a href={hrefOf('filter', { id: String(revision.filter_id) })}>{saved_filter}, </a>
                   )}
                   {!maySeeAll && `${saved_filter}, `}
-                  revision {revision.revision}, set {agoText(binding!.bound_at_micros)}
+                  {(saved_filter || !isView(status)) && `revision ${revision.revision}, `}
+                  set {agoText(binding!.bound_at_micros)}
                   {options && ` · ${options}`}
                 </span>
                 {place && search && me.maySearch(membersOf(place)) && (
@@ -190,10 +191,10 @@ function Body(watched: Watched): VNode {
           )}
           {revision && isView(status) && (
             <Section title="History" isFolded>
-              <History view={status} />
+              <History view={status} place={place} />
             </Section>
           )}
-          {revision && maySeeAll && (
+          {revision && !isView(status) && maySeeAll && (
             <Section title="Revisions" isFolded>
               <Revisions
                 key={`${status.changed_at} ${revision.enabled}`}

@@ -2,31 +2,54 @@
 import type { VNode } from 'preact';
 import type { ViewStatus } from '../../client/client.js';
 import { definitionOf } from '../deliver/definition.js';
-import { TextChange } from '../deliver/revisions.js';
-import { zonedTimeText } from '../parts/format.js';
+import { CompareOnRecords, TextChange } from '../deliver/revisions.js';
+import { bytesText, zonedTimeText } from '../parts/format.js';
+import type { ShownPlace } from '../parts/place.js';
 import { useSession } from '../parts/session.js';
 import { Loaded } from '../parts/states.js';
 import { useLoad } from '../parts/use-load.js';
 import { Visible } from '../records/value-text.js';
 
-export function History({ view: { name, changed_at } }: { view: ViewStatus }): VNode {
+type Properties = Pick<ViewStatus, 'tenant' | 'byte_rate'>;
+
+interface HistoryProps {
+  readonly view: ViewStatus;
+  /** With it, a change can be tried on the base's records. */
+  readonly place: ShownPlace | undefined;
+}
+
+export function History({ view: { name, changed_at }, place }: HistoryProps): VNode {
   const { winnow } = useSession();
   const load = useLoad(async () => (await winnow.view(name).history()).changes.toReversed(), [name, changed_at]);
   return (
     <Loaded load={load}>
       {(changes) => (
         <ol class="revisions bare">
-          {changes.map(({ number, at_micros, author, definition, rewind, after_gap }, at) => {
-            const before = changes[at + 1]?.definition;
+          {changes.map(({ number, at_micros, author, definition, rewind, after_gap, keeps_filter, properties }, at) => {
+            const older = changes[at + 1]?.definition;
+            const [before, after] = [
+              older && definitionOf(older),
+              definition && !rewind && !keeps_filter && definitionOf(definition),
+            ];
+            const earlier = changes.slice(at + 1).find((one) => !one.rewind)?.properties;
             return (
-              <li>
-                <p>
-                  <b>Change {number}</b> <Visible text={zonedTimeText(at_micros) + (author ? ` by ${author}` : '')} />
-                </p>
+              <li aria-label={`Change ${number}`}>
+                <div class="row">
+                  <b>Change {number}</b>
+                  <span class="muted made">
+                    <Visible text={zonedTimeText(at_micros) + (author ? ` by ${author}` : '')} />
+                  </span>
+                  {place && before && after && (
+                    <CompareOnRecords title={`What change ${number} did`} {...{ place, before, after }} />
+                  )}
+                </div>
                 {rewind && <Visible text={`${rewind.group} was taken back to change ${rewind.to_change}.`} />}
-                {!rewind && definition && (
-                  <TextChange before={before && definitionOf(before)} after={definitionOf(definition)} />
-                )}
+                {after && <TextChange before={before} after={after} />}
+                {propertyTexts(properties, earlier ?? (keeps_filter ? undefined : {})).map((text) => (
+                  <p>
+                    <Visible text={text} />
+                  </p>
+                ))}
                 {after_gap && <p class="muted">Other filters may have run before this one.</p>}
               </li>
             );
@@ -35,4 +58,14 @@ export function History({ view: { name, changed_at } }: { view: ViewStatus }): V
       )}
     </Loaded>
   );
+}
+
+/** Says what differs from `before`, or everything if that isn't known. */
+function propertyTexts(after: Properties | undefined, before: Properties | undefined): string[] {
+  const textsOf = ({ tenant, byte_rate }: Properties): string[] => [
+    `Tenant: ${tenant?.condition ?? 'none'}`,
+    `Byte rate: ${byte_rate === undefined ? 'no limit' : `${bytesText(byte_rate)} a second`}`,
+  ];
+  const known = before ? textsOf(before) : [];
+  return after ? textsOf(after).filter((text) => !known.includes(text)) : [];
 }

@@ -2,6 +2,7 @@
 import type { VNode } from 'preact';
 import { useId, useState } from 'preact/hooks';
 import type { WhyGroup, WhyReply } from '../../client/client.js';
+import { whyAnswersOf } from '../../core/why-answers.js';
 import { Offers } from '../parts/controls.js';
 import { Dialog } from '../parts/dialog.js';
 import { recordText } from '../parts/place.js';
@@ -65,32 +66,36 @@ export function WhyDialog({ topic, partition, offset, onClose }: WhyProps): VNod
   );
 }
 
-function Answers({ record, detail, now, groups, notes }: WhyReply): VNode {
+function Answers(reply: WhyReply): VNode {
+  const { alike, now } = whyAnswersOf(reply.groups, reply.now);
   return (
     <>
-      <Notes texts={[record !== 'stored' && detail, ...notes]} />
-      {now && (
-        <p>
-          <b>Present filter:</b> <Visible text={now.detail} />
-        </p>
-      )}
+      <Notes texts={[reply.record !== 'stored' && reply.detail]} />
       <ul class="bare stack" aria-label="Consumer groups">
-        {groups.map((one) => (
+        {alike.map(({ groups, reasons }) => (
           <li class="reader">
-            <div class="row">
-              <b>
-                <Visible text={one.group} />
-              </b>
-              <span class={`badge ${TONES[one.answer] ?? ''}`}>{one.answer.replaceAll('_', ' ')}</span>
-            </div>
-            {[one, ...one.verdicts].map((said) => (
+            {groups.map(({ group, answer }) => (
+              <div class="row">
+                <b>
+                  <Visible text={group} />
+                </b>
+                <span class={`badge ${TONES[answer] ?? ''}`}>{answer.replaceAll('_', ' ')}</span>
+              </div>
+            ))}
+            {reasons.map((reason) => (
               <p>
-                <Visible text={said.detail} />
+                <Visible text={reason} />
               </p>
             ))}
           </li>
         ))}
       </ul>
+      {now && (
+        <p>
+          <b>Present filter:</b> <Visible text={now} />
+        </p>
+      )}
+      <Notes texts={reply.notes} />
     </>
   );
 }

@@ -22,7 +22,16 @@ export function captionOf({ spans }: LoweredFilter, predicate: Predicate): Capti
   const written = spans?.get(predicate);
   if (written === undefined) return { label: labelOf(predicate) };
   const { text, ...span } = written;
-  return { label: OPERATORS[predicate.node] ?? text.replaceAll(/\r?\n\s*/g, ' '), span };
+  return { label: OPERATORS[predicate.node] ?? onOneLine(text), span };
+}
+
+/** Unlike a label, this has the node's children too. */
+export function conditionText({ spans }: LoweredFilter, predicate: Predicate): string {
+  return onOneLine(spans?.get(predicate)?.text ?? whereText(predicate));
+}
+
+function onOneLine(text: string): string {
+  return text.replaceAll(/\r?\n\s*/g, ' ');
 }
 
 export function labelOf(predicate: Predicate): string {
@@ -68,7 +77,7 @@ function subjectText(source: ValueSource): string {
   return sourceText(source) || 'the payload';
 }
 
-/** A condition on an element in one line: `(@.sku eq "a" and not @.qty lt 2)`. */
+/** A condition in one line: `(@.sku eq "a" and not @.qty lt 2)`. */
 function whereText(node: Predicate): string {
   if (node.node === 'not') return `not ${whereText(node.child)}`;
   if (node.node !== 'all' && node.node !== 'any') return labelOf(node);

@@ -10,7 +10,7 @@ const EVENT_PATHS: readonly (readonly string[])[] = [[], ['payload']];
 /** The members of `source` that are the same in all events of a row. */
 const TABLE_NAMES: readonly string[] = ['db', 'schema', 'table'];
 
-function inputsOf(predicate: Predicate): Input[] {
+export function inputsOf(predicate: Predicate): Input[] {
   const inputs: Input[] = [];
   forEachLeaf(predicate, (leaf) => inputs.push(...sourcesOf(leaf)));
   return inputs;

@@ -8,14 +8,16 @@ import { inView } from '../../catalog/selection.js';
 import type { StoredView } from '../../catalog/views/view.js';
 import { asRefusal, refuse } from '../../core/error-codes.js';
 import { VIEW_FETCH_BYTES } from '../../core/limits/broker-limits.js';
+import { hidesFields, tableFormOf } from '../../core/options/filter-options.js';
 import { withoutLists } from '../../core/options/view-options.js';
 import { faultText } from '../../core/record/fault-advice.js';
 import { printedId } from '../../kafka/client/questions.js';
 import { runnableEntryOf } from '../../run/definition.js';
 import { EVERY_RECORD, explainRange } from '../../search/newest-records.js';
 import type { LogChunk, ResolvedEntry } from '../../status/record-fate.js';
-import type { FunnelNodeReply, PreviewReply, PreviewRequest } from '../../wire/preview.js';
-import type { WhyReply, WhyVerdict } from '../../wire/view-why.js';
+import type { PreviewReply, PreviewRequest } from '../../wire/preview.js';
+import type { AsksWhy, SaysWhy } from '../../wire/rejection.js';
+import type { TestedField, WhyReply, WhyVerdict } from '../../wire/view-why.js';
 import type { RouteCall } from '../route.js';
 import { kafkaOf } from '../routes/view-call.js';
 
@@ -30,6 +32,14 @@ export interface StoredRecord extends AskedRecord {
   readonly chunk: LogChunk;
   readonly timeMicros: number;
 }
+
+interface TrialTerms {
+  readonly isSkipped: boolean;
+  /** False if the answer must have no value of the record. */
+  readonly mayQuote: boolean;
+}
+
+type Previewed = PreviewReply & SaysWhy;
 
 type Found = Pick<WhyReply, 'record' | 'detail'> & { readonly stored?: StoredRecord };
 
@@ -63,7 +73,11 @@ export async function findRecord(asked: AskedRecord): Promise<Found> {
 }
 
 /** The `detail` lacks its subject. For a view of faults, `revision` is that of the view that it follows. */
-export async function tryRevision(record: StoredRecord, revision: Revision, isSkipped: boolean): Promise<WhyVerdict> {
+export async function tryRevision(
+  record: StoredRecord,
+  revision: Revision,
+  { isSkipped, mayQuote }: TrialTerms,
+): Promise<WhyVerdict> {
   const { call, view, chunk, partition, offset } = record;
   const isOfFaults = view.faults_of !== undefined;
   const entry: ResolvedEntry = {
@@ -81,26 +95,39 @@ export async function tryRevision(record: StoredRecord, revision: Revision, isSk
       : { verdict: 'stops', reason, detail: `${stops}.` };
   }
   if (isOfFaults && !isDelivered) return { verdict: 'rejected', detail: `rejects it: no fault of ${view.faults_of}.` };
-  const form = isOfFaults ? undefined : revision.beside['as_table'];
-  const selected = { verdict: 'selected', detail: 'selects it.' } as const;
-  if (isDelivered && form === undefined) return selected;
-  const condition = rejectorIn((await preview(record, withoutLists(runnableEntryOf(revision)))).funnel.root);
-  const by = condition === undefined ? '.' : `, by the condition: ${condition}`;
-  const named = condition !== undefined && { condition };
+  const asTable = isOfFaults ? undefined : tableFormOf(revision.beside);
+  const selected = { verdict: 'selected', detail: 'lets it through.' } as const;
+  if (isDelivered && asTable === undefined) return selected;
+  if (leftOut !== undefined && leftOut !== 'type_mismatch')
+    return { verdict: 'left_out', reason: leftOut, detail: `can't deliver it (${leftOut}).` };
+  const why = { asTable, mayQuote: mayQuote && !hidesFields(revision.beside) };
+  const { failed, isRemoval } =
+    (await preview(record, { ...withoutLists(runnableEntryOf(revision)), why })).rejection ?? {};
+  const needs = failed && `needs ${failed.condition}, ${lackText(failed.fields)}`;
   if (leftOut !== undefined)
-    return { verdict: 'left_out', reason: leftOut, ...named, detail: `leaves it out (${leftOut})${by}` };
-  if (!isDelivered) return { verdict: 'rejected', ...named, detail: `rejects it${by}` };
-  const removal = form === 'upsert' ? 'a tombstone' : 'a delete or truncate';
-  return named ? { ...selected, ...named, as_delete: true, detail: `delivers it as ${removal}${by}` } : selected;
+    return { verdict: 'left_out', reason: leftOut, ...failed, detail: `${needs ?? "can't deliver it"} (${leftOut}).` };
+  if (!isDelivered) return { verdict: 'rejected', ...failed, detail: `${needs ?? 'rejects it'}.` };
+  if (isRemoval)
+    return { ...selected, as_delete: true, detail: 'lets it through, as the delete or truncate that it is.' };
+  const removal = asTable === 'upsert' ? 'a tombstone' : 'a delete';
+  return failed ? { ...selected, ...failed, as_delete: true, detail: `${needs}. So it becomes ${removal}.` } : selected;
+}
+
+function lackText(fields: readonly TestedField[]): string {
+  const facts = fields.map(({ field, value = 'missing' }) => `${field} is ${value}`);
+  return facts.length === 0 ? "which the record doesn't meet" : `but ${facts.join(' and ')}`;
 }
 
 /** Previews the first record at or after the offset. */
-async function preview({ call, view, partition, offset }: AskedRecord, filter: PreviewRequest): Promise<PreviewReply> {
+async function preview(
+  { call, view, partition, offset }: AskedRecord,
+  filter: PreviewRequest & AsksWhy,
+): Promise<Previewed> {
   const { shard, callerId, arrivedAtMs, requestId, mayList, baseOfView, rights, gone } = call.trace;
   const asker = { shard, callerId, arrivedAtMs, requestId, mayList, baseOfView, rights };
   const log = { source: { stream: view.stream, topic: view.topic }, broker: view.stream, partition_id: partition };
   const request = { isolation: 'uncommitted', ...filter, ...log, from_offset: offset, max_examined: 1 } as const;
-  const reply = await explainRange<PreviewReply>(call.runner(), ['preview', request], asker, gone);
+  const reply = await explainRange<Previewed>(call.runner(), ['preview', request], asker, gone);
   const [problem] = reply.sample?.problems ?? [];
   const isCut = reply.records.length === 0 && reply.fault === undefined && reply.stop !== 'end_of_visible';
   if (problem !== undefined || isCut)
@@ -111,8 +138,4 @@ async function preview({ call, view, partition, offset }: AskedRecord, filter: P
 /** A batch that can't be read may well have the record. */
 function isAbsent({ records: [first], fault }: PreviewReply, offset: number): boolean {
   return first === undefined ? fault === undefined : first.offset !== offset;
-}
-
-function rejectorIn({ rejected, label, children = [] }: FunnelNodeReply): string | undefined {
-  return rejected > 0 ? label : children.map(rejectorIn).find((found) => found !== undefined);
 }

@@ -6,6 +6,7 @@
 import type { StoredView } from '../../catalog/views/view.js';
 import { topicAccess } from '../../core/access/scan-access.js';
 import { asRefusal, refuse } from '../../core/error-codes.js';
+import { hidesFields } from '../../core/options/filter-options.js';
 import { viewKey } from '../../core/view-key.js';
 import type { KafkaOffsetLookup } from '../../kafka/client/offset-lookup.js';
 import { candidatesOf, type GroupPlace } from '../../positions/candidates.js';
@@ -24,10 +25,6 @@ import { answerOf, answerWithoutRecord, type GroupFacts } from './group-answer.j
 
 const LOST: WhyVerdict = { verdict: 'unknown', detail: 'The history lacks an earlier filter.' };
 
-const UNSEEN =
-  'The filter has changed, and Winnow records no deliveries. Another revision may have run after a seek or a brief ' +
-  'reset, or for a consumer that crashed or uses assign().';
-
 /** A revision that fails with one of these would fail again, as after a new hash secret or a deleted schema. */
 const LASTING_CODES: ReadonlySet<string> = new Set(['conflict', 'unsupported', 'invalid_request', 'not_found']);
 
@@ -40,19 +37,19 @@ export async function explainRecord(call: RouteCall, { partition_id, offset, gro
   topicAccess(call.trace, { source: { stream, topic }, broker: stream });
   const asked = { call, view, partition: partition_id, offset };
   const { stored, ...found } = await findRecord(asked);
-  call.trace.audit.note(subject, 0, stored ? 1 : 0);
   const kafkaGroups = kafkaOf(call).admin.offsetLookup();
   const status = (await statusesOf(call, kafkaOf(call), [view], { kafkaGroups }))[0]!;
   const places = await placesOf(asked, status, kafkaGroups, group);
   const notes = status.groups_problem ? [`Groups may be missing. ${status.groups_problem.detail}`] : [];
   const head = { topic, partition_id, offset, ...found };
   if (stored === undefined) {
+    call.trace.audit.note(subject, 0, 0);
     const groups = places.map((place) => ({ ...named(place), ...answerWithoutRecord(offset, place.commit) }));
     return { ...head, groups, notes };
   }
   // The history is read after the commits, so it has every filter that led to them.
   const history = await historyOf(call, view);
-  const verdictsOf = await verdictLookup(stored);
+  const verdictsOf = await verdictLookup(stored, history);
   const now = (await verdictsOf(history.slice(-1)))[0]!;
   const groups: WhyGroup[] = [];
   for (const place of places) {
@@ -60,7 +57,9 @@ export async function explainRecord(call: RouteCall, { partition_id, offset, gro
     const facts = { ...place, wentBack, all: await verdictsOf(all), latest: await verdictsOf(latest) };
     groups.push({ ...named(place), ...answerOf({ ...head, status, now }, facts) });
   }
-  if (groups.length > 0 && history.some(({ kind }) => kind === 'change')) notes.push(UNSEEN);
+  const said = [now, ...groups.flatMap(({ verdicts }) => verdicts)];
+  const isQuoted = said.some(({ fields }) => fields?.some(({ value }) => value !== undefined));
+  call.trace.audit.note(subject, Number(isQuoted), Number(!isQuoted));
   return { ...head, now, groups, notes };
 }
 
@@ -117,27 +116,40 @@ async function historyOf(call: RouteCall, view: StoredView): Promise<readonly Hi
   return [first, ...since].map((entry) => ({ ...entry, definition: definition! }));
 }
 
-/** Tries each revision once, and only if a group can have met it. */
-async function verdictLookup(record: StoredRecord): Promise<(some: readonly Candidate[]) => Promise<WhyVerdict[]>> {
+/** Tries each change once, and only if a group can have met it. */
+async function verdictLookup(
+  record: StoredRecord,
+  history: readonly HistoryEntry[],
+): Promise<(some: readonly Candidate[]) => Promise<WhyVerdict[]>> {
   const { call, view, partition, offset } = record;
   const { skips } = await call.catalog().progress.listenerStops(viewKey(view.stream, view.name));
   const isSkipped = skips.get(partition)?.includes(offset) === true;
-  const known = new Map<string, WhyVerdict>();
-  const verdictOf = async ({ filter_id, revision, definition }: HistoryEntry): Promise<WhyVerdict> => {
-    const name = `Revision ${revision}${filter_id === view.binding?.filter_id ? '' : ` of filter ${filter_id}`}`;
-    if (!known.has(name)) {
+  // SAFETY: the caller may read these values in the base. But answers are passed on to the view's readers.
+  const mayQuote = !hidesFields(history.at(-1)?.definition?.beside ?? {});
+  const known = new Map<number, WhyVerdict>();
+  const verdictOf = async (entry: HistoryEntry): Promise<WhyVerdict> => {
+    const { filter_id, revision, definition } = entry;
+    const change = changeThatSet(entry, history);
+    if (!known.has(change)) {
       const found: WhyVerdict = definition
-        ? await tryRevision(record, definition, isSkipped).catch(unknownIfLasting)
-        : { verdict: 'unknown', detail: 'was dropped.' };
-      known.set(name, { ...found, filter_id, revision, detail: `${name} ${found.detail}` });
+        ? await tryRevision(record, definition, { isSkipped, mayQuote }).catch(unknownIfLasting)
+        : { verdict: 'unknown', detail: 'has a filter that was dropped.' };
+      known.set(change, { ...found, change, filter_id, revision, detail: `Change ${change} ${found.detail}` });
     }
-    return known.get(name)!;
+    return known.get(change)!;
   };
   return async (candidates) => {
     const verdicts = new Set<WhyVerdict>();
     for (const one of candidates) verdicts.add(one === null ? LOST : await verdictOf(one));
     return [...verdicts];
   };
+}
+
+/** A rewind leaves the filter as it was, and so does a change of only the tenant or the byte rate. */
+function changeThatSet({ number, filter_id, revision }: HistoryEntry, history: readonly HistoryEntry[]): number {
+  const isOther = (entry: HistoryEntry): boolean => entry.filter_id !== filter_id || entry.revision !== revision;
+  const upTo = history.filter((entry) => entry.number <= number);
+  return upTo.findLast((entry, at) => at === 0 || entry.after_gap || isOther(upTo[at - 1]!))?.number ?? number;
 }
 
 function unknownIfLasting(thrown: unknown): WhyVerdict {

@@ -52,9 +52,7 @@ function answerIfVisible(record: RecordFacts, group: GroupFacts): Answer {
     verdict === 'selected' && as_delete === latest[0]!.as_delete;
   if (latest.length === 0 || !latest.every(isSelected)) return uncertain(record, group);
   if (!isPast) return { ...pending(record, group), verdicts: latest };
-  const detail =
-    'It is selected, and the group has committed past it. So it was sent, unless the group began after it, or a ' +
-    'reset or a seek jumped over it.';
+  const detail = 'It was sent, unless the group began after it, or a reset or a seek jumped over it.';
   return { answer: 'selected', detail, verdicts: latest };
 }
 
@@ -63,14 +61,12 @@ function goesOn({ verdict }: WhyVerdict): boolean {
 }
 
 function withheld(verdicts: WhyVerdict[], now: WhyVerdict, group: GroupFacts): Answer {
-  const since = now.verdict === 'selected' ? ' The present filter selects it, for a consumer that goes back.' : '';
+  const next = now.verdict === 'selected' ? 'The group gets it if it goes back.' : "Going back wouldn't deliver it.";
   if (verdicts.length === 0) {
-    const detail = `The filter stops at it, but the group is past it. So it was skipped, or the group was moved.${since}`;
+    const detail = `The group is past it all the same. So it was skipped, or the group was moved. ${next}`;
     return { answer: 'left_out', detail, verdicts: [...group.all] };
   }
-  const isRejected = verdicts.at(-1)!.verdict === 'rejected';
-  const detail = `Going by the commits that Winnow saw, it is ${isRejected ? 'rejected' : 'left out'} for this group.${since}`;
-  return { answer: isRejected ? 'rejected' : 'left_out', detail, verdicts };
+  return { answer: verdicts.at(-1)!.verdict === 'rejected' ? 'rejected' : 'left_out', detail: next, verdicts };
 }
 
 function uncertain({ offset }: RecordFacts, { all, commit = 0, wentBack }: GroupFacts): Answer {
@@ -93,10 +89,9 @@ function pending(record: RecordFacts, { commit, began, wentBack }: GroupFacts): 
     return { answer: 'stuck', detail: `The view is stuck at ${where} (${fault.reason}).${before} ${advice}` };
   }
   const sentences = [
-    commit === undefined ? 'The group has no commit in this partition.' : "The group's commit is not past it.",
     `A consumer may have read it without committing.${before}`,
     status.state === 'paused' && 'The view is paused.',
-    status.revision?.enabled === false && "The view's revision is paused.",
+    status.revision?.enabled === false && "The view's filter is paused.",
     ...status.problems.map(({ detail }) => detail),
   ];
   return { answer: 'not_read', detail: sentences.filter(Boolean).join(' ') };

@@ -11,15 +11,21 @@ import { OFFSET_COMMIT } from '../../kafka/protocol/commit-messages.js';
 import { NO_UUID, type ValueOf } from '../../kafka/protocol/fields.js';
 import { ifReadable } from '../../kafka/protocol/message-reader.js';
 import { METADATA_BY_ID_FROM } from '../../kafka/protocol/messages.js';
-import type { HandledCall } from '../handling.js';
+import type { ViewCall } from '../views/bases.js';
+import type { ViewRequests } from '../views/view-requests.js';
 
 /** A version of Metadata in which an empty list asks for no topic, and which every broker speaks. */
 const METADATA_OF_NONE = 4;
 
 export type CommitRequest = ValueOf<typeof OFFSET_COMMIT.request>;
 
+interface CommitCall extends ViewCall {
+  readonly views: ViewRequests | undefined;
+  readonly keeper: { keepFloors(commit: CommitRequest): Promise<CommitRequest> } | undefined;
+}
+
 /** Returns undefined if the request stays as it is. */
-export async function setCommitMetadata(call: HandledCall): Promise<Uint8Array | undefined> {
+export async function setCommitMetadata(call: CommitCall): Promise<Uint8Array | undefined> {
   const { body, version } = call.request;
   const sent = ifReadable(() => OFFSET_COMMIT.request.read(body, version));
   if (sent === undefined) return undefined;
@@ -29,7 +35,7 @@ export async function setCommitMetadata(call: HandledCall): Promise<Uint8Array |
 }
 
 /** Only a view has an empty topic, at which a group can fall to 0. So the commits on other topics get no mark. */
-async function withMarks(call: HandledCall, commit: CommitRequest): Promise<CommitRequest> {
+async function withMarks(call: CommitCall, commit: CommitRequest): Promise<CommitRequest> {
   const resets = ({ offset }: Commit): boolean => commit.generation < 0 && offset === 0n;
   const lacksMark = (one: Commit): boolean => resets(one) && !one.metadata;
   const repeatsMark = (one: Commit): boolean => !resets(one) && one.metadata === RESET_MARK;
@@ -47,7 +53,7 @@ async function withMarks(call: HandledCall, commit: CommitRequest): Promise<Comm
 }
 
 /** The tool's earlier requests may have passed another replica, so this one may know neither an id nor a new view. */
-async function viewsAmong(call: HandledCall, topics: CommitRequest['topics']): Promise<CommitRequest['topics']> {
+async function viewsAmong(call: CommitCall, topics: CommitRequest['topics']): Promise<CommitRequest['topics']> {
   if (call.views === undefined || topics.length === 0) return [];
   const ids = topics.flatMap(({ id }) => (id === NO_UUID ? [] : { id }));
   // The broker's answer also confirms the login, without which the catalog isn't asked.

@@ -36,13 +36,13 @@ export interface ExplainPlan<Job = ExplainJob> {
 
 /** Plans a preview, or throws a `Refusal` whose `field` points into the request. */
 export function planPreview(
-  request: PreviewRequest & Pick<PreviewTask, 'tenantField'>,
+  request: PreviewRequest & Pick<PreviewTask, 'tenantField' | 'why'>,
   input: RangeInput,
 ): ExplainPlan<ExplainJob<PreviewTask>> {
-  const { max_records: maxRecords = PREVIEW_RECORDS_DEFAULT, explain = false, tenantField } = request;
+  const { max_records: maxRecords = PREVIEW_RECORDS_DEFAULT, explain = false, tenantField, why } = request;
   return {
     scan: planRange(request, planEntry(request, ''), input),
-    job: { kind: 'preview', maxRecords, explain, tenantField, found: null },
+    job: { kind: 'preview', maxRecords, explain, tenantField, why, found: null },
   };
 }
 

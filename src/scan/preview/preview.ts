@@ -17,6 +17,7 @@ import type { EvaluationLimits, LoweredFilter } from '../../filter/ir.js';
 import type { Program } from '../../filter/engine/program.js';
 import type { FrameCursor } from '../../source/frame-cursor.js';
 import type { FunnelNodeReply, PreviewRecord, PreviewReply, RangeRead } from '../../wire/preview.js';
+import type { Rejection } from '../../wire/rejection.js';
 import { addTo } from '../counters.js';
 import { policyFor } from '../fault-policy.js';
 import type { CompiledFilterEntry, CompiledScan } from '../compile/compile.js';
@@ -37,6 +38,7 @@ import type {
 } from '../task.js';
 import { ExplainingProgram } from './explaining-program.js';
 import { copyOf } from './explained-record.js';
+import { type JudgedRecord, rejectionOf } from './rejection.js';
 import { TenantCounter } from './tenant-counts.js';
 
 /** Runs one slice of a preview. Never throws. */
@@ -85,12 +87,21 @@ class PreviewExplainer implements Explainer<PreviewFound, PreviewReply> {
     this.scan = scan;
     const { lowered, policy } = scan.entries[0]!;
     const { regex, limits } = this.runner.compiler;
-    const evaluator = new Evaluator(lowered, sharedDecoders(scan.schemas)(lowered), regex);
+    const decoders = sharedDecoders(scan.schemas)(lowered);
+    const evaluator = new Evaluator(lowered, decoders, regex);
     const dialect = 'dialect' in policy.policy ? dialectNamed(policy.policy.dialect) : undefined;
     const hints = new Hints(dialect?.suspectsOf?.(lowered, regex) ?? [], regex, this.task.found?.hints);
     const { tenantField, found } = this.task;
     const tenants = tenantField === undefined ? undefined : new TenantCounter(tenantField, regex, found?.tenants);
-    this.judge = new PreviewProgram(evaluator, hints, tenants, cursor, this.task, limits);
+    this.judge = new PreviewProgram(
+      evaluator,
+      hints,
+      tenants,
+      cursor,
+      this.task,
+      limits,
+      (root) => new Evaluator({ ...lowered, root }, decoders, regex),
+    );
     return this.judge;
   }
 
@@ -101,6 +112,7 @@ class PreviewExplainer implements Explainer<PreviewFound, PreviewReply> {
       records: this.judge.records,
       hints: this.judge.hints.state,
       tenants: this.judge.tenants?.matches,
+      rejection: this.judge.rejection,
     };
   }
 
@@ -111,7 +123,7 @@ class PreviewExplainer implements Explainer<PreviewFound, PreviewReply> {
     for (const name of ['matched', 'rejected', 'unevaluated_count', 'dropped'] as const) verdicts[name] += totals[name];
     for (const [reason, count] of Object.entries(totals.left_out ?? {}))
       addTo((verdicts.left_out ??= {}), reason, count);
-    const { funnel, records, tenants } = this.judge;
+    const { funnel, records, tenants, rejection } = this.judge;
     const hints = this.judge.hints.sentences();
     const fixes = this.judge.hints.provenFixes();
     const optional_hints = this.judge.hints.optionalFields();
@@ -127,6 +139,7 @@ class PreviewExplainer implements Explainer<PreviewFound, PreviewReply> {
       ...(optional_hints.length === 0 ? {} : { optional_hints }),
       ...(mismatch_hints.length === 0 ? {} : { mismatch_hints }),
       ...(tenants && { tenants: tenants.matches }),
+      ...(rejection && { rejection }),
     };
   }
 }
@@ -166,6 +179,8 @@ class PreviewProgram extends ExplainingProgram {
   readonly records: PreviewRecord[][];
   readonly hints: Hints;
   readonly tenants: TenantCounter | undefined;
+  rejection: Rejection | undefined;
+  private readonly evaluatorOf: JudgedRecord['evaluatorOf'];
   private readonly evaluator: Evaluator;
   private readonly cursor: FrameCursor;
   private readonly task: PreviewTask;
@@ -177,8 +192,10 @@ class PreviewProgram extends ExplainingProgram {
     cursor: FrameCursor,
     task: PreviewTask,
     limits: EvaluationLimits,
+    evaluatorOf: JudgedRecord['evaluatorOf'],
   ) {
     super(limits);
+    this.evaluatorOf = evaluatorOf;
     this.evaluator = evaluator;
     this.cursor = cursor;
     this.task = task;
@@ -186,6 +203,7 @@ class PreviewProgram extends ExplainingProgram {
     this.funnel = new Funnel(evaluator, found?.funnel ?? null);
     this.hints = hints;
     this.tenants = tenants;
+    this.rejection = found?.rejection;
     this.records = Array.from({ length: CLASSES }, (_, kind) => [...(found?.records[kind] ?? [])]);
   }
 
@@ -198,6 +216,8 @@ class PreviewProgram extends ExplainingProgram {
     if (!this.hints.isCleared) this.addToHints();
     const reading = this.tenants && this.evaluator.read(this.record, this.limits);
     if (reading) this.tenants?.add(reading, this.task.origin?.partition ?? 0, verdictOf(outcome) === SELECTED);
+    const { record, limits, evaluatorOf, task } = this;
+    if (task.why) this.rejection ??= rejectionOf({ filter, record, limits, evaluatorOf }, task.why);
     this.keep(classOf(outcome, filter), outcome);
     return this.evaluator.counted(outcome, this.record, this.limits);
   }

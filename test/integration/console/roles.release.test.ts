@@ -97,9 +97,9 @@ it('shows who made each revision of a view, but only to those who may read its f
   expect(await run(...advised!.split(' '))).toMatch(new RegExp(`2 .* deployer\n +1 .* ${OWNER}\n`));
 
   const page = await stage.open('view', { name, secret: OWNER });
-  await page.getByText('Revisions', { exact: true }).click();
-  await page.getByLabel('Revision 2').getByText('by deployer').waitFor();
-  await page.getByLabel('Revision 1').getByText(`by ${OWNER}`).waitFor();
+  await page.getByText('History', { exact: true }).click();
+  await page.getByLabel('Change 2').getByText('by deployer').waitFor();
+  await page.getByLabel('Change 1').getByText(`by ${OWNER}`).waitFor();
   await page.getByRole('rowheader', { name: principal }).waitFor();
   await expectTidy(page, 'revision-authors');
 });
