@@ -42,8 +42,8 @@ export interface Cluster {
   /** For `kafka.broker`. */
   readonly url: string;
   createTopic(base: string, view: string, partitions: number): Promise<void>;
-  /** Also removes the groups. */
-  deleteTopic(base: string, groups: readonly string[]): Promise<void>;
+  /** Tidies up after a life. */
+  clear(): void;
   /** The records are of one partition. */
   append(base: string, records: readonly LogRecord[]): Promise<void>;
   deleteRecords(base: string, partition: number, before: number): Promise<void>;

@@ -130,7 +130,7 @@ export const PROPERTIES: { readonly [Name in PropertyName]: Property<Definition[
     others: fc.constant(true),
     share: 3,
     members: ['tenant', 'leave_tenant'],
-    flags: ['--leave-tenant'],
+    flags: ['--tenant-condition', '--leave-tenant'],
     read: ({ tenant }) => tenant?.name === TENANT.name,
   },
   // Both are too high to hold a consumer back.

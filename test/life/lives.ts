@@ -12,20 +12,19 @@ import fc from 'fast-check';
 import { afterAll, expect, it } from 'vitest';
 import { fuzzSeed } from '../support/fuzz-mode.js';
 import type { Cluster } from './cluster.js';
-import { canConsume, consume } from './consume.js';
 import { create } from './defining.js';
 import { granted, WISHES } from './definition.js';
 import { checkHealth } from './health.js';
 import { Life } from './life.js';
 import { Model, type Side } from './model.js';
 import { givens, mostly } from './operation.js';
-import { OPERATIONS, produce, WRITES } from './operations.js';
+import { flow, OPERATIONS, produce, WRITES } from './operations.js';
 import { Site } from './site.js';
 import { checkWhy } from './why.js';
 
 /** A mock broker remembers every request, so each test has its own. */
 const LIVES_PER_TEST = 25;
-const OPERATIONS_MAX = 24;
+const OPERATIONS_MAX = 20;
 
 const KNOWN = new RegExp(process.env['TEST_LIFE_KNOWN'] ?? '^$');
 const SHRINK_MS = 1000 * Number(process.env['TEST_LIFE_SHRINK'] ?? 60);
@@ -65,13 +64,14 @@ class Step implements fc.AsyncCommand<Run, undefined> {
   }
 }
 
-const SIDES = fc.constantFrom<Side>('view', 'view', 'base');
+const SIDES = fc.constantFrom<Side>('view', 'base');
 
 const BIRTHS = givens({
   wishes: WISHES,
   partitions: fc.integer({ min: 1, max: 2 }),
   sides: givens({ earliest: SIDES, latest: SIDES }),
   writes: WRITES,
+  isRead: fc.boolean(),
   by: mostly<'request' | 'command'>(fc.constant('request'), 5, 'command'),
 });
 
@@ -103,7 +103,7 @@ async function live(site: Site, birth: Birth, steps: Steps, sought?: string): Pr
   return life;
 }
 
-async function begin(life: Life, { wishes, partitions, sides, writes, by }: Birth): Promise<void> {
+async function begin(life: Life, { wishes, partitions, sides, writes, isRead, by }: Birth): Promise<void> {
   const { site, cluster } = life;
   if (site.catalog === '') await site.start(site.newPath('db'));
   const definition = granted({ ...wishes, ...(!cluster.isMock && { private: false }) });
@@ -112,13 +112,14 @@ async function begin(life: Life, { wishes, partitions, sides, writes, by }: Birt
   await produce(life, writes);
   await create(life, definition, by);
   await life.noteVersion('view create', definition);
+  if (isRead) await flow(life, []);
 }
 
 /** Whatever the last operations have done shows only when the groups read again. */
 async function settle(life: Life): Promise<void> {
   const { model } = life;
   life.diary.push('- settle');
-  for (const group of model.allGroups) if (canConsume(life, group)) await consume(life, group, 'last record');
+  await flow(life, []);
   if ((await life.recentStatus()).groups.some(({ may_miss }) => may_miss)) await checkHealth(life);
   // A record that was read more than once is the hardest to explain.
   const passes = model.allGroups.flatMap((group) => group.passes);
@@ -137,10 +138,7 @@ async function remove(life: Life): Promise<void> {
   await life.site.ask(`/v1/views/${life.view}?delete_topic=true`, 'DELETE');
   // They would be in the next life's export.
   for (const name of life.savedFilters) await life.must('filter', 'drop', name);
-  await life.cluster.deleteTopic(
-    life.base,
-    model.allGroups.map((group) => life.nameOf(group)),
-  );
+  life.cluster.clear();
 }
 
 /** Runs the life of a seed. With `sought`, it returns the shortest one found that still has such an objection. */
@@ -149,7 +147,8 @@ async function lifeOf(site: Site, seed: number, sought?: string): Promise<Life |
   const fetchesOnce = Math.floor((seed - 1) / LIVES_PER_TEST) % 3 !== 1;
   if (site.fetchesOnce !== fetchesOnce) Object.assign(site, { fetchesOnce, catalog: '' });
   let shown: Life | undefined;
-  const property = fc.asyncProperty(BIRTHS, stepsOf(), async (birth, steps) => {
+  // The steps shrink first, because each further try is then shorter.
+  const property = fc.asyncProperty(stepsOf(), BIRTHS, async (steps, birth) => {
     // fast-check's own limit would leave a life running beside the next.
     if (shown !== undefined && performance.now() > endsAtMs) return true;
     const life = await live(site, birth, steps, sought);

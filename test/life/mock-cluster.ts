@@ -32,7 +32,7 @@ export async function mockCluster(): Promise<Cluster> {
       const acls = [{ principal: 'User:reader', host: '*', operation: READ, permissionType: ALLOW }];
       broker.aclReply = { resources: [{ name: view, patternType: LITERAL, acls }] };
     },
-    async deleteTopic() {
+    clear() {
       broker.topics.clear();
       broker.groups.clear();
     },

@@ -28,10 +28,21 @@ export async function produce({ model, cluster, base }: Life, writes: readonly W
   }
 }
 
+/** Makes the deep faults likelier, which need records to flow between each two changes. */
+export async function flow(life: Life, writes: readonly Write[]): Promise<void> {
+  await produce(life, writes);
+  for (const group of life.model.allGroups) {
+    const wasRunning = life.members.has(group);
+    if (canConsume(life, group)) await consume(life, group, 'last record');
+    if (!wasRunning) await life.stop(group);
+  }
+}
+
 export const OPERATIONS: Operations = {
-  produce: operation({ weight: 26, isQuiet: true, commands: [], given: WRITES, run: produce }),
+  'produce and consume': operation({ weight: 20, commands: [], given: WRITES, run: flow }),
+  produce: operation({ weight: 16, isQuiet: true, commands: [], given: WRITES, run: produce }),
   consume: operation({
-    weight: 36,
+    weight: 16,
     commands: [],
     given: givens({ group: GROUPS, commits: fc.constantFrom<Habit>('last record', 'position'), staysOn: oneIn(3) }),
     applies: (life, { group }) => canConsume(life, life.model.groups[group]),
@@ -41,7 +52,7 @@ export const OPERATIONS: Operations = {
     },
   }),
   'start without reading': operation({
-    weight: 5,
+    weight: 9,
     commands: [],
     given: givens({ group: GROUPS }),
     applies: ({ cluster }) => cluster.isMock,

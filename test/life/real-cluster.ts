@@ -12,9 +12,6 @@ export async function realCluster(address: string): Promise<Cluster> {
   const admin = kafka.admin();
   const producer = kafka.producer({ createPartitioner: kafkajs.Partitioners.DefaultPartitioner });
   await Promise.all([admin.connect(), producer.connect()]);
-  const deleteGroup = async (group: string): Promise<void> => {
-    if ((await admin.listGroups()).groups.some(({ groupId }) => groupId === group)) await admin.deleteGroups([group]);
-  };
   return {
     isMock: false,
     address,
@@ -23,16 +20,16 @@ export async function realCluster(address: string): Promise<Cluster> {
       await admin.createTopics({ topics: [{ topic, numPartitions }], waitForLeaders: false });
       await eventually(() => admin.fetchTopicOffsets(topic).then(Boolean, () => false));
     },
-    async deleteTopic(topic, groups) {
-      for (const group of groups) await deleteGroup(group);
-      await admin.deleteTopics({ topics: [topic] });
-    },
+    // The topics stay, because kafkajs fails for good once one that it knows is gone.
+    clear: () => undefined,
     async append(topic, records) {
       await producer.send({ topic, messages: records.map(({ key, value, partition }) => ({ key, value, partition })) });
     },
     deleteRecords: (topic, partition, before) =>
       admin.deleteTopicRecords({ topic, partitions: [{ partition, offset: String(before) }] }),
-    deleteGroup,
+    async deleteGroup(group) {
+      if ((await admin.listGroups()).groups.some(({ groupId }) => groupId === group)) await admin.deleteGroups([group]);
+    },
     setOpen() {
       throw new Error('This broker has no authorizer.');
     },

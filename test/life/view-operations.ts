@@ -76,9 +76,13 @@ async function withWarnedOptions(life: Life, expected: Definition, warnings: str
 }
 
 const undo = operation({
-  weight: 10,
+  weight: 14,
   commands: ['view undo', 'view history', 'view rewind'],
-  given: givens({ steps: fc.constantFrom(1, 1, 1, 2, 3), consents: fc.boolean(), rewinds: fc.boolean() }),
+  given: givens({
+    steps: fc.constantFrom(1, 1, 1, 2, 3),
+    consents: fc.boolean(),
+    rewinds: fc.constantFrom(false, true, true),
+  }),
   applies: ({ model }, { steps }) => model.versions.length > steps,
   async run(life, { steps, consents, rewinds }) {
     const { model } = life;
@@ -189,7 +193,7 @@ const makeAgain = operation({
 });
 
 const exportAndApply = operation({
-  weight: 1,
+  weight: 2,
   commands: [],
   given: NOTHING,
   async run(life) {
