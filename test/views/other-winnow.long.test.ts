@@ -122,7 +122,9 @@ describe('a trial that has taken the view over', () => {
       expect(await trial.run(`view delete ${name} ${option} --strict`)).toMatchObject(refusedFor('other_winnow'));
       expect(await trial.run(`view delete ${name} --strict`)).toMatchObject({
         code: 0,
-        out: `View ${name} is deleted. Its topic stays on the broker, because it may be the view of another Winnow.\n`,
+        out: expect.stringMatching(
+          `^View ${name} is deleted. Its topic stays on the broker, because it may be the view of another Winnow.\nTo make it again as it was: .*\n$`,
+        ),
       });
       expect(await trial.run(`view delete ${name} ${option} --strict`)).toMatchObject(refusedFor('other_winnow'));
       expect(reasonsOf(await trial.view().check('orders'))).toEqual(['other_winnow']);
