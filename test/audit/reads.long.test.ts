@@ -92,7 +92,7 @@ describe('each route that reads', () => {
     explainViewRecord: [
       '/v1/views/large/why',
       { partition_id: 0, offset: 1 },
-      { view: 'large', records: 0, counted: 1 },
+      { view: 'large', records: 1, counted: 0 },
     ],
     checkFilter: [
       '/v1/filters/check',
