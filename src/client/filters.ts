@@ -1,6 +1,7 @@
 /**
  * Manages saved filters (docs/contract/catalog.md §2), and tries filters out before they are saved.
  */
+import type { CodeOf } from '../core/warning-codes.js';
 import { saysUnknownRoute } from '../core/older-services.js';
 import type {
   CheckSample,
@@ -11,7 +12,7 @@ import type {
   ValidateReply,
   ValidateRequest,
 } from '../wire/filter-request.js';
-import { withLevel } from '../wire/findings.js';
+import { unchecked, withLevel } from '../wire/findings.js';
 import type { DiffReply, PreviewReply, PreviewRequest, RangeRequest } from '../wire/preview.js';
 import {
   change,
@@ -212,14 +213,14 @@ export class SavedFilters {
 }
 
 /** Throws again unless the change itself might still work. */
-function uncheckedOf(thrown: unknown, reason: string, what: string): Finding {
+function uncheckedOf(thrown: unknown, reason: CodeOf<'unchecked'>, what: string): Finding {
   if (!(thrown instanceof ServiceError)) throw thrown;
   // The service refuses this topic to everyone, so it isn't the caller who lacks a right to the check.
   if (thrown.problem.field === '/topic') throw thrown;
   const isTooOld = saysUnknownRoute(thrown.message);
   if (!isTooOld && !['forbidden', 'unavailable', 'capacity_exhausted'].includes(thrown.code)) throw thrown;
   const why = isTooOld ? 'The service is older than this check. Upgrade it.' : thrown.message;
-  return { level: 'unchecked', pointer: '', reason, hint: `Couldn't check ${what}. ${why}` };
+  return unchecked(reason, what, why);
 }
 
 /** Builds a query string from the options that are set. */

@@ -1,4 +1,5 @@
 /** Says whether deleting offsets would hit a group that runs. The commands and the console share it. */
+import type { WarningCode } from './warning-codes.js';
 
 interface Membership {
   readonly group: string;
@@ -9,7 +10,7 @@ interface Membership {
 interface RunningFinding {
   readonly level: 'mistake' | 'unchecked';
   readonly pointer: '';
-  readonly reason: 'group_runs' | 'members_not_checked';
+  readonly reason: WarningCode;
   readonly hint: string;
 }
 

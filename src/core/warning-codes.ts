@@ -21,10 +21,10 @@ export interface CodeRow {
 }
 
 const mistake = (meaning: string) => ({ level: 'mistake', meaning }) as const;
-const mistakeOrNote = (meaning: string) => ({ level: 'mistake', mayBeNote: true, meaning }) as const;
 const unchecked = (meaning: string) => ({ level: 'unchecked', meaning }) as const;
 const note = (meaning: string) => ({ level: 'note', meaning }) as const;
 const warning = (meaning: string) => ({ level: 'warning', meaning }) as const;
+const orNote = <Row extends CodeRow>(row: Row) => ({ ...row, mayBeNote: true }) as const;
 
 /** The `reason` of a warning or finding. */
 export const REASON_CODES = {
@@ -62,14 +62,15 @@ export const REASON_CODES = {
   // Who gets what
   no_acl: mistake('No ACL matches, so on an open cluster everyone can read the view.'),
   open_base: mistake('Everyone can read the base.'),
-  shows_more: mistakeOrNote('Readers [get more](../contract/views.md#showing-more).'),
-  deletes_pass: mistakeOrNote("Every tenant's deletes or tombstones pass."),
+  shows_more: orNote(mistake('Readers [get more](../contract/views.md#showing-more).')),
+  deletes_pass: orNote(mistake("Every tenant's deletes or tombstones pass.")),
   acls_not_checked: unchecked('ACLs, which needs Describe on the cluster'),
   acls_not_enforced: unchecked('That ACLs are enforced: Winnow may do more than they allow, as a super user may.'),
   wide_acl: note('A prefix or wildcard opens the view, or a reader may have access to the base.'),
   roles_not_checked: note("A cloud's roles may grant more."),
   not_private: note('Readers can read the base too.'),
   private_view: note('A restore brings a private view back.'),
+  history_incomplete: orNote(unchecked('That `undo` takes back the last change')),
   option_reset: note('A view loses a policy, codec or schema, because its change leaves that out.'),
   same_filter: note('Another private view delivers the same records.'),
   before_shows_rejected: note("An update's `before` may be a rejected row."),
@@ -80,21 +81,21 @@ export const REASON_CODES = {
 
   // Tenants and files
   tenant_removed: mistake("`apply` finds an unlisted tenant's view."),
-  tenant_type: mistakeOrNote('A tenant is ambiguous.'),
+  tenant_type: orNote(mistake('A tenant is ambiguous.')),
   name_changed: mistake('`apply` finds a renamed entry.'),
   tenants_not_private: note('Tenants can read the base too.'),
   filters_too_large: note('All filters exceed the 6 MiB that a replica keeps compiled, as 4,096 of 1.5 kB do.'),
   tenant_left: warning("An older replica has removed the tenant's condition."),
 
   // Hidden fields
-  path_not_found: mistakeOrNote('Neither the sample nor the schema has a listed path.'),
+  path_not_found: orNote(mistake('Neither the sample nor the schema has a listed path.')),
   path_ambiguous: mistake('A path such as `record.key` also names a field of the payload.'),
   field_renamed: mistake('A hidden field passes under its name in another schema version.'),
-  still_visible: mistakeOrNote('A hidden name or value is delivered elsewhere.'),
-  not_rewritable: mistakeOrNote("Matches can't be rewritten."),
+  still_visible: orNote(mistake('A hidden name or value is delivered elsewhere.')),
+  not_rewritable: orNote(mistake("Matches can't be rewritten.")),
   nothing_hidden: mistake('`keep` is empty, which counts as no list.'),
-  list_dropped: mistakeOrNote('The view loses a list.'),
-  path_dropped: mistakeOrNote('A list loses a path.'),
+  list_dropped: orNote(mistake('The view loses a list.')),
+  path_dropped: orNote(mistake('A list loses a path.')),
   hash_hidden: mistake('A hashed field is hidden.'),
   hash_of_ciphertext: mistake('A hashed field is encrypted.'),
   hash_secret: mistake('All hashes would change.'),
@@ -118,7 +119,7 @@ export const REASON_CODES = {
   not_change_event: mistake('A sampled record is no change event.'),
   unavailable_value: mistake('A sampled event lacks a needed value.'),
   truncates_lost: mistake("`upsert` can't deliver a sampled truncate."),
-  table_changed: mistakeOrNote('Readers must rebuild their tables. It is a note where `views.strict` applies.'),
+  table_changed: orNote(mistake('Readers must rebuild their tables. It is a note where `views.strict` applies.')),
   stale_rows: note('Old rows can stay, because the view lacks `as_table` or drops faults.'),
   replica_identity: note('No sample can prove `REPLICA IDENTITY FULL`.'),
   placeholders: note('Sampled rows lack large values.'),

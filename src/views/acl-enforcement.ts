@@ -5,6 +5,7 @@
  * Kafka's settings tell the two apart. Elsewhere this is a check that couldn't be made, and an ordinary login settles it.
  */
 import { isAuthorized, type Operation } from '../kafka/protocol/operations.js';
+import { findingAt } from '../wire/findings.js';
 import type { ViewAcl } from '../wire/views.js';
 import type { Warning } from '../wire/warnings.js';
 import { aclsIn, allowing } from './acl-rules.js';
@@ -14,15 +15,13 @@ import type { TopicAdmin } from './topic-admin.js';
 /** These imply all other operations on a topic. */
 const TOPIC_OPERATIONS: readonly Operation[] = ['Read', 'Write', 'Create', 'Delete', 'Alter', 'AlterConfigs'];
 
-export const NOT_ENFORCED: Warning = {
-  level: 'unchecked',
-  pointer: '',
-  reason: 'acls_not_enforced',
-  hint:
-    "The broker may not enforce its ACLs: Winnow's principal has permissions that none of them gives. If so, every " +
+export const NOT_ENFORCED: Warning = findingAt(
+  'unchecked',
+  'acls_not_enforced',
+  "The broker may not enforce its ACLs: Winnow's principal has permissions that none of them gives. If so, every " +
     'user can read private views and their bases. Turn authorization on (in Redpanda, kafka_enable_authorization). ' +
     'If the principal is a super user, give Winnow an ordinary one, so that it can tell.',
-};
+);
 
 /** `acls` match a topic, and `operations` are the login's authorized ones on it. */
 export async function isAboveAcls(

@@ -3,6 +3,7 @@ import { Refusal } from '../core/error-codes.js';
 import { KAFKA_ERRORS } from '../kafka/protocol/error-codes.js';
 import { isAuthorized } from '../kafka/protocol/operations.js';
 import { hasAcls } from '../kafka/rights-kind.js';
+import { findingAt, mistake, note } from '../wire/findings.js';
 import type { ViewAccess, ViewAcl } from '../wire/views.js';
 import type { Warning } from '../wire/warnings.js';
 import { isAboveAcls, isKnownToEnforce, NOT_ENFORCED } from './acl-enforcement.js';
@@ -82,7 +83,7 @@ export async function unlistedAccess(admin: TopicAdmin, name: string, why: strin
 function unlistedWarning(admin: TopicAdmin, name: string, why: string): Warning {
   const advice = admin.advice('acls', name, '--list --resource-pattern-type match');
   const hint = `Couldn't list the ACLs that decide who reads ${name}. ${why} You can list them yourself. ${advice}`;
-  return { level: 'unchecked', pointer: '', reason: 'acls_not_checked', hint };
+  return findingAt('unchecked', 'acls_not_checked', hint);
 }
 
 function warningsOfBase(admin: TopicAdmin, view: GuardedTopic, base: BaseAnswer): Warning[] {
@@ -102,7 +103,7 @@ function warningsOf(admin: TopicAdmin, own: OwnPrincipal, name: string, acls: re
       `No ACL matches ${name}. If the brokers have allow.everyone.if.no.acl.found, every user can read this view. ` +
       "Any ACL closes it to all others, such as one for Winnow's principal. " +
       admin.advice('acls', name, grantOptions(own.name, VIEW_OPERATIONS));
-    return [{ level: 'mistake', pointer: '', reason: 'no_acl', hint }];
+    return [mistake('no_acl', hint)];
   }
   const wide = acls.filter((acl) => isWideRead(acl, acls) && acl.principal !== own.name);
   if (wide.length === 0) return [];
@@ -110,7 +111,7 @@ function warningsOf(admin: TopicAdmin, own: OwnPrincipal, name: string, acls: re
   const hint =
     `ACLs with a wildcard or prefix allow reading ${name}: ${named}.${ownCaveat(own)} If those users mustn't get ` +
     'its records, give the view another name, or deny them Read on it.';
-  return [{ level: 'note', pointer: '', reason: 'wide_acl', hint }];
+  return [note('wide_acl', hint)];
 }
 
 function isWideRead(acl: ViewAcl, all: readonly ViewAcl[]): boolean {

@@ -6,6 +6,7 @@
  */
 import { asRefusal, Refusal } from '../core/error-codes.js';
 import type { KafkaOffsetLookup } from '../kafka/client/offset-lookup.js';
+import { warning } from '../wire/findings.js';
 import type { Warning } from '../wire/warnings.js';
 import type { TopicAdmin } from './topic-admin.js';
 
@@ -19,13 +20,13 @@ export async function wrongBaseWarnings(
   if (misfit === undefined) return [];
   if (misfit instanceof Refusal) {
     const hint = `Couldn't check that the offsets on ${name} fit ${base}. ${misfit.problem.detail}`;
-    return [{ pointer: '', reason: 'base_not_checked', hint }];
+    return [warning('base_not_checked', hint)];
   }
   const hint =
     `The topic ${name} is left from a view that this catalog doesn't have, and ${base} doesn't seem to be its base: ` +
     `${misfit}. On another base, its groups would skip or repeat records. Name the base that it had, or choose ` +
     'another name for the view.';
-  return [{ pointer: '', reason: 'base_differs', hint }];
+  return [warning('base_differs', hint)];
 }
 
 /** Says what doesn't fit. Refuses if that can't be told. */

@@ -8,6 +8,7 @@ import type { TopicNotes, TopicOrigin } from '../catalog/views/view.js';
 import { asRefusal, Refusal } from '../core/error-codes.js';
 import type { KafkaOffsetLookup } from '../kafka/client/offset-lookup.js';
 import { KAFKA_ERRORS } from '../kafka/protocol/error-codes.js';
+import { warning } from '../wire/findings.js';
 import type { ViewFigures } from '../wire/group-status.js';
 import type { Warning } from '../wire/warnings.js';
 import type { TopicAdmin } from './topic-admin.js';
@@ -39,7 +40,7 @@ export async function adoptionWarning(
     `The topic ${name} is the view of another Winnow, or one that this catalog has lost.${offsetsText(groups)} A new view ` +
     'would share that topic, and deleting it would break both. Choose another name, unless the view was lost or ' +
     'you have made the topic for it.';
-  return { pointer: '', reason: 'other_winnow', hint };
+  return warning('other_winnow', hint);
 }
 
 /** True if this catalog has tried to lock the topic, or if its login has to leave new topics to an administrator. */
@@ -62,14 +63,14 @@ export function deletionWarning(
     'you know that no other Winnow has it, delete only the view.';
   if (origin === 'found') {
     const hint = `This catalog didn't make the topic ${name}, so it may be the view of another Winnow.${offsets} ${advice}`;
-    return { pointer: '', reason: 'other_winnow', hint };
+    return warning('other_winnow', hint);
   }
   if (groups.length === 0 && groups_problem === undefined) return undefined;
   const doubt =
     origin === 'made'
       ? `A service may have created the view ${name} since you tried it here, and would use the same topic.`
       : `This catalog has no note of who made the topic ${name}, as after a restore or an upgrade. So another Winnow may have the same view.`;
-  return { pointer: '', reason: 'owner_unknown', hint: `${doubt}${offsets} ${advice}` };
+  return warning('owner_unknown', `${doubt}${offsets} ${advice}`);
 }
 
 function offsetsText(groups: readonly string[]): string {

@@ -5,6 +5,7 @@
  * clients up to 0.4.0 take a warning that they don't know for a mistake.
  */
 import type { RightsKind } from '../kafka/rights-kind.js';
+import { note } from '../wire/findings.js';
 import type { Warning } from '../wire/warnings.js';
 
 const UNSEEN: Readonly<Record<RightsKind, string | undefined>> = {
@@ -29,5 +30,5 @@ const UNSEEN: Readonly<Record<RightsKind, string | undefined>> = {
 /** Empty if the ACLs show all that the cluster grants. */
 export function roleNotes(kind: RightsKind): Warning[] {
   const hint = UNSEEN[kind];
-  return hint === undefined ? [] : [{ level: 'note', pointer: '', reason: 'roles_not_checked', hint }];
+  return hint === undefined ? [] : [note('roles_not_checked', hint)];
 }

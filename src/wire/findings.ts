@@ -7,21 +7,20 @@ import type { Finding } from './filter-request.js';
 import type { Warning } from './warnings.js';
 
 export function mistake(reason: CodeOf<'mistake'>, hint: string): Finding {
-  return { level: 'mistake', pointer: '', reason, hint };
+  return findingAt('mistake', reason, hint);
 }
 
 export function note(reason: CodeOf<'note'>, hint: string): Finding {
-  return { level: 'note', pointer: '', reason, hint };
+  return findingAt('note', reason, hint);
 }
 
 /** `why` is whole sentences. */
 export function unchecked(reason: CodeOf<'unchecked'>, what: string, why: string): Finding {
-  return { level: 'unchecked', pointer: '', reason, hint: `Couldn't check ${what}. ${why}` };
+  return findingAt('unchecked', reason, `Couldn't check ${what}. ${why}`);
 }
 
-/** A finding at its code's usual level. */
-export function finding(reason: CodeOf<Finding['level']>, hint: string): Finding {
-  return withLevel(warning(reason, hint));
+export function findingAt<Level extends Finding['level']>(level: Level, reason: CodeOf<Level>, hint: string): Finding {
+  return { level, pointer: '', reason, hint };
 }
 
 /** A warning without a level. */

@@ -10,6 +10,7 @@ import {
 import type { DeliveryOptions } from '../../core/options/view-options.js';
 import { commandText } from '../../core/shell-word.js';
 import type { Finding } from '../../wire/filter-request.js';
+import { note } from '../../wire/findings.js';
 
 export { withoutLists } from '../../core/options/view-options.js';
 
@@ -70,5 +71,5 @@ export function notPrivateWarning(view: string, topic: string): Finding {
     `fields there. A private view prevents that. It needs authentication at the broker, and ${topic} in ` +
     `kafka.private_bases. Once you have both, run \`${commandText('winnow view delete', [view])}\` if the view ` +
     'exists, and create it with --private.';
-  return { level: 'note', pointer: '', reason: 'not_private', hint };
+  return note('not_private', hint);
 }

@@ -8,6 +8,7 @@ import { Refusal, refuse } from '../../core/error-codes.js';
 import { rustRegexEngine } from '../../filter/text/rust-regex.js';
 import { loadModules } from '../../pool/modules.js';
 import type { Finding } from '../../wire/filter-request.js';
+import { findingAt, note } from '../../wire/findings.js';
 import { type CheckArguments, decide } from '../check/check-first.js';
 import { keyboardFor } from '../check/question.js';
 import { STANDARD_OUTPUT } from '../command-output.js';
@@ -67,8 +68,7 @@ async function approve(views: readonly SavedView[], options: RestoreArguments, c
 }
 
 function findingOf({ showsMore, text }: BroughtView, isSettled: boolean): Finding {
-  const level = showsMore && !isSettled ? 'mistake' : 'note';
-  return { level, pointer: '', reason: showsMore ? 'shows_more' : 'private_view', hint: text };
+  return showsMore ? findingAt(isSettled ? 'note' : 'mistake', 'shows_more', text) : note('private_view', text);
 }
 
 /**

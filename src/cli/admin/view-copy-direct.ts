@@ -12,6 +12,7 @@ import { Cluster } from '../../kafka/client/cluster.js';
 import { isWriteLock } from '../../kafka/client/view-topics.js';
 import { copyOffsets } from '../../positions/copy.js';
 import { TopicAdmin } from '../../views/topic-admin.js';
+import { warning } from '../../wire/findings.js';
 import type { CopyOffsetsRequest, OffsetCopy } from '../../wire/offset-copy.js';
 import type { Warning } from '../../wire/warnings.js';
 import { brokerOf } from '../input/broker-argument.js';
@@ -64,20 +65,16 @@ async function checkFit(admin: TopicAdmin, name: string, topic: string, group: s
 }
 
 function* doubtsOf({ from, to, partitions }: OffsetCopy): Generator<Warning> {
-  yield {
-    pointer: '',
-    reason: 'base_not_checked',
-    hint:
-      `The broker doesn't know whether ${to.topic} is the base of ${from.topic}, or whether that view is private. ` +
+  yield warning(
+    'base_not_checked',
+    `The broker doesn't know whether ${to.topic} is the base of ${from.topic}, or whether that view is private. ` +
       'On the base, consumers get every record and every field.',
-  };
+  );
   const atZero = partitions.flatMap((one) => (one.basis === 'commit' && one.offset === 0 ? one.partition_id : []));
   if (atZero.length === 0) return;
-  yield {
-    pointer: '',
-    reason: 'at_zero',
-    hint:
-      `The group is at offset 0 in ${listedPartitions(atZero)}. If a consumer has read the view at the broker, it has ` +
+  yield warning(
+    'at_zero',
+    `The group is at offset 0 in ${listedPartitions(atZero)}. If a consumer has read the view at the broker, it has ` +
       'overwritten the commits there, and all records come again. Only the service knows the earlier ones.',
-  };
+  );
 }

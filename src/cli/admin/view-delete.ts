@@ -6,6 +6,7 @@ import { hidesFields, rewritesRecords } from '../../core/options/filter-options.
 import { runningFinding } from '../../core/running-groups.js';
 import { commandText } from '../../core/shell-word.js';
 import type { Finding } from '../../wire/filter-request.js';
+import { findingAt } from '../../wire/findings.js';
 import type { ViewStatus } from '../../wire/views.js';
 import { type CheckArguments, checkOptions, decide } from '../check/check-first.js';
 import { keyboardFor } from '../check/question.js';
@@ -61,7 +62,7 @@ async function checkedStatus({ view, options, output }: DeleteCall): Promise<Vie
   const status = await view.status().catch((thrown: Error & { readonly code?: string }) => {
     if (thrown.code === 'not_found' || thrown.code === 'unsupported') throw thrown;
     const hint = `Couldn't check whether another Winnow has this view, or consumers still run. ${thrown.message}`;
-    return void findings.push({ level: 'unchecked', pointer: '', reason: 'name_not_checked', hint });
+    return void findings.push(findingAt('unchecked', 'name_not_checked', hint));
   });
   if (status?.topic_warning !== undefined) findings.push({ level: 'mistake', ...status.topic_warning });
   // The service itself refuses to give back the topic of a running group.

@@ -16,6 +16,7 @@ import { rewritesRecords, tableFormOf } from '../../core/options/filter-options.
 import { viewKey } from '../../core/view-key.js';
 import { changeNumbered, haveSameFilter } from '../../positions/plans/rewind-plan.js';
 import type { FilterCheck, Finding } from '../../wire/filter-request.js';
+import { findingAt } from '../../wire/findings.js';
 import type { HistoryEntry } from '../../wire/view-history.js';
 import type { ViewStatus } from '../../wire/views.js';
 import { type CheckArguments, checkFirst, checkOptions, decide } from '../check/check-first.js';
@@ -139,7 +140,7 @@ function unrecordedFindings(wanted: HistoryEntry, last: HistoryEntry, present: V
   const hint =
     `An earlier release made change ${last.number}, and kept no record of byte rates and tenants. If one of those changed ` +
     `later, this undo still restores the filter of change ${wanted.number}. To say that you mean it, add --to ${wanted.number}.`;
-  return [{ level: hasSign ? 'unchecked' : 'note', pointer: '', reason: 'history_incomplete', hint }];
+  return [findingAt(hasSign ? 'unchecked' : 'note', 'history_incomplete', hint)];
 }
 
 /** Returns the change before the last. Refuses if that may not be what is meant. */

@@ -7,6 +7,7 @@ import { type CheckTarget, SavedFilters } from '../../client/filters.js';
 import type { ViewDefinition, ViewFaults, ViewLists } from '../../client/view.js';
 import { refuse } from '../../core/error-codes.js';
 import type { FilterCheck, Finding } from '../../wire/filter-request.js';
+import { findingAt, mistake, note } from '../../wire/findings.js';
 import { type CheckArguments, refusedByService } from '../check/check-first.js';
 import { placed } from './catalog-file.js';
 import { type ApplyEntry, type ApplyStep, headingOf, placeOf } from './entry.js';
@@ -110,7 +111,7 @@ function* removedTenants(former: ReadonlyMap<string, ApplyEntry>): Generator<[he
     const hint =
       `The view ${names[0]} is still there for its readers, but its tenant isn't in the list, so it gets none of the ` +
       "table's changes. Delete it with --prune, or list the tenant again.";
-    yield [heading, { level: 'mistake', pointer: '', reason: 'tenant_removed', hint }];
+    yield [heading, mistake('tenant_removed', hint)];
   }
 }
 
@@ -127,7 +128,7 @@ function* twins(steps: readonly ApplyStep[], known: PlanFindings): Generator<[he
     const hint =
       `The private view ${twin} has the same base and filter, so the readers of both get the same records. If this ` +
       'entry is a copy, correct its filter.';
-    yield [heading, { level: 'note', pointer: '', reason: 'same_filter', hint }];
+    yield [heading, note('same_filter', hint)];
   }
 }
 
@@ -169,7 +170,7 @@ function* widerSuccessors(steps: readonly ApplyStep[], level: Finding['level']):
       const hint =
         `--prune deletes ${old.heading}, a private view of the same base. This new entry lacks its ` +
         `${lacking.join(' and ')}. If it takes that view's place, its readers may get more. Repeat what it lacks.`;
-      yield [heading, { level, pointer: '', reason: 'shows_more', hint }];
+      yield [heading, findingAt(level, 'shows_more', hint)];
     }
   }
 }
@@ -187,7 +188,7 @@ function* renamings(steps: readonly ApplyStep[]): Generator<[heading: string, Fi
     const hint =
       `--prune deletes ${old}, which has the same topic and filter as this new entry. Consumers that use the old ` +
       `name ${fate}, and the new name has none of their offsets. If the name is misspelt, correct it.`;
-    yield [heading, { level: 'mistake', pointer: '', reason: 'name_changed', hint }];
+    yield [heading, mistake('name_changed', hint)];
   }
 }
 

@@ -1,5 +1,6 @@
 /** The work of `winnow apply` and `winnow export`, and what they print. */
 import { randomUUID } from 'node:crypto';
+import { warning } from '../../wire/findings.js';
 import { BATCH_HEADER, SAMPLE_HEADER, TENANT_HEADER } from '../../wire/tenant-sample.js';
 import { EXIT_DONE, type ServiceAccess, type ServiceArguments } from '../admin/service-command.js';
 import { besides, type CheckArguments, decide, findingsOf, worthTelling } from '../check/check-first.js';
@@ -80,7 +81,7 @@ export async function applyFile(service: ServiceAccess, file: string, options: A
     const heading = headingOf('views', name);
     const problem = problems.find(({ code }) => code === 'hash_secret');
     if (problem !== undefined && !findings.has(heading))
-      printer.warn(heading, [{ pointer: '', reason: problem.code, hint: `Its consumers wait. ${problem.detail}` }]);
+      printer.warn(heading, [warning('hash_secret', `Its consumers wait. ${problem.detail}`)]);
   }
   printer.flush();
   if (!dryRun) {

@@ -5,6 +5,7 @@ import type { Winnow } from '../../client/winnow.js';
 import type { TenantValue } from '../../filter/dialect/compiled-filter.js';
 import type { DeclaredField } from '../../wire/browse/fields.js';
 import type { Finding } from '../../wire/filter-request.js';
+import { findingAt, note } from '../../wire/findings.js';
 import { unless } from '../admin/service-command.js';
 import { figure } from '../terminal-text.js';
 import type { ApplyEntry, ApplyStep } from './entry.js';
@@ -42,7 +43,7 @@ function privacyFinding({ private: isPrivate, topic }: ApplyEntry): Finding | un
   const hint =
     `The table lacks private = true. So each tenant needs Read on ${topic}, and can read all tenants' records there. ` +
     'Add that line, and first delete the views that exist. If the readers may see each other, write private = false.';
-  return { level: 'note', pointer: '', reason: 'tenants_not_private', hint };
+  return note('tenants_not_private', hint);
 }
 
 /** If the base can't be read, the check of each view has said so. */
@@ -55,12 +56,7 @@ async function typeOfTenants(winnow: Winnow, stream: string, view: ApplyEntry): 
 
 function typeFinding(type: FieldType, value: TenantValue): Finding | undefined {
   const { path, schema_types: types = [], enum_values: names, has_more_enum_values } = type;
-  const found = (level: Finding['level'], hint: string): Finding => ({
-    level,
-    pointer: '',
-    reason: 'tenant_type',
-    hint,
-  });
+  const found = (level: Finding['level'], hint: string): Finding => findingAt(level, 'tenant_type', hint);
   const size = typeof value === 'bigint' && types.includes('double') ? (value < 0n ? -value : value) : 0n;
   if (size >= (type.is_float32 ? FLOAT_EXACT_MAX : DOUBLE_EXACT_MAX))
     return found(
@@ -100,7 +96,7 @@ export function sizeFindings(entries: Iterable<ApplyEntry>, steps: readonly Appl
     `The filters of all views have ${figure(total)} bytes, but a replica keeps only ${figure(FETCH_TEXTS_CACHED_MAX)} ` +
     'compiled. If all are read through one replica, it compiles them again and again, and records arrive seconds late. ' +
     'Shorten the filters.';
-  return [[longest.heading, { level: 'note', pointer: '', reason: 'filters_too_large', hint }]];
+  return [[longest.heading, note('filters_too_large', hint)]];
 }
 
 function lengthOf({ section, definition }: ApplyEntry): number {

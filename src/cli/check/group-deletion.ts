@@ -2,6 +2,7 @@
 import type { Winnow } from '../../client/winnow.js';
 import { runningFinding } from '../../core/running-groups.js';
 import type { Finding } from '../../wire/filter-request.js';
+import { note } from '../../wire/findings.js';
 import { allOf, unless } from '../admin/service-command.js';
 
 export async function groupDeletionFindings(winnow: Winnow, names: readonly string[]): Promise<Finding[]> {
@@ -17,5 +18,5 @@ export async function groupDeletionFindings(winnow: Winnow, names: readonly stri
   if (offsets.length === 0) return [];
   const hint = `Deleting the group removes its offsets. Its next records are, as partition:offset: ${offsets.join(', ')}.`;
   const running = runningFinding(stored);
-  return [{ level: 'note', pointer: '', reason: 'offsets_removed', hint }, ...(running ? [running] : [])];
+  return [note('offsets_removed', hint), ...(running ? [running] : [])];
 }

@@ -7,9 +7,9 @@ import { asRefusal, Refusal } from '../../core/error-codes.js';
 import { commandText, shellWord } from '../../core/shell-word.js';
 import { listed } from '../../views/topic-groups.js';
 import type { Finding } from '../../wire/filter-request.js';
+import { note } from '../../wire/findings.js';
 import type { RouteCall } from '../route.js';
 import { kafkaOf } from '../routes/view-call.js';
-import { note } from './finding.js';
 import { oncePerSample } from './shared-sample.js';
 
 /** Leaves out the groups that have commits on the view already, and those that the caller may not see. */
@@ -27,8 +27,8 @@ export async function baseGroupNotes(call: RouteCall, name: string, topic: strin
   if (groups.length === 0 && refusal === undefined) return [];
   const [reason, fact] =
     groups.length === 0
-      ? ['groups_not_listed', `Couldn't list the groups that read ${topic}. ${refusal!.problem.detail}`]
-      : ['base_has_groups', `${topic} is read by ${listed(groups)}.`];
+      ? (['groups_not_listed', `Couldn't list the groups that read ${topic}. ${refusal!.problem.detail}`] as const)
+      : (['base_has_groups', `${topic} is read by ${listed(groups)}.`] as const);
   const group = groups.length === 1 ? shellWord(groups[0]!) : 'GROUP';
   const advice =
     'A group that switches to the view would skip or repeat records. To keep its place, stop its consumers, and ' +

@@ -2,9 +2,9 @@
 import type { Action } from '../../core/access/permission.js';
 import { refuse } from '../../core/error-codes.js';
 import type { Finding } from '../../wire/filter-request.js';
+import { note } from '../../wire/findings.js';
 import type { RouteCall } from '../route.js';
 import type { Reading } from './filter-findings.js';
-import { note } from './finding.js';
 import { type CheckedTopic, findLog } from './topic-findings.js';
 
 export const PLANS_BINDING: readonly Action[] = ['filter:read', 'filter:admin'];

@@ -4,8 +4,8 @@
  */
 import { listedPartitions } from '../../core/partition-list.js';
 import type { Finding } from '../../wire/filter-request.js';
+import { note } from '../../wire/findings.js';
 import type { Origin, PreviewReply, RangeRead } from '../../wire/preview.js';
-import { note } from './finding.js';
 import { RECORDS_MIN } from './sample-gap.js';
 
 /** Fewer matches may lie together by chance, as one batch of a producer does. */

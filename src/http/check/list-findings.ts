@@ -10,7 +10,7 @@ import { secretProblem } from '../../core/options/secret-mark.js';
 import { commandText, shellWord } from '../../core/shell-word.js';
 import { covers, pathsOf, type RecordPath, touches } from '../../run/definition.js';
 import type { Finding } from '../../wire/filter-request.js';
-import { mistake, note } from './finding.js';
+import { mistake, note } from '../../wire/findings.js';
 import type { PlannedView, ViewChange } from './view-change.js';
 
 /** A list that is left out is no mistake if the others make up for it, as when `email` moves from `hash` to `hide`. */

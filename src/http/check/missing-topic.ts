@@ -20,13 +20,15 @@ export async function missingTopicWarnings(call: GroupCall): Promise<Warning[]> 
     const progress = await call.catalog().progress.of(group);
     if (progress !== undefined && (progress.place !== undefined || progress.offsets.size > 0)) return [];
     const found = await findLog(call, { stream: group.stream, topic: group.topic }, undefined, ending.signal);
-    return 'level' in found && found.level === 'mistake'
-      ? [{ pointer: '', reason: found.reason, hint: found.hint }]
-      : [];
+    return 'level' in found && found.level === 'mistake' ? [withoutLevel(found)] : [];
   } catch (thrown) {
     if (thrown instanceof Refusal || ending.signal.aborted) return [];
     throw thrown;
   } finally {
     ending.abort();
   }
+}
+
+function withoutLevel({ level: _level, ...rest }: Warning): Warning {
+  return rest;
 }

@@ -8,6 +8,7 @@ import { similarTopic } from '../../search/ranges.js';
 import { checkProvidable } from '../../views/empty-topic.js';
 import { wrongBaseWarnings } from '../../views/lost-view.js';
 import { adoptionWarning, type LockedTopic } from '../../views/other-winnow.js';
+import { warning } from '../../wire/findings.js';
 import type { ViewCheck } from '../../wire/views.js';
 import type { Warning } from '../../wire/warnings.js';
 import type { RouteCall } from '../route.js';
@@ -35,7 +36,7 @@ export async function checkNewView(call: RouteCall, topic: string, isPrivate: bo
     'could no longer write. Choose another name, unless nobody writes to that topic.';
   const locked = { name: view.name, id: topics.topic_id, isKnown: stored?.topic_id === topics.topic_id };
   const warnings = ofAcls.concat(topics.isLocked ? await lockedWarnings(call, locked, topic) : []);
-  if (topics.isTakeOver) warnings.push({ pointer: '', reason: 'topic_exists', hint });
+  if (topics.isTakeOver) warnings.push(warning('topic_exists', hint));
   return { stream: view.stream, ...(warnings.length > 0 && { warnings }), ...(notes && { notes }) };
 }
 

@@ -18,11 +18,11 @@ import { causeOf, faultAdvice, faultText, maySkip, type NamedFault } from '../..
 import { pathsOf } from '../../run/definition.js';
 import type { Runner } from '../../run/runner.js';
 import type { CheckSample, FilterCheck, Finding, ValidateReply, ValidateRequest } from '../../wire/filter-request.js';
+import { mistake, note, unchecked } from '../../wire/findings.js';
 import type { PreviewReply } from '../../wire/preview.js';
 import type { Trial } from '../../wire/trial.js';
 import type { RouteCall } from '../route.js';
 import { explained } from '../routes/filters.js';
-import { mistake, note, unchecked } from './finding.js';
 import { PartitionCounts } from './idle-partitions.js';
 import { gapOf, RECORDS_MIN, trialGapOf } from './sample-gap.js';
 import type { FoundLog } from './topic-findings.js';

@@ -2,7 +2,7 @@
 import { changedParts, partsOf } from '../../catalog/views/definition.js';
 import { FILTER_OPTION_LIST } from '../../core/options/filter-options.js';
 import type { Finding } from '../../wire/filter-request.js';
-import { note } from './finding.js';
+import { note } from '../../wire/findings.js';
 import type { ViewChange } from './view-change.js';
 
 /** They decide which records a filter can read, and what becomes of the others. Lists have findings of their own. */

@@ -3,8 +3,8 @@ import { hidesFields } from '../../core/options/filter-options.js';
 import type { Remedy } from '../../core/remedy.js';
 import { type Gain, gainsText } from '../../core/view-gain.js';
 import type { Finding } from '../../wire/filter-request.js';
+import { mistake, note } from '../../wire/findings.js';
 import { namesFilter } from '../routes/view-filter.js';
-import { mistake, note } from './finding.js';
 import type { ViewChange } from './view-change.js';
 
 type Part = NonNullable<Gain['lacks']>;

@@ -4,7 +4,7 @@
 import { REBUILD } from '../../catalog/views/table-form.js';
 import { tableFormOf } from '../../core/options/filter-options.js';
 import type { Finding } from '../../wire/filter-request.js';
-import { mistake, note } from './finding.js';
+import { mistake, note } from '../../wire/findings.js';
 import type { ViewChange } from './view-change.js';
 
 export function tableChangeFindings({ last, definition, isStrict }: ViewChange): Finding[] {

@@ -16,11 +16,11 @@ import { asRefusal, Refusal } from '../../core/error-codes.js';
 import type { GivenOptions } from '../../core/options/filter-options.js';
 import { tenantIn } from '../../run/definition.js';
 import type { FilterCheck, Finding, ValidateRequest } from '../../wire/filter-request.js';
+import { note } from '../../wire/findings.js';
 import type { PreviewReply } from '../../wire/preview.js';
 import { TENANT_LENGTH_MAX, type TenantMatches } from '../../wire/tenant-sample.js';
 import type { RouteCall } from '../route.js';
 import { explained } from '../routes/filters.js';
-import { note } from './finding.js';
 import { PartitionCounts } from './idle-partitions.js';
 import { gapOf } from './sample-gap.js';
 import { namesSample, oncePerSample } from './shared-sample.js';
@@ -66,7 +66,7 @@ export async function checkAsTenant(
   const own = findings
     .filter(({ reason }) => reason !== 'idle_partitions')
     .map((one) =>
-      areFew && isUnfit(one) ? note(one.reason, `This concerns only other tenants so far. ${one.hint}`) : one,
+      areFew && isUnfit(one) ? note('not_rewritable', `This concerns only other tenants so far. ${one.hint}`) : one,
     );
   if (filter.as_table === 'upsert') return { findings: own };
   return { findings: [...own, ...sampled.partitions.withMatchesIn(matches ?? []).idleFindings()] };

@@ -11,9 +11,9 @@ import { Cluster } from '../../kafka/client/cluster.js';
 import type { FoundTopic } from '../../run/logs/logs.js';
 import { refuseMissing } from '../../search/ranges.js';
 import type { Finding } from '../../wire/filter-request.js';
+import { mistake, note, unchecked } from '../../wire/findings.js';
 import type { RouteCall } from '../route.js';
 import { ifThere } from '../routes/catalog-change.js';
-import { mistake, note, unchecked } from './finding.js';
 
 export interface CheckedTopic {
   readonly stream: string;

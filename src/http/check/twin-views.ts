@@ -11,9 +11,9 @@ import { mayDo } from '../../core/access/caller.js';
 import type { Action } from '../../core/access/permission.js';
 import { viewKey } from '../../core/view-key.js';
 import type { Finding } from '../../wire/filter-request.js';
+import { note } from '../../wire/findings.js';
 import type { RouteCall } from '../route.js';
 import { kafkaOf } from '../routes/view-call.js';
-import { note } from './finding.js';
 
 /** Lists and options don't count, because a copy with its own hash context still has the other's records. */
 export async function twinNotes(call: RouteCall, { definition, ...view }: ViewName & Delivery): Promise<Finding[]> {

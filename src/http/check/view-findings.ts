@@ -2,10 +2,9 @@
 import { listsIn } from '../../catalog/views/hiding.js';
 import { asRefusal, Refusal } from '../../core/error-codes.js';
 import type { CheckSample, FilterCheck, Finding } from '../../wire/filter-request.js';
-import { isWaivable } from '../../wire/findings.js';
+import { isWaivable, unchecked } from '../../wire/findings.js';
 import type { RouteCall } from '../route.js';
 import { checkFilter, type Reading } from './filter-findings.js';
-import { unchecked } from './finding.js';
 import {
   droppedListFindings,
   droppedPathFindings,

@@ -14,6 +14,7 @@ import {
   type FilterCheck,
   FilterCheckSchema,
 } from '../../wire/filter-request.js';
+import { mistake } from '../../wire/findings.js';
 import { SAMPLE_HEADERS } from '../../wire/tenant-sample.js';
 import { baseGroupNotes } from '../check/base-groups.js';
 import { consumersOfGroup, consumersOfSaved, listenersStream, PLANS_BINDING } from '../check/consumers.js';
@@ -50,12 +51,10 @@ const CHECK_ROUTE = route({
     schema: FilterCheckSchema,
     example: {
       findings: [
-        {
-          level: 'mistake',
-          pointer: '',
-          reason: 'topic_missing',
-          hint: 'Store data has no topic chnages. Did you mean changes? A filter for a misspelt topic leaves the real one unfiltered.',
-        },
+        mistake(
+          'topic_missing',
+          'Store data has no topic chnages. Did you mean changes? A filter for a misspelt topic leaves the real one unfiltered.',
+        ),
       ],
     },
   },

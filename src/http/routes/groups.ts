@@ -31,6 +31,7 @@ import type { PreviewReply, PreviewRequest } from '../../wire/preview.js';
 import { granted, scanAccess } from '../../core/access/scan-access.js';
 import { mayDo, permitUnnamed } from '../../core/access/caller.js';
 import { viewKey } from '../../core/view-key.js';
+import { warning } from '../../wire/findings.js';
 import { placesOf } from '../audit/places.js';
 import { missingTopicWarnings } from '../check/missing-topic.js';
 import { route, type RouteCall, type GroupCall, type Query, type RouteGroup } from '../route.js';
@@ -56,11 +57,10 @@ interface GroupFilter {
 
 const { BINDING, FREE_GROUP_EXAMPLE, GROUP_EXAMPLE, groupExample, PAST_GROUP_EXAMPLE } = example;
 const BOUND_GROUP = { ...groupExample(GROUP_EXAMPLE, 1, 2, 3), binding: BINDING };
-const STREAM_MISSING = {
-  pointer: '',
-  reason: 'stream_missing',
-  hint: 'No broker or store of the service has the stream orbit. The stream of the Kafka listener is kafka.',
-};
+const STREAM_MISSING = warning(
+  'stream_missing',
+  'No broker or store of the service has the stream orbit. The stream of the Kafka listener is kafka.',
+);
 const GROUP_REPLY = { description: 'The group.', schema: { ...GroupObjectSchema, $id: 'Group' }, example: BOUND_GROUP };
 
 export const GROUPS: RouteGroup = {

@@ -14,9 +14,11 @@ import { withoutLists } from '../../catalog/views/hiding.js';
 import { checkPrivateFilter } from '../../catalog/views/privacy.js';
 import type { ViewTopics } from '../../catalog/views/view.js';
 import { asRefusal, Refusal, refuse } from '../../core/error-codes.js';
+import type { ProblemCode } from '../../core/view-health.js';
 import { viewKey } from '../../core/view-key.js';
 import { provideTopic } from '../../views/empty-topic.js';
 import { adoptionWarning } from '../../views/other-winnow.js';
+import { warning } from '../../wire/findings.js';
 import type { PutViewRequest } from '../../wire/views.js';
 import type { Warning } from '../../wire/warnings.js';
 import { baseGroupNotes } from '../check/base-groups.js';
@@ -32,6 +34,9 @@ import { permitFollowing, viewToFollow, viewUseOf, withTableForm, withText } fro
 import { snapshotFor } from './view-history.js';
 import { conditionFor, tenantAfter } from './view-tenant.js';
 import { withMoreWarnings, withWarnings } from './warnings.js';
+
+/** The problems of a view whose base or empty topic is no longer the one that it was made with. */
+const LOSSES: ReadonlySet<ProblemCode> = new Set(['base_missing', 'base_replaced', 'topic_missing', 'topic_replaced']);
 
 type Save = (topics: ViewTopics) => Promise<OperationOutcome>;
 
@@ -80,7 +85,7 @@ export async function putView(call: RouteCall, body: PutViewRequest, isReplacing
   const living = stored?.state === 'deleted' ? undefined : stored;
   if (isPrivate && !first) await checkSwitchable(kafkaOf(call), living);
   const [problems = []] = living && !first && !isReplacing ? await kafkaOf(call).reconciler.problemsOf([living]) : [];
-  const loss = problems.find(({ code }) => /_(?:missing|replaced)$/.test(code));
+  const loss = problems.find(({ code }) => LOSSES.has(code));
   if (loss !== undefined) refuse('conflict', loss.detail, loss.remedy && { remedy: loss.remedy });
   const request = { view: { ...view, topic, private: isPrivate }, given, wanted, widen };
   const clearance = first ? clearanceOfRetry(call, request) : await clearanceOf(call, request, use).catch(asRefusal);
@@ -138,7 +143,7 @@ async function createView(
       // The view is saved, so this must not fail the request. Without the note, a deletion only warns more often.
       if (provision === 'made' || provision === 'closed') await notes.noteOrigin(id, 'made').catch(asRefusal);
       const hint = `The topic ${name} existed, without records. It is now the view's, and refuses writes.`;
-      const ofTopic = provision === 'closed' ? { pointer: '', reason: 'topic_closed', hint } : ofOwner;
+      const ofTopic = provision === 'closed' ? warning('topic_closed', hint) : ofOwner;
       return withMoreWarnings(outcome, [...(ofTopic ? [ofTopic] : []), ...ofAcls]);
     },
     noteCreation: async () => {

@@ -19,6 +19,7 @@ import {
   tenantIn,
 } from '../../run/definition.js';
 import type { ViewTenant } from '../../wire/catalog.js';
+import { warning } from '../../wire/findings.js';
 import { TENANT_HEADER, TENANT_LENGTH_MAX } from '../../wire/tenant-sample.js';
 import type { PutViewRequest } from '../../wire/views.js';
 import type { Warning } from '../../wire/warnings.js';
@@ -72,7 +73,7 @@ export async function tenantAfter(
 export function tenantWarnings({ tenant, revision }: { tenant?: ViewTenant; revision?: Definition }): Warning[] {
   if (tenant === undefined || revision === undefined || escapeIn(revision, tenant) === undefined) return [];
   const hint = `An older replica has changed this view, so ${tenant.name} may get other tenants' records. Apply its file again.`;
-  return [{ pointer: '', reason: 'tenant_left', hint }];
+  return [warning('tenant_left', hint)];
 }
 
 function isOfTable({ request }: RouteCall): boolean {

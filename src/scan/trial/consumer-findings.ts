@@ -2,10 +2,12 @@
  * Says which hidden or hashed fields of the latest schema a consumer may refuse or misread, and what it must set
  * (docs/contract/filter-check.md "Hidden fields"). All are notes, because only the owner knows the consumers.
  */
+import type { CodeOf } from '../../core/warning-codes.js';
 import type { RegistrySchema } from '../../codec/schema-source.js';
 import { LISTED_PATH_LENGTH_MAX } from '../../core/limits/rewrite-limits.js';
 import { RewriteFault } from '../../rewrite/fault.js';
 import type { Finding } from '../../wire/filter-request.js';
+import { note } from '../../wire/findings.js';
 import { type Field, pathText } from './field-tree.js';
 import { type Needs, needsBy } from './schema-needs.js';
 
@@ -58,7 +60,7 @@ export function consumerFindings(schema: RegistrySchema, fields: readonly Field[
   } catch (thrown) {
     if (!(thrown instanceof RewriteFault)) throw thrown;
     const hint = `The view may be unable to rewrite a record of the latest schema: ${thrown.detail}.`;
-    return [{ level: 'note', pointer: '', reason: 'not_rewritable', hint }];
+    return [note('not_rewritable', hint)];
   }
 }
 
@@ -66,7 +68,7 @@ function findingsOf(all: readonly NeedingField[], isAvro: boolean, { onRule, onL
   const findings: Finding[] = [];
   /** `why` returns nothing for a field that isn't meant, and else true or the words for behind its path. */
   const add = (
-    reason: string,
+    reason: CodeOf<'note'>,
     why: (one: Needs) => string | boolean | undefined,
     fact: string,
     advice: string,
@@ -78,7 +80,7 @@ function findingsOf(all: readonly NeedingField[], isAvro: boolean, { onRule, onL
       return why(one) === true ? path : `${path} (${String(why(one)).slice(0, LISTED_PATH_LENGTH_MAX)})`;
     });
     const more = meant.length > named.length ? ` and ${meant.length - named.length} more` : '';
-    findings.push({ level: 'note', pointer: '', reason, hint: `${fact}: ${named.join(', ')}${more}. ${advice}` });
+    findings.push(note(reason, `${fact}: ${named.join(', ')}${more}. ${advice}`));
   };
   add(
     'hash_misfit',

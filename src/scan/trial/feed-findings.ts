@@ -1,5 +1,5 @@
 /**
- * Says what a view means for readers that keep a table (docs/contract/filter-check.md "Change feeds and tables").
+ * Says what a view means for readers that keep a table (docs/guides/copy-part-of-a-table.md).
  *
  * Invariant: a view without `as_table` gets only notes here, because its readers may want events and keep no table.
  */
@@ -10,10 +10,11 @@ import { RECORD_KEY_HEADER } from '../../core/record/record-marks.js';
 import { type LoweredFilter, type Predicate, sourcesOf } from '../../filter/ir.js';
 import type { FieldRule, RecordRules } from '../../rewrite/field-rule.js';
 import type { Finding } from '../../wire/filter-request.js';
+import { mistake, note } from '../../wire/findings.js';
 import { listedText } from '../plan/field-lists.js';
 import type { FeedSample } from './feed-sample.js';
 import { tellsKind } from './passing-deletes.js';
-import { note, ruleBelow, testsOf } from './private-notes.js';
+import { ruleBelow, testsOf } from './private-notes.js';
 
 export interface FeedView {
   readonly filter: LoweredFilter;
@@ -124,8 +125,4 @@ function upsertFindings({ truncates, keyless, hasPlaceholder }: FeedSample): Fin
   if (keyless > truncates)
     findings.push(note('keys_missing', `\`upsert\` leaves out records without a key, such as ${keyless} recent ones.`));
   return findings;
-}
-
-function mistake(reason: string, hint: string): Finding {
-  return { ...note(reason, hint), level: 'mistake' };
 }

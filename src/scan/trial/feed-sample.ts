@@ -1,4 +1,5 @@
 /** Notes what a trial's records and schema say about their topic as a change feed. It keeps no value of a row. */
+import type { CodeOf } from '../../core/warning-codes.js';
 import { KEY_HEADERS } from '../../core/record/key-headers.js';
 import { PLACEHOLDER_FORMS } from '../../core/record/placeholder.js';
 import {
@@ -25,7 +26,7 @@ export interface FeedSample {
   /** Updates and deletes without `before`. */
   withoutOldRow: number;
   /** The records at which `as_table` can't tell what became of a row, by the fault's reason. */
-  readonly faults: Map<string, number>;
+  readonly faults: Map<CodeOf<'mistake'>, number>;
 }
 
 export function isKeyHeader({ part, steps }: { part: string; steps: readonly unknown[] }): boolean {

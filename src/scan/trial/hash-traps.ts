@@ -4,6 +4,7 @@
  *
  * Invariant: what is noted is a listed path or a name in a schema, and never a part of a record.
  */
+import type { CodeOf } from '../../core/warning-codes.js';
 import type { AvroType } from '../../codec/avro/schema.js';
 import type { ListedRead } from '../../codec/encrypted-fields.js';
 import type { EncryptedFields } from '../../codec/schema-source.js';
@@ -12,6 +13,7 @@ import { RecentlyUsed } from '../../core/recently-used.js';
 import { UUID_BYTES } from '../../core/record/uuid.js';
 import type { RecordPart } from '../../rewrite/field-rule.js';
 import type { Finding } from '../../wire/filter-request.js';
+import { findingAt } from '../../wire/findings.js';
 import { type BinaryForm, type Content, type EncryptedParts, type Field, FIELDS_MAX } from './field-tree.js';
 
 type Trap = BinaryForm | 'quotedHeader' | 'hashedCipher' | 'emptiedCipher';
@@ -67,11 +69,12 @@ export function trapFindings(traps: HashTraps): Finding[] {
     const paths = [...(traps.get(trap) ?? [])].filter((path) => isNoted(trap, path));
     const named = paths.slice(0, NAMED_MAX).map((path) => `\`${path}\``);
     if (named.length === 0) return [];
-    return { level, pointer: '', reason, hint: hint(named.join(', ') + (paths.length > NAMED_MAX ? ' and more' : '')) };
+    return findingAt(level, reason, hint(named.join(', ') + (paths.length > NAMED_MAX ? ' and more' : '')));
   });
 }
 
-interface Message extends Pick<Finding, 'level' | 'reason'> {
+interface Message extends Pick<Finding, 'level'> {
+  readonly reason: CodeOf<Finding['level']>;
   readonly trap: Trap;
   readonly hint: (paths: string) => string;
 }

@@ -7,6 +7,7 @@
  */
 import { inLowerCase, type Step } from '../../rewrite/listed-path.js';
 import type { Finding } from '../../wire/filter-request.js';
+import { mistake } from '../../wire/findings.js';
 import { listedText, type RecordPath } from '../plan/field-lists.js';
 import { type Field, isAt, isHidden, lastNameOf } from './field-tree.js';
 import { listsAdvice } from './list-advice.js';
@@ -62,9 +63,7 @@ export function namesakeFindings(
     const meant = meantAdvice(path, field, paths, namesakes);
     return { ...meant, hint: `${fact} For the field, write \`${field}\` in its place. ${meant.hint}` };
   });
-  return hints
-    .slice(0, FINDINGS_MAX)
-    .map((advice) => ({ level: 'mistake', pointer: '', reason: 'path_ambiguous', ...advice }));
+  return hints.slice(0, FINDINGS_MAX).map((advice) => ({ ...mistake('path_ambiguous', advice.hint), ...advice }));
 }
 
 /** Returns the steps of the field that is spelt like this path, if the path begins with the name of its part. */

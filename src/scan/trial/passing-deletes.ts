@@ -10,6 +10,7 @@ import type { Path } from '../../core/record/path.js';
 import { type EvaluationLimits, type Leaf, type LoweredFilter, sourcesOf } from '../../filter/ir.js';
 import type { Evaluator } from '../../filter/oracle/evaluate.js';
 import type { Finding } from '../../wire/filter-request.js';
+import { findingAt } from '../../wire/findings.js';
 import { type IsEvent, mayMatch, namesIn, type Test, testsOf } from './private-notes.js';
 
 type Source = ReturnType<typeof sourcesOf>[number];
@@ -64,7 +65,7 @@ export function deleteFindings(
     // `!has(refund)` passes tombstones too. But it only rules some records out, and asks for no delete.
     const onlyExcludes =
       ofRows.length === tests.length && tests.every((test) => holds(test) && test.leaf.node !== 'expression');
-    return [{ level: onlyExcludes ? 'note' : 'mistake', pointer: '', reason: 'deletes_pass', hint }];
+    return [findingAt(onlyExcludes ? 'note' : 'mistake', 'deletes_pass', hint)];
   };
   return [...findingsOf(OF_DELETES, inDeletes), ...findingsOf(OF_TOMBSTONES, [inTombstone])];
 }

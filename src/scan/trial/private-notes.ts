@@ -12,6 +12,7 @@ import { type Leaf, type Predicate, sourcesOf } from '../../filter/ir.js';
 import type { ExpressionLeaf, Term } from '../../filter/term.js';
 import type { FieldRule } from '../../rewrite/field-rule.js';
 import type { Finding } from '../../wire/filter-request.js';
+import { note } from '../../wire/findings.js';
 import { listedText, type RecordPath } from '../plan/field-lists.js';
 import { type Field, hidesEveryMember, isAt, isHidden, pathText } from './field-tree.js';
 
@@ -237,8 +238,4 @@ function distinct(paths: readonly Path[]): Path[] {
 
 function truthOf(holds: boolean): Truth {
   return holds ? MATCH : NO_MATCH;
-}
-
-export function note(reason: string, hint: string): Finding {
-  return { level: 'note', pointer: '', reason, hint };
 }

@@ -4,6 +4,7 @@ import { SchemaEncryption } from '../../codec/encrypted-fields.js';
 import type { ProtobufMessage } from '../../codec/protobuf/message.js';
 import type { RegistrySchema } from '../../codec/schema-source.js';
 import type { Finding } from '../../wire/filter-request.js';
+import { mistake } from '../../wire/findings.js';
 import { type RecordPath, rulesOf } from '../plan/field-lists.js';
 import type { Field } from './field-tree.js';
 import { type HashTraps, noteEmptied, noteHashed } from './hash-traps.js';
@@ -24,7 +25,7 @@ export function noteSchemaTraps(traps: HashTraps, schema: RegistrySchema, fields
 
 export function encryptedPayloadFindings(schema: RegistrySchema | undefined, paths: readonly RecordPath[]): Finding[] {
   if (schema?.encryption?.isWhole !== true || rulesOf(paths).payload.action === 'keep') return [];
-  return [{ level: 'mistake', pointer: '', reason: 'not_rewritable', hint: ENCRYPTED_WHOLE }];
+  return [mistake('not_rewritable', ENCRYPTED_WHOLE)];
 }
 
 /** A Protobuf file has several messages. This returns the one that the fields are of. */

@@ -4,6 +4,7 @@
  */
 import { faultAdvice, faultText } from '../../core/record/fault-advice.js';
 import type { Finding } from '../../wire/filter-request.js';
+import { findingAt } from '../../wire/findings.js';
 import type { RecordPath } from '../plan/field-lists.js';
 import { type Effects, NOTED_MAX, noteTwin, type Twin } from './effects.js';
 import { isKeyHeader } from './feed-sample.js';
@@ -55,13 +56,13 @@ export function trialFindings(found: TrialFound, paths: readonly RecordPath[], {
   if (filled.length > 0) findings.push(filledFinding(filled));
   if (ofRecords.emptied > 0) findings.push(emptiedFinding(ofRecords));
   if (ofRecords.hasKeys && !listsKey && paths.some(({ list }) => list === 'keep'))
-    findings.push(finding('note', 'key_hidden', KEY_HIDDEN));
-  if (found.isCut) findings.push(finding('note', 'many_fields', CUT));
+    findings.push(findingAt('note', 'key_hidden', KEY_HIDDEN));
+  if (found.isCut) findings.push(findingAt('note', 'many_fields', CUT));
   if (found.versions.isCut && paths.some(({ list }) => list !== 'keep'))
-    findings.push(finding('note', 'many_versions', VERSIONS_CUT));
+    findings.push(findingAt('note', 'many_versions', VERSIONS_CUT));
   if (schemaFailure !== undefined) {
     const hint = `Couldn't check the paths against the topic's schemas. ${schemaFailure}`;
-    findings.push(finding('unchecked', 'schema_not_checked', hint));
+    findings.push(findingAt('unchecked', 'schema_not_checked', hint));
   }
   return findings;
 }
@@ -82,16 +83,16 @@ function missingFindings(found: TrialFound, paths: readonly RecordPath[], hasSch
   const findings = tried.slice(0, SUGGESTIONS_MAX).map((path) => {
     const where = hasSchema && path.part === 'payload' ? 'neither the latest schema nor a' : 'no';
     const hint = `\`${path.list}\` lists \`${path.text}\`, but ${where} recent record has it. ${adviceFor(path)}`;
-    return finding(levelOf([path]), 'path_not_found', hint);
+    return findingAt(levelOf([path]), 'path_not_found', hint);
   });
   const rest = tried.slice(SUGGESTIONS_MAX);
   if (rest.length > 0) {
     const hint = `These paths weren't found either: ${listText(rest.map(({ text }) => text))}.`;
-    findings.push(finding(levelOf(rest), 'path_not_found', hint));
+    findings.push(findingAt(levelOf(rest), 'path_not_found', hint));
   }
   if (untried.length > 0) {
     const fact = `There is no readable record or schema in which to look for ${listText(untried.map(({ text }) => text))}.`;
-    findings.push(finding('note', 'path_not_found', `${fact} A misspelt path does nothing.`));
+    findings.push(findingAt('note', 'path_not_found', `${fact} A misspelt path does nothing.`));
   }
   return findings;
 }
@@ -145,13 +146,13 @@ function twinFindings(twins: Effects['twins'], listed: readonly RecordPath[]): F
         : `${subject} a string of \`${hidden}\`, in ${listText(paths)}.`;
     const ifMeant = by === 'name' && isLikelyLeak ? ` If they may, list it in \`keep\`${beside}.` : '';
     const hint = `${fact} If they must not, hide that too.${ifMeant}`;
-    return finding(isLikelyLeak ? 'mistake' : 'note', 'still_visible', hint);
+    return findingAt(isLikelyLeak ? 'mistake' : 'note', 'still_visible', hint);
   });
 }
 
 function renameFinding({ text, names }: RecordPath & { readonly names: readonly string[] }): Finding {
   const hint = `In another version of the schema, \`${text}\` has the name ${listText(names)}. Consumers get it from the records of that version.`;
-  return finding('mistake', 'field_renamed', hint);
+  return findingAt('mistake', 'field_renamed', hint);
 }
 
 function faultFindings({ faults, records: total }: Effects, what: string): Finding[] {
@@ -160,32 +161,28 @@ function faultFindings({ faults, records: total }: Effects, what: string): Findi
     const fate = stops ? 'Such a match stops its partition.' : 'Such a match is left out.';
     const isMistake = stops || records > total / 2;
     const hint = `${fact} ${fate} ${isMistake ? faultAdvice(first) : ''}`.trimEnd();
-    return finding(isMistake ? 'mistake' : 'note', 'not_rewritable', hint);
+    return findingAt(isMistake ? 'mistake' : 'note', 'not_rewritable', hint);
   });
 }
 
 function unhashableFinding(path: string): Finding {
   const hint = `\`${path}\` is not a string in the latest schema, so it can't be hashed, and no match that has it is delivered. List it in \`hide\` instead.`;
-  return finding('mistake', 'not_rewritable', hint);
+  return findingAt('mistake', 'not_rewritable', hint);
 }
 
 function emptiedFinding({ emptied, records }: Effects): Finding {
   const hint =
     `Consumers get "" for ${emptied} of the strings in ${records} recent records. Those are no JSON, but may hold a ` +
     'field that `**` seeks, as User{password=x} does. To deliver them, list the places of that field instead.';
-  return finding('note', 'strings_emptied', hint);
+  return findingAt('note', 'strings_emptied', hint);
 }
 
 function filledFinding(paths: readonly string[]): Finding {
   const fact = `These hidden fields can't be null, so consumers get a value such as 0 or "" that looks like data: ${listText(paths)}. An enum gets its default or first symbol.`;
-  return finding('note', 'not_null', fact);
+  return findingAt('note', 'not_null', fact);
 }
 
 function listText(paths: readonly string[]): string {
   const shown = paths.slice(0, NOTED_MAX - 1).map((path) => `\`${path}\``);
   return shown.join(', ') + (paths.length > shown.length ? ' and more' : '');
-}
-
-function finding(level: Finding['level'], reason: string, hint: string): Finding {
-  return { level, pointer: '', reason, hint };
 }

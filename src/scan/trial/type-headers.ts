@@ -3,6 +3,7 @@
  * (docs/contract/filter-check.md "Hidden fields"). They are data like any header, so they only stay if the lists say so.
  */
 import type { Finding } from '../../wire/filter-request.js';
+import { note } from '../../wire/findings.js';
 import { type Field, pathText } from './field-tree.js';
 
 interface Deserializer {
@@ -71,6 +72,6 @@ export function typeHeaderFindings(lost: LostTypeHeaders, lists: readonly { read
     const hint =
       `${name} takes the ${part}'s class from ${names.join(', ')}, and the view doesn't deliver that. ` +
       `Either ${steps.join(' and ')}, or have consumers set ${setting}.`;
-    return { level: 'note', pointer: '', reason: 'type_header', hint };
+    return note('type_header', hint);
   });
 }
