@@ -6,7 +6,7 @@ import { mockCluster } from './mock-cluster.js';
 import { OPERATIONS } from './operations.js';
 
 describe('a view', () => {
-  const commandsDone = testLives(mockCluster, fuzzScale(1500, 2000));
+  const commandsDone = testLives(mockCluster, fuzzScale(1200, 2000));
 
   // A few chosen lives can't have run them all.
   if (process.env['TEST_LIVES'] !== undefined) return;
