@@ -111,6 +111,7 @@ it('names the advertised address, and what groups and named clients receive', as
     ],
     problems: [],
     warnings: [],
+    findings: [],
   });
 });
 

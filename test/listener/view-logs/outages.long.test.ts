@@ -8,6 +8,7 @@ import { Refusal } from '../../../src/core/error-codes.js';
 import { WAIT_STUCK_MS } from '../../../src/core/limits/status-limits.js';
 import { KAFKA_ERRORS } from '../../../src/kafka/protocol/error-codes.js';
 import { LIST_OFFSETS } from '../../../src/kafka/protocol/messages.js';
+import { OPERATIONS } from '../../../src/kafka/protocol/operations.js';
 import { ask, stat } from '../../support/http-service.js';
 import { until } from '../relay/stage.js';
 import type { Consumer } from './consumer.js';
@@ -47,6 +48,9 @@ describe('with catalog.grace', () => {
     const base = stage.base();
     const names = [await base.view('hides', { ...only('a'), hide: ['text'] }), await base.view('own', only('a'), true)];
     const name = await base.view('a');
+    // A private view without ACLs counts as broken.
+    const acls = [{ principal: `User:${LOGIN}`, host: '*', operation: OPERATIONS.indexOf('All'), permissionType: 3 }];
+    stage.broker.aclReply = { resources: [base.name, names[1]!].map((one) => ({ name: one, patternType: 3, acls })) };
     // One renewal runs at a time, so the views are loaded when the second begins.
     const renewals = () => stat(stage.service, 'winnow_catalog_reads_total', { kind: 'confirmation' });
     const before = await renewals();
