@@ -141,7 +141,6 @@ export const SLOW_FILES: readonly string[] = [
   'rewrite/glue',
   'rewrite/hashes',
   'rewrite/json-schema',
-  'rewrite/tables.plain',
   'run/broker-log',
   'run/policies',
   'run/runtime',

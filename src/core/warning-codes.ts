@@ -144,7 +144,7 @@ export const REASON_CODES = {
   start_unknown: warning('The group had no commit, so it gets all matches.'),
   fell_to_zero: warning('The offset fell to 0.'),
   count_cut_off: warning("A rewind's count is incomplete."),
-  not_noted: warning('The history may lack a rewind.'),
+  not_noted: warning('The catalog may lack a rewind or a copy, so `view why` can be wrong.'),
 } as const satisfies Record<string, CodeRow>;
 
 /** What only `winnow kafka check` finds. It also reports some of the above, and the conditions of views and groups. */

@@ -11,12 +11,14 @@ import type { StoredView } from '../catalog/views/view.js';
 import { Refusal, refuse } from '../core/error-codes.js';
 import { listedPartitions } from '../core/partition-list.js';
 import { shellWord } from '../core/shell-word.js';
+import type { WarningCode } from '../core/warning-codes.js';
 import type { Commits } from '../kafka/client/questions.js';
 import { isReset, metadataOf } from '../kafka/floor.js';
 import { KAFKA_ERRORS } from '../kafka/protocol/error-codes.js';
 import { check } from '../views/empty-topic.js';
 import type { TopicAdmin } from '../views/topic-admin.js';
 import { mismatchesOf } from '../views/view-problems.js';
+import { warning } from '../wire/findings.js';
 import type { CopiedPartition, CopyOffsetsRequest, OffsetCopy } from '../wire/offset-copy.js';
 import type { Warning } from '../wire/warnings.js';
 import { moveGroup, obstaclesToCommit } from './move.js';
@@ -54,7 +56,7 @@ export async function copyOffsets(
   const { admin } = sources;
   const { from, to } = sidesOf(view, request);
   const read = (side: Side): Promise<GroupPositions> =>
-    readPositions(sources, { ...side, viewId: side.topic === view.name ? view.topic_id : undefined });
+    readPositions(sources, { ...side, ...(side.topic === view.name ? { viewId: view.topic_id } : { isPlain: true }) });
   const [source, destination] = await Promise.all([read(from), read(to)]);
   const plan = await planOf(admin, view, source, destination, request);
   const changes = plan.filter(({ offset, before }) => offset !== before);
@@ -76,7 +78,7 @@ export async function copyOffsets(
     otherWay: OTHER_WAY,
     onMoved: (moved) => onWritten?.(reply.partitions.filter(({ partition_id }) => moved.has(partition_id))),
   });
-  if (notNoted !== undefined) warnings.push({ pointer: '', reason: 'not_noted', hint: notNoted });
+  if (notNoted !== undefined) warnings.push(warning('not_noted', notNoted));
   if (failure === undefined) return reply;
   const outcome =
     partitions.size === 0
@@ -204,7 +206,7 @@ function warningsOf(
   sourceRuns: boolean,
 ): Warning[] {
   const warnings: Warning[] = [];
-  const warn = (reason: string, hint: string): void => void warnings.push({ pointer: '', reason, hint });
+  const warn = (reason: WarningCode, hint: string): void => void warnings.push(warning(reason, hint));
   const rewound = plan.filter(isRewound);
   if (rewound.length > 0 && request.overwrite === true)
     warn(

@@ -15,6 +15,7 @@ import type { Commits } from '../kafka/client/questions.js';
 import type { KafkaOffsetLookup } from '../kafka/client/offset-lookup.js';
 import { isWriteLock, WRITE_LIMIT, WRITE_LOCK } from '../kafka/client/view-topics.js';
 import { KAFKA_ERRORS } from '../kafka/protocol/error-codes.js';
+import { warning } from '../wire/findings.js';
 import type { Warning } from '../wire/warnings.js';
 import { check, isThere, writeLimitOf } from '../views/empty-topic.js';
 import { groupsPastZeroIn, listed } from '../views/topic-groups.js';
@@ -67,9 +68,7 @@ export async function giveBackIfUnused(giving: Giving, view: StoredView): Promis
   const { command, button } = viewDeletion(name, '--give-back');
   const kept = (why: string, remedy: Remedy): Warning[] => [
     {
-      pointer: '',
-      reason: 'topic_kept',
-      hint: `The topic ${name} existed before the view, and still refuses writes${why}`,
+      ...warning('topic_kept', `The topic ${name} existed before the view, and still refuses writes${why}`),
       remedy,
     },
   ];
@@ -97,7 +96,7 @@ export async function giveBackIfUnused(giving: Giving, view: StoredView): Promis
 export function givenBack(name: string, moved: readonly string[] = []): Warning {
   const offsets = moved.length === 0 ? '' : ` It is read from offset 0 by ${listed(moved)}.`;
   const hint = `The topic ${name} is given back: it is an ordinary topic, and accepts writes.${offsets}`;
-  return { pointer: '', reason: 'topic_given_back', hint };
+  return warning('topic_given_back', hint);
 }
 
 /** Returns the groups that have an offset above 0 on the view, with those offsets. Refuses if some may be missing. */

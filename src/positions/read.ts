@@ -1,6 +1,7 @@
 /** Reads the positions of a Kafka group from the broker and the catalog. */
 import type { Catalog } from '../catalog/catalog.js';
 import { noteDigest } from '../catalog/groups/start-note.js';
+import { mayBeMirrored } from '../catalog/groups/start-rules.js';
 import type { KnownOffset, StoredView } from '../catalog/views/view.js';
 import type { StoredOffset } from '../kafka/client/group-offsets.js';
 import type { TopicReaders } from '../kafka/client/offset-lookup.js';
@@ -24,6 +25,8 @@ export interface GroupOnTopic {
   readonly topic: string;
   /** The id of that topic, if it is a view's. */
   readonly viewId?: string | undefined;
+  /** True if it is no view's. MirrorMaker may have copied a floor there. */
+  readonly isPlain?: boolean;
 }
 
 export interface GroupPositions extends GroupOnTopic {
@@ -42,6 +45,15 @@ export async function readPositions({ admin, catalog, stream }: Sources, on: Gro
   // Kafka has no conditional commit, so the offsets are read last.
   const all = await admin.offsetsOf(group).read(topic);
   const [commits, floors] = [numbersIn(all, commitOf), numbersIn(all, floorOf)];
+  if (on.isPlain && notes !== undefined) {
+    const own = new Map(notes.map((note) => [note.partition, note]));
+    for (const [partition, floor] of floors) {
+      const offset = Number(all.get(partition)!.offset);
+      if (!mayBeMirrored({ floor, offset }, own.get(partition))) continue;
+      floors.delete(partition);
+      commits.set(partition, offset);
+    }
+  }
   const stored = new Map([...all].filter(([partition]) => commits.has(partition) || floors.has(partition)));
   const resets = new Set([...stored.values()].filter(isReset).map(({ index }) => index));
   // The watch may not have seen these commits yet.

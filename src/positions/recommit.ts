@@ -9,7 +9,7 @@
 import { asRefusal, Refusal, refuse } from '../core/error-codes.js';
 import { shellWord } from '../core/shell-word.js';
 import type { StoredOffset } from '../kafka/client/group-offsets.js';
-import { floorCommit, isOldFloor } from '../kafka/floor.js';
+import { floorCommit, floorOf, isOldFloor } from '../kafka/floor.js';
 import type { Range } from '../source/remote/remote-log.js';
 import type { RecommitRequest, RecommittedGroup } from '../wire/recommit.js';
 import { moveGroup, obstaclesToCommit } from './move.js';
@@ -34,7 +34,7 @@ export async function recommit(
 ): Promise<RecommittedGroup> {
   const [{ admin }, { group, topic }] = [sources, target];
   try {
-    const from = await readPositions(sources, { group, topic });
+    const from = await readPositions(sources, { group, topic, isPlain: target.view === undefined });
     const changes = await changesOf(admin, target, from, request);
     if (changes.length === 0) return { group, topic, partitions: [] };
     if (!target.isInCatalog && request.topic === undefined)
@@ -78,7 +78,7 @@ async function changesOf(
       const commit = isUpgraded ? { index, ...floorCommit(before, range?.start ?? 0) } : source;
       if (isUpgraded || request.action === 'renew_offsets')
         changes.push({ before, offset: before, basis: 'kept', commit });
-    } else if (floor !== undefined || before < (range?.start ?? 0)) {
+    } else if (floorOf(source) !== undefined || before < (range?.start ?? 0)) {
       if (range === undefined || before > range.end) refuseStrayFloor(admin, target, index);
       if (
         floor !== undefined &&

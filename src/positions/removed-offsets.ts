@@ -1,5 +1,6 @@
 /** Tells the offsets that go with a view's topic, so that a group can still be given its place on the base. */
 import type { StoredView, TopicNotes } from '../catalog/views/view.js';
+import { warning } from '../wire/findings.js';
 import type { Warning } from '../wire/warnings.js';
 import { isThere } from '../views/empty-topic.js';
 import type { TopicAdmin } from '../views/topic-admin.js';
@@ -32,5 +33,5 @@ export async function removedOffsets(
   const untold = hints.splice(GROUPS_TOLD_MAX).length;
   if (untold > 0) hints.push(`The service's log has the offsets of ${untold} more, under "removing offsets".`);
   if (refusal !== undefined) hints.push(`Couldn't list the offsets of all groups. ${refusal.problem.detail}`);
-  return hints.map((hint) => ({ pointer: '', reason: 'offsets_removed', hint }));
+  return hints.map((hint) => warning('offsets_removed', hint));
 }

@@ -13,6 +13,7 @@ import { WALL_CLOCK } from '../core/clock.js';
 import { Refusal, refuse } from '../core/error-codes.js';
 import { tableFormOf } from '../core/options/filter-options.js';
 import { listedPartitions } from '../core/partition-list.js';
+import type { WarningCode } from '../core/warning-codes.js';
 import type { Range } from '../source/remote/remote-log.js';
 import type { HistoryEntry } from '../wire/view-history.js';
 import type { RewindRequest } from '../wire/view-rewind.js';
@@ -28,7 +29,7 @@ export interface Rewinding extends Sources {
   readonly history: readonly HistoryEntry[];
   readonly request: RewindRequest;
   readonly author: string | undefined;
-  readonly warn: (reason: string, hint: string) => void;
+  readonly warn: (reason: WarningCode, hint: string) => void;
   readonly log: (fields: object) => void;
 }
 
@@ -86,7 +87,7 @@ async function rangesOf({ admin, view }: Rewinding): Promise<Range[]> {
 
 async function planOf(job: Rewinding, group: string, ranges: readonly Range[]): Promise<GroupPlan> {
   const { view, history, request } = job;
-  const onBase = await readPositions(job, { group, topic: view.topic });
+  const onBase = await readPositions(job, { group, topic: view.topic, isPlain: true });
   const from = await readPositions(job, { group, topic: view.name, viewId: view.topic_id });
   const partitions = ranges.map(({ start: logStart }, partition) => {
     const position = from.at(partition);

@@ -14,10 +14,10 @@ import type { StoredView } from '../catalog/views/view.js';
 import { PROCESS_CLOCK } from '../core/clock.js';
 import { Refusal } from '../core/error-codes.js';
 import { LoopShare } from '../core/loop-share.js';
-import { repeat } from '../core/repeat.js';
 import type { ViewProblem } from '../wire/views.js';
 import type { FilterProblems } from './filter-problems.js';
 import type { PrivateProblems } from './private-problems.js';
+import { repeat } from './repeat.js';
 import { isGone, type TopicAdmin, type TopicSize } from './topic-admin.js';
 import { lockProblem, mismatchesOf, recordsProblem, type Sighting } from './view-problems.js';
 

@@ -19,8 +19,6 @@ const OWN_MAKERS = [
   'src/scan/compile/',
   'src/search/',
   'src/http/routes/search-reply.ts',
-  'src/positions/',
-  'src/http/routes/view-rewind.ts',
 ];
 
 it('no warning goes round the makers, whose codes the compiler checks', () => {

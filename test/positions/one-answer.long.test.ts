@@ -145,6 +145,18 @@ describe('a copy', () => {
   );
 });
 
+it("no command believes a floor on the base that this catalog has no note of, since it may be another cluster's", async () => {
+  await stage.winnow
+    .stream('kafka')
+    .topic(base.name)
+    .consumerGroup('g')
+    .create({ filter: only('a') });
+  commit(0, 'winnow:6@0', { topic: base.name });
+  await winnow('view', 'copy-offsets', view, '--group', 'g', '--auto-offset-reset', 'latest');
+  await winnow('kafka', 'commit-floors', '--group', 'g', '--topic', base.name, '--auto-offset-reset', 'latest');
+  expect([storedOn(view)!.offset, storedOn(base.name)]).toEqual([0n, { offset: 0n, metadata: '' }]);
+});
+
 it('a rewind to 0 is no fall, and nothing restores the commit before it', async () => {
   commit(8);
   await look();

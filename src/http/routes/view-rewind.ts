@@ -3,6 +3,7 @@ import { checkGroupKey } from '../../catalog/naming.js';
 import { MANAGE_VIEW, maySeeView } from '../../core/access/caller.js';
 import { PROCESS_CLOCK } from '../../core/clock.js';
 import { rewindGroups, type Rewinding } from '../../positions/rewind.js';
+import { warning } from '../../wire/findings.js';
 import * as wire from '../../wire/view-rewind.js';
 import { route, type RouteCall } from '../route.js';
 import { whoOf } from './catalog-change.js';
@@ -33,11 +34,7 @@ export const REWIND_ROUTE = route({
         },
       ],
       warnings: [
-        {
-          pointer: '',
-          reason: 'not_undone',
-          hint: 'The view runs the filter of change 1. If it is wrong, undo it before consumers start.',
-        },
+        warning('not_undone', 'The view runs the filter of change 1. If it is wrong, undo it before consumers start.'),
       ],
       obstacles: [],
     },
@@ -64,7 +61,7 @@ async function rewindView(call: RouteCall, request: wire.RewindRequest): Promise
     history: await call.catalog().history.of(view),
     request,
     author: call.trace.caller?.name,
-    warn: (reason, hint) => void warnings.push({ pointer: '', reason, hint }),
+    warn: (reason, hint) => void warnings.push(warning(reason, hint)),
     log: (fields) => call.log.info({ ...whoOf(call), stream, view: name, ...fields }, 'group rewound'),
   };
   const { plans, obstacles } = await rewindGroups(job);

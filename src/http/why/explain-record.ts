@@ -53,8 +53,8 @@ export async function explainRecord(call: RouteCall, { partition_id, offset, gro
   const now = (await verdictsOf(history.slice(-1)))[0]!;
   const groups: WhyGroup[] = [];
   for (const place of places) {
-    const { all, latest, wentBack } = candidatesOf(history, place, stored);
-    const facts = { ...place, wentBack, all: await verdictsOf(all), latest: await verdictsOf(latest) };
+    const { all, latest, ...seen } = candidatesOf(history, place, stored);
+    const facts = { ...place, ...seen, all: await verdictsOf(all), latest: await verdictsOf(latest) };
     groups.push({ ...named(place), ...answerOf({ ...head, status, now }, facts) });
   }
   const said = [now, ...groups.flatMap(({ verdicts }) => verdicts)];
@@ -86,7 +86,7 @@ async function placesOf(
     return {
       group,
       commit,
-      began: trail ? trail.began : commit === undefined ? nextOffsetOf(position) : undefined,
+      began: commit === undefined ? nextOffsetOf(position) : trail?.began,
       resets: trail?.resets ?? [],
     };
   });

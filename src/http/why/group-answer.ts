@@ -16,10 +16,11 @@ export interface GroupFacts {
   readonly commit: number | undefined;
   /** Where the group was seen to start, unless that was the log's start. */
   readonly began: number | undefined;
-  /** These three are as in `Candidates`. */
+  /** These four are as in `Candidates`. */
   readonly all: readonly WhyVerdict[];
   readonly latest: readonly WhyVerdict[];
   readonly wentBack: boolean;
+  readonly wasUnwatched: boolean;
 }
 
 type Answer = Pick<WhyGroup, 'answer' | 'detail' | 'verdicts'>;
@@ -43,6 +44,10 @@ function answerIfVisible(record: RecordFacts, group: GroupFacts): Answer {
   if (offset < began && (isPast || commit === undefined) && !wentBack) {
     const detail = `The group was seen to start on this view at offset ${began}, and wasn't seen to go back since.`;
     return { answer: 'before_start', detail, verdicts: [] };
+  }
+  if (offset < began && commit === undefined) {
+    const detail = `The group has started afresh at offset ${began}, and may have read it before that.`;
+    return { answer: 'uncertain', detail, verdicts: [...group.all] };
   }
   if (!isPast && now.verdict === 'stops') return { ...pending(record, group), verdicts: [now] };
   // No consumer gets past a record while the filter stops at it.
@@ -69,14 +74,18 @@ function withheld(verdicts: WhyVerdict[], now: WhyVerdict, group: GroupFacts): A
   return { answer: verdicts.at(-1)!.verdict === 'rejected' ? 'rejected' : 'left_out', detail: next, verdicts };
 }
 
-function uncertain({ offset }: RecordFacts, { all, commit = 0, wentBack }: GroupFacts): Answer {
-  const cause = all.some(({ verdict }) => verdict === 'unknown')
-    ? "A filter that Winnow can't try may have run on it."
-    : wentBack
-      ? 'The group has gone back, so any of these filters may have run on it.'
-      : "The filter was changed, and the commits don't tell whether the group had read this far.";
+function uncertain({ offset }: RecordFacts, group: GroupFacts): Answer {
+  const { all, commit = 0 } = group;
   const rest = offset < commit ? '' : ' The group has yet to commit it, so after a restart the present filter decides.';
-  return { answer: 'uncertain', detail: cause + rest, verdicts: [...all] };
+  return { answer: 'uncertain', detail: doubtOf(group) + rest, verdicts: [...all] };
+}
+
+function doubtOf({ all, wentBack, wasUnwatched }: GroupFacts): string {
+  if (wasUnwatched)
+    return "The group has passed it out of Winnow's sight: before a copy or a deletion of its offsets, or before the catalog was restored.";
+  if (all.some(({ verdict }) => verdict === 'unknown')) return "A filter that Winnow can't try may have run on it.";
+  if (wentBack) return 'The group has gone back, so any of these filters may have run on it.';
+  return "The filter was changed, and the commits don't tell whether the group had read this far.";
 }
 
 function pending(record: RecordFacts, { commit, began, wentBack }: GroupFacts): Omit<Answer, 'verdicts'> {

@@ -1,6 +1,6 @@
 /** Runs a background check again and again. */
 import { setTimeout as pause } from 'node:timers/promises';
-import { Refusal } from './error-codes.js';
+import { Refusal } from '../core/error-codes.js';
 
 /**
  * Rests, runs a round, and so on until `stopped` aborts. A refusal only ends its round, and
