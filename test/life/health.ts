@@ -28,7 +28,8 @@ export async function checkHealth(life: Life): Promise<void> {
   if (trouble !== undefined) {
     for (const [name, isRaised] of Object.entries(alarms))
       if (!isRaised) life.object(`the ${name} calls a view ok that is ${trouble}`, said);
-    if (trouble !== 'open' && isAlerted && gauge !== trouble) life.object('the metric has another state', said);
+    // An open base counts as `broken`, which goes before the other states.
+    if (isAlerted && gauge !== (isOpen ? 'broken' : trouble)) life.object('the metric has another state', said);
   } else if (isAlerted || hasProblem || row.isBad) {
     // Nearly all records may be broken, which no alert on the view's state is about.
     if (!status.mostly_left_out || !hasProblem || isListedOk) life.object('a sound view has a problem', said);
