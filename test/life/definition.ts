@@ -129,7 +129,7 @@ export const PROPERTIES: { readonly [Name in PropertyName]: Property<Definition[
     usual: false,
     others: fc.constant(true),
     share: 3,
-    members: ['tenant', 'leave_tenant'],
+    members: ['tenant_condition', 'leave_tenant'],
     flags: ['--tenant-condition', '--leave-tenant'],
     read: ({ tenant }) => tenant?.name === TENANT.name,
   },
