@@ -52,6 +52,7 @@ const AGAINST_LOSS = [
   'integration/listener/restart.long',
   'integration/listener/tenant-groups.long',
   'integration/listener/why.long',
+  'integration/life/lives',
   'integration/progress/differential.long',
   'integration/progress/distant-differential.long',
   'integration/progress/return-together.long',

@@ -6,7 +6,7 @@ import { note } from '../../wire/findings.js';
 import type { ViewChange } from './view-change.js';
 
 /** They decide which records a filter can read, and what becomes of the others. Lists have findings of their own. */
-const OPTIONS = FILTER_OPTION_LIST.filter(({ scope }) => scope === 'common' || scope === 'avro');
+const OPTIONS = FILTER_OPTION_LIST.filter(({ scope }) => scope !== 'view');
 
 /** It is only a note, because programs may rely on getting the defaults. */
 export function resetOptionFindings({ given, last, definition, mayRead }: ViewChange): Finding[] {
