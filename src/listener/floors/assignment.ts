@@ -312,7 +312,10 @@ async function noteAssignment(
     );
   // A leader that is down may have used up the time, and must not keep the member from its other partitions.
   const noteLate = late.aborted ? AbortSignal.timeout(UNWRITTEN_NOTES_AWAITED_MS) : late;
-  const writing = returning.size > 0 ? floors.notes.insist(write, noteLate, mayStartAtEnd) : floors.notes.write(write);
+  // Only the catalog can prove a floor on a topic. Without its answer, the floor would be given up for good.
+  const hasGrace = !uncommitted.some(({ stored }) => stored !== undefined && mayBeMirrored(stored, undefined));
+  const writing =
+    returning.size > 0 ? floors.notes.insist(write, noteLate, mayStartAtEnd, hasGrace) : floors.notes.write(write);
   const written = await (returning.size > 0 ? writing : ifTold(late, () => writing));
   if (written === NOT_STORED) {
     withdrawal.abort();

@@ -58,12 +58,13 @@ export class StartNotes {
 
   /**
    * For a note without which the client could skip matches. It is tried until `late`, and then given up, so the client
-   * must ask again. During `catalog.grace`, or if `isNeeded` says no, this is a plain {@link write}.
+   * must ask again. If `isNeeded` says no, or `hasGrace` during `catalog.grace`, this is a plain {@link write}.
    */
   async insist<Result>(
     write: NoteWrite<Result>,
     late: AbortSignal,
     isNeeded: (starts: GroupStarts) => Promise<boolean>,
+    hasGrace = true,
   ): Promise<Result | undefined | typeof NOT_STORED> {
     do {
       const tried = await ifTold(late, async () => {
@@ -71,7 +72,8 @@ export class StartNotes {
         return { result: await this.#tryNow(write) };
       });
       if (tried !== undefined && !(tried.result instanceof Refusal)) return tried.result;
-      if (this.#options.grace?.isServing === true || (await this.read(isNeeded)) === false) return this.#keep(write);
+      const goesOn = hasGrace && this.#options.grace?.isServing === true;
+      if (goesOn || (await this.read(isNeeded)) === false) return this.#keep(write);
     } while (await pause(UNWRITTEN_NOTES_PAUSE_MS, true, { signal: late, ref: false }).catch(() => false));
     return NOT_STORED;
   }
