@@ -12,7 +12,9 @@ import { trailsOf } from './trail.js';
 export type ResetPolicy = 'earliest' | 'latest';
 
 /** What Kafka and the catalog know of one group on one topic. */
-export interface Evidence extends GroupPlaces {
+export interface Evidence {
+  readonly commits?: GroupPlaces['commits'] | undefined;
+  readonly floors?: GroupPlaces['floors'] | undefined;
   readonly notes?: Iterable<StartNote> | undefined;
   /** Only views have these. */
   readonly known?: readonly KnownOffset[] | undefined;
@@ -38,8 +40,8 @@ export function positionsOf({ commits, floors, notes = [], known = [] }: Evidenc
   const firstFloors = new Map(all.filter(beginsAtFloor).map(({ partition, floor }) => [partition, floor]));
   const trails = trailsOf(known);
   return (partition) => ({
-    commit: commits.get(partition),
-    floor: floors.get(partition),
+    commit: commits?.get(partition),
+    floor: floors?.get(partition),
     policy: isEarliest ? 'earliest' : firstFloors.has(partition) ? 'latest' : undefined,
     firstFloor: firstFloors.get(partition),
     trail: trails.get(partition),

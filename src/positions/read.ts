@@ -57,7 +57,7 @@ export async function readPositions({ admin, catalog, stream }: Sources, on: Gro
   const stored = new Map([...all].filter(([partition]) => commits.has(partition) || floors.has(partition)));
   const resets = new Set([...stored.values()].filter(isReset).map(({ index }) => index));
   // The watch may not have seen these commits yet.
-  const seen = positionsOf({ commits, floors, notes });
+  const seen = positionsOf({ notes });
   const beganIn = (partition: number): number | undefined => seen(partition).firstFloor;
   const now = followed(known, { commits, resets, isUnwatched, beganIn });
   return { group, topic, viewId, at: positionsOf({ commits, floors, notes, known: isWatched ? now : [] }), stored };
@@ -76,8 +76,8 @@ export async function positionsOnView(
   const notes = (await starts.ofGroups(owners)).filter(({ topic }) => topic === name);
   return groups.map((group, at) =>
     positionsOf({
-      commits: readers.commits.get(name)?.get(group)?.() ?? new Map(),
-      floors: readers.floors.get(name)?.get(group)?.() ?? new Map(),
+      commits: readers.commits.get(name)?.get(group)?.(),
+      floors: readers.floors.get(name)?.get(group)?.(),
       notes: notes.filter(({ owner }) => owner === owners[at]),
       known: known.get(group),
     }),

@@ -142,7 +142,7 @@ export class OffsetWatch {
         groups.map(({ commits, ...one }) => {
           const { view, group, before } = one;
           const own = notes.size === 0 ? [] : notes.get(`${noteDigest(stream, group)} ${view.name}`);
-          const seen = positionsOf({ commits, floors: NONE, notes: own });
+          const seen = positionsOf({ notes: own });
           const resets = readers.resets.get(view.name)?.get(group)?.() ?? NONE;
           const beganIn = (partition: number): number | undefined => seen(partition).firstFloor;
           return { ...one, offsets: followed(before, { commits, resets, isUnwatched, beganIn }) };

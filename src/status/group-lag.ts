@@ -167,8 +167,6 @@ export class LagMeasurement {
       const whole = await rangesOf({ stream, topic, isCommitted: false }, new Map()).catch(asRefusal);
       if (whole instanceof Refusal) break;
       const seen = positionsOf({
-        commits: NONE,
-        floors: NONE,
         notes: (await starts.of(group, view ?? topic))?.values(),
       });
       const ranges = partitions.map((one) =>

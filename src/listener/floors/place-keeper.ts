@@ -5,7 +5,7 @@
  * Invariant: a message that can't be read here passes unchanged. What is wrong with it is for the broker to say.
  */
 import type { NotedClient, StartNote } from '../../catalog/groups/start-note.js';
-import { beginsAtFloor, mayBeMirrored } from '../../catalog/groups/start-rules.js';
+import { mayBeMirrored } from '../../catalog/groups/start-rules.js';
 import type { Clock } from '../../core/clock.js';
 import { REPLY_HELD_MS_MAX } from '../../core/limits/start-limits.js';
 import { type AskBroker, VERSIONS, type Versions } from '../../kafka/client/questions.js';
@@ -14,6 +14,7 @@ import type { ApiName } from '../../kafka/protocol/apis.js';
 import { KAFKA_ERRORS } from '../../kafka/protocol/error-codes.js';
 import { SYNC_GROUP } from '../../kafka/protocol/member-messages.js';
 import { ifReadable } from '../../kafka/protocol/message-reader.js';
+import { nextOffsetOf, positionsOf } from '../../positions/position.js';
 import { ConnectionFault } from '../connection-fault.js';
 import { keyOf } from '../fetch-messages.js';
 import { habitsOf, libraryOf } from '../libraries.js';
@@ -124,10 +125,11 @@ export class PlaceKeeper implements FloorReader {
       // The note of a floor that was just written may still wait for the catalog.
       const isChecked = floors.viewNamed(name) === undefined && !floors.notes.hasUnwritten;
       const notes = isListed || isChecked ? await floors.notesOf(group, name) : undefined;
+      const seen = positionsOf({ notes: notes?.values() });
       return (stored) => {
         const [floor, offset, note] = [floorOf(stored)!, Number(stored.offset), notes?.get(stored.index)];
         if (isChecked && notes !== undefined && mayBeMirrored({ floor, offset }, note)) return stored.offset;
-        return isListed ? BigInt(beginsAtFloor(note) ? floor : Math.max(offset, 0)) : NO_OFFSET;
+        return isListed ? BigInt(nextOffsetOf({ ...seen(stored.index), floor }) ?? Math.max(offset, 0)) : NO_OFFSET;
       };
     });
     return Promise.all(found);
