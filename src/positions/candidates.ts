@@ -76,7 +76,7 @@ export function candidatesOf(history: readonly HistoryEntry[], place: GroupPlace
     if (mayHaveRead && mayHaveExisted(record, reach, reaches[at + 1])) for (const one of reach.ran) all.push(one);
     from = rewoundTo ?? reach.commit ?? from;
     if (from <= offset && (!isRunning || rewoundTo !== undefined)) latestAt = all.length;
-    wentBack ||= isReset || (rewoundTo ?? Infinity) <= offset;
+    wentBack ||= isReset || ((rewoundTo ?? Infinity) <= offset && offset < (reach.end ?? Infinity));
   }
   return { all, latest: all.slice(latestAt), wentBack, wasUnwatched };
 }

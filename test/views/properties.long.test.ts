@@ -177,6 +177,19 @@ describe('a view with every property', () => {
   });
 });
 
+it('a deletion says that a pause ends with it, and the history then says what became of the view', async () => {
+  await create();
+  await must('view', 'pause', NAME);
+  expect(await must('view', 'delete', NAME)).toContain(`To pause that: winnow view pause ${NAME}`);
+  await expect(view().history()).rejects.toThrow('It was deleted, with its history.');
+});
+
+it("a client's change names a `validate` that it leaves out", async () => {
+  await create('--validate', 'all');
+  const { warnings } = await view().change({ dialect: 'cel', filter: OTHER });
+  expect(warnings).toMatchObject([{ reason: 'option_reset', hint: expect.stringContaining('validate = "all"') }]);
+});
+
 it('a view that keeps nothing from its readers is made again with its byte rate and policies', async () => {
   await create(...PROPERTIES.byte_rate.set, ...PROPERTIES.policies.set);
   const before = await state();

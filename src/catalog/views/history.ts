@@ -19,7 +19,7 @@ import { findGroupRow } from '../groups/groups.js';
 import { type GroupRow, integerOf, revisionOf, textOf } from '../rows.js';
 import { haveSameProperties, propertiesOf } from './definition.js';
 import type { StoredView, ViewHistories, ViewName } from './view.js';
-import { readView, refuseMissingView } from './views.js';
+import { livingOf, readView, refuseMissingView } from './views.js';
 
 /** An entry is stored as JSON, without its definition. */
 interface Stored extends HistoryEntry {
@@ -216,6 +216,7 @@ function storedOf(row: SqlRow): Stored {
 }
 
 async function findLiving(sql: Sql, view: ViewName): Promise<Found> {
+  const living = livingOf(await readView(sql, view));
   const row = await findGroupRow(sql, viewKey(view.stream, view.name));
-  return row?.group.binding === undefined ? refuseMissingView(view.name) : { row, view: await readView(sql, view) };
+  return row?.group.binding === undefined ? refuseMissingView(view.name) : { row, view: living };
 }

@@ -62,11 +62,11 @@ export async function readView(sql: Sql, view: ViewName): Promise<StoredView> {
 }
 
 export function livingOf(view: StoredView): StoredView {
-  return view.state === 'deleted' ? refuseMissingView(view.name) : view;
+  return view.state === 'deleted' ? refuseMissingView(view.name, 'It was deleted, with its history.') : view;
 }
 
-export function refuseMissingView(name: string): never {
-  refuse('not_found', `There is no view ${JSON.stringify(name)}. Check the name.`, { given: name });
+export function refuseMissingView(name: string, advice = 'Check the name.'): never {
+  refuse('not_found', `There is no view ${JSON.stringify(name)}. ${advice}`, { given: name });
 }
 
 export function indexTopics({ views, filtered }: Pick<StreamTopics, 'views' | 'filtered'>): KafkaTopics {

@@ -5,6 +5,7 @@ import type { View } from '../../client/view.js';
 import { hidesFields, rewritesRecords } from '../../core/options/filter-options.js';
 import { runningFinding } from '../../core/running-groups.js';
 import { commandText } from '../../core/shell-word.js';
+import { conditionsOf } from '../../core/view-health.js';
 import type { Finding } from '../../wire/filter-request.js';
 import { findingAt } from '../../wire/findings.js';
 import type { ViewStatus } from '../../wire/views.js';
@@ -37,7 +38,9 @@ export async function deleteView(call: DeleteCall): Promise<[reply: object, line
   const status = await checkedStatus(call);
   const advice = status === undefined ? [] : await definitionAdvice(call, status);
   const [reply, lines] = await deleteWithTopic(call, status);
-  return [reply, [...lines, ...advice]];
+  const isPaused = status !== undefined && conditionsOf(status).some(({ code }) => code === 'paused');
+  const pause = `It was paused, but a new view delivers at once. To pause that: ${commandText('winnow view pause', [call.name])}`;
+  return [reply, [...lines, ...advice, ...(isPaused ? [pause] : [])]];
 }
 
 /** The definition goes with the view, but its readers keep their ACLs. A new view of that name must not show them more. */

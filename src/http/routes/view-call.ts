@@ -6,7 +6,7 @@
 import type { Mutation, OperationOutcome } from '../../catalog/catalog.js';
 import { checkTopicName } from '../../catalog/naming.js';
 import type { StoredView, ViewName } from '../../catalog/views/view.js';
-import { refuseMissingView } from '../../catalog/views/views.js';
+import { livingOf, refuseMissingView } from '../../catalog/views/views.js';
 import type { Action } from '../../core/access/permission.js';
 import { refuse } from '../../core/error-codes.js';
 import { viewKey } from '../../core/view-key.js';
@@ -48,8 +48,7 @@ export function storedView(call: RouteCall): Promise<StoredView | undefined> {
 }
 
 export async function livingView(call: RouteCall): Promise<StoredView> {
-  const view = await storedView(call);
-  return view && view.state !== 'deleted' ? view : refuseMissingView(viewOf(call).name);
+  return livingOf((await storedView(call)) ?? refuseMissingView(viewOf(call).name));
 }
 
 export function permit(call: RouteCall, actions: readonly Action[], topic: string): void {

@@ -23,7 +23,7 @@ import { statusesOf } from '../routes/view-status.js';
 import { type AskedRecord, findRecord, type StoredRecord, tryRevision } from './base-record.js';
 import { answerOf, answerWithoutRecord, type GroupFacts } from './group-answer.js';
 
-const LOST: WhyVerdict = { verdict: 'unknown', detail: 'The history lacks an earlier filter.' };
+const LOST: WhyVerdict = { verdict: 'unknown', detail: "The history doesn't tell which filter ran, if any." };
 
 /** A revision that fails with one of these would fail again, as after a new hash secret or a deleted schema. */
 const LASTING_CODES: ReadonlySet<string> = new Set(['conflict', 'unsupported', 'invalid_request', 'not_found']);
