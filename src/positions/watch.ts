@@ -106,7 +106,8 @@ export class OffsetWatch {
       if (saved instanceof Refusal) return all;
       for (const one of saved) if (isNewFall(one)) warn(fallFields(one.view, one), "a group's offset fell to 0");
     }
-    if (epoch !== undefined && readers.refusal === undefined) await notes.noteWatched(stream, epoch).catch(asRefusal);
+    if (epoch !== undefined && readers.onlyForbidden !== undefined)
+      await notes.noteWatched(stream, epoch).catch(asRefusal);
     return all;
   }
 
@@ -119,8 +120,9 @@ export class OffsetWatch {
     const { catalog, stream } = this.#options;
     const byView = views.map((view) => {
       const [listed, trails] = [readers.commits.get(view.name), known.get(view.topic_id)!];
-      // A group that isn't listed has been deleted, unless its coordinator didn't answer.
-      const names = new Set([...(listed?.keys() ?? []), ...(readers.refusal === undefined ? trails.keys() : [])]);
+      // A group that isn't listed has been deleted, unless its coordinator didn't answer or Winnow may not describe it.
+      const answered = [...trails.keys()].filter((group) => readers.onlyForbidden?.has(group) === false);
+      const names = new Set([...(listed?.keys() ?? []), ...answered]);
       return Array.from(names, (group) => {
         const commits = listed?.get(group)?.() ?? NONE;
         return { view, topicId: view.topic_id, group, before: trails.get(group) ?? [], commits };

@@ -7,6 +7,7 @@ import { openCatalog } from '../../src/catalog/open-catalog.js';
 import { DEFAULT_SETTINGS } from '../../src/catalog/settings.js';
 import { cel } from '../../src/client/client.js';
 import { OFFSET_COMMIT } from '../../src/kafka/protocol/commit-messages.js';
+import { KAFKA_ERRORS } from '../../src/kafka/protocol/error-codes.js';
 import { LIST_GROUPS, OFFSET_FETCH_FULL } from '../../src/kafka/protocol/group-messages.js';
 import { runHere } from '../cli/run-here.js';
 import { until } from '../listener/relay/stage.js';
@@ -15,6 +16,8 @@ import { type Base, only, Stage } from '../listener/view-logs/stage.js';
 const stage = new Stage();
 /** By group, topic and partition. */
 const stored = new Map<string, Map<string, Map<number, { offset: bigint; metadata: string | null }>>>();
+/** A group that Winnow may not describe. */
+const FOREIGN = 'foreign';
 let catalog: Catalog;
 let base: Base;
 let view: string;
@@ -43,6 +46,7 @@ beforeAll(async () => {
   stage.broker.on(OFFSET_FETCH_FULL, ({ groups }) => ({
     groups: groups.map(({ group }) => ({
       group,
+      error: group === FOREIGN ? KAFKA_ERRORS.groupForbidden : 0,
       topics: Array.from(stored.get(group) ?? [], ([name, offsets]) => {
         const partitions = Array.from(offsets, ([index, one]) => ({ index, ...one, leaderEpoch: -1, error: 0 }));
         return { name, partitions: { decode: () => partitions } };
@@ -195,6 +199,31 @@ describe('why is uncertain', () => {
   });
 
   it('of the records that the group has passed since the last look before a new epoch', async () => {
+    commit(3);
+    await look();
+    await beginCatalogEpoch(place());
+    commit(7);
+    await look();
+    commit(9);
+    expect(await answers(2, 3, 6, 7)).toEqual(['selected', 'uncertain', 'uncertain', 'selected']);
+  });
+});
+
+describe('beside a group that Winnow may not describe', () => {
+  it('a deletion of offsets is noticed', async () => {
+    await stage.winnow.view(view).change(only('b'));
+    commit(10);
+    await stage.winnow.view(view).change(only('a'));
+    stored.set(FOREIGN, new Map());
+    expect(await why(3)).toBe('rejected');
+    stored.delete('g');
+    await look();
+    commit(10);
+    expect(await why(3)).toBe('uncertain');
+  });
+
+  it('only the first look after a new epoch is in doubt', async () => {
+    stored.set(FOREIGN, new Map());
     commit(3);
     await look();
     await beginCatalogEpoch(place());

@@ -77,6 +77,8 @@ export interface TopicReaders {
   readonly hasOldFloor: Map<string, () => boolean>;
   /** Why some groups may be missing. */
   refusal?: Refusal;
+  /** The groups that Winnow may not describe, if no others are missing. With ACLs for single groups, that lasts. */
+  readonly onlyForbidden?: ReadonlySet<string>;
 }
 
 /** What Kafka stores for one group on one topic. */
@@ -298,9 +300,13 @@ export class KafkaOffsetLookup implements OffsetLookup {
 
   async #findReaders(): Promise<TopicReaders> {
     const readers: TopicReaders = { commits: new Map(), floors: new Map(), resets: new Map(), hasOldFloor: new Map() };
+    const failed = new Map<string, number>();
     const askFor = async (node: BrokerAddress, names: readonly string[]): Promise<void> => {
       for (const { group, error, topics, floors, resets, hasOldFloor } of await this.#ask(node, commitsOf(names))) {
-        if (error !== KAFKA_ERRORS.none) readers.refusal ??= this.#refusal(error);
+        if (error !== KAFKA_ERRORS.none) {
+          readers.refusal ??= this.#refusal(error);
+          failed.set(group, error);
+        }
         readers.hasOldFloor.set(group, hasOldFloor);
         for (const [topic, read] of topics) groupsOn(readers.commits, topic).set(group, read);
         for (const [topic, read] of floors) groupsOn(readers.floors, topic).set(group, read);
@@ -308,7 +314,9 @@ export class KafkaOffsetLookup implements OffsetLookup {
       }
     };
     const refusal = await this.#forGroups(() => true, askFor);
-    return { ...readers, ...(refusal && { refusal }) };
+    if (refusal !== undefined) return { ...readers, refusal };
+    const areForbidden = [...failed.values()].every((error) => error === KAFKA_ERRORS.groupForbidden);
+    return { ...readers, ...(areForbidden && { onlyForbidden: new Set(failed.keys()) }) };
   }
 
   async #findAssignments(): Promise<Assignments> {
