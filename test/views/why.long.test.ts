@@ -107,6 +107,8 @@ it('gives the reason for a record that is left out, which a view of faults selec
   await view().create(base, { faults_of });
   commit(3);
   expect([(await answerAt(0)).answer, (await answerAt(2)).answer]).toEqual(['selected', 'rejected']);
+  for (const one of [followed, view()]) await one.setByteRate(2 ** 20);
+  expect((await answerAt(0)).answer).toBe('selected');
   await followed.change(cel`id > 0`);
   expect((await answerAt(0)).answer).toBe('uncertain');
 });

@@ -105,7 +105,8 @@ async function historyOf(call: RouteCall, view: StoredView): Promise<readonly Hi
   const own = await history.of(view);
   if (view.faults_of === undefined) return own;
   const followed = await history.of({ stream: view.stream, name: view.faults_of });
-  const lastChange = (entries: typeof own): HistoryEntry => entries.findLast(({ rewind }) => !rewind) ?? entries[0]!;
+  const lastChange = (entries: typeof own): HistoryEntry =>
+    entries.findLast(({ rewind, keeps_filter }) => !rewind && !keeps_filter) ?? entries[0]!;
   const [ours, theirs] = [lastChange(own), lastChange(followed)];
   const { number, filter_id, revision } = ours;
   const { at_micros, definition } = theirs;
