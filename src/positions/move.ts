@@ -59,10 +59,10 @@ export async function moveGroup(sources: Sources, move: Move): Promise<Moved> {
   };
 }
 
-/** A 0 that is only committed again stays as it is, since it may be a fall. */
+/** Only a 0 that replaces a higher commit can be taken for a fall. */
 function marked(commit: StoredOffset, { viewId, at }: GroupPositions): StoredOffset {
-  const isNewZero = commitOf(commit) === 0 && !commit.metadata && at(commit.index).commit !== 0;
-  return isNewZero && viewId !== undefined ? { ...commit, metadata: RESET_MARK } : commit;
+  const looksFallen = commitOf(commit) === 0 && !commit.metadata && (at(commit.index).commit ?? 0) > 0;
+  return looksFallen && viewId !== undefined ? { ...commit, metadata: RESET_MARK } : commit;
 }
 
 async function noteMove(
