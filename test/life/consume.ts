@@ -21,6 +21,7 @@ export async function start(life: Life, group: Group): Promise<void> {
     for (const [partition, end] of model.ends.entries()) group.owedFrom[partition] ??= end;
   }
   group.hasStarted = true;
+  group.isUnseen = false;
   group.knowsView ||= group.side === 'view';
   members.set(group, await cluster.join(subscription));
   life.diary.push(`${group.policy} joins on the ${group.side}`);

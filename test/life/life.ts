@@ -98,6 +98,7 @@ export class Life {
   async restart(catalog?: string, beforeReaders?: () => Promise<unknown>): Promise<void> {
     this.checkLog();
     await this.site.start(catalog);
+    if (catalog !== undefined) for (const group of this.model.allGroups) group.isUnseen = true;
     this.diary.push('The service is restarted.');
     await beforeReaders?.();
     for (const [group, member] of this.members) await member.reconnect(this.subscriptionOf(group).address);

@@ -88,6 +88,13 @@ const copy = operation({
         life.object('a copy leaves a partition out without a warning', outcome.said);
       group.movedInAt[partition] = !group.knowsView && basis === 'commit' ? offset : undefined;
     }
+    if (policy === 'earliest' && group.isUnseen && warnings.some(({ reason }) => reason === 'only_floor')) {
+      // The warning advises this reset before the consumers start.
+      const starts: number[] = [];
+      for (const { partition_id: id, basis } of partitions)
+        if (basis === 'floor') starts[id] = life.model.logStarts[id]!;
+      await commitAsTool(life.cluster, life.subscriptionOf(group, isToBase ? 'base' : 'view'), starts);
+    }
     if (group.knowsView) group.noteMove();
     Object.assign(group, { side: isToBase ? 'base' : 'view', knowsView: true });
   },
@@ -211,6 +218,8 @@ const fall = operation({
     const group = life.model.groups[policy];
     await life.stop(group);
     const subscription = life.subscriptionOf(group);
+    // Winnow can restore only commits that it has seen, and a life is faster than its watch.
+    await life.status();
     const zeros: number[] = [];
     for (const { partition } of group.committed) zeros[partition] = 0;
     await commitAsTool(life.cluster, { ...subscription, address: life.cluster.address }, zeros);

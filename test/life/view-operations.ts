@@ -96,7 +96,10 @@ const undo = operation({
       return;
     }
     const undone = model.versions.slice(-steps);
-    await life.noteVersion('undo', wanted.definition);
+    await life.noteVersion('undo', {
+      ...wanted.definition,
+      ...(words.includes('--leave-tenant') && { tenant: false }),
+    });
     const bared = baredFields(present, model.definition);
     if (bared.length > 0 && !words.includes('--widen')) life.object('undo shows a field without --widen', bared.join());
     const advice = adviceIn(outcome.out, 'view rewind');
