@@ -9,8 +9,8 @@ import type { ViewChange } from './view-change.js';
 const OPTIONS = FILTER_OPTION_LIST.filter(({ scope }) => scope !== 'view');
 
 /** It is only a note, because programs may rely on getting the defaults. */
-export function resetOptionFindings({ given, last, definition, mayRead }: ViewChange): Finding[] {
-  const before = last.state === 'living' ? last.delivery?.definition : undefined;
+export function resetOptionFindings({ given, last, definition, mayRead, isReplacing }: ViewChange): Finding[] {
+  const before = isReplacing && last.state === 'living' ? last.delivery?.definition : undefined;
   if (before === undefined || given.filter_id !== undefined) return [];
   const changed = changedParts(partsOf(before), partsOf(definition));
   const reset = OPTIONS.flatMap(({ name, heading }) => {

@@ -27,6 +27,8 @@ export interface ViewRequest {
   /** The same with the text that a request may leave out. */
   readonly wanted: WantedFilter;
   readonly widen: boolean;
+  /** False for a creation, which leaves a view that exists as it is. */
+  readonly isReplacing: boolean;
 }
 
 export interface ViewChange extends ViewRequest {

@@ -115,7 +115,8 @@ async function checkOfOthers(call: RouteCall, request: CheckRequest): Promise<Fi
 async function checkOfView(call: RouteCall, name: string, request: CheckRequest): Promise<FilterCheck> {
   const { faults_of, sample, widen = false } = request;
   const given = filterIn(request);
-  const written = given && withText(given, request.topic === undefined);
+  const isReplacing = request.topic === undefined;
+  const written = given && withText(given, isReplacing);
   if (sample !== undefined && (given === undefined || faults_of !== undefined))
     refuse(
       'invalid_request',
@@ -126,12 +127,12 @@ async function checkOfView(call: RouteCall, name: string, request: CheckRequest)
   if (given === undefined || written === undefined)
     return { ...(await checkFilter(call, undefined, [readingOf(view)])), ...(await aboutRegistry(call, view)) };
   const stored = await ifThere(() => call.catalog().view(view.stream, name));
-  const wanted = await withTableForm(call, written, request.topic === undefined ? stored : undefined);
+  const wanted = await withTableForm(call, written, isReplacing ? stored : undefined);
   const { use } = await viewUseOf(call, wanted, view.private, conditionFor(call, stored, request));
   const definition = await definitionIn(call, use);
   await tenantAfter(call, stored, request, definition);
   if (view.private) checkPrivateFilter(definition);
-  const change = await compareChange(call, { view, given, wanted, widen }, definition);
+  const change = await compareChange(call, { view, given, wanted, widen, isReplacing }, definition);
   const mayGetGroups = change.last.state !== 'living' && faults_of === undefined;
   const [check, about, ofGroups] = await Promise.all([
     checkViewChange(call, change, sample),

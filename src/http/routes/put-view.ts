@@ -87,7 +87,7 @@ export async function putView(call: RouteCall, body: PutViewRequest, isReplacing
   const [problems = []] = living && !first && !isReplacing ? await kafkaOf(call).reconciler.problemsOf([living]) : [];
   const loss = problems.find(({ code }) => LOSSES.has(code));
   if (loss !== undefined) refuse('conflict', loss.detail, loss.remedy && { remedy: loss.remedy });
-  const request = { view: { ...view, topic, private: isPrivate }, given, wanted, widen };
+  const request = { view: { ...view, topic, private: isPrivate }, given, wanted, widen, isReplacing };
   const clearance = first ? clearanceOfRetry(call, request) : await clearanceOf(call, request, use).catch(asRefusal);
   if (clearance instanceof Refusal) {
     // An earlier try of this operation may have been applied during the checks. Its outcome stands.
