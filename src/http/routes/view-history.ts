@@ -18,7 +18,15 @@ const BATCHES_MAX = 4;
 const readingsOf = onceForEach<KafkaSide, RecentlyUsed<OffsetReading>>(() => new RecentlyUsed(BATCHES_MAX, Infinity));
 
 const { filter_id, revision, bound_at_micros: at_micros } = VIEW.binding;
-const CREATION = { number: 1, kind: 'create', at_micros, filter_id, revision, definition: VIEW_STATUS.revision };
+const CREATION = {
+  number: 1,
+  kind: 'create',
+  properties: {},
+  at_micros,
+  filter_id,
+  revision,
+  definition: VIEW_STATUS.revision,
+};
 
 export const VIEW_HISTORY_ROUTE = route({
   id: 'getViewHistory',
