@@ -93,7 +93,8 @@ it('figures are withdrawn while a round takes far longer than the last', async (
 it('a slow search for the match lag holds back no other figure, and the next scrape does not wait for it', async () => {
   let endSearch: (series: unknown[]) => void;
   const matchLag = { measure: () => new Promise((resolve) => (endSearch = resolve)) };
-  const { scene, scrapeAfter, gauges } = timedGauges({ settings: {}, topics: async () => ({ views: [] }), matchLag });
+  const kafka = { settings: {}, topics: async () => ({ views: [] }), knownAccess: { refresh() {} }, matchLag };
+  const { scene, scrapeAfter, gauges } = timedGauges(kafka);
   expect(await scrapeAfter(0)).toContain('winnow_groups{state="ok"}');
   scene.nowMs += 3000;
   endSearch!([[{ stream: 'kafka', view: 'eu', group: 'app' }, 7]]);
