@@ -19,6 +19,15 @@ const WITHOUT_GROUP_READER: Plugin = {
   },
 };
 
+/** The console needs only the levels of warning codes. Their meanings are for the reference, and weigh 2 kB. */
+const WITHOUT_MEANINGS: Plugin = {
+  name: 'without-meanings',
+  load: {
+    filter: { id: /src[\\/]core[\\/]warning-codes\.ts$/ },
+    handler: (id) => readFileSync(id, 'utf8').replaceAll(/\b(mistake|unchecked|note|warning)\((['"]).*\2\)/g, "$1('')"),
+  },
+};
+
 /** Returns the paths of all files that went into it. Rejects on any warning of the bundler. */
 export async function writeConsole(): Promise<string[]> {
   const sheets = new Map<string, string>();
@@ -27,7 +36,7 @@ export async function writeConsole(): Promise<string[]> {
     input: join(SOURCE, 'main.tsx'),
     platform: 'browser',
     tsconfig: join(SOURCE, 'tsconfig.json'),
-    plugins: [styleSheets(sheets), WITHOUT_GROUP_READER],
+    plugins: [styleSheets(sheets), WITHOUT_GROUP_READER, WITHOUT_MEANINGS],
     checks: { pluginTimings: false },
     onLog: (level, log, report) => report(level === 'warn' ? 'error' : level, log),
     write: false,
