@@ -1,4 +1,5 @@
 /** What turns an update into a create or a delete, for every codec. */
+import { CONNECTORS, DEBEZIUM } from '../../core/record/change-feeds.js';
 import { NOT_CHANGE_EVENT } from '../../core/record/verdict.js';
 import { RewriteFault } from '../fault.js';
 
@@ -10,13 +11,17 @@ export type Edit = 'dropRow' | 'clear' | Operation | FieldEdits;
 export type FieldEdits = ReadonlyMap<string, Edit>;
 export type Operation = 'c' | 'd';
 
+/** A statement can have the values of the row that is dropped. Connectors without one have no member of such a name. */
+const OF_SOURCE: FieldEdits = new Map(
+  [...CONNECTORS.values()].flatMap(({ statement }) => (statement === undefined ? [] : [[statement, 'clear']])),
+);
+
 /** `event` is the path of the event in the payload. */
 export function eventEdit(op: Operation, event: readonly string[]): FieldEdits {
   const edits = new Map<string, Edit>([
-    [op === 'c' ? 'before' : 'after', 'dropRow'],
+    [op === 'c' ? DEBEZIUM.oldRow : DEBEZIUM.row, 'dropRow'],
     ['op', op],
-    // The statement can have the values of the row that is dropped.
-    ['source', new Map([['query', 'clear']])],
+    ['source', OF_SOURCE],
   ]);
   return event.reduceRight<FieldEdits>((inner, name) => new Map([[name, inner]]), edits);
 }
