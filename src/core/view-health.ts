@@ -110,6 +110,8 @@ export const CONDITIONS = {
     label: 'leaves out nearly all records',
     find: ({ mostly_left_out }) => mostly_left_out === true,
   },
+  column_changed: problem('A table has left out rows that lack a tested column, or have another type.'),
+  old_row_unsure: problem("It has left out updates of SQL Server that it can't judge."),
   fell_to_zero: {
     severity: 'warning',
     label: 'a group fell to 0',

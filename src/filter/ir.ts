@@ -188,6 +188,7 @@ export interface LoweredFilter {
   readonly isOfTenant?: true;
   /** Set for a view with `as_table`. The evaluators ignore it: `table/table-judge.ts` gives that view's verdict. */
   readonly asTable?: TableForm;
+  readonly table?: TableTerms;
   readonly schemaRefs: readonly number[];
   /** The id of the Avro schema through which the filter sees every payload. */
   readonly readerSchema?: number;
@@ -211,6 +212,13 @@ export interface LoweredFilter {
   readonly root: Predicate;
   /** Where each node is written, for a language that is not JSON. Filters with one digest may differ in this. */
   readonly spans?: ReadonlyMap<Predicate, Span>;
+}
+
+/** What a table's verdict needs to know of its view. It is no part of any digest. */
+export interface TableTerms {
+  /** When the view got its filter. An older record may be from before a tested column was added. */
+  readonly sinceMicros: number;
+  readonly isPrivate: boolean;
 }
 
 /** A part of a filter as it was written. `start` and `end` count UTF-8 bytes of the filter's text. */

@@ -24,6 +24,7 @@ import {
 } from '../core/limits/status-limits.js';
 import { viewKey } from '../core/view-key.js';
 import { type GaugeSeries, GroupFigures, type KnownView } from '../metrics/group-figures.js';
+import { unjudgedRowProblems } from '../status/unjudged-rows.js';
 import type { FilteredTopic } from '../status/match-lag.js';
 import { STOPPED } from '../status/reader-waits.js';
 import { RunningGroups } from '../status/running-groups.js';
@@ -210,7 +211,12 @@ export class GroupGauges implements GaugeRounds {
         const { stream, name, topic } = view;
         const key = viewKey(stream, name);
         const status = withFalls(await lags.ofView(ofView, view), view, known, kafka!.address());
-        figures.addView(shown, status, this.#running.absences(name, status.groups, await lags.runningOn(stream, name)));
+        const problems = [...(shown.problems ?? []), ...unjudgedRowProblems(status.left_out)];
+        figures.addView(
+          { ...shown, problems },
+          status,
+          this.#running.absences(name, status.groups, await lags.runningOn(stream, name)),
+        );
         if (kafka!.matchLag.whyOff(view) === undefined) {
           const unread = await lags.unreadOf(stream, topic, status.groups, name);
           filtered.push({ key, view, generation: '', topic, hasFaults: ofView?.faults.size !== 0, unread });

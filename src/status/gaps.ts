@@ -55,9 +55,9 @@ export interface GapsOptions {
 type Lists = Record<'committed' | 'uncommitted', Gap[]>;
 
 /** Returns a text that changes with anything that can change a verdict. */
-export const versionOf = onceForEach(({ policy, definition }: ResolvedEntry) => {
+export const versionOf = onceForEach(({ policy, definition, isPrivate }: ResolvedEntry) => {
   const { digest, options, beside } = definition ?? {};
-  return domainDigest('winnow.lag', JSON.stringify([policy, digest, options, beside]));
+  return domainDigest('winnow.lag', JSON.stringify([policy, digest, options, beside, isPrivate]));
 });
 
 export class Gaps {

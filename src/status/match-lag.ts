@@ -32,7 +32,7 @@ import type { LagProblem, ViewReader } from '../wire/group-status.js';
 import { abortedBy } from '../run/abort.js';
 import { MatchCursor, type MatchFinder } from './match-cursor.js';
 import { MatchWalk, type WalkDeps } from './match-walk.js';
-import { entryOfPolicy } from '../run/groups/policies.js';
+import { entryOfPolicy, ofPrivate } from '../run/groups/policies.js';
 import { versionOf } from './gaps.js';
 
 const TOO_MANY: LagProblem = {
@@ -189,8 +189,9 @@ export class MatchLag {
   async #readersOf({ key, view, generation, topic, hasFaults, unread }: FilteredTopic): Promise<Reader[]> {
     if (unread.size === 0) return [];
     const { catalog, clock } = this.#options;
-    const entry = (view && this.#entries.get(view)) ?? entryOfPolicy(key, await catalog.policy(key, generation), '');
-    if (view !== undefined) this.#entries.set(view, entry);
+    const saved = (view && this.#entries.get(view)) ?? entryOfPolicy(key, await catalog.policy(key, generation), '');
+    if (view !== undefined) this.#entries.set(view, saved);
+    const entry = view?.private ? ofPrivate(saved) : saved;
     const skips = hasFaults ? (await catalog.progress.listenerStops(key)).skips : undefined;
     const version = JSON.stringify([key, topic, versionOf(entry)]);
     const finder = this.#finders.get(version) ?? (await this.#options.finderOf(entry, topic));

@@ -12,6 +12,7 @@ import {
 } from '../../core/record/fault-advice.js';
 import type { Advised, NamedFault } from '../../core/record/fault-advice.js';
 import { commandText } from '../../core/shell-word.js';
+import { CONDITIONS } from '../../core/view-health.js';
 import type {
   GroupFault,
   GroupStatus,
@@ -178,9 +179,14 @@ export function statusMembers(
     const { counts, faults } = leftOutText(leftOut);
     // A few broken records, such as one that was skipped, are no sign of a wrong codec.
     const isTelling = ({ reason }: NamedFault): boolean => reason !== 'malformed' || status.mostly_left_out === true;
+    // A view's problem has the advice already.
+    const isProblem = ({ reason }: NamedFault): boolean => Object.hasOwn(CONDITIONS, reason);
     members.push(
       ['left out', `${counts} (of ${judgedText(status)})`],
-      ...leftOutAdvice(faults.filter(isTelling), subject).map(adviceMember),
+      ...leftOutAdvice(
+        faults.filter((one) => isTelling(one) && !isProblem(one)),
+        subject,
+      ).map(adviceMember),
     );
   }
   for (const wait of waiting)

@@ -48,7 +48,8 @@ function notesOf(status: GroupOrViewStatus): string[] {
   // A few broken records, such as one that was skipped, are no sign of a wrong codec.
   for (const reason of Object.keys(status.left_out ?? {})) {
     const advice = reason !== 'malformed' || status.mostly_left_out ? faultAdvice({ reason }) : '';
-    if (advice) notes.push(`${share} records are left out (${reason}). ${advice}`);
+    if (advice && !notes.some((note) => note.endsWith(advice)))
+      notes.push(`${share} records are left out (${reason}). ${advice}`);
   }
   return notes;
 }

@@ -191,8 +191,8 @@ export const CHANGE_FEEDS: readonly ChangeFeed[] = [
     deleteHasRow: true,
     statements: [['query']],
     metadata: [],
-    // With `output_nulls=false`.
-    absentMeansNull: true,
+    // Only `output_nulls=false` leaves them out, and a filter then needs `has()`.
+    absentMeansNull: false,
     evidence: 'read',
   },
   {

@@ -47,6 +47,15 @@ export const OVERSIZED_BATCH = 'oversized_batch';
 export const UNPACK_ADVICE =
   "If it is a google.protobuf.Any, the record's schema must declare its type, or import it from a file that is at hand: in a registry, as a reference; in a schema folder, in a descriptor set made with protoc --include_imports and added under a new id or to a new folder. If it is compressed, it must be intact gzip, zlib, zstd, lz4 or snappy, and decompress to a payload within the size limit.";
 
+/** As in `change-feeds.ts`, which is too large for the console's bundle. A test compares them. */
+const FULL_ROWS =
+  'PostgreSQL needs REPLICA IDENTITY FULL on the table and on each of its partitions, MySQL binlog_row_image=FULL, and Oracle SUPPLEMENTAL LOG DATA (ALL) COLUMNS on the table';
+
+const NEW_TOPIC =
+  'Stored events stay as they are, so then capture into a new topic, create a view of that, and fill an empty copy from it.';
+
+const TABLE_GUIDE = 'docs/guides/copy-part-of-a-table.md';
+
 const REMEDIES: Readonly<Record<string, string>> = {
   foreign_codec: 'Give the filter the codec that the header agdx.ct names.',
   missing_schema:
@@ -64,16 +73,19 @@ const REMEDIES: Readonly<Record<string, string>> = {
   packed: `A value couldn't be unpacked, and may match. ${UNPACK_ADVICE} "winnow grep" with the same expression names each. To deliver such records unevaluated, set the foreign policy to pass, except in a view that is private or hides fields.`,
   not_rewritable:
     "Only strings and bytes can be hashed, and a path can't go on below a value without fields. Fix the producer, or hide that field, which takes it from all records. A compressed payload can't be rewritten at all.",
-  no_old_row:
-    'The view needs the old row in every update and delete. In PostgreSQL, run ALTER TABLE … REPLICA IDENTITY FULL. Stored events stay as they are, so then capture into a new topic, create a view of that, and fill an empty copy from it. Or use --as-table upsert if readers delete a row at a tombstone. It needs no old rows, but shows readers the keys of other rows.',
+  no_old_row: `The view needs the old row in every update and delete. ${FULL_ROWS}. ${NEW_TOPIC} Or use --as-table upsert if readers delete a row at a tombstone. It needs no old rows, but shows readers the keys of other rows.`,
   not_change_event:
     "--as-table debezium needs events with op, and with before and after as rows. If the JSON has Connect's schemas, test payload.payload.after, and otherwise after. For flattened rows and MongoDB, use --as-table upsert.",
-  unavailable_value:
-    'Debezium left out a large column that the filter tests. Test other columns. Or run ALTER TABLE … REPLICA IDENTITY FULL, capture into a new topic, create a view of that, and fill an empty copy from it.',
+  unavailable_value: `Debezium left out a large column that the filter tests. Test other columns, as you must with Oracle's LOBs and SQL Server's text, ntext and image. Or have the database log whole rows. ${FULL_ROWS}. ${NEW_TOPIC}`,
+  no_key:
+    'Under --as-table upsert, a record without a key is no row. If it is a truncate, readers still have the rows from before it: empty their tables, and have them read on from that record.',
+  column_changed: `A column that the filter tests was renamed or dropped, or has another type. "winnow view preview" names it. Change the filter to cover both forms, as in region == "eu" || area == "eu", or active in [1, true]. Then rebuild the readers' tables ("Rename a column" and "Rebuild the copy" in ${TABLE_GUIDE}). If the topic has other tables too, test source.table.`,
+  old_row_unsure: `In the old row of an update, SQL Server has NULL for each (max) column that didn't change, and the filter tests a column that may be one. Test other columns, or use --as-table upsert. Then rebuild the readers' tables ("Rebuild the copy" in ${TABLE_GUIDE}).`,
+  older_row: `These records are older than the view's filter, which can't judge their rows. If such a row should be in the table and hasn't changed since, take a new snapshot ("Rebuild the copy" in ${TABLE_GUIDE}).`,
   schema_pending: 'Reading goes on by itself when the schema registry answers.',
   oversized_batch:
     "Raise the service's limits.batch_bytes_max, up to 256 MiB, and have the producer write smaller batches. A skip leaves out all records of the batch.",
-} satisfies Record<Exclude<(typeof REASON_NAMES)[number], 'none' | 'no_key'> | typeof OVERSIZED_BATCH, string>;
+} satisfies Record<Exclude<(typeof REASON_NAMES)[number], 'none'> | typeof OVERSIZED_BATCH, string>;
 
 /** `other_schema` is never sent. It follows from a fault's schema, as a serializer that names one writes sound records. */
 type KnownCause = Cause | 'other_schema';
@@ -127,6 +139,8 @@ const NEEDS_OTHER_FILTER: ReadonlySet<string> = new Set([
   'no_old_row',
   'not_change_event',
   'unavailable_value',
+  'column_changed',
+  'old_row_unsure',
   'encrypted',
   'key_schema',
   'reader_schema',

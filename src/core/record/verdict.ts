@@ -50,8 +50,14 @@ export const NOT_CHANGE_EVENT = 15;
 export const UNAVAILABLE_VALUE = 16;
 /** A record without a key is no row. It is left out, whatever the policies are. */
 export const KEYLESS = 17;
+/** So are the rest. This is a database row that lacks a tested column, or has another type there. */
+export const COLUMN_CHANGED = 18;
+/** A NULL in the old row may stand for an unchanged value, and the two readings differ. */
+export const OLD_ROW_UNSURE = 19;
+/** One of these two in a record that is older than the view's filter. The view may well be right. */
+export const OLDER_ROW = 20;
 
-export type Reason = 0 | 1 | 2 | 3 | 4 | 5 | 6 | 7 | 8 | 9 | 10 | 11 | 12 | 13 | 14 | 15 | 16 | 17;
+export type Reason = 0 | 1 | 2 | 3 | 4 | 5 | 6 | 7 | 8 | 9 | 10 | 11 | 12 | 13 | 14 | 15 | 16 | 17 | 18 | 19 | 20;
 
 /** Wire spelling of each reason, by its number. Index 0 is "no reason" and never leaves the process. */
 export const REASON_NAMES = [
@@ -73,6 +79,9 @@ export const REASON_NAMES = [
   'not_change_event',
   'unavailable_value',
   'no_key',
+  'column_changed',
+  'old_row_unsure',
+  'older_row',
 ] as const;
 
 /** The names that replies and metrics can show, each once. */
@@ -86,7 +95,7 @@ export const FAULT_HEADER = 'winnow.fault';
 
 /** True for the reasons that `fault_policy` decides (`stop`, `pass`, `drop`); the others obey a record policy. */
 export function isDataFault(reason: Reason): boolean {
-  return reason >= MALFORMED && reason !== PACKED && reason !== KEYLESS;
+  return reason >= MALFORMED && reason !== PACKED && reason < KEYLESS;
 }
 
 /** `verdict | reason << 2`. A reason may accompany REJECTED (under a `reject` policy) and always accompanies FAULT. */

@@ -155,6 +155,11 @@ export class SchemaReading<Schema extends FamilySchema = FamilySchema, Reader = 
     return (isFrame && !names.readPrefix(bytes, start, end)) || (this.isJsonOnly && this.namesSchema(start, end));
   }
 
+  /** The schema that the payload was read with. JSON has none. */
+  get writer(): Schema | undefined {
+    return (this.isLookedUp && this.schema) || undefined;
+  }
+
   /** The full name of the type that was read, in UTF-8, or null. */
   typeName(): Uint8Array | null {
     const { names, record } = this.parts;

@@ -8,9 +8,13 @@
  */
 import type { FrameTable, Prefilter } from '../../core/kernel.js';
 import { FILTER_WORK_MAX } from '../../core/limits/expression-limits.js';
+import { onceForEach } from '../../core/once-for-each.js';
+import type { Path } from '../../core/record/path.js';
 import { FAULT, NOT_CHANGE_EVENT, type Outcome, outcome, REJECTED } from '../../core/record/verdict.js';
 import type { LoweredFilter } from '../ir.js';
-import { type Part, type TableJudge, tableJudge } from '../table/table-judge.js';
+import type { Part, PartMaker } from '../table/row-judge.js';
+import { type TableJudge, tableJudge } from '../table/table-judge.js';
+import type { FamilySchema } from './deps.js';
 import { payloadLacksTenant } from './other-tenants.js';
 import { payloadKey } from './payloads.js';
 import type { InspectableProgram, Program } from './program.js';
@@ -33,6 +37,9 @@ interface Member extends Pick<TableJudge, 'judge'> {
   selection: number;
 }
 
+/** True if a schema has a field at the path. */
+export type Declares = (schema: FamilySchema, path: Path) => boolean;
+
 export class TableProgram implements Program {
   readonly count: number;
   readonly candidates: Int32Array;
@@ -48,6 +55,8 @@ export class TableProgram implements Program {
   private readonly owners: number[] = [];
   private readonly parts: LoweredFilter[] = [];
   private readonly shared = new Map<string, unknown>();
+  private readonly declares: Declares;
+  private entry: LogEntry | undefined;
   private activeTables = 0;
   private marks = 0;
   private serial = 0;
@@ -57,7 +66,9 @@ export class TableProgram implements Program {
   constructor(
     filters: readonly LoweredFilter[],
     compile: (filters: readonly LoweredFilter[], selectable: number) => InspectableProgram,
+    declares: Declares,
   ) {
+    this.declares = declares;
     this.count = filters.length;
     this.candidates = new Int32Array(filters.length);
     this.members = filters.map((filter, i) => this.memberOf(filter, i));
@@ -88,6 +99,7 @@ export class TableProgram implements Program {
     entry?: LogEntry,
   ): void {
     this.marks = marks;
+    this.entry = entry;
     this.serial += 1;
     this.placed().begin(bytes, payloadStart, payloadEnd, headersStart, headersEnd, marks, entry);
   }
@@ -161,11 +173,26 @@ export class TableProgram implements Program {
       if (!this.shared.has(key)) this.shared.set(key, make());
       return this.shared.get(key) as Made;
     };
-    const { judge, isOrdinary } = tableJudge(filter, { trigger, part: (one) => this.partOf(one), shared });
+    const maker: PartMaker = {
+      trigger,
+      part: (one) => this.partOf(one),
+      shared,
+      declares: (path) => this.declaresTest(filter, path),
+      timeMicros: () => (this.entry === undefined ? 0 : this.entry.timestampHigh * 2 ** 32 + this.entry.timestampLow),
+    };
+    const { judge, isOrdinary } = tableJudge(filter, maker);
     let family = this.families.find((one) => one.isOrdinary === isOrdinary);
     if (family === undefined) this.families.push((family = { isOrdinary, members: [], active: 0 }));
     family.members.push(i);
     return { ...idle, judge, family };
+  }
+
+  private declaresTest(filter: LoweredFilter, path: Path): () => boolean {
+    const isDeclared = onceForEach((schema: FamilySchema) => ({ value: this.declares(schema, path) }));
+    return () => {
+      const schema = this.places.payloadOf(filter).named?.writer;
+      return schema !== undefined && isDeclared(schema).value;
+    };
   }
 
   /** It is evaluated once for a record, however many views share it. */

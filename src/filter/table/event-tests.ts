@@ -1,9 +1,17 @@
 /** What Debezium writes, as predicates. So they are read with a filter's own codec and schemas, in the same walk. */
 import { EXPRESSION_WORK_MAX } from '../../core/limits/expression-limits.js';
+import {
+  CHANGE_FEEDS,
+  type ChangeFeed,
+  CONNECTOR_HEADER,
+  CONNECTOR_PATH,
+  CONNECTORS,
+  FLATTENED,
+} from '../../core/record/change-feeds.js';
 import { type Path, pathKey } from '../../core/record/path.js';
 import { PLACEHOLDER, PLACEHOLDER_FORMS } from '../../core/record/placeholder.js';
 import { MATCH, NO_MATCH } from '../../core/record/truth.js';
-import type { CompareLeaf, Predicate, Undecided } from '../ir.js';
+import type { CompareLeaf, Literal, Predicate, Undecided, ValueSource } from '../ir.js';
 import { readsBelow } from '../term-reads.js';
 
 /** A `message` is from `pg_logical_emit_message`, and changes no row. The most frequent kinds come first. */
@@ -16,14 +24,8 @@ const NEVER: Undecided = { missing: NO_MATCH, nullValue: NO_MATCH, incomparable:
 /** No payload is of two kinds. MongoDB's rows are texts, so its events are of none. */
 export function kindTest(kind: EventKind, event: Path): Predicate {
   const op = (...letters: string[]): Predicate => isAmong([...event, 'op'], letters);
-  // No text is less than the empty one, so only `undecided` can give a match.
-  const row = (name: string, undecided: Partial<Undecided>): Predicate => ({
-    ...isAmong([...event, name], ['']),
-    op: 'lt',
-    undecided: { ...NEVER, ...undecided },
-  });
-  const has = (name: string): Predicate => row(name, { incomparable: MATCH });
-  const lacks = (name: string): Predicate => row(name, { missing: MATCH, nullValue: MATCH });
+  const has = (name: string): Predicate => isNoText([...event, name], { incomparable: MATCH });
+  const lacks = (name: string): Predicate => isNoText([...event, name], { missing: MATCH, nullValue: MATCH });
   const conditions: Record<EventKind, Predicate[]> = {
     update: [op('u'), has('before'), has('after')],
     create: [op('c', 'r'), lacks('before'), has('after')],
@@ -62,10 +64,103 @@ export function placeholderTest(path: Path): Predicate {
     text: `placeholder ${pathKey(path)}`,
   };
   const inMap = isAmong([...path, PLACEHOLDER], [PLACEHOLDER]);
-  return {
-    node: 'any',
-    children: [isAmong(path, PLACEHOLDER_FORMS), first, inMap, { node: 'all', children: [beginsAlike, hasBytes] }],
-  };
+  return anyOf(isAmong(path, PLACEHOLDER_FORMS), first, inMap, allOf(beginsAlike, hasBytes));
+}
+
+/** Returns the row in which a path would name a column: that of a feed, or else the flattened one. */
+export function rowOf(path: readonly (Path[number] | null)[]): Path {
+  const event = path[0] === 'payload' && path.length > 1 ? ['payload'] : [];
+  const rows = CHANGE_FEEDS.flatMap((feed) => rowsOf(feed, event));
+  return rows.find((row) => path.length > row.length && row.every((step, at) => path[at] === step)) ?? event;
+}
+
+/** Maxwell's `old` is no row, because it has only the columns that changed. */
+function rowsOf({ row, oldRow, oldRows, hasRowLists }: ChangeFeed, event: Path): Path[] {
+  const names = [row, oldRows === undefined ? oldRow : undefined].filter((name) => name !== undefined);
+  return names.map((name) => [...event, name, ...(hasRowLists ? [0] : [])]);
+}
+
+/**
+ * Matches if the record shows that a database's row is there. A document, as of MongoDB or an outbox, is none. With
+ * `withNulls`, the row must also have its columns that are NULL.
+ */
+export function databaseRowTest(row: Path, withNulls: boolean): Predicate {
+  const event = row[0] === 'payload' ? ['payload'] : [];
+  const has = (path: Path): Predicate => isPresent({ from: 'payload', path: [...event, ...path] });
+  const signsOf = ({ signs }: ChangeFeed): Predicate[] => signs.map((paths) => allOf(...paths.map(has)));
+  if (row.length > event.length) {
+    const feeds = CHANGE_FEEDS.filter((feed) => rowsOf(feed, event).some((one) => pathKey(one) === pathKey(row)));
+    return allOf(
+      objectTest(row),
+      anyOf(...feeds.flatMap((feed) => (withNulls && feed.absentMeansNull ? [] : signsOf(feed)))),
+    );
+  }
+  const signs = [...signsOf(FLATTENED), isPresent({ from: 'header', key: CONNECTOR_HEADER })];
+  if (event.length > 0) signs.push(isAmong(['schema', 'type'], ['struct']));
+  // MongoDB's documents have `_id`, and the outbox router adds the header `id`.
+  const others = [has(['_id']), isPresent({ from: 'header', key: 'id' }), has(CONNECTOR_PATH)];
+  return allOf(objectTest(row), anyOf(...signs), { node: 'not', child: anyOf(...others) });
+}
+
+export function objectTest(path: Path): Predicate {
+  return otherTypeTest(path, ['string', 'double', 'boolean']);
+}
+
+export function absenceTest(paths: readonly Path[]): Predicate {
+  return allOf(
+    ...paths.map((path): Predicate => ({ node: 'presence', source: { from: 'payload', path }, wanted: false })),
+  );
+}
+
+/** Matches a value that isn't null, and can't be compared with a literal of any of these kinds. */
+export function otherTypeTest(path: Path, kinds: readonly Literal['kind'][]): Predicate {
+  const undecided: Undecided = { ...NEVER, incomparable: MATCH, notANumber: NO_MATCH };
+  const tests = kinds.flatMap((kind) => {
+    const literal: Literal =
+      kind === 'string'
+        ? { kind, value: '' }
+        : kind === 'boolean'
+          ? { kind, value: false }
+          : { kind: 'double', value: 0 };
+    // No value that can be compared is both equal and unequal.
+    return (['eq', 'ne'] as const).map((op): Predicate => ({
+      ...isAmong(path, []),
+      op,
+      literals: [literal],
+      numbers: 'doubles',
+      undecided,
+    }));
+  });
+  return allOf(...tests);
+}
+
+/** Matches an update of a connector that leaves unchanged large values out of the old row. */
+export function sparseOldRowTest(event: Path): Predicate {
+  const names = [...CONNECTORS].flatMap(([name, { oldRows }]) => (oldRows.extent === 'without_large' ? name : []));
+  return allOf(isAmong([...event, ...CONNECTOR_PATH], names), isAmong([...event, 'op'], ['u']));
+}
+
+/** Matches if such an update has NULL in this column of `before`, and a text or bytes in that of `after`. */
+export function maybeUnchangedTest(column: Path): Predicate {
+  const isLarge = otherTypeTest(column.with(column.length - 2, 'after'), ['double', 'boolean']);
+  return allOf(isNoText(column, { nullValue: MATCH }), sparseOldRowTest(column.slice(0, -2)), isLarge);
+}
+
+function allOf(...children: Predicate[]): Predicate {
+  return { node: 'all', children };
+}
+
+function anyOf(...children: Predicate[]): Predicate {
+  return { node: 'any', children };
+}
+
+function isPresent(source: ValueSource): Predicate {
+  return { node: 'presence', source, wanted: true };
+}
+
+/** No text is less than the empty one, so only `undecided` can give a match. */
+function isNoText(path: Path, undecided: Partial<Undecided>): Predicate {
+  return { ...isAmong(path, ['']), op: 'lt', undecided: { ...NEVER, ...undecided } };
 }
 
 function isAmong(path: Path, texts: readonly string[]): CompareLeaf {

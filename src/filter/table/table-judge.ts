@@ -2,9 +2,11 @@
  * The verdict of a view with `as_table` (docs/guides/copy-part-of-a-table.md). It is put together from those of
  * ordinary filters, the view's *parts*, so either evaluator can give it.
  *
- * Invariants: it depends on one record only. A row is deleted only if every part that was asked could judge the record.
+ * Invariants: it depends on one record only, and on the view's terms. A row is deleted only if it is known not to match
+ * (`row-judge.ts`).
  */
 import { onceForEach } from '../../core/once-for-each.js';
+import type { Path } from '../../core/record/path.js';
 import { MARK_KEY_LAST, MARK_NULL_PAYLOAD } from '../../core/record/record-marks.js';
 import {
   AS_CREATE,
@@ -14,109 +16,100 @@ import {
   isDataFault,
   KEYLESS,
   NO_OLD_ROW,
-  NO_REASON,
   NOT_CHANGE_EVENT,
   type Outcome,
   outcome,
   reasonOf,
   REJECTED,
-  SELECTED,
-  TYPE_MISMATCH,
-  UNAVAILABLE_VALUE,
   verdictOf,
 } from '../../core/record/verdict.js';
-import type { LoweredFilter, Predicate } from '../ir.js';
+import type { LoweredFilter } from '../ir.js';
+import { textOf, UNAVAILABLE } from './columns.js';
 import { eventPathsOf, onOldRow, onTable, scopeOf } from './conditions.js';
-import { EVENT_KINDS, type EventKind, kindTest, placeholderTest, testedPaths } from './event-tests.js';
+import { EVENT_KINDS, type EventKind, kindTest, sparseOldRowTest } from './event-tests.js';
+import { isBefore, isDecided, NO, type PartMaker, RowJudge, validating, YES } from './row-judge.js';
 
-/** Evaluates one part on the current record. */
-export type Part = () => Outcome;
-
-/** How an evaluator runs the parts of one view. */
-export interface PartMaker {
-  /** If all of a view's triggers say a plain no to an ordinary record, so does the view. An index needs only these. */
-  trigger(filter: LoweredFilter): Part;
-  part(filter: LoweredFilter): Part;
-  /** Views that read payloads alike may share what is made under one name. */
-  shared<Made>(name: string, make: () => Made): Made;
-}
-
-/** Both take the marks of the current record. */
+/** Both functions take the marks of the current record. */
 export interface TableJudge {
   /** False if the triggers can't tell whom the record concerns, as for a truncate. Many views have the same function. */
   readonly isOrdinary: (marks: number) => boolean;
   readonly judge: (marks: number) => Outcome;
+  /** For a record that `judge` has left out or stopped at: the columns that it couldn't judge. */
+  readonly columnsInDoubt: (marks: number) => Path[];
 }
-
-const YES = outcome(SELECTED, NO_REASON);
-const NO = outcome(REJECTED, NO_REASON);
 
 /** The listener links a program anew whenever a view joins it. */
 const derivedOf = onceForEach((filter: LoweredFilter) => {
   const { root } = filter;
   const events = eventPathsOf(root);
+  const table = onTable(root, events[0]!);
   return {
     events,
-    tested: testedPaths(root),
     whole: validating(filter, root),
     scope: { ...filter, root: { node: 'all', children: scopeOf(root) } as const },
-    table: validating(filter, onTable(root, events[0]!)),
+    table: validating(filter, table),
+    tableName: `table ${textOf(table)}`,
     oldRow: { ...filter, root: onOldRow(root, events[0]!) },
   };
 });
 
 export function tableJudge(filter: LoweredFilter, maker: PartMaker): TableJudge {
-  const { tested } = derivedOf(filter);
-  const placeholder = maker.shared(`placeholder ${JSON.stringify(tested)}`, (): Part => {
-    if (tested.length === 0) return () => NO;
-    return maker.part(validating(filter, { node: 'any', children: tested.map(placeholderTest) }));
-  });
-  const ifAvailable = (result: Outcome): Outcome => {
-    const found = placeholder();
-    if (found === YES) return outcome(FAULT, UNAVAILABLE_VALUE);
-    return verdictOf(found) === FAULT ? found : result;
-  };
-  return (filter.asTable === 'upsert' ? upsertJudge : debeziumJudge)(filter, maker, ifAvailable);
+  return (filter.asTable === 'upsert' ? upsertJudge : debeziumJudge)(filter, maker);
 }
 
-/** Returns `result`, or a fault if a tested column has a placeholder. */
-type IfAvailable = (result: Outcome) => Outcome;
-
-function upsertJudge(filter: LoweredFilter, maker: PartMaker, ifAvailable: IfAvailable): TableJudge {
+function upsertJudge(filter: LoweredFilter, maker: PartMaker): TableJudge {
   const scope = maker.trigger(derivedOf(filter).scope);
   const whole = maker.part(derivedOf(filter).whole);
+  const row = new RowJudge(filter, maker);
   const judge = (marks: number): Outcome => {
     if (!hasKey(marks)) return outcome(REJECTED, KEYLESS);
     const ofScope = scope();
     if (ofScope !== YES) return ofScope;
-    const ofRow = whole();
-    return isDecided(ofRow) ? ifAvailable(ofRow === YES ? YES : AS_TOMBSTONE) : ofRow;
+    const plain = whole();
+    // A header may have decided before anything read the payload.
+    if (isDecided(plain) && verdictOf(row.suspect()) === FAULT) return row.suspect();
+    const ofRow = row.judge(plain);
+    return isDecided(ofRow) && ofRow !== YES ? AS_TOMBSTONE : ofRow;
   };
-  return { isOrdinary: hasKey, judge };
+  return { isOrdinary: hasKey, judge, columnsInDoubt: () => row.columnsInDoubt() };
 }
 
-function debeziumJudge(filter: LoweredFilter, maker: PartMaker, ifAvailable: IfAvailable): TableJudge {
+function debeziumJudge(filter: LoweredFilter, maker: PartMaker): TableJudge {
   const derived = derivedOf(filter);
   const newRow = maker.trigger(filter);
   const oldRow = maker.trigger(derived.oldRow);
   const scope = maker.part(derived.scope);
-  const table = maker.part(derived.table);
-  const { kindOf, isOrdinary } = maker.shared(`kinds ${JSON.stringify(derived.events)}`, () => kindsOf(filter, maker));
+  const table = maker.shared(derived.tableName, () => maker.part(derived.table));
+  const kindsName = `kinds ${JSON.stringify(derived.events)}`;
+  const { kindOf, isSparse } = maker.shared(kindsName, () => kindsOf(filter, maker));
+  const [before, after] = [new RowJudge(derived.oldRow, maker), new RowJudge(filter, maker)];
 
-  const ofCreate = (): Outcome => {
-    const is = newRow();
-    return is === YES ? ifAvailable(is) : is;
-  };
+  const family = maker.shared(`${kindsName} ${derived.tableName} ${after.name}`, () => ({
+    /** Records from before this time are old for all its views. */
+    sinceMicros: Infinity,
+    isOrdinary(marks: number): boolean {
+      const kind = kindOf(marks);
+      if (typeof kind !== 'string' || kind === 'truncate' || kind === 'withoutOldRow') return false;
+      if (kind === 'tombstone' || kind === 'message') return true;
+      const isOld = isBefore(maker, family.sinceMicros);
+      const hasDoubt = (kind !== 'create' && before.hasDoubt(isOld)) || (kind !== 'delete' && after.hasDoubt(isOld));
+      return !hasDoubt || table() === NO;
+    },
+  }));
+  family.sinceMicros = Math.min(family.sinceMicros, filter.table?.sinceMicros ?? 0);
 
   const ofUpdate = (): Outcome => {
-    const was = oldRow();
-    const is = newRow();
-    if (verdictOf(was) === FAULT) return was;
-    if (verdictOf(is) === FAULT) return is;
-    if (was !== YES && is !== YES) return is === NO ? was : is;
-    const other = was === YES ? is : was;
-    if (!isDecided(other)) return isDataFault(reasonOf(other)) ? outcome(FAULT, reasonOf(other)) : other;
-    return ifAvailable(was === is ? YES : is === YES ? AS_CREATE : AS_DELETE);
+    const plainWas = oldRow();
+    const plainIs = newRow();
+    if (!isDecided(plainWas) || !isDecided(plainIs)) return ofUndecided(plainWas, plainIs);
+    const was = before.judge(plainWas, before.hasDoubt() && isSparse() ? after : undefined);
+    const is = after.judge(plainIs);
+    // A create is right whatever the old row was, and doesn't show it.
+    if (is === YES) return was === YES ? YES : AS_CREATE;
+    // A placeholder in the new row is an unchanged value, so the row may be known to stay outside.
+    if (is === UNAVAILABLE && was === NO && after.judge(plainIs, before) === NO) return NO;
+    if (!isDecided(is)) return is;
+    return was === YES ? AS_DELETE : is === NO || !isDecided(was) ? was : is;
   };
 
   /** As in any view, a broken record that can't match is only counted. */
@@ -128,8 +121,8 @@ function debeziumJudge(filter: LoweredFilter, maker: PartMaker, ifAvailable: IfA
   const judge = (marks: number): Outcome => {
     const kind = kindOf(marks);
     if (kind === 'update') return ofUpdate();
-    if (kind === 'create') return ofCreate();
-    if (kind === 'delete') return oldRow();
+    if (kind === 'create') return after.judge(newRow());
+    if (kind === 'delete') return before.judge(oldRow());
     if (kind === 'truncate') return table();
     if (kind === 'tombstone' || kind === 'message') return NO;
     const ofScope = scope();
@@ -137,12 +130,27 @@ function debeziumJudge(filter: LoweredFilter, maker: PartMaker, ifAvailable: IfA
     if (kind !== 'withoutOldRow') return ofUnread(kind);
     return table() === NO ? NO : outcome(FAULT, NO_OLD_ROW);
   };
-  return { isOrdinary, judge };
+  const columnsInDoubt = (marks: number): Path[] => [
+    ...(kindOf(marks) === 'delete' ? [] : after.columnsInDoubt()),
+    ...(kindOf(marks) === 'create' ? [] : before.columnsInDoubt()),
+  ];
+  return { isOrdinary: family.isOrdinary, judge, columnsInDoubt };
 }
 
-interface Kinds extends Pick<TableJudge, 'isOrdinary'> {
+/** For an update of which the filter couldn't read a row. */
+function ofUndecided(was: Outcome, is: Outcome): Outcome {
+  if (verdictOf(was) === FAULT) return was;
+  if (verdictOf(is) === FAULT) return is;
+  if (was !== YES && is !== YES) return is === NO ? was : is;
+  const other = was === YES ? is : was;
+  return isDataFault(reasonOf(other)) ? outcome(FAULT, reasonOf(other)) : other;
+}
+
+interface Kinds {
   /** An outcome says why the record is of no kind. */
   readonly kindOf: (marks: number) => EventKind | 'tombstone' | Outcome;
+  /** True if a value that the old row leaves out is that of the new row. */
+  readonly isSparse: () => boolean;
 }
 
 function kindsOf(filter: LoweredFilter, maker: PartMaker): Kinds {
@@ -157,21 +165,8 @@ function kindsOf(filter: LoweredFilter, maker: PartMaker): Kinds {
     }
     return outcome(FAULT, NOT_CHANGE_EVENT);
   };
-  const isOrdinary = (marks: number): boolean => {
-    const kind = kindOf(marks);
-    return typeof kind === 'string' && kind !== 'truncate' && kind !== 'withoutOldRow';
-  };
-  return { kindOf, isOrdinary };
-}
-
-/** Returns a part that reports every fault, whatever the view's `validate` is. */
-function validating({ validate: _validate, ...filter }: LoweredFilter, root: Predicate): LoweredFilter {
-  return { ...filter, root };
-}
-
-/** A row with a value of another type is in no table, so it is deleted like any that doesn't match. */
-function isDecided(result: Outcome): boolean {
-  return result === YES || result === NO || result === outcome(REJECTED, TYPE_MISMATCH);
+  const sparse = maker.part(validating(filter, sparseOldRowTest(derivedOf(filter).events[0]!)));
+  return { kindOf, isSparse: () => sparse() === YES };
 }
 
 function hasKey(marks: number): boolean {

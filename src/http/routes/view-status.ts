@@ -9,6 +9,7 @@ import { STATUS_LIST_MS } from '../../core/limits/status-limits.js';
 import { hidesFields } from '../../core/options/filter-options.js';
 import { viewKey } from '../../core/view-key.js';
 import type { LagOptions } from '../../status/group-lag.js';
+import { unjudgedRowProblems } from '../../status/unjudged-rows.js';
 import type { AskedBases } from '../../views/acls.js';
 import { fallOf } from '../../positions/falls.js';
 import { deletionWarning } from '../../views/other-winnow.js';
@@ -117,7 +118,7 @@ export async function statusesOf(
     const warnings = warningsInStatus(status);
     return {
       ...withFalls(status, status, byGroup, address()),
-      problems: problems[at]!,
+      problems: [...problems[at]!, ...unjudgedRowProblems(status.left_out)],
       ...(warnings.length > 0 && { warnings }),
       ...(state !== 'deleted' && { fetching }),
       ...(access && { access }),

@@ -85,6 +85,7 @@ export async function tryRevision(
     definition: inView(revision),
     view: isOfFaults ? 'faults' : 'matches',
     ...(view.tenant && { isOfTenant: true }),
+    ...(view.private && { isPrivate: true }),
   };
   const filter = await kafkaOf(call).filterOf(entry, view.topic, call.trace.shard);
   const { isDelivered, stop, leftOut } = await filter.fateOf(chunk, partition, offset, call.trace.gone);

@@ -2,7 +2,7 @@
 import { RecentlyUsed } from '../../core/recently-used.js';
 import { FETCH_FILTERS_BYTES_MAX, FETCH_FILTERS_MAX } from '../../core/limits/fetch-filter-limits.js';
 import { rewritesRecords } from '../../core/options/filter-options.js';
-import { planResolvedFilter, type ResolvedEntry } from '../../scan/plan/plan-resolved.js';
+import { planResolvedFilter, type ResolvedEntry, tableTermsOf } from '../../scan/plan/plan-resolved.js';
 import type { FilterSetSpec, FilterSpec, SchemaSpec } from '../../scan/plan/spec.js';
 import { packedForThread } from '../../wire/msgpack.js';
 import { compileMsOf } from '../../run/compile-time.js';
@@ -84,7 +84,7 @@ export class PlannedFilters {
       const { dialect, digest, options, beside, filter_text: text } = definition;
       // Only a view may rewrite records, so no other reader may find them planned.
       const role = view === 'faults' || rewritesRecords(beside) ? view : undefined;
-      key = JSON.stringify([dialect, digest, options, beside, text, role, resolved.isOfTenant]);
+      key = JSON.stringify([dialect, digest, options, beside, text, role, resolved.isOfTenant, tableTermsOf(resolved)]);
       this.keys.set(resolved, key);
     }
     return key;

@@ -282,7 +282,8 @@ export class Policies {
   /** The answer must be at least as new as the view's object, so it never comes from the cache of groups. */
   private async lookUpView(view: StoredView): Promise<KafkaGroup> {
     const group = await this.groupWithReader(viewKey(view.stream, view.name), '');
-    const found = view.tenant === undefined ? group : { ...group, entry: ofTenant(group.entry) };
+    const entry = view.private ? ofPrivate(group.entry) : group.entry;
+    const found = { ...group, entry: view.tenant === undefined ? entry : ofTenant(entry) };
     if (this.cache.isOn && !this.viewAnswers.has(view)) this.viewAnswers.set(view, found);
     return this.lastOfView(view) ?? found;
   }
@@ -436,3 +437,4 @@ function resolvedRevision({ filter_id, revision, enabled }: Revision, field: str
 
 /** The listener knows a filter again by its entry, so each has one copy. */
 const ofTenant = onceForEach((entry: ResolvedEntry): ResolvedEntry => ({ ...entry, isOfTenant: true }));
+export const ofPrivate = onceForEach((entry: ResolvedEntry): ResolvedEntry => ({ ...entry, isPrivate: true }));

@@ -45,7 +45,7 @@ import { checkTable } from './check-table.js';
 import { Hiding } from './hiding.js';
 import { checkOptionSchemas } from './option-schemas.js';
 import { PatternCache, patternKey } from './pattern-cache.js';
-import { programInputs } from './program-inputs.js';
+import { declares, programInputs } from './program-inputs.js';
 import { RecentlyUsed } from '../../core/recently-used.js';
 import { FETCH_FILTERS_MAX, FETCH_TEXTS_CACHED_MAX, SHARED_TOPICS_MAX } from '../../core/limits/fetch-filter-limits.js';
 import { SchemaCache, type SeenSchemas } from './schema-cache.js';
@@ -247,7 +247,10 @@ export class ScanCompiler {
       const asTable = tableFormOf(filter);
       if (asTable !== undefined) {
         checkTable(asTable, filter, compiled.lowered, this.hiding.listsOf(filter));
-        compiled = { ...compiled, lowered: { ...compiled.lowered, asTable } };
+        compiled = {
+          ...compiled,
+          lowered: { ...compiled.lowered, asTable, ...(filter.table && { table: filter.table }) },
+        };
       }
     } catch (thrown) {
       if (thrown instanceof Refusal) throw new Refusal(inRequest(thrown.problem, filter));
@@ -344,7 +347,11 @@ export class ScanCompiler {
     const { isIndexed, kernel } = this;
     const options = { isIndexed, isCounting: true, finder: schemas, kernel, readers: reader ? [reader] : [] };
     const program = lowered.some(({ asTable }) => asTable !== undefined)
-      ? new TableProgram(lowered, (parts, selectable) => compileProgram(parts, timed, { ...options, selectable }))
+      ? new TableProgram(
+          lowered,
+          (parts, selectable) => compileProgram(parts, timed, { ...options, selectable }),
+          declares,
+        )
       : compileProgram(lowered, timed, options);
     const columns = filterColumns({
       key,
@@ -394,6 +401,7 @@ function filterSetKey({ filters, countBy }: FilterSetSpec, schemas: SeenSchemas)
       deliversFaults,
       filter.takesTextList,
       filter.isOfTenant,
+      filter.table,
       text,
     ];
   });

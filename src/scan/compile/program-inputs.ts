@@ -1,12 +1,13 @@
 /**
  * Connects filter programs to the payload walkers and header readers, which `filter/` knows only as interfaces.
  */
-import { walkerMakers, type WriterSchema } from '../../codec/codecs.js';
+import { describeSchemaPath, walkerMakers, type WriterSchema } from '../../codec/codecs.js';
 import { mayHaveBytes, mayHideText, mayReadPacked } from '../../codec/hidden-texts.js';
 import type { Kernel } from '../../core/kernel.js';
 import { ValueTape } from '../../core/record/value-tape.js';
 import type { EvaluationLimits } from '../../filter/ir.js';
 import type { ProgramDeps } from '../../filter/engine/deps.js';
+import type { Declares } from '../../filter/engine/table-program.js';
 import type { RegexEngine } from '../../filter/text/regex.js';
 import { unpackPayload } from '../../segment/compressed-payload.js';
 import { HeaderTape } from '../../segment/header-tape.js';
@@ -37,3 +38,7 @@ export function programInputs(
     makeHeaders: (keys) => headerReader(keys, kernel),
   };
 }
+
+/** For tables. SAFETY: a program with these inputs has no other schemas. */
+export const declares: Declares = (schema, path) =>
+  describeSchemaPath(schema as WriterSchema, path, true).kind === 'value';

@@ -8,7 +8,7 @@
  */
 import { refuse } from '../../core/error-codes.js';
 import { OFFSET_MAX } from '../../core/limits/limits.js';
-import { rewritesRecords } from '../../core/options/filter-options.js';
+import { rewritesRecords, tableFormOf } from '../../core/options/filter-options.js';
 import { DIALECTS } from '../../filter/dialect/dialects.js';
 import type { ResolvedPolicy } from '../../wire/policy.js';
 import { checkedSavedMembers } from '../../wire/saved-members.js';
@@ -28,6 +28,7 @@ export interface SavedDefinition {
   readonly options: string;
   /** The options next to the filter, as members of a filter entry. */
   readonly beside: Readonly<Record<string, unknown>>;
+  readonly created_at_micros?: number;
 }
 
 /** The catalog's answer for one entry. */
@@ -42,6 +43,8 @@ export interface ResolvedEntry {
   readonly view?: 'matches' | 'faults';
   /** True if that view is a tenant's. */
   readonly isOfTenant?: true;
+  /** True if that view is private. Only a table's verdict depends on it. */
+  readonly isPrivate?: true;
   /** The group's stored offset, null if there is none. Absent if the scan doesn't need it. */
   readonly stored?: ReaderPlace | null;
   /** If the entry names a revision: the group that owns its filter. Absent if no group does. */
@@ -91,9 +94,11 @@ export function nextStart(storedOffset: number | null): StartInput {
 /** Plans the entry at `field`, using the catalog's answer as its filter. */
 export function planResolvedFilter(
   entry: FilterMembers,
-  { policy, definition, view, isOfTenant }: ResolvedEntry,
+  resolved: ResolvedEntry,
   field: string,
 ): Omit<FilterEntrySpec, 'id' | 'start'> {
+  const { policy, definition, view, isOfTenant } = resolved;
+  const table = tableTermsOf(resolved);
   const pointer = `${field}/${entry.group === undefined ? 'revision' : 'group'}`;
   if (definition === null || policy.revision === undefined) {
     if (definition !== null || policy.revision !== undefined) throw new Error('a policy is a filter or none');
@@ -111,12 +116,19 @@ export function planResolvedFilter(
     ...(entry.validate && { validate: entry.validate }),
     ...(view !== undefined && { isOfView: true }),
     ...(isOfTenant && { isOfTenant }),
+    ...(table && { table }),
     ...(view === 'faults' && { deliversFaults: true }),
     pointer,
     asText: true,
     expectDigest: definition.digest,
     strict: false,
   };
+}
+
+/** Only a view's own filter takes `as_table`, so its revision is as old as the change that set it. */
+export function tableTermsOf({ definition, isPrivate }: ResolvedEntry): FilterEntrySpec['table'] {
+  if (definition === null || tableFormOf(definition.beside) === undefined) return undefined;
+  return { sinceMicros: definition.created_at_micros ?? 0, isPrivate: isPrivate === true };
 }
 
 /** Throws `unsupported` if the filter has anything that this release doesn't know. */

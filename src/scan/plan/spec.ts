@@ -1,4 +1,5 @@
 /** A planned scan: what to read, with which filters and budgets. It is plain data, and the same for every slice. */
+import type { TableTerms } from '../../filter/ir.js';
 import type { Warning } from '../../wire/warnings.js';
 import type { SchemaSource } from '../../codec/schema-source.js';
 import type { NestedField } from '../../core/record/path.js';
@@ -61,6 +62,8 @@ export interface FilterSpec extends OutsideOptions {
   readonly isOfView?: true;
   /** True if that view is a tenant's. */
   readonly isOfTenant?: true;
+  /** Set if that view has `as_table`. */
+  readonly table?: TableTerms;
   /** True if its faults are delivered as they are stored, in place of its matches. */
   readonly deliversFaults?: true;
   /** JSON pointer of the text in the request: `/filters/0/filter` or `/filters/0/filter_text`. */

@@ -2,6 +2,7 @@
 import type { HintState } from '../../filter/advice/hints.js';
 import type { Finding } from '../../wire/filter-request.js';
 import type { SubjectSchemas } from '../plan/subject-schemas.js';
+import type { ColumnSample } from './changed-columns.js';
 import type { Effects } from './effects.js';
 import type { FeedSample } from './feed-sample.js';
 import type { Versions } from './former-names.js';
@@ -36,6 +37,7 @@ export interface TrialFound {
   /** The steps to each object that is a change event, as JSON. */
   readonly events: Set<string>;
   readonly feed: FeedSample;
+  readonly columns: ColumnSample;
   /** True once a record or a schema has shown the payload's fields. */
   knowsPayload: boolean;
   /** Those that need no record. */

@@ -17,7 +17,7 @@ import type { Datum } from '../../filter/oracle/decode-by-schema.js';
 import type { LoweredFilter } from '../../filter/ir.js';
 import { Evaluator } from '../../filter/oracle/evaluate.js';
 import type { EvaluatedRecord } from '../../filter/oracle/record-values.js';
-import { type Part, type TableJudge, tableJudge } from '../../filter/table/table-judge.js';
+import type { TableJudge } from '../../filter/table/table-judge.js';
 import type { RecordPart, RecordRules } from '../../rewrite/field-rule.js';
 import { stringsEmptied } from '../../rewrite/emptied-strings.js';
 import type { FrameCursor } from '../../source/frame-cursor.js';
@@ -37,6 +37,7 @@ import { ExplainingProgram } from '../preview/explaining-program.js';
 import { explainSlice, progressMembers } from '../preview/preview.js';
 import type { SliceRunner } from '../slice.js';
 import type { ExplainReply, ScanState, TrialTask, WorkerReply } from '../task.js';
+import { columnFindings, columnNoter } from './changed-columns.js';
 import { consumerFindings } from './consumer-findings.js';
 import { type Effects, noEffects, NOTED_MAX, noteEffects } from './effects.js';
 import { feedFindings } from './feed-findings.js';
@@ -45,6 +46,7 @@ import { type Field, fieldsOf, type FieldTree } from './field-tree.js';
 import { noVersions, VersionComparer } from './former-names.js';
 import { noteEmptied, noteHashed } from './hash-traps.js';
 import { allMissing, seekPaths } from './missing-paths.js';
+import { obviousJudge } from './obvious-judge.js';
 import { noteNamesakes } from './part-namesakes.js';
 import { deleteFindings } from './passing-deletes.js';
 import { gapNotes, passingGaps, rejectedRowNotes, unknownFieldNotes } from './private-notes.js';
@@ -93,6 +95,7 @@ class TrialProgram extends ExplainingProgram {
   private readonly evaluatorOf: (filter: LoweredFilter) => Evaluator;
   private readonly evaluator: Evaluator;
   private readonly table: TableJudge | undefined;
+  private readonly noteColumns: ReturnType<typeof columnNoter> | undefined;
   private readonly decoder: RecordDecoder;
   private readonly hints: Hints;
   private readonly comparer: VersionComparer;
@@ -111,11 +114,9 @@ class TrialProgram extends ExplainingProgram {
     ({ paths: this.paths, rules: this.rules } = listsOf(scan));
     this.evaluatorOf = (one) => new Evaluator(one, sharedDecoders(scan.schemas)(one), regex);
     this.evaluator = this.evaluatorOf(lowered);
-    const part = (one: LoweredFilter): Part => {
-      const evaluator = this.evaluatorOf(one);
-      return () => evaluator.evaluate(this.record, this.limits);
-    };
-    this.table = lowered.asTable && tableJudge(lowered, { trigger: part, part, shared: (_name, make) => make() });
+    const doubting = { ...lowered, table: { sinceMicros: 0, isPrivate: true } };
+    this.table = lowered.asTable && obviousJudge(doubting, this.evaluatorOf, () => this.record, this.limits);
+    this.noteColumns = lowered.asTable && columnNoter(lowered, scan.schemas, regex);
     const reading =
       codec === 'headers_only' ? {} : { codec, ...(schemaRefs.length > 0 && { schema_refs: [...schemaRefs] }) };
     this.decoder = new RecordDecoder(compiler, planReading(reading), scan.spec.schemas);
@@ -141,6 +142,12 @@ class TrialProgram extends ExplainingProgram {
     const before = this.seekIn(tree);
     noteFeed(found.feed, before);
     noteTableFault(found.feed, reasonOf(judged));
+    this.noteColumns?.(found.columns, {
+      record,
+      judged,
+      datum: evaluator.read(record, limits)?.datum,
+      inDoubt: this.table!.columnsInDoubt(cursor.frame.marks),
+    });
     if (record.payload === null) found.feed.tombstones += 1;
     if (!record.key) found.feed.keyless += 1;
     noteHashed(found.traps, before, tree.encrypted ?? {});
@@ -165,7 +172,11 @@ class TrialProgram extends ExplainingProgram {
       ...progressMembers(this.scan.spec, state),
       policy: this.scan.entries[0]!.policy.policy,
       findings: trialFindings(this.found, this.paths, this.task),
-      ofReaders: [...this.privateFindings(), ...feedFindings(this.found.feed, view)],
+      ofReaders: [
+        ...this.privateFindings(),
+        ...feedFindings(this.found.feed, view),
+        ...columnFindings(this.found.columns, isPrivate),
+      ],
       hints: this.hints.sentences(),
       optional_hints: this.hints.optionalFields(),
       records: this.found.records.map((text) => JSON.parse(text)),
@@ -304,6 +315,7 @@ function nothingFound(paths: readonly RecordPath[], { latest, ofKeys }: TrialTas
     versions: { ...noVersions(), isCut: [latest, ofKeys].some(({ earlier }) => earlier?.isCut) },
     events: new Set(),
     feed: emptyFeedSample(),
+    columns: { tables: new Map(), defaults: new Set() },
     knowsPayload: false,
     privateNotes: [],
     traps: new Map(),

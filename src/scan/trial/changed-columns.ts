@@ -1,0 +1,172 @@
+/**
+ * Says whether a table's filter can judge the rows of a trial (docs/guides/copy-part-of-a-table.md). If it can't judge
+ * the newest, the copy freezes. If it can't judge older ones, a rebuild is wrong until there is a new snapshot.
+ *
+ * A trial meets its records in no order, so it notes only the latest of each sort. It keeps no value of a row.
+ */
+import type { AvroType } from '../../codec/avro/schema.js';
+import type { WriterSchema } from '../../codec/codecs.js';
+import { decodeJson } from '../../codec/json/decode.js';
+import type { SchemaFinder } from '../../codec/schema-source.js';
+import { childOf, type Value } from '../../codec/value.js';
+import { faultAdvice } from '../../core/record/fault-advice.js';
+import type { Path } from '../../core/record/path.js';
+import { MATCH, NO_MATCH } from '../../core/record/truth.js';
+import { type Outcome, SELECTED, verdictOf } from '../../core/record/verdict.js';
+import type { LoweredFilter } from '../../filter/ir.js';
+import type { Datum } from '../../filter/oracle/decode-by-schema.js';
+import { leafJudge } from '../../filter/oracle/evaluate-leaf.js';
+import type { EvaluatedRecord } from '../../filter/oracle/record-values.js';
+import { CHANGED, type Condition, conditionsOf, UNSURE } from '../../filter/table/columns.js';
+import { eventPathsOf } from '../../filter/table/conditions.js';
+import type { RegexEngine } from '../../filter/text/regex.js';
+import type { Finding } from '../../wire/filter-request.js';
+import { mistake, note } from '../../wire/findings.js';
+import { listedText } from '../plan/field-lists.js';
+import { NOTED_MAX } from './effects.js';
+
+/**
+ * - `changed`: the filter can't judge the row.
+ * - `passed`: it matches, and lacks a column that the filter tests with `!has()`.
+ * - `unsure`: its old row may be one of two.
+ * - `whole`: it gives no doubt. A `snapshot` is such a row too.
+ */
+type Sort = 'changed' | 'passed' | 'unsure' | 'whole' | 'snapshot';
+
+/** The place in time of the latest row of each sort, and the columns that made rows so. */
+type TableSample = Partial<Record<Sort, { latest: bigint; readonly columns: Set<string> }>>;
+
+export interface ColumnSample {
+  /** By `source.table`. */
+  readonly tables: Map<unknown, TableSample>;
+  /** The tested columns whose default may meet a condition. */
+  readonly defaults: Set<string>;
+}
+
+/** A record with the table's verdict on it, as if the view were private and older than the record. */
+export interface JudgedRow {
+  readonly record: EvaluatedRecord;
+  readonly datum: Datum | null | undefined;
+  readonly judged: Outcome;
+  readonly inDoubt: readonly Path[];
+}
+
+const NEW_SNAPSHOT = 'So a rebuild needs a new snapshot ("Rebuild the copy" in docs/guides/copy-part-of-a-table.md).';
+
+/** A default is a part of a schema, which has been read already. */
+const NO_LIMITS = { maxPayloadBytes: Infinity, maxDepth: 64 };
+
+/** Returns the function that notes each record of a trial. */
+export function columnNoter(
+  { root, asTable }: LoweredFilter,
+  schemas: SchemaFinder<WriterSchema>,
+  regex: RegexEngine,
+): (sample: ColumnSample, row: JudgedRow) => void {
+  const { conditions } = conditionsOf(root, asTable === 'debezium');
+  const event = eventPathsOf(root)[0]!;
+  const tested = conditions.flatMap(({ columns }) => columns);
+  const askedAbsent = conditions.flatMap(({ test, asked }) => (test.node === 'not' ? asked : []));
+  return ({ tables, defaults }, { record, datum, judged, inDoubt }) => {
+    if (datum?.decoded.ok !== true) return;
+    const { value } = datum.decoded;
+    const name = String(valueAt(value, [...event, 'source', 'table']));
+    if (!tables.has(name) && tables.size >= NOTED_MAX) return;
+    const table = tables.get(name) ?? tables.set(name, {}).get(name)!;
+    const mark = (sort: Sort, columns: readonly Path[] = []): void => {
+      const place = ((record.timeNanos ?? 0n) << 64n) | (record.offset ?? 0n);
+      const seen = (table[sort] ??= { latest: place, columns: new Set() });
+      if (place > seen.latest) seen.latest = place;
+      for (const column of columns) seen.columns.add(nameOf(column));
+    };
+    const isKnown = (column: Path): boolean =>
+      valueAt(value, column) !== undefined || datum.writer?.describe?.(column).kind === 'value';
+    const lacking = askedAbsent.filter((column) => !isKnown(column) && valueAt(value, column.slice(0, -1)));
+    if (judged === CHANGED || judged === UNSURE) return mark(judged === CHANGED ? 'changed' : 'unsure', inDoubt);
+    if (lacking.length > 0 && verdictOf(judged) === SELECTED) return mark('passed', lacking);
+    if (inDoubt.length + lacking.length > 0 || ![...tested, ...askedAbsent].some(isKnown)) return;
+    mark('whole');
+    if (valueAt(value, [...event, 'op']) === 'r') mark('snapshot');
+    for (const condition of conditions)
+      for (const column of condition.columns) {
+        const fallback = connectDefault(value, column) ?? avroDefault(schemas, datum, column);
+        if (fallback !== undefined && mayMeet(condition, fallback, regex)) defaults.add(nameOf(column));
+      }
+  };
+}
+
+export function columnFindings({ tables, defaults }: ColumnSample, isPrivate: boolean): Finding[] {
+  const findings: Finding[] = [];
+  const hasWhole = [...tables.values()].some(({ whole }) => whole);
+  for (const { changed, passed, unsure, whole, snapshot } of tables.values()) {
+    const isAfter = (one: TableSample[Sort], other: TableSample[Sort]): boolean => one!.latest > (other?.latest ?? -1n);
+    if (unsure) {
+      const fact = `The view can't tell what recent updates do to a table, because their old row has NULL in ${listed(unsure)}.`;
+      findings.push(mistake('old_row_unsure', `${fact} ${faultAdvice({ reason: 'old_row_unsure' })}`));
+    }
+    if (isPrivate && passed && whole && isAfter(whole, passed) && isAfter(passed, snapshot)) {
+      const fact = `Older rows lack ${listed(passed)}, and the filter passes them whatever they have there now.`;
+      findings.push(mistake('older_rows', `${fact} Require the column instead. ${NEW_SNAPSHOT}`));
+    }
+    if (changed === undefined || !isAfter(changed, snapshot)) continue;
+    const lack = `lack ${listed(changed)}, or have another type there than the filter tests`;
+    if (whole === undefined && hasWhole) {
+      const hint = `The rows of another table in the topic ${lack}. The view leaves them out, but can't tell that from a rename, so it won't be "ok". Add a condition on source.table.`;
+      findings.push(note('column_changed', hint));
+    } else if (isAfter(changed, whole)) {
+      const hint = `The newest rows ${lack}. The view leaves out their changes, so readers' tables freeze. Test the column as it is now, and also as it was, as in region == "eu" || area == "eu", or active in [1, true].`;
+      findings.push(mistake('column_changed', hint));
+    } else {
+      const hasDefault = [...changed.columns].some((column) => defaults.has(column));
+      const hint = `Older rows ${lack}. A table that is filled from them lacks each that hasn't changed since${hasDefault ? ", although the column's default may match" : ''}. ${NEW_SNAPSHOT}`;
+      findings.push((hasDefault ? mistake : note)('older_rows', hint));
+    }
+  }
+  return [...new Map(findings.map((one) => [one.hint, one])).values()];
+}
+
+function listed({ columns }: NonNullable<TableSample[Sort]>): string {
+  return [...columns].map((name) => `\`${name}\``).join(' or ');
+}
+
+/** The filter names only the new row. */
+function nameOf(column: Path): string {
+  return listedText('payload', column.slice(-1).map(String));
+}
+
+function valueAt(value: Value | undefined, path: Path): Value | undefined {
+  return path.reduce(childOf, value);
+}
+
+function mayMeet({ test }: Condition, value: Value, regex: RegexEngine): boolean {
+  const leaf = test.node === 'not' ? test.child : test;
+  if (leaf.node !== 'compare' && leaf.node !== 'text') return true;
+  const judgement = leafJudge(leaf, regex)(value);
+  return typeof judgement === 'object' && judgement.truth === (leaf === test ? MATCH : NO_MATCH);
+}
+
+/** From the schema in the envelope of Connect's JSON. */
+function connectDefault(value: Value, column: Path): Value | undefined {
+  const field = column.slice(1).reduce<Value | undefined>(
+    (struct, name) => {
+      const fields = childOf(struct, 'fields');
+      return Array.isArray(fields) ? fields.find((one) => childOf(one, 'field') === name) : undefined;
+    },
+    childOf(value, 'schema'),
+  );
+  return childOf(field, 'default') ?? undefined;
+}
+
+function avroDefault(schemas: SchemaFinder<WriterSchema>, { name, writer }: Datum, column: Path): Value | undefined {
+  const found = writer && schemas.named(name ?? writer.id ?? '');
+  if (typeof found !== 'object' || found.schema?.family !== 'avro') return undefined;
+  let [type, text]: [AvroType | undefined, string?] = [found.schema.root];
+  for (const step of column) {
+    const branches: readonly (AvroType | undefined)[] = type?.kind === 'union' ? type.branches : [type];
+    const field = branches
+      .flatMap((one) => (one?.kind === 'record' ? one.fields : []))
+      .find((one) => one.name === step);
+    [type, text] = [field?.type, field?.defaultText];
+  }
+  const decoded = text === undefined ? undefined : decodeJson(Buffer.from(text), NO_LIMITS);
+  return (decoded?.ok ? decoded.value : undefined) ?? undefined;
+}
