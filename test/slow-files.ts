@@ -60,6 +60,7 @@ export const SLOW_FILES: readonly string[] = [
   'console/search-run',
   'core/exact-json',
   'core/value-tape',
+  'filter/advice/column-hints',
   'filter/advice/funnel',
   'filter/coerce',
   'filter/compare',

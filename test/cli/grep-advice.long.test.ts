@@ -10,7 +10,7 @@ it.each([
   [['login == "a"'], 'no record has the field `login`; did you mean `sender.login`?'],
   [
     ['labels.name == "bug"'],
-    'no record has the field `labels.name`; to look into the list, write `labels.exists(x, x.name == "bug")`',
+    'no record has the field `labels.name`; to look into the list (a match delivers the whole record, with its other elements), write `labels.exists(x, x.name == "bug")`',
   ],
   [['login.id == 1'], 'no record has the field `login.id`'],
   [['a = 1'], '  ^'],
@@ -26,6 +26,18 @@ it('tells of a field that `headers` hides, though records matched', async () => 
     code: 0,
     out: line,
     error: 'winnow grep: no record has the header `host`; did you mean `payload.headers.host`?\n',
+  });
+});
+
+it('tells of a misread type though records matched, but not of a missing field', async () => {
+  const due = { type: 'int32', name: 'io.debezium.time.Date', field: 'due' };
+  const line = `${JSON.stringify({ schema: { type: 'struct', fields: [due] }, payload: { due: 20_513 } })}\n`;
+  expect(await winnow(['grep', 'late || timestamp(payload.payload.due).getFullYear() < 2026'], line)).toEqual({
+    code: 0,
+    out: line,
+    error:
+      'winnow grep: `payload.payload.due` is a count of days since 1970 by the schema of the only record; ' +
+      'write `timestamp(payload.payload.due * 86400).getFullYear() < 2026`\n',
   });
 });
 

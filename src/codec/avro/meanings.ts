@@ -63,6 +63,13 @@ export function meaningByAttributes(type: AvroType, attributes: TypeAttributes):
   return connectName === CONNECT_DECIMAL ? decimalOf(attributes.connectScale ?? NaN) : undefined;
 }
 
+/** The same for the `type` and `name` of a schema in Connect's JSON. Only hints ask: to a filter, JSON stays plain. */
+export function meaningInConnect(type: unknown, name: unknown, scale: number): Meaning | undefined {
+  if (name === VARIABLE_SCALE_DECIMAL) return DECIMAL_RECORD;
+  if (name === CONNECT_DECIMAL) return decimalOf(scale);
+  return CONNECT_TIMES.get(`${type === 'int32' ? 'int' : type === 'int64' ? 'long' : type} ${name}`);
+}
+
 function decimalOf(scale: number): Meaning | undefined {
   const isValid = Number.isInteger(scale) && scale >= 0 && scale <= DECIMAL_SCALE_MAX;
   return isValid ? new Meaning('decimal', { scale }) : undefined;

@@ -4,7 +4,7 @@
  *
  * Invariants:
  * - A suspect is cleared by the first record in which it works, or that leaves doubt. It then costs nothing.
- * - A hint speaks only of the records that were added. The state is plain data, under 400K characters.
+ * - A hint speaks only of the records that were added. The state is plain data, under 500K characters.
  */
 import { decodeJson } from '../../codec/json/decode.js';
 import { childOf, plainOf, unwrapped, type Value } from '../../codec/value.js';
@@ -31,8 +31,10 @@ export interface Suspect {
   readonly root: string | undefined;
   /** A hint about that suspect stands for this one too. */
   readonly within: Suspect | undefined;
+  /** True if only a record can show whether it selects wrong ones, as for `timestamp(a)`. */
+  readonly mayMisread: boolean;
   /** Returns undefined if it works in this record. */
-  symptomIn(record: Specimen): { symptom: Symptom; fixes?: Iterable<Fix> } | undefined;
+  symptomIn(record: Specimen): { symptom: Symptom; form?: Form | undefined; fixes?: Iterable<Fix> } | undefined;
   /** Compiles the condition of a fix. Returns undefined if that is refused. */
   compile(condition: string): LoweredFilter | undefined;
 }
@@ -52,6 +54,22 @@ export interface Symptom {
   readonly needsFix?: boolean;
   /** True if the filter itself asks whether the lacking part is there, and the record has nothing of a like name. */
   readonly isExpected?: boolean;
+  /** True if a value is read as what it isn't. That can select wrong records, and not only too few. */
+  readonly isOfType?: boolean;
+}
+
+/** How one record stores a value, such as in milliseconds. A fix is offered only if it suits each form that was seen. */
+export interface Form {
+  /** What the record's schema calls it. That follows the `start` of the symptom. */
+  readonly name?: string;
+  /** Forms have the same `test` if one fix suits them. Undefined if none does. */
+  readonly test: string | undefined;
+  /** How the condition suits it. A `scaled` one means something else for each form, so it is right for only one. */
+  readonly fit: 'right' | 'scaled' | 'wrong';
+  /** False if other conditions settle the record, so that this one may be meant for another form. */
+  readonly decides: boolean;
+  /** What the producer can do. */
+  readonly remedy?: string;
 }
 
 export interface Fix {
@@ -80,14 +98,21 @@ interface Case {
   readonly symptom: Symptom;
   count: number;
   readonly fixes: Fix[];
+  readonly forms: Form[];
   /** True once a fix has made the condition hold. It is then the only one. */
   readonly isProven: boolean;
 }
 
 /** `fails` is true if the first fix was tried, and made the condition hold in no record. */
-type Hint = Case & { readonly suspect: Suspect; readonly fact: string; readonly fails: boolean };
+type Hint = Case & {
+  readonly suspect: Suspect;
+  readonly fact: string;
+  readonly fails: boolean;
+  readonly remedy: string | undefined;
+};
 
 const FAILS_TOO = 'even then, none of these records passes the test';
+const NO_TEST_FITS = '; the records store it in different ways, and no one test fits them all';
 
 /** They bound the work on one record, and the state. The work is that of four conditions, as for a filter. */
 export const SUSPECTS_MAX = 32;
@@ -122,6 +147,11 @@ export class Hints {
     return this.state.cases.every((one) => one === null);
   }
 
+  /** True if the records so far have shown nothing of any suspect that is left. */
+  get isQuiet(): boolean {
+    return this.state.cases.every((one) => one === null || one.symptom.stage < 0);
+  }
+
   /** `reading` must have all the record's headers. */
   add(reading: RecordValues): void {
     const record = new Specimen(reading, this.regex, this.mayQuote);
@@ -141,7 +171,7 @@ export class Hints {
   private examine(at: number, suspect: Suspect, record: Specimen): void {
     const { cases, records } = this.state;
     const known = cases[at]!;
-    const { symptom, fixes = [] } = suspect.symptomIn(record) ?? {};
+    const { symptom, form, fixes = [] } = suspect.symptomIn(record) ?? {};
     const isSame = (symptom?.start ?? symptom?.end) === (known.symptom.start ?? known.symptom.end);
     // A field that is text here and a number there has no plain fault.
     if (symptom === undefined || (!isSame && symptom.stage === known.symptom.stage)) {
@@ -152,7 +182,11 @@ export class Hints {
     else if (!isSame) return;
     else if (known.symptom.isExpected && !symptom.isExpected && symptom.stage === known.symptom.stage)
       Object.assign(known, { symptom });
+    // What needs no fix in one record, such as a time in 1970, may be chance.
+    else if (symptom.needsFix && !known.symptom.needsFix) Object.assign(known, { symptom });
     known.count += 1;
+    const isSeen = (one: Form): boolean => JSON.stringify(one) === JSON.stringify(form);
+    if (form && known.forms.length < FIXES_MAX && !known.forms.some(isSeen)) known.forms.push(form);
     if (known.isProven) return;
     for (const fix of records <= SEARCHED_RECORDS_MAX ? fixes : []) {
       if (known.fixes.some(({ text }) => text === fix.text)) continue;
@@ -169,11 +203,13 @@ export class Hints {
 
   /** One sentence for each hint, about the examined records of a preview. */
   sentences(): string[] {
-    return this.hints('no examined record', 'examined ').map(({ fact, fixes: [fix], symptom: { detail }, fails }) => {
-      const rest = [detail?.[0], fix?.advice ?? detail?.[1]].filter(Boolean).join('; ');
-      const sentences = [fact, rest, fails ? FAILS_TOO : ''].filter(Boolean);
-      return sentences.map((one) => capital(one).replace(/(?<![.?])$/, '.')).join(' ');
-    });
+    return this.hints('no examined record', 'examined ').map(
+      ({ fact, fixes: [fix], symptom: { detail }, fails, remedy }) => {
+        const rest = [detail?.[0], fix?.advice ?? detail?.[1]].filter(Boolean).join('; ');
+        const sentences = [fact, rest, fails ? FAILS_TOO : '', remedy ?? ''].filter(Boolean);
+        return sentences.map((one) => capital(one).replace(/(?<![.?])$/, '.')).join(' ');
+      },
+    );
   }
 
   /** The fixes that made their condition hold in a record. `hint` is an index of the sentences. */
@@ -197,18 +233,21 @@ export class Hints {
 
   /**
    * One line for each hint about a search, of which the records were the first `sampled` ones, or all. A search that
-   * has selected something is only told of hidden fields.
+   * has selected something is only told of hidden fields and of types.
    */
   lines(sampled: number | 'all', hasSelected: boolean): HintLine[] {
     const first = sampled === 'all' ? undefined : `the first ${sampled.toLocaleString('en')} records`;
     return this.hints(first === undefined ? 'no record' : `none of ${first}`, '', first)
-      .filter(({ suspect, fixes: [fix] }) => (hasSelected ? fix?.isOfHiddenField === true : !suspect.isOptional))
-      .map(({ fact, fixes: [fix], fails, symptom: { kind } }) => {
-        if (fix === undefined) return { text: fact, kind };
+      .filter(({ suspect, symptom, fixes: [fix] }) =>
+        hasSelected ? fix?.isOfHiddenField || symptom.isOfType : !suspect.isOptional,
+      )
+      .map(({ fact, fixes: [fix], fails, remedy, symptom: { kind } }) => {
+        const end = remedy === undefined ? '' : `; ${remedy}`;
+        if (fix === undefined) return { text: fact + end, kind };
         // The first records seldom have a rare value, such as one id, so they say nothing against a fix.
         const mayHelp = !fails || hasSelected || first !== undefined;
         const advice = mayHelp ? fix.advice : `with \`${fix.text}\` the test fails too`;
-        return { text: `${fact}; ${advice}`, kind, fix: fix.text };
+        return { text: `${fact}; ${advice}${end}`, kind, fix: fix.text };
       });
   }
 
@@ -218,15 +257,24 @@ export class Hints {
     for (const [at, suspect] of this.suspects.entries()) {
       const known = this.state.cases[at];
       if (!known || known.symptom.stage < 0 || told.has(suspect.within)) continue;
-      const { symptom, count, fixes, isProven } = known;
-      if (symptom.needsFix === true && fixes.length === 0) continue;
+      const { symptom, count, forms } = known;
+      if ((symptom.needsFix === true && known.fixes.length === 0) || !isMisread(forms)) continue;
+      const suitsAll = forms.every(({ test }) => test !== undefined && test === forms[0]!.test);
+      const [fixes, isProven] = suitsAll ? [known.fixes, known.isProven] : [[], false];
+      const names = [...new Set(forms.flatMap(({ name }) => name ?? []))];
+      const isMixed = names.length > 1 || new Set(forms.flatMap(({ test }) => test ?? [])).size > 1;
+      const start = (symptom.start ?? '') + (names.length > 0 ? `${names.join(' or ')} by the schema of ` : '');
       const every =
         count === 1 ? `the only ${adjective}record` : `all ${count.toLocaleString('en')} ${adjective}records`;
       const all = (first ?? every) + (count < this.state.records ? ' with a value for it' : '');
-      const fact =
-        (symptom.start ?? '') + (symptom.records ? { none, all }[symptom.records] : '') + (symptom.end ?? '');
-      const fails = !isProven && !suspect.isOptional && fixes[0]?.condition !== undefined;
-      if (isProven || !hints.has(fact)) hints.set(fact, { ...known, suspect, fact, fails });
+      const end = (symptom.end ?? '') + (isMixed && !suitsAll ? NO_TEST_FITS : '');
+      const fact = start + (symptom.records ? { none, all }[symptom.records] : '') + end;
+      // A fix that follows from a schema is right whatever it selects.
+      const fails = !isProven && !suspect.isOptional && fixes[0]?.condition !== undefined && names.length === 0;
+      const remedy = forms.find((one) => one.remedy)?.remedy;
+      // Each test of a column has a fix of its own, as both ends of a range do.
+      const key = fact + (names.length > 0 ? (fixes[0]?.text ?? '') : '');
+      if (isProven || !hints.has(key)) hints.set(key, { ...known, fixes, isProven, suspect, fact, fails, remedy });
       told.add(suspect);
     }
     return [...hints.values()];
@@ -234,7 +282,24 @@ export class Hints {
 }
 
 function caseOf(symptom: Symptom): Case {
-  return { symptom, count: 0, fixes: [], isProven: false };
+  return { symptom, count: 0, fixes: [], forms: [], isProven: false };
+}
+
+/** False if the condition suits the forms of the records that it decides. */
+function isMisread(forms: readonly Form[]): boolean {
+  const deciding = forms.filter(({ decides }) => decides);
+  const scales = new Set(deciding.flatMap(({ fit, name }) => (fit === 'scaled' ? name : [])));
+  const isWrong = ({ fit }: Form): boolean => fit === 'wrong';
+  return forms.every(isWrong) || deciding.some(isWrong) || scales.size > 1;
+}
+
+/** Returns a suspect that shows only what is wrong with a type. Any other symptom costs no search for a fix. */
+export function forTypesOnly(suspect: Suspect): Suspect {
+  const symptomIn: Suspect['symptomIn'] = (record) => {
+    const seen = suspect.symptomIn(record);
+    return seen === undefined || seen.symptom.isOfType ? seen : { symptom: { stage: -1 } };
+  };
+  return { ...suspect, symptomIn };
 }
 
 /** One record, as suspects see it. */

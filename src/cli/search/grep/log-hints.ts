@@ -11,6 +11,7 @@ import type { InputReports } from './input-reports.js';
 import { sampleLog } from './sampling.js';
 import type { GrepLog } from './search.js';
 import type { GrepRun } from './shared.js';
+import { suspectsIn } from './why.js';
 
 const IF_VIEW = " If this is a view, give the address of Winnow's Kafka listener.";
 
@@ -23,7 +24,9 @@ export async function prepareHints(run: GrepRun, reports: InputReports, log: Gre
     for (const caveat of await latestCaveats(search.engine, log, end)) lastNotes.add(caveat);
   // The sample also shows a misspelt path in the lists, which matters most if something was printed.
   const checksPaths = hidesFields(question.filter) && options.quiet !== true;
-  if ((status.selected > 0 && !checksPaths) || outcome.isCutShort) return;
+  // A sample takes a search of its own, so matches get one only if they may be the wrong ones.
+  const checksTypes = options.quiet !== true && suspectsIn(run.payloads).some(({ mayMisread }) => mayMisread);
+  if ((status.selected > 0 && !checksPaths && !checksTypes) || outcome.isCutShort) return;
   const isEmpty =
     examined === 0 &&
     !end.isNarrowed &&

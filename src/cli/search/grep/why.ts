@@ -4,7 +4,7 @@ import { childOf, type Value } from '../../../codec/value.js';
 import { isPlainText } from '../../../core/record/compression.js';
 import { MALFORMED, SELECTED, verdictOf } from '../../../core/record/verdict.js';
 import { shellWord } from '../../../core/shell-word.js';
-import { type HintLine, Hints } from '../../../filter/advice/hints.js';
+import { forTypesOnly, type HintLine, Hints, type Suspect } from '../../../filter/advice/hints.js';
 import { dialectNamed, EXPRESSIONS } from '../../../filter/dialect/dialects.js';
 import { Evaluator } from '../../../filter/oracle/evaluate.js';
 import type { RecordValues } from '../../../filter/oracle/record-values.js';
@@ -20,6 +20,13 @@ const HINTS_MAX = 3;
 
 /** For one pass over the sample. Ordinary records take at most a third of it. */
 const HINT_CPU_MS_MAX = 1000;
+
+/** A search with matches decodes only this many records, unless they cast doubt on a type. That takes about 2 ms. */
+const GLANCED_RECORDS_MAX = 16;
+
+export function suspectsIn({ dialect, filter, regex }: Payloads): readonly Suspect[] {
+  return dialectNamed(dialect).suspectsOf?.(filter, regex) ?? [];
+}
 
 export class WhySample {
   readonly records: GrepMatch[] = [];
@@ -145,16 +152,19 @@ export class WhySample {
     return hasMatch ? eachAdvice(list) : undefined;
   }
 
-  /** A search that has selected something is only told of hidden fields, and decodes nothing unless there may be one. */
+  /** A search that has selected something is only told of hidden fields and of types. */
   async hints(payloads: Payloads, examined: number, hasSelected: boolean): Promise<HintLine[]> {
     const { records } = this;
     const name = hasSelected ? undefined : records.map((found) => payloads.missingKeySchema(found)).find(Boolean);
-    const { dialect, filter, regex } = payloads;
-    const suspects = (dialectNamed(dialect).suspectsOf?.(filter, regex) ?? []).filter(
-      ({ root }) => !hasSelected || (root !== undefined && records.some(({ payload }) => payload?.includes(root))),
-    );
-    const hints = new Hints(suspects, regex);
-    for await (const { reading } of this.readings(payloads, () => !hints.isCleared)) hints.add(reading);
+    const needsAll = ({ root }: Suspect): boolean =>
+      !hasSelected || (root !== undefined && records.some(({ payload }) => payload?.includes(root)));
+    const all = suspectsIn(payloads);
+    const suspects = all.map((one) => (needsAll(one) ? one : forTypesOnly(one)));
+    const hints = new Hints(suspects, payloads.regex);
+    const isThorough = suspects.some((one) => all.includes(one));
+    const isWanted = (): boolean =>
+      !hints.isCleared && (isThorough || !hints.isQuiet || hints.state.records < GLANCED_RECORDS_MAX);
+    for await (const { reading } of this.readings(payloads, isWanted)) hints.add(reading);
     const lines = hints.lines(records.length < examined ? records.length : 'all', hasSelected);
     if (name)
       lines.unshift({

@@ -123,7 +123,7 @@ class MistakeWalk {
     const isTest = isTextTest || givesOnly(name, ['a condition']) || name in RELATIONS || name === 'in' || name === '!';
     // Nobody expects `a != null` to select a missing field.
     const isNullTest = args.some((arg) => arg.kind === 'literal' && arg.value === null);
-    if (isTest && !isNullTest && isNegated !== name.startsWith('!')) this.negated(args);
+    if (isTest && !isNullTest && isNegated !== name.startsWith('!')) this.negated(name, args);
     if (isTextTest && textOf(second) === '') this.warn(second, 'matches_any_text', 'Every string passes this test.');
     const digits = /^[<>]/.test(name) ? args.find((arg) => /^-?\d+(?:\.\d+)?$/.test(textOf(arg) ?? '')) : undefined;
     if (digits !== undefined) {
@@ -182,13 +182,17 @@ class MistakeWalk {
     this.warn(node, 'exact_division', hint);
   }
 
-  private negated(args: readonly CelNode[]): void {
+  private negated(operator: string, args: readonly CelNode[]): void {
     const field = args.find((arg) => isNamed(arg) && !this.sought.has(canonicalText(arg)));
     if (field === undefined) return;
     const tests = [];
     for (let at = field; isNamed(at); at = at.of) tests.unshift(`!has(${quoted(at)}) || `);
-    const hint = `Without \`${quoted(field)}\`, this test selects nothing. To select such records, add \`${tests.join('')}…\`.`;
-    this.warn(field, 'not_over_missing', hint);
+    const name = quoted(field);
+    const ifMissing = `A record that lacks \`${name}\` isn't selected. To select it, add \`${tests.join('')}…\`.`;
+    const ifNull = ` One where it is null is selected, unlike in SQL. To leave that out, add \`${name} != null && …\`.`;
+    const isNullTested = canonicalText(this.tree).includes(`${canonicalText(field)} != null`);
+    const passesNull = !isNullTested && (/^[=!]=$/.test(operator) || (operator === 'in' && field === args[0]));
+    this.warn(field, 'not_over_missing', ifMissing + (passesNull ? ifNull : ''));
   }
 
   /** A plain `has(a.b)` does what people expect, so only a negated or deeper one gets a warning. */

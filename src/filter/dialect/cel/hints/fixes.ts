@@ -11,12 +11,13 @@ import type { Fix, Specimen } from '../../../advice/hints.js';
 import { callOf, parametersAt, resultOf } from '../../../functions/call.js';
 import { TIME } from '../../../functions/parameters.js';
 import { calleeNamed, textTestOf } from '../../../functions/table.js';
+import { isScaled } from '../../../term-decimals.js';
 import { parseDuration, parseTime, secondsOf, timeOfCount } from '../../../term-times.js';
 import { isNanos, isNumber } from '../../../term-values.js';
 import { meantOf, type TermValue, textInBytes } from '../../../typed-values.js';
 import { nearestWord } from '../../nearest-word.js';
 import { canonicalText, fieldText, literalText } from '../canonical.js';
-import { type CelNode, childrenOf, type NodeOf, type TextSpan, RELATIONS, textOf } from '../tree.js';
+import { type CelNode, childrenOf, type NodeOf, pathOf, type TextSpan, RELATIONS, textOf } from '../tree.js';
 import { FIX_LENGTH_MAX } from './habits.js';
 import { PART_NAMES, PAYLOAD_NAMES } from './other-names.js';
 
@@ -25,6 +26,10 @@ export interface Site {
   readonly text: string;
   readonly node: CelNode;
   readonly parent: CelNode | undefined;
+  /** The nodes around it, the outermost first. */
+  readonly above: readonly CelNode[];
+  /** False if the filter's other conditions settle this record alone. */
+  readonly decides: (record: Specimen) => boolean;
   /** The innermost condition around the node, and the variables of the loops around it. */
   readonly condition: CelNode;
   readonly variables: readonly string[];
@@ -48,6 +53,9 @@ interface Spot {
 
 /** Decoding this many characters of JSON in a text costs as much as looking at one key. */
 const JSON_PER_KEY = 64;
+
+/** A count of days below this is a date from 1740 to 2200. */
+const DAYS_MAX = 84_006n;
 
 /** Looks for a missing field: under a like name, deeper down, in lists, in JSON texts, and under the other roots. */
 export function* nameFixes(record: Specimen, site: Site, owner: CelNode, path: Path): Generator<Fix> {
@@ -171,25 +179,65 @@ export function* kindFixes(site: Site, typed: TermValue, wanted: string, literal
     if (uuid !== undefined) yield* write([node, `hex(${field})`], [literal, `"${Buffer.from(uuid).toString('hex')}"`]);
     if (textInBytes(value) !== undefined) yield* write([node, `string(${field})`]);
   } else if (isNanos(value)) {
-    const clock = /^(\d+):(\d\d)(?::([\d.]+))?$/.exec(quoted);
-    const inner = clock === null ? quoted : `${clock[1]}h${clock[2]}m${clock[3] ?? 0}s`;
-    const [name, parse] = value.kind === 'time' ? ['timestamp', parseTime] : ['duration', parseDuration];
-    if (parse(inner) !== undefined) yield* write([literal, `${name}("${inner}")`]);
+    const meant = quoted && typedLiteral(site, literal, value.kind === 'time' ? 'timestamp' : 'duration');
+    if (meant) yield* write([literal, meant]);
   } else if (Array.isArray(plainOf(typed)) && (value === typed || value instanceof Uint8Array)) {
     const variable = freeName(site, 0);
     yield* inList(site, variable, [`${field}.exists(${variable}, `]);
   } else if (wanted === 'a time') {
-    for (const form of timeForms(field, value)) yield* write([node, form]);
+    for (const form of timeForms(field, value)) yield* whole(edited(site, [node, form]), verbFor(form));
   } else if (typeof value === 'string') {
     // A double would round a long id.
-    const to = /^[+-]?\d{16,}$/.test(value) ? 'int' : 'double';
+    const ids = [value, ...literals.map(({ start, end }) => text.slice(start, end))];
+    const to = ids.some((one) => /^[+-]?\d{16,}$/.test(one)) ? 'int' : 'double';
     if (wanted === 'a number' && convert(to, value) !== undefined) yield* write([node, `${to}(${field})`]);
     else if (jsonIn(value) !== undefined) yield* write([node, `json(${field})`]);
-  } else if (wanted === 'text' && parseTime(quoted) !== undefined) {
-    for (const form of timeForms(field, value)) yield* write([node, form], [literal, `timestamp("${quoted}")`]);
+  } else if (wanted === 'text' && areTimes(site, literals)) {
+    const times = literals.map((one): Edit => [one, typedLiteral(site, one, 'timestamp')!]);
+    for (const form of timeForms(field, value)) yield* whole(edited(site, [node, form], ...times), verbFor(form));
   } else if (wanted === 'text' && value !== null) {
-    yield* write(/^(?:-?\d+(?:\.\d+)?|true|false)$/.test(quoted) ? [literal, quoted] : [node, `string(${field})`]);
+    // As a text, a number would have another order, and would never be "2026-01-31" or "yes".
+    const isAtom = typeof value !== 'object' || isScaled(value);
+    const spelling = typeof value === 'boolean' ? /^(?:true|false)$/ : /^-?\d+(?:\.\d+)?$/;
+    const bare = literals.map((one): Edit => [one, textOf(one) ?? '']);
+    if (isAtom && comparedWith(node, parent).length > 0) {
+      if (bare.every(([, one]) => spelling.test(one))) yield* write(...bare);
+    } else if (!/^[<>]/.test((parent as NodeOf<'call'>).name) && !(isAtom && /^\d{4}-/.test(bare[0]![1])))
+      yield* write([node, `string(${field})`]);
   }
+}
+
+/** Fixes the texts that are compared with a `CHAR(n)`, if this value is one of them with spaces after it. */
+export function paddingFixes(site: Site, value: string, literals: readonly CelNode[]): Fix[] {
+  const width = [...value].length;
+  const padded = literals.map((one) => textOf(one)! + ' '.repeat(Math.max(0, width - [...textOf(one)!].length)));
+  if (!padded.includes(value)) return [];
+  return whole(edited(site, ...literals.map((one, at): Edit => [one, literalText(padded[at]!)])));
+}
+
+/** Returns what a relation, or `in` with a list, compares the operand with. */
+export function comparedWith(operand: CelNode, test: CelNode | undefined): readonly CelNode[] {
+  if (test?.kind !== 'call') return [];
+  const other = test.args.find((arg) => arg !== operand);
+  if (test.name === 'in') return other?.kind === 'list' ? other.items : [];
+  return test.name in RELATIONS ? [other!] : [];
+}
+
+/** Writes a text such as "2026-01-31" or "08:30" as a time in UTC or as a duration. Such a call stays as it is. */
+export function typedLiteral({ text }: Site, node: CelNode, kind: 'timestamp' | 'duration'): string | undefined {
+  if (node.kind === 'call' && node.name === kind) return text.slice(node.start, node.end);
+  const given = textOf(node) ?? '';
+  const clock = /^(\d+):(\d\d)(?::([\d.]+))?$/.exec(given);
+  const meant =
+    kind === 'timestamp'
+      ? ['', 'Z', ':00', ':00Z', 'T00:00:00Z'].map((end) => given + end).find(parseTime)
+      : [clock === null ? given : `${clock[1]}h${clock[2]}m${clock[3] ?? 0}s`].find(parseDuration);
+  return meant && `${kind}("${meant}")`;
+}
+
+export function areTimes(site: Site, nodes: readonly CelNode[]): boolean {
+  const isCompared = comparedWith(site.node, site.parent).length > 0;
+  return isCompared && nodes.every((one) => typedLiteral(site, one, 'timestamp') !== undefined);
 }
 
 /** Fixes a text that differs from the literal only in letter case. With `isPart`, it has to contain the literal. */
@@ -201,11 +249,13 @@ export function* caseFixes(
   isPart: boolean,
 ): Generator<Fix> {
   const lower = textOf(literal)!.toLowerCase();
+  const lowerAscii = (text: string): string => text.replaceAll(/[A-Z]/g, (letter) => letter.toLowerCase());
+  const asked = lowerAscii(textOf(literal)!);
   const lowered: Edit = [site.node, `${canonicalText(site.node, site.variables)}.lowerAscii()`];
   for (const value of values) {
     if (isPart ? !value.toLowerCase().includes(lower) : value.toLowerCase() !== lower) continue;
     if (!isPart && record.mayQuote) yield* whole(edited(site, [literal, JSON.stringify(value)]));
-    else yield* whole(edited(site, lowered, [literal, JSON.stringify(lower)]));
+    else if (lowerAscii(value).includes(asked)) yield* whole(edited(site, lowered, [literal, JSON.stringify(asked)]));
   }
 }
 
@@ -213,7 +263,8 @@ export function* caseFixes(
 export function* conversionFixes(site: Site, value: TermValue): Generator<Fix> {
   const { name, args, isMethod } = site.node as NodeOf<'call'>;
   const operand = canonicalText(args[0]!, site.variables);
-  const forms = name === 'timestamp' ? timeForms(operand, value) : [];
+  const factor = args[0]!.kind === 'call' && !/^\w/.test(args[0]!.name) ? `(${operand})` : operand;
+  const forms = name === 'timestamp' ? timeForms(operand, value, factor) : [];
   if (name === 'json' && typeof value !== 'string') forms.push(operand);
   if (isMethod === true && !Array.isArray(value)) {
     const call = `.${name}(${args
@@ -222,11 +273,11 @@ export function* conversionFixes(site: Site, value: TermValue): Generator<Fix> {
       .join(', ')})`;
     const takesTime = parametersAt(calleeNamed(name)!.overloads, 0).includes(TIME);
     const asText = typeof value === 'string' ? [] : [`string(${operand})`];
-    forms.push(...(takesTime ? timeForms(operand, value) : asText).map((target) => target + call));
+    forms.push(...(takesTime ? timeForms(operand, value, factor) : asText).map((target) => target + call));
   }
   const isNumeric = isNumber(value) || (typeof value === 'string' && convert('double', value) !== undefined);
   if (/^(?:u?int|bigEndian)$/.test(name) && isNumeric) forms.push(`double(${operand})`);
-  for (const form of forms) yield* fix(form, `write \`${form}\``, edited(site, [site.node, form]));
+  for (const form of forms) yield* fix(form, `${verbFor(form)} \`${form}\``, edited(site, [site.node, form]));
   if (!Array.isArray(value)) return;
   const variable = freeName(site, 0);
   yield* inList({ ...site, node: args[0]! }, variable, [`${operand}.exists(${variable}, `]);
@@ -250,11 +301,13 @@ export function searchFixes(site: Site): Fix[] {
   return fix(search, advice, edited(site, [condition, search]));
 }
 
-/** The conversions that make a likely time of this value. */
-function timeForms(field: string, value: TermValue | undefined): string[] {
+/** The conversions that make a likely time of this value. `factor` is the field as `*` takes it. */
+export function timeForms(field: string, value: TermValue | undefined, factor = field): string[] {
   if (isNumber(value)) {
-    const unit = ['s', 'ms', 'us', 'ns'].find((one) => isLikelyTime(timeOfCount(value, one)));
-    return unit === undefined ? [] : [`timestamp(${field}, "${unit}")`];
+    const unit = likelyUnitOf(value);
+    if (unit !== undefined) return [`timestamp(${field}, "${unit}")`];
+    const mayBeDays = typeof value === 'bigint' && value > -DAYS_MAX && value < DAYS_MAX && !isNoTime(value);
+    return mayBeDays ? [`timestamp(${factor} * 86400)`] : [];
   }
   if (typeof value !== 'string') return [];
   if (parseTime(value) !== undefined) return [`timestamp(${field})`];
@@ -262,6 +315,20 @@ function timeForms(field: string, value: TermValue | undefined): string[] {
   if (parseTime(`${value}T00:00:00Z`) !== undefined) return [`timestamp(${field} + "T00:00:00Z")`];
   const to = value.includes('.') ? 'double' : 'int';
   return timeForms(`${to}(${field})`, convert(to, value));
+}
+
+/** Many small numbers are no dates. */
+function verbFor(form: string): string {
+  return form.includes(' * 86400)') ? 'if it counts days, write' : 'write';
+}
+
+export function likelyUnitOf(count: bigint | number): string | undefined {
+  return ['s', 'ms', 'us', 'ns'].find((unit) => isLikelyTime(timeOfCount(count, unit)));
+}
+
+/** Producers write 0 or -1 where they have no time, in any unit. */
+export function isNoTime(value: TermValue): boolean {
+  return value === 0n || value === -1n;
 }
 
 function convert(to: 'int' | 'double', text: string): TermValue | undefined {
@@ -273,28 +340,41 @@ export function isLikelyTime(value: TermValue | undefined): boolean {
   return isNanos(value) && secondsOf(value.nanos) >= 315_532_800n && secondsOf(value.nanos) < 7_258_118_400n;
 }
 
-/** Puts the node's condition into loops, in which the node is `field`. */
+/** Puts the node's condition into loops, in which the node is `field`. `a != 1` means that no element is 1. */
 function inList(site: Site, field: string, loops: readonly string[]): Fix[] {
   const { start, end } = site.condition;
-  const opening: Edit = [{ start, end: start }, loops.join('')];
+  const isDenial = site.condition.kind === 'call' && site.condition.name === '!=';
+  const openings = isDenial ? loops.map((one) => one.replace(/exists(?=\(\w+, $)/, 'all')) : loops;
+  const opening: Edit = [{ start, end: start }, openings.join('')];
   const condition = edited(site, opening, [site.node, field], [{ start: end, end }, ')'.repeat(loops.length)]);
-  return whole(condition, 'to look into the list, write');
+  return whole(condition, 'to look into the list (a match delivers the whole record, with its other elements), write');
 }
 
-type Edit = readonly [Pick<TextSpan, 'start' | 'end'>, string];
+export type Edit = readonly [Pick<TextSpan, 'start' | 'end'>, string];
 
-function edited({ text }: Site, ...edits: Edit[]): string {
+export function edited({ text }: Site, ...edits: Edit[]): string {
   const inOrder = edits.toSorted(([a], [b]) => a.start - b.start);
   return inOrder.reduceRight((rest, [{ start, end }, part]) => rest.slice(0, start) + part + rest.slice(end), text);
 }
 
-function whole(condition: string, verb = 'write'): Fix[] {
+export function whole(condition: string, verb = 'write'): Fix[] {
   return fix(condition, `${verb} \`${condition}\``, condition);
 }
 
 function fix(text: string, advice: string, condition: string, more: Partial<Fix> = {}): Fix[] {
   if (text.length > FIX_LENGTH_MAX) return [];
   return [{ text, advice, condition: condition.length > FIX_LENGTH_MAX ? undefined : condition, ...more }];
+}
+
+/** True for `a.b` and `a[0]`, but not for `a[b]`. */
+export function isStep(node: CelNode): node is NodeOf<'member'> {
+  return node.kind === 'member' && pathOf(node, (one) => one === node.of) !== undefined;
+}
+
+export function partsOf(field: CelNode): { owner: CelNode; path: Path } {
+  let owner = field;
+  while (isStep(owner)) owner = owner.of;
+  return { owner, path: pathOf(field, (one) => one === owner)! };
 }
 
 /** A name for the element of a new loop, which hides nothing in the condition. */

@@ -1,14 +1,21 @@
 /** Finds the fields and conversions of an expression, and says what is wrong with each in a record. */
 import { childOf, plainOf, Typed, unwrapped, type Value } from '../../../../codec/value.js';
 import type { Path } from '../../../../core/record/path.js';
-import { MATCH, negate, type Truth } from '../../../../core/record/truth.js';
+import { MATCH, negate, NO_MATCH, type Truth } from '../../../../core/record/truth.js';
 import { refuseIn } from '../../../../core/text-place.js';
-import { FIXES_MAX, HINT_WORK_MAX, type Specimen, type Suspect, SUSPECTS_MAX } from '../../../advice/hints.js';
+import {
+  FIXES_MAX,
+  type Form,
+  HINT_WORK_MAX,
+  type Specimen,
+  type Suspect,
+  SUSPECTS_MAX,
+} from '../../../advice/hints.js';
 import { parametersAt } from '../../../functions/call.js';
 import { calleeNamed, givesOnly, textTestOf } from '../../../functions/table.js';
 import type { LoweredFilter, Predicate, Span } from '../../../ir.js';
 import { isScaled } from '../../../term-decimals.js';
-import { nanosText } from '../../../term-times.js';
+import { nanosText, SECOND_NANOS } from '../../../term-times.js';
 import { atomText, isNanos, isNumber } from '../../../term-values.js';
 import type { ExpressionLeaf } from '../../../term.js';
 import type { RegexEngine } from '../../../text/regex.js';
@@ -20,29 +27,46 @@ import { lowerCel } from '../lower.js';
 import { parseCel } from '../parse.js';
 import { parseTextList } from '../text-list.js';
 import { Patterns } from '../patterns.js';
-import { type CelNode, childrenOf, isRecordKey, isRoot, type NodeOf, pathOf, textOf } from '../tree.js';
+import { type CelNode, childrenOf, isRecordKey, isRoot, type NodeOf, textOf } from '../tree.js';
+import { columnOf, CONVERSION, NUMERIC_SETTINGS, readingOf } from './connect-columns.js';
 import {
+  areTimes,
   caseFixes,
+  comparedWith,
   compressionIn,
   conversionFixes,
   entryFixes,
   innerPayloadFixes,
   isLikelyTime,
+  isNoTime,
+  isStep,
   kindFixes,
+  likelyUnitOf,
   nameFixes,
   nearName,
+  paddingFixes,
+  partsOf,
   searchFixes,
   type Site,
   sizeFixes,
+  timeForms,
 } from './fixes.js';
-import { validTree } from './habits.js';
+import { FIX_LENGTH_MAX, validTree } from './habits.js';
 
 type Sighting = ReturnType<Suspect['symptomIn']>;
 
 /** The stages of a value that is there come after those of the longest path. */
-const [STAGE_NULL, STAGE_VALUE, STAGE_HIDING] = [100, 101, 102];
+const [STAGE_NULL, STAGE_VALUE, STAGE_PADDED, STAGE_HIDING] = [100, 101, 102, 103];
 const NOTHING: Sighting = { symptom: { stage: -1 } };
+/** It is never told, but makes a search look on for a value. */
+const NULL_IN_COLUMN: Sighting = { symptom: { stage: STAGE_NULL, needsFix: true, isOfType: true } };
 const KEYS_SHOWN = 8;
+/** The other conditions are tried on each record beside a column's, so they may cost what two fixes do. */
+const CONTEXT_LENGTH_MAX = 2 * FIX_LENGTH_MAX;
+const YEAR_NANOS = 365n * 86_400n * SECOND_NANOS;
+
+/** The base64 of 1 to 8 bytes that ends in padding, as that of most decimals does. */
+const SHORT_BASE64 = /^(?:[A-Za-z\d+/]{4}){0,2}[A-Za-z\d+/]{2}[A-Za-z\d+/=]=$/;
 
 /** A preview asks in every slice, and parsing a long filter takes longer than a slice. */
 const known = new WeakMap<LoweredFilter, readonly Suspect[]>();
@@ -51,13 +75,29 @@ export function suspectsOf(filter: LoweredFilter, regex: RegexEngine): readonly 
   if (known.has(filter)) return known.get(filter)!;
   const suspects: Suspect[] = [];
   const guards = new Set<string>();
-  const visit = (predicate: Predicate, wanted: Truth): void => {
-    if ('children' in predicate) for (const child of predicate.children) visit(child, wanted);
-    else if (predicate.node === 'not') visit(predicate.child, negate(wanted));
-    else if (suspects.length < SUSPECTS_MAX)
-      suspects.push(...suspectsIn(filter.spans!.get(predicate)!, wanted, filter, regex, guards));
+  const written = (one: Predicate): string => {
+    if ('children' in one) return `(${one.children.map(written).join(one.node === 'all' ? ' && ' : ' || ')})`;
+    return one.node === 'not' ? `!${written(one.child)}` : `(${filter.spans!.get(one)!.text})`;
   };
-  visit(filter.root, MATCH);
+  // `context` has what must hold of the other conditions for this one to matter.
+  const visit = (predicate: Predicate, wanted: Truth, context: () => string[]): void => {
+    if ('children' in predicate) {
+      const open = (one: Predicate): string => (predicate.node === 'all' ? '' : '!') + written(one);
+      for (const child of predicate.children)
+        visit(child, wanted, () => [...context(), ...predicate.children.filter((one) => one !== child).map(open)]);
+    } else if (predicate.node === 'not') visit(predicate.child, negate(wanted), context);
+    else if (suspects.length < SUSPECTS_MAX) {
+      const contextOf = cached(() => {
+        const text = context().join(' && ');
+        return text === '' || text.length > CONTEXT_LENGTH_MAX
+          ? undefined
+          : compiled(`(${text} ? 1 : 0) == 1`, filter, regex);
+      });
+      const decides = (record: Specimen): boolean => !contextOf(0) || record.truthOf(contextOf(0)!) !== NO_MATCH;
+      suspects.push(...suspectsIn(filter.spans!.get(predicate)!, wanted, filter, regex, guards, decides));
+    }
+  };
+  visit(filter.root, MATCH, () => []);
   return known.set(filter, suspects.slice(0, SUSPECTS_MAX)).get(filter)!;
 }
 
@@ -68,6 +108,7 @@ function suspectsIn(
   filter: LoweredFilter,
   regex: RegexEngine,
   guards: Set<string>,
+  decides: Site['decides'],
 ): Suspect[] {
   if (parseTextList(span.text, refuseIn(span.text)) !== undefined) return [];
   // Fixes are made in the written text, because only that tells `a-b` from `a - b`. But they must fit on one line.
@@ -91,6 +132,8 @@ function suspectsIn(
       text,
       node,
       parent,
+      above,
+      decides,
       condition: [...above, node].findLast((one, at) => at === 0 || takesAsCondition(above[at - 1]!, one))!,
       variables,
       loops,
@@ -107,6 +150,7 @@ function suspectsIn(
       within,
       isOptional: wanted !== MATCH && parent?.kind === 'call' && parent.name === 'has',
       root: /^(?:headers\b|payload\b(?!\[)|record(?=\.))/.exec(text.slice(node.start, node.end))?.[0],
+      mayMisread: isField && mayMisread(site, wanted),
       symptomIn: (record) => symptomIn(record, site, wanted),
       compile: cached((condition: string) => compiled(condition, filter, regex)),
     };
@@ -116,6 +160,13 @@ function suspectsIn(
   };
   visit(parsed(text), [], undefined);
   return suspects;
+}
+
+/** A misread value never equals a literal, so `a == 1` gives no wrong matches. */
+function mayMisread({ node, parent }: Site, wanted: Truth): boolean {
+  const use = parent?.kind === 'call' ? parent.name : '';
+  const isPlain = use === 'has' || (wanted === MATCH && (use === '==' || use === 'in'));
+  return use === 'timestamp' || (!isPlain && partsOf(node).path.includes('payload'));
 }
 
 /** Returns the field of `has(a.b)`, `"b" in a`, `a.b != null` or `a.b == null`. */
@@ -165,11 +216,18 @@ function ofConversion(record: Specimen, site: Site): Sighting {
     .filter((one) => one !== null)
     .map((one) => (typeof plainOf(one) === 'number' ? shownAs(one as Value) : one));
   const [operand] = operands;
-  if (operand === undefined) return NOTHING;
+  if (operand === undefined || (call.name === 'timestamp' && operands.every(isNoTime))) return NOTHING;
+  let field = call.args[0]!;
+  while (field.kind === 'call' && CONVERSION.test(field.name)) field = field.args[0]!;
+  const kind = columnOf(record, site, field)?.meaning.kind;
+  const isOfColumn = CONVERSION.test(call.name) || call.name.startsWith('get') || (call.isMethod && kind === 'time');
+  // The hint about the field says more.
+  if (isOfColumn && kind !== undefined && kind !== 'timeText' && !isInBranch(site)) return NOTHING;
   const results = valuesOf(record, node);
   const [result] = results;
   const isOfCount = call.name === 'timestamp' && operands.every(isNumber);
   if (result !== undefined && (!isOfCount || results.some(isLikelyTime))) return undefined;
+  if (isNearEpoch(result) && isEpochMeant(record, site, operand)) return undefined;
   const value = shown(valueText(operand));
   const name = `\`${shown(canonicalText(node, variables))}\``;
   const start = `${name} ${isNanos(result) ? 'gives an unlikely time' : 'fails'} in `;
@@ -180,8 +238,66 @@ function ofConversion(record: Specimen, site: Site): Sighting {
   }
   const example = isNanos(result) ? `, such as ${nanosText(result)} for ${value}` : `, as for ${value}`;
   const end = record.mayQuote ? example : '';
-  const symptom = { stage: STAGE_VALUE, start, records: 'all', end, needsFix: result !== undefined } as const;
-  return { symptom, fixes: conversionFixes(site, operand) };
+  const needsFix = result !== undefined && !isNearEpoch(result);
+  const form = /^(?:timestamp|get)/.test(call.name) ? timeFormOf(operand) : undefined;
+  const symptom = { stage: STAGE_VALUE, start, records: 'all', end, needsFix, isOfType: true } as const;
+  return { symptom, form, fixes: conversionFixes(site, operand) };
+}
+
+function isNearEpoch(value: TermValue | undefined): boolean {
+  return isNanos(value) && value.kind === 'time' && value.nanos > -YEAR_NANOS && value.nanos < YEAR_NANOS;
+}
+
+/** A count that is no time in any unit may be a time of day, or be compared with another such count. */
+function isEpochMeant(record: Specimen, { node, parent, valuesOf }: Site, count: TermValue): boolean {
+  if (parent?.kind !== 'call' || !isNumber(count) || likelyUnitOf(count) !== undefined) return false;
+  const isRelative = parent.args.some((one) => one !== node && !valuesOf(record, one).some(isFarFromEpoch));
+  return isRelative || /^get(?:Hours|Minutes|Seconds|Milliseconds)$/.test(parent.name);
+}
+
+function isFarFromEpoch(value: TermValue): boolean {
+  return !isNearEpoch(value);
+}
+
+/** Without a schema, only its size tells the unit of a time. */
+function timeFormOf(value: TermValue): Form | undefined {
+  const [test] = timeForms('', value);
+  return test === undefined ? undefined : { test, fit: 'wrong', decides: true };
+}
+
+/** A branch of `? :` may be meant for other records than this one. */
+function isInBranch({ above }: Site): boolean {
+  return above.some((one) => one.kind === 'call' && one.name === '?:');
+}
+
+/** Looks at a field to which Connect's schema gives a meaning. Returns undefined if that has no bearing on its test. */
+function ofColumn(record: Specimen, site: Site, value: TermValue, name: string): Sighting {
+  const column = isInBranch(site) ? undefined : columnOf(record, site, site.node);
+  if (column === undefined) return undefined;
+  const { fixes, ...reading } = readingOf(record, site, column, value) ?? {};
+  if (fixes === undefined) return value === null ? NULL_IN_COLUMN : undefined;
+  const form = { ...(reading as Form), test: fixes[0]?.text, decides: value !== null && site.decides(record) };
+  const symptom = {
+    stage: STAGE_VALUE,
+    kind: 'mismatch',
+    start: `${name} is `,
+    records: 'all',
+    isOfType: true,
+  } as const;
+  return { symptom, form, fixes };
+}
+
+/** SQL ignores the spaces that fill a `CHAR(n)`. Returns undefined unless the text may have some. */
+function ofPadding(record: Specimen, site: Site, value: TermValue, name: string): Sighting {
+  const literals =
+    site.parent?.kind === 'call' && /^[<>]/.test(site.parent.name) ? [] : comparedWith(site.node, site.parent);
+  const texts = literals.map(textOf);
+  if (typeof value !== 'string' || texts.includes(undefined)) return undefined;
+  if (!texts.some((one) => one !== '' && one!.length < value.length)) return undefined;
+  const fixes = value.endsWith(' ') && !texts.includes(value) ? paddingFixes(site, value, literals) : [];
+  if (fixes.length === 0 || !site.decides(record)) return NOTHING;
+  const symptom = { stage: STAGE_PADDED, start: `${name} is filled up with spaces`, isOfType: true };
+  return { symptom, form: { test: fixes[0]!.text, fit: 'wrong', decides: true }, fixes };
 }
 
 /** Returns the field `payload` if the node is the whole payload and hides it. `string(payload)` has its text too. */
@@ -260,6 +376,8 @@ function ofValues(record: Specimen, values: TermValue[], site: Site, name: strin
   const { kinds, literals } = useOf(site);
   const value = values.find((one) => one !== null) ?? null;
   const operator = site.parent?.kind === 'call' ? site.parent.name : '';
+  const ofType = ofColumn(record, site, value, name);
+  if (ofType !== undefined) return ofType;
   const compression = compressionIn(value);
   if (compression !== undefined && (operator === 'string' || kinds.includes('text'))) {
     // It starts as for other bytes, so that a record in which they aren't compressed doesn't clear it.
@@ -281,13 +399,20 @@ function ofValues(record: Specimen, values: TermValue[], site: Site, name: strin
       records: 'all',
       end,
       isExpected,
+      isOfType: value !== null,
     } as const;
-    return { symptom, fixes: kindFixes(site, value, kinds[0]!, literals) };
+    const isBase64 = kinds[0] === 'a number' && typeof value === 'string' && SHORT_BASE64.test(value);
+    const remedy = `if it is a decimal in base64 from Kafka Connect, ${NUMERIC_SETTINGS}`;
+    const ofTime = areTimes(site, literals) ? timeFormOf(value) : undefined;
+    const form = isBase64 ? ({ remedy, test: undefined, fit: 'wrong', decides: true } as const) : ofTime;
+    return { symptom, form, fixes: kindFixes(site, value, kinds[0]!, literals) };
   }
+  const padding = ofPadding(record, site, value, name);
+  if (padding !== undefined && padding !== NOTHING) return padding;
   const [literal] = literals;
   const text = literal && textOf(literal);
   const isPart = textTestOf(operator) !== undefined;
-  if (wanted !== MATCH || literals.length !== 1 || !text || !(isPart || operator === '==')) return undefined;
+  if (wanted !== MATCH || literals.length !== 1 || !text || !(isPart || operator === '==')) return padding;
   const texts = values.map(byName).filter((one) => typeof one === 'string');
   if (texts.some((one) => (isPart ? one.includes(text) : one === text))) return undefined;
   if (values.some((one) => isNamed(one, text))) return undefined;
@@ -332,17 +457,6 @@ function kindOf(value: TermValue): string {
   if (typeof value === 'object') return Array.isArray(value) ? 'a list' : 'an object';
   if (typeof value === 'string') return 'text';
   return typeof value === 'boolean' ? 'a boolean' : 'a number';
-}
-
-/** True for `a.b` and `a[0]`, but not for `a[b]`. */
-function isStep(node: CelNode): node is NodeOf<'member'> {
-  return node.kind === 'member' && pathOf(node, (one) => one === node.of) !== undefined;
-}
-
-function partsOf(field: CelNode): { owner: CelNode; path: Path } {
-  let owner = field;
-  while (isStep(owner)) owner = owner.of;
-  return { owner, path: pathOf(field, (one) => one === owner)! };
 }
 
 function takesAsCondition(parent: CelNode, child: CelNode): boolean {
