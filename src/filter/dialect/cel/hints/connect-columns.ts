@@ -6,8 +6,8 @@
  * - A test of the stored form, such as `due < 20454`, is right, and gets no hint.
  * - A rewritten test selects what SQL selects, so never a NULL. Where none is exact, none is offered.
  */
-import { meaningInConnect } from '../../../../codec/avro/meanings.js';
 import { childOf, type Value } from '../../../../codec/value.js';
+import { meaningInConnect } from '../../../../core/record/connect-meanings.js';
 import type { Meaning } from '../../../../core/record/meaning.js';
 import type { Fix, Form, Specimen } from '../../../advice/hints.js';
 import { unitsOf } from '../../../term-decimals.js';

@@ -1,0 +1,46 @@
+/**
+ * What the names of types in Kafka Connect and Debezium mean. In Avro they give a value its typed reading. In Connect's
+ * JSON a filter sees only the plain value, and hints go by them.
+ */
+import { DECIMAL_SCALE_MAX, Meaning } from './meaning.js';
+
+/** Other tools print these as integers, and so did earlier releases. So people search for the integer too. */
+function count(kind: Meaning['kind'], scale: number): Meaning {
+  return new Meaning(kind, { scale, isCountSought: true });
+}
+
+const TIME_TEXT = new Meaning('timeText');
+
+/** The times of Debezium and of Kafka Connect, each after the Avro type that it needs. */
+export const CONNECT_TIMES = new Map([
+  ['int io.debezium.time.Date', count('time', 0)],
+  ['long io.debezium.time.Timestamp', count('time', 3)],
+  ['long io.debezium.time.MicroTimestamp', count('time', 6)],
+  ['long io.debezium.time.NanoTimestamp', count('time', 9)],
+  ['string io.debezium.time.ZonedTimestamp', TIME_TEXT],
+  ['string io.debezium.time.IsoTimestamp', TIME_TEXT],
+  ['int io.debezium.time.Time', count('clock', 3)],
+  ['long io.debezium.time.MicroTime', count('clock', 6)],
+  ['long io.debezium.time.NanoTime', count('clock', 9)],
+  ['long io.debezium.time.MicroDuration', count('span', 6)],
+  ['long io.debezium.time.NanoDuration', count('span', 9)],
+  ['int org.apache.kafka.connect.data.Date', count('time', 0)],
+  ['long org.apache.kafka.connect.data.Timestamp', count('time', 3)],
+  ['int org.apache.kafka.connect.data.Time', count('clock', 3)],
+]);
+
+export const CONNECT_DECIMAL = 'org.apache.kafka.connect.data.Decimal';
+export const VARIABLE_SCALE_DECIMAL = 'io.debezium.data.VariableScaleDecimal';
+export const DECIMAL_RECORD = new Meaning('Decimal');
+
+/** Takes the members of a schema in Connect's JSON. */
+export function meaningInConnect(type: unknown, name: unknown, scale: number): Meaning | undefined {
+  if (name === VARIABLE_SCALE_DECIMAL) return DECIMAL_RECORD;
+  if (name === CONNECT_DECIMAL) return decimalOf(scale);
+  return CONNECT_TIMES.get(`${type === 'int32' ? 'int' : type === 'int64' ? 'long' : type} ${name}`);
+}
+
+export function decimalOf(scale: number): Meaning | undefined {
+  const isValid = Number.isInteger(scale) && scale >= 0 && scale <= DECIMAL_SCALE_MAX;
+  return isValid ? new Meaning('decimal', { scale }) : undefined;
+}
