@@ -124,6 +124,7 @@ const AGAINST_LEAKS = [
   'listener/logins/logins.long',
   // Hidden fields, and changes that would show more
   'cli/apply.long',
+  'cli/check/every-feed.long',
   'cli/check/passing-deletes.long',
   'integration/console/deliver',
   'integration/console/groups',

@@ -1,6 +1,7 @@
 /** The files that are derived from the source, wholly or in part. `npm run generate` writes them. */
 import { checkTables, conditionTables, reasonTables } from './code-reference.js';
 import { commandTables } from './command-reference.js';
+import { feedTables } from './feed-reference.js';
 import { CONSOLE_FUNCTIONS_FILE, consoleFunctions, functionTable } from './function-reference.js';
 import { withGenerated } from './markdown.js';
 import { metricTable } from './metric-reference.js';
@@ -16,6 +17,7 @@ export const GENERATED_FILES: Readonly<Record<string, (present: string) => strin
   [CONSOLE_FUNCTIONS_FILE]: consoleFunctions,
   'docs/reference/cel-functions.md': (page) => withGenerated(page, functionTable()),
   'docs/reference/commands-and-flags.md': (page) => withGenerated(page, commandTables()),
+  'docs/reference/supported-systems.md': (page) => withGenerated(page, feedTables()),
   'docs/reference/filters.md': (page) => withGenerated(page, optionTable()),
   'docs/reference/http.md': (page) => withGenerated(page, reasonTables()),
   'docs/reference/command-line.md': (page) => withGenerated(page, checkTables()),

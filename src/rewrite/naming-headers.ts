@@ -16,6 +16,15 @@ const NAMING_HEADERS: readonly string[] = [
 export const HEADER_SLOTS = new Map(NAMING_HEADERS.map((name, slot) => [name, slot]));
 export const ALWAYS_KEPT = FieldRule.keeping(NAMING_HEADERS);
 
+/** These name the class of a record's key. `keep` and `hide` treat them like any header. */
+export const KEY_CLASS_HEADERS = {
+  spring: ['__Key_TypeId__', '__Key_ContentTypeId__', '__Key_KeyTypeId__'],
+  apicurio: ['apicurio.key.msgType'],
+} as const;
+
+/** What stays when a table removes a row. Its key must still be readable. */
+export const KEPT_IN_REMOVALS = FieldRule.keeping([...NAMING_HEADERS, ...Object.values(KEY_CLASS_HEADERS).flat()]);
+
 /** Returns a record that reads these headers into `HEADER_SLOTS`. */
 export function namingRecord(): ProgramRecord {
   const headers = new HeaderWalker(NAMING_HEADERS);

@@ -112,6 +112,24 @@ describe('apply', () => {
     expect((await applied(`\uFEFF${text.replaceAll('\n', '\r\n')}`)).out).toBe('No changes.\n');
   });
 
+  it('refuses a tenant in a list whose elements have different owners, until all must agree', async () => {
+    const keys = { tenant_field: 'rows[0].org' };
+    write('acme', { rows: [{ org: 'acme' }, { org: 'acme' }] });
+    expect((await applied(table(keys), '--dry-run')).error).toMatch(/note +other_elements/);
+    write('acme', { rows: [{ org: 'birch' }, { org: 'acme' }] });
+    const [, filter] = /add `&& (.*?)`/.exec(await refused(table(keys)))!;
+    expect((await applied(table({ ...keys, filter }))).error).not.toContain('other_elements');
+  });
+
+  it("finds a hidden column in Maxwell's old rows, and keeps a tenant from showing those again", async () => {
+    write('acme', { database: 'shop', table: 'users', type: 'insert', ts: 5, data: { org: 'acme', pin: 'a' } });
+    const keys = { tenant_field: 'data.org', hide: ['data.pin'] };
+    expect(await refused(table(keys))).toMatch(/still_visible.*`old\.pin`/);
+    await applied(table({ ...keys, hide: ['data.pin', 'old.*'] }));
+    const flags = ['--address', strict.address, '--token', 'owner', '--hide', 'data.pin,old.pin', '--widen'];
+    expect((await runHere(['view', 'change', `${base}-acme`, ...flags])).error).toContain('It hides old rows');
+  });
+
   it('says that views read more than the check, and names each reason for which it passed a record over', async () => {
     write('acme', { pad: 'x'.repeat(2 ** 20) });
     broker.log(base, 0).append(['{"org":']);

@@ -25,7 +25,7 @@ export interface OldRows {
   readonly extent: 'whole' | 'with_setting' | 'without_large' | 'changed' | 'optional';
   /** Makes them whole, as far as anything does. It fits after "needs". */
   readonly setting?: string;
-  /** Sentences on what happens to a table if they aren't whole. */
+  /** Sentences that a user must know about them. */
   readonly risk?: string;
 }
 
@@ -63,6 +63,8 @@ export interface Connector {
   readonly oldRows: OldRows;
   /** True if rows are documents, in which any field may be absent. Its events hold them as JSON texts. */
   readonly hasDocuments?: boolean;
+  /** True if large columns have placeholders even with the setting for old rows. */
+  readonly keepsPlaceholders?: boolean;
   /** The member of `source` that has the statement. */
   readonly statement?: string;
   readonly evidence: Evidence;
@@ -105,8 +107,11 @@ export const CONNECTORS: ReadonlyMap<string, Connector> = new Map(
       oldRows: {
         extent: 'with_setting',
         setting: 'SUPPLEMENTAL LOG DATA (ALL) COLUMNS on the table',
-        risk: "Without that, unchanged columns are empty or null in both rows. Winnow can't tell those from real values.",
+        risk:
+          "Without that, unchanged columns are empty or null in both rows. Winnow can't tell those from real values. " +
+          'Test no CLOB or BLOB column.',
       },
+      keepsPlaceholders: true,
       statement: 'redo_sql',
       evidence: 'read',
     },
@@ -199,9 +204,12 @@ export const CHANGE_FEEDS: readonly ChangeFeed[] = [
     name: 'AWS DMS',
     signs: [[['data'], ['metadata', 'record-type'], ['metadata', 'operation']]],
     row: 'data',
-    // The name in AWS's example. A task's `FieldName` can give it another.
     oldRow: 'before-image',
-    oldRows: { extent: 'optional', setting: 'BeforeImageSettings with the ColumnFilter all' },
+    oldRows: {
+      extent: 'optional',
+      setting: 'BeforeImageSettings, ColumnFilter=all',
+      risk: 'It is only there if the task has BeforeImageSettings, and has the name in their FieldName.',
+    },
     updateMark: { path: ['metadata', 'operation'], values: ['update'] },
     deleteMarks: [{ path: ['metadata', 'operation'], values: ['delete'] }],
     deleteHasRow: true,

@@ -8,6 +8,7 @@ import { passPolicyOf } from '../../catalog/selection.js';
 import type { StoredView } from '../../catalog/views/view.js';
 import { refuse } from '../../core/error-codes.js';
 import { tableFormOf } from '../../core/options/filter-options.js';
+import { CHANGE_FEEDS } from '../../core/record/change-feeds.js';
 import {
   beginsWith,
   checkedCondition,
@@ -30,6 +31,9 @@ const SCHEMA_OPTIONS = ['reader_schema', 'schema_refs'] as const;
 
 /** The paths in which Debezium's events have a row's other owner. */
 const OF_OTHER_OWNER = /\bbefore\b|__debezium|^headers(\.\*)?$/i;
+
+/** Other feeds have it at the top of the payload. */
+const OLD_ROWS: ReadonlySet<unknown> = new Set(CHANGE_FEEDS.flatMap(({ oldRow }) => oldRow ?? []));
 
 /** What a request says about the tenant. */
 type TenantRequest = Pick<PutViewRequest, 'tenant_condition' | 'leave_tenant'>;
@@ -103,7 +107,7 @@ function escapeIn(definition: Definition, { condition }: ViewTenant): string | u
   if (tableFormOf(definition.beside) !== 'upsert' || isKeyField(field)) return undefined;
   return (
     `With as_table = "upsert", tombstones would show the keys of all tenants, because ${field} isn't in the key. ` +
-    'Use a tenant_field such as record.key.org, or as_table = "debezium" on change events with REPLICA IDENTITY FULL.'
+    'Use a tenant_field such as record.key.org, or as_table = "debezium" on events of Debezium with whole old rows.'
   );
 }
 
@@ -112,7 +116,8 @@ function escapeBetween({ beside: before }: Definition, next: Definition): string
   const option = SCHEMA_OPTIONS.find((name) => String(before[name]) !== String(next.beside[name]));
   if (option !== undefined) return `Another ${option} can give a record another tenant, so change that in the file.`;
   const [old, now] = [before, next.beside].map((lists) => pathsOf(lists).filter(({ list }) => list === 'hide'));
-  const lost = old!.some((path) => OF_OTHER_OWNER.test(path.text) && !now!.some((one) => covers(one, path)));
+  const ofOthers = old!.filter(({ text, steps }) => OF_OTHER_OWNER.test(text) || OLD_ROWS.has(steps[0]));
+  const lost = ofOthers.some((path) => !now!.some((one) => covers(one, path)));
   if (lost && tableFormOf(next.beside) !== 'debezium')
     return "It hides old rows or headers that can be another tenant's, so change that in the file.";
   if (tableFormOf(before) === undefined || tableFormOf(next.beside) !== undefined) return undefined;

@@ -24,7 +24,7 @@ import { eventPathsOf } from '../../filter/table/conditions.js';
 import type { Frame } from '../../segment/frame.js';
 import { RewriteFault } from '../fault.js';
 import { FIELD_HEAD_BYTES, fieldEnd, FrameWriter, keyEntryStart } from '../frame-writer.js';
-import { ALWAYS_KEPT, HEADER_SLOTS, namingRecord } from '../naming-headers.js';
+import { HEADER_SLOTS, KEPT_IN_REMOVALS, namingRecord } from '../naming-headers.js';
 import { PartRewriter } from '../part-rewriter.js';
 import type { RewriterSetting } from '../record-rewriter.js';
 import { avroEventEditor } from './avro-event.js';
@@ -146,7 +146,7 @@ function copyHeadersAndKey(bytes: Uint8Array, stored: Frame, isRemoved: boolean)
     const nameEnd = fieldEnd(bytes, at);
     const end = fieldEnd(bytes, nameEnd);
     const stays = isRemoved
-      ? ALWAYS_KEPT.memberAt(bytes, nameStart, nameEnd).action === 'keep'
+      ? KEPT_IN_REMOVALS.memberAt(bytes, nameStart, nameEnd).action === 'keep'
       : !isKeyHeader(bytes, nameStart, nameEnd);
     if (stays) out.copy(bytes, at, end);
     at = end;

@@ -1,11 +1,12 @@
 /**
- * Knows the events of a change stream, such as Debezium's: `{"before": …, "after": …, "op": "u"}`. Both images are the
- * same row, but an insert has no `before` and a delete no `after`. So a sample can lack one of them altogether.
+ * Knows the events of a change feed, such as Debezium's: `{"before": …, "after": …, "op": "u"}`. Both images are the
+ * same row, but an insert has no old row and a delete may have no new one. So a sample can lack one of them altogether.
  */
+import { type ChangeFeed, DEBEZIUM, feedOf, GOLDENGATE_DELETE } from '../../core/record/change-feeds.js';
 import type { Content, Image, Member } from './field-tree.js';
 
-/** Debezium's name and GoldenGate's. Beside one, an image may be left out instead of being null. */
-const OPERATIONS: readonly string[] = ['op', 'op_type'];
+/** Beside one of these, Debezium's images may be left out instead of being null. */
+const OPERATIONS: readonly string[] = [DEBEZIUM.updateMark, GOLDENGATE_DELETE].flatMap(({ path }) => path);
 
 /** What MongoDB's `updateDescription` has where it isn't null. */
 const UPDATE_DESCRIPTION: Content = {
@@ -18,25 +19,41 @@ const UPDATE_DESCRIPTION: Content = {
     })),
 };
 
+/** Only for a record's members. A schema's would never end if a type contains itself. */
+export function feedIn(members: readonly Member[]): ChangeFeed | undefined {
+  const has = (among: readonly Member[], [first, ...rest]: readonly string[]): boolean => {
+    const member = among.find(({ name }) => name === first);
+    return member !== undefined && (rest.length === 0 || has(member.contents[0]?.members?.() ?? [], rest));
+  };
+  return feedOf((path) => has(members, path));
+}
+
 /**
  * Takes the members of one object or type. If they are a change event, this marks its images, and an image that is null
- * gets the fields of the other as implied ones. It also marks Debezium's metadata.
+ * or incomplete gets the fields of the other as implied ones. It also marks the feed's metadata.
  */
-export function withImages(members: readonly Member[]): readonly Member[] {
+export function withImages(members: readonly Member[], feed: ChangeFeed = DEBEZIUM): readonly Member[] {
+  if (feed.row === undefined || feed.oldRow === undefined) return withImages(members);
+  const names = { before: feed.oldRow, after: feed.row };
   const named = (wanted: string): Member | undefined => members.find(({ name }) => name === wanted);
-  const [before, after] = [named('before'), named('after')];
+  const [before, after] = [named(names.before), named(names.after)];
   const row = [after, before].find(isRow);
-  if (row === undefined || (!(before && after) && !OPERATIONS.some(named))) return members;
-  const implied = row.contents.map((content) => ({ ...content, isImplied: true }));
-  const imageOf = (image: Image, own: Member | undefined): Member => {
-    if (own !== undefined && !own.contents.every(({ isEmpty, isImplied }) => isEmpty || isImplied))
-      return { ...own, image };
-    return { ...own, name: image, image, contents: implied, isFilled: own?.isFilled ?? false };
+  if (row === undefined || (feed === DEBEZIUM && !(before && after) && !OPERATIONS.some(named))) return members;
+  // The rows of a list have the same columns.
+  const shown = feed.hasRowLists ? row.contents.slice(0, 1) : row.contents;
+  const implied = shown.map((content) => ({ ...content, isImplied: true }));
+  const extent = feed.oldRows?.extent;
+  const imageOf = (image: Exclude<Image, 'changes'>, own: Member | undefined): Member => {
+    if (own === undefined || own.contents.every(({ isEmpty, isImplied }) => isEmpty || isImplied)) {
+      const isFilled = own?.isFilled ?? false;
+      return { ...own, name: names[image], image, contents: implied, isFilled, mayNeverCome: extent === 'optional' };
+    }
+    const isPartial = image === 'before' && extent === 'changed';
+    return { ...own, image, contents: isPartial ? [...own.contents, ...implied] : own.contents };
   };
-  const source = named('source');
   const marked = (member: Member): Member => {
     if (member.name === 'updateDescription') return asChanges(member, implied);
-    return source && (member === source || member.name === 'transaction') ? asMetadata(member, source) : member;
+    return feed.metadata.includes(member.name) ? asMetadata(member, feed, named('source')) : member;
   };
   const others = members.filter((member) => member !== before && member !== after);
   return [imageOf('before', before), imageOf('after', after), ...others.map(marked)];
@@ -50,13 +67,13 @@ function asChanges(description: Member, row: readonly Content[]): Member {
   );
 }
 
-/** MySQL's `source.query` is the statement, with the row's values in it. */
-function asMetadata(block: Member, source: Member): Member {
+/** A statement has the row's values in it. An event with Debezium's images is Debezium's only if it names a connector. */
+function asMetadata(block: Member, feed: ChangeFeed, source: Member | undefined): Member {
   // Not asked before it is needed, because `source` may have the event's own type.
-  let isDebezium: boolean | undefined;
+  let isKnown = feed === DEBEZIUM ? undefined : true;
   return withEachMember(block, (member) => {
-    isDebezium ??= source.contents.some(({ members }) => members?.().some(({ name }) => name === 'connector'));
-    return { ...member, isMetadata: isDebezium && member.name !== 'query' };
+    isKnown ??= source?.contents.some(({ members }) => members?.().some(({ name }) => name === 'connector'));
+    return { ...member, isMetadata: isKnown && !feed.statements.some((path) => path.at(-1) === member.name) };
   });
 }
 

@@ -79,7 +79,7 @@ export function noteEffects(
     noteTwin(effects.twins, written(field), {
       hidden: 'list' in source ? listedText(source.part, source.steps) : written(source),
       by,
-      isLikelyLeak: isLikelyLeak && !isChance,
+      isLikelyLeak: isLikelyLeak && !isChance && !field.mayNeverCome,
       isImplied: field.isImplied,
       list,
     });

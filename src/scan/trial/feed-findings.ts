@@ -4,13 +4,17 @@
  * Invariant: a view without `as_table` gets only notes here, because its readers may want events and keep no table.
  */
 import type { TableForm } from '../../core/options/filter-options.js';
+import { type Connector, CONNECTORS, DEBEZIUM } from '../../core/record/change-feeds.js';
 import { faultAdvice } from '../../core/record/fault-advice.js';
 import { KEY_HEADERS } from '../../core/record/key-headers.js';
 import { RECORD_KEY_HEADER } from '../../core/record/record-marks.js';
+import { EXPRESSIONS } from '../../filter/dialect/dialects.js';
 import { type LoweredFilter, type Predicate, sourcesOf } from '../../filter/ir.js';
+import { readsWholePayload } from '../../filter/table/conditions.js';
 import type { FieldRule, RecordRules } from '../../rewrite/field-rule.js';
 import type { Finding } from '../../wire/filter-request.js';
-import { mistake, note } from '../../wire/findings.js';
+import { findingAt, mistake, note } from '../../wire/findings.js';
+import { REWRITTEN_CODECS } from '../compile/hiding.js';
 import { listedText } from '../plan/field-lists.js';
 import type { FeedSample } from './feed-sample.js';
 import { tellsKind } from './passing-deletes.js';
@@ -20,12 +24,16 @@ export interface FeedView {
   readonly filter: LoweredFilter;
   readonly rules: RecordRules;
   readonly isPrivate: boolean;
+  /** True if the feed's deletes have their row, and the filter doesn't rule them out. */
+  readonly mayMatchDelete: boolean;
 }
 
-const NEEDS_OLD_ROWS =
-  'The view needs whole old rows. In PostgreSQL, check that the table has REPLICA IDENTITY FULL. Without that, an update ' +
-  "stops the view, and a delete has invented values, so it is lost or reaches another view. Winnow can't tell those " +
-  'from real ones.';
+const NO_TOMBSTONES =
+  'The view has no tombstones, so a sink with ExtractNewRecordState needs delete.tombstone.handling.mode=tombstone.';
+
+const UNVERIFIED =
+  "The records are from a connector that Winnow doesn't know, so this view is unverified. Check in the connector's " +
+  'documentation that updates and deletes have whole rows, and whether `source` can hold values of a row.';
 
 const DROPS =
   "The view drops the records that it can't read or rewrite. If one of them changes or deletes a row, readers keep " +
@@ -33,55 +41,101 @@ const DROPS =
 
 export function feedFindings(feed: FeedSample, view: FeedView): Finding[] {
   const { filter, rules, isPrivate } = view;
-  const ofLists = incompleteEventNotes(feed, rules.payload);
+  const ofEvents = [
+    ...incompleteEventNotes(feed, rules.payload),
+    ...statementNotes(feed, view),
+    ...(feed.isUnverified && (isPrivate || filter.asTable) ? [note('unverified_feed', UNVERIFIED)] : []),
+  ];
   if (filter.asTable === undefined)
-    return [...staleRowNotes(feed, view), ...ofLists, ...(isPrivate ? keyHeaderNotes(feed, rules.headers) : [])];
+    return [...staleRowNotes(feed, view), ...ofEvents, ...(isPrivate ? keyHeaderNotes(feed, rules.headers) : [])];
   return [
-    ...(filter.asTable === 'debezium' ? [note('replica_identity', NEEDS_OLD_ROWS)] : upsertFindings(feed)),
+    ...(filter.asTable === 'debezium' ? [oldRowNote(feed)] : upsertFindings(feed, view)),
+    ...placeholderNotes(feed),
     ...faultFindings(feed),
-    ...ofLists,
+    ...ofEvents,
     ...(filter.faultPolicy === 'drop' ? [note('stale_rows', DROPS)] : []),
   ];
 }
 
-function staleRowNotes(feed: FeedSample, { filter, isPrivate }: FeedView): Finding[] {
-  if (!(feed.isDebezium || feed.tombstones > 0) || !choosesRows(filter.root, feed.event)) return [];
-  const fact =
-    `The topic has ${feed.isDebezium ? "Debezium's changes" : 'tombstones'}, and the filter chooses rows by more than ` +
-    'their key. A reader that keeps a table can be left with rows that were deleted or no longer match.';
-  return [note('stale_rows', `${fact} For such readers, ${offerFor(feed, isPrivate)}`)];
+function oldRowNote({ connector }: FeedSample): Finding {
+  const sentences = ['The view needs whole old rows.', settingsOf(connector), connector?.oldRows.risk, NO_TOMBSTONES];
+  return note('replica_identity', sentences.filter(Boolean).join(' '));
 }
 
-function offerFor({ event, isMongo, withoutOldRow }: FeedSample, isPrivate: boolean): string {
-  const option = (form: TableForm): string => `as_table = "${form}" (--as-table ${form})`;
+/** Says what makes old rows whole. Without a connector, it does so for each database with tables. */
+function settingsOf(connector: Connector | undefined): string {
+  const meant = connector ? [connector] : [...CONNECTORS.values()].filter(({ hasDocuments }) => !hasDocuments);
+  return meant.flatMap(({ name, oldRows: { setting } }) => (setting ? `${name} needs ${setting}.` : [])).join(' ');
+}
+
+function staleRowNotes(feed: FeedSample, view: FeedView): Finding[] {
+  const name = feed.isDebezium ? DEBEZIUM.name : feed.kind?.name;
+  if ((name === undefined && feed.tombstones === 0) || !choosesRows(view.filter.root, feed)) return [];
+  const fact =
+    `The topic has ${name ? `${name}'s changes` : 'tombstones'}, and the filter chooses rows by more than ` +
+    'their key. A reader that keeps a table can be left with rows that were deleted or no longer match.';
+  return [note('stale_rows', `${fact} ${offerFor(feed, view)}`)];
+}
+
+function offerFor(feed: FeedSample, { filter, isPrivate, mayMatchDelete }: FeedView): string {
+  if (feed.kind?.hasRowLists) return 'No form of as_table helps, because a record can have several rows.';
+  if (REWRITTEN_CODECS.includes(filter.codec) && readsWholePayload(filter.root))
+    return 'as_table helps only with a filter that names fields, and this one reads the whole payload.';
+  const offer = (form: TableForm): string => `For such readers, add as_table = "${form}" (--as-table ${form})`;
+  const deletes = mayMatchDelete ? ` Then also ${noDeletes(feed)}.` : '';
   const scope = isPrivate ? ' Its tombstones show keys, so the filter must also test record.key.' : '';
-  const upsert = `add ${option('upsert')}, if they delete a row at a tombstone.${scope}`;
-  if (event === undefined || isMongo) return upsert;
-  if (withoutOldRow > 0) return `${upsert} The form \`debezium\` needs old rows, which take REPLICA IDENTITY FULL.`;
-  return `add ${option('debezium')}, and test only \`${listedText('payload', [...event, 'after'])}\` and the key.`;
+  const upsert = `${offer('upsert')}, if they delete a row at a tombstone.${deletes}${scope}`;
+  const event = envelopeOf(feed);
+  if (event === undefined) return upsert;
+  if (feed.withoutOldRow > 0)
+    return `${upsert} The form \`debezium\` needs old rows. ${settingsOf(feed.connector)}`.trimEnd();
+  return `${offer('debezium')}, and test only \`${listedText('payload', [...event, DEBEZIUM.row])}\` and the key.`;
+}
+
+/** Returns where the events are, if the form `debezium` takes them. */
+function envelopeOf({ kind, event, connector }: FeedSample): FeedSample['event'] {
+  return kind?.name === DEBEZIUM.name && !connector?.hasDocuments ? event : undefined;
+}
+
+function noDeletes({ deleteMarks: [mark] }: FeedSample): string {
+  return `add \`&& ${EXPRESSIONS.writing!.fieldText(mark!.path)} != ${JSON.stringify(mark!.value)}\` to the whole filter`;
 }
 
 /** A row never changes its key, its partition or its table, and a test such as `op == "d"` chooses events. */
-function choosesRows(root: Predicate, event: FeedSample['event']): boolean {
+function choosesRows(root: Predicate, { kind, event = [], deleteMarks }: FeedSample): boolean {
+  const isBesideRows = (name: unknown): boolean =>
+    kind?.row !== undefined && name !== undefined && name !== kind.row && name !== kind.oldRow;
   return testsOf(root).some(({ leaf }) =>
     sourcesOf(leaf).some((source) => {
       if (leaf.node === 'constant' || source.from === 'key' || source.from === 'record') return false;
       if (source.from === 'header' && source.key === RECORD_KEY_HEADER) return false;
-      if (source.from === 'payload' && event && source.path[event.length] === 'source') return false;
-      return !tellsKind(source, leaf);
+      if (source.from === 'payload' && isBesideRows(source.path[event.length])) return false;
+      return !tellsKind(source, leaf, deleteMarks);
     }),
   );
 }
 
-function incompleteEventNotes({ event, isMongo }: FeedSample, rule: FieldRule): Finding[] {
-  if (event === undefined || isMongo) return [];
-  return ['op', 'before'].flatMap((name) => {
+/** Any statement in the sample will do, because the next may have a value that readers must not see. */
+function statementNotes({ statement }: FeedSample, { rules, isPrivate }: FeedView): Finding[] {
+  if (statement === undefined || !(isPrivate || rules.payload.action === 'enter')) return [];
+  if (['hide', 'hash'].includes(statement.reduce(ruleBelow, rules.payload).action)) return [];
+  const field = listedText('payload', statement);
+  const hint =
+    `The records have SQL statements in \`${field}\`, which can show hidden columns and other rows. If readers must ` +
+    `not see those, list \`${field}\` in \`hide\`.`;
+  return [note('statement_visible', hint)];
+}
+
+function incompleteEventNotes(feed: FeedSample, rule: FieldRule): Finding[] {
+  const event = envelopeOf(feed);
+  if (event === undefined) return [];
+  return [...DEBEZIUM.updateMark.path, DEBEZIUM.oldRow].flatMap((name) => {
     const { action, path } = [...event, name].reduce(ruleBelow, rule);
     if (action !== 'hide') return [];
     const field = listedText('payload', [...event, name]);
     const restore = path === '' ? `add \`${field}\` to \`keep\`` : `take \`${path}\` out of \`hide\``;
     const hint =
-      name === 'op'
+      name !== DEBEZIUM.oldRow
         ? `Sinks of change events fail without \`${field}\`. For such readers, ${restore}.`
         : `Debezium's JDBC sink fails at a delete without \`${field}\`, and Flink at such an update. For such readers, ` +
           `${restore}, and list \`${field}.*\` in \`hide\`, which leaves an empty row.`;
@@ -108,7 +162,18 @@ function faultFindings({ faults }: FeedSample): Finding[] {
   );
 }
 
-function upsertFindings({ truncates, keyless, hasPlaceholder }: FeedSample): Finding[] {
+function placeholderNotes({ hasPlaceholder, connector }: FeedSample): Finding[] {
+  if (!hasPlaceholder) return [];
+  const remedy =
+    (!connector?.keepsPlaceholders && settingsOf(connector)) || 'The connector needs ReselectColumnsPostProcessor.';
+  const hint =
+    "Debezium writes a placeholder for large columns that an update didn't change. If such an update moves a row into " +
+    `the view, readers never get that value. That can be prevented: ${remedy}`;
+  return [note('placeholders', hint)];
+}
+
+function upsertFindings(feed: FeedSample, { mayMatchDelete }: FeedView): Finding[] {
+  const { truncates, keyless } = feed;
   const findings: Finding[] = [];
   if (truncates > 0) {
     const hint =
@@ -116,11 +181,14 @@ function upsertFindings({ truncates, keyless, hasPlaceholder }: FeedSample): Fin
       'Use the form `debezium`, or empty their tables at each truncate.';
     findings.push(mistake('truncates_lost', hint));
   }
-  if (hasPlaceholder === true) {
+  if (mayMatchDelete) {
     const hint =
-      "Debezium writes a placeholder for large columns that an update didn't change. If such an update moves a row into " +
-      'the view, readers never get that value. To prevent that, run ALTER TABLE … REPLICA IDENTITY FULL.';
-    findings.push(note('placeholders', hint));
+      'In this feed, a delete has its row, so it matches and arrives as a value. A reader that deletes only at a ' +
+      `tombstone keeps the row. To make tombstones of deletes, ${noDeletes(feed)}.`;
+    // Debezium can send a tombstone after each such delete.
+    findings.push(
+      findingAt(feed.hasMatchingDelete && feed.tombstones === 0 ? 'mistake' : 'note', 'deletes_kept', hint),
+    );
   }
   if (keyless > truncates)
     findings.push(note('keys_missing', `\`upsert\` leaves out records without a key, such as ${keyless} recent ones.`));

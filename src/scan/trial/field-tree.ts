@@ -51,6 +51,8 @@ export interface Member {
   /** Of Protobuf: its number and type, which stay when it gets a new name. */
   readonly slot?: string;
   readonly image?: Image | undefined;
+  /** True for an implied old row, and for its fields, if the feed has none by default. */
+  readonly mayNeverCome?: boolean | undefined;
   /** True if a connector wrote it about a change event, as it does `source.name`. It holds nothing of the row. */
   readonly isMetadata?: boolean | undefined;
 }
@@ -68,7 +70,7 @@ export interface FieldPlace {
 }
 
 export interface Field
-  extends FieldPlace, Pick<Member, 'contents' | 'isFilled' | 'isNullable' | 'image' | 'isMetadata'> {
+  extends FieldPlace, Pick<Member, 'contents' | 'isFilled' | 'isNullable' | 'image' | 'mayNeverCome' | 'isMetadata'> {
   readonly keySteps: readonly number[];
   /** True if it is inside an implied content, so that the record doesn't really have it. */
   readonly isImplied: boolean;
@@ -146,6 +148,7 @@ function fieldIn(outer: Field, member: Member, above: readonly unknown[], isImpl
     isFilled: member.isFilled,
     isNullable: member.isNullable,
     image: member.image,
+    mayNeverCome: member.mayNeverCome ?? outer.mayNeverCome,
     isMetadata: member.isMetadata,
     isImplied,
     above,

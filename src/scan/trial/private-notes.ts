@@ -5,6 +5,7 @@
  * Each asks whether the filter can still match once some of its leaves are fixed. The leaves state their own results for
  * null and for a missing field, so this holds in every language.
  */
+import { type ChangeFeed, DEBEZIUM } from '../../core/record/change-feeds.js';
 import { type Path, pathKey } from '../../core/record/path.js';
 import { MATCH, negate, NO_MATCH, type Truth, UNKNOWN } from '../../core/record/truth.js';
 import { EXPRESSIONS } from '../../filter/dialect/dialects.js';
@@ -15,10 +16,6 @@ import type { Finding } from '../../wire/filter-request.js';
 import { note } from '../../wire/findings.js';
 import { listedText, type RecordPath } from '../plan/field-lists.js';
 import { type Field, hidesEveryMember, isAt, isHidden, pathText } from './field-tree.js';
-
-type Row = 'before' | 'after';
-
-const OTHER_ROW = { before: 'after', after: 'before' } as const;
 
 type Gap = 'nullValue' | 'missing';
 
@@ -34,11 +31,11 @@ export interface Test {
   readonly wanted: Truth;
 }
 
-/** Tells whether the object at a path may be a change event. */
-export type IsEvent = (steps: readonly string[]) => boolean;
+/** Tells whether the object at a path may be a change event that has its old row in this member. */
+export type IsEvent = (steps: readonly string[], oldRow: string) => boolean;
 
 /** Each costs a walk over the filter, and a note names no more. */
-const FIELDS_NAMED_MAX = 16;
+export const FIELDS_NAMED_MAX = 16;
 
 const { fieldText } = EXPRESSIONS.writing!;
 
@@ -73,15 +70,18 @@ export function gapNotes(passing: readonly PassingGap[], dialect: string): Findi
   return [note('null_passes', hint)];
 }
 
-/** For a filter that tests the row `image` of an update, while readers get the other too. `rule` is that of the payload. */
+/** For a filter that tests one row of an update, while readers get the other too. `rule` is that of the payload. */
 export function rejectedRowNotes(
-  image: Row,
+  feed: ChangeFeed,
+  testedRow: 'row' | 'oldRow',
   root: Predicate,
   rule: FieldRule,
   paths: readonly RecordPath[],
   isEvent: IsEvent,
 ): Finding[] {
-  const other = OTHER_ROW[image];
+  if (feed.row === undefined || feed.oldRow === undefined) return [];
+  const { oldRow } = feed;
+  const [image, other] = testedRow === 'row' ? [feed.row, oldRow] : [oldRow, feed.row];
   const tested = testsOf(root).flatMap(({ leaf }) => {
     const read = pathsIn(leaf);
     // `before.state != after.state` and `after != null` choose events, and not rows.
@@ -91,16 +91,19 @@ export function rejectedRowNotes(
   const untested = distinct(tested).find((path) => {
     const event = namesIn(eventOf(path, image));
     const ofOther = [...event, other].reduce(ruleBelow, rule);
-    return isEvent(event) && !hidesEveryMember(ofOther) && mayMatch(root, inAnUpdateOf(path, image));
+    return (
+      isEvent(event, oldRow) && !hidesEveryMember(ofOther) && mayMatch(root, inAnUpdateOf(feed, path, image, other))
+    );
   });
   if (untested === undefined) return [];
   const shown = namesIn([...eventOf(untested, image), other]);
   const row = listedText('payload', shown);
   const fact = `The filter tests \`${fieldText(untested)}\`, but readers also get \`${row}\`. When an update moves a row`;
-  if (other === 'after') {
+  if (testedRow === 'oldRow') {
+    const form = ' and use as_table = "debezium" (--as-table debezium), which delivers a delete instead';
     const hint =
       `${fact} out of the view, that shows the row as its new owner has it. If they must not see it, test only ` +
-      `\`${row}\` and use as_table = "debezium" (--as-table debezium), which delivers a delete instead.`;
+      `\`${row}\`${feed === DEBEZIUM ? form : ''}.`;
     return [note('after_shows_rejected', hint)];
   }
   const isHashed = ({ list, part, steps }: RecordPath): boolean =>
@@ -108,7 +111,7 @@ export function rejectedRowNotes(
   const hint =
     `${fact} into the view, that shows the row as the filter rejected it. If they must not see it, list ` +
     `\`${row}.*\` in \`hide\`${paths.some(isHashed) ? ', and none of its fields in `hash`' : ''}.`;
-  return [note('before_shows_rejected', hint)];
+  return [note('before_shows_rejected', `${hint} ${feed.oldRows?.risk ?? ''}`.trimEnd())];
 }
 
 /** `declared` are the fields of the latest schema. A message that no path enters is copied with all that it holds. */
@@ -130,14 +133,16 @@ export function unknownFieldNotes(paths: readonly RecordPath[], declared: readon
 }
 
 /** Fixes the leaves for an update in which this path in the row `tested` fails every test in the other row. */
-function inAnUpdateOf(path: Path, tested: Row): (test: Test) => boolean {
+function inAnUpdateOf({ updateMark }: ChangeFeed, path: Path, tested: string, other: string): (test: Test) => boolean {
   const event = eventOf(path, tested);
-  const [image, operation] = [pathKey([...event, OTHER_ROW[tested]]), pathKey([...event, 'op'])];
-  const twin = pathKey(path.with(event.length, OTHER_ROW[tested]));
+  const [image, operation] = [pathKey([...event, other]), pathKey([...event, ...updateMark.path])];
+  const twin = pathKey(path.with(event.length, other));
   return ({ leaf, wanted }) => {
     const read = pathsIn(leaf).map(pathKey);
     if (leaf.node === 'compare' && ['eq', 'ne', 'in'].includes(leaf.op) && [image, operation].includes(read[0]!)) {
-      const isEqual = leaf.literals.some((one) => read[0] === operation && one.kind === 'string' && one.value === 'u');
+      const isEqual = leaf.literals.some(
+        (one) => read[0] === operation && one.kind === 'string' && updateMark.values.includes(one.value),
+      );
       return truthOf(isEqual !== (leaf.op === 'ne')) === wanted;
     }
     if (leaf.node === 'presence' && read[0] === image) return truthOf(leaf.wanted) === wanted;
@@ -145,7 +150,7 @@ function inAnUpdateOf(path: Path, tested: Row): (test: Test) => boolean {
   };
 }
 
-function eventOf(path: Path, image: Row): Path {
+function eventOf(path: Path, image: string): Path {
   return path.slice(0, path.indexOf(image));
 }
 

@@ -8,7 +8,7 @@ import type { Datum } from '../../filter/oracle/decode-by-schema.js';
 import { meantOf } from '../../filter/typed-values.js';
 import { CONNECT_TYPES } from '../../rewrite/json/connect-schema.js';
 import { headersOf, type RecordParts } from '../../segment/record-parts.js';
-import { withImages } from './change-events.js';
+import { feedIn, withImages } from './change-events.js';
 import type { Content, FieldTree, Member } from './field-tree.js';
 import { formOfBytes } from './hash-traps.js';
 
@@ -76,7 +76,7 @@ function contentsOf(whole: Value | Uint8Array, schema?: Value): Content[] {
     const own = Array.from(value, ([name, inner]) => memberOf(String(name), inner, declared?.get(String(name))));
     const isMap = isMapByIds(own);
     const marked = own.map((member) => (isMap || DATA_IN_NAME.test(member.name) ? { ...member, isKey: true } : member));
-    return isMap ? marked : withImages(marked);
+    return isMap ? marked : withImages(marked, feedIn(marked));
   };
   return [{ members: () => (members ??= find()), isEmpty: value.size === 0 }];
 }

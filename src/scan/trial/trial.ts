@@ -9,12 +9,13 @@
 import { compileSchema, messagesOf, type WriterSchema } from '../../codec/codecs.js';
 import { asRefusal } from '../../core/error-codes.js';
 import { onceForEach } from '../../core/once-for-each.js';
-import { FAULT, NO_REASON, type Outcome, outcome, REASON_NAMES } from '../../core/record/verdict.js';
+import { type ChangeFeed, DEBEZIUM } from '../../core/record/change-feeds.js';
+import { AS_CREATE, FAULT, NO_REASON, type Outcome, outcome, REASON_NAMES } from '../../core/record/verdict.js';
 import { reasonOf, REJECTED, SCHEMA_PENDING, SELECTED, verdictOf } from '../../core/record/verdict.js';
 import { Hints } from '../../filter/advice/hints.js';
-import { dialectNamed } from '../../filter/dialect/dialects.js';
+import { dialectNamed, EXPRESSIONS } from '../../filter/dialect/dialects.js';
 import type { Datum } from '../../filter/oracle/decode-by-schema.js';
-import type { LoweredFilter } from '../../filter/ir.js';
+import type { Leaf, LoweredFilter } from '../../filter/ir.js';
 import { Evaluator } from '../../filter/oracle/evaluate.js';
 import type { EvaluatedRecord } from '../../filter/oracle/record-values.js';
 import type { TableJudge } from '../../filter/table/table-judge.js';
@@ -40,6 +41,7 @@ import type { ExplainReply, ScanState, TrialTask, WorkerReply } from '../task.js
 import { columnFindings, columnNoter } from './changed-columns.js';
 import { consumerFindings } from './consumer-findings.js';
 import { type Effects, noEffects, NOTED_MAX, noteEffects } from './effects.js';
+import { elementFindings, mixedListFinder } from './element-tests.js';
 import { feedFindings } from './feed-findings.js';
 import { emptyFeedSample, noteFeed, noteTableFault } from './feed-sample.js';
 import { type Field, fieldsOf, type FieldTree } from './field-tree.js';
@@ -48,8 +50,8 @@ import { noteEmptied, noteHashed } from './hash-traps.js';
 import { allMissing, seekPaths } from './missing-paths.js';
 import { obviousJudge } from './obvious-judge.js';
 import { noteNamesakes } from './part-namesakes.js';
-import { deleteFindings } from './passing-deletes.js';
-import { gapNotes, passingGaps, rejectedRowNotes, unknownFieldNotes } from './private-notes.js';
+import { deleteFindings, type HoldsFor, mayMatchDelete, modelJudge } from './passing-deletes.js';
+import { gapNotes, type IsEvent, passingGaps, rejectedRowNotes, unknownFieldNotes } from './private-notes.js';
 import { recordTree } from './record-tree.js';
 import { noteSchemaTraps } from './schema-traps.js';
 import { likelyType, schemaTree } from './schema-tree.js';
@@ -63,6 +65,7 @@ const KEY_LOOKUPS_MAX = 16;
 /** The shown records travel with every slice, so their values are cut at what fills a few screens. */
 const FORM = { valueBytesMax: 16 * 1024, isText: true, hasRaw: false, isRegistryDown: false };
 
+const AS_STORED = outcome(SELECTED, NO_REASON);
 const PENDING = outcome(FAULT, SCHEMA_PENDING);
 
 /** Reading a long list takes more time than a slice has, and would leave one record for each. */
@@ -99,6 +102,7 @@ class TrialProgram extends ExplainingProgram {
   private readonly decoder: RecordDecoder;
   private readonly hints: Hints;
   private readonly comparer: VersionComparer;
+  private readonly noteMixedLists: ReturnType<typeof mixedListFinder> | undefined;
 
   constructor(compiler: ScanCompiler, scan: CompiledScan, cursor: FrameCursor, task: TrialTask) {
     super(compiler.limits);
@@ -124,6 +128,8 @@ class TrialProgram extends ExplainingProgram {
     this.hints = new Hints(suspects, regex, task.found?.hints, { mayQuote: this.paths.length === 0 });
     this.found = { ...(task.found ?? nothingFound(this.paths, task)), hints: this.hints.state };
     this.comparer = new VersionComparer(this.found.versions, this.paths, this.rules);
+    const leafOf = (text: string): Leaf => EXPRESSIONS.tenancy!.leafOf(text, regex);
+    if (task.isPrivate) this.noteMixedLists = mixedListFinder(lowered, this.evaluatorOf, leafOf, this.limits);
     if (task.found === null) this.tryWithoutRecords();
   }
 
@@ -136,11 +142,12 @@ class TrialProgram extends ExplainingProgram {
     const isMatch = verdictOf(judged) === SELECTED;
     const isTried = isMatch || (judged === outcome(REJECTED, NO_REASON) && found.ofMatches.records === 0);
     const emptiedBefore = stringsEmptied();
-    const fate = isTried && output.take(isMatch ? judged : outcome(SELECTED, NO_REASON), cursor.bytes, cursor.frame);
+    const fate = isTried && output.take(isMatch ? judged : AS_STORED, cursor.bytes, cursor.frame);
     if (fate && output.reason === SCHEMA_PENDING) return PENDING;
 
     const before = this.seekIn(tree);
-    noteFeed(found.feed, before);
+    noteFeed(found.feed, before, judged === AS_STORED);
+    if (judged === AS_STORED || judged === AS_CREATE) this.noteMixedLists?.(found.mixedLists, record);
     noteTableFault(found.feed, reasonOf(judged));
     this.noteColumns?.(found.columns, {
       record,
@@ -167,13 +174,17 @@ class TrialProgram extends ExplainingProgram {
 
   answer(state: ScanState): Trial {
     const { isPrivate } = this.task;
-    const view = { filter: this.scan.entries[0]!.lowered, rules: this.rules, isPrivate };
+    const filter = this.scan.entries[0]!.lowered;
+    const holdsFor = modelJudge(filter, this.evaluatorOf, this.limits);
+    const { deleteMarks } = this.found.feed;
+    const keepsDeletes = deleteMarks.length > 0 && mayMatchDelete(filter.root, holdsFor, deleteMarks);
+    const view = { filter, rules: this.rules, isPrivate, mayMatchDelete: keepsDeletes };
     return {
       ...progressMembers(this.scan.spec, state),
       policy: this.scan.entries[0]!.policy.policy,
       findings: trialFindings(this.found, this.paths, this.task),
       ofReaders: [
-        ...this.privateFindings(),
+        ...this.privateFindings(holdsFor),
         ...feedFindings(this.found.feed, view),
         ...columnFindings(this.found.columns, isPrivate),
       ],
@@ -194,18 +205,25 @@ class TrialProgram extends ExplainingProgram {
     ];
   }
 
-  private privateFindings(): Finding[] {
+  private privateFindings(holdsFor: HoldsFor): Finding[] {
     if (!this.task.isPrivate) return [];
-    const { events, knowsPayload, privateNotes } = this.found;
-    const isEvent = (steps: readonly string[]): boolean => !knowsPayload || events.has(JSON.stringify(steps));
-    const { lowered } = this.scan.entries[0]!;
+    const { events, feed, knowsPayload, mixedLists, privateNotes } = this.found;
+    const isEvent: IsEvent = (steps, oldRow) => !knowsPayload || events.has(JSON.stringify([...steps, oldRow]));
+    const { root, asTable } = this.scan.entries[0]!.lowered;
+    const kind: ChangeFeed = feed.kind ?? DEBEZIUM;
+    const rows = kind.hasRowLists ? [...feed.event!, kind.row!] : undefined;
+    const ofAnyForm = [...elementFindings(root, this.rules.payload, mixedLists, rows), ...privateNotes];
     // That form delivers only rows that match.
-    if (lowered.asTable === 'debezium') return [...privateNotes];
+    if (asTable === 'debezium') return ofAnyForm;
+    // Debezium's images are also known inside other records.
+    const feeds = kind.name === DEBEZIUM.name ? [DEBEZIUM] : [DEBEZIUM, kind];
     return [
-      ...deleteFindings(lowered, this.evaluatorOf, this.limits, isEvent),
-      ...rejectedRowNotes('after', lowered.root, this.rules.payload, this.paths, isEvent),
-      ...rejectedRowNotes('before', lowered.root, this.rules.payload, this.paths, isEvent),
-      ...privateNotes,
+      ...deleteFindings(root, holdsFor, isEvent, knowsPayload ? feed.deleteMarks : undefined),
+      ...feeds.flatMap((one) => [
+        ...rejectedRowNotes(one, 'row', root, this.rules.payload, this.paths, isEvent),
+        ...rejectedRowNotes(one, 'oldRow', root, this.rules.payload, this.paths, isEvent),
+      ]),
+      ...ofAnyForm,
     ];
   }
 
@@ -261,7 +279,7 @@ class TrialProgram extends ExplainingProgram {
     seekPaths(found.missing, paths, tree, fields);
     noteNamesakes(found.namesakes, paths, fields);
     for (const { image, steps } of fields)
-      if (image === 'before' && found.events.size < NOTED_MAX) found.events.add(JSON.stringify(steps.slice(0, -1)));
+      if (image === 'before' && found.events.size < NOTED_MAX) found.events.add(JSON.stringify(steps));
     return fields;
   }
 
@@ -314,6 +332,7 @@ function nothingFound(paths: readonly RecordPath[], { latest, ofKeys }: TrialTas
     namesakes: new Map(),
     versions: { ...noVersions(), isCut: [latest, ofKeys].some(({ earlier }) => earlier?.isCut) },
     events: new Set(),
+    mixedLists: new Set(),
     feed: emptyFeedSample(),
     columns: { tables: new Map(), defaults: new Set() },
     knowsPayload: false,

@@ -2,6 +2,7 @@
  * Tells of the headers that name a record's class for a deserializer, if the lists remove them
  * (docs/contract/filter-check.md "Hidden fields"). They are data like any header, so they only stay if the lists say so.
  */
+import { KEY_CLASS_HEADERS } from '../../rewrite/naming-headers.js';
 import type { Finding } from '../../wire/filter-request.js';
 import { note } from '../../wire/findings.js';
 import { type Field, pathText } from './field-tree.js';
@@ -28,7 +29,7 @@ const DESERIALIZERS: readonly Deserializer[] = [
   {
     name: SPRING,
     part: 'key',
-    headers: ['__Key_TypeId__', '__Key_ContentTypeId__', '__Key_KeyTypeId__'],
+    headers: KEY_CLASS_HEADERS.spring,
     setting: 'spring.json.key.default.type=CLASS and spring.json.use.type.headers=false',
   },
   {
@@ -40,7 +41,7 @@ const DESERIALIZERS: readonly Deserializer[] = [
   {
     name: APICURIO,
     part: 'key',
-    headers: ['apicurio.key.msgType'],
+    headers: KEY_CLASS_HEADERS.apicurio,
     setting: 'apicurio.registry.deserializer.key.return-class=CLASS',
   },
 ];
