@@ -1,6 +1,7 @@
 /** What `winnow grep` says to the usual first mistakes. */
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished } from 'vitest';
 import { winnow } from '../support/command.js';
+import { LogBroker } from '../support/kafka/log-broker.js';
 
 const RECORD = '{"action":"opened","sender":{"login":"a"},"labels":[{"name":"bug"}],"price":2}';
 
@@ -29,16 +30,23 @@ it('tells of a field that `headers` hides, though records matched', async () => 
   });
 });
 
-it('tells of a misread type though records matched, but not of a missing field', async () => {
+it('tells of a misread type though lines or records matched, but not of a missing field', async () => {
   const due = { type: 'int32', name: 'io.debezium.time.Date', field: 'due' };
-  const line = `${JSON.stringify({ schema: { type: 'struct', fields: [due] }, payload: { due: 20_513 } })}\n`;
-  expect(await winnow(['grep', 'late || timestamp(payload.payload.due).getFullYear() < 2026'], line)).toEqual({
+  const line = JSON.stringify({ schema: { type: 'struct', fields: [due] }, payload: { due: 20_513 } });
+  const broker = await LogBroker.start();
+  onTestFinished(() => broker.stop());
+  broker.add('orders', { partitions: 1 });
+  broker.log('orders').append([line]);
+  const words = ['grep', 'late || timestamp(payload.payload.due).getFullYear() < 2026'];
+  const told = {
     code: 0,
-    out: line,
+    out: `${line}\n`,
     error:
       'winnow grep: `payload.payload.due` is a count of days since 1970 by the schema of the only record; ' +
       'write `timestamp(payload.payload.due * 86400).getFullYear() < 2026`\n',
-  });
+  };
+  expect(await winnow(words, line)).toEqual(told);
+  expect(await winnow([...words, `kafka://${broker.address}/orders`])).toEqual(told);
 });
 
 it("offers Kibana's term as a condition first, and as text second", async () => {
