@@ -11,6 +11,7 @@ import { EXPRESSIONS } from '../../filter/dialect/dialects.js';
 import type { EvaluationLimits, Leaf, LoweredFilter, Predicate } from '../../filter/ir.js';
 import { type Evaluator, isUnjudged } from '../../filter/oracle/evaluate.js';
 import type { EvaluatedRecord } from '../../filter/oracle/record-values.js';
+import { forEachTerm } from '../../filter/term.js';
 import { readsOf } from '../../filter/term-reads.js';
 import { INT_MIN } from '../../filter/term-values.js';
 import type { FieldRule } from '../../rewrite/field-rule.js';
@@ -63,14 +64,14 @@ export function elementFindings(
 ): Finding[] {
   const partial = partialTests(root);
   return Array.from(new Map(partial.map(({ list }) => [pathKey(list), list]))).flatMap(([key, list]) => {
-    const tests = partial.filter((test) => pathKey(test.list) === key);
-    if (hidesEveryMember(list.reduce(ruleBelow, rule))) return [];
+    const areRows = rows !== undefined && pathKey(rows) === key;
+    const tests = partial.filter((test) => pathKey(test.list) === key && (areRows || !mayReadMap(test)));
+    if (tests.length === 0 || hidesEveryMember(list.reduce(ruleBelow, rule))) return [];
     const others = testsOf(root).filter((one) => !tests.some(({ leaf }) => leaf === one.leaf));
     const limiting = others.filter((one) => (isOfAll(one) || namesValue(one)) && isRequired(one, root));
     // `size(rows) == 1` and `rows.all(r, r.org == "acme")` may leave no foreign element.
     const reads = limiting.flatMap(({ leaf }) => readsOf(leaf));
     const isLimited = reads.some(({ path }) => pathKey(leadingNames(path)) === key && path.length === list.length);
-    const areRows = rows !== undefined && pathKey(rows) === key;
     const isMistake = areRows ? !isLimited : mixed.has(key) && limiting.length === 0;
     const seen = mixed.has(key) ? ' A recent match has an element that fails the test.' : '';
     const cause = areRows ? ' This feed puts all rows of a statement into one record, whoever owns them.' : seen;
@@ -101,6 +102,14 @@ function elementTestsIn(test: Test): ElementTest[] {
 function leadingNames(path: readonly unknown[]): Steps {
   const end = path.findIndex((step) => typeof step !== 'string');
   return (end < 0 ? path : path.slice(0, end)) as Steps;
+}
+
+/** True for `prices[region].net`, whose path looks like one through a list. */
+function mayReadMap({ leaf }: Test): boolean {
+  let isComputed = false;
+  if (leaf.node === 'expression')
+    forEachTerm(leaf.term, (term) => (isComputed ||= term.term === 'member' && term.key.term !== 'constant'));
+  return isComputed;
 }
 
 /** True for `all(…)` and `!exists(…)`. */

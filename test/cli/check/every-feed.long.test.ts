@@ -299,6 +299,18 @@ describe('a private view that tests some elements of a list', () => {
     expect(await levelOf('org == "acme" && items.exists(i, i.sku == "a")', order)).toBe('note');
   });
 
+  it('is found in other languages too', async () => {
+    const where = '{"input.rows": {"$any": {"@.org": {"$eq": "acme"}}}}';
+    const levelIn = async (...rows: Row[]) =>
+      (await findingOf('other_elements', [{ input: { rows } }], { where }, { private: true, dialect: 'iii' }))?.level;
+    expect([await levelIn(ACME), await levelIn(ACME, BIRCH)]).toEqual(['note', 'mistake']);
+  });
+
+  it('takes no map for a list', async () => {
+    const record = { prices: { eu: { net: 1 }, us: { net: 2 } } };
+    expect(await levelOf('prices.exists(k, prices[k].net == 1)', record)).toBeUndefined();
+  });
+
   it('gets no finding if the list is hidden, or the view is not private', async () => {
     const [sample, where] = [[canal('INSERT', [ACME, BIRCH])], 'data[0].org == "acme"'];
     expect(await findingOf('other_elements', sample, { where, hide: ['data'] })).toBeUndefined();
