@@ -21,7 +21,7 @@ const HINTS_MAX = 3;
 /** For one pass over the sample. Ordinary records take at most a third of it. */
 const HINT_CPU_MS_MAX = 1000;
 
-/** A search with matches decodes only this many records, unless they cast doubt on a type. That takes about 2 ms. */
+/** A search with matches decodes only this many records, unless they cast doubt on a type. */
 const GLANCED_RECORDS_MAX = 16;
 
 export function suspectsIn({ dialect, filter, regex }: Payloads): readonly Suspect[] {
