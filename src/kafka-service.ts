@@ -12,6 +12,7 @@ import type { ListenerSettings } from './config/listener-settings.js';
 import type { Renewals } from './config/renewals.js';
 import { PROCESS_CLOCK, WALL_CLOCK } from './core/clock.js';
 import { ADMIN_ANSWER_MS_MAX } from './core/limits/broker-limits.js';
+import { DriftWatch } from './drift/drift-watch.js';
 import type { KafkaSide, ViewReader } from './http/app-options.js';
 import { faultPlace, type Logger } from './http/log.js';
 import { Cluster } from './kafka/client/cluster.js';
@@ -72,6 +73,7 @@ export class KafkaService implements KafkaSide {
   readonly reconciler: ViewReconciler;
   readonly grace: CatalogGrace | undefined;
   readonly matchLag: MatchLag;
+  readonly drift: DriftWatch;
   /** Present once `open` has succeeded. */
   listener: KafkaListener | undefined;
   readonly #parts: KafkaServiceParts;
@@ -106,13 +108,14 @@ export class KafkaService implements KafkaSide {
     });
     this.grace = graceOf(parts);
     this.matchLag = matchLagOf(parts, this);
+    this.drift = driftWatchOf(parts, this, this.#stopping.signal);
   }
 
   /** Starts the checks and opens the listener. Call `close` even if it rejects. */
   async open(): Promise<void> {
     const stopped = this.#stopping.signal;
     this.grace?.start();
-    this.#checking = Promise.all([this.reconciler.run(stopped), this.watch.run(stopped)]);
+    this.#checking = Promise.all([this.reconciler.run(stopped), this.watch.run(stopped), this.drift.run()]);
     this.listener = await openListener(this.#parts, this, stopped);
   }
 
@@ -191,6 +194,33 @@ function matchLagOf(
     },
     onFetch: (bytes) => metrics.recordMatchLagFetch(bytes),
     warn: (fields, message) => log.warn(fields, message),
+  });
+}
+
+function driftWatchOf(
+  { settings, catalog, running, metrics, log }: KafkaServiceParts,
+  { cluster, privateProblems, topics }: Pick<KafkaService, 'cluster' | 'privateProblems' | 'topics'>,
+  stopped: AbortSignal,
+): DriftWatch {
+  return new DriftWatch({
+    settings,
+    catalog,
+    stopped,
+    topics,
+    clock: PROCESS_CLOCK,
+    unixMs: WALL_CLOCK.unixMs,
+    isPrivateBase: (topic) => privateProblems.whyUnlisted(topic) === undefined,
+    lookup: () => new KafkaOffsetLookup(cluster, stopped),
+    read: async (topic, partition, from, bytesMax, signal) =>
+      (await PartitionLog.open(cluster, { topic, partition, isCommitted: true }, signal, true)).read(from, bytesMax, signal),
+    run: (task) => {
+      const { runner } = running();
+      const asker = { shard: STATUS_SHARD, arrivedAtMs: PROCESS_CLOCK.nowMs() };
+      return runner.task(task, runner.registries.of(settings.stream), asker, stopped);
+    },
+    onWork: (bytes, workerMs) => metrics.recordDriftWatch(bytes, workerMs),
+    warn: (fields, message) => log.warn(fields, message),
+    onFault: (fault) => log.error({ fault: faultPlace(fault) }, 'fault in the watch for schema drift'),
   });
 }
 

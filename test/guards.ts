@@ -7,6 +7,7 @@
 /** Readers get each match once and in order, and nothing else. */
 const AGAINST_LOSS = [
   // The listener, in front of a mock cluster
+  'drift/drift.long',
   'listener/fetch/fetches.long',
   'listener/fetch/gaps.long',
   'listener/fetch/progress.long',

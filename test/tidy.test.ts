@@ -106,7 +106,9 @@ const MAY_IMPORT: Record<string, readonly string[]> = {
   ],
   views: ['wire', 'config', 'source', 'kafka', 'catalog'],
   positions: ['wire', 'source', 'kafka', 'catalog', 'views'],
+  drift: ['wire', 'config', 'source', 'catalog', 'scan', 'run', 'views'],
   http: [
+    'drift',
     'wire',
     'run',
     'status',
@@ -199,11 +201,11 @@ const NARROWED: readonly { from: string; to: string; files: RegExp; why: string 
   { from: 'pool', to: 'scan', files: /\/(fetch-|view-)?task\.ts$/, why: 'the pool carries tasks, it does not scan' },
   { from: 'listener', to: 'source', files: /\/remote\/[a-z-]+\.ts$/, why: 'it talks to brokers, and reads no records' },
   { from: 'search', to: 'filter', files: /\/nearest-word\.ts$/, why: 'filters are compiled in workers' },
-  ...['run', 'status', 'search', 'listener'].map((from) => ({
+  ...['run', 'status', 'search', 'listener', 'drift'].map((from) => ({
     from,
     to: 'scan',
     files:
-      /\/((fetch-|view-)?task|plan\/[a-z-]+|count\/(counts|fields|limits|row-text)|plain-page|pass-reply|progress|control)\.ts$/,
+      /\/((fetch-|view-|drift-)?task|plan\/[a-z-]+|count\/(counts|fields|limits|row-text)|plain-page|pass-reply|progress|control)\.ts$/,
     why: 'the main thread plans, hands out tasks and adds up their counts; scanning happens in workers',
   })),
   {

@@ -10,6 +10,8 @@ import { runChunksTask } from '../src/scan/chunk-slices.js';
 import { compareDefinitions } from '../src/scan/compare/compare-definitions.js';
 import { diffSlice } from '../src/scan/preview/diff.js';
 import { describeRecords } from '../src/scan/describe/describe-records.js';
+import { compareSample } from '../src/scan/drift/compare-sample.js';
+import { filterFields } from '../src/scan/drift/filter-fields.js';
 import { listPartition } from '../src/scan/list-partition.js';
 import { defineFilter, testFilter, validateFilter } from '../src/scan/compile/filter-tasks.js';
 import { stringsEmptied } from '../src/scan/counters.js';
@@ -22,6 +24,8 @@ import { TURNS_AWAITED, type WorkerReply, type WorkerSetup, type WorkerTask } fr
 import { runFetchTask, runViewTask } from '../src/scan/fetch/fetch-turn.js';
 import { Stores } from '../src/source/files/store.js';
 import { runBodyTask } from '../src/wire/body.js';
+
+const LISTENERS_TASKS: readonly WorkerTask['kind'][] = ['fetch', 'views', 'compare', 'drift', 'filter_fields'];
 
 /** Returns what runs one task. That logs a bug of ours and answers it as `backend`, and throws only if memory runs out. */
 export function newTaskRunner(
@@ -51,7 +55,7 @@ export function newTaskRunner(
   return (task) => {
     try {
       const { schemaCache } = runner.compiler;
-      const isOfListener = task.kind === 'fetch' || task.kind === 'views' || task.kind === 'compare';
+      const isOfListener = LISTENERS_TASKS.includes(task.kind);
       schemaCache.use(setup.registries?.get(isOfListener ? setup.listenersRegistry : task.registry));
       schemaCache.learn(task.answers);
       const emptiedBefore = stringsEmptied();
@@ -101,6 +105,10 @@ function replyTo(task: WorkerTask, runner: SliceRunner, stores: Stores): WorkerR
       return fieldsSlice(runner, task);
     case 'trial':
       return trialSlice(runner, task);
+    case 'drift':
+      return { ok: compareSample(runner, task) };
+    case 'filter_fields':
+      return { ok: filterFields(runner.compiler, task) };
     case 'list':
       return { ok: listPartition(stores, task, runner.deps.continuationKeys, PROCESS_CLOCK, runner.cursor) };
     case 'topic':

@@ -66,6 +66,14 @@ groups:
           summary: "Private views whose records others may be able to read ({{ $labels.code }}): {{ $value }}"
           description: '"winnow view list" names them, and "winnow view show NAME" says how to close them.'
 
+      # No other alert can see this: a filter that has gone silent leaves no match lag.
+      - alert: WinnowSchemaDrift
+        expr: max without (instance, pod, code, state) (winnow_view_conditions{code="schema_drift"} or winnow_groups{state="drifted"}) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: The newest records have changed in a field that a view or group tests or hides
+          description: Matches may be missed, or wrong records or hidden fields delivered. "winnow kafka check" names the views and groups, and the field.
+
       # A stuck partition has its own alert, and somebody meant to pause a view or a revision. A slow catalog, worker or
       # broker holds a fetch back now and then, but a client that really waits is counted at least every 10 s.
       - alert: WinnowConsumersWait

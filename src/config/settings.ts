@@ -367,6 +367,11 @@ export const SETTINGS = {
         'Most bytes a second that a replica fetches to measure the ' +
         '[match lag](operating/monitoring.md#the-match-lag), which needs a private view or `kafka.fetch_once`. 0 turns it off.',
     }),
+    drift_interval: duration('10s', {
+      min: 0,
+      max: '1h',
+      doc: 'The rest between two looks for [schema drift](operating/monitoring.md#schema-drift). 0 turns them off.',
+    }),
     tls_cert: path('file', { doc: 'The PEM certificate that clients see. Empty turns TLS off.' }),
     tls_key: path('file', { doc: 'Its PEM key.' }),
     tls_ca: path('file', { doc: 'A PEM certificate. If it is set, clients need a certificate from this issuer.' }),

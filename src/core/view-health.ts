@@ -12,7 +12,7 @@ import { REASON_CODES } from './warning-codes.js';
 export type Severity = 'problem' | 'warning' | 'note';
 
 /** The states of the gauge `views`. A view counts in the first that one of its conditions has. */
-export const HEALTH_STATES = ['broken', 'paused', 'stuck', 'unmeasured', 'ok'] as const;
+export const HEALTH_STATES = ['broken', 'paused', 'stuck', 'drifted', 'unmeasured', 'ok'] as const;
 export type HealthState = (typeof HEALTH_STATES)[number];
 
 interface Problem {
@@ -42,6 +42,7 @@ export interface HealthFacts {
   readonly waiting?: readonly object[];
   readonly throttled?: true;
   readonly mostly_left_out?: true;
+  readonly schema_drift?: { readonly detail: string };
   readonly problems?: readonly Problem[];
   readonly warnings?: readonly Hinted[];
   readonly access?: { readonly warnings: readonly Hinted[] } | undefined;
@@ -112,6 +113,14 @@ export const CONDITIONS = {
   },
   column_changed: problem('A table has left out rows that lack a tested column, or have another type.'),
   old_row_unsure: problem("It has left out updates of SQL Server that it can't judge."),
+  schema_drift: {
+    // It is inferred from a sample, so it must not fail the check of a view that may be right.
+    severity: 'warning',
+    state: 'drifted',
+    label: 'schema drift',
+    meaning: 'The newest records have changed in a tested or hidden field.',
+    find: ({ schema_drift: drift }) => (drift ? [{ detail: drift.detail }] : []),
+  },
   fell_to_zero: {
     severity: 'warning',
     label: 'a group fell to 0',

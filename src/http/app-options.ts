@@ -16,6 +16,7 @@ import type { Balanced } from '../core/balancer-check.js';
 import type { CatalogGrace } from '../run/groups/catalog-grace.js';
 import type { GroupMonitor } from '../status/group-monitor.js';
 import type { FateFinder, ResolvedEntry } from '../status/record-fate.js';
+import type { DriftWatch } from '../drift/drift-watch.js';
 import type { MatchLag } from '../status/match-lag.js';
 import type { RemoteView } from '../run/logs/logs.js';
 import type { Runner } from '../run/runner.js';
@@ -83,6 +84,7 @@ export interface KafkaSide {
   /** Present with `catalog.grace`. */
   readonly grace: CatalogGrace | undefined;
   readonly matchLag: MatchLag;
+  readonly drift: DriftWatch;
   /** True if a service with another catalog is likely to take these views over. */
   readonly isTrial: boolean;
   /** Returns a view as a log, for one request. Throws `conflict` if it is paused or deleted. */

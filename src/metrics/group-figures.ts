@@ -48,6 +48,7 @@ interface OneGroup extends Figures {
   readonly group: string;
   readonly offsets_in_kafka?: true;
   readonly binding?: object;
+  readonly schema_drift?: object;
 }
 
 interface OneView extends Figures {
@@ -68,8 +69,8 @@ type Absence = 'stopped' | 'abandoned';
 /** The Kafka groups without members, by name. */
 export type Absences = ReadonlyMap<string, Absence>;
 
-const GROUP_STATES = ['ok', 'stuck', 'unmeasured'] as const;
-const VIEW_STATES = ['ok', 'stuck', 'paused', 'broken', 'unmeasured'] as const;
+const GROUP_STATES = ['ok', 'stuck', 'drifted', 'unmeasured'] as const;
+const VIEW_STATES = ['ok', 'stuck', 'paused', 'broken', 'drifted', 'unmeasured'] as const;
 
 /** Nobody is assigned these partitions. If they counted, each abandoned group would alert until its offsets expire. */
 const UNASSIGNED: ReadonlySet<string> = new Set(['no_commit_unassigned', 'start_unproven_unassigned']);
@@ -94,7 +95,8 @@ export class GroupFigures {
   add(status: OneGroup, absences?: Absences): void {
     const { stuck, lag, offsets_in_kafka } = status;
     const isMeasured = offsets_in_kafka ? isAnswered(status) : lag !== undefined;
-    this.#groups.set(keyOf(namesOf(status)), stuck ? 'stuck' : isMeasured ? 'ok' : 'unmeasured');
+    const state = status.schema_drift ? 'drifted' : isMeasured ? 'ok' : 'unmeasured';
+    this.#groups.set(keyOf(namesOf(status)), stuck ? 'stuck' : state);
     this.#addSeries(namesOf(status), status, absences?.get(status.group));
     if (offsets_in_kafka && status.binding) this.#addRisks(namesOf(status), status);
   }

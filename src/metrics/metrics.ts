@@ -197,6 +197,11 @@ export class Metrics {
     this.add('match_lag_bytes_total', {}, bytes);
   }
 
+  recordDriftWatch(bytes: number, workerMs: number): void {
+    this.add('drift_watch_bytes_total', {}, bytes);
+    this.add('drift_watch_seconds_total', {}, workerMs / 1000);
+  }
+
   /** Notes how long an admitted scan waited in queues; 0 when it did not. */
   recordAdmissionWait(ms: number): void {
     this.observe('admission_wait_seconds', {}, ms);

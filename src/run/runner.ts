@@ -25,12 +25,9 @@ import { plannedStarts, planScan, type ScanPlan } from '../scan/plan/plan.js';
 import type { FilterTextSpec } from '../scan/plan/spec.js';
 import type {
   DefinedFilter,
-  DefineTask,
   ExplainJob,
   ListTask,
-  TestTask,
   TopicTask,
-  ValidateTask,
   WorkerReply,
 } from '../scan/task.js';
 import { CONTROL_CELLS } from '../scan/task.js';
@@ -525,8 +522,8 @@ export class Runner {
   }
 
   /** Runs a task about one filter. If its record names a schema that the worker lacks, it runs again with that. */
-  private async task<T>(
-    task: ValidateTask | DefineTask | TestTask,
+  async task<T>(
+    task: Exclude<Extract<OneTask, { filter: unknown }>, { kind: 'describe' }>,
     registry: Registry,
     { shard, arrivedAtMs, rights }: TaskAsker,
     signal: AbortSignal,

@@ -32,6 +32,7 @@ import type { Warning } from '../wire/warnings.js';
 import type { LogState, ReaderPlace } from '../core/same-log.js';
 import type { CountedRows, CountedRun, DeliveredRecord, PlainPage } from './pages/plain-page.js';
 import type { SchemaSpec, RowField, RowSpec, FilterTextSpec, ScanSpec, SearchSpec } from './plan/spec.js';
+import type { WatchTask } from './drift/drift-task.js';
 import type { FetchJob } from './fetch/fetch-task.js';
 import type { ViewJob } from './fetch/view-task.js';
 import type { TrialFound, TrialTerms } from './trial/trial-task.js';
@@ -540,6 +541,7 @@ export type WorkerTask = (
   | FetchTask
   | ViewTask
   | DescribeTask
+  | WatchTask
   | BodyTask
 ) & {
   /** Absent for the default schema registry. */

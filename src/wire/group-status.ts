@@ -92,6 +92,27 @@ const REPLICA_MEMBERS = {
   ),
 } as const;
 
+const SchemaDriftSchema = Type.Object(
+  {
+    detail: Type.String(),
+    steps: Type.Array(Type.String(), { description: 'What to do, in this order.' }),
+    fields: Type.Optional(Type.Array(Type.String(), { description: 'As CEL writes them.' })),
+    partition_id: Figure('With `offset` and `at_micros`: about where it began.'),
+    offset: Type.Optional(Uint53),
+    at_micros: Type.Optional(Uint53),
+  },
+  {
+    description:
+      'The newest records have changed in a field that is tested or hidden. Without `filter:read` and a permission on ' +
+      'the topic that has the records, it names no field and no place.',
+  },
+);
+
+const DriftMembersSchema = Type.Object({
+  schema_drift: Type.Optional(SchemaDriftSchema),
+  drift_not_watched: Type.Optional(Type.String({ description: "Why this replica can't look for schema drift." })),
+});
+
 const GroupMemberSchema = Type.Object({
   member_id: Type.String(),
   client_id: Type.Optional(Type.String({ description: 'Only Kafka knows it, like the host.' })),
@@ -167,6 +188,7 @@ const GroupStatusSchema = Type.Object({
   ...PlaceRisksSchema.properties,
   ...MembershipSchema.properties,
   ...REPLICA_MEMBERS,
+  ...DriftMembersSchema.properties,
 });
 
 const { lag, problem, stuck, last_fault } = SHARED_MEMBERS;
@@ -205,6 +227,7 @@ export const ViewFiguresSchema = Type.Object({
     Type.Object(LagProblemSchema.properties, { description: 'Why groups may be missing.' }),
   ),
   ...REPLICA_MEMBERS,
+  ...DriftMembersSchema.properties,
 });
 
 export const GroupListSchema = Type.Object(
@@ -216,6 +239,8 @@ export const GroupListSchema = Type.Object(
 );
 
 export type LagProblem = Type.Static<typeof LagProblemSchema>;
+export type SchemaDrift = Type.Static<typeof SchemaDriftSchema>;
+export type DriftMembers = Type.Static<typeof DriftMembersSchema>;
 export type GroupFault = Type.Static<typeof GroupFaultSchema>;
 export type PartitionWait = Type.Static<typeof PartitionWaitSchema>;
 export type PartitionStatus = Type.Static<typeof PartitionStatusSchema>;

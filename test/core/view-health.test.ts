@@ -109,6 +109,7 @@ const CASES: readonly (readonly [string, object, string, string, string, string]
     'warn ACLs not checked',
     'ok',
   ],
+  ['schema_drift', { schema_drift: { detail: 'No.' } }, 'schema drift', 'warning', 'warn schema drift', 'drifted'],
   ['tenant_left', warned('tenant_left'), 'lost its tenant', 'warning', 'warn lost its tenant', 'ok'],
   ['not_measured', { groups_problem: DOWN }, 'not measured', 'warning', 'warn not measured', 'unmeasured'],
   ['not_measured', reader({ problem: DOWN }), 'not measured', 'warning', 'warn not measured', 'unmeasured'],

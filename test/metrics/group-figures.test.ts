@@ -39,6 +39,7 @@ it('counts a Kafka group as unmeasured only if the broker failed it', () => {
   expect(figures.series().groups).toEqual([
     [{ state: 'ok' }, 2],
     [{ state: 'stuck' }, 0],
+    [{ state: 'drifted' }, 0],
     [{ state: 'unmeasured' }, 1],
   ]);
 });
@@ -97,6 +98,7 @@ it("gives a view metrics of its own, and none of a group's", async () => {
     'winnow_view_stuck_offset{stream="kafka",view="eu",partition="0",reason="malformed"} 5',
     'winnow_view_waiting_offset{stream="kafka",view="eu",partition="1",reason="schema_pending"} 8',
     'winnow_views{state="broken"} 1',
+    'winnow_views{state="drifted"} 0',
     'winnow_views{state="ok"} 0',
     'winnow_views{state="paused"} 1',
     'winnow_views{state="stuck"} 1',

@@ -19,6 +19,8 @@ const CONTRACT_NAMES = [
   'group_match_lag',
   'group_partitions_at_risk',
   'match_lag_bytes_total',
+  'drift_watch_bytes_total',
+  'drift_watch_seconds_total',
   'group_estimated_matches_left',
   'group_stuck_offset',
   'group_waiting_offset',

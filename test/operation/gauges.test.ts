@@ -6,7 +6,7 @@ import type { AppOptions } from '../../src/http/app-options.js';
 import { GroupGauges } from '../../src/http/group-gauges.js';
 import { Metrics } from '../../src/metrics/metrics.js';
 
-const FIGURES = ['ok', 'stuck', 'unmeasured'].map((state) => `groups{state="${state}"} 0`);
+const FIGURES = ['ok', 'stuck', 'drifted', 'unmeasured'].map((state) => `groups{state="${state}"} 0`);
 
 it('figures are absent before the first round, after one that failed, and when the next is overdue', async () => {
   const metrics = new Metrics('0.1.0', 1, [], () => ({ queueDepth: 0, workersBusy: 0, workersIdle: 1 }));

@@ -69,6 +69,7 @@ function listRow(status: GroupStatus, partition: Partial<PartitionStatus>): stri
   }
   if (wait !== undefined) notes.push(`waits at ${wait.offset}: ${faultText(wait)}`);
   if (status.mostly_left_out === true) notes.push('the group leaves out nearly all records');
+  if (status.schema_drift) notes.push('schema drift: see "winnow group show"');
   if (status.may_miss?.some(({ partitions }) => partitions.includes(partition_id!)))
     notes.push('may miss matches: see "winnow group show"');
   if (floor !== undefined) notes.push(`no commit yet; began at ${floor}`);
@@ -161,7 +162,9 @@ export function statusMembers(
   ownAdvice?: (fault: NamedFault, skip: string) => string[] | undefined,
 ): PrintedMember[] {
   const { listener, partitions, waiting = [], left_out: leftOut, examined, unvalidated } = status;
-  const members: PrintedMember[] = [];
+  const { schema_drift: drift, drift_not_watched: unwatched } = status;
+  const members: PrintedMember[] = [['drift', drift?.detail], ...(drift?.steps ?? []).map(adviceMember)];
+  members.push(['note', unwatched && `It isn't watched for schema drift. ${unwatched}`]);
   if (listener !== undefined) {
     members.push(
       ['counts', 'records and bytes since the service started, on the replica that answered'],

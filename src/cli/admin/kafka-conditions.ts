@@ -1,4 +1,5 @@
 /** Words the conditions of views and groups for `winnow kafka check`. */
+import { commandText } from '../../core/shell-word.js';
 import { type Condition, conditionsOf } from '../../core/view-health.js';
 import type { GroupStatus } from '../../wire/group-status.js';
 import type { ViewStatus } from '../../wire/views.js';
@@ -41,6 +42,8 @@ function readerTexts(
   if (code === 'stuck') return stuckTexts(status, subject, told);
   if (code === 'waits') return waitTexts(status, subject);
   if (code === 'mostly_left_out') return [mostlyLeftOutText(status, subject)];
+  if (code === 'schema_drift')
+    return [`${subject.title}: ${detail} For the steps: ${commandText(`winnow ${subject.kind} show`, subject.names)}`];
   if (code !== 'may_miss') return undefined;
   return [
     `Group ${group} may miss matches of ${'name' in status ? `the view ${status.name}` : status.topic}. ${detail}`,

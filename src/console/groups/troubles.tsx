@@ -42,6 +42,9 @@ function viewNotesOf(view: ViewStatus): string[] {
 
 function notesOf(status: GroupOrViewStatus): string[] {
   const notes = isView(status) ? viewNotesOf(status) : [];
+  const { schema_drift: drift, drift_not_watched: unwatched } = status;
+  if (drift) notes.push([drift.detail, ...drift.steps].join('\n'));
+  if (unwatched) notes.push(`It isn't watched for schema drift. ${unwatched}`);
   for (const { partition_id, offset, ...wait } of status.waiting ?? [])
     notes.push(`Partition ${partition_id} waits at offset ${offset}: ${faultText(wait)}\n${faultAdvice(wait)}`);
   const share = status.mostly_left_out ? 'Nearly all' : 'Some';

@@ -43,6 +43,7 @@ import { explained, PREVIEW_REPLY, TEST_REPLY } from './filters.js';
 import { lagMeasurementOf, lastPlaceOf } from './group-log.js';
 import { DELETIONS, RECORD, SATELLITES, SEGMENTS } from './openapi-examples.js';
 import { withMoreWarnings, withoutSegments, withWarnings } from './warnings.js';
+import { driftMembers } from './view-status.js';
 
 /** A group is visible to its consumers, its administrators and its broker. */
 const SEE_GROUP: readonly Action[] = ['source:read', 'filter:read', 'filter:admin', 'broker'];
@@ -340,8 +341,10 @@ async function listGroups(
     trace.permit(['source:read'], group);
     const one = await progress.of(group);
     const status = one && (await lags.measure(one));
-    if (status !== undefined)
-      groups.push({ ...status, ...(await runningOf(call, one)), ...(isOne && (await membersOf(status))) });
+    if (status !== undefined) {
+      const members = isOne && (await membersOf(status));
+      groups.push({ ...status, ...driftMembers(call, group, status), ...(await runningOf(call, one)), ...members });
+    }
     lastId = identity;
   }
   return { groups };

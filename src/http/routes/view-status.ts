@@ -1,5 +1,5 @@
 /** Puts the status of views together, from the catalog, the broker and this replica. */
-import type { ViewProgress } from '../../catalog/catalog.js';
+import type { GroupKey, ViewProgress } from '../../catalog/catalog.js';
 import { inView, validationOf } from '../../catalog/selection.js';
 import { notPrivateWarning } from '../../catalog/views/hiding.js';
 import type { KnownGroup, StoredView, TopicHistory, ViewName } from '../../catalog/views/view.js';
@@ -13,7 +13,7 @@ import { unjudgedRowProblems } from '../../status/unjudged-rows.js';
 import type { AskedBases } from '../../views/acls.js';
 import { fallOf } from '../../positions/falls.js';
 import { deletionWarning } from '../../views/other-winnow.js';
-import type { ViewFigures } from '../../wire/group-status.js';
+import type { DriftMembers, ViewFigures } from '../../wire/group-status.js';
 import type { ViewStatus } from '../../wire/views.js';
 import type { Warning } from '../../wire/warnings.js';
 import type { KafkaSide } from '../app-options.js';
@@ -122,11 +122,24 @@ export async function statusesOf(
       ...(warnings.length > 0 && { warnings }),
       ...(state !== 'deleted' && { fetching }),
       ...(access && { access }),
+      ...(status.faults_of === undefined && driftMembers(call, viewKey(stream, status.name), status)),
       ...(status.byte_rate !== undefined &&
         call.groupMonitor!.byteRates.isThrottled(status.name) && { throttled: true as const }),
     };
   });
   return withSharedStops(call, whole);
+}
+
+/** A drift tells of the filter and of the records that it rejects, so its details take a permission on both. */
+export function driftMembers(
+  { kafka, trace: { caller } }: RouteCall,
+  key: GroupKey,
+  user: Pick<StoredView, 'topic' | 'binding'>,
+): DriftMembers {
+  const base = viewKey(key.stream, user.topic);
+  const isTold =
+    caller === undefined || (mayDo(caller, 'filter:read', key) && SEE_VIEW.some((action) => mayDo(caller, action, base)));
+  return kafka?.drift.membersOf(key, user, isTold) ?? {};
 }
 
 export function warningsInStatus(view: StoredView & Pick<ViewStatus, 'revision'>): Warning[] {

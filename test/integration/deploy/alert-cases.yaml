@@ -306,6 +306,18 @@ tests:
         eval_time: 20m
         exp_samples: [{ labels: '{alertname="WinnowViewNotPrivate"}', value: 1 }]
 
+  - name: schema drift of a view or a group fires at once, and ends with it
+    interval: 1m
+    input_series:
+      - { series: 'up{job="winnow", instance="a"}', values: 1x30 }
+      - { series: 'winnow_view_conditions{instance="a", code="schema_drift"}', values: 0x4 1000x4 0x20 }
+      - { series: 'winnow_view_conditions{instance="b", code="schema_drift"}', values: 0x5 1000x3 0x20 }
+      - { series: 'winnow_groups{instance="a", state="drifted"}', values: 0x14 1x4 0x10 }
+    promql_expr_test:
+      - { expr: *firing, eval_time: 5m, exp_samples: [{ labels: '{alertname="WinnowSchemaDrift"}', value: 1 }] }
+      - { expr: *firing, eval_time: 12m, exp_samples: [] }
+      - { expr: *firing, eval_time: 15m, exp_samples: [{ labels: '{alertname="WinnowSchemaDrift"}', value: 1 }] }
+
   - name: a group that may miss matches fires once, but not while it is new
     interval: 1m
     input_series:

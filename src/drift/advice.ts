@@ -1,0 +1,121 @@
+/**
+ * Says what a drift means for one view or group, and how to get what it has missed.
+ *
+ * Invariant: a filter that is offered gives each old record its old verdict, and a new one the verdict that it would
+ * have had in the old form. If the records don't prove that, none is offered.
+ */
+import { tableFormOf } from '../core/options/filter-options.js';
+import { commandText, shellWord } from '../core/shell-word.js';
+import { covers, pathsOf, touches } from '../scan/plan/field-lists.js';
+import type { SchemaDrift } from '../wire/group-status.js';
+import type { FoundDrift } from './partition-watch.js';
+import type { WatchedFilter } from './watched-filters.js';
+
+export const WITHHELD: SchemaDrift = {
+  detail: 'The newest records have changed in a field that is tested or hidden.',
+  steps: ['To see which, you need filter:read here, and a permission on the topic that has the records.'],
+};
+
+/** Partitions and producers don't all change at once, so a group goes back this much further. */
+const RESET_MARGIN_MS = 3_600_000;
+
+/** The changes that a status names. An envelope changes every field. */
+const CHANGES_SHOWN = 4;
+
+/** False if the filter doesn't have the field with this `key`, or allows for its new form. */
+export function isConcerned({ fields, spec, binding }: WatchedFilter, key: string, drift: FoundDrift): boolean {
+  const field = fields.get(key);
+  if (field === undefined || (drift.isOpenEnded && binding.bound_at_micros / 1000 > drift.arrivedAtMs)) return false;
+  const { successor } = drift;
+  if (!('hidden' in field)) {
+    const place = JSON.stringify(successor?.place);
+    return ![...fields.values()].some((one) => 'place' in one && JSON.stringify(one.place) === place);
+  }
+  const paths = pathsOf(spec);
+  const kept = paths.filter(({ list }) => list === 'keep');
+  const [now] = pathsOf({ hide: [successor?.listed ?? field.hidden] });
+  if (successor && paths.some((path) => path.list !== 'keep' && covers(path, now!))) return false;
+  // `keep` lets a new name through only inside an object that it keeps whole.
+  return kept.length === 0 || kept.some((path) => touches(now!, path) && path.steps.length < now!.steps.length);
+}
+
+/** `all` are the drifts of the filter's topic, by the key of the field. */
+export function driftOf(filter: WatchedFilter, all: ReadonlyMap<string, FoundDrift>): SchemaDrift | undefined {
+  const [tested, hidden]: [FoundDrift[], FoundDrift[]] = [[], []];
+  for (const [key, field] of filter.fields) {
+    const drift = all.get(key);
+    if (drift && isConcerned(filter, key, drift)) ('hidden' in field ? hidden : tested).push(drift);
+  }
+  const drifts = [...hidden, ...tested];
+  const [first] = drifts.toSorted((a, b) => a.timeMs - b.timeMs);
+  if (first === undefined) return undefined;
+  const { partition, offset, timeMs } = first;
+  const changes = [...new Set(drifts.map(({ change }) => change))].slice(0, CHANGES_SHOWN);
+  const sentences = [
+    `The newest records of ${filter.topic} ${changes.join('; and they ')}.`,
+    `That began near offset ${offset} of partition ${partition}${timeMs > 0 ? `, at ${timeText(timeMs)}` : ''}.`,
+    hidden.length > 0 && 'A hidden field may now be delivered under another name.',
+    tested.length > 0 && 'The filter may miss matches, or select wrong records.',
+  ];
+  return {
+    detail: sentences.filter(Boolean).join(' '),
+    steps: [...changeSteps(filter, tested, hidden), ...(tested.length > 0 ? rewindSteps(filter, timeMs) : [])],
+    fields: [...new Set(drifts.map(({ field }) => field))],
+    partition_id: partition,
+    offset,
+    ...(timeMs > 0 && { at_micros: timeMs * 1000 }),
+  };
+}
+
+function changeSteps(filter: WatchedFilter, tested: readonly FoundDrift[], hidden: readonly FoundDrift[]): string[] {
+  const { key, view, spec, revision } = filter;
+  if (view?.tenant) return ['Adapt the tenants\' table in its file to the new records, and run "winnow apply".'];
+  const change = (...flags: string[]): string =>
+    view
+      ? commandText('winnow view change', [view.name], ...flags)
+      : commandText('winnow group configure', [key.stream, key.topic, key.group], '--replace', ...flags);
+  const steps: string[] = [];
+  if (hidden.length > 0) {
+    const paths = new Set([...(spec.hide ?? []), ...hidden.map(({ successor }) => successor?.listed ?? 'NEW_NAME')]);
+    steps.push(`To hide the new name too: ${change(`--hide ${shellWord([...paths].join(','))}`)}`);
+    if (hidden.every(({ isOpenEnded }) => isOpenEnded)) steps.push('If the field is just gone, the next change of the view ends this warning.');
+  }
+  if (tested.length === 0) return steps;
+  if (tableFormOf(revision.beside))
+    return [...steps, 'To repair the table, follow "Rename a column" in docs/guides/copy-part-of-a-table.md.'];
+  const text = filterForBoth(filter, tested);
+  if (text !== undefined) return [...steps, `To read both forms: ${change(`--where ${shellWord(text)}`)}`];
+  const example = 'as in (has(old) ? old : new) == 1, and check all other fields that it tests or hides';
+  return [...steps, `Ask the producer what has changed. Make the filter read both forms, ${example}: ${change('--where FILTER')}`];
+}
+
+function filterForBoth({ spec, fields }: WatchedFilter, drifts: readonly FoundDrift[]): string | undefined {
+  const all = [...fields.values()];
+  // An optional field may have moved too, unnoticed. `!has(secret)` would then pass what it kept out.
+  const mayLeak =
+    (drifts.some(({ successor }) => successor) && all.some((one) => 'place' in one && one.isOptional)) ||
+    (drifts.some(({ isMoved }) => isMoved) && all.some((one) => 'hidden' in one));
+  if (spec.dialect !== 'cel' || mayLeak || drifts.some(({ either }) => either === undefined)) return undefined;
+  const byField = new Map(drifts.map(({ field, either }) => [field, either!]));
+  const names = [...byField.keys()].map((field) => field.replaceAll(/[^\w]/g, '\\$&')).join('|');
+  // The text is canonical, so a field has one spelling. Quoted texts are matched only to pass over them.
+  const pattern = new RegExp(`(?<![\\w.]|has\\()(?:${names})(?![\\w(])|"(?:[^"\\\\]|\\\\.)*"`, 'g');
+  return spec.text.replaceAll(pattern, (found) => byField.get(found) ?? found);
+}
+
+function rewindSteps({ key, view, revision }: WatchedFilter, timeMs: number): string[] {
+  if (tableFormOf(revision.beside)) return [];
+  const start = 'To get what was missed, stop the consumers. Then';
+  if (view === undefined) {
+    const to = timeMs > RESET_MARGIN_MS ? timeText(timeMs - RESET_MARGIN_MS) : 'earliest';
+    const names = [key.stream, key.topic, key.group];
+    return [`${start}: ${commandText('winnow group reset', names, `--partition all --to ${to}`)}`];
+  }
+  const history = commandText('winnow view history', [view.name]);
+  const rewind = commandText('winnow view rewind', [view.name], '--group GROUP --to-change NUMBER');
+  return [`${start} take the last change before the drift from "${history}": ${rewind}`];
+}
+
+function timeText(timeMs: number): string {
+  return new Date(timeMs).toISOString().replace(/\.\d+/, '');
+}

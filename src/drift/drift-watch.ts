@@ -1,0 +1,209 @@
+/**
+ * Notices when the records of a topic change under its views and filtered groups (docs/operating/monitoring.md "Schema
+ * drift"). All filters that read a topic alike share one look at each partition that has new records.
+ *
+ * Invariants:
+ * - It has no part in any fetch, and a status only reads what the last round has found.
+ * - It reads a topic only where the operator has agreed, by `kafka.fetch_once` or `kafka.private_bases`.
+ */
+import type { Catalog, GroupKey } from '../catalog/catalog.js';
+import type { KafkaTopics } from '../catalog/views/views.js';
+import type { ListenerSettings } from '../config/listener-settings.js';
+import type { Clock } from '../core/clock.js';
+import { asRefusal, Refusal } from '../core/error-codes.js';
+import * as limits from '../core/limits/drift-limits.js';
+import { LOOKUP_ANSWER_MS_MAX } from '../core/limits/status-limits.js';
+import { RecentlyUsed } from '../core/recently-used.js';
+import { abortedBy } from '../run/abort.js';
+import type { DriftReply, SampledRecord, WatchedField } from '../scan/drift/drift-task.js';
+import type { LogChunk } from '../source/remote/log-chunk.js';
+import type { Range, TopicRanges } from '../source/remote/remote-log.js';
+import { repeat } from '../views/repeat.js';
+import type { Binding } from '../wire/catalog.js';
+import type { DriftMembers } from '../wire/group-status.js';
+import { driftOf, isConcerned, WITHHELD } from './advice.js';
+import { bytesOf, type FoundDrift, PartitionWatch } from './partition-watch.js';
+import { revisionKey, type RunTask, type WatchedFilter, WatchedFilters } from './watched-filters.js';
+
+export interface DriftWatchOptions {
+  readonly settings: Pick<ListenerSettings, 'stream' | 'fetch_once' | 'drift_interval'>;
+  readonly catalog: Pick<Catalog, 'progress' | 'revision'>;
+  readonly clock: Clock;
+  readonly stopped: AbortSignal;
+  readonly run: RunTask;
+  unixMs(): number;
+  topics(): Promise<KafkaTopics>;
+  isPrivateBase(topic: string): boolean;
+  /** Returns a lookup whose questions share their requests. */
+  lookup(): { ranges(name: { topic: string; isCommitted: boolean }): Promise<TopicRanges> };
+  read(topic: string, partition: number, from: number, bytesMax: number, signal: AbortSignal): Promise<LogChunk>;
+  onWork(bytes: number, workerMs: number): void;
+  warn(fields: object, message: string): void;
+  onFault(fault: unknown): void;
+}
+
+/** One topic, as some filters read it. */
+interface Base {
+  readonly name: string;
+  readonly topic: string;
+  filters: WatchedFilter[];
+  fields: Map<string, WatchedField>;
+  /** Those of `fields`. It is the same list until they change. */
+  keys: readonly string[];
+  id?: string | undefined;
+  partitions: PartitionWatch[];
+  /** By the key of the field: its earliest drift in any partition. */
+  drifts: Map<string, FoundDrift>;
+  /** The changes that the log has told of, and that last. */
+  told: ReadonlySet<string>;
+  failure?: { readonly detail: string; readonly retryAtMs: number } | undefined;
+}
+
+export class DriftWatch {
+  readonly #options: DriftWatchOptions;
+  readonly #filters: WatchedFilters;
+  readonly #samples = new RecentlyUsed<readonly SampledRecord[]>(limits.DRIFT_SAMPLES_KEPT, limits.DRIFT_SAMPLES_BYTES_MAX);
+  #listed: readonly WatchedFilter[] = [];
+  #bases = new Map<string, Base>();
+  /** By {@link nameOf} the view or group. */
+  #users = new Map<string, readonly [WatchedFilter, Base]>();
+  #turns = 0;
+  #spent = { bytes: 0, workerMs: 0 };
+
+  constructor(options: DriftWatchOptions) {
+    this.#options = options;
+    this.#filters = new WatchedFilters(options.catalog, options.settings.stream, options.run);
+  }
+
+  async run(): Promise<void> {
+    const { stopped, settings, onFault } = this.#options;
+    const restMs = (): number => settings.drift_interval;
+    if (restMs() > 0) await repeat(stopped, () => this.round(), restMs, onFault);
+  }
+
+  /** For the status of a view or group on `topic`. Without `isTold`, it names no field, place or time. */
+  membersOf(key: GroupKey, { topic, binding }: { topic: string; binding?: Binding }, isTold: boolean): DriftMembers {
+    const { stream, drift_interval } = this.#options.settings;
+    if (binding === undefined || key.stream !== stream || drift_interval === 0) return {};
+    if (!this.#mayRead(topic))
+      return { drift_not_watched: `Winnow reads ${topic} for that only with kafka.fetch_once = true, or if kafka.private_bases has it.` };
+    const [filter, base] = this.#users.get(nameOf(key)) ?? [];
+    if (filter === undefined || base === undefined) return {};
+    const keys = [...filter.fields.keys()];
+    const tooMany = `The filters of ${topic} have more than ${limits.DRIFT_FIELDS_MAX} fields in all.`;
+    const why = base.failure?.detail ?? (keys.every((one) => base.fields.has(one)) ? undefined : tooMany);
+    // The next round judges a filter that has just changed.
+    const drift = revisionKey(binding) === revisionKey(filter.binding) ? driftOf(filter, base.drifts) : undefined;
+    return { ...(drift && { schema_drift: isTold ? drift : WITHHELD }), ...(why && { drift_not_watched: why }) };
+  }
+
+  /** Calls must not overlap. */
+  async round(): Promise<void> {
+    const { topics, lookup, clock, onWork } = this.#options;
+    this.#regroup(await this.#filters.of(await topics(), (topic) => this.#mayRead(topic)));
+    const offsets = lookup();
+    const isTried = ({ keys, failure }: Base): boolean => keys.length > 0 && clock.nowMs() >= (failure?.retryAtMs ?? 0);
+    const dueIn = async (base: Base) => {
+      const ranges = await offsets.ranges({ topic: base.topic, isCommitted: true }).catch(asRefusal);
+      // The status has a problem of its own for a base that is missing or unreachable.
+      if (ranges instanceof Refusal) return [];
+      if (ranges.id !== base.id) Object.assign(base, { id: ranges.id, partitions: [] });
+      return ranges.partitions.flatMap((range, partition) => {
+        const watch = (base.partitions[partition] ??= new PartitionWatch(partition));
+        return range instanceof Refusal || !watch.isDue(range, base.keys) ? [] : { base, watch, range };
+      });
+    };
+    const due = (await Promise.all([...this.#bases.values()].filter(isTried).map(dueIn))).flat();
+    const spent = (this.#spent = { bytes: 0, workerMs: 0 });
+    const { partitions, bytes, workerMs } = limits.DRIFT_ROUND;
+    for (const { base, watch, range } of due.sort((a, b) => a.watch.turn - b.watch.turn).slice(0, partitions)) {
+      if (spent.bytes >= bytes || spent.workerMs >= workerMs) break;
+      if (!isTried(base)) continue;
+      watch.turn = ++this.#turns;
+      const refusal = await this.#look(base, watch, range).catch(asRefusal);
+      const retryAtMs = clock.nowMs() + (refusal?.problem.retryable ? 0 : limits.DRIFT_RETRY_MS);
+      base.failure = refusal && { detail: refusal.problem.detail, retryAtMs };
+      // A broker that is down would take its time for each partition.
+      if (refusal?.problem.retryable) break;
+    }
+    onWork(spent.bytes, spent.workerMs);
+    for (const base of this.#bases.values()) this.#sumUp(base);
+  }
+
+  #mayRead(topic: string): boolean {
+    return this.#options.settings.fetch_once || this.#options.isPrivateBase(topic);
+  }
+
+  #regroup(filters: readonly WatchedFilter[]): void {
+    if (filters === this.#listed) return;
+    const bases = new Map<string, Base>();
+    this.#listed = filters;
+    this.#users = new Map();
+    for (const filter of filters) {
+      const { topic, reading } = filter;
+      const name = `${topic} ${reading}`;
+      const known = this.#bases.get(name) ?? { name, topic, keys: [], partitions: [], drifts: new Map(), told: new Set() };
+      const base: Base = bases.get(name) ?? { ...known, filters: [], fields: new Map() };
+      bases.set(name, base);
+      base.filters.push(filter);
+      for (const [key, field] of filter.fields) if (base.fields.size < limits.DRIFT_FIELDS_MAX) base.fields.set(key, field);
+      this.#users.set(nameOf(filter.key), [filter, base]);
+    }
+    for (const base of bases.values()) {
+      if (base.keys.length !== base.fields.size || base.keys.some((key) => !base.fields.has(key)))
+        base.keys = [...base.fields.keys()];
+    }
+    this.#bases = bases;
+  }
+
+  async #look({ name, topic, id, keys, fields, filters }: Base, watch: PartitionWatch, range: Range): Promise<undefined> {
+    const { read, run, stopped, unixMs } = this.#options;
+    const task = { kind: 'drift', filter: filters[0]!.spec, schemas: [], fields: keys.map((key) => fields.get(key)!) } as const;
+    const sampleKey = `${name} ${id} ${watch.partition}`;
+    const sample = await watch.look(
+      {
+        range,
+        keys,
+        unixMs: unixMs(),
+        read: async (from) => {
+          const ending = abortedBy([stopped], LOOKUP_ANSWER_MS_MAX);
+          const reading = read(topic, watch.partition, from, limits.DRIFT_WINDOW_BYTES, ending.signal);
+          const { bytes, aborted, nextOffset } = await reading.finally(() => ending.abort());
+          this.#spent.bytes += bytes.length;
+          return { bytes, aborted, nextOffset, from };
+        },
+        compare: async (terms) => {
+          const reply = await run<DriftReply>({ ...task, ...terms });
+          this.#spent.workerMs += reply.spentMs;
+          return reply;
+        },
+      },
+      this.#samples.get(sampleKey),
+    );
+    this.#samples.set(sampleKey, sample, bytesOf(sample));
+  }
+
+  /** Logs each change once, however many filters and partitions it concerns. */
+  #sumUp(base: Base): void {
+    const found = base.partitions.flatMap(({ drifts }) => [...drifts]);
+    base.drifts = new Map(found.sort(([, a], [, b]) => b.timeMs - a.timeMs || b.partition - a.partition));
+    const told = new Set<string>();
+    for (const [key, drift] of base.drifts) {
+      const { field, change, partition, offset } = drift;
+      const concerned = base.filters.filter((filter) => isConcerned(filter, key, drift));
+      if (concerned.length === 0) continue;
+      if (!base.told.has(field) && !told.has(field)) {
+        const views = concerned.filter(({ view }) => view).length;
+        const facts = { topic: base.topic, field, partition, offset, views, groups: concerned.length - views };
+        const advice = '"winnow kafka check" names the views and groups, and says what to do.';
+        this.#options.warn({ ...facts, detail: `The newest records ${change}.`, advice }, 'schema drift');
+      }
+      told.add(field);
+    }
+    base.told = told;
+  }
+}
+
+function nameOf({ topic, group }: GroupKey): string {
+  return `${topic} ${group}`;
+}

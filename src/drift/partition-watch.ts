@@ -1,0 +1,127 @@
+/**
+ * Follows one partition for the filters that read it alike. Its sample has the newest records, and ever fewer of the
+ * earlier ones. A first sample comes from the log alone, so a restart or another replica finds the same drift.
+ *
+ * Invariant: a drift stays until newer records have the field again, even if the old ones are gone.
+ */
+import { asRefusal, Refusal } from '../core/error-codes.js';
+import {
+  DRIFT_BISECTIONS_MAX,
+  DRIFT_SAMPLE_BYTES_MAX,
+  DRIFT_SAMPLE_RECORDS,
+  DRIFT_WINDOW_RECORDS,
+} from '../core/limits/drift-limits.js';
+import type { Drift, DriftReply, DriftTask, SampledRecord } from '../scan/drift/drift-task.js';
+import type { Range } from '../source/remote/remote-log.js';
+
+export interface FoundDrift extends Drift {
+  readonly partition: number;
+  /** When this replica saw it arrive, or else its first record's time. */
+  readonly arrivedAtMs: number;
+}
+
+/** What one look needs. */
+export interface Look {
+  readonly range: Range;
+  /** The keys of the fields that `compare` judges, in its order. */
+  readonly keys: readonly string[];
+  readonly unixMs: number;
+  read(from: number): Promise<DriftTask['chunks'][number]>;
+  compare(terms: Pick<DriftTask, 'sample' | 'chunks' | 'wasSteady'>): Promise<DriftReply>;
+}
+
+/** A first sample also has the records that lie these shares of the log before its end. */
+const EARLIER_SHARES = [1, 1 / 2, 1 / 16];
+
+export class PartitionWatch {
+  readonly partition: number;
+  /** By the key of the field. */
+  drifts: ReadonlyMap<string, FoundDrift> = new Map();
+  /** The number of its last look among all. */
+  turn = 0;
+  #next = 0;
+  #keys: readonly string[] = [];
+  /** Where the log ended at the first look for these keys. */
+  #firstEnd = 0;
+
+  constructor(partition: number) {
+    this.partition = partition;
+  }
+
+  isDue({ start, end }: Range, keys: readonly string[]): boolean {
+    return start < end && (end !== this.#next || keys !== this.#keys);
+  }
+
+  /** Returns the sample for the next look. */
+  async look(look: Look, kept: readonly SampledRecord[] = []): Promise<readonly SampledRecord[]> {
+    const { range, keys } = look;
+    // A new leader may have cut the log.
+    let sample: readonly SampledRecord[] = kept.filter(({ offset }) => offset < range.end);
+    const isFirst = sample.length === 0;
+    if (keys !== this.#keys) this.#firstEnd = range.end;
+    const newest = Math.max(range.start, range.end - DRIFT_WINDOW_RECORDS, isFirst ? 0 : this.#next);
+    const chunks = [];
+    for (const share of isFirst ? EARLIER_SHARES : []) {
+      const from = Math.floor(range.end - share * (range.end - range.start));
+      // Old records may be in remote storage that is slow.
+      const chunk = from < newest ? await look.read(from).catch(asRefusal) : undefined;
+      if (chunk !== undefined && !(chunk instanceof Refusal)) chunks.push(chunk);
+    }
+    if (newest < range.end) chunks.push(await look.read(newest));
+    const compare = async (some: DriftTask['chunks'], wasSteady: boolean): Promise<number | undefined> => {
+      const { added, verdicts, next } = await look.compare({ sample, chunks: some, wasSteady });
+      this.#note(look, verdicts);
+      sample = this.#thinned([...sample, ...added].sort((a, b) => a.offset - b.offset));
+      return next;
+    };
+    const known = this.drifts;
+    this.#next = (await compare(chunks, !isFirst && keys === this.#keys && known.size === 0)) ?? range.end;
+    this.#keys = keys;
+    for (const tried = new Set<number>(); tried.size < DRIFT_BISECTIONS_MAX; ) {
+      const from = [...this.drifts]
+        .flatMap(([key, drift]) => (known.has(key) ? [] : middleBefore(drift, sample)))
+        .find((offset) => offset >= range.start && !tried.has(offset));
+      if (from === undefined) break;
+      tried.add(from);
+      await compare([await look.read(from)], false);
+    }
+    return sample;
+  }
+
+  #note({ keys, unixMs }: Look, verdicts: DriftReply['verdicts']): void {
+    const drifts = new Map<string, FoundDrift>();
+    for (const [at, verdict] of verdicts.entries()) {
+      const known = this.drifts.get(keys[at]!);
+      if (typeof verdict === 'object') {
+        // Thinning the sample must not make the change seem later.
+        const { offsetBefore, offset, timeMs } = known && known.offset < verdict.offset ? known : verdict;
+        const arrivedAtMs = Math.min(known?.arrivedAtMs ?? unixMs, (offset < this.#firstEnd && timeMs) || unixMs);
+        drifts.set(keys[at]!, { ...verdict, offsetBefore, offset, timeMs, partition: this.partition, arrivedAtMs });
+      } else if (verdict === 'unsure' && known !== undefined) drifts.set(keys[at]!, known);
+    }
+    this.drifts = drifts;
+  }
+
+  /** Drops every second record, but not among the oldest, the newest, and those around a change. */
+  #thinned(sample: readonly SampledRecord[]): readonly SampledRecord[] {
+    const { length } = sample;
+    const isLarge = length > DRIFT_SAMPLE_RECORDS.max || bytesOf(sample) > DRIFT_SAMPLE_BYTES_MAX;
+    if (!isLarge || length <= DRIFT_SAMPLE_RECORDS.min) return sample;
+    const [drift] = this.drifts.values();
+    const reach = Math.floor(length / 8);
+    const marks = [0, length - 1 - reach, drift ? sample.findIndex(({ offset }) => offset >= drift.offset) : 0];
+    return this.#thinned(sample.filter((_, at) => at % 2 === 0 || marks.some((mark) => Math.abs(at - mark) <= reach)));
+  }
+}
+
+/** Returns where to read, to halve the widest gap of the sample in which the change may lie. Empty without a gap. */
+function middleBefore({ offsetBefore, offset }: Drift, sample: readonly SampledRecord[]): number[] {
+  const offsets = sample.map((one) => one.offset).filter((one) => offsetBefore <= one && one <= offset);
+  const gaps = offsets.slice(1).map((end, at) => ({ start: offsets[at]! + 1, length: end - offsets[at]! - 1 }));
+  const [{ start = 0, length = 0 } = {}] = gaps.sort((a, b) => b.length - a.length);
+  return length > 0 ? [start + Math.max(Math.floor((length - DRIFT_WINDOW_RECORDS) / 2), 0)] : [];
+}
+
+export function bytesOf(sample: readonly SampledRecord[]): number {
+  return sample.reduce((sum, { frame }) => sum + frame.length, 0);
+}
