@@ -212,11 +212,15 @@ function driftWatchOf(
     isPrivateBase: (topic) => privateProblems.whyUnlisted(topic) === undefined,
     lookup: () => new KafkaOffsetLookup(cluster, stopped),
     read: async (topic, partition, from, bytesMax, signal) =>
-      (await PartitionLog.open(cluster, { topic, partition, isCommitted: true }, signal, true)).read(from, bytesMax, signal),
+      (await PartitionLog.open(cluster, { topic, partition, isCommitted: true }, signal, true)).read(
+        from,
+        bytesMax,
+        signal,
+      ),
     run: (task) => {
-      const { runner } = running();
+      const { runner, listenersRegistry } = running();
       const asker = { shard: STATUS_SHARD, arrivedAtMs: PROCESS_CLOCK.nowMs() };
-      return runner.task(task, runner.registries.of(settings.stream), asker, stopped);
+      return runner.task(task, runner.registries.of(listenersRegistry), asker, stopped);
     },
     onWork: (bytes, workerMs) => metrics.recordDriftWatch(bytes, workerMs),
     warn: (fields, message) => log.warn(fields, message),

@@ -66,6 +66,7 @@ export interface Runtime<Pool extends TaskPool = TaskPool> {
   readonly registries: Registries<OpenRegistry>;
   /** That of the Kafka listener's cluster. */
   readonly fetched: FetchedSchemas | undefined;
+  readonly listenersRegistry: string | undefined;
   /** Stops the pool and disconnects from the brokers. Call `runner.drain` first to let scans finish their pages. */
   close(): Promise<void>;
 }
@@ -144,6 +145,7 @@ export async function startRuntime<Pool extends TaskPool>(options: RuntimeOption
     pool,
     registries,
     fetched,
+    listenersRegistry,
     close,
   };
 }

@@ -6,6 +6,7 @@
  */
 import { tableFormOf } from '../core/options/filter-options.js';
 import { commandText, shellWord } from '../core/shell-word.js';
+import { expressionEntry } from '../scan/plan/expression-entry.js';
 import { covers, pathsOf, touches } from '../scan/plan/field-lists.js';
 import type { SchemaDrift } from '../wire/group-status.js';
 import type { FoundDrift } from './partition-watch.js';
@@ -78,7 +79,8 @@ function changeSteps(filter: WatchedFilter, tested: readonly FoundDrift[], hidde
   if (hidden.length > 0) {
     const paths = new Set([...(spec.hide ?? []), ...hidden.map(({ successor }) => successor?.listed ?? 'NEW_NAME')]);
     steps.push(`To hide the new name too: ${change(`--hide ${shellWord([...paths].join(','))}`)}`);
-    if (hidden.every(({ isOpenEnded }) => isOpenEnded)) steps.push('If the field is just gone, the next change of the view ends this warning.');
+    if (hidden.every(({ isOpenEnded }) => isOpenEnded))
+      steps.push('If the field is just gone, the next change of the view ends this warning.');
   }
   if (tested.length === 0) return steps;
   if (tableFormOf(revision.beside))
@@ -86,7 +88,10 @@ function changeSteps(filter: WatchedFilter, tested: readonly FoundDrift[], hidde
   const text = filterForBoth(filter, tested);
   if (text !== undefined) return [...steps, `To read both forms: ${change(`--where ${shellWord(text)}`)}`];
   const example = 'as in (has(old) ? old : new) == 1, and check all other fields that it tests or hides';
-  return [...steps, `Ask the producer what has changed. Make the filter read both forms, ${example}: ${change('--where FILTER')}`];
+  return [
+    ...steps,
+    `Ask the producer what has changed. Make the filter read both forms, ${example}: ${change('--where FILTER')}`,
+  ];
 }
 
 function filterForBoth({ spec, fields }: WatchedFilter, drifts: readonly FoundDrift[]): string | undefined {
@@ -95,7 +100,8 @@ function filterForBoth({ spec, fields }: WatchedFilter, drifts: readonly FoundDr
   const mayLeak =
     (drifts.some(({ successor }) => successor) && all.some((one) => 'place' in one && one.isOptional)) ||
     (drifts.some(({ isMoved }) => isMoved) && all.some((one) => 'hidden' in one));
-  if (spec.dialect !== 'cel' || mayLeak || drifts.some(({ either }) => either === undefined)) return undefined;
+  if (spec.dialect !== expressionEntry('').dialect || mayLeak || drifts.some(({ either }) => either === undefined))
+    return undefined;
   const byField = new Map(drifts.map(({ field, either }) => [field, either!]));
   const names = [...byField.keys()].map((field) => field.replaceAll(/[^\w]/g, '\\$&')).join('|');
   // The text is canonical, so a field has one spelling. Quoted texts are matched only to pass over them.

@@ -62,7 +62,10 @@ interface Base {
 export class DriftWatch {
   readonly #options: DriftWatchOptions;
   readonly #filters: WatchedFilters;
-  readonly #samples = new RecentlyUsed<readonly SampledRecord[]>(limits.DRIFT_SAMPLES_KEPT, limits.DRIFT_SAMPLES_BYTES_MAX);
+  readonly #samples = new RecentlyUsed<readonly SampledRecord[]>(
+    limits.DRIFT_SAMPLES_KEPT,
+    limits.DRIFT_SAMPLES_BYTES_MAX,
+  );
   #listed: readonly WatchedFilter[] = [];
   #bases = new Map<string, Base>();
   /** By {@link nameOf} the view or group. */
@@ -77,8 +80,9 @@ export class DriftWatch {
 
   async run(): Promise<void> {
     const { stopped, settings, onFault } = this.#options;
-    const restMs = (): number => settings.drift_interval;
-    if (restMs() > 0) await repeat(stopped, () => this.round(), restMs, onFault);
+    const overrun = (): number => Math.min(this.#spent.workerMs / limits.DRIFT_ROUND.workerMs, limits.DRIFT_RESTS_MAX);
+    const restMs = (): number => settings.drift_interval * Math.max(overrun(), 1);
+    if (settings.drift_interval > 0) await repeat(stopped, () => this.round(), restMs, onFault);
   }
 
   /** For the status of a view or group on `topic`. Without `isTold`, it names no field, place or time. */
@@ -86,7 +90,9 @@ export class DriftWatch {
     const { stream, drift_interval } = this.#options.settings;
     if (binding === undefined || key.stream !== stream || drift_interval === 0) return {};
     if (!this.#mayRead(topic))
-      return { drift_not_watched: `Winnow reads ${topic} for that only with kafka.fetch_once = true, or if kafka.private_bases has it.` };
+      return {
+        drift_not_watched: `Winnow reads ${topic} for that only with kafka.fetch_once = true, or if kafka.private_bases has it.`,
+      };
     const [filter, base] = this.#users.get(nameOf(key)) ?? [];
     if (filter === undefined || base === undefined) return {};
     const keys = [...filter.fields.keys()];
@@ -97,8 +103,8 @@ export class DriftWatch {
     return { ...(drift && { schema_drift: isTold ? drift : WITHHELD }), ...(why && { drift_not_watched: why }) };
   }
 
-  /** Calls must not overlap. */
-  async round(): Promise<void> {
+  /** Returns true if it had to leave partitions to the next round. Calls must not overlap. */
+  async round(): Promise<boolean> {
     const { topics, lookup, clock, onWork } = this.#options;
     this.#regroup(await this.#filters.of(await topics(), (topic) => this.#mayRead(topic)));
     const offsets = lookup();
@@ -114,6 +120,7 @@ export class DriftWatch {
       });
     };
     const due = (await Promise.all([...this.#bases.values()].filter(isTried).map(dueIn))).flat();
+    const turnsBefore = this.#turns;
     const spent = (this.#spent = { bytes: 0, workerMs: 0 });
     const { partitions, bytes, workerMs } = limits.DRIFT_ROUND;
     for (const { base, watch, range } of due.sort((a, b) => a.watch.turn - b.watch.turn).slice(0, partitions)) {
@@ -128,6 +135,7 @@ export class DriftWatch {
     }
     onWork(spent.bytes, spent.workerMs);
     for (const base of this.#bases.values()) this.#sumUp(base);
+    return due.some(({ watch }) => watch.turn <= turnsBefore);
   }
 
   #mayRead(topic: string): boolean {
@@ -142,11 +150,19 @@ export class DriftWatch {
     for (const filter of filters) {
       const { topic, reading } = filter;
       const name = `${topic} ${reading}`;
-      const known = this.#bases.get(name) ?? { name, topic, keys: [], partitions: [], drifts: new Map(), told: new Set() };
+      const known = this.#bases.get(name) ?? {
+        name,
+        topic,
+        keys: [],
+        partitions: [],
+        drifts: new Map(),
+        told: new Set(),
+      };
       const base: Base = bases.get(name) ?? { ...known, filters: [], fields: new Map() };
       bases.set(name, base);
       base.filters.push(filter);
-      for (const [key, field] of filter.fields) if (base.fields.size < limits.DRIFT_FIELDS_MAX) base.fields.set(key, field);
+      for (const [key, field] of filter.fields)
+        if (base.fields.size < limits.DRIFT_FIELDS_MAX) base.fields.set(key, field);
       this.#users.set(nameOf(filter.key), [filter, base]);
     }
     for (const base of bases.values()) {
@@ -156,9 +172,13 @@ export class DriftWatch {
     this.#bases = bases;
   }
 
-  async #look({ name, topic, id, keys, fields, filters }: Base, watch: PartitionWatch, range: Range): Promise<undefined> {
+  async #look(
+    { name, topic, id, keys, fields, filters }: Base,
+    watch: PartitionWatch,
+    range: Range,
+  ): Promise<undefined> {
     const { read, run, stopped, unixMs } = this.#options;
-    const task = { kind: 'drift', filter: filters[0]!.spec, schemas: [], fields: keys.map((key) => fields.get(key)!) } as const;
+    const task = { kind: 'drift', filter: filters[0]!.spec, schemas: [] } as const;
     const sampleKey = `${name} ${id} ${watch.partition}`;
     const sample = await watch.look(
       {
@@ -173,9 +193,13 @@ export class DriftWatch {
           return { bytes, aborted, nextOffset, from };
         },
         compare: async (terms) => {
-          const reply = await run<DriftReply>({ ...task, ...terms });
-          this.#spent.workerMs += reply.spentMs;
-          return reply;
+          for (let verdicts: DriftReply['verdicts'] = []; ;) {
+            const left = keys.slice(verdicts.length).map((key) => fields.get(key)!);
+            const reply = await run<DriftReply>({ ...task, ...terms, fields: left });
+            this.#spent.workerMs += reply.spentMs;
+            verdicts = [...verdicts, ...reply.verdicts];
+            if (verdicts.length === keys.length) return { ...reply, verdicts };
+          }
         },
       },
       this.#samples.get(sampleKey),

@@ -77,7 +77,7 @@ export class PartitionWatch {
     const known = this.drifts;
     this.#next = (await compare(chunks, !isFirst && keys === this.#keys && known.size === 0)) ?? range.end;
     this.#keys = keys;
-    for (const tried = new Set<number>(); tried.size < DRIFT_BISECTIONS_MAX; ) {
+    for (const tried = new Set<number>(); tried.size < DRIFT_BISECTIONS_MAX;) {
       const from = [...this.drifts]
         .flatMap(([key, drift]) => (known.has(key) ? [] : middleBefore(drift, sample)))
         .find((offset) => offset >= range.start && !tried.has(offset));

@@ -14,7 +14,19 @@ const BODY_MS_PER_MIB = 1000;
 /** The tasks that take a single turn. */
 export type OneTask = Extract<
   WorkerTask,
-  { kind: 'validate' | 'define' | 'compare' | 'describe' | 'test' | 'list' | 'topic' | 'body' | 'drift' | 'filter_fields' }
+  {
+    kind:
+      | 'validate'
+      | 'define'
+      | 'compare'
+      | 'describe'
+      | 'test'
+      | 'list'
+      | 'topic'
+      | 'body'
+      | 'drift'
+      | 'filter_fields';
+  }
 >;
 
 /** Returns the time allowed for what such a task compiles or parses, in ms. */

@@ -23,13 +23,7 @@ import type { ExplainPlan, RangeInput } from '../scan/plan/plan-preview.js';
 import { withSchemas } from '../scan/plan/plan-schemas.js';
 import { plannedStarts, planScan, type ScanPlan } from '../scan/plan/plan.js';
 import type { FilterTextSpec } from '../scan/plan/spec.js';
-import type {
-  DefinedFilter,
-  ExplainJob,
-  ListTask,
-  TopicTask,
-  WorkerReply,
-} from '../scan/task.js';
+import type { DefinedFilter, ExplainJob, ListTask, TopicTask, WorkerReply } from '../scan/task.js';
 import { CONTROL_CELLS } from '../scan/task.js';
 import { readingUpTo } from '../source/remote/log-reading.js';
 import { type BodyTask, withOwnRoom } from '../wire/body.js';

@@ -491,9 +491,7 @@ export interface FoundRecord extends DeliveredRecord {
   readonly partition: number;
 }
 
-/**
- * Decodes what a search has found, and writes its reply frames for at most `timeMaxMs` (docs/contract/search.md §3).
- */
+/** Decodes what a search has found, and writes its frames for at most `timeMaxMs` (docs/contract/search.md §3). */
 export interface DescribeTask extends Pick<ValidateTask, 'filter' | 'schemas'> {
   readonly kind: 'describe';
   readonly records: readonly FoundRecord[];

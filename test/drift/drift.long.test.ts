@@ -21,9 +21,11 @@ const order = (id: number) => ({ id, region: regionOf(id), shop: shopOf(id), tot
 const changed = (change: (id: number) => object) => (id: number) => ({ ...order(id), ...change(id) });
 const renamed = changed((id) => ({ region: undefined, area: regionOf(id) }));
 const quoted = changed((id) => ({ shop: String(shopOf(id)) }));
-const json = (make: (id: number) => unknown, more?: (id: number) => object): Writer =>
+const json =
+  (make: (id: number) => unknown, more?: (id: number) => object): Writer =>
   (id) => ({ value: JSON.stringify(make(id)), ...more?.(id) });
-const framed = (schema: number, ...bytes: number[]): Writer =>
+const framed =
+  (schema: number, ...bytes: number[]): Writer =>
   (id) => ({ value: Buffer.concat([Buffer.of(0, 0, 0, 0, schema, ...bytes), Buffer.from(regionOf(id))]) });
 const [avro, protobuf] = [(schema: number) => framed(schema, 4), (schema: number) => framed(schema, 0, 10, 2)];
 const EU = where('region == "eu"');
@@ -48,8 +50,8 @@ async function drifted(filter: FilterDefinition, before: Writer, after: Writer, 
 }
 
 async function run(...words: string[]): Promise<string> {
-  const { code, out, err } = await winnow([...words, '--address', stage.service.address]);
-  expect(code, err).toBe(0);
+  const { code, out, error } = await winnow([...words, '--address', stage.service.address]);
+  expect(code, error).toBe(0);
   return out;
 }
 
@@ -98,7 +100,12 @@ describe('a change of the producer', () => {
 
   const at = (make: (id: number) => unknown) => changed((id) => ({ at: make(1_767_225_600 + id) }));
   const items = (name: string) => changed((id) => ({ items: [{ [name]: regionOf(id), count: 1 }] }));
-  const laser = { v: 1, evaluator_version: 1, codec: 'json', expr: { pred: { field: 'region', op: 'eq', value: { kind: 'string', value: 'eu' } } } };
+  const laser = {
+    v: 1,
+    evaluator_version: 1,
+    codec: 'json',
+    expr: { pred: { field: 'region', op: 'eq', value: { kind: 'string', value: 'eu' } } },
+  };
 
   it.each<[string, FilterDefinition, Writer, Writer, string]>([
     ['a dropped field', EU, order, changed(() => ({ region: undefined })), 'lack `region`.'],
@@ -109,7 +116,13 @@ describe('a change of the producer', () => {
     ["a date's text", where('at > "2026"'), at(() => '2026-01-31'), at(() => '31.01.2026'), 'the year last'],
     ['a rename in a list', where('items.exists(i, i.a == "eu")'), items('a'), items('b'), '`items[0].b`'],
     ['a rename beside an optional field', where('region == "eu" && !has(secret)'), order, renamed, '`area`'],
-    ['a rename under another language', { dialect: 'laser', filter_text: JSON.stringify(laser) }, order, renamed, '`area`'],
+    [
+      'a rename under another language',
+      { dialect: 'laser', filter_text: JSON.stringify(laser) },
+      order,
+      renamed,
+      '`area`',
+    ],
   ])('%s is named, and no filter is guessed', async (_, filter, before, after, words) => {
     const { drift } = await drifted(filter, before, after);
     expect(drift?.detail).toContain(words);
@@ -121,16 +134,31 @@ describe('a change of the producer', () => {
     ['gzip', 'region == "eu"', order, (id) => ({ value: gzipSync(JSON.stringify(order(id))) })],
     ['Avro of the registry', 'region == "eu"', order, avro(1)],
     ['a field behind has()', 'has(region) && region == "eu"', order, changed(() => ({ region: undefined }))],
-    ['a field that comes and goes', 'region == "eu"', (id) => (id % 7 ? order(id) : { ...order(id), region: undefined }), changed((id) => (id % 5 ? {} : { region: undefined }))],
+    [
+      'a field that comes and goes',
+      'region == "eu"',
+      (id) => (id % 7 ? order(id) : { ...order(id), region: undefined }),
+      changed((id) => (id % 5 ? {} : { region: undefined })),
+    ],
     ['a new field', 'area == "eu"', order, renamed],
     ['a filter with both names', 'region == "eu" || area == "eu"', order, renamed],
     ['a filter with both types', 'shop == 7 || shop == "7"', order, quoted],
     ['a filter that converts', 'int(shop) == 7', order, quoted],
     ['null', 'region == "eu"', order, changed(() => ({ region: null }))],
     ['tombstones', 'region == "eu"', order, () => ({ key: 'k', value: null })],
-    ['another kind of event', 'region == "eu"', changed(() => ({ type: 'a' })), (id) => ({ ...renamed(id), type: 'b' })],
+    [
+      'another kind of event',
+      'region == "eu"',
+      changed(() => ({ type: 'a' })),
+      (id) => ({ ...renamed(id), type: 'b' }),
+    ],
     ['events of another shape', 'region == "eu"', order, (id) => ({ id, user: 'ann', page: '/', ms: 5 })],
-    ['deletes', 'after.region == "eu"', (id) => ({ op: 'c', after: order(id) }), (id) => ({ op: 'd', before: order(id) })],
+    [
+      'deletes',
+      'after.region == "eu"',
+      (id) => ({ op: 'c', after: order(id) }),
+      (id) => ({ op: 'd', before: order(id) }),
+    ],
   ])('%s is no drift', async (_, filter, before, after) => {
     expect((await drifted(where(filter), before, after)).drift).toBeUndefined();
   });
@@ -142,10 +170,16 @@ describe('a change of the producer', () => {
     ['flags.flat', 'active != 1', 'have a boolean'],
   ])("is found in Debezium's %s, a few events after it", async (name, filter, words) => {
     const lines = readFileSync(new URL(`../fixtures/schema-changes/my.shop.${name}.jsonl`, import.meta.url), 'utf8');
-    const events = lines.trim().split('\n').map((line) => JSON.parse(line));
+    const events = lines
+      .trim()
+      .split('\n')
+      .map((line) => JSON.parse(line));
     const base = stage.base();
     const view = await scene.view(base, where(filter, { as_table: name.endsWith('flat') ? 'upsert' : 'debezium' }));
-    write(base, events.map((one) => ({ ...one, headers: Object.entries(one.headers ?? {}) })));
+    write(
+      base,
+      events.map((one) => ({ ...one, headers: Object.entries(one.headers ?? {}) })),
+    );
     expect(await scene.driftOf(view)).toMatchObject({
       detail: expect.stringContaining(words),
       steps: [expect.stringContaining('"Rename a column"')],
@@ -241,13 +275,16 @@ describe('a drift', () => {
 describe('a hidden field that vanishes', () => {
   const user = (name: string) => changed((id) => ({ user: { id, [name]: `u${id}@example.test` } }));
 
-  it.each([{ hide: ['user.email', 'total'] }, { hash: ['**.email'] }])('is hidden again by the printed command: %j', async (lists) => {
-    const { base, view, drift } = await drifted({ ...EU, ...lists }, user('email'), user('contact'), true);
-    expect(drift?.detail).toMatch(/may now be `user.contact`.* may now be delivered under another name/);
-    await follow(drift!.steps[0]!);
-    expect((await delivered(view, base)).text).not.toContain('@example');
-    expect(await scene.driftOf(view)).toBeUndefined();
-  });
+  it.each([{ hide: ['user.email', 'total'] }, { hash: ['**.email'] }])(
+    'is hidden again by the printed command: %j',
+    async (lists) => {
+      const { base, view, drift } = await drifted({ ...EU, ...lists }, user('email'), user('contact'), true);
+      expect(drift?.detail).toMatch(/may now be `user.contact`.* may now be delivered under another name/);
+      await follow(drift!.steps[0]!);
+      expect((await delivered(view, base)).text).not.toContain('@example');
+      expect(await scene.driftOf(view)).toBeUndefined();
+    },
+  );
 
   it('is no drift if the lists keep the new name out', async () => {
     const lists = { keep: ['id', 'user.id', 'user.email'], hash: ['user.email'] };
@@ -265,7 +302,7 @@ describe('a hidden field that vanishes', () => {
 });
 
 describe('the watch', () => {
-  it("tells nothing of the base to someone who has only rights on a private view", async () => {
+  it('tells nothing of the base to someone who has only rights on a private view', async () => {
     const { view } = await drifted(EU, order, renamed, true);
     const keys = { reader: `scan stream:kafka/${view} broker:kafka/${view}`, owner: `filter:read:kafka/${view}/*` };
     const entries = Object.entries(keys).map(
@@ -273,7 +310,8 @@ describe('the watch', () => {
     );
     const { service, watch } = await scene.replica({ WINNOW_AUTH_KEYS: entries.join() });
     await watch.round();
-    const get = (key: string, path: string) => ask(service, { method: 'GET', path, headers: { authorization: `Bearer ${key}` } });
+    const get = (key: string, path: string) =>
+      ask(service, { method: 'GET', path, headers: { authorization: `Bearer ${key}` } });
     for (const path of ['/v1/views', `/v1/views/${view}`]) {
       expect((await get('reader', path)).text).not.toMatch(/drift|area/);
       expect((await get('owner', path)).text).not.toContain('area');
@@ -285,11 +323,16 @@ describe('the watch', () => {
 
   it("doesn't read a base without leave, and the view says so but stays ok", async () => {
     const { base, view } = await drifted(EU, order, renamed);
-    const { service, watch } = await scene.replica({ WINNOW_KAFKA_FETCH_ONCE: 'false', WINNOW_KAFKA_PRIVATE_BASES: 'other' });
+    const { service, watch } = await scene.replica({
+      WINNOW_KAFKA_FETCH_ONCE: 'false',
+      WINNOW_KAFKA_PRIVATE_BASES: 'other',
+    });
     const sent = base.bytesSent();
     await watch.round();
     expect(base.bytesSent()).toBe(sent);
-    expect((await new Winnow({ address: service.address }).view(view).status()).drift_not_watched).toContain('fetch_once');
+    expect((await new Winnow({ address: service.address }).view(view).status()).drift_not_watched).toContain(
+      'fetch_once',
+    );
     const { out } = await winnow(['view', 'show', view, '--address', service.address]);
     expect(out).toMatch(/^state +ok\n[^]*^note +It isn't watched for schema drift/m);
   });

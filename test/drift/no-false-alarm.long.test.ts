@@ -5,6 +5,7 @@ import { orbitDataset } from '../../bench/datasets/orbit.js';
 import { webhooksDataset } from '../../bench/datasets/webhooks.js';
 import { decodeHeaderBlock } from '../../src/segment/header-block.js';
 import type { Base } from '../listener/view-logs/stage.js';
+import { fuzzScale, testSize } from '../support/fuzz-mode.js';
 import { stat } from '../support/http-service.js';
 import { Scene, times, where, write } from './scene.js';
 
@@ -27,12 +28,25 @@ function commonPaths(records: readonly { value: string }[], count: number): stri
       for (const [name, inner] of Object.entries(value)) add(inner, `${path}["${name}"]`, depth + 1);
   };
   for (const { value } of records) add(JSON.parse(value), 'payload', 0);
-  const rank = ([path, records]: [string, number]): number => records * (path.includes('][') ? 1 : 100);
-  return [...counts].filter(([path]) => !/url"/.test(path)).sort((a, b) => rank(b) - rank(a)).slice(0, count).map(([path]) => path);
+  const rank = ([path, found]: [string, number]): number => found * (path.includes('][') ? 1 : 100);
+  return [...counts]
+    .filter(([path]) => !/url"/.test(path))
+    .sort((a, b) => rank(b) - rank(a))
+    .slice(0, count)
+    .map(([path]) => path);
 }
 
 async function watchAll(base: Base, paths: string[]): Promise<void> {
-  while (paths.length > 0) await scene.view(base, where(paths.splice(0, 16).map((path) => `${path} > record.offset`).join(' || ')));
+  while (paths.length > 0)
+    await scene.view(
+      base,
+      where(
+        paths
+          .splice(0, 16)
+          .map((path) => `${path} > record.offset`)
+          .join(' || '),
+      ),
+    );
 }
 
 function alarms(): unknown[] {
@@ -40,9 +54,15 @@ function alarms(): unknown[] {
 }
 
 it('orbit has none', async () => {
-  const [base, orbit] = [stage.base(), orbitDataset({ malformedPerMille: 10 })];
-  const records = times(3000, (index) => recordOf(orbit.record(index)));
-  await watchAll(base, commonPaths(records, 128));
+  const [base, sound, orbit] = [stage.base(), orbitDataset(), orbitDataset({ malformedPerMille: 10 })];
+  const records = times(testSize === 'quick' ? 1000 : 6000, (index) => recordOf(orbit.record(index)));
+  await watchAll(
+    base,
+    commonPaths(
+      times(1000, (index) => recordOf(sound.record(index))),
+      128,
+    ),
+  );
   while (records.length > 0) {
     write(base, records.splice(0, 150));
     await scene.round();
@@ -53,19 +73,23 @@ it('orbit has none', async () => {
 it('webhooks has none, with its events in runs of one kind', async () => {
   const [base, webhooks] = [stage.base(), webhooksDataset()];
   const records = times(329, (index) => recordOf(webhooks.record(index)));
-  await watchAll(base, commonPaths(records, Number(process.env.N ?? 240)));
+  await watchAll(base, commonPaths(records, testSize === 'quick' ? 32 : 240));
   const kindOf = ({ headers }: (typeof records)[number]): string => headers[0]![1];
   for (const kind of new Set(records.map(kindOf))) {
     const run = records.filter((one) => kindOf(one) === kind);
-    write(base, times(Math.max(run.length, 20), (at) => run[at % run.length]!));
+    write(
+      base,
+      times(Math.max(run.length, 20), (at) => run[at % run.length]!),
+    );
     await scene.round();
   }
   expect(alarms()).toEqual([]);
 });
 
-it('1,000 tenants of whom most are quiet have none, and share one look and one line when there is one', async () => {
+it('many tenants of whom most are quiet have none, and share one look and one line when there is one', async () => {
   const base = stage.base();
-  for (let from = 0; from < 1000; from += 50)
+  const tenants = fuzzScale(1000);
+  for (let from = 0; from < tenants; from += 50)
     await Promise.all(times(50, (at) => base.view(`t${from + at}`, where(`tenant == "t${from + at}"`))));
   const event = (name: string) => (id: number) => ({ id, [name]: `t${id % 3}`, ...(id % 4 === 0 && { note: 'n' }) });
   for (let round = 0; round < 3; round++) {
@@ -77,6 +101,6 @@ it('1,000 tenants of whom most are quiet have none, and share one look and one l
   const written = base.log().bytes;
   write(base, times(60, event('org')));
   await scene.round();
-  expect(alarms()).toMatchObject([{ field: 'tenant', views: 1000 }]);
+  expect(alarms()).toMatchObject([{ field: 'tenant', views: tenants }]);
   expect((await stat(stage.service, 'winnow_drift_watch_bytes_total', {})) - fetched).toBe(base.log().bytes - written);
 });

@@ -55,13 +55,14 @@ export class Scene {
     return name;
   }
 
-  round(): Promise<void> {
-    return this.#watches[0]!.round();
+  /** On a busy machine, one round may not get to all partitions. */
+  async round(watch = this.#watches[0]!): Promise<void> {
+    if (await watch.round()) await this.round(watch);
   }
 
   /** Returns the view's drift after one more round. */
   async driftOf(view: string, replica?: Replica): Promise<ViewStatus['schema_drift']> {
-    await (replica?.watch.round() ?? this.round());
+    await this.round(replica?.watch);
     const { address } = replica?.service ?? this.stage.service;
     return (await new Winnow({ address }).view(view).status()).schema_drift;
   }

@@ -138,7 +138,7 @@ it('out-of-date figures keep their faults, take new waits, and call nothing ok',
   for (const group of ['sound', 'stopped', 'not in the catalog'])
     left.addWait({ stream: 's', topic: 't', group }, wait, wait);
   const { groups, group_lag, group_stuck_offset } = left.series();
-  expect(groups!.map(([, count]) => count)).toEqual([0, 2, 1]);
+  expect(groups!.map(([, count]) => count)).toEqual([0, 2, 0, 1]);
   expect(group_lag!.map(([, lag]) => lag)).not.toContain(7);
   expect(group_stuck_offset).toMatchObject([
     [{ group: 'stopped', reason: 'invalid_json' }, 4],

@@ -47,6 +47,7 @@ export async function measureLive(scene: Scene): Promise<void> {
       const ofSide = [...addedDelay(runs, directs), ...runs.flatMap((one) => one.notes)];
       if (index > 0 && side.catalogDelayMs !== undefined)
         ofSide.unshift(`p99 ÷ that of the first side: ${ratiosOf(runs.map(p99Of), runsBySide[0]!.map(p99Of))}.`);
+      if (side.driftFactor !== undefined) ofSide.unshift(driftShare(runs, runsBySide[0]!, side.driftFactor));
       notes.push(...ofSide.map((note) => `Views: ${side.tenants ?? count}, ${side.name}. ${note}`));
     }
   }
@@ -60,6 +61,12 @@ async function run(scene: Scene, side: Side, wishes: readonly Wish[]): Promise<R
   const { phase, peakMiB, unread } = outcome;
   const notes = [...rateNotes(scene, phase), ...outcome.notes];
   return { ...phase, delaysMs: delaysIn(phase, outcome), peakMiB, unread, notes };
+}
+
+function driftShare(runs: readonly Run[], unwatched: readonly Run[], factor: number): string {
+  const cost = (one: Run): number => serviceNs(one) / one.records;
+  const percents = runs.map((one, round) => (100 * (cost(one) / cost(unwatched[round]!) - 1)) / factor);
+  return `At its default interval, the watch adds ${rangeOf(percents, 2)} % of CPU time.`;
 }
 
 /** Subtracts the delay of the direct readers in the same round. */

@@ -15,6 +15,9 @@ const QUIET_RATE_MAX = 200;
 /** Kafka Streams' default of 100 ms saves CPU time. Live, it also runs with a plain producer's 5 ms, for low latency. */
 const LINGERS_MS = { backlog: '100', live: '5,100' };
 
+/** The watch for schema drift costs less than runs differ. So one side looks this many times as often as the default. */
+const [DRIFT_FACTOR, DRIFT_INTERVAL_MS] = [10, 10_000];
+
 const CHURN_OPTIONS = ['seconds', 'against', 'set', 'variant', 'partitions'];
 const FAR_BROKER_OPTIONS = ['rounds', 'against', 'set', 'variant'];
 
@@ -28,6 +31,8 @@ export interface Side {
   readonly hides?: boolean;
   readonly isTable?: boolean;
   readonly extraReader?: ExtraReader;
+  /** How many times as often as usual it looks for schema drift. */
+  readonly driftFactor?: number;
   /** Its own number of views, each for one tenant. */
   readonly tenants?: number;
   /** Set if its catalog is in PostgreSQL, with this round trip. */
@@ -72,6 +77,7 @@ export function readOptions() {
       codec: text,
       hide: flag,
       'as-table': flag,
+      'drift-watch': flag,
       rounds: text,
       profile: text,
       rate: text,
@@ -151,6 +157,12 @@ export function readOptions() {
     settings: Object.fromEntries([...(values.set ?? []), ...settings].map(variableOf)),
   });
   const sides: Side[] = [{ name: 'this build', listener: own([]) }];
+  if (values['drift-watch']) {
+    if (where !== 'live' || values.against) throw new Error('--drift-watch is an option of live, without --against.');
+    const often = own([`kafka.drift_interval=${DRIFT_INTERVAL_MS / DRIFT_FACTOR}ms`]);
+    sides.unshift({ name: 'no watch', listener: own(['kafka.drift_interval=0s']) });
+    sides.push({ name: `watch × ${DRIFT_FACTOR}`, listener: often, driftFactor: DRIFT_FACTOR });
+  }
   if (values.private) sides.push({ name: 'private', listener: own([`kafka.private_bases=${TOPIC}`]), isPrivate: true });
   if (values.hide) sides.push({ name: 'hiding', listener: own([]), hides: true });
   if (isChangeFeed) sides.push({ name: 'as a table', listener: own([]), isTable: true });

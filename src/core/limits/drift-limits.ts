@@ -21,6 +21,9 @@ export const DRIFT_SAMPLES_BYTES_MAX = 32 * 1024 * 1024;
  */
 export const DRIFT_ROUND = { partitions: 64, bytes: 16 * 1024 * 1024, workerMs: 500 } as const;
 
+/** A round that takes workers longer is followed by as many more rests, up to this number. */
+export const DRIFT_RESTS_MAX = 4;
+
 /** The halvings of one look for where a change began. They narrow 60 million offsets down to one window. */
 export const DRIFT_BISECTIONS_MAX = 20;
 

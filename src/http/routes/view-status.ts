@@ -138,7 +138,8 @@ export function driftMembers(
 ): DriftMembers {
   const base = viewKey(key.stream, user.topic);
   const isTold =
-    caller === undefined || (mayDo(caller, 'filter:read', key) && SEE_VIEW.some((action) => mayDo(caller, action, base)));
+    caller === undefined ||
+    (mayDo(caller, 'filter:read', key) && SEE_VIEW.some((action) => mayDo(caller, action, base)));
   return kafka?.drift.membersOf(key, user, isTold) ?? {};
 }
 

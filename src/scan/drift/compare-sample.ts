@@ -11,11 +11,11 @@ import { copyOf } from '../preview/explained-record.js';
 import type { SliceRunner } from '../slice.js';
 import { isAt } from '../trial/field-tree.js';
 import { DecodedRecord } from './decoded-record.js';
-import type { DriftReply, DriftTask, Place, SampledRecord } from './drift-task.js';
+import type { DriftReply, DriftTask, Place, SampledRecord, Verdict } from './drift-task.js';
 import { sightsOf, type SoughtField, verdictOf } from './field-drift.js';
 
-/** After this time the remaining fields stay `unsure`. It is a quarter of the default `slice.kill_after`. */
-const TASK_MS_MAX = 500;
+/** After this time a task leaves its other fields to the next, so that fetches get their turn. */
+const TASK_MS_MAX = 100;
 
 /** A hidden path is sought in so many records, this deep, and stands for so many places. */
 const [SEARCHED_RECORDS, SEARCHED_DEPTH, HIDDEN_PLACES_MAX] = [8, 8, 4];
@@ -37,17 +37,23 @@ export function compareSample({ compiler, cursor, deps: { clock } }: SliceRunner
   const soughtAt = (path: RecordPath): SoughtField[] => {
     places ??= spread.flatMap((record) => record.placesBelow([], SEARCHED_DEPTH));
     const found = new Map(places.filter((place) => isHiddenBy(path, place)).map((one) => [JSON.stringify(one), one]));
-    return [...found.values()].slice(0, HIDDEN_PLACES_MAX).map((place) => ({ place, isOptional: false, isHidden: true }));
+    return [...found.values()]
+      .slice(0, HIDDEN_PLACES_MAX)
+      .map((place) => ({ place, isOptional: false, isHidden: true }));
   };
-  const verdicts = watched.map((field) => {
-    if (clock.nowMs() - startedAtMs > TASK_MS_MAX) return 'unsure';
+  const verdicts: Verdict[] = [];
+  let endsAtMs = Infinity;
+  for (const field of watched) {
+    if (clock.nowMs() > endsAtMs) break;
     const found = ('part' in field ? soughtAt(field) : [field]).map((one) => {
       // Most looks find that the new records are like the old ones, and need not decode the rest.
       const isSteady = task.wasSteady && !sightsOf([...spread, ...added.map(decoded)], one).some(({ fault }) => fault);
       return isSteady ? 'fits' : verdictOf(sample.map(decoded), one);
     });
-    return found.find((one) => typeof one === 'object') ?? (found.includes('fits') ? 'fits' : 'unsure');
-  });
+    verdicts.push(found.find((one) => typeof one === 'object') ?? (found.includes('fits') ? 'fits' : 'unsure'));
+    // The first field pays for the decoding, which each task repeats.
+    endsAtMs = Math.min(endsAtMs, clock.nowMs() + TASK_MS_MAX);
+  }
   return { added, next: windows.at(-1)?.next, verdicts, spentMs: clock.nowMs() - startedAtMs };
 }
 

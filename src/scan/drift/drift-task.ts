@@ -57,10 +57,13 @@ export interface DriftReply {
   readonly added: readonly SampledRecord[];
   /** Where the reading of the last chunk has ended. */
   readonly next: number | undefined;
-  /** For each field: its drift, `fits` if the newest records have it as they should, or else `unsure`. */
-  readonly verdicts: readonly (Drift | 'fits' | 'unsure')[];
+  /** For as many of the fields as there was time for, and at least one. */
+  readonly verdicts: readonly Verdict[];
   readonly spentMs: number;
 }
+
+/** `fits` if the newest records have the field as they should. */
+export type Verdict = Drift | 'fits' | 'unsure';
 
 export interface Drift {
   /** As CEL writes it. */

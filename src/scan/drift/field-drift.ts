@@ -9,7 +9,7 @@ import { shown } from '../../filter/dialect/filter-reader.js';
 import type { RecordPart } from '../../rewrite/field-rule.js';
 import { listedText } from '../plan/field-lists.js';
 import { type DecodedRecord, formatOf, placeText, textOf, typeOf } from './decoded-record.js';
-import type { Drift, DriftReply, Place, TestedField, ValueType } from './drift-task.js';
+import type { Drift, Place, TestedField, ValueType, Verdict } from './drift-task.js';
 import { areOfOneKind, bareName, type Successor, successorsIn } from './likeness.js';
 
 export interface SoughtField extends TestedField {
@@ -42,7 +42,10 @@ const SHAPES_MAX = 32;
 const IMAGES: Place = ['before', 'after'];
 
 /** Leaves out the records that say nothing, such as tombstones and those with a null or an empty list on the way. */
-export function sightsOf(records: readonly DecodedRecord[], { place, types, isOptional, isHidden }: SoughtField): Sight[] {
+export function sightsOf(
+  records: readonly DecodedRecord[],
+  { place, types, isOptional, isHidden }: SoughtField,
+): Sight[] {
   const values = records.map((record) => record.at(place)).filter((value) => typeOf(value) !== undefined);
   const first = values.find((value) => types?.includes(typeOf(value)!)) ?? values[0];
   const fitting: readonly unknown[] = types?.includes(typeOf(first)!) ? types : [typeOf(first)];
@@ -64,7 +67,7 @@ export function sightsOf(records: readonly DecodedRecord[], { place, types, isOp
   });
 }
 
-export function verdictOf(records: readonly DecodedRecord[], field: SoughtField): DriftReply['verdicts'][number] {
+export function verdictOf(records: readonly DecodedRecord[], field: SoughtField): Verdict {
   const { place } = field;
   const all = sightsOf(records, field);
   const oldValues = new Set(all.flatMap(({ record, fault }) => (fault ? [] : (textOf(record.at(place)) ?? []))));
@@ -97,7 +100,9 @@ export function verdictOf(records: readonly DecodedRecord[], field: SoughtField)
   const chance = lacking.reduce((product, _, at) => (product * (later.length - at)) / (had + later.length - at), 1);
   // A filter that tests 7 misses "7", however long both have been mixed.
   if (chance > CHANCE_MAX[grade] && !(isProven && newest.fault === 'type')) return 'unsure';
-  const isOpenEnded = field.isHidden ? !isProven : newest.fault === 'format' || (newest.fault === 'type' && !field.types);
+  const isOpenEnded = field.isHidden
+    ? !isProven
+    : newest.fault === 'format' || (newest.fault === 'type' && !field.types);
   const { offset, timeMs } = lacking[0]!.record;
   return { field: placeText(place), ...change, isOpenEnded, offsetBefore: old.offset, offset, timeMs };
 }
@@ -128,7 +133,12 @@ function alikeAmong(all: readonly Sight[], place: Place, oldValues: ReadonlySet<
 
 type Change = Pick<Drift, 'change' | 'successor' | 'either' | 'isMoved'> & { readonly isProven: boolean };
 
-function absenceOf(place: Place, { record, depth }: Sight, found: Successor[], recursAt: (to: Place) => boolean): Change {
+function absenceOf(
+  place: Place,
+  { record, depth }: Sight,
+  found: Successor[],
+  recursAt: (to: Place) => boolean,
+): Change {
   const proven = found.filter(
     ({ place: to }) =>
       bareName(to.at(-1)) === bareName(place.at(-1)) ||
@@ -146,7 +156,12 @@ function absenceOf(place: Place, { record, depth }: Sight, found: Successor[], r
   return { change, successor, either: isWritable ? either : undefined, isMoved, isProven: proven.length > 0 };
 }
 
-function otherFormOf(place: Place, old: DecodedRecord, { record, fault }: Sight, recursAt: (to: Place) => boolean): Change {
+function otherFormOf(
+  place: Place,
+  old: DecodedRecord,
+  { record, fault }: Sight,
+  recursAt: (to: Place) => boolean,
+): Change {
   if (fault === 'unreadable')
     return { change: `can't be decoded, so ${quoted(place)} isn't found`, isMoved: true, isProven: false };
   const [was, is] = [old, record].map((one) => (fault === 'type' ? typeOf : formatOf)(one.at(place)));

@@ -57,7 +57,9 @@ export function successorsIn(
   };
   const type = typeOf(old.at(place));
   const isNew = (to: Place): boolean =>
-    now.at(to) !== undefined && old.at(to) === undefined && (type === undefined || (typeOf(now.at(to)) ?? type) === type);
+    now.at(to) !== undefined &&
+    old.at(to) === undefined &&
+    (type === undefined || (typeOf(now.at(to)) ?? type) === type);
 
   if (rest.length === 0) return isAlikeAround() ? [] : undefined;
   const found: Successor[] = [];
