@@ -33,6 +33,7 @@ const AGAINST_LOSS = [
   'positions/one-answer.long',
   'life/lives.long',
   'rewrite/tables.long',
+  'rewrite/altered-tables.long',
   'views/properties.long',
   'listener/floors/mirrored.long',
   'listener/floors/reset-mark.long',

@@ -351,9 +351,14 @@ export interface NotedReader {
   readonly revision?: ResolvedRevision | undefined;
 }
 
-/** What a read found out about a group. `passed` ends a fault of the Kafka listener. */
+/** What a read found out about a group. `passed` ends a fault of the Kafka listener. `unjudged` is as in `ViewProgress`. */
 export type ReadNote = NotedReader &
-  ({ readonly place: LogPlace | 'listener' } | { readonly fault: MetFault } | { readonly passed: RecordPlace });
+  (
+    | { readonly place: LogPlace | 'listener' }
+    | { readonly fault: MetFault }
+    | { readonly passed: RecordPlace }
+    | { readonly unjudged: string }
+  );
 
 export interface FaultState {
   readonly fault: GroupFault;
@@ -377,6 +382,8 @@ export interface Progress {
 export interface ViewProgress extends Pick<Progress, 'group' | 'revision' | 'faults'> {
   /** The name of its filter, unless the view owns that. */
   readonly savedFilter: string | undefined;
+  /** The reasons for which its present revision has left out changes of a table (`status/unjudged-rows.ts`). */
+  readonly unjudged: readonly string[];
 }
 
 export interface GroupProgress {

@@ -213,12 +213,9 @@ export class GroupGauges implements GaugeRounds {
         const { stream, name, topic } = view;
         const key = viewKey(stream, name);
         const status = withFalls(await lags.ofView(ofView, view), view, known, kafka!.address());
-        const problems = [...(shown.problems ?? []), ...unjudgedRowProblems(status.left_out)];
-        figures.addView(
-          { ...shown, problems },
-          status,
-          this.#running.absences(name, status.groups, await lags.runningOn(stream, name)),
-        );
+        const problems = [...(shown.problems ?? []), ...unjudgedRowProblems(ofView)];
+        const absences = this.#running.absences(name, status.groups, await lags.runningOn(stream, name));
+        figures.addView({ ...shown, problems }, status, absences);
         if (kafka!.matchLag.whyOff(view) === undefined) {
           const unread = await lags.unreadOf(stream, topic, status.groups, name);
           filtered.push({ key, view, generation: '', topic, hasFaults: ofView?.faults.size !== 0, unread });

@@ -19,9 +19,10 @@ import type { PreparedScan, Rights } from '../run/run-request.js';
 import { BaseReads } from './base-reads.js';
 import { ByteRates } from './byte-rates.js';
 import { Gaps, type GapsOptions } from './gaps.js';
-import { GroupTallies, type Warn } from './group-tallies.js';
+import { GroupTallies, type ReadCounts, type Warn } from './group-tallies.js';
 import { NamedReads } from './named-reads.js';
 import { SentIdentities } from './sent-identities.js';
+import { UNJUDGED_REASONS } from './unjudged-rows.js';
 import { WaitingClients } from './waiting-clients.js';
 
 export interface GroupMonitorOptions extends Pick<GapsOptions, 'leaders'> {
@@ -157,6 +158,14 @@ export class GroupMonitor {
     // A view has no other place, so it needs no note.
     if (isViewKey(reader.group)) return;
     this.#take(keyOfReader(reader), PLACE_REPEAT_MS, { place: 'listener', ...reader });
+  }
+
+  /** Counts what the listener has served to a group or a view. */
+  takeServed(reader: NotedReader, counts: ReadCounts): void {
+    this.tallies.count(reader, counts);
+    for (const unjudged of UNJUDGED_REASONS)
+      if (counts.leftOut?.[unjudged])
+        this.#take(keyOfReader(reader) + unjudged, PLACE_REPEAT_MS, { ...reader, unjudged });
   }
 
   /** Takes note that a group has met a fault, or has passed one. */

@@ -7,4 +7,6 @@ export type Trial = RangeRead &
   Required<Pick<FilterCheck, 'findings' | 'records'> & Pick<PreviewReply, 'policy' | 'hints' | 'optional_hints'>> & {
     /** `findings` are about the lists. These are about what the filter lets through, and about readers' tables. */
     readonly ofReaders: FilterCheck['findings'];
+    /** What to say if these are the oldest records of a table. */
+    readonly ofOldest: FilterCheck['findings'];
   };

@@ -170,6 +170,7 @@ export function readOptions() {
   if (values.against !== undefined)
     sides.push({ name: 'other build', listener: { dist: resolve(values.against, 'dist') } });
   const builds = sides.filter(({ name }) => name.endsWith(' build'));
+  if (isChangeFeed) sides.push(...builds.slice(1).map((side) => ({ ...side, name: 'its table', isTable: true })));
   for (const given of values['extra-reader'] ?? []) {
     const extraReader = oneOf('--extra-reader', given, EXTRA_READERS);
     sides.push(...builds.map(({ name, listener }) => ({ name: `${name}, ${extraReader}`, listener, extraReader })));

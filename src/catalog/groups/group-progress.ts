@@ -50,6 +50,15 @@ const SELECT_RUNNING = `SELECT ${GROUP_COLUMNS}, r.dialect, r.filter_text, r.opt
   LEFT JOIN filters f ON f.id = g.filter_id AND f.owner_stream IS NULL`;
 const SAVE_PLACE = `INSERT INTO group_places (identity, place) VALUES (?, ?)
   ON CONFLICT (identity) DO UPDATE SET place = excluded.place WHERE group_places.place <> excluded.place`;
+/** Like the notes of `../views/topic-notes.ts`, with a row for each reason that names the revision. */
+const UNJUDGED_KEY = `'unjudged ' || v.topic_id`;
+const REVISION_TEXT = `g.filter_id || ' ' || g.revision`;
+const WITH_VIEW = 'group_identities g JOIN views v ON v.stream = g.stream AND v.name = g.topic';
+const SAVE_UNJUDGED = `INSERT INTO view_commits (topic_id, kafka_group, offsets)
+  SELECT ${UNJUDGED_KEY}, CAST(? AS TEXT), ${REVISION_TEXT} FROM ${WITH_VIEW} WHERE g.identity = ? AND g.revision IS NOT NULL
+  ON CONFLICT (topic_id, kafka_group) DO UPDATE SET offsets = excluded.offsets`;
+const SELECT_UNJUDGED = `SELECT g.topic, c.kafka_group AS reason FROM ${WITH_VIEW}
+  JOIN view_commits c ON c.topic_id = ${UNJUDGED_KEY} AND c.offsets = ${REVISION_TEXT}`;
 
 export class SqlGroupProgress implements GroupProgress {
   readonly #database: Pick<Database, 'read' | 'write'>;
@@ -90,11 +99,14 @@ export class SqlGroupProgress implements GroupProgress {
 
   ofViews(stream: string, names: readonly string[]): Promise<ReadonlyMap<string, ViewProgress>> {
     return this.#database.read(async (sql) => {
-      const [running, faults] = await Promise.all([
+      const [running, faults, unjudged] = await Promise.all([
         rowsOfViews(sql, SELECT_RUNNING, stream, names),
         rowsOfViews(sql, SELECT_FAULTS, stream, names),
+        rowsOfViews(sql, SELECT_UNJUDGED, stream, names),
       ]);
-      return new Map(Array.from(running, ([name, [row]]) => [name, viewProgressOf(row!, faults.get(name))]));
+      return new Map(
+        Array.from(running, ([name, [row]]) => [name, viewProgressOf(row!, faults.get(name), unjudged.get(name))]),
+      );
     });
   }
 
@@ -106,6 +118,7 @@ export class SqlGroupProgress implements GroupProgress {
         if (row === undefined || !isCurrent(note, row.group)) continue;
         if ('place' in note) await sql.run(SAVE_PLACE, row.identity, JSON.stringify(note.place));
         else if ('passed' in note) await passFault(sql, row.identity, note.passed);
+        else if ('unjudged' in note) await sql.run(SAVE_UNJUDGED, note.unjudged, row.identity);
         else events.push(...(await openFault(sql, row, note.fault, this.#nowMicros())));
       }
       return events;
@@ -208,13 +221,14 @@ async function rowsOfViews(
   return byView;
 }
 
-function viewProgressOf(row: SqlRow, faults: readonly SqlRow[] = []): ViewProgress {
+function viewProgressOf(row: SqlRow, faults: readonly SqlRow[] = [], unjudged: readonly SqlRow[] = []): ViewProgress {
   const { group } = groupRowOf(row);
   return {
     group,
     revision: group.binding === undefined ? null : revisionOf(row),
     faults: faultsOf(faults),
     savedFilter: row['saved_filter'] === null ? undefined : textOf(row, 'saved_filter'),
+    unjudged: unjudged.map((one) => textOf(one, 'reason')),
   };
 }
 

@@ -126,7 +126,12 @@ function epochKey(stream: string): string {
 
 export async function dropTopicNotes(sql: Sql, topicId: string): Promise<void> {
   await sql.run('DELETE FROM taken_topics WHERE topic_id = ?', topicId);
-  await sql.run('DELETE FROM view_commits WHERE topic_id IN (?, ?)', topicId, originKey(topicId));
+  await sql.run(
+    'DELETE FROM view_commits WHERE topic_id IN (?, ?, ?)',
+    topicId,
+    originKey(topicId),
+    `unjudged ${topicId}`,
+  );
 }
 
 /** The name is JSON, because Kafka allows characters that the databases can't store. */

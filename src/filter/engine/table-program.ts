@@ -12,7 +12,7 @@ import { onceForEach } from '../../core/once-for-each.js';
 import type { Path } from '../../core/record/path.js';
 import { FAULT, NOT_CHANGE_EVENT, type Outcome, outcome, REJECTED } from '../../core/record/verdict.js';
 import type { LoweredFilter } from '../ir.js';
-import type { Part, PartMaker } from '../table/row-judge.js';
+import { type Part, type PartMaker, sharedIn } from '../table/row-judge.js';
 import { type TableJudge, tableJudge } from '../table/table-judge.js';
 import type { FamilySchema } from './deps.js';
 import { payloadLacksTenant } from './other-tenants.js';
@@ -54,7 +54,8 @@ export class TableProgram implements Program {
   /** The member that each trigger belongs to. */
   private readonly owners: number[] = [];
   private readonly parts: LoweredFilter[] = [];
-  private readonly shared = new Map<string, unknown>();
+  /** By the way in which views read payloads, and then by name. */
+  private readonly shared = new Map<string, Map<string, unknown>>();
   private readonly declares: Declares;
   private entry: LogEntry | undefined;
   private activeTables = 0;
@@ -168,15 +169,12 @@ export class TableProgram implements Program {
     };
     const idle = { filter, triggers, isActive: false, selection: 0 };
     if (filter.asTable === undefined) return { ...idle, judge: trigger(filter), family: undefined };
-    const shared = <Made>(name: string, make: () => Made): Made => {
-      const key = `${payloadKey(filter)} ${filter.foreignPolicy} ${name}`;
-      if (!this.shared.has(key)) this.shared.set(key, make());
-      return this.shared.get(key) as Made;
-    };
+    const reading = `${payloadKey(filter)} ${filter.foreignPolicy}`;
+    const made = this.shared.get(reading) ?? this.shared.set(reading, new Map()).get(reading)!;
     const maker: PartMaker = {
       trigger,
       part: (one) => this.partOf(one),
-      shared,
+      shared: sharedIn(made),
       declares: (path) => this.declaresTest(filter, path),
       timeMicros: () => (this.entry === undefined ? 0 : this.entry.timestampHigh * 2 ** 32 + this.entry.timestampLow),
     };

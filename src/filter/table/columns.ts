@@ -11,7 +11,15 @@ import { type Outcome, UNAVAILABLE_VALUE } from '../../core/record/verdict.js';
 import { forEachLeaf, type Leaf, type Literal, type Predicate, sourcesOf } from '../ir.js';
 import { payloadReadsOf } from '../term-reads.js';
 import { forEachTerm } from '../term.js';
-import { absenceTest, maybeUnchangedTest, otherTypeTest, placeholderTest, rowOf, testedPaths } from './event-tests.js';
+import {
+  absenceTest,
+  maybeUnchangedTest,
+  oddTextTest,
+  otherTypeTest,
+  placeholderTest,
+  rowOf,
+  testedPaths,
+} from './event-tests.js';
 
 export const CHANGED = outcome(REJECTED, COLUMN_CHANGED);
 export const UNSURE = outcome(REJECTED, OLD_ROW_UNSURE);
@@ -20,9 +28,11 @@ export const UNAVAILABLE = outcome(FAULT, UNAVAILABLE_VALUE);
 export interface Doubt {
   /** The same for equal doubts. */
   readonly name: string;
+  readonly kind: string;
   readonly result: Outcome;
   readonly column: Path;
-  readonly test: Predicate;
+  /** Most views share the test of another, so it is made on demand. */
+  readonly test: () => Predicate;
   /** The doubt ends if the record's schema has one of these, because Protobuf leaves out a NULL. */
   readonly unlessDeclared: readonly Path[];
 }
@@ -53,21 +63,21 @@ export function conditionsOf(root: Predicate, ofEvents: boolean): { logic: Logic
   const conditionOf = (leaf: Leaf, isNegated: boolean, twinsOf: TwinsOf): Condition => {
     const [columns, asked] = [columnsOf(leaf), askedColumns(leaf)];
     const tested = testedPaths(leaf).filter((path) => !ofEvents || columnOf(path, true).length > 0);
-    const doubts = tested.map((path) => doubtOf('placeholder', UNAVAILABLE, path, placeholderTest(path)));
+    const doubts = tested.map((path) => doubtOf('placeholder', UNAVAILABLE, path, () => placeholderTest(path)));
     for (const column of columns) {
       const names = [column, ...twinsOf(column)];
       // In `has(a) ? a == 1 : b == 1`, either may be absent.
       if (!optional.has(pathKey(column)) && asked.length === 0)
-        doubts.push(doubtOf('absent', CHANGED, column, absenceTest(names), names));
+        doubts.push(doubtOf('absent', CHANGED, column, () => absenceTest(names), names));
       const kinds = [...(literals.get(pathKey(column)) ?? [])].toSorted();
       if (kinds.length > 0 && kindsOf(leaf).length > 0)
-        doubts.push(doubtOf(`no ${kinds.join()}`, CHANGED, column, otherTypeTest(column, kinds)));
+        doubts.push(doubtOf(`no ${kinds.join()}`, CHANGED, column, () => otherTypeTest(column, kinds)));
       if (ofEvents && column.at(-2) === 'before')
-        doubts.push(doubtOf('null', UNSURE, column, maybeUnchangedTest(column)));
+        doubts.push(doubtOf('null', UNSURE, column, () => maybeUnchangedTest(column)));
     }
     const computes = leaf.node === 'expression' && columns.length > 0 && !looksInside(leaf, ofEvents);
     const test: Predicate = isNegated ? { node: 'not', child: leaf } : leaf;
-    return { name: `${isNegated} ${textOf(leaf)}`, test, columns, asked, doubts, computes };
+    return { name: `condition ${isNegated} ${textOf(leaf)}`, test, columns, asked, doubts, computes };
   };
 
   const logicOf = (node: Predicate, isNegated: boolean, outer: TwinsOf): Logic => {
@@ -89,10 +99,19 @@ export function conditionsOf(root: Predicate, ofEvents: boolean): { logic: Logic
   return { logic: logicOf(root, false, () => []), conditions };
 }
 
+/** Matches if one of the doubts may hold. */
+export function suspicionOf(doubts: readonly Doubt[]): Predicate {
+  const texts = doubts.filter(({ kind }) => kind === 'no string').map(({ column }) => column);
+  const isOfText = ({ column, result }: Doubt): boolean =>
+    result !== UNSURE && texts.some((text) => pathKey(text) === pathKey(column));
+  const others = doubts.filter((doubt) => !isOfText(doubt));
+  return { node: 'any', children: [...texts.map(oddTextTest), ...others.map(({ test }) => test())] };
+}
+
 type TwinsOf = (column: Path) => Path[];
 
-function doubtOf(kind: string, result: Outcome, column: Path, test: Predicate, unlessDeclared: Path[] = []): Doubt {
-  return { name: JSON.stringify([kind, column, unlessDeclared]), result, column, test, unlessDeclared };
+function doubtOf(kind: string, result: Outcome, column: Path, test: Doubt['test'], unlessDeclared: Path[] = []): Doubt {
+  return { name: JSON.stringify([kind, column, unlessDeclared]), kind, result, column, test, unlessDeclared };
 }
 
 /** Returns the column in which a path ends, or none. */

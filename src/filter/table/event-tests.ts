@@ -67,11 +67,12 @@ export function placeholderTest(path: Path): Predicate {
   return anyOf(isAmong(path, PLACEHOLDER_FORMS), first, inMap, allOf(beginsAlike, hasBytes));
 }
 
+const FEED_ROWS = [[], ['payload']].flatMap((event) => CHANGE_FEEDS.flatMap((feed) => rowsOf(feed, event)));
+
 /** Returns the row in which a path would name a column: that of a feed, or else the flattened one. */
 export function rowOf(path: readonly (Path[number] | null)[]): Path {
   const event = path[0] === 'payload' && path.length > 1 ? ['payload'] : [];
-  const rows = CHANGE_FEEDS.flatMap((feed) => rowsOf(feed, event));
-  return rows.find((row) => path.length > row.length && row.every((step, at) => path[at] === step)) ?? event;
+  return FEED_ROWS.find((row) => path.length > row.length && row.every((step, at) => path[at] === step)) ?? event;
 }
 
 /** Maxwell's `old` is no row, because it has only the columns that changed. */
@@ -132,6 +133,11 @@ export function otherTypeTest(path: Path, kinds: readonly Literal['kind'][]): Pr
     }));
   });
   return allOf(...tests);
+}
+
+/** One quick test for a column that should have a text. It matches a placeholder, another type or no value. */
+export function oddTextTest(path: Path): Predicate {
+  return { ...isAmong(path, PLACEHOLDER_FORMS), undecided: { ...NEVER, missing: MATCH, incomparable: MATCH } };
 }
 
 /** Matches an update of a connector that leaves unchanged large values out of the old row. */

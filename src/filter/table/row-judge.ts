@@ -9,7 +9,16 @@ import { type Path, pathKey } from '../../core/record/path.js';
 import { FAULT, NO_REASON, OLDER_ROW, type Outcome, outcome, REJECTED } from '../../core/record/verdict.js';
 import { SELECTED, TYPE_MISMATCH, verdictOf } from '../../core/record/verdict.js';
 import type { LoweredFilter, Predicate } from '../ir.js';
-import { CHANGED, type Condition, conditionsOf, type Doubt, type Logic, UNAVAILABLE, UNSURE } from './columns.js';
+import {
+  CHANGED,
+  type Condition,
+  conditionsOf,
+  type Doubt,
+  type Logic,
+  suspicionOf,
+  UNAVAILABLE,
+  UNSURE,
+} from './columns.js';
 import { databaseRowTest, objectTest } from './event-tests.js';
 
 /** Evaluates one part on the current record. */
@@ -28,6 +37,10 @@ export interface PartMaker {
   timeMicros(): number;
 }
 
+export function sharedIn(made: Map<string, unknown>): PartMaker['shared'] {
+  return <Made>(name: string, make: () => Made) => (made.get(name) ?? made.set(name, make()).get(name)) as Made;
+}
+
 export const YES = outcome(SELECTED, NO_REASON);
 export const NO = outcome(REJECTED, NO_REASON);
 const MISMATCH = outcome(REJECTED, TYPE_MISMATCH);
@@ -39,12 +52,21 @@ const derivedOf = onceForEach((filter: LoweredFilter) => {
   const doubts = [...new Map(conditions.flatMap((one) => one.doubts).map((one) => [one.name, one])).values()];
   // In `any`, a mismatch is reported whatever the record's texts are (`../requirement.ts`).
   const tests = conditions.map(({ test }) => validating(filter, { node: 'any', children: [test] }));
-  return { logic, conditions, tests, doubts, name: doubts.map(({ name }) => name).join() };
+  return {
+    logic,
+    conditions,
+    tests,
+    doubts,
+    name: `doubts ${filter.asTable} ${doubts.map(({ name }) => name).join()}`,
+  };
 });
 
+/** The same for filters that have the same doubts. */
+export function doubtsNameOf(filter: LoweredFilter): string {
+  return derivedOf(filter).name;
+}
+
 export class RowJudge {
-  /** The same for judges that have the same doubts. */
-  readonly name: string;
   /** A plain no unless the record may give a doubt. */
   readonly suspect: Part;
   private readonly filter: LoweredFilter;
@@ -62,15 +84,13 @@ export class RowJudge {
     const { logic, conditions, tests, doubts, name } = derivedOf(filter);
     this.filter = filter;
     this.maker = maker;
-    this.name = `${filter.asTable} ${name}`;
     this.logic = logic;
     this.conditions = conditions;
     this.doubts = doubts;
-    this.tests = tests.map((test, at) => maker.shared(`condition ${conditions[at]!.name}`, () => maker.part(test)));
+    this.tests = tests.map((test, at) => maker.shared(conditions[at]!.name, () => maker.part(test)));
     this.computes = conditions.map(({ computes, columns }) => (computes ? this.rowTest(columns[0]!) : () => false));
-    ({ suspect: this.suspect, holds: this.holds } = maker.shared(`doubts ${this.name}`, () => {
-      const any: Predicate = { node: 'any', children: doubts.map(({ test }) => test) };
-      const suspect = doubts.length === 0 ? () => NO : maker.part(validating(filter, any));
+    ({ suspect: this.suspect, holds: this.holds } = maker.shared(name, () => {
+      const suspect = doubts.length === 0 ? () => NO : maker.part(validating(filter, suspicionOf(doubts)));
       return { suspect, holds: new Map(doubts.map((doubt) => [doubt.name, this.doubtTest(doubt)])) };
     }));
   }
@@ -102,9 +122,9 @@ export class RowJudge {
 
   /** Returns the columns that keep the current record's conditions from a verdict. It allocates. */
   columnsInDoubt(): Path[] {
-    return this.conditions.flatMap(({ columns, doubts }, at) => {
+    return this.conditions.flatMap(({ columns, doubts, computes }, at) => {
       const held = doubts.filter((doubt) => this.has(doubt)).map(({ column }) => column);
-      return held.length > 0 || this.valueOf(at, undefined) !== CHANGED ? held : columns;
+      return held.length === 0 && computes && this.valueOf(at, undefined) === CHANGED ? columns : held;
     });
   }
 
@@ -137,12 +157,12 @@ export class RowJudge {
   }
 
   private has({ name }: Doubt): boolean {
-    return this.holds.get(name)!();
+    return this.suspect() !== NO && this.holds.get(name)!();
   }
 
   private doubtTest({ name, result, column, test, unlessDeclared }: Doubt): () => boolean {
     const { maker, filter } = this;
-    const part = maker.shared(`doubt ${name}`, () => maker.part(validating(filter, test)));
+    const part = maker.shared(`doubt ${name}`, () => maker.part(validating(filter, test())));
     const isRow = result === CHANGED ? this.rowTest(column, unlessDeclared.length > 0) : () => true;
     const declared = unlessDeclared.map((path) => maker.declares(path));
     return () => part() === YES && isRow() && !declared.some(isTrue);

@@ -27,7 +27,7 @@ import type { LoweredFilter } from '../ir.js';
 import { textOf, UNAVAILABLE } from './columns.js';
 import { eventPathsOf, onOldRow, onTable, scopeOf } from './conditions.js';
 import { EVENT_KINDS, type EventKind, kindTest, sparseOldRowTest } from './event-tests.js';
-import { isBefore, isDecided, NO, type PartMaker, RowJudge, validating, YES } from './row-judge.js';
+import { doubtsNameOf, isBefore, isDecided, NO, type PartMaker, RowJudge, validating, YES } from './row-judge.js';
 
 /** Both functions take the marks of the current record. */
 export interface TableJudge {
@@ -43,12 +43,15 @@ const derivedOf = onceForEach((filter: LoweredFilter) => {
   const { root } = filter;
   const events = eventPathsOf(root);
   const table = onTable(root, events[0]!);
+  const [kindsName, tableName] = [`kinds ${JSON.stringify(events)}`, `table ${textOf(table)}`];
   return {
     events,
+    kindsName,
     whole: validating(filter, root),
     scope: { ...filter, root: { node: 'all', children: scopeOf(root) } as const },
     table: validating(filter, table),
-    tableName: `table ${textOf(table)}`,
+    tableName,
+    familyName: `${kindsName} ${tableName} ${doubtsNameOf(filter)}`,
     oldRow: { ...filter, root: onOldRow(root, events[0]!) },
   };
 });
@@ -80,11 +83,10 @@ function debeziumJudge(filter: LoweredFilter, maker: PartMaker): TableJudge {
   const oldRow = maker.trigger(derived.oldRow);
   const scope = maker.part(derived.scope);
   const table = maker.shared(derived.tableName, () => maker.part(derived.table));
-  const kindsName = `kinds ${JSON.stringify(derived.events)}`;
-  const { kindOf, isSparse } = maker.shared(kindsName, () => kindsOf(filter, maker));
+  const { kindOf, isSparse } = maker.shared(derived.kindsName, () => kindsOf(filter, maker));
   const [before, after] = [new RowJudge(derived.oldRow, maker), new RowJudge(filter, maker)];
 
-  const family = maker.shared(`${kindsName} ${derived.tableName} ${after.name}`, () => ({
+  const family = maker.shared(derived.familyName, () => ({
     /** Records from before this time are old for all its views. */
     sinceMicros: Infinity,
     isOrdinary(marks: number): boolean {

@@ -73,6 +73,7 @@ export async function checkRecords(
     // These findings follow from the filter and the kind of topic, so a short trial will do.
     const short =
       view && !trial ? await tryOn({ max_records: 0, max_examined: RECORDS_MIN }).catch(asRefusal) : undefined;
+    const older = tableForm && sample?.from_offset === undefined ? await oldestRowNotes(trial!, tryOn) : [];
     const presence = filter.dialect === 'cel' ? undefined : presenceTest(filter, paths);
     const { hints = [], optional_hints: optional = [] } =
       presence === undefined ? (trial ?? whole) : await preview(presence);
@@ -88,6 +89,7 @@ export async function checkRecords(
       // Without its records, the trial would cast doubt on paths that are right.
       ...(trial?.findings ?? []).filter((one) => gap === undefined || !isDoubtAboutPath(one)),
       ...(short instanceof Refusal ? [] : ((trial ?? short)?.ofReaders ?? [])),
+      ...older,
       // Any other view could have got only notes from it.
       ...(short instanceof Refusal && isPrivate ? [notChecked(short.problem.detail)] : []),
     ];
@@ -108,6 +110,15 @@ export async function checkRecords(
       ],
     };
   }
+}
+
+/** A rebuild begins with the oldest records. The partitions of a table have the same columns, so one will do. */
+async function oldestRowNotes(newest: Trial, tryOn: (range: CheckSample) => Promise<Trial>): Promise<Finding[]> {
+  const isOfColumns = ({ reason }: Finding): boolean => reason === 'column_changed' || reason === 'older_rows';
+  if (newest.stop === 'end_of_visible' || newest.ofReaders.some(isOfColumns)) return [];
+  const range = { partition_id: 0, from_offset: 0, max_records: 0, max_examined: RECORDS_MIN };
+  const oldest = await tryOn(range).catch(asRefusal);
+  return oldest instanceof Refusal ? [] : [...oldest.ofOldest];
 }
 
 async function schemasFor(call: RouteCall, filter: Filter, log: FoundLog): Promise<TrialSchemas> {

@@ -96,9 +96,9 @@ export async function statusesOf(
     const statuses = [];
     for (const [at, view] of views.entries())
       statuses.push(await measured(view, byName.get(view.name), histories[at]!));
-    return [known, statuses] as const;
+    return [known, statuses, byName] as const;
   };
-  const [problems, login, accesses, [known, statuses]] = await Promise.all([
+  const [problems, login, accesses, [known, statuses, byName]] = await Promise.all([
     reconciler.problemsOf(views),
     loginFactsOf(admin, settings.fetch_once ? views.map(({ topic }) => topic) : []),
     Promise.all(views.map(accessIfShown)),
@@ -118,7 +118,7 @@ export async function statusesOf(
     const warnings = warningsInStatus(status);
     return {
       ...withFalls(status, status, byGroup, address()),
-      problems: [...problems[at]!, ...unjudgedRowProblems(status.left_out)],
+      problems: [...problems[at]!, ...unjudgedRowProblems(byName.get(status.name))],
       ...(warnings.length > 0 && { warnings }),
       ...(state !== 'deleted' && { fetching }),
       ...(access && { access }),

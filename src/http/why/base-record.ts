@@ -39,6 +39,9 @@ interface TrialTerms {
   readonly mayQuote: boolean;
 }
 
+/** The reasons for leaving out a record that its fields explain. */
+const NEEDS_FIELDS: readonly string[] = ['type_mismatch', 'column_changed', 'older_row'];
+
 type Previewed = PreviewReply & SaysWhy;
 
 type Found = Pick<WhyReply, 'record' | 'detail'> & { readonly stored?: StoredRecord };
@@ -99,7 +102,7 @@ export async function tryRevision(
   const asTable = isOfFaults ? undefined : tableFormOf(revision.beside);
   const selected = { verdict: 'selected', detail: 'lets it through.' } as const;
   if (isDelivered && asTable === undefined) return selected;
-  if (leftOut !== undefined && leftOut !== 'type_mismatch')
+  if (leftOut !== undefined && !NEEDS_FIELDS.includes(leftOut))
     return { verdict: 'left_out', reason: leftOut, detail: `can't deliver it (${leftOut}).` };
   const why = { asTable, mayQuote: mayQuote && !hidesFields(revision.beside) };
   const { failed, isRemoval } =

@@ -124,7 +124,23 @@ export function columnFindings({ tables, defaults }: ColumnSample, isPrivate: bo
   return [...new Map(findings.map((one) => [one.hint, one])).values()];
 }
 
-function listed({ columns }: NonNullable<TableSample[Sort]>): string {
+/** They are only notes, because a snapshot may lie between these rows and the newest. */
+export function oldestRowNotes({ tables }: ColumnSample, isPrivate: boolean): Finding[] {
+  const columns = [...tables.values()].flatMap(({ changed, passed }) => [
+    ...(changed?.columns ?? []),
+    ...((isPrivate && passed?.columns) || []),
+  ]);
+  if (columns.length === 0) return [];
+  const fact = `The topic's oldest rows lack ${listed({ columns: new Set(columns) })}, or have another type there.`;
+  return [
+    note(
+      'older_rows',
+      `${fact} Unless a snapshot came later, a table that is filled from them is wrong. ${NEW_SNAPSHOT}`,
+    ),
+  ];
+}
+
+function listed({ columns }: { readonly columns: ReadonlySet<string> }): string {
   return [...columns].map((name) => `\`${name}\``).join(' or ');
 }
 

@@ -2,7 +2,7 @@
 import type { EvaluationLimits, LoweredFilter } from '../../filter/ir.js';
 import type { Evaluator } from '../../filter/oracle/evaluate.js';
 import type { EvaluatedRecord } from '../../filter/oracle/record-values.js';
-import type { Part } from '../../filter/table/row-judge.js';
+import { type Part, sharedIn } from '../../filter/table/row-judge.js';
 import { type TableJudge, tableJudge } from '../../filter/table/table-judge.js';
 
 /** `current` returns the record that is to be judged. */
@@ -25,7 +25,7 @@ export function obviousJudge(
   return tableJudge(filter, {
     trigger: part,
     part,
-    shared: (_name, make) => make(),
+    shared: sharedIn(new Map()),
     declares: (path) => () => reader.read(current(), limits)?.datum?.writer?.describe?.(path).kind === 'value',
     timeMicros: () => Number((current().timeNanos ?? 0n) / 1000n),
   });

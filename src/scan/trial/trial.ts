@@ -38,7 +38,7 @@ import { ExplainingProgram } from '../preview/explaining-program.js';
 import { explainSlice, progressMembers } from '../preview/preview.js';
 import type { SliceRunner } from '../slice.js';
 import type { ExplainReply, ScanState, TrialTask, WorkerReply } from '../task.js';
-import { columnFindings, columnNoter } from './changed-columns.js';
+import { columnFindings, columnNoter, oldestRowNotes } from './changed-columns.js';
 import { consumerFindings } from './consumer-findings.js';
 import { type Effects, noEffects, NOTED_MAX, noteEffects } from './effects.js';
 import { elementFindings, mixedListFinder } from './element-tests.js';
@@ -188,6 +188,7 @@ class TrialProgram extends ExplainingProgram {
         ...feedFindings(this.found.feed, view),
         ...columnFindings(this.found.columns, isPrivate),
       ],
+      ofOldest: oldestRowNotes(this.found.columns, isPrivate),
       hints: this.hints.sentences(),
       optional_hints: this.hints.optionalFields(),
       records: this.found.records.map((text) => JSON.parse(text)),

@@ -2,9 +2,12 @@
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { afterAll, describe, expect, it } from 'vitest';
+import { Winnow } from '../../../src/client/client.js';
 import { winnow } from '../../support/command.js';
 import { FUZZ_SUITE, fuzzSample, fuzzSeed, testSize } from '../../support/fuzz-mode.js';
+import { serviceWith, stat } from '../../support/http-service.js';
 import type { SeenRecord } from '../../support/kafka/kafkajs-batches.js';
+import { AlteredTable, MEANT_FILTERS, type MeantFilter } from '../../support/random/altered-table.js';
 import { type Feed, RandomTable, type Row, TENANTS } from '../../support/random/random-table.js';
 import { Seeded } from '../../support/random/seeded.js';
 import { newFolder, removeFolders, writeUnder } from '../../support/scan/column-store.js';
@@ -162,4 +165,61 @@ describe.each(fuzzSample(['true', 'false']))('with kafka.fetch_once %s', FUZZ_SU
       }
     },
   );
+});
+
+describe('when a tested column changes', FUZZ_SUITE, () => {
+  const stage = new Stage({ kafka: { private_bases: '*', tail_interval: '0ms' } });
+
+  it.each([
+    ['debezium', 'rename', 0, 1],
+    ['upsert', 'retype', 5, 7],
+  ] as const)('%s says so at a %s, and is right again after the steps', async (as_table, alteration, ...indexes) => {
+    const [base, table] = [stage.base(), new AlteredTable(new Seeded(fuzzSeed(1)))];
+    const [first, covering] = indexes.map((at) => MEANT_FILTERS[at]!) as [MeantFilter, MeantFilter];
+    const name = `${base.name}-copy`;
+    const view = stage.winnow.view(name);
+    const definitionOf = ({ where }: MeantFilter) => ({ dialect: 'cel', filter_text: where, as_table }) as const;
+    const write = (): void => {
+      const events = Array.from({ length: 60 }, () => table.change());
+      const timestamp = Date.now() + 1;
+      base
+        .log()
+        .appendRecords(events.map(({ id, value }) => ({ key: `${id}`, value: JSON.stringify(value), timestamp })));
+    };
+    const rebuilt = async (): Promise<number[]> => {
+      const [consumer, ids] = [await stage.open({ [name]: 0 }), new Set<number>()];
+      while (consumer.place.offset < base.log().end)
+        for (const { key, value } of (await consumer.poll()).flatMap(({ records }) => records))
+          ids[value === null || JSON.parse(value as string).op === 'd' ? 'delete' : 'add'](Number(key));
+      return [...ids].toSorted((a, b) => a - b);
+    };
+    const codesAt = async (client: Winnow): Promise<string[]> =>
+      (await client.view(name).status()).problems.map(({ code }) => code);
+
+    write();
+    await view.create(base.name, definitionOf(first));
+    expect([await rebuilt(), await codesAt(stage.winnow)]).toEqual([table.idsOf(first), []]);
+
+    table.made.add(alteration);
+    write();
+    await rebuilt();
+    expect(await codesAt(stage.winnow)).toEqual(['column_changed']);
+    expect(stage.service.lines).toContainEqual(
+      expect.objectContaining({ view: name, advice: expect.stringContaining('cover both forms') }),
+    );
+    const shown = await winnow(['view', 'preview', name, '--address', stage.service.address]);
+    expect(shown.out + shown.error).toMatch(/The newest rows lack `(region|active)`/);
+    const answers = await Promise.all([60, 61, 62, 63, 64, 65].map((offset) => view.why({ partition_id: 0, offset })));
+    expect(answers.map(({ now }) => now!.reason)).toContain('column_changed');
+
+    // This replica has served no reader, like one that has just started.
+    const other = await serviceWith(stage.env);
+    expect(await codesAt(new Winnow({ address: other.address }))).toEqual(['column_changed']);
+    expect(await stat(other, 'winnow_view_conditions', { code: 'column_changed' })).toBe(1);
+    await other.close();
+
+    await view.change(definitionOf(covering));
+    write();
+    expect([await rebuilt(), await codesAt(stage.winnow)]).toEqual([table.idsOf(covering), []]);
+  });
 });

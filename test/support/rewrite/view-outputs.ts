@@ -1,14 +1,23 @@
-/** Runs views' filters in one program and through `Output`, as the listener does, with the index and without. */
+/**
+ * Runs views' filters in one program and through `Output`, as the listener does, with the index and without.
+ * A table's verdicts are also compared with those of the reference evaluator.
+ */
 import { deepStrictEqual } from 'node:assert';
 import { schemaHash, type SchemaSource } from '../../../src/codec/schema-source.js';
 import { PROCESS_CLOCK } from '../../../src/core/clock.js';
 import type { GivenOptions } from '../../../src/core/options/filter-options.js';
 import { MARK_NULL_PAYLOAD } from '../../../src/core/record/record-marks.js';
-import { NO_REASON, REASON_NAMES, reasonOf, REJECTED, verdictOf } from '../../../src/core/record/verdict.js';
+import { FAULT, NO_REASON, REASON_NAMES, reasonOf, REJECTED, verdictOf } from '../../../src/core/record/verdict.js';
+import type { LoweredFilter } from '../../../src/filter/ir.js';
+import { Evaluator } from '../../../src/filter/oracle/evaluate.js';
+import type { EvaluatedRecord } from '../../../src/filter/oracle/record-values.js';
 import { ScanCompiler } from '../../../src/scan/compile/compile.js';
+import { sharedDecoders } from '../../../src/scan/compile/payload-decoders.js';
 import { Output } from '../../../src/scan/output.js';
 import { planFilterText } from '../../../src/scan/plan/plan-filter.js';
 import type { FilterSpec } from '../../../src/scan/plan/spec.js';
+import { explainedRecord } from '../../../src/scan/preview/explained-record.js';
+import { obviousJudge } from '../../../src/scan/trial/obvious-judge.js';
 import { PLAIN_MARKS_AT } from '../../../src/segment/plain-frame.js';
 import { packedForThread } from '../../../src/wire/msgpack.js';
 import { cachedRegexEngine } from '../filter/regex-engine.js';
@@ -16,12 +25,14 @@ import { newKernel } from '../kernel.js';
 import { HASH_SECRET } from './obvious-rewriter.js';
 import { decoded, encoded, frameOf, PREFIX } from './record-rewriting.js';
 
-export type TestView = GivenOptions & Pick<FilterSpec, 'isOfTenant' | 'deliversFaults'> & { readonly where: string };
+export type TestView = GivenOptions &
+  Pick<FilterSpec, 'isOfTenant' | 'deliversFaults' | 'table'> & { readonly where: string };
 
 export interface TestRecord {
   readonly value: Buffer | null;
   readonly key: string | null;
   readonly headers: Readonly<Record<string, string>>;
+  readonly timeMicros?: number;
 }
 
 /** For each view: its record, or a text such as `rejected`, `left out: no_key` or `stop: malformed`. */
@@ -41,10 +52,11 @@ export function viewOutputs(
   views: readonly TestView[],
   source?: SchemaSource,
 ): (stored: TestRecord) => { results: Results; candidates: number } {
-  const filters = views.map(({ where, isOfTenant, deliversFaults, ...options }) => ({
+  const filters = views.map(({ where, isOfTenant, deliversFaults, table, ...options }) => ({
     ...planFilterText({ dialect: 'cel', filter_text: where, validate: 'candidates', ...options }, ''),
     isOfTenant,
     deliversFaults,
+    table,
   }));
   const packed = packedForThread({ filters, schemas: [] });
   const spec = new SharedArrayBuffer(packed.length);
@@ -62,25 +74,29 @@ export function viewOutputs(
       undefined,
       SECRETS,
     );
-    const { program, filters: rules } = compiler.compiledFilters('', spec);
+    const { program, filters: rules, schemas: seen } = compiler.compiledFilters('', spec);
+    const { limits } = compiler;
+    const decoders = sharedDecoders(seen);
+    const evaluatorOf = (one: LoweredFilter): Evaluator => new Evaluator(one, decoders(one), cachedRegexEngine);
+    let current: EvaluatedRecord;
+    const judges = rules.map(({ lowered }) =>
+      isIndexed || !lowered.asTable ? undefined : obviousJudge(lowered, evaluatorOf, () => current, limits),
+    );
     for (const view of views.keys()) program.setActive(view, true);
     return (stored: Buffer) => {
       const frame = frameOf(stored);
       used?.readBuffer.set(stored);
       const bytes = used?.readBuffer ?? stored;
-      program.begin(
-        bytes,
-        frame.payloadStart,
-        frame.payloadEnd,
-        frame.headersStart,
-        frame.headersEnd,
-        frame.marks,
-        frame,
-      );
+      const ranges = [frame.payloadStart, frame.payloadEnd, frame.headersStart, frame.headersEnd] as const;
+      program.begin(bytes, ...ranges, frame.marks, frame);
+      current = explainedRecord(limits.maxPayloadBytes, bytes, ...ranges, frame.marks, frame);
       const candidates = program.select();
       const results: Results = views.map(() => 'rejected');
       for (const view of program.candidates.subarray(0, candidates)) {
         const outcome = program.evaluate(view);
+        const obvious = judges[view]?.judge(frame.marks) ?? outcome;
+        // Only the program excuses the faults of records that can't match.
+        if (verdictOf(obvious) !== FAULT && !rules[view]!.deliversFaults) deepStrictEqual(outcome, obvious);
         if (verdictOf(outcome) !== REJECTED) {
           const output = new Output(rules[view]!, () => ({}));
           const fate = output.take(outcome, bytes, frame);
@@ -104,13 +120,14 @@ export function viewOutput(view: TestView, source?: SchemaSource): (stored: Test
   return (stored) => run(stored).results[0]!;
 }
 
-function storedAs({ value, key, headers }: TestRecord): Buffer {
+function storedAs({ value, key, headers, timeMicros = 0 }: TestRecord): Buffer {
   const bytes = encoded({
     payload: value ?? Buffer.alloc(0),
     key: key === null ? null : Buffer.from(key),
     headers: Object.entries(headers).map(([name, text]) => [name, Buffer.from(text)]),
   });
   if (value === null) bytes[PLAIN_MARKS_AT]! |= MARK_NULL_PAYLOAD;
+  bytes.writeBigUInt64LE(BigInt(timeMicros), 32);
   return bytes;
 }
 

@@ -1,0 +1,101 @@
+/** What the check says of a table whose columns have changed, and that its advice can be followed. */
+import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
+import type { FilterCheck } from '../../../src/wire/filter-request.js';
+import { newCatalog } from '../../support/catalog/catalog.js';
+import { serviceWith, stopServices } from '../../support/http-service.js';
+import { LogBroker } from '../../support/kafka/log-broker.js';
+
+const REASONS = ['column_changed', 'older_rows', 'old_row_unsure'];
+const IN_EU = 'after.region == "eu"';
+
+const event = (after: object, more: object = {}, source: object = {}): object => ({
+  before: null,
+  after,
+  source: { connector: 'mysql', table: 'orders', ...source },
+  op: 'c',
+  ...more,
+});
+
+let broker: LogBroker;
+let removeCatalog: () => Promise<void>;
+let url: string;
+let [topic, tests] = ['', 0];
+
+beforeAll(async () => {
+  broker = await LogBroker.start();
+  const { catalog, remove } = await newCatalog();
+  removeCatalog = remove;
+  url = (await serviceWith(broker.env, { catalog })).address;
+});
+afterAll(async () => {
+  await stopServices();
+  await removeCatalog();
+  broker.stop();
+});
+beforeEach(() => {
+  topic = `base${++tests}`;
+  broker.add(topic, { partitions: 1 });
+});
+
+function write(...values: object[]): void {
+  broker
+    .log(topic, 0)
+    .appendRecords(values.map((value) => ({ key: '1', value: JSON.stringify(value), timestamp: 1000 })));
+}
+
+/** Returns the findings on columns, each as level, reason and hint. */
+async function findingsOf(filter_text: string, more: object = {}): Promise<string> {
+  const body = JSON.stringify({ view: 'view', topic, dialect: 'cel', filter_text, as_table: 'debezium', ...more });
+  const headers = { 'content-type': 'application/json' };
+  const reply = await fetch(`${url}/v1/filters/check`, { method: 'POST', headers, body });
+  const { findings }: FilterCheck = await reply.json();
+  const said = findings.filter(({ reason, level }) => REASONS.includes(reason) || level === 'mistake');
+  return said.map(({ level, reason, hint }) => `${level} ${reason} ${hint}`).join('\n');
+}
+
+it.each(['debezium', 'upsert'])('names the column that the newest rows lack, as %s', async (as_table) => {
+  write(event({ region: 'eu', active: 1 }), event({ area: 'eu', active: true }));
+  expect(await findingsOf(IN_EU, { as_table })).toMatch(/^mistake column_changed The newest rows lack `region`/);
+  expect(await findingsOf('after.active != 0', { as_table })).toMatch(/^mistake column_changed .*`active`/);
+  expect(await findingsOf(`${IN_EU} || after.area == "eu"`, { as_table })).toBe('');
+  expect(await findingsOf('after.active in [1, true]', { as_table })).toBe('');
+});
+
+it('asks for a new snapshot until there is one, as a mistake if a default would match', async () => {
+  const fields = [{ field: 'after', fields: [{ field: 'region', default: 'eu' }] }];
+  write({ schema: {}, payload: event({ id: 1 }) }, { schema: { fields }, payload: event({ id: 2, region: 'us' }) });
+  expect(await findingsOf(`payload.payload.${IN_EU}`)).toMatch(/^mistake older_rows .*`region`.*new snapshot/);
+  expect(await findingsOf('payload.payload.after.region == "us"')).toMatch(/^note older_rows .*`region`/);
+  write({ schema: { fields }, payload: event({ id: 1, region: 'eu' }, { op: 'r' }) });
+  expect(await findingsOf(`payload.payload.${IN_EU}`)).toBe('');
+});
+
+it('finds the oldest rows beyond its sample, also after retention', async () => {
+  write(event({ id: 0 }));
+  write(event({ id: 1 }), ...Array.from({ length: 1001 }, () => event({ region: 'eu' })));
+  broker.log(topic, 0).start = 1;
+  expect(await findingsOf(IN_EU)).toMatch(/^note older_rows The topic's oldest rows lack `region`/);
+});
+
+it('calls it a mistake if a private view passes older rows for their lack of a column', async () => {
+  write(event({ id: 1 }), event({ id: 1, level: 'secret' }));
+  const where = '!has(after.level) || after.level != "secret"';
+  expect(await findingsOf(where, { private: true })).toMatch(/mistake older_rows .*`level`/);
+  expect(await findingsOf(where)).toBe('');
+  expect(await findingsOf('has(after.level) && after.level != "secret"', { private: true })).not.toMatch('older_rows');
+});
+
+it('advises a condition on the table if the topic has others', async () => {
+  write(event({ region: 'eu' }), event({ name: 'Ann' }, {}, { table: 'users' }));
+  expect(await findingsOf(IN_EU)).toMatch(/^note column_changed .*source\.table/);
+  expect(await findingsOf(`source.table == "orders" && ${IN_EU}`)).toBe('');
+});
+
+it('objects to SQL Server only at an update that has two readings', async () => {
+  const where = 'after.level != "secret"';
+  write(event({ level: 'secret' }, {}, { connector: 'sqlserver' }));
+  expect(await findingsOf(where)).toBe('');
+  write(event({ level: 'secret' }, { op: 'u', before: { level: null } }, { connector: 'sqlserver' }));
+  expect(await findingsOf(where)).toMatch(/^mistake old_row_unsure .*`level`/);
+  expect(await findingsOf(where, { as_table: 'upsert' })).toBe('');
+});

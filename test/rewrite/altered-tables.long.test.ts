@@ -1,0 +1,268 @@
+/** What a view with `as_table` makes of rows that lack a tested column, have another type there, or hide its value. */
+import { readFileSync } from 'node:fs';
+import avro from 'avsc';
+import protobuf from 'protobufjs';
+import { describe, expect, it } from 'vitest';
+import type { SchemaSource } from '../../src/codec/schema-source.js';
+import { CONNECTORS } from '../../src/core/record/change-feeds.js';
+import { faultAdvice } from '../../src/core/record/fault-advice.js';
+import { PLACEHOLDER } from '../../src/core/record/placeholder.js';
+import { FUZZ_SUITE, fuzzSeed, testSize } from '../support/fuzz-mode.js';
+import { ALTERATIONS, AlteredTable, type Columns, MEANT_FILTERS } from '../support/random/altered-table.js';
+import { Seeded } from '../support/random/seeded.js';
+import { PREFIX } from '../support/rewrite/record-rewriting.js';
+import { recordOf, type TestRecord, type TestView, viewOutput, viewOutputs } from '../support/rewrite/view-outputs.js';
+
+const FORMS = ['debezium', 'upsert'] as const;
+const CHANGED = 'left out: column_changed';
+const TOMBSTONE = recordOf(null);
+const HISTORIES = { quick: 1, full: 20, fuzz: 2000 }[testSize];
+
+const event = (before: object | null, after: object | null, connector = 'mysql', table = 'orders'): TestRecord =>
+  recordOf({ before, after, source: { connector, table }, op: before ? (after ? 'u' : 'd') : 'c' });
+const debezium = (where: string, more: Partial<TestView> = {}) => viewOutput({ where, as_table: 'debezium', ...more });
+const upsert = (where: string, more: Partial<TestView> = {}) => viewOutput({ where, as_table: 'upsert', ...more });
+const PRIVATE = { table: { sinceMicros: 0, isPrivate: true } };
+
+interface Encoding {
+  readonly source?: SchemaSource;
+  encode(value: object): Buffer;
+  decode(bytes: Buffer): { op: string };
+}
+
+const ENCODINGS: Record<string, (columns: Columns) => Encoding> = {
+  JSON: () => ({ encode: (value) => Buffer.from(JSON.stringify(value)), decode: (bytes) => JSON.parse(String(bytes)) }),
+  Avro(columns) {
+    const struct = (name: string, types: object) => ({
+      type: 'record',
+      name,
+      fields: Object.entries(types).map(([field, type]) => ({ name: field, type: ['null', type] })),
+    });
+    const source = struct('Source', { connector: 'string', table: 'string' });
+    const { fields, ...envelope } = struct('Envelope', { before: struct('Row', columns), after: 'Row', source });
+    const schema = JSON.stringify({ ...envelope, fields: [...fields, { name: 'op', type: 'string' }] });
+    const type = avro.Type.forSchema(JSON.parse(schema));
+    return {
+      source: { kind: 'avro', schema },
+      encode: (value) => Buffer.concat([PREFIX, type.toBuffer(value)]),
+      decode: (bytes) => type.fromBuffer(bytes.subarray(PREFIX.length)),
+    };
+  },
+  Protobuf(columns) {
+    const names = { int: 'int32', string: 'string', boolean: 'bool' };
+    const fields = Object.entries(columns).map(([name, type], at) => `optional ${names[type]} ${name} = ${at + 1};`);
+    const text = `syntax = "proto3";
+      message Envelope { Row before = 1; Row after = 2; Source source = 3; string op = 4; }
+      message Row { ${fields.join(' ')} }
+      message Source { string connector = 1; string table = 2; }`;
+    const type = protobuf.parse(text).root.lookupType('Envelope');
+    return {
+      source: { kind: 'proto_text', text, messageType: 'Envelope' },
+      encode: (value) => Buffer.concat([PREFIX, Buffer.of(0), type.encode(value).finish()]),
+      decode: (bytes) => type.decode(bytes.subarray(PREFIX.length + 1)) as unknown as { op: string },
+    };
+  },
+};
+
+describe.each(Object.entries(ENCODINGS))('a table in %s whose columns change', FUZZ_SUITE, (_, encodingOf) => {
+  const views = FORMS.flatMap((as_table) => MEANT_FILTERS.map((filter) => ({ filter, as_table })));
+  const runners = new Map<string, Encoding & { run: ReturnType<typeof viewOutputs> }>();
+  const runnerOf = (columns: Columns) => {
+    const key = JSON.stringify(columns);
+    if (!runners.has(key)) {
+      const encoding = encodingOf(columns);
+      const tried = views.map(({ filter: { where }, as_table }) => ({ where, as_table }));
+      runners.set(key, { ...encoding, run: viewOutputs(tried, encoding.source) });
+    }
+    return runners.get(key)!;
+  };
+
+  it('equals its query or has said that it may not, and equals it with a filter for both forms', () => {
+    const random = new Seeded(fuzzSeed(1));
+    const said = new Set<string>();
+    for (let history = 0; history < HISTORIES; history++) {
+      const table = new AlteredTable(random);
+      const readers = views.map((view) => ({ ...view, ids: new Set<number>(), isTold: false }));
+      for (let step = 0; step < 119; step++) {
+        // The first history has them all.
+        if (step % 20 === 19)
+          table.made.add(history === 0 ? ALTERATIONS.at(-table.made.size - 1)! : random.pick(ALTERATIONS));
+        const { id, meant, columns, value } = table.change();
+        const runner = runnerOf(columns);
+        const { results } = runner.run(recordOf(runner.encode(value)));
+        for (const [at, reader] of readers.entries()) {
+          const [{ filter, as_table, ids }, result] = [reader, results[at]!];
+          const place = `${as_table} ${filter.where} at ${JSON.stringify(value)}`;
+          if (typeof result !== 'string') {
+            const isDelete = result.value === null || runner.decode(result.value).op === 'd';
+            expect(!isDelete, place).toBe(meant !== undefined && filter.query(meant));
+            ids[isDelete ? 'delete' : 'add'](id);
+          } else if (result !== 'rejected') {
+            expect(
+              filter.breaksAt.filter((one) => table.made.has(one)),
+              `${result}: ${place}`,
+            ).not.toEqual([]);
+            reader.isTold = true;
+            said.add(result);
+          }
+          if (!reader.isTold)
+            expect(
+              [...ids].toSorted((a, b) => a - b),
+              place,
+            ).toEqual(table.idsOf(filter));
+        }
+      }
+    }
+    expect(said).toEqual(new Set([CHANGED, 'stop: unavailable_value']));
+  });
+});
+
+describe('a recording of MySQL', () => {
+  const fatesOf = (name: string, view: ReturnType<typeof viewOutput>): string[] =>
+    readFileSync(new URL(`../fixtures/altered-tables/${name}.flat.jsonl`, import.meta.url), 'utf8')
+      .trim()
+      .split('\n')
+      .map((line) => JSON.parse(line))
+      .map(({ value, ...rest }) => view(recordOf(Buffer.from(value), rest)))
+      .map((result) => (typeof result === 'string' ? result : result.value === null ? '-' : '+'));
+  const SNAPSHOT = ['+', '+', '+', '-', '-', '+'];
+
+  it.each([
+    ['renamed', 'region == "eu"', 'region == "eu" || area == "eu"'],
+    ['flags', 'active == 1', 'active in [1, true]'],
+  ])('deletes no flattened row of %s, and is right with the advised filter', (name, where, advised) => {
+    expect(fatesOf(name, upsert(where))).toEqual([...SNAPSHOT, CHANGED, CHANGED, '-', CHANGED, CHANGED]);
+    expect(fatesOf(name, upsert(advised))).toEqual([...SNAPSHOT, '+', '-', '-', '+', '+']);
+  });
+});
+
+describe('a row that lacks a tested column', () => {
+  const ROW = { org: 'acme', total: 5 };
+
+  it.each([
+    ['after.org == "birch" && after.region == "eu"', 'rejected'],
+    ['source.table == "users" && after.region == "eu"', 'rejected'],
+    ['record.key.id == 2 && after.region == "eu"', 'rejected'],
+    ['has(after.region) ? after.region == "eu" : after.org == "birch"', 'rejected'],
+    ['after.org == "acme" || after.region == "eu"', event(null, ROW)],
+    ['!has(after.region) || after.region == "eu"', event(null, ROW)],
+    ['after.org == "birch" || after.region == "eu"', CHANGED],
+    ['after.region == "eu" || after.area == "eu"', CHANGED],
+    ['!(after.region == "us")', CHANGED],
+    ['after.region == null', CHANGED],
+    ['after.meta.color == "red"', CHANGED],
+    ['size(after.region) == 2', CHANGED],
+  ])('is judged under %s if the other conditions decide', (where, expected) => {
+    for (const fault_policy of ['stop', 'drop'] as const)
+      expect(debezium(where, { fault_policy })(event(null, ROW))).toEqual(expected);
+  });
+
+  it('becomes a create if its new row matches anyway, and never a delete', () => {
+    const view = debezium('after.org == "acme" || after.region == "eu"');
+    expect(view(event({ org: 'birch' }, ROW))).toEqual(event(null, ROW));
+    expect(view(event(ROW, { org: 'birch' }))).toBe(CHANGED);
+  });
+
+  it('concerns all tenants only if their column is in doubt, and its table may be theirs', () => {
+    const where = (n: number) => `after.org == "t${n}" && source.table == "orders" && (after.a == 1 || after.b == 1)`;
+    const run = viewOutputs(Array.from({ length: 50 }, (_, n) => ({ where: where(n), as_table: 'debezium' })));
+    expect(run(event(null, { org: 't1', b: 1 })).candidates).toBe(1);
+    expect(run(event(null, { name: 'x' }, 'mysql', 'users')).candidates).toBe(0);
+    expect(new Set(run(event(null, { owner: 't1', a: 1 })).results)).toEqual(new Set([CHANGED]));
+  });
+
+  const HEADERS = { '__debezium.context.connectorName': 'mysql' };
+  const SCHEMA = { type: 'struct' };
+  const OF_TABLE = { database: 'shop', table: 'orders', type: 'update', ts: 1 };
+  it.each<[string, string, object, TestRecord['headers']?]>([
+    ['Maxwell', 'data', { ...OF_TABLE, data: ROW }],
+    ['Canal', 'data[0]', { ...OF_TABLE, isDdl: false, data: [ROW] }],
+    ["Connect's schema", 'payload.payload', { schema: SCHEMA, payload: ROW }],
+    ['the mark of deletes', 'payload', { ...ROW, __deleted: 'false' }],
+    ["Debezium's headers", 'payload', ROW, HEADERS],
+  ])('is known as a row by %s', (_, row, value, headers = {}) => {
+    expect(upsert(`${row}.region == "eu"`)(recordOf(value, { headers }))).toBe(CHANGED);
+  });
+
+  it.each<[string, string, object, TestRecord['headers']?]>([
+    ['any document', 'payload', ROW],
+    ["MongoDB's document", 'payload', { ...ROW, _id: 1, __deleted: false }, HEADERS],
+    ["MongoDB's event", 'after', { op: 'c', after: '{}', source: { connector: 'mongodb' } }],
+    ["an outbox's event", 'payload', ROW, { ...HEADERS, id: '1' }],
+    ['a row of DMS', 'data', { data: ROW, metadata: { 'record-type': 'data', operation: 'update' } }],
+    ['a JSON column', 'meta', { meta: {} }, HEADERS],
+  ])('is not %s, which is deleted', (_, row, value, headers = {}) => {
+    expect(upsert(`${row}.region == "eu"`)(recordOf(value, { headers }))).toEqual(TOMBSTONE);
+  });
+});
+
+it('takes another type inside a JSON column for no match, and in the column itself for a change', () => {
+  const row = event(null, { meta: '{"n":"a"}', placed: 1_767_225_600_000_000 });
+  expect(upsert('json(after.meta).n > 5')(row)).toEqual(TOMBSTONE);
+  expect(upsert('timestamp(after.placed, "ms") > timestamp("2025-01-01T00:00:00Z")')(row)).toBe(CHANGED);
+});
+
+describe("a record from before the view's filter", () => {
+  const TERMS = { table: { sinceMicros: 2000, isPrivate: false } };
+  const old = (record: TestRecord): TestRecord => ({ ...record, timeMicros: 1000 });
+  const [IN, OUT] = [{ a: 1 }, { a: 0 }];
+
+  it('may be from before a column was added', () => {
+    const where = 'after.a == 1 || after.added == 2';
+    expect(debezium(where, TERMS)(old(event(IN, OUT)))).toEqual(event(IN, null));
+    expect(upsert(where, TERMS)(old(event(IN, OUT)))).toEqual(TOMBSTONE);
+    expect(debezium('after.level != "secret"', TERMS)(old(event(null, IN)))).toBe('rejected');
+    expect(debezium(where, TERMS)({ ...event(IN, OUT), timeMicros: 2000 })).toBe(CHANGED);
+  });
+
+  it("deletes no row that can't match without that column, and shows none in a private view", () => {
+    expect(upsert('after.region == "eu"', TERMS)(old(event(IN, OUT)))).toBe('left out: older_row');
+    const view = debezium('after.a != true', { table: { ...TERMS.table, isPrivate: true } });
+    expect(view(old(event(null, IN)))).toBe('left out: older_row');
+  });
+});
+
+describe('a placeholder in the old row', () => {
+  const view = debezium('after.note != "secret" && after.n == 1');
+  const row = (note: string, n = 1): object => ({ note, n });
+
+  it('stops the view, unless the table is right whatever it stands for', () => {
+    expect(view(event(row(PLACEHOLDER), null))).toBe('stop: unavailable_value');
+    expect(view(event(row(PLACEHOLDER), row('secret')))).toBe('stop: unavailable_value');
+    expect(view(event(row(PLACEHOLDER), row('open')))).toEqual(event(null, row('open')));
+    expect(view(event(row(PLACEHOLDER, 2), row(PLACEHOLDER, 3)))).toBe('rejected');
+    expect(view(event(row('secret'), row(PLACEHOLDER)))).toBe('rejected');
+  });
+
+  it("is the new row's value in SQL Server", () => {
+    const update = (note: string, n: number): TestRecord => event(row(PLACEHOLDER), row(note, n), 'sqlserver');
+    expect(view(update('secret', 1))).toBe('rejected');
+    expect(view(update('open', 1))).toEqual(update('open', 1));
+    expect(view(update('open', 2))).toEqual(event(row(PLACEHOLDER), null, 'sqlserver'));
+  });
+});
+
+describe("a NULL in SQL Server's old row", () => {
+  const UNSURE = 'left out: old_row_unsure';
+  const update = (after: object, connector = 'sqlserver'): TestRecord => event({ org: null, n: 1 }, after, connector);
+
+  it('is counted only if a row may have had to leave', () => {
+    const view = debezium('after.org == "acme" && after.n == 1');
+    expect(view(update({ org: 'acme', n: 2 }))).toBe(UNSURE);
+    expect(view(update({ org: 'acme', n: 1 }))).toEqual(event(null, { org: 'acme', n: 1 }, 'sqlserver'));
+    expect(view(update({ org: 'birch', n: 2 }))).toBe('rejected');
+    expect(view(update({ org: 'acme', n: 2 }, 'postgresql'))).toBe('rejected');
+    expect(debezium('after.org == 7 && after.n == 1')(update({ org: 7, n: 2 }))).toBe('rejected');
+  });
+
+  it('shows a row that may be rejected only in a view that is not private', () => {
+    const [where, stored] = ['after.org != "secret"', update({ org: 'secret', n: 2 })];
+    expect(debezium(where, PRIVATE)(stored)).toBe(UNSURE);
+    expect(debezium(where)(stored)).toEqual(event({ org: null, n: 1 }, null, 'sqlserver'));
+  });
+});
+
+it.each(['no_old_row', 'unavailable_value'])("the advice on %s has each database's setting", (reason) => {
+  for (const { oldRows, hasDocuments } of CONNECTORS.values())
+    if (hasDocuments !== true) expect(faultAdvice({ reason })).toContain(oldRows.setting ?? '');
+});

@@ -1,0 +1,118 @@
+/** A table whose columns change at random too, Debezium's events for it, and filters with the queries that they mean. */
+import { PLACEHOLDER } from '../../../src/core/record/placeholder.js';
+import type { Seeded } from './seeded.js';
+
+/** A row as its users think of it, whatever its columns are called. */
+export interface MeantRow {
+  readonly id: number;
+  readonly org: string;
+  readonly region: string | null;
+  readonly isActive: boolean;
+  readonly level: string | null;
+  readonly note: string;
+}
+
+/** `placeholders` makes the database leave an unchanged `note` out of both rows. */
+export const ALTERATIONS = ['rename', 'drop', 'add', 'retype', 'placeholders'] as const;
+export type Alteration = (typeof ALTERATIONS)[number];
+
+export type Columns = Readonly<Record<string, 'int' | 'string' | 'boolean'>>;
+
+export interface AlteredEvent {
+  readonly id: number;
+  /** The row after the event. */
+  readonly meant: MeantRow | undefined;
+  readonly columns: Columns;
+  readonly value: { before: object | null; after: object | null; source: object; op: string };
+}
+
+export interface MeantFilter {
+  readonly where: string;
+  readonly query: (row: MeantRow) => boolean;
+  /** After one of these, it may not be able to judge a row. */
+  readonly breaksAt: readonly Alteration[];
+}
+
+const isAcmes = ({ org }: MeantRow): boolean => org === 'acme';
+const isInEurope = (row: MeantRow): boolean => isAcmes(row) && row.region === 'eu';
+const isActive = (row: MeantRow): boolean => isAcmes(row) && row.isActive;
+const ofAcme = (where: string, query: MeantFilter['query'], ...breaksAt: Alteration[]): MeantFilter => ({
+  where: `after.org == "acme" && (${where})`,
+  query,
+  breaksAt,
+});
+
+/** Those that break at nothing cover both forms of their column, as the advice says, or test another. */
+export const MEANT_FILTERS: readonly MeantFilter[] = [
+  ofAcme('after.region == "eu"', isInEurope, 'rename'),
+  ofAcme('after.region == "eu" || after.area == "eu"', isInEurope),
+  ofAcme('after.region == "eu" || (has(after.area) && after.area == "eu")', isInEurope),
+  ofAcme('(has(after.region) && after.region == "eu") || (has(after.area) && after.area == "eu")', isInEurope),
+  ofAcme('after.active == 1', isActive, 'retype'),
+  ofAcme('after.active != 0', isActive, 'retype'),
+  ofAcme('after.active * 2 > 1', isActive, 'retype'),
+  ofAcme('after.active in [1, true]', isActive),
+  ofAcme('!after.note.contains("secret")', (row) => isAcmes(row) && row.note !== 'secret', 'drop', 'placeholders'),
+  ofAcme('has(after.level) && after.level == "gold"', (row) => isAcmes(row) && row.level === 'gold'),
+];
+
+export class AlteredTable {
+  readonly rows = new Map<number, MeantRow>();
+  readonly made = new Set<Alteration>();
+  readonly #random: Seeded;
+
+  constructor(random: Seeded) {
+    this.#random = random;
+  }
+
+  get columns(): Columns {
+    const { made } = this;
+    return {
+      id: 'int',
+      org: 'string',
+      [made.has('rename') ? 'area' : 'region']: 'string',
+      active: made.has('retype') ? 'boolean' : 'int',
+      ...(!made.has('drop') && { note: 'string' }),
+      ...(made.has('add') && { level: 'string' }),
+    };
+  }
+
+  /** Inserts, updates or deletes a row. */
+  change(): AlteredEvent {
+    const random = this.#random;
+    const id = random.below(6);
+    const fresh: MeantRow = {
+      id,
+      org: random.pick(['acme', 'acme', 'birch']),
+      region: random.pick(['eu', 'eu', 'us', null]),
+      isActive: random.chance(0.6),
+      level: this.made.has('add') ? random.pick(['gold', 'tin', null]) : null,
+      note: random.pick(['open', 'open', 'secret']),
+    };
+    const old = this.rows.get(id);
+    const name = random.pick(Object.keys(fresh)) as keyof MeantRow;
+    const meant = old === undefined ? fresh : random.chance(0.2) ? undefined : { ...old, [name]: fresh[name] };
+    if (meant === undefined) this.rows.delete(id);
+    else this.rows.set(id, meant);
+    const isLeftOut = this.made.has('placeholders') && old !== undefined && old.note === (meant ?? old).note;
+    const [before, after] = [old, meant].map((row) => (row === undefined ? null : this.#stored(row, isLeftOut)));
+    const op = old === undefined ? 'c' : meant === undefined ? 'd' : 'u';
+    const value = { before: before!, after: after!, source: { connector: 'mysql', table: 'orders' }, op };
+    return { id, meant, columns: this.columns, value };
+  }
+
+  idsOf({ query }: Pick<MeantFilter, 'query'>): number[] {
+    return [...this.rows.values()].flatMap((row) => (query(row) ? row.id : [])).toSorted((a, b) => a - b);
+  }
+
+  #stored(row: MeantRow, isLeftOut: boolean): object {
+    const active = this.made.has('retype') ? row.isActive : Number(row.isActive);
+    const values: Record<string, unknown> = {
+      ...row,
+      area: row.region,
+      active,
+      ...(isLeftOut && { note: PLACEHOLDER }),
+    };
+    return Object.fromEntries(Object.keys(this.columns).map((name) => [name, values[name]]));
+  }
+}
