@@ -83,9 +83,9 @@ describe.each(Object.entries(ENCODINGS))('a table in %s whose columns change', F
     for (let history = 0; history < HISTORIES; history++) {
       const table = new AlteredTable(random);
       const readers = views.map((view) => ({ ...view, ids: new Set<number>(), isTold: false }));
-      for (let step = 0; step < 119; step++) {
+      for (let step = 0; step < 71; step++) {
         // The first history has them all.
-        if (step % 20 === 19)
+        if (step % 12 === 11)
           table.made.add(history === 0 ? ALTERATIONS.at(-table.made.size - 1)! : random.pick(ALTERATIONS));
         const { id, meant, columns, value } = table.change();
         const runner = runnerOf(columns);

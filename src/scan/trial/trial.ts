@@ -116,7 +116,8 @@ class TrialProgram extends ExplainingProgram {
     const { regex } = compiler;
     this.output = new Output(entry, faultFacts(scan.schemas, compiler.limits));
     ({ paths: this.paths, rules: this.rules } = listsOf(scan));
-    this.evaluatorOf = (one) => new Evaluator(one, sharedDecoders(scan.schemas)(one), regex);
+    const decoders = sharedDecoders(scan.schemas);
+    this.evaluatorOf = (one) => new Evaluator(one, decoders(one), regex);
     this.evaluator = this.evaluatorOf(lowered);
     const doubting = { ...lowered, table: { sinceMicros: 0, isPrivate: true } };
     this.table = lowered.asTable && obviousJudge(doubting, this.evaluatorOf, () => this.record, this.limits);
