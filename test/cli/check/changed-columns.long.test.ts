@@ -72,9 +72,10 @@ it('asks for a new snapshot until there is one, as a mistake if a default would 
 
 it('finds the oldest rows beyond its sample, also after retention', async () => {
   write(event({ id: 0 }));
-  write(event({ id: 1 }), ...Array.from({ length: 1001 }, () => event({ region: 'eu' })));
+  write(event({ id: 1 }), ...Array.from({ length: 200 }, () => event({ region: 'eu' })));
   broker.log(topic, 0).start = 1;
-  expect(await findingsOf(IN_EU)).toMatch(/^note older_rows The topic's oldest rows lack `region`/);
+  const sample = { max_records: 0, max_examined: 100 };
+  expect(await findingsOf(IN_EU, { sample })).toMatch(/^note older_rows The topic's oldest rows lack `region`/);
 });
 
 it('calls it a mistake if a private view passes older rows for their lack of a column', async () => {
