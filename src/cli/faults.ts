@@ -13,6 +13,7 @@ import {
   OTHER_TYPE_ADVICE,
   UNPACK_ADVICE,
 } from '../core/record/fault-advice.js';
+import { NO_KEY } from '../core/record/verdict.js';
 import type { LeftOut, PageFault } from '../wire/page.js';
 import type { PreviewReply } from '../wire/preview.js';
 import { EXPRESSION_DIALECT, type GivenFilter } from './filter-options.js';
@@ -129,7 +130,8 @@ export function addLeftOut(total: LeftOut, more: LeftOut = {}): void {
 export function leftOutLines(leftOut: LeftOut | undefined, advise: Adviser): string[] {
   const total = Object.values(leftOut ?? {}).reduce((sum, count) => sum + count, 0);
   if (leftOut === undefined || total === 0) return [];
-  const advice = new Set(Object.keys(leftOut).map((reason) => advise({ reason })));
+  // `--latest` leaves out records without keys too, and the advice on those is for tables.
+  const advice = new Set(Object.keys(leftOut).map((reason) => (reason === NO_KEY ? '' : advise({ reason }))));
   advice.delete('');
   return [
     `left out ${figure(total)} ${total === 1 ? 'record' : 'records'}: ${leftOutText(leftOut).counts}`,

@@ -579,3 +579,16 @@ it('finds the deletes of a table, and nothing of the rows that have left it', as
   expect(text).not.toContain(MARKER);
   expect((await view.search(where('op == "d"'))).offsets).toEqual([2]);
 });
+
+it("finds no row that a private table can't judge, and counts none for its reader", async () => {
+  const base = stage.base(1);
+  const view = await new Named(base).put({ private: true, ...where('after.level != "secret"'), as_table: 'debezium' });
+  const event = (before: object | null, after: object): string =>
+    JSON.stringify({ before, after, source: { connector: 'sqlserver' }, op: before ? 'u' : 'c' });
+  const unchanged = event({ level: null, title: MARKER }, { level: 'secret', title: MARKER });
+  const values = [event(null, { level: 'open' }), unchanged, event(null, { level: 1, title: MARKER })];
+  base.log().append(values, { each: { timestamp: Date.now() + 1 } });
+  const { offsets, text, end } = await view.search({ order: 'oldest' });
+  expect([offsets, end.totals.left_out]).toEqual([[0], {}]);
+  expect(text).not.toContain(MARKER);
+});
