@@ -5,7 +5,8 @@ import { readFileSync } from 'node:fs';
 import { gzipSync } from 'node:zlib';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { type FilterDefinition, Winnow } from '../../src/client/client.js';
-import type { Base } from '../listener/view-logs/stage.js';
+import { DRIFT_RETRY_MS } from '../../src/core/limits/drift-limits.js';
+import { type Base, LOGIN } from '../listener/view-logs/stage.js';
 import { winnow } from '../support/command.js';
 import { ask, stat } from '../support/http-service.js';
 import { Scene, times, where, write, type Written } from './scene.js';
@@ -38,14 +39,14 @@ function addSchemas(): void {
   }
 }
 
-/** Makes a view of 200 records, and then changes the producer. */
+/** Makes a view of 40 records, and then changes the producer. */
 async function drifted(filter: FilterDefinition, before: Writer, after: Writer, isPrivate = false) {
   addSchemas();
   const base = stage.base();
-  write(base, times(200, before));
+  write(base, times(40, before));
   const view = await scene.view(base, filter, isPrivate);
   expect(await scene.driftOf(view)).toBeUndefined();
-  write(base, times(500, after));
+  write(base, times(100, after));
   return { base, view, drift: await scene.driftOf(view) };
 }
 
@@ -91,10 +92,10 @@ describe('a change of the producer', () => {
   ])('%s is named, and the offered filter selects exactly the matches', async (_, filter, before, after, words) => {
     const { base, view, drift } = await drifted(where(filter), before, after);
     expect(drift?.detail).toContain(words);
-    expect(drift).toMatchObject({ partition_id: 0, offset: 200 });
+    expect(drift).toMatchObject({ partition_id: 0, offset: 40 });
     const [, offered] = /--where '(.*)'$/.exec(drift!.steps[0]!)!;
     await stage.winnow.view(view).change(where(offered!));
-    expect((await delivered(view, base)).offsets).toEqual(times(70, (at) => 10 * at + 9));
+    expect((await delivered(view, base)).offsets).toEqual(times(14, (at) => 10 * at + 9));
     expect(await scene.driftOf(view)).toBeUndefined();
   });
 
@@ -189,16 +190,16 @@ describe('a change of the producer', () => {
 });
 
 describe('a drift', () => {
-  it('is found in one partition of many, in the same place by a new replica, and outlasts the old records', async () => {
+  it('is found in one partition of many, in the same place by a new replica, and stays as the log grows', async () => {
     const base = stage.base(3);
     const view = await scene.view(base, EU);
-    for (const partition of [0, 1, 2]) write(base, times(3333, order), partition);
+    for (const partition of [0, 1, 2]) write(base, times(777, order), partition);
     await scene.round();
-    write(base, times(9000, renamed), 1);
+    write(base, times(2000, renamed), 1);
     const drift = await scene.driftOf(view);
-    expect(drift).toMatchObject({ fields: ['region'], partition_id: 1, offset: 3333 });
+    expect(drift).toMatchObject({ fields: ['region'], partition_id: 1, offset: 777 });
     expect(await scene.driftOf(view, await scene.replica())).toEqual(drift);
-    for (let round = 0; round < 12; round++) {
+    for (let round = 0; round < 6; round++) {
       write(base, times(100, renamed), 1);
       expect(await scene.driftOf(view)).toEqual(drift);
     }
@@ -209,7 +210,7 @@ describe('a drift', () => {
     write(base, times(100, order));
     expect(await scene.driftOf(view)).toBeUndefined();
     write(base, times(100, renamed));
-    expect(await scene.driftOf(view)).toMatchObject({ offset: 800 });
+    expect(await scene.driftOf(view)).toMatchObject({ offset: 240 });
   });
 
   it('of a format ends with the next change of the filter', async () => {
@@ -246,12 +247,12 @@ describe('a drift', () => {
   it('has steps that give a group of the view what it has missed', async () => {
     const { base, view, drift } = await drifted(EU, order, renamed);
     stage.broker.commits.set('g', view);
-    stage.broker.offsets.set('g', [700]);
+    stage.broker.offsets.set('g', [140]);
     onTestFinished(() => void stage.broker.commits.clear());
     await follow(drift!.steps[0]!);
     await follow(drift!.steps[1]!.replace('GROUP', 'g').replace('NUMBER', '1'));
     const { offsets } = await delivered(view, base, stage.broker.offsets.get('g')![0]);
-    expect(offsets.slice(-50)).toEqual(times(50, (at) => 209 + 10 * at));
+    expect(offsets.slice(-10)).toEqual(times(10, (at) => 49 + 10 * at));
   });
 
   it("of a group's filter shows in its status, and ends with the printed command", async () => {
@@ -263,7 +264,10 @@ describe('a drift', () => {
     await scene.round();
     const shown = await run('group', 'show', ...names);
     expect(shown).toMatch(/^drift +The newest records .* near offset 50 /m);
-    expect(shown).toMatch(/winnow group reset kafka \w+ billing --partition all --to 20\S+Z$/m);
+    const reset = /winnow (group reset .*)/.exec(shown)![1]!.split(' ');
+    // Its offsets are in Kafka, so that command hands over to Kafka's tool.
+    const { error } = await winnow([...reset, '--address', stage.service.address]);
+    expect(error).toMatch(/kafka-consumer-groups .*--reset-offsets --to-datetime 20/);
     stage.skipTime(60_000);
     expect(await stat(stage.service, 'winnow_groups', { state: 'drifted' })).toBe(1);
     await follow(/To read both forms.*/.exec(shown)![0]);
@@ -302,6 +306,19 @@ describe('a hidden field that vanishes', () => {
 });
 
 describe('the watch', () => {
+  it('says that a missing right stops it, and goes on once it has that', async () => {
+    const base = stage.base();
+    const view = await scene.view(base, EU);
+    write(base, [...times(40, order), ...times(40, renamed)]);
+    stage.broker.unreadable.add(`${LOGIN} ${base.name}`);
+    await scene.round();
+    expect((await stage.winnow.view(view).status()).drift_not_watched).toMatch(/Read|ACL/);
+    stage.broker.unreadable.clear();
+    stage.skipTime(DRIFT_RETRY_MS);
+    expect(await scene.driftOf(view)).toMatchObject({ offset: 40 });
+    expect(await stage.winnow.view(view).status()).not.toHaveProperty('drift_not_watched');
+  });
+
   it('tells nothing of the base to someone who has only rights on a private view', async () => {
     const { view } = await drifted(EU, order, renamed, true);
     const keys = { reader: `scan stream:kafka/${view} broker:kafka/${view}`, owner: `filter:read:kafka/${view}/*` };

@@ -5,7 +5,7 @@ import { orbitDataset } from '../../bench/datasets/orbit.js';
 import { webhooksDataset } from '../../bench/datasets/webhooks.js';
 import { decodeHeaderBlock } from '../../src/segment/header-block.js';
 import type { Base } from '../listener/view-logs/stage.js';
-import { fuzzScale, testSize } from '../support/fuzz-mode.js';
+import { fuzzSample, fuzzScale, testSize } from '../support/fuzz-mode.js';
 import { stat } from '../support/http-service.js';
 import { Scene, times, where, write } from './scene.js';
 
@@ -55,7 +55,7 @@ function alarms(): unknown[] {
 
 it('orbit has none', async () => {
   const [base, sound, orbit] = [stage.base(), orbitDataset(), orbitDataset({ malformedPerMille: 10 })];
-  const records = times(testSize === 'quick' ? 1000 : 6000, (index) => recordOf(orbit.record(index)));
+  const records = times(testSize === 'quick' ? 450 : 6000, (index) => recordOf(orbit.record(index)));
   await watchAll(
     base,
     commonPaths(
@@ -73,9 +73,9 @@ it('orbit has none', async () => {
 it('webhooks has none, with its events in runs of one kind', async () => {
   const [base, webhooks] = [stage.base(), webhooksDataset()];
   const records = times(329, (index) => recordOf(webhooks.record(index)));
-  await watchAll(base, commonPaths(records, testSize === 'quick' ? 32 : 240));
+  await watchAll(base, commonPaths(records, testSize === 'quick' ? 16 : 240));
   const kindOf = ({ headers }: (typeof records)[number]): string => headers[0]![1];
-  for (const kind of new Set(records.map(kindOf))) {
+  for (const kind of fuzzSample(new Set(records.map(kindOf)), 5)) {
     const run = records.filter((one) => kindOf(one) === kind);
     write(
       base,

@@ -35,7 +35,7 @@ export function compareSample({ compiler, cursor, deps: { clock } }: SliceRunner
   const spread = sample.filter((_, at) => at % Math.ceil(sample.length / SEARCHED_RECORDS) === 0).map(decoded);
   let places: Place[] | undefined;
   const soughtAt = (path: RecordPath): SoughtField[] => {
-    places ??= spread.flatMap((record) => record.placesBelow([], SEARCHED_DEPTH));
+    places ??= spread.flatMap((record) => record.below([], SEARCHED_DEPTH).map(({ place }) => place));
     const found = new Map(places.filter((place) => isHiddenBy(path, place)).map((one) => [JSON.stringify(one), one]));
     return [...found.values()]
       .slice(0, HIDDEN_PLACES_MAX)

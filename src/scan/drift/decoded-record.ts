@@ -37,6 +37,7 @@ export class DecodedRecord {
   readonly #root: Value;
   readonly #schema: string | undefined;
   readonly #texts = new Map<string, Value | undefined>();
+  readonly #bareNames = new Map<Value | undefined, ReadonlySet<string>>();
   #kind: Map<string, string> | undefined;
 
   constructor({ offset, frame }: SampledRecord, decoder: RecordDecoder, readsKey: boolean) {
@@ -56,11 +57,18 @@ export class DecodedRecord {
   }
 
   /** Returns undefined if it has nothing there. */
-  at(place: Place): Value | undefined {
+  at(place: Place, from: Value = this.#root): Value | undefined {
     return place.reduce<Value | undefined>(
       (value, step) => (step === null ? this.#jsonIn(plainOf(value)) : childOf(value, step)),
-      this.#root,
+      from,
     );
+  }
+
+  /** The names of the members there, without their spelling. */
+  bareNamesAt(place: Place): ReadonlySet<string> {
+    const value = this.at(place);
+    if (!this.#bareNames.has(value)) this.#bareNames.set(value, new Set(this.namesAt(place).map(bareName)));
+    return this.#bareNames.get(value)!;
   }
 
   namesAt(place: Place): string[] {
@@ -68,15 +76,18 @@ export class DecodedRecord {
     return value instanceof Map ? Array.from(value.keys(), String) : [];
   }
 
-  /** Returns the places up to `depth` steps below `outer`, level by level. */
-  placesBelow(outer: Place, depth: number): Place[] {
-    const places = [outer];
-    for (const place of places) {
+  /** Returns the places up to `depth` steps below `outer` with their values, level by level. */
+  below(outer: Place, depth: number): { place: Place; value: Value | undefined }[] {
+    const found = [{ place: outer, value: this.at(outer) }];
+    for (const { place, value } of found) {
       if (place.length === outer.length + depth) break;
-      const inner = [...this.namesAt(place), 0, null].slice(0, PLACES_MAX - places.length);
-      for (const step of inner) if (this.at([...place, step]) !== undefined) places.push([...place, step]);
+      const plain = plainOf(unwrapped(value));
+      for (const step of plain instanceof Map ? plain.keys() : [Array.isArray(plain) ? 0 : null]) {
+        const inner = found.length < PLACES_MAX ? this.at([step], value ?? null) : undefined;
+        if (inner !== undefined) found.push({ place: [...place, step], value: inner });
+      }
     }
-    return places.slice(1);
+    return found.slice(1);
   }
 
   /** The values that name its kind, by their places. */
@@ -102,6 +113,11 @@ export class DecodedRecord {
     }
     return this.#texts.get(text);
   }
+}
+
+/** `orderId` and `order_id` are one name. */
+export function bareName(step: Place[number] | undefined): string {
+  return String(step).toLowerCase().replaceAll(/[._-]/g, '');
 }
 
 function shownOf(value: Value | undefined): unknown {

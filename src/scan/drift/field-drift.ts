@@ -8,9 +8,9 @@ import { plainOf, unwrapped } from '../../codec/value.js';
 import { shown } from '../../filter/dialect/filter-reader.js';
 import type { RecordPart } from '../../rewrite/field-rule.js';
 import { listedText } from '../plan/field-lists.js';
-import { type DecodedRecord, formatOf, placeText, textOf, typeOf } from './decoded-record.js';
+import { bareName, type DecodedRecord, formatOf, placeText, textOf, typeOf } from './decoded-record.js';
 import type { Drift, Place, TestedField, ValueType, Verdict } from './drift-task.js';
-import { areOfOneKind, bareName, type Successor, successorsIn } from './likeness.js';
+import { areOfOneKind, envelopesIn, type Successor, successorsIn } from './likeness.js';
 
 export interface SoughtField extends TestedField {
   readonly isHidden?: true;
@@ -122,8 +122,10 @@ function alikeAmong(all: readonly Sight[], place: Place, oldValues: ReadonlySet<
   for (const lacking of shapes.values()) {
     const { record, fault, depth } = lacking[0]!;
     const ofKind = fault ? having.filter(([old]) => areOfOneKind(old!.record, record)) : [];
+    const envelopes = fault === 'missing' && ofKind.length > 0 ? envelopesIn(record, place, depth) : [];
     for (const olds of ofKind.slice(0, SHAPES_MAX)) {
-      const found = fault === 'unreadable' ? [] : successorsIn([olds[0]!.record, record], place, depth, oldValues);
+      const found =
+        fault === 'unreadable' ? [] : successorsIn([olds[0]!.record, record], place, depth, envelopes, oldValues);
       for (const sight of found ? [...olds, ...lacking] : [])
         if (!successors.get(sight)?.length) successors.set(sight, found!);
     }

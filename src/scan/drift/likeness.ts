@@ -4,7 +4,7 @@
  * Two records are alike if they name the same kind, and have nearly the same members on the way to the field. The field
  * may have a new name, or lie in an envelope that has come or gone. A whole object that is gone means another kind.
  */
-import { type DecodedRecord, textOf, typeOf } from './decoded-record.js';
+import { bareName, type DecodedRecord, textOf, typeOf } from './decoded-record.js';
 import type { Place } from './drift-task.js';
 
 /** Where the field may be now. */
@@ -20,14 +20,18 @@ const [DIFFERENT_SHARE, DIFFERENT_SHARE_IF_RECURRING] = [1 / 6, 1 / 3];
 /** As in `json(payload).data.order`. */
 const ENVELOPE_DEPTH_MAX = 3;
 
-/** `orderId` and `order_id` are one name. */
-export function bareName(step: Place[number] | undefined): string {
-  return String(step).toLowerCase().replaceAll(/[._-]/g, '');
-}
-
 export function areOfOneKind(old: DecodedRecord, now: DecodedRecord): boolean {
   for (const [place, value] of old.kind) if ((now.kind.get(place) ?? value) !== value) return false;
   return true;
+}
+
+/** Returns the places at which a record has the end of `place`, after an envelope. It has only the first `depth` steps. */
+export function envelopesIn(now: DecodedRecord, place: Place, depth: number): Place[] {
+  const rest = place.slice(depth);
+  return now
+    .below(place.slice(0, depth), ENVELOPE_DEPTH_MAX)
+    .filter(({ place: envelope, value }) => !envelope.includes(0, depth) && now.at(rest, value) !== undefined)
+    .map((one) => one.place);
 }
 
 /**
@@ -38,13 +42,14 @@ export function successorsIn(
   [old, now]: readonly [DecodedRecord, DecodedRecord],
   place: Place,
   depth: number,
+  envelopes: readonly Place[],
   oldValues: ReadonlySet<string | undefined>,
 ): Successor[] | undefined {
   const [holder, rest] = [place.slice(0, depth), place.slice(depth)];
   const areTwins = (was: Place, is: Place, share = DIFFERENT_SHARE_IF_RECURRING, ...ignored: Place): boolean => {
-    const [before, after] = [new Set(old.namesAt(was).map(bareName)), new Set(now.namesAt(is).map(bareName))];
+    const [before, after] = [old.bareNamesAt(was), now.bareNamesAt(is)];
     const passed = ignored.map(bareName);
-    const lacking = (some: Set<string>, other: Set<string>): number =>
+    const lacking = (some: ReadonlySet<string>, other: ReadonlySet<string>): number =>
       [...some].filter((name) => !other.has(name) && !passed.includes(name)).length;
     return Math.max(lacking(before, after), lacking(after, before)) <= share * Math.max(before.size, after.size);
   };
@@ -63,14 +68,15 @@ export function successorsIn(
 
   if (rest.length === 0) return isAlikeAround() ? [] : undefined;
   const found: Successor[] = [];
-  for (const name of now.namesAt(holder)) {
+  const oldNames = new Set(old.namesAt(holder));
+  for (const name of now.namesAt(holder).filter((one) => !oldNames.has(one))) {
     const to = [...holder, name, ...rest.slice(1)];
     if (isNew(to) && areTwins([...holder, rest[0]!], [...holder, name]) && isAlikeAround(to))
       found.push({ place: to, isMoved: rest.length > 1 });
   }
-  for (const envelope of now.placesBelow(holder, ENVELOPE_DEPTH_MAX)) {
+  for (const envelope of envelopes) {
     const to = [...envelope, ...rest];
-    if (envelope.includes(0, depth) || !isNew(to)) continue;
+    if (!isNew(to)) continue;
     const isMoved = areTwins(holder, envelope);
     if (isMoved || (rest.length === 1 && isAlikeAround(to))) found.push({ place: to, isMoved });
   }
