@@ -43,6 +43,8 @@ export const FULL_AT_RELEASE: readonly string[] = [
   'integration/private-views/requests.long',
   'integration/private-views/slips.long',
   'integration/tools/differential.long',
+  // Other kinds of events, and 1,000 tenants
+  'drift/no-false-alarm.long',
   // Other settings
   'integration/private-views/hidden-fields.long',
   'listener/view-logs/hidden-fields.long',
