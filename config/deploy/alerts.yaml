@@ -68,7 +68,7 @@ groups:
 
       # No other alert can see this: a filter that has gone silent leaves no match lag.
       - alert: WinnowSchemaDrift
-        expr: max without (instance, pod, code, state) (winnow_view_conditions{code="schema_drift"} or winnow_groups{state="drifted"}) > 0
+        expr: max without (instance, pod, code, state) (winnow_view_conditions{code=~"schema_drift|column_changed|old_row_unsure"} or winnow_groups{state="drifted"}) > 0
         labels: { severity: warning }
         annotations:
           summary: The newest records have changed in a field that a view or group tests or hides

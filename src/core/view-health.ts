@@ -73,6 +73,8 @@ export interface ConditionRow {
 
 const stopping = (meaning: string) => ({ severity: 'problem', stops: true, meaning }) as const;
 const problem = (meaning: string) => ({ severity: 'problem', meaning }) as const;
+/** The view may still be right, as if its topic has other tables, so this must not fail its check. */
+const drifted = (meaning: string) => ({ severity: 'warning', state: 'drifted', meaning }) as const;
 
 /** The condition that a warning of the status is. */
 function warned(code: keyof typeof REASON_CODES, severity: Severity, label: string) {
@@ -111,14 +113,11 @@ export const CONDITIONS = {
     label: 'leaves out nearly all records',
     find: ({ mostly_left_out }) => mostly_left_out === true,
   },
-  column_changed: problem('A table has left out rows that lack a tested column, or have another type.'),
-  old_row_unsure: problem("It has left out updates of SQL Server that it can't judge."),
+  column_changed: drifted('A table has left out rows that lack a tested column, or have another type.'),
+  old_row_unsure: drifted("It has left out updates of SQL Server that it can't judge."),
   schema_drift: {
-    // It is inferred from a sample, so it must not fail the check of a view that may be right.
-    severity: 'warning',
-    state: 'drifted',
+    ...drifted('The newest records have changed in a tested or hidden field.'),
     label: 'schema drift',
-    meaning: 'The newest records have changed in a tested or hidden field.',
     find: ({ schema_drift: drift }) => (drift ? [{ detail: drift.detail }] : []),
   },
   fell_to_zero: {

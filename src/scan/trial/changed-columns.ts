@@ -105,7 +105,7 @@ export function columnFindings({ tables, defaults }: ColumnSample, isPrivate: bo
     }
     if (isPrivate && passed && whole && isAfter(whole, passed) && isAfter(passed, snapshot)) {
       const fact = `Older rows lack ${listed(passed)}, and the filter passes them whatever they have there now.`;
-      findings.push(mistake('older_rows', `${fact} Require the column instead. ${NEW_SNAPSHOT}`));
+      findings.push(note('older_rows', `${fact} Unless that is NULL, require the column instead. ${NEW_SNAPSHOT}`));
     }
     if (changed === undefined || !isAfter(changed, snapshot)) continue;
     const lack = `lack ${listed(changed)}, or have another type there than the filter tests`;

@@ -78,10 +78,10 @@ it('finds the oldest rows beyond its sample, also after retention', async () => 
   expect(await findingsOf(IN_EU, { sample })).toMatch(/^note older_rows The topic's oldest rows lack `region`/);
 });
 
-it('calls it a mistake if a private view passes older rows for their lack of a column', async () => {
+it('notes that a private view passes older rows for their lack of a column', async () => {
   write(event({ id: 1 }), event({ id: 1, level: 'secret' }));
   const where = '!has(after.level) || after.level != "secret"';
-  expect(await findingsOf(where, { private: true })).toMatch(/mistake older_rows .*`level`/);
+  expect(await findingsOf(where, { private: true })).toMatch(/note older_rows .*`level`/);
   expect(await findingsOf(where)).toBe('');
   expect(await findingsOf('has(after.level) && after.level != "secret"', { private: true })).not.toMatch('older_rows');
 });
