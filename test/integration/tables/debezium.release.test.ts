@@ -23,6 +23,8 @@ import { PLUGINS, spawnClass } from './programs.js';
 const PAGE = 'docs/guides/copy-part-of-a-table.md';
 const BASE = 'shop.public.orders';
 const IN_EUROPE = "region = 'eu'";
+/** The default, which other tests turn off. */
+const WATCHING = { WINNOW_KAFKA_DRIFT_INTERVAL: '10s' };
 /** Connect takes long to load its plugins. */
 const START = { timeout: 240_000, interval: 500 };
 /** PostgreSQL stores a text of this size outside its row (TOAST). */
@@ -105,7 +107,7 @@ it(
   async () => {
     const scene = await Scene.start({});
     onTestFinished(() => scene.stop());
-    await scene.listen();
+    await scene.listen(WATCHING);
     const [port, connectPort] = (await freePorts(2)) as [number, number];
     const server = await startPostgres({
       settings: ['wal_level=logical', 'listen_addresses=127.0.0.1', `port=${port}`],
@@ -198,7 +200,7 @@ it(
     await changeRows(shop, random, 2000);
     await scene.killListener();
     await changeRows(shop, random, 3000);
-    await scene.listen();
+    await scene.listen(WATCHING);
     await changeRows(shop, random, 4000);
     await shop.query("INSERT INTO orders VALUES (5000, 'eu', 70), (5001, 'eu', 10)");
     await expectAllTables();
@@ -229,10 +231,12 @@ it(
     const afterRename = "area = 'eu' AND total > 50";
     await expectCopy('whole');
     await expectCopy('orders', afterRename);
-    const conditionsOfView = async (name: string) =>
-      conditionsOf(await new Winnow({ address: scene.httpAddress }).view(name).status());
-    for (const name of ['hiding', 'eu-latest', 'ordinary'])
-      await eventually(async () => expect(JSON.stringify(await conditionsOfView(name)), name).toContain('region'));
+    const codesOf = async (name: string): Promise<string[]> =>
+      conditionsOf(await new Winnow({ address: scene.httpAddress }).view(name).status()).map(({ code }) => code);
+    await eventually(async () => expect(await codesOf('ordinary')).toEqual(['schema_drift']));
+    for (const name of ['hiding', 'eu-latest'])
+      await eventually(async () => expect(await codesOf(name), name).toEqual(['column_changed', 'schema_drift']));
+    expect(await codesOf('eu-orders')).toEqual([]);
     expect(await select(europe, 'hiding', 'true', 'id')).toEqual(frozen.map(({ id }) => ({ id })));
 
     await follow('after.area', 'hiding');
@@ -242,6 +246,6 @@ it(
     await expectCopy('orders', afterRename);
     await expectCopy('whole');
     for (const name of ['eu-orders', 'hiding'])
-      await eventually(async () => expect(await conditionsOfView(name), name).toEqual([]));
+      await eventually(async () => expect(await codesOf(name), name).toEqual([]));
   },
 );
