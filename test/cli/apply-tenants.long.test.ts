@@ -112,11 +112,11 @@ describe('apply', () => {
     expect((await applied(`\uFEFF${text.replaceAll('\n', '\r\n')}`)).out).toBe('No changes.\n');
   });
 
-  it('refuses a tenant in a list whose elements have different owners, until all must agree', async () => {
-    const keys = { tenant_field: 'rows[0].org' };
-    write('acme', { rows: [{ org: 'acme' }, { org: 'acme' }] });
+  it("refuses a tenant in Canal's list of rows, until all must agree", async () => {
+    const keys = { tenant_field: 'data[0].org' };
+    write('acme', { data: [{ org: 'acme' }, { org: 'acme' }] });
     expect((await applied(table(keys), '--dry-run')).error).toMatch(/note +other_elements/);
-    write('acme', { rows: [{ org: 'birch' }, { org: 'acme' }] });
+    write('acme', { isDdl: false, table: 'users', type: 'INSERT', data: [{ org: 'birch' }, { org: 'acme' }] });
     const [, filter] = /add `&& (.*?)`/.exec(await refused(table(keys)))!;
     expect((await applied(table({ ...keys, filter }))).error).not.toContain('other_elements');
   });

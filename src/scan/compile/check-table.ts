@@ -4,6 +4,7 @@
  */
 import { refuse } from '../../core/error-codes.js';
 import type { TableForm } from '../../core/options/filter-options.js';
+import { DEBEZIUM } from '../../core/record/change-feeds.js';
 import { OPTION_FIELD } from '../../filter/dialect/compiled-filter.js';
 import { EXPRESSIONS } from '../../filter/dialect/dialects.js';
 import type { LoweredFilter } from '../../filter/ir.js';
@@ -67,7 +68,7 @@ function readingProblem({ codec, readerSchema, root }: LoweredFilter): string | 
   const event = eventPathsOf(root)[0]!;
   const other = inputWithoutOldValue(root, event);
   if (other === undefined) return undefined;
-  const [after, source] = ['after', 'source'].map((name) => listedText('payload', [...event, name]));
+  const [after, source] = [DEBEZIUM.row, 'source'].map((name) => listedText('payload', [...event, name]));
   return (
     `can't go with a filter that reads ${nameOf(other)}. Test only ${after}, record.key, and db, schema and table in ` +
     `${source}: Winnow applies the filter to the old row itself, and delivers the deletes. If the records are rows ` +
@@ -89,10 +90,13 @@ function eventProblem({ root }: LoweredFilter, payload: FieldRule): string | und
   const events = eventPathsOf(root);
   // If the filter doesn't say where the event is, `keep` does.
   const meant = payload.keepsUnlisted ? events : [events.findLast((event) => !isLost(event)) ?? events[0]!];
-  const lost = meant.flatMap((event) => ['op', 'before', 'after'].map((name) => [...event, name])).find(isLost);
+  const [operation] = DEBEZIUM.updateMark.path;
+  const lost = meant
+    .flatMap((event) => [operation, DEBEZIUM.oldRow, DEBEZIUM.row].map((name) => [...event, name]))
+    .find(isLost);
   if (lost === undefined) return undefined;
   const advice =
-    lost.at(-1) === 'op'
+    lost.at(-1) === operation
       ? 'List it in `keep` if there is one, and not in `hide` or `hash`.'
       : 'Keep or hide single columns, the same ones in before and after.';
   return `needs \`${listedText('payload', lost)}\`, without which readers can't apply an event. ${advice}`;

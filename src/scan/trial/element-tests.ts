@@ -2,15 +2,13 @@
  * Finds a private view that tests some elements of a list of objects, as `rows.exists(r, r.org == "acme")` and
  * `rows[0].org == "acme"` do (docs/contract/filter-check.md "Lists"). Its readers get the other elements too.
  *
- * That is right for an order with its items. So it is a mistake only if the elements are a change feed's rows, or if a
- * match has one that fails the test while no other condition can name the record's owner.
+ * That is right for an order with its items, or a trade with its parties. So it is a mistake only if the elements are a
+ * change feed's rows, and no other condition can name their owner.
  */
 import { pathKey } from '../../core/record/path.js';
 import { MATCH, NO_MATCH } from '../../core/record/truth.js';
 import { EXPRESSIONS } from '../../filter/dialect/dialects.js';
-import type { EvaluationLimits, Leaf, LoweredFilter, Predicate } from '../../filter/ir.js';
-import { type Evaluator, isUnjudged } from '../../filter/oracle/evaluate.js';
-import type { EvaluatedRecord } from '../../filter/oracle/record-values.js';
+import type { Predicate } from '../../filter/ir.js';
 import { forEachTerm } from '../../filter/term.js';
 import { readsOf } from '../../filter/term-reads.js';
 import { INT_MIN } from '../../filter/term-values.js';
@@ -30,38 +28,11 @@ interface ElementTest extends Test {
 
 const { fieldText } = EXPRESSIONS.writing!;
 
-/** Returns a function that adds to `mixed` each list in which a record has elements that pass, and others that fail. */
-export function mixedListFinder(
-  filter: LoweredFilter,
-  evaluatorOf: (filter: LoweredFilter) => Evaluator,
-  leafOf: (text: string) => Leaf,
-  limits: EvaluationLimits,
-): (mixed: Set<string>, record: EvaluatedRecord) => void {
-  const pairs = partialTests(filter.root).flatMap((some) => {
-    const all = ofAllElements(some, leafOf);
-    return all === undefined ? [] : { some, all };
-  });
-  if (pairs.length === 0) return () => {};
-  const children = pairs.flatMap(({ some, all }) => [some.leaf, all.leaf]);
-  const evaluator = evaluatorOf({ ...filter, root: { node: 'all', children } });
-  return (mixed, record) => {
-    const values = evaluator.read(record, limits);
-    if (values === undefined) return;
-    for (const { some, all } of pairs) {
-      if (evaluator.truthOfLeaf(some.leaf, values) !== some.wanted) continue;
-      const truth = evaluator.truthOfLeaf(all.leaf, values);
-      if (!isUnjudged(truth) && truth !== all.wanted) mixed.add(pathKey(some.list));
-    }
-  };
-}
+/** Beside Canal's rows, these tell which kind of change a record has, and not whose. */
+const OF_KIND: readonly unknown[] = ['table', 'type', 'isDdl'];
 
 /** `rule` is that of the payload, and `rows` is where a change feed has a list of rows. */
-export function elementFindings(
-  root: Predicate,
-  rule: FieldRule,
-  mixed: ReadonlySet<string>,
-  rows: Steps | undefined,
-): Finding[] {
+export function elementFindings(root: Predicate, rule: FieldRule, rows: Steps | undefined): Finding[] {
   const partial = partialTests(root);
   return Array.from(new Map(partial.map(({ list }) => [pathKey(list), list]))).flatMap(([key, list]) => {
     const areRows = rows !== undefined && pathKey(rows) === key;
@@ -69,17 +40,16 @@ export function elementFindings(
     if (tests.length === 0 || hidesEveryMember(list.reduce(ruleBelow, rule))) return [];
     const others = testsOf(root).filter((one) => !tests.some(({ leaf }) => leaf === one.leaf));
     const limiting = others.filter((one) => (isOfAll(one) || namesValue(one)) && isRequired(one, root));
-    // `size(rows) == 1` and `rows.all(r, r.org == "acme")` may leave no foreign element.
-    const reads = limiting.flatMap(({ leaf }) => readsOf(leaf));
-    const isLimited = reads.some(({ path }) => pathKey(leadingNames(path)) === key && path.length === list.length);
-    const isMistake = areRows ? !isLimited : mixed.has(key) && limiting.length === 0;
-    const seen = mixed.has(key) ? ' A recent match has an element that fails the test.' : '';
-    const cause = areRows ? ' This feed puts all rows of a statement into one record, whoever owns them.' : seen;
+    // `size(rows) == 1`, `rows.all(r, r.org == "acme")` and `database == "acme"` may leave no foreign row.
+    const isLimited = limiting
+      .flatMap(({ leaf }) => readsOf(leaf))
+      .some(({ part, path }) => part !== 'payload' || !OF_KIND.includes(path[list.length - 1]));
+    const cause = areRows ? ' This feed puts all rows of a statement into one record, whoever owns them.' : '';
     const hint =
       `The filter tests only some elements of \`${fieldText(list)}\`, but readers get all of them.${cause} If elements ` +
       `can have different owners, add \`&& ${agreementOf(list, tests)}\` to the whole filter, in CEL. Nobody gets a ` +
       'mixed record then, so to lose no element, write one record for each.';
-    return findingAt(isMistake ? 'mistake' : 'note', 'other_elements', hint);
+    return findingAt(areRows && !isLimited ? 'mistake' : 'note', 'other_elements', hint);
   });
 }
 
@@ -116,17 +86,6 @@ function mayReadMap({ leaf }: Test): boolean {
 function isOfAll({ leaf, wanted }: Test): boolean {
   if (leaf.node !== 'expression') return leaf.node === 'some' && wanted === NO_MATCH;
   return leaf.term.term === 'quantify' && leaf.term.quantifier === (wanted === MATCH ? 'all' : 'exists');
-}
-
-/** Returns a test that holds if every element passes. For an index, all must be equal to the one that is named. */
-function ofAllElements(test: ElementTest, leafOf: (text: string) => Leaf): Test | undefined {
-  const { leaf, wanted } = test;
-  if (leaf.node === 'some' && leaf.where !== null)
-    return { leaf: { ...leaf, where: { node: 'not', child: leaf.where } }, wanted: NO_MATCH };
-  if (leaf.node === 'expression' && leaf.term.term === 'quantify')
-    return { leaf: { ...leaf, term: { ...leaf.term, quantifier: wanted === MATCH ? 'all' : 'exists' } }, wanted };
-  if (leaf.node !== 'compare' || leaf.op === 'in' || !namesValue(test)) return undefined;
-  return { leaf: leafOf(agreementOf(test.list, [test])), wanted: MATCH };
 }
 
 /** Writes the condition that all elements are equal in the tested fields. It names no value, so it suits every tenant. */

@@ -26,6 +26,8 @@ export interface FeedView {
   readonly isPrivate: boolean;
   /** True if the feed's deletes have their row, and the filter doesn't rule them out. */
   readonly mayMatchDelete: boolean;
+  /** True if a hint says to read the payload with `json(payload)`, as for an outbox. */
+  readonly needsWholePayload: boolean;
 }
 
 const NO_TOMBSTONES =
@@ -77,10 +79,10 @@ function staleRowNotes(feed: FeedSample, view: FeedView): Finding[] {
   return [note('stale_rows', `${fact} ${offerFor(feed, view)}`)];
 }
 
-function offerFor(feed: FeedSample, { filter, isPrivate, mayMatchDelete }: FeedView): string {
+function offerFor(feed: FeedSample, { filter, isPrivate, mayMatchDelete, needsWholePayload }: FeedView): string {
   if (feed.kind?.hasRowLists) return 'No form of as_table helps, because a record can have several rows.';
-  if (REWRITTEN_CODECS.includes(filter.codec) && readsWholePayload(filter.root))
-    return 'as_table helps only with a filter that names fields, and this one reads the whole payload.';
+  if (REWRITTEN_CODECS.includes(filter.codec) && (needsWholePayload || readsWholePayload(filter.root)))
+    return 'as_table helps only with a filter that names fields, and this one needs the whole payload.';
   const offer = (form: TableForm): string => `For such readers, add as_table = "${form}" (--as-table ${form})`;
   const deletes = mayMatchDelete ? ` Then also ${noDeletes(feed)}.` : '';
   const scope = isPrivate ? ' Its tombstones show keys, so the filter must also test record.key.' : '';

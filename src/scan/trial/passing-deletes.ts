@@ -94,10 +94,13 @@ export function deleteFindings(
     // `!has(refund)` passes tombstones too. But it only rules some records out, and asks for no delete.
     const onlyExcludes =
       ofRows.length === tests.length && tests.every((test) => holds(test) && test.leaf.node !== 'expression');
-    return [findingAt(onlyExcludes ? 'note' : 'mistake', 'deletes_pass', hint)];
+    // Without a record, the topic may have other events with a `data` and a `type`.
+    const isGuess = kinds === inDeletedRows && seen === undefined;
+    return [findingAt(onlyExcludes || isGuess ? 'note' : 'mistake', 'deletes_pass', hint)];
   };
-  const [ofDeletes] = [...findingsOf(OF_DELETED_ROWS, inDeletedRows), ...findingsOf(OF_DELETES, inDeletes)];
-  return [...(ofDeletes ? [ofDeletes] : []), ...findingsOf(OF_TOMBSTONES, [inTombstone])];
+  const ofDeletes = [...findingsOf(OF_DELETED_ROWS, inDeletedRows), ...findingsOf(OF_DELETES, inDeletes)];
+  const told = ofDeletes.find(({ level }) => level === 'mistake') ?? ofDeletes[0];
+  return [...(told ? [told] : []), ...findingsOf(OF_TOMBSTONES, [inTombstone])];
 }
 
 /** True if the filter can match a delete that has these marks and its row. */

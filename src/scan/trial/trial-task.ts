@@ -36,8 +36,6 @@ export interface TrialFound {
   readonly versions: Versions;
   /** The steps to the old row of each change event, as JSON. */
   readonly events: Set<string>;
-  /** The lists in which a match has elements that fail the filter's test, by `pathKey`. */
-  readonly mixedLists: Set<string>;
   readonly feed: FeedSample;
   readonly columns: ColumnSample;
   /** True once a record or a schema has shown the payload's fields. */

@@ -10,12 +10,12 @@ import { compileSchema, messagesOf, type WriterSchema } from '../../codec/codecs
 import { asRefusal } from '../../core/error-codes.js';
 import { onceForEach } from '../../core/once-for-each.js';
 import { type ChangeFeed, DEBEZIUM } from '../../core/record/change-feeds.js';
-import { AS_CREATE, FAULT, NO_REASON, type Outcome, outcome, REASON_NAMES } from '../../core/record/verdict.js';
+import { FAULT, NO_REASON, type Outcome, outcome, REASON_NAMES } from '../../core/record/verdict.js';
 import { reasonOf, REJECTED, SCHEMA_PENDING, SELECTED, verdictOf } from '../../core/record/verdict.js';
 import { Hints } from '../../filter/advice/hints.js';
-import { dialectNamed, EXPRESSIONS } from '../../filter/dialect/dialects.js';
+import { dialectNamed } from '../../filter/dialect/dialects.js';
 import type { Datum } from '../../filter/oracle/decode-by-schema.js';
-import type { Leaf, LoweredFilter } from '../../filter/ir.js';
+import type { LoweredFilter } from '../../filter/ir.js';
 import { Evaluator } from '../../filter/oracle/evaluate.js';
 import type { EvaluatedRecord } from '../../filter/oracle/record-values.js';
 import type { TableJudge } from '../../filter/table/table-judge.js';
@@ -41,7 +41,7 @@ import type { ExplainReply, ScanState, TrialTask, WorkerReply } from '../task.js
 import { columnFindings, columnNoter, oldestRowNotes } from './changed-columns.js';
 import { consumerFindings } from './consumer-findings.js';
 import { type Effects, noEffects, NOTED_MAX, noteEffects } from './effects.js';
-import { elementFindings, mixedListFinder } from './element-tests.js';
+import { elementFindings } from './element-tests.js';
 import { feedFindings } from './feed-findings.js';
 import { emptyFeedSample, noteFeed, noteTableFault } from './feed-sample.js';
 import { type Field, fieldsOf, type FieldTree } from './field-tree.js';
@@ -102,7 +102,6 @@ class TrialProgram extends ExplainingProgram {
   private readonly decoder: RecordDecoder;
   private readonly hints: Hints;
   private readonly comparer: VersionComparer;
-  private readonly noteMixedLists: ReturnType<typeof mixedListFinder> | undefined;
 
   constructor(compiler: ScanCompiler, scan: CompiledScan, cursor: FrameCursor, task: TrialTask) {
     super(compiler.limits);
@@ -129,8 +128,6 @@ class TrialProgram extends ExplainingProgram {
     this.hints = new Hints(suspects, regex, task.found?.hints, { mayQuote: this.paths.length === 0 });
     this.found = { ...(task.found ?? nothingFound(this.paths, task)), hints: this.hints.state };
     this.comparer = new VersionComparer(this.found.versions, this.paths, this.rules);
-    const leafOf = (text: string): Leaf => EXPRESSIONS.tenancy!.leafOf(text, regex);
-    if (task.isPrivate) this.noteMixedLists = mixedListFinder(lowered, this.evaluatorOf, leafOf, this.limits);
     if (task.found === null) this.tryWithoutRecords();
   }
 
@@ -148,7 +145,6 @@ class TrialProgram extends ExplainingProgram {
 
     const before = this.seekIn(tree);
     noteFeed(found.feed, before, judged === AS_STORED);
-    if (judged === AS_STORED || judged === AS_CREATE) this.noteMixedLists?.(found.mixedLists, record);
     noteTableFault(found.feed, reasonOf(judged));
     this.noteColumns?.(found.columns, {
       record,
@@ -179,7 +175,9 @@ class TrialProgram extends ExplainingProgram {
     const holdsFor = modelJudge(filter, this.evaluatorOf, this.limits);
     const { deleteMarks } = this.found.feed;
     const keepsDeletes = deleteMarks.length > 0 && mayMatchDelete(filter.root, holdsFor, deleteMarks);
-    const view = { filter, rules: this.rules, isPrivate, mayMatchDelete: keepsDeletes };
+    const hints = this.hints.sentences();
+    const needsWholePayload = hints.some((hint) => hint.includes('`json(payload)'));
+    const view = { filter, rules: this.rules, isPrivate, mayMatchDelete: keepsDeletes, needsWholePayload };
     return {
       ...progressMembers(this.scan.spec, state),
       policy: this.scan.entries[0]!.policy.policy,
@@ -190,7 +188,7 @@ class TrialProgram extends ExplainingProgram {
         ...columnFindings(this.found.columns, isPrivate),
       ],
       ofOldest: oldestRowNotes(this.found.columns, isPrivate),
-      hints: this.hints.sentences(),
+      hints,
       optional_hints: this.hints.optionalFields(),
       records: this.found.records.map((text) => JSON.parse(text)),
     };
@@ -209,12 +207,12 @@ class TrialProgram extends ExplainingProgram {
 
   private privateFindings(holdsFor: HoldsFor): Finding[] {
     if (!this.task.isPrivate) return [];
-    const { events, feed, knowsPayload, mixedLists, privateNotes } = this.found;
+    const { events, feed, knowsPayload, privateNotes } = this.found;
     const isEvent: IsEvent = (steps, oldRow) => !knowsPayload || events.has(JSON.stringify([...steps, oldRow]));
     const { root, asTable } = this.scan.entries[0]!.lowered;
     const kind: ChangeFeed = feed.kind ?? DEBEZIUM;
     const rows = kind.hasRowLists ? [...feed.event!, kind.row!] : undefined;
-    const ofAnyForm = [...elementFindings(root, this.rules.payload, mixedLists, rows), ...privateNotes];
+    const ofAnyForm = [...elementFindings(root, this.rules.payload, rows), ...privateNotes];
     // That form delivers only rows that match.
     if (asTable === 'debezium') return ofAnyForm;
     // Debezium's images are also known inside other records.
@@ -334,7 +332,6 @@ function nothingFound(paths: readonly RecordPath[], { latest, ofKeys }: TrialTas
     namesakes: new Map(),
     versions: { ...noVersions(), isCut: [latest, ofKeys].some(({ earlier }) => earlier?.isCut) },
     events: new Set(),
-    mixedLists: new Set(),
     feed: emptyFeedSample(),
     columns: { tables: new Map(), defaults: new Set() },
     knowsPayload: false,

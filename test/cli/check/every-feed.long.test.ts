@@ -98,7 +98,7 @@ beforeAll(async () => {
   broker = await LogBroker.start();
   const { catalog, remove } = await newCatalog();
   removeCatalog = remove;
-  url = (await serviceWith(broker.env, { catalog })).address;
+  url = (await serviceWith({ ...broker.env, WINNOW_VIEWS_HASH_SECRET: 's'.repeat(32) }, { catalog })).address;
 });
 afterAll(async () => {
   await stopServices();
@@ -109,7 +109,7 @@ afterAll(async () => {
 /** Returns the finding with this reason, for a view of these records. `more` is added to the request. */
 async function findingOf(
   reason: string,
-  values: readonly (object | null)[],
+  values: readonly (object | string | null)[],
   { where, ...options }: TestView,
   more: object = { private: true },
 ): Promise<Finding | undefined> {
@@ -152,8 +152,9 @@ describe.each(Object.entries(FEEDS))('on %s', (name, { change, where, isDelete, 
   it('a private view must not pass all deletes, even if the topic is empty', async () => {
     const view = { where: `${where} || ${isDelete}` };
     expect(delivered(view, change('delete', BIRCH))).toContain('birch');
-    for (const sample of [inserts, []])
-      expect(await findingOf('deletes_pass', sample, view)).toHaveProperty('level', 'mistake');
+    expect(await findingOf('deletes_pass', inserts, view)).toHaveProperty('level', 'mistake');
+    // Other events have `data` and `type` too.
+    expect(await findingOf('deletes_pass', [], view)).toHaveProperty('level', row === 'data' ? 'note' : 'mistake');
     expect(await findingOf('any mistake', inserts, { where })).toBeUndefined();
     expect(delivered({ where }, change('delete', BIRCH))).toBe('rejected');
   });
@@ -194,6 +195,13 @@ describe.each(Object.entries(FEEDS))('on %s', (name, { change, where, isDelete, 
       const advised = { where, hide: [...view.hide, /consumers get `([^`]*)`/.exec(finding.hint)![1]!] };
       expect(await findingOf('any mistake', inserts, advised)).toBeUndefined();
       expect(delivered(advised, later)).toMatch(/^[^@]*acme[^@]*$/);
+    });
+
+    it('so is a hashed one', async () => {
+      const view = { where, hash: [`${row}.email`] };
+      const finding = (await findingOf('still_visible', inserts, view))!;
+      const advised = { where, hash: [...view.hash, /consumers get `([^`]*)`/.exec(finding.hint)![1]!] };
+      expect(await findingOf('any mistake', inserts, advised)).toBeUndefined();
     });
 
     it("a row that changes hands doesn't show its last owner, once the old row is hidden", async () => {
@@ -260,6 +268,12 @@ describe('what only looks like a feed', () => {
     const finding = await findingOf('stale_rows', [ACME, null], { where: 'search("acme")' }, {});
     expect(finding!.hint).not.toContain('--as-table');
   });
+
+  it("nor is one whose hint says to read the JSON in an outbox's text", async () => {
+    const sample = [JSON.stringify(ACME), null];
+    expect((await findingOf('no_record_fits', sample, { where: 'org == "acme"' }))!.hint).toContain('json(payload)');
+    expect((await findingOf('stale_rows', sample, { where: 'org == "acme"' }))!.hint).not.toContain('--as-table');
+  });
 });
 
 describe('a private view that tests some elements of a list', () => {
@@ -267,12 +281,11 @@ describe('a private view that tests some elements of a list', () => {
     (await findingOf('other_elements', sample, { where }))?.level;
 
   it.each(['data.exists(r, r.org == "acme")', 'data[0].org == "acme"', '!data.all(r, r.org != "acme")'])(
-    'is a mistake on Canal or with a mixed match, and otherwise a note: %s',
+    'is a mistake on Canal, and otherwise a note: %s',
     async (where) => {
-      const [own, mixed] = [{ data: [ACME, ACME] }, { data: [ACME, BIRCH] }];
-      expect(await levelOf(where, canal('INSERT', [ACME]))).toBe('mistake');
-      expect(await levelOf(where, own, { data: [BIRCH] })).toBe('note');
-      const finding = await findingOf('other_elements', [own, mixed], { where });
+      const [own, mixed] = [canal('INSERT', [ACME, ACME]), canal('INSERT', [ACME, BIRCH])];
+      expect(await levelOf(where, { data: [ACME, BIRCH] })).toBe('note');
+      const finding = await findingOf('other_elements', [own], { where });
       expect(finding).toHaveProperty('level', 'mistake');
       const advised = withCondition({ where }, finding!);
       expect(await levelOf(advised.where, own, mixed)).toBeUndefined();
@@ -287,6 +300,8 @@ describe('a private view that tests some elements of a list', () => {
     ['"id" in pkNames', undefined],
     ['size(data) == 1 && data[0].org == "acme"', 'note'],
     ['data.all(r, r.org == "acme") && data.exists(r, r.id > 0)', 'note'],
+    ['database == "shop" && data.exists(r, r.id > 0)', 'note'],
+    ['record.key.id == 1 && data.exists(r, r.id > 0)', 'note'],
     ['size(data) > 0 && table == "users" && data[0].org == "acme"', 'mistake'],
     ['"acme" in data.map(r, r.org)', 'mistake'],
     ['data[0].org == "acme" || data.all(r, r.org == "acme")', 'mistake'],
@@ -294,16 +309,18 @@ describe('a private view that tests some elements of a list', () => {
     expect(await levelOf(where, canal('INSERT', [ACME]))).toBe(level);
   });
 
-  it('is a note for an order that names its owner beside its items', async () => {
-    const order = { org: 'acme', items: [{ sku: 'a' }, { sku: 'b' }] };
-    expect(await levelOf('org == "acme" && items.exists(i, i.sku == "a")', order)).toBe('note');
-  });
+  it.each(['org == "acme"', 'org.startsWith("ac")', '(org == "acme" || org == "ash")', 'true'])(
+    'is a note for an order with other items: %s',
+    async (owner) => {
+      const order = { org: 'acme', items: [{ sku: 'a' }, { sku: 'b' }] };
+      expect(await levelOf(`${owner} && items.exists(i, i.sku == "a")`, order)).toBe('note');
+    },
+  );
 
   it('is found in other languages too', async () => {
     const where = '{"input.rows": {"$any": {"@.org": {"$eq": "acme"}}}}';
-    const levelIn = async (...rows: Row[]) =>
-      (await findingOf('other_elements', [{ input: { rows } }], { where }, { private: true, dialect: 'iii' }))?.level;
-    expect([await levelIn(ACME), await levelIn(ACME, BIRCH)]).toEqual(['note', 'mistake']);
+    const sample = [{ input: { rows: [ACME] } }];
+    expect(await findingOf('other_elements', sample, { where }, { private: true, dialect: 'iii' })).toBeDefined();
   });
 
   it('takes no map for a list', async () => {
@@ -315,6 +332,38 @@ describe('a private view that tests some elements of a list', () => {
     const [sample, where] = [[canal('INSERT', [ACME, BIRCH])], 'data[0].org == "acme"'];
     expect(await findingOf('other_elements', sample, { where, hide: ['data'] })).toBeUndefined();
     expect(await findingOf('other_elements', sample, { where }, {})).toBeUndefined();
+  });
+});
+
+describe('the advice on a missing field, when followed,', () => {
+  async function hintsOf(filter_text: string): Promise<string[]> {
+    const [body, headers] = [JSON.stringify({ dialect: 'cel', filter_text }), { 'content-type': 'application/json' }];
+    const reply = await fetch(`${url}/v1/filters/validate`, { method: 'POST', headers, body });
+    return ((await reply.json()) as { warnings: Finding[] }).warnings.map(({ hint }) => hint);
+  }
+
+  async function advised(others: string, test: string): Promise<TestView> {
+    const [hint = ''] = await hintsOf(others + test);
+    return { where: others + /`([^`]*…[^`]*)`/.exec(hint)![1]!.replace('…', test) };
+  }
+
+  it.each(['after.org', 'after.owner.org', 'payload.payload.after.org'])('passes no delete: %s', async (field) => {
+    const change = (kind: Kind, row: Row): object => {
+      const event = debezium('mysql')(kind, row);
+      return field.startsWith('payload') ? { schema: null, payload: event } : event;
+    };
+    const own = change('insert', { ...ACME, owner: ACME });
+    const view = await advised('', `${field} != "birch"`);
+    expect(delivered(view, change('insert', { id: 7 }))).toContain('"id":7');
+    expect(delivered(view, change('delete', BIRCH))).toBe('rejected');
+    expect(await findingOf('any mistake', [own], view)).toBeUndefined();
+    expect(await hintsOf(view.where)).toEqual([]);
+  });
+
+  it("leaves the filter's other conditions in force", async () => {
+    const view = await advised('org == "acme" && ', 'mode != "test"');
+    expect(delivered(view, ACME)).toContain('acme');
+    expect(delivered(view, { ...BIRCH, mode: 'live' })).toBe('rejected');
   });
 });
 

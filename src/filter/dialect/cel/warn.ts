@@ -1,5 +1,6 @@
 /** Warns about probable mistakes in a valid expression. Each warning has the position of the part that it is about. */
 import { FILTER_WARNINGS_MAX, PAYLOAD_BYTES_MAX } from '../../../core/limits/limits.js';
+import { DEBEZIUM } from '../../../core/record/change-feeds.js';
 import { byteOffset } from '../../../core/text-place.js';
 import { isHeavyLeaf } from '../../advice/cost.js';
 import { exclusionOf } from '../../advice/leaf-overlap.js';
@@ -34,6 +35,8 @@ import {
  * square: five lists of 1,000 items would take seconds.
  */
 const CONTRADICTION_ITEMS_MAX = 256;
+
+const ROWS: readonly unknown[] = [DEBEZIUM.row, DEBEZIUM.oldRow];
 
 /** A warning at a UTF-16 index of the text. */
 export interface CelWarning {
@@ -76,6 +79,17 @@ function quoted(node: CelNode): string {
 /** True for a field or header that `has` can ask for. */
 function isNamed(node: CelNode): node is NodeOf<'member'> {
   return node.kind === 'member' && textOf(node.key) !== undefined && !isRoot(node.of, 'record');
+}
+
+/** Writes the test that a field is missing. A change event without its row, such as a delete, may be anyone's, so it fails. */
+function absenceOf(field: CelNode): string {
+  const tests: string[] = [];
+  for (let at = field; isNamed(at); at = at.of) {
+    const isRow = at !== field && ROWS.includes(textOf(at.key));
+    if (isRow) return `${quoted(at)} != null && ${tests.length > 1 ? `(${tests.join(' || ')})` : tests[0]}`;
+    tests.unshift(`!has(${quoted(at)})`);
+  }
+  return tests.join(' || ');
 }
 
 /** The operands of a sum, however it is bracketed. */
@@ -185,20 +199,23 @@ class MistakeWalk {
   private negated(operator: string, args: readonly CelNode[]): void {
     const field = args.find((arg) => isNamed(arg) && !this.sought.has(canonicalText(arg)));
     if (field === undefined) return;
-    const tests = [];
-    for (let at = field; isNamed(at); at = at.of) tests.unshift(`!has(${quoted(at)}) || `);
     const name = quoted(field);
-    const ifMissing = `A record that lacks \`${name}\` isn't selected. To select it, add \`${tests.join('')}…\`.`;
+    const ifMissing = `A record that lacks \`${name}\` isn't selected. To select it, put this test in \`(${absenceOf(field)} || …)\`.`;
     const ifNull = ` One where it is null is selected, unlike in SQL. To leave that out, add \`${name} != null && …\`.`;
-    const isNullTested = canonicalText(this.tree).includes(`${canonicalText(field)} != null`);
-    const passesNull = !isNullTested && (/^[=!]=$/.test(operator) || (operator === 'in' && field === args[0]));
+    const passesNull =
+      !this.isNullTested(field) && (/^[=!]=$/.test(operator) || (operator === 'in' && field === args[0]));
     this.warn(field, 'not_over_missing', ifMissing + (passesNull ? ifNull : ''));
+  }
+
+  private isNullTested(field: CelNode): boolean {
+    return canonicalText(this.tree).includes(`${canonicalText(field)} != null`);
   }
 
   /** A plain `has(a.b)` does what people expect, so only a negated or deeper one gets a warning. */
   private nestedHas(field: NodeOf<'member'>, isNegated: boolean): void {
     const { of } = field;
     if (!isNamed(of) || this.sought.has(canonicalText(of)) || (!isNegated && of.of.kind !== 'member')) return;
+    if (ROWS.includes(textOf(of.key)) && this.isNullTested(of)) return;
     const hint =
       `Without \`${quoted(of)}\`, neither this \`has\` nor its negation selects the record. ` +
       `Write \`has(${quoted(of)}) && has(${quoted(field)})\`.`;

@@ -60,7 +60,7 @@ describe('a warning', () => {
   });
 
   it('gives advice on a missing deep field that gets no warning itself', () => {
-    expect(validated('a.b != 1').warnings[0]!.hint).toContain('`!has(a) || !has(a.b) || …`');
+    expect(validated('a.b != 1').warnings[0]!.hint).toContain('`(!has(a) || !has(a.b) || …)`');
     expect(warned('!has(a) || !has(a.b) || a.b != 1')).toEqual([]);
   });
 
