@@ -77,7 +77,7 @@ function changeSteps(filter: WatchedFilter, tested: readonly FoundDrift[], hidde
       : commandText('winnow group configure', [key.stream, key.topic, key.group], '--replace', ...flags);
   const steps: string[] = [];
   if (hidden.length > 0) {
-    const paths = new Set([...(spec.hide ?? []), ...hidden.map(({ successor }) => successor?.listed ?? 'NEW_NAME')]);
+    const paths = new Set([...(spec.hide ?? []), ...hidden.flatMap((drift) => newPaths(drift, spec))]);
     steps.push(`To hide the new name too: ${change(`--hide ${shellWord([...paths].join(','))}`)}`);
     if (hidden.every(({ isOpenEnded }) => isOpenEnded))
       steps.push('If the field is just gone, the next change of the view ends this warning.');
@@ -92,6 +92,14 @@ function changeSteps(filter: WatchedFilter, tested: readonly FoundDrift[], hidde
     ...steps,
     `Ask the producer what has changed. Make the filter read both forms, ${example}: ${change('--where FILTER')}`,
   ];
+}
+
+/** A change event has a column in two rows, and a sample may show only one of them. So namesakes get the new name too. */
+function newPaths({ field, successor }: FoundDrift, { hide = [], hash = [] }: WatchedFilter['spec']): string[] {
+  if (successor === undefined) return ['NEW_NAME'];
+  const [was, now] = [field, successor.listed].map((path) => `.${path.split('.').at(-1)}`) as [string, string];
+  const namesakes = [...hide, ...hash].filter((path) => path.endsWith(was) && !path.includes('*') && was !== now);
+  return [successor.listed, ...namesakes.map((path) => path.slice(0, -was.length) + now)];
 }
 
 function filterForBoth({ spec, fields }: WatchedFilter, drifts: readonly FoundDrift[]): string | undefined {
@@ -119,7 +127,9 @@ function rewindSteps({ key, view, revision }: WatchedFilter, timeMs: number): st
   }
   const history = commandText('winnow view history', [view.name]);
   const rewind = commandText('winnow view rewind', [view.name], '--group GROUP --to-change NUMBER');
-  return [`${start} take the last change before the drift from "${history}": ${rewind}`];
+  return [
+    `${start} run the rewind that the change prints, or take the last change before the drift from "${history}": ${rewind}`,
+  ];
 }
 
 function timeText(timeMs: number): string {

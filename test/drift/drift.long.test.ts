@@ -249,7 +249,7 @@ describe('a drift', () => {
     stage.broker.commits.set('g', view);
     stage.broker.offsets.set('g', [140]);
     onTestFinished(() => void stage.broker.commits.clear());
-    await follow(drift!.steps[0]!);
+    expect(await follow(drift!.steps[0]!)).toMatch(`winnow view rewind ${view} --group=g --to-change 1`);
     await follow(drift!.steps[1]!.replace('GROUP', 'g').replace('NUMBER', '1'));
     const { offsets } = await delivered(view, base, stage.broker.offsets.get('g')![0]);
     expect(offsets.slice(-10)).toEqual(times(10, (at) => 49 + 10 * at));
@@ -289,6 +289,18 @@ describe('a hidden field that vanishes', () => {
       expect(await scene.driftOf(view)).toBeUndefined();
     },
   );
+
+  it('gets its new name hidden in the old row too, of which the sample has none', async () => {
+    const created = (name: string) =>
+      changed((id) => ({ op: 'c', before: null, after: { id, [name]: `u${id}@example.test` } }));
+    const { drift } = await drifted(
+      { ...EU, hide: ['before.email', 'after.email'] },
+      created('email'),
+      created('contact'),
+      true,
+    );
+    expect(drift!.steps[0]).toMatch(/after\.contact,before\.contact/);
+  });
 
   it('is no drift if the lists keep the new name out', async () => {
     const lists = { keep: ['id', 'user.id', 'user.email'], hash: ['user.email'] };

@@ -85,3 +85,8 @@ it('repeats a replay that caught up under the wrong filter, but none from before
   expect([80, 95, 150, 210].map((atMicros) => resetAt(atMicros).offset)).toEqual([30, 15, 15, 30]);
   expect(resetAt(150)).toMatchObject({ ranges: '15-30:2 30-90:2', isEstimate: true });
 });
+
+it('counts all that the log had at a change as passed by a running group, whose commit may rest before rejected records', () => {
+  expect(plan([at(2, 20), at(1, 30, { has_members: true })])).toMatchObject({ offset: 20, ranges: '20-50:2 50-90:1' });
+  expect(plan([at(2, 20), at(1, 30)])).toMatchObject({ offset: 20, ranges: '20-30:2 30-90:1' });
+});

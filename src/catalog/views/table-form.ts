@@ -4,7 +4,8 @@ import { type GivenOptions, tableFormOf } from '../../core/options/filter-option
 
 export const REBUILD =
   'To rebuild a table, stop its reader, empty the table, reset its group to the earliest offset, and start it again. ' +
-  'If the base no longer has every row, take a new snapshot too.';
+  'If the base no longer has every row, or a column has changed, follow "Rebuild the copy" in ' +
+  'docs/guides/copy-part-of-a-table.md instead, which takes a new snapshot.';
 
 /** For a request that doesn't name `as_table`. Throws `conflict` if the view would get another form. */
 export function checkSameForm(view: string, before: GivenOptions<'as_table'>, after: GivenOptions<'as_table'>): void {

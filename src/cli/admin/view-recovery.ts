@@ -1,4 +1,4 @@
-/** Says how a view's groups get what they missed under a wrong filter. `undo` and `apply` both ask here. */
+/** Says how a view's groups get what they missed under a wrong filter. `undo`, `apply` and `change` ask here. */
 import { REBUILD } from '../../catalog/views/table-form.js';
 import { tableFormOf } from '../../core/options/filter-options.js';
 import { shellWord } from '../../core/shell-word.js';
@@ -17,7 +17,7 @@ export interface Recovery {
 /** The view runs the filter of `restored` again. `changes` are those of its history, without rewinds. */
 export function recoveryOf(
   options: ServiceArguments,
-  { name, groups, groups_problem }: ViewStatus,
+  status: ViewStatus,
   changes: readonly HistoryEntry[],
   restored: HistoryEntry,
 ): Recovery {
@@ -25,6 +25,29 @@ export function recoveryOf(
     (one) => one.number > restored.number && (one.after_gap === true || !haveSameFilter(one, restored)),
   );
   if (wrong === undefined) return { reply: {}, lines: ['Its filter is unchanged, so no group needs a rewind.'] };
+  return rewindTo(wrong, options, status, restored);
+}
+
+/** For a view that had `schema_drift` before its latest change: the filter that ran then has missed records. */
+export function recoveryFromDrift(
+  options: ServiceArguments,
+  before: ViewStatus,
+  history: readonly HistoryEntry[],
+): readonly string[] {
+  const changes = history.filter(({ kind }) => kind !== 'rewind');
+  const beganAt = before.schema_drift?.at_micros ?? 0;
+  const [wrong = changes[0], present] = [changes.findLast(({ at_micros }) => at_micros <= beganAt), changes.at(-1)];
+  if (wrong === undefined || present?.definition?.digest === before.revision?.digest) return [];
+  // The check has told a table how to rebuild.
+  return tableFormOf(present?.definition?.beside ?? {}) ? [] : rewindTo(wrong, options, before, present!).lines;
+}
+
+function rewindTo(
+  wrong: HistoryEntry,
+  options: ServiceArguments,
+  { name, groups, groups_problem }: ViewStatus,
+  present: HistoryEntry,
+): Recovery {
   if (groups.length === 0 && groups_problem === undefined)
     return { reply: {}, lines: ['No group has offsets on it, so none needs a rewind.'] };
   const { number } = wrong;
@@ -32,7 +55,7 @@ export function recoveryOf(
   const command = commandFor(options, 'winnow view rewind', [name], ...named, `--to-change ${number}`);
   const reply = groups.length > 0 ? { rewind_command: command } : {};
   // With `upsert`, a second reading sends a tombstone for each such row.
-  if (tableFormOf(restored.definition?.beside ?? {}) === 'debezium')
+  if (tableFormOf(present.definition?.beside ?? {}) === 'debezium')
     return { reply, lines: [`A rewind can't remove the rows that only a wrong filter selected. ${REBUILD}`] };
   const lines = [
     ...(groups_problem ? [shown(`Groups may be missing below, so name them yourself. ${groups_problem.detail}`)] : []),

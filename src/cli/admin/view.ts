@@ -37,6 +37,7 @@ import { type DeleteArguments, deleteOptions, deleteView } from './view-delete.j
 import { differenceMembers } from './view-difference.js';
 import { chosenFaults, chosenViewFilter, newViewFilter, viewChoiceOptions } from './view-filter.js';
 import { showHistory } from './view-history.js';
+import { recoveryFromDrift } from './view-recovery.js';
 import { rewind, type RewindArguments, rewindOptions } from './view-rewind.js';
 import { refuseBareRevision, rethrowWithViews } from './view-slips.js';
 import { definitionLines, isServed, VIEW_HEADINGS, viewLines, viewRow } from './view-status.js';
@@ -268,7 +269,9 @@ async function change(call: ViewCall): Promise<Result> {
   const reach = changed.private ? ['A reader that goes back also gets the old records that now match.'] : [];
   const isRekeyed = filter.hash?.length && status.problems.some(({ code }) => code === 'hash_secret');
   const hashes = isRekeyed ? ["The view now has this service's secret, so its hashes differ from earlier ones."] : [];
-  return described(call, changed, () => [left + APPLIES_FROM_NOW, ...reach, ...hashes], status);
+  const history = status.schema_drift && (await unless(view.history()));
+  const recovery = history ? recoveryFromDrift(options, status, history.changes) : [];
+  return described(call, changed, () => [left + APPLIES_FROM_NOW, ...reach, ...hashes, ...recovery], status);
 }
 
 /** The change has been made, so the command succeeds even if the caller may not read the status. */

@@ -92,11 +92,14 @@ function retrace(
       continue;
     }
     const found = placeAt(sighting, facts);
-    passed.push({ start, end: found.offset, entry: running });
-    // A running consumer is ahead of its commit.
+    // A running consumer is ahead of its commit, which some libraries don't move over rejected records. It may have
+    // passed all that the log had, and a count that is too low would advise against the rewind.
+    const reached = Math.max(found.offset, (hadMembers && sighting.end) || 0);
+    passed.push({ start, end: reached, entry: running });
     isEstimate ||= hadMembers || found.offset < start;
-    [running, start] = [entry, rewoundTo ?? found.offset];
-    if (start < lowest.offset) lowest = { ...found, offset: start };
+    [running, start] = [entry, rewoundTo ?? reached];
+    const offset = rewoundTo ?? found.offset;
+    if (offset < lowest.offset) lowest = { ...found, offset };
   }
   // A replay under a wrong filter has missed matches too, and may have caught up before the next entry.
   const since = entries[0]!.snapshot?.at_micros ?? 0;

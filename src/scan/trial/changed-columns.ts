@@ -113,7 +113,7 @@ export function columnFindings({ tables, defaults }: ColumnSample, isPrivate: bo
       const hint = `The rows of another table in the topic ${lack}. The view leaves them out, but can't tell that from a rename, so it won't be "ok". Add a condition on source.table.`;
       findings.push(note('column_changed', hint));
     } else if (isAfter(changed, whole)) {
-      const hint = `The newest rows ${lack}. The view leaves out their changes, so readers' tables freeze. Test the column as it is now, and also as it was, as in region == "eu" || area == "eu", or active in [1, true].`;
+      const hint = `The newest rows ${lack}. The view leaves out their changes, so readers' tables freeze. If the column has changed, test it as it is now and also as it was, as in region == "eu" || area == "eu", or active in [1, true].`;
       findings.push(mistake('column_changed', hint));
     } else {
       const hasDefault = [...changed.columns].some((column) => defaults.has(column));
