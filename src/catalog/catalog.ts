@@ -382,7 +382,7 @@ export interface Progress {
 export interface ViewProgress extends Pick<Progress, 'group' | 'revision' | 'faults'> {
   /** The name of its filter, unless the view owns that. */
   readonly savedFilter: string | undefined;
-  /** The reasons for which its present revision has left out changes of a table (`status/unjudged-rows.ts`). */
+  /** The reasons for which its present filter has left out changes of a table (`status/unjudged-rows.ts`). */
   readonly unjudged: readonly string[];
 }
 

@@ -17,6 +17,17 @@ export const WITHHELD: SchemaDrift = {
   steps: ['To see which, you need filter:read here, and a permission on the topic that has the records.'],
 };
 
+export const WHY_WITHHELD =
+  'To see why, you need filter:read here, and a permission on the topic that has the records.';
+
+const REPAIR_TABLE = 'To repair the table, follow "Rename a column" in docs/guides/copy-part-of-a-table.md.';
+const ADAPT_TENANTS =
+  'In the tenants\' file, make filter read both forms, and hide any new name too. Then run "winnow apply".';
+const MOVE_TENANTS =
+  "A tenant's view reads only one form of the tenant's field, so the best remedy is a producer that writes the old form too. " +
+  'Otherwise wait until all producers write the new form, and all consumers are past the old records. ' +
+  'Then change tenant_field, or the type of tenants, in their file, and run "winnow apply". The views then have no old records.';
+
 /** Partitions and producers don't all change at once, so a group goes back this much further. */
 const RESET_MARGIN_MS = 3_600_000;
 
@@ -70,7 +81,11 @@ export function driftOf(filter: WatchedFilter, all: ReadonlyMap<string, FoundDri
 
 function changeSteps(filter: WatchedFilter, tested: readonly FoundDrift[], hidden: readonly FoundDrift[]): string[] {
   const { key, view, spec, revision } = filter;
-  if (view?.tenant) return ['Adapt the tenants\' table in its file to the new records, and run "winnow apply".'];
+  const repair = tested.length > 0 && tableFormOf(revision.beside) ? [REPAIR_TABLE] : [];
+  if (view?.tenant) {
+    const { condition } = view.tenant;
+    return [tested.some(({ field }) => condition.startsWith(`${field} ==`)) ? MOVE_TENANTS : ADAPT_TENANTS, ...repair];
+  }
   const change = (...flags: string[]): string =>
     view
       ? commandText('winnow view change', [view.name], ...flags)
@@ -82,9 +97,7 @@ function changeSteps(filter: WatchedFilter, tested: readonly FoundDrift[], hidde
     if (hidden.every(({ isOpenEnded }) => isOpenEnded))
       steps.push('If the field is just gone, the next change of the view ends this warning.');
   }
-  if (tested.length === 0) return steps;
-  if (tableFormOf(revision.beside))
-    return [...steps, 'To repair the table, follow "Rename a column" in docs/guides/copy-part-of-a-table.md.'];
+  if (tested.length === 0 || repair.length > 0) return [...steps, ...repair];
   const text = filterForBoth(filter, tested);
   if (text !== undefined) return [...steps, `To read both forms: ${change(`--where ${shellWord(text)}`)}`];
   const example = 'as in (has(old) ? old : new) == 1, and check all other fields that it tests or hides';

@@ -21,7 +21,7 @@ import type { Range, TopicRanges } from '../source/remote/remote-log.js';
 import { repeat } from '../views/repeat.js';
 import type { Binding } from '../wire/catalog.js';
 import type { DriftMembers } from '../wire/group-status.js';
-import { driftOf, isConcerned, WITHHELD } from './advice.js';
+import { driftOf, isConcerned, WHY_WITHHELD, WITHHELD } from './advice.js';
 import { bytesOf, type FoundDrift, PartitionWatch } from './partition-watch.js';
 import { revisionKey, type RunTask, type WatchedFilter, WatchedFilters } from './watched-filters.js';
 
@@ -51,6 +51,8 @@ interface Base {
   /** Those of `fields`. It is the same list until they change. */
   keys: readonly string[];
   id?: string | undefined;
+  /** The number of its last look among all. */
+  turn: number;
   partitions: PartitionWatch[];
   /** By the key of the field: its earliest drift in any partition. */
   drifts: Map<string, FoundDrift>;
@@ -88,19 +90,21 @@ export class DriftWatch {
   /** For the status of a view or group on `topic`. Without `isTold`, it names no field, place or time. */
   membersOf(key: GroupKey, { topic, binding }: { topic: string; binding?: Binding }, isTold: boolean): DriftMembers {
     const { stream, drift_interval } = this.#options.settings;
-    if (binding === undefined || key.stream !== stream || drift_interval === 0) return {};
+    if (binding === undefined || drift_interval === 0) return {};
+    if (key.stream !== stream) return { drift_not_watched: `Winnow watches only the listener's stream, ${stream}.` };
     if (!this.#mayRead(topic))
       return {
         drift_not_watched: `Winnow reads ${topic} for that only with kafka.fetch_once = true, or if kafka.private_bases has it.`,
       };
     const [filter, base] = this.#users.get(nameOf(key)) ?? [];
     if (filter === undefined || base === undefined) return {};
-    const keys = [...filter.fields.keys()];
-    const tooMany = `The filters of ${topic} have more than ${limits.DRIFT_FIELDS_MAX} fields in all.`;
-    const why = base.failure?.detail ?? (keys.every((one) => base.fields.has(one)) ? undefined : tooMany);
+    const why = whyUnwatched(filter, base);
     // The next round judges a filter that has just changed.
     const drift = revisionKey(binding) === revisionKey(filter.binding) ? driftOf(filter, base.drifts) : undefined;
-    return { ...(drift && { schema_drift: isTold ? drift : WITHHELD }), ...(why && { drift_not_watched: why }) };
+    return {
+      ...(drift && { schema_drift: isTold ? drift : WITHHELD }),
+      ...(why && { drift_not_watched: isTold ? why : WHY_WITHHELD }),
+    };
   }
 
   /** Returns true if it had to leave partitions to the next round. Calls must not overlap. */
@@ -114,19 +118,22 @@ export class DriftWatch {
       // The status has a problem of its own for a base that is missing or unreachable.
       if (ranges instanceof Refusal) return [];
       if (ranges.id !== base.id) Object.assign(base, { id: ranges.id, partitions: [] });
-      return ranges.partitions.flatMap((range, partition) => {
+      const waiting = ranges.partitions.flatMap((range, partition) => {
         const watch = (base.partitions[partition] ??= new PartitionWatch(partition));
         return range instanceof Refusal || !watch.isDue(range, base.keys) ? [] : { base, watch, range };
       });
+      return waiting.sort((a, b) => a.watch.turn - b.watch.turn).map((one, rank) => ({ ...one, rank }));
     };
     const due = (await Promise.all([...this.#bases.values()].filter(isTried).map(dueIn))).flat();
     const turnsBefore = this.#turns;
     const spent = (this.#spent = { bytes: 0, workerMs: 0 });
     const { partitions, bytes, workerMs } = limits.DRIFT_ROUND;
-    for (const { base, watch, range } of due.sort((a, b) => a.watch.turn - b.watch.turn).slice(0, partitions)) {
+    // Bases take turns, so that one with hundreds of partitions doesn't keep the others waiting.
+    due.sort((a, b) => a.rank - b.rank || a.base.turn - b.base.turn);
+    for (const { base, watch, range } of due.slice(0, partitions)) {
       if (spent.bytes >= bytes || spent.workerMs >= workerMs) break;
       if (!isTried(base)) continue;
-      watch.turn = ++this.#turns;
+      base.turn = watch.turn = ++this.#turns;
       const refusal = await this.#look(base, watch, range).catch(asRefusal);
       const retryAtMs = clock.nowMs() + (refusal?.problem.retryable ? 0 : limits.DRIFT_RETRY_MS);
       base.failure = refusal && { detail: refusal.problem.detail, retryAtMs };
@@ -155,6 +162,7 @@ export class DriftWatch {
         topic,
         keys: [],
         partitions: [],
+        turn: 0,
         drifts: new Map(),
         told: new Set(),
       };
@@ -226,6 +234,17 @@ export class DriftWatch {
     }
     base.told = told;
   }
+}
+
+function whyUnwatched(filter: WatchedFilter, { topic, fields, failure, partitions }: Base): string | undefined {
+  if (failure) return failure.detail;
+  if ([...filter.fields.keys()].some((key) => !fields.has(key)))
+    return `The filters of ${topic} have more than ${limits.DRIFT_FIELDS_MAX} fields in all.`;
+  const blind = partitions.find(({ isBlind }) => isBlind);
+  return (
+    blind &&
+    `The newest records of partition ${blind.partition} have over ${limits.DRIFT_RECORD_BYTES_MAX / 1024} KiB each.`
+  );
 }
 
 function nameOf({ topic, group }: GroupKey): string {

@@ -9,6 +9,7 @@ import {
   DRIFT_BISECTIONS_MAX,
   DRIFT_SAMPLE_BYTES_MAX,
   DRIFT_SAMPLE_RECORDS,
+  DRIFT_WINDOW_BYTES,
   DRIFT_WINDOW_RECORDS,
 } from '../core/limits/drift-limits.js';
 import type { Drift, DriftReply, DriftTask, SampledRecord } from '../scan/drift/drift-task.js';
@@ -39,6 +40,8 @@ export class PartitionWatch {
   drifts: ReadonlyMap<string, FoundDrift> = new Map();
   /** The number of its last look among all. */
   turn = 0;
+  /** True if the last look found only records that are too large for a sample. */
+  isBlind = false;
   #next = 0;
   #keys: readonly string[] = [];
   /** Where the log ended at the first look for these keys. */
@@ -59,7 +62,7 @@ export class PartitionWatch {
     let sample: readonly SampledRecord[] = kept.filter(({ offset }) => offset < range.end);
     const isFirst = sample.length === 0;
     if (keys !== this.#keys) this.#firstEnd = range.end;
-    const newest = Math.max(range.start, range.end - DRIFT_WINDOW_RECORDS, isFirst ? 0 : this.#next);
+    const newest = Math.max(range.start, range.end - reachOf(sample), isFirst && !this.isBlind ? 0 : this.#next);
     const chunks = [];
     for (const share of isFirst ? EARLIER_SHARES : []) {
       const from = Math.floor(range.end - share * (range.end - range.start));
@@ -68,14 +71,16 @@ export class PartitionWatch {
       if (chunk !== undefined && !(chunk instanceof Refusal)) chunks.push(chunk);
     }
     if (newest < range.end) chunks.push(await look.read(newest));
-    const compare = async (some: DriftTask['chunks'], wasSteady: boolean): Promise<number | undefined> => {
-      const { added, verdicts, next } = await look.compare({ sample, chunks: some, wasSteady });
-      this.#note(look, verdicts);
-      sample = this.#thinned([...sample, ...added].sort((a, b) => a.offset - b.offset));
-      return next;
+    const compare = async (some: DriftTask['chunks'], wasSteady: boolean): Promise<DriftReply> => {
+      const reply = await look.compare({ sample, chunks: some, wasSteady });
+      this.#note(look, reply.verdicts);
+      sample = this.#thinned([...sample, ...reply.added].sort((a, b) => a.offset - b.offset));
+      return reply;
     };
     const known = this.drifts;
-    this.#next = (await compare(chunks, !isFirst && keys === this.#keys && known.size === 0)) ?? range.end;
+    const { next = range.end, isBlind } = await compare(chunks, !isFirst && keys === this.#keys && known.size === 0);
+    this.#next = next;
+    if (chunks.length > 0) this.isBlind = isBlind;
     this.#keys = keys;
     for (const tried = new Set<number>(); tried.size < DRIFT_BISECTIONS_MAX;) {
       const from = [...this.drifts]
@@ -112,6 +117,12 @@ export class PartitionWatch {
     const marks = [0, length - 1 - reach, drift ? sample.findIndex(({ offset }) => offset >= drift.offset) : 0];
     return this.#thinned(sample.filter((_, at) => at % 2 === 0 || marks.some((mark) => Math.abs(at - mark) <= reach)));
   }
+}
+
+/** How far before the end a look begins. A fetch has few large records, and would take many looks to get to the newest. */
+function reachOf(sample: readonly SampledRecord[]): number {
+  const fitting = sample.length === 0 ? Infinity : Math.ceil((DRIFT_WINDOW_BYTES * sample.length) / bytesOf(sample));
+  return Math.min(Math.max(fitting, DRIFT_SAMPLE_RECORDS.min / 2), DRIFT_WINDOW_RECORDS);
 }
 
 /** Returns where to read, to halve the widest gap of the sample in which the change may lie. Empty without a gap. */

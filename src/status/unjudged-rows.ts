@@ -1,8 +1,9 @@
 /**
  * The problems of a table whose view has left out changes that it couldn't judge. The catalog keeps them, so they reach
- * every replica, and last until the view has another revision.
+ * every replica, and last until the view has another filter. A change of its options repairs no table.
  */
 import type { ViewProgress } from '../catalog/catalog.js';
+import { tableFormOf } from '../core/options/filter-options.js';
 import { faultAdvice } from '../core/record/fault-advice.js';
 import type { ViewProblem } from '../wire/views.js';
 
@@ -10,7 +11,9 @@ import type { ViewProblem } from '../wire/views.js';
 export const UNJUDGED_REASONS = ['column_changed', 'old_row_unsure'] as const;
 
 export function unjudgedRowProblems(progress: ViewProgress | undefined): ViewProblem[] {
-  return UNJUDGED_REASONS.filter((code) => progress?.unjudged.includes(code)).map((code) => ({
+  const readsOldRows = tableFormOf(progress?.revision?.beside ?? {}) === 'debezium';
+  const lasts = (code: string): boolean => code !== 'old_row_unsure' || readsOldRows;
+  return UNJUDGED_REASONS.filter((code) => progress?.unjudged.includes(code) && lasts(code)).map((code) => ({
     code,
     detail: `The view has left out changes that it can't judge, so readers' tables may be wrong. ${faultAdvice({ reason: code })}`,
   }));

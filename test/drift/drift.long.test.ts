@@ -5,7 +5,7 @@ import { readFileSync } from 'node:fs';
 import { gzipSync } from 'node:zlib';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { type FilterDefinition, Winnow } from '../../src/client/client.js';
-import { DRIFT_RETRY_MS } from '../../src/core/limits/drift-limits.js';
+import { DRIFT_RETRY_MS, DRIFT_ROUND } from '../../src/core/limits/drift-limits.js';
 import { type Base, LOGIN } from '../listener/view-logs/stage.js';
 import { winnow } from '../support/command.js';
 import { ask, stat } from '../support/http-service.js';
@@ -255,6 +255,14 @@ describe('a drift', () => {
     expect(offsets.slice(-10)).toEqual(times(10, (at) => 49 + 10 * at));
   });
 
+  it.each([
+    [renamed, /^In the tenants' file, make filter read both forms/],
+    [quoted, /^A tenant's view reads only one form/],
+  ])("of a tenant's view says whether the tenant's own field has changed", async (after, step) => {
+    const filter = where('shop == 7 && region == "eu"', { tenant_condition: 'shop == 7' });
+    expect((await drifted(filter, order, after, true)).drift!.steps[0]).toMatch(step);
+  });
+
   it("of a group's filter shows in its status, and ends with the printed command", async () => {
     const base = stage.base();
     const names = ['kafka', base.name, 'billing'];
@@ -318,6 +326,52 @@ describe('a hidden field that vanishes', () => {
 });
 
 describe('the watch', () => {
+  const sized = (bytes: number, make: (id: number) => object) => (id: number) => ({
+    ...make(id),
+    text: 'x'.repeat(bytes),
+  });
+
+  it('looks at a small base in the first round, beside one with many partitions', async () => {
+    const [wide, small] = [stage.base(DRIFT_ROUND.partitions), stage.base()];
+    const [, view] = [await scene.view(wide, EU), await scene.view(small, EU)];
+    for (let partition = 0; partition < DRIFT_ROUND.partitions; partition++) write(wide, [order(1)], partition);
+    write(small, [...times(40, order), ...times(40, renamed)]);
+    const { service, watch } = await scene.replica();
+    await watch.round();
+    expect((await new Winnow({ address: service.address }).view(view).status()).schema_drift).toBeDefined();
+  });
+
+  it('gets to the newest of large records in a few looks', async () => {
+    const base = stage.base();
+    const view = await scene.view(base, EU);
+    for (const record of times(80, sized(30_000, order))) write(base, [record]);
+    for (const record of times(8, sized(30_000, renamed))) write(base, [record]);
+    await scene.round();
+    expect(await scene.driftOf(view)).toMatchObject({ fields: ['region'] });
+  });
+
+  it('says so while the newest records are too large for it', async () => {
+    const base = stage.base();
+    const view = await scene.view(base, EU);
+    write(base, times(1, sized(300_000, order)));
+    await scene.round();
+    expect((await stage.winnow.view(view).status()).drift_not_watched).toContain('over 256 KiB');
+    write(base, times(5, order));
+    await scene.round();
+    expect(await stage.winnow.view(view).status()).not.toHaveProperty('drift_not_watched');
+  });
+
+  it('says that it leaves out a group of another stream', async () => {
+    const view = await scene.view(stage.base(), EU);
+    const { watch } = await scene.replica();
+    const members = watch.membersOf(
+      { stream: 'iggy', topic: 't', group: 'g' },
+      await stage.winnow.view(view).status(),
+      true,
+    );
+    expect(members.drift_not_watched).toContain("only the listener's stream");
+  });
+
   it('says that a missing right stops it, and goes on once it has that', async () => {
     const base = stage.base();
     const view = await scene.view(base, EU);
@@ -332,7 +386,7 @@ describe('the watch', () => {
   });
 
   it('tells nothing of the base to someone who has only rights on a private view', async () => {
-    const { view } = await drifted(EU, order, renamed, true);
+    const { base, view } = await drifted(EU, order, renamed, true);
     const keys = { reader: `scan stream:kafka/${view} broker:kafka/${view}`, owner: `filter:read:kafka/${view}/*` };
     const entries = Object.entries(keys).map(
       ([key, grants]) => `${key} sha256:${createHash('sha256').update(key).digest('hex')} ${grants}`,
@@ -348,6 +402,10 @@ describe('the watch', () => {
     const { schema_drift: drift } = JSON.parse((await get('owner', `/v1/views/${view}`)).text);
     expect(Object.keys(drift)).toEqual(['detail', 'steps']);
     expect(JSON.stringify(drift)).not.toMatch(/\d/);
+    write(base, times(1, sized(300_000, order)));
+    await watch.round();
+    await watch.round();
+    expect(JSON.parse((await get('owner', `/v1/views/${view}`)).text).drift_not_watched).toMatch(/^To see why/);
   });
 
   it("doesn't read a base without leave, and the view says so but stays ok", async () => {

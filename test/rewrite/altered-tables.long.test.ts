@@ -202,6 +202,18 @@ it('takes another type inside a JSON column for no match, and in the column itse
   expect(upsert('timestamp(after.placed, "ms") > timestamp("2025-01-01T00:00:00Z")')(row)).toBe(CHANGED);
 });
 
+it.each([
+  ['int(after.c) > 5', '7', 'abc', true],
+  ['100 / after.c > 5', 2, 0, '2'],
+  ['after.c.substring(0, 3) == "abc"', 'abcd', 'a', 5],
+  ['timestamp(after.c) > timestamp("2025-01-01T00:00:00Z")', '2026-01-01T00:00:00Z', '', true],
+  ['after.c > 5', 7, 'NaN', '7'],
+])('deletes a row whose value fails under %s, but not one of another type', (where, good, bad, retyped) => {
+  const update = (c: unknown): TestRecord => event({ c: good }, { c });
+  expect([bad, retyped].map(update).map(debezium(where))).toEqual([event({ c: good }, null), CHANGED]);
+  expect([bad, retyped].map(update).map(upsert(where))).toEqual([TOMBSTONE, CHANGED]);
+});
+
 describe("a record from before the view's filter", () => {
   const TERMS = { table: { sinceMicros: 2000, isPrivate: false } };
   const old = (record: TestRecord): TestRecord => ({ ...record, timeMicros: 1000 });

@@ -50,15 +50,14 @@ const SELECT_RUNNING = `SELECT ${GROUP_COLUMNS}, r.dialect, r.filter_text, r.opt
   LEFT JOIN filters f ON f.id = g.filter_id AND f.owner_stream IS NULL`;
 const SAVE_PLACE = `INSERT INTO group_places (identity, place) VALUES (?, ?)
   ON CONFLICT (identity) DO UPDATE SET place = excluded.place WHERE group_places.place <> excluded.place`;
-/** Like the notes of `../views/topic-notes.ts`, with a row for each reason that names the revision. */
+/** Like the notes of `../views/topic-notes.ts`, with a row for each reason that has the filter's digest. */
 const UNJUDGED_KEY = `'unjudged ' || v.topic_id`;
-const REVISION_TEXT = `g.filter_id || ' ' || g.revision`;
 const WITH_VIEW = 'group_identities g JOIN views v ON v.stream = g.stream AND v.name = g.topic';
 const SAVE_UNJUDGED = `INSERT INTO view_commits (topic_id, kafka_group, offsets)
-  SELECT ${UNJUDGED_KEY}, CAST(? AS TEXT), ${REVISION_TEXT} FROM ${WITH_VIEW} WHERE g.identity = ? AND g.revision IS NOT NULL
+  SELECT ${UNJUDGED_KEY}, CAST(? AS TEXT), g.digest FROM ${WITH_VIEW} WHERE g.identity = ? AND g.revision IS NOT NULL
   ON CONFLICT (topic_id, kafka_group) DO UPDATE SET offsets = excluded.offsets`;
 const SELECT_UNJUDGED = `SELECT g.topic, c.kafka_group AS reason FROM ${WITH_VIEW}
-  JOIN view_commits c ON c.topic_id = ${UNJUDGED_KEY} AND c.offsets = ${REVISION_TEXT}`;
+  JOIN view_commits c ON c.topic_id = ${UNJUDGED_KEY} AND c.offsets = g.digest`;
 
 export class SqlGroupProgress implements GroupProgress {
   readonly #database: Pick<Database, 'read' | 'write'>;

@@ -17,7 +17,8 @@ import { checkFollowing } from '../views/following.js';
 
 /** A single query, to save round trips. The binding comes from the group's row, so a lost revision is noticed. */
 const SELECT_POLICY = `SELECT ${GROUP_COLUMNS}, r.dialect, r.filter_text, r.options, r.beside, r.created_at_micros, r.enabled,
-    catalog_position
+    catalog_position,
+    (SELECT MIN(o.created_at_micros) FROM filter_revisions o WHERE o.filter_id = g.filter_id AND o.digest = g.digest) AS since
   FROM catalog_state, group_identities g
   LEFT JOIN filter_revisions r ON r.filter_id = g.filter_id AND r.revision = g.revision AND r.digest = g.digest
   WHERE g.stream = ? AND g.topic = ? AND g.group_name = ? AND g.is_current = 1`;
@@ -41,7 +42,9 @@ export async function readPolicy(sql: Sql, key: GroupKey, sourceGeneration: stri
   }
   if (!isViewKey(key)) return { ...about, mode: 'filtered', revision };
   const followed = followedIn(revision);
-  if (followed === undefined) return { ...about, mode: 'filtered', revision: inView(revision) };
+  // A table judges records by the age of its filter, which a change of its options doesn't renew.
+  const aged = { ...revision, created_at_micros: integerOf(row, 'since') };
+  if (followed === undefined) return { ...about, mode: 'filtered', revision: inView(aged) };
   await checkFollowing(sql, { stream: key.stream, name: key.topic }, followed);
   const other = await readPolicy(sql, viewKey(key.stream, followed), sourceGeneration);
   return {

@@ -8,15 +8,18 @@
 import { type Path, pathKey } from '../../core/record/path.js';
 import { COLUMN_CHANGED, FAULT, OLD_ROW_UNSURE, outcome, REJECTED } from '../../core/record/verdict.js';
 import { type Outcome, UNAVAILABLE_VALUE } from '../../core/record/verdict.js';
+import { parametersAt } from '../functions/call.js';
+import type { ValueType } from '../functions/value-types.js';
 import { forEachLeaf, type Leaf, type Literal, type Predicate, sourcesOf } from '../ir.js';
 import { payloadReadsOf } from '../term-reads.js';
-import { forEachTerm } from '../term.js';
+import { type ExpressionLeaf, forEachTerm, operandsOf, type Term } from '../term.js';
 import {
   absenceTest,
   maybeUnchangedTest,
+  objectTest,
   oddTextTest,
-  otherTypeTest,
   placeholderTest,
+  retypedTest,
   rowOf,
   testedPaths,
 } from './event-tests.js';
@@ -24,6 +27,13 @@ import {
 export const CHANGED = outcome(REJECTED, COLUMN_CHANGED);
 export const UNSURE = outcome(REJECTED, OLD_ROW_UNSURE);
 export const UNAVAILABLE = outcome(FAULT, UNAVAILABLE_VALUE);
+
+const KINDS_OF_TYPES: Partial<Record<ValueType, Literal['kind']>> = {
+  'a string': 'string',
+  'an integer': 'double',
+  'a double': 'double',
+  'a condition': 'boolean',
+};
 
 export interface Doubt {
   /** The same for equal doubts. */
@@ -47,6 +57,8 @@ export interface Condition {
   readonly doubts: readonly Doubt[];
   /** True for an expression on whole columns, in which a mismatch is the only sign of another type. */
   readonly computes: boolean;
+  /** Set if a value can cause a mismatch too, as in `int("abc")` or `1 / 0`. It matches if a type is the cause. */
+  readonly misfit: Predicate | undefined;
 }
 
 /** The filter without `!`. A number is the index of a condition. */
@@ -71,13 +83,14 @@ export function conditionsOf(root: Predicate, ofEvents: boolean): { logic: Logic
         doubts.push(doubtOf('absent', CHANGED, column, () => absenceTest(names), names));
       const kinds = [...(literals.get(pathKey(column)) ?? [])].toSorted();
       if (kinds.length > 0 && kindsOf(leaf).length > 0)
-        doubts.push(doubtOf(`no ${kinds.join()}`, CHANGED, column, () => otherTypeTest(column, kinds)));
+        doubts.push(doubtOf(`no ${kinds.join()}`, CHANGED, column, () => retypedTest(column, kinds)));
       if (ofEvents && column.at(-2) === 'before')
         doubts.push(doubtOf('null', UNSURE, column, () => maybeUnchangedTest(column)));
     }
     const computes = leaf.node === 'expression' && columns.length > 0 && !looksInside(leaf, ofEvents);
     const test: Predicate = isNegated ? { node: 'not', child: leaf } : leaf;
-    return { name: `condition ${isNegated} ${textOf(leaf)}`, test, columns, asked, doubts, computes };
+    const misfit = computes ? misfitOf(leaf) : undefined;
+    return { name: `condition ${isNegated} ${textOf(leaf)}`, test, columns, asked, doubts, computes, misfit };
   };
 
   const logicOf = (node: Predicate, isNegated: boolean, outer: TwinsOf): Logic => {
@@ -150,6 +163,34 @@ function literalsByColumn(root: Predicate): Map<string, Set<Literal['kind']>> {
 function kindsOf(leaf: Leaf): Literal['kind'][] {
   if (leaf.node === 'text') return ['string'];
   return leaf.node === 'compare' ? leaf.literals.flatMap(({ kind }) => (kind === 'null' ? [] : kind)) : [];
+}
+
+/** Matches if a function or an operator gets a text, number or boolean from a column, and takes none of that type. */
+function misfitOf({ term: root, inputs }: ExpressionLeaf): Predicate | undefined {
+  const children: Predicate[] = [];
+  let isPartial = false;
+  forEachTerm(root, (term) => {
+    isPartial ||= mayFailByValue(term);
+    for (const [at, operand] of operandsOf(term).entries()) {
+      const input = operand.term === 'input' ? inputs[operand.index] : undefined;
+      const kinds = kindsTaken(term, at);
+      if (input?.from !== 'payload' || kinds.length === 0) continue;
+      const isAtom: Predicate = { node: 'not', child: objectTest(input.path) };
+      children.push({ node: 'all', children: [retypedTest(input.path, kinds), isAtom] });
+    }
+  });
+  return isPartial ? { node: 'any', children } : undefined;
+}
+
+/** A count that is no time in its unit, as in `timestamp(at, "ms")`, has another unit now. */
+function mayFailByValue(term: Term): boolean {
+  if (term.term === 'arithmetic') return term.op === 'divide' || term.op === 'remainder';
+  return term.term === 'call' ? term.words.length === 0 : term.term === 'matches_computed';
+}
+
+function kindsTaken(term: Term, at: number): Literal['kind'][] {
+  if (term.term !== 'call') return term.term === 'arithmetic' ? ['double'] : [];
+  return parametersAt(term.overloads, at).flatMap(({ types }) => types.flatMap((type) => KINDS_OF_TYPES[type] ?? []));
 }
 
 /** What a JSON column holds differs from row to row. */

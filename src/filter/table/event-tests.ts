@@ -113,8 +113,13 @@ export function absenceTest(paths: readonly Path[]): Predicate {
   );
 }
 
+/** Connect's JSON has the text "NaN" in a column of numbers. */
+export function retypedTest(path: Path, kinds: readonly Literal['kind'][]): Predicate {
+  return allOf(otherTypeTest(path, kinds), { node: 'not', child: isAmong(path, ['NaN']) });
+}
+
 /** Matches a value that isn't null, and can't be compared with a literal of any of these kinds. */
-export function otherTypeTest(path: Path, kinds: readonly Literal['kind'][]): Predicate {
+function otherTypeTest(path: Path, kinds: readonly Literal['kind'][]): Predicate {
   const undecided: Undecided = { ...NEVER, incomparable: MATCH, notANumber: NO_MATCH };
   const tests = kinds.flatMap((kind) => {
     const literal: Literal =

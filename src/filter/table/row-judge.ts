@@ -88,7 +88,7 @@ export class RowJudge {
     this.conditions = conditions;
     this.doubts = doubts;
     this.tests = tests.map((test, at) => maker.shared(conditions[at]!.name, () => maker.part(test)));
-    this.computes = conditions.map(({ computes, columns }) => (computes ? this.rowTest(columns[0]!) : () => false));
+    this.computes = conditions.map((one) => (one.computes ? this.retypeTest(one) : () => false));
     ({ suspect: this.suspect, holds: this.holds } = maker.shared(name, () => {
       const suspect = doubts.length === 0 ? () => NO : maker.part(validating(filter, suspicionOf(doubts)));
       return { suspect, holds: new Map(doubts.map((doubt) => [doubt.name, this.doubtTest(doubt)])) };
@@ -166,6 +166,14 @@ export class RowJudge {
     const isRow = result === CHANGED ? this.rowTest(column, unlessDeclared.length > 0) : () => true;
     const declared = unlessDeclared.map((path) => maker.declares(path));
     return () => part() === YES && isRow() && !declared.some(isTrue);
+  }
+
+  private retypeTest({ name, columns, misfit }: Condition): () => boolean {
+    const { maker, filter } = this;
+    const isRow = this.rowTest(columns[0]!);
+    if (misfit === undefined) return isRow;
+    const part = maker.shared(`misfit ${name}`, () => maker.part(validating(filter, misfit)));
+    return () => part() === YES && isRow();
   }
 
   private rowTest(column: Path, withNulls = false): () => boolean {

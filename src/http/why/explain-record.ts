@@ -3,6 +3,7 @@
  *
  * Invariant: nothing is read unless the caller may search the base.
  */
+import type { Revision } from '../../catalog/catalog.js';
 import type { StoredView } from '../../catalog/views/view.js';
 import { topicAccess } from '../../core/access/scan-access.js';
 import { asRefusal, refuse } from '../../core/error-codes.js';
@@ -133,7 +134,7 @@ async function verdictLookup(
     const change = changeThatSet(entry, history);
     if (!known.has(change)) {
       const found: WhyVerdict = definition
-        ? await tryRevision(record, definition, { isSkipped, mayQuote }).catch(unknownIfLasting)
+        ? await tryRevision(record, aged(definition, history), { isSkipped, mayQuote }).catch(unknownIfLasting)
         : { verdict: 'unknown', detail: 'has a filter that was dropped.' };
       known.set(change, { ...found, change, filter_id, revision, detail: `Change ${change} ${found.detail}` });
     }
@@ -157,4 +158,11 @@ function unknownIfLasting(thrown: unknown): WhyVerdict {
   const { code, problem } = asRefusal(thrown);
   if (!LASTING_CODES.has(code)) throw thrown;
   return { verdict: 'unknown', detail: `can't run now. ${problem.detail}` };
+}
+
+/** As in the view's policy, a revision is as old as the first that had its filter. */
+function aged(revision: Revision, history: readonly HistoryEntry[]): Revision {
+  const { filter_id, digest } = revision;
+  const first = history.find(({ definition }) => definition?.filter_id === filter_id && definition.digest === digest);
+  return { ...revision, created_at_micros: (first?.definition ?? revision).created_at_micros };
 }

@@ -54,7 +54,8 @@ export function compareSample({ compiler, cursor, deps: { clock } }: SliceRunner
     // The first field pays for the decoding, which each task repeats.
     endsAtMs = Math.min(endsAtMs, clock.nowMs() + TASK_MS_MAX);
   }
-  return { added, next: windows.at(-1)?.next, verdicts, spentMs: clock.nowMs() - startedAtMs };
+  const { next, isBlind = false } = windows.at(-1) ?? {};
+  return { added, next, isBlind, verdicts, spentMs: clock.nowMs() - startedAtMs };
 }
 
 function isHiddenBy(path: RecordPath, [part, ...steps]: Place): boolean {
@@ -71,13 +72,16 @@ function windowOf(cursor: FrameCursor, { bytes, aborted, from, nextOffset }: Dri
   const mark = { position: 0, ordinal: 1, previousOffset: from - 1 };
   cursor.open(inlineSource(bytes), reader, { lastOffset: Infinity, mayBeTorn: false, wantedFrom: from }, mark);
   const records: SampledRecord[] = [];
-  let size = 0;
+  let [size, hasLarge] = [0, false];
   for (let status = cursor.next(); status === CURSOR_FRAME || status === CURSOR_SKIPPED; status = cursor.next()) {
     const { offset, frameStart, frameEnd } = cursor.frame;
-    if (status === CURSOR_SKIPPED || offset < from || frameEnd - frameStart > DRIFT_RECORD_BYTES_MAX) continue;
+    if (status === CURSOR_SKIPPED || offset < from) continue;
+    const isLarge = frameEnd - frameStart > DRIFT_RECORD_BYTES_MAX;
+    hasLarge ||= isLarge;
+    if (isLarge) continue;
     records.push({ offset, frame: copyOf(cursor.bytes.subarray(frameStart, frameEnd)) });
     size += frameEnd - frameStart;
     if (records.length === DRIFT_WINDOW_RECORDS || size >= DRIFT_WINDOW_BYTES) return { records, next: offset + 1 };
   }
-  return { records, next: nextOffset };
+  return { records, next: nextOffset, isBlind: hasLarge && records.length === 0 };
 }

@@ -57,6 +57,8 @@ export interface DriftReply {
   readonly added: readonly SampledRecord[];
   /** Where the reading of the last chunk has ended. */
   readonly next: number | undefined;
+  /** True if that chunk had only records that are too large for a sample. */
+  readonly isBlind: boolean;
   /** For as many of the fields as there was time for, and at least one. */
   readonly verdicts: readonly Verdict[];
   readonly spentMs: number;

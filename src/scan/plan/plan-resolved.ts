@@ -125,7 +125,7 @@ export function planResolvedFilter(
   };
 }
 
-/** Only a view's own filter takes `as_table`, so its revision is as old as the change that set it. */
+/** Only a view's own filter takes `as_table`, and its policy has the time at which the view first had that filter. */
 export function tableTermsOf({ definition, isPrivate }: ResolvedEntry): FilterEntrySpec['table'] {
   if (definition === null || tableFormOf(definition.beside) === undefined) return undefined;
   return { sinceMicros: definition.created_at_micros ?? 0, isPrivate: isPrivate === true };

@@ -218,6 +218,13 @@ describe('when a tested column changes', FUZZ_SUITE, () => {
     expect(await stat(other, 'winnow_view_conditions', { code: 'column_changed' })).toBe(1);
     await other.close();
 
+    const frozen = await rebuilt();
+    await view.change({ ...definitionOf(first), fault_policy: 'drop' });
+    expect(await codesAt(stage.winnow)).toEqual(['column_changed']);
+    expect(await rebuilt()).toEqual(frozen);
+    const again = await Promise.all([60, 61, 62, 63, 64, 65].map((offset) => view.why({ partition_id: 0, offset })));
+    expect(again.map(({ now }) => now!.reason)).toEqual(answers.map(({ now }) => now!.reason));
+
     await view.change(definitionOf(covering));
     write();
     expect([await rebuilt(), await codesAt(stage.winnow)]).toEqual([table.idsOf(covering), []]);
