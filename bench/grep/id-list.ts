@@ -25,11 +25,15 @@ function lineOf(at: number): string {
   return `${JSON.stringify({ ...order, note: note.slice(0, 399 - JSON.stringify(order).length) })}\n`;
 }
 
-export async function compareIdList(main: string, mb: number, rounds: number, folder: string): Promise<void> {
+export function writeOrders(mb: number, folder: string): void {
   for (let part = 0; part < mb; part++) {
     const lines = Array.from({ length: LINES_PER_MB }, (_, at) => lineOf(part * LINES_PER_MB + at));
     appendFileSync(join(folder, 'orders.ndjson'), lines.join(''));
   }
+}
+
+export async function compareIdList(main: string, mb: number, rounds: number, folder: string): Promise<void> {
+  writeOrders(mb, folder);
   const step = Math.ceil((mb * LINES_PER_MB) / IDS);
   const ids = Array.from({ length: IDS }, (_, at) => uuidOf(`${['order', 'payment', 'absent'][at % 3]} ${at * step}`));
   writeFileSync(join(folder, 'ids.txt'), `${ids.join('\n')}\n`);

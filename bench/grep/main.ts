@@ -3,7 +3,8 @@
  *
  * ClickHouse (`chdb`) and DuckDB take part if `--python` can import them, and ripgrep and jq if they are on the PATH.
  * To add another checkout, pass the path of its `dist/src/cli/main.js`. The sides take turns, and must print the same
- * count. The last table is that of `id-list.ts`, and `--only-ids` prints it alone. Needs bash, for its `time`.
+ * count. The last table is that of `id-list.ts`, and `--only-ids` prints it alone. `--only-nodes` prints that of
+ * `nodes.ts` instead. Needs bash, for its `time`.
  */
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -17,6 +18,7 @@ import { writeSegmentFile } from '../datasets/write.js';
 import { spreadOf } from '../harness.js';
 import { cell, timeCommand } from '../time-command.js';
 import { compareIdList } from './id-list.js';
+import { compareNodes } from './nodes.js';
 
 interface Case {
   readonly dataset: Dataset;
@@ -62,13 +64,17 @@ interface Side {
 
 const { values, positionals } = parseArgs({
   options: {
-    mb: { type: 'string', default: '600' },
+    mb: { type: 'string' },
     rounds: { type: 'string', default: '3' },
     'only-ids': { type: 'boolean', default: false },
+    'only-nodes': { type: 'boolean', default: false },
     python: { type: 'string', default: 'python3' },
   },
   allowPositionals: true,
 });
+
+const comparesPeers = !values['only-ids'] && !values['only-nodes'];
+values.mb ??= values['only-nodes'] ? '60' : '600';
 
 function countOf(option: 'mb' | 'rounds'): number {
   const count = Number(values[option]);
@@ -78,7 +84,7 @@ function countOf(option: 'mb' | 'rounds'): number {
 
 /** Returns the version that the command prints, or undefined if the tool is missing. */
 function versionOf(name: string, program: string, ...words: string[]): string | undefined {
-  if (values['only-ids']) return undefined;
+  if (!comparesPeers) return undefined;
   const { status, stdout } = spawnSync(program, words, { encoding: 'utf8' });
   if (status === 0) return /\d[\d.]*/.exec(stdout)?.[0];
   console.error(`${name} is not installed, so it is left out.`);
@@ -162,12 +168,12 @@ const [mb, rounds] = [countOf('mb'), countOf('rounds')];
 const folder = mkdtempSync(join(tmpdir(), 'winnow-grep-'));
 try {
   writeFileSync(join(folder, 'one.ndjson'), '{"before":{"mode":"safe"},"source":{"slot":1},"action":"edited"}\n');
-  for (const [at, one] of values['only-ids'] ? [] : CASES.entries()) {
+  for (const [at, one] of comparesPeers ? CASES.entries() : []) {
     if (one.dataset !== CASES[at - 1]?.dataset)
       writeSegmentFile(one.dataset, 'ndjson', mb * one.recordsPerMb, join(folder, 'all.ndjson'));
     await compare(one, 'all.ndjson', folder);
   }
-  await compareIdList(OWN_MAIN, mb, rounds, folder);
+  await (values['only-nodes'] ? compareNodes : compareIdList)(OWN_MAIN, mb, rounds, folder);
 } finally {
   rmSync(folder, { recursive: true });
 }

@@ -1,9 +1,10 @@
 /** `winnow grep -f FILE`, and `-F` with several lines. */
+import { execFileSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, expect, it, onTestFinished, vi } from 'vitest';
 import { missingAddress } from '../../src/cli/search/grep/slips.js';
-import { textsOfFiles } from '../../src/cli/search/grep/texts.js';
+import { listOfFiles } from '../../src/cli/search/grep/texts.js';
 import { SEARCH_TEXTS_MAX } from '../../src/core/limits/expression-limits.js';
 import { winnow } from '../support/command.js';
 import { kafkaBatch } from '../support/kafka/kafka-writer.js';
@@ -32,12 +33,12 @@ it.each([
   ['UTF-16', Buffer.from('\ufeffa b\r\né\r\n', 'utf16le')],
   ['big-endian UTF-16', Buffer.from('\ufeffa b\né', 'utf16le').swap16()],
 ])('reads a list with %s', async (_, content) => {
-  expect(await textsOfFiles([saved('list', content)], [])).toEqual(['a b', 'é']);
+  expect((await listOfFiles([saved('list', content)], [])).texts).toEqual(['a b', 'é']);
 });
 
 it.each(['latin1', 'utf16le'] as const)('refuses a list in unmarked %s, which would find nothing', async (encoding) => {
   const path = saved('list', Buffer.from(encoding === 'latin1' ? 'é' : 'a', encoding));
-  await expect(textsOfFiles([path], [])).rejects.toThrow('Save it as UTF-8');
+  await expect(listOfFiles([path], [])).rejects.toThrow('Save it as UTF-8');
 });
 
 it.each([
@@ -106,4 +107,14 @@ it('warns of a list in quotes, and advises --codec text only for pieces of JSON'
   expect(error).toContain('is in quotes');
   expect(error).not.toContain('--codec text');
   expect((await grep('-f - orders', '"id":"A-1"')).error).toContain('--codec text');
+});
+
+it.each(['-F', '-i'])('%s notes a line break, with an expression that finds the lines together', async (flag) => {
+  const stacks = ["Can't pay\n  at charge", "Can't pay\n  at ship", 'Declined\n  at charge'];
+  saved('stacks', stacks.map((stack) => `${JSON.stringify({ stack })}\n`).join(''));
+  const text = flag === '-i' ? stacks[0]!.toUpperCase() : stacks[0]!;
+  const { out, error } = await winnow(['grep', '-c', flag, text, 'stacks'], '', folder);
+  const [, word] = /each of its 2 lines .* search for (.*) without -F/.exec(error)!;
+  const expression = execFileSync('sh', ['-c', `printf %s ${word}`], { encoding: 'utf8' });
+  expect([out, (await winnow(['grep', '-c', expression, 'stacks'], '', folder)).out]).toEqual(['3\n', '1\n']);
 });

@@ -93,7 +93,12 @@ export async function* gathered(source: ByteChunks): ByteChunks {
       failures.push(thrown);
     }
   }
-  for await (const bytes of Readable.from(untilFailure(), { objectMode: false, highWaterMark: CHUNK_BYTES })) {
+  const ahead = Readable.from(untilFailure(), { objectMode: false, highWaterMark: CHUNK_BYTES });
+  for await (const first of ahead) {
+    // One read gives all that is buffered up to Node 24, but only one part in Node 26.
+    const parts: Buffer[] = [first];
+    for (let part = ahead.read(); part !== null; part = ahead.read()) parts.push(part);
+    const bytes: Buffer = parts.length === 1 ? first : Buffer.concat(parts);
     yield bytes;
     if (bytes.length < CHUNK_BYTES / 2) await setTimeout(GATHER_MS);
   }

@@ -75,7 +75,7 @@ async function hintsOf(
 ): Promise<Note[]> {
   const hasSelected = selected > 0 || question.isInverted;
   const offer =
-    hasSelected || question.listWarning !== undefined
+    hasSelected || question.listWarnings.length > 0
       ? undefined
       : question.isText
         ? sample.storedTextHint(payloads, examined, hidesFields(question.filter))

@@ -10,14 +10,15 @@ import { filterOf, type GivenFilter } from '../../filter-options.js';
 import type { GrepArguments } from './arguments.js';
 import { wordsBeyondAscii } from './encoding.js';
 import { missingExpression } from './slips.js';
-import { listWarning, searchFor, textsOfArgument } from './texts.js';
+import { lineBreakNote, searchFor, type TextList, textsOfArgument } from './texts.js';
 import { microsOf } from '../time-options.js';
 
 export interface GrepQuestion {
   readonly filter: GivenFilter;
   /** True if the first argument is text to search for. */
   readonly isText: boolean;
-  readonly listWarning?: string | undefined;
+  readonly listWarnings: readonly string[];
+  readonly lineBreakNote?: string | undefined;
   /** Its words that go beyond ASCII, which only UTF-8 can match. */
   readonly wideWords: readonly string[];
   readonly isInverted: boolean;
@@ -34,7 +35,7 @@ const LIST_OFFER = 'To find many ids, in any field, put one on each line of a fi
 const COSTLY_CALL = /\b(?!(has|contains|startsWith|endsWith|size)\()\w+\(/;
 
 /** `listed` are the texts of `-f`, which take the place of the argument. */
-export function questionOf(argument: string, options: GrepArguments, listed?: readonly string[]): GrepQuestion {
+export function questionOf(argument: string, options: GrepArguments, listed?: TextList): GrepQuestion {
   const { fixedStrings = false, ignoreCase = false, since, until } = options;
   if (ignoreCase && !fixedStrings && CEL_MARK.test(argument))
     refuse('invalid_request', '-i is for text. Add -F, or in an expression write name.matches("(?i)text").');
@@ -47,7 +48,7 @@ export function questionOf(argument: string, options: GrepArguments, listed?: re
     );
   if (options.raw === true && options.json !== true)
     refuse('invalid_request', '--raw adds the bytes of each record to what --json prints. Add --json.');
-  const texts = listed ?? (fixedStrings || ignoreCase ? textsOfArgument(argument) : undefined);
+  const texts = listed?.texts ?? (fixedStrings || ignoreCase ? textsOfArgument(argument) : undefined);
   const isText = texts !== undefined;
   const where = isText ? searchFor(texts, ignoreCase) : argument;
   const sinceUs = since === undefined ? undefined : Number(microsOf(since, '--since'));
@@ -65,7 +66,8 @@ export function questionOf(argument: string, options: GrepArguments, listed?: re
       ...(options.faults === true && { deliversFaults: true }),
     },
     isText,
-    listWarning: listed && listWarning(listed),
+    listWarnings: listed?.warnings ?? [],
+    lineBreakNote: isText && listed === undefined ? lineBreakNote(argument, ignoreCase) : undefined,
     wideWords: wordsBeyondAscii(texts?.join('\n') ?? argument),
     isInverted,
     sinceUs,

@@ -27,7 +27,7 @@ import type { GrepRun } from './shared.js';
 import { expressionBesideList, missingExpression, swappedAdvice } from './slips.js';
 import { GrepStatus } from './status.js';
 import { Tally } from './tally.js';
-import { textsOfFiles } from './texts.js';
+import { listOfFiles } from './texts.js';
 import { WhySample } from './why.js';
 import { Payloads } from '../payloads.js';
 import { timeNotes } from '../time-options.js';
@@ -43,9 +43,10 @@ export async function runGrep(
   winnow?: Winnow,
 ): Promise<number> {
   const { quiet = false, filesWithMatches = false } = options;
-  const listed = options.file && (await textsOfFiles(options.file, files));
+  const listed = options.file && (await listOfFiles(options.file, files));
   const question = questionOf(argument, options, listed);
-  if (question.listWarning !== undefined) WARNINGS_OUTPUT.error(question.listWarning);
+  for (const warning of question.listWarnings) WARNINGS_OUTPUT.error(warning);
+  if (question.lineBreakNote !== undefined && options.messages) WARNINGS_OUTPUT.error(question.lineBreakNote);
   const swapped = question.isText ? expressionBesideList(files, options) : swappedAdvice(argument, files, options);
   if (swapped !== undefined && options.messages) WARNINGS_OUTPUT.error(swapped);
   const { filter } = question;

@@ -4,47 +4,63 @@ import { existsSync } from 'node:fs';
 import { refuse } from '../../../core/error-codes.js';
 import { CEL_LIMITS, SEARCH_TEXTS_MAX } from '../../../core/limits/expression-limits.js';
 import { FILTER_TEXT_BYTES_MAX } from '../../../core/limits/limits.js';
+import { masked } from '../../../core/safe-text.js';
+import { shellWord } from '../../../core/shell-word.js';
 import { bytesOf, peek } from '../../input/bytes.js';
 import { troubleText } from '../../input/trouble.js';
 import { fromUtf16 } from '../../input/utf16.js';
 import { figure } from '../../terminal-text.js';
+import { type ListLine, listWarnings } from './list-shapes.js';
+
+export interface TextList {
+  readonly texts: readonly string[];
+  /** Why the list likely finds less or more than was meant. */
+  readonly warnings: readonly string[];
+}
 
 /** Leaves room for many repeated lines, and ends the reading of a log that was named by mistake. */
 const FILE_BYTES_MAX = 16 * FILTER_TEXT_BYTES_MAX;
 
+/** A longer text would fill the screen if a note repeated it. */
+const SHOWN_TEXT_MAX = 300;
+
+const NO_TEXT = 'the list of -f has no text, so no record matches it';
 const NOT_FOLLOW = '-f takes a file of texts. To wait for new records, give --follow.';
 const SPLIT_ADVICE = 'Split the list, and search for each part.';
 
 /** An argument of one line, or of only white space, is itself the text. */
 export function textsOfArgument(argument: string): string[] {
-  return argument.includes('\n') && argument.trim() !== '' ? linesOf(argument) : [argument];
+  return argument.includes('\n') && argument.trim() !== '' ? distinct(linesOf(argument)) : [argument];
 }
 
 /** `inputs` are those that will be searched. */
-export async function textsOfFiles(paths: readonly string[], inputs: readonly string[]): Promise<string[]> {
+export async function listOfFiles(paths: readonly string[], inputs: readonly string[]): Promise<TextList> {
   const isStandardInput = (path: string): boolean => path === '-' || path === '/dev/stdin';
   if (paths.some(isStandardInput) && (inputs.length === 0 || inputs.some(isStandardInput)))
     refuse('invalid_request', "Standard input can't have both the list of -f and the records. Name a file or topic.");
-  const contents: string[] = [];
+  const files = new Map<string, ListLine[]>();
   for (const path of new Set(paths)) {
     try {
-      contents.push(await textOf(path));
+      files.set(path, linesOf(await textOf(path)));
     } catch (thrown) {
       const advice = path === '-' || existsSync(path) ? '' : `. ${NOT_FOLLOW}`;
       refuse('invalid_request', `-f ${path}: ${troubleText(thrown)}${advice}`);
     }
   }
-  return linesOf(contents.join('\n'));
+  const texts = distinct([...files.values()].flat());
+  // Such a list is refused, and may be a large log.
+  if (texts.length > SEARCH_TEXTS_MAX) return { texts, warnings: [] };
+  return { texts, warnings: texts.length === 0 ? [NO_TEXT] : [...files].flatMap((file) => listWarnings(...file)) };
 }
 
-/** Warns of a list that likely finds less than was meant, such as a column that was exported as CSV. */
-export function listWarning(texts: readonly string[]): string | undefined {
-  if (texts.length === 0) return 'the list of -f has no text, so no record matches it';
-  if (texts.every((text) => /^("[^"]*"|'[^']*'),?\s*$/.test(text)))
-    return 'each line of the list of -f is in quotes, which are searched for too. Remove them, unless the values have them';
-  if (texts.some((text) => text !== text.trimEnd()))
-    return 'the list of -f has lines that end in spaces, which are searched for too. Remove the spaces, unless the values have them';
-  return undefined;
+/** For an argument that is taken as several texts, but may be meant as one, such as two lines of a stack trace. */
+export function lineBreakNote(argument: string, ignoresCase: boolean): string | undefined {
+  const { length } = textsOfArgument(argument);
+  if (length === 1) return undefined;
+  // With `***` in place of a secret, the expression would find nothing.
+  const isShown = argument.length <= SHOWN_TEXT_MAX && masked(argument) === argument;
+  const expression = shellWord(searchFor([isShown ? argument : 'LINE 1\nLINE 2'], ignoresCase));
+  return `the text has line breaks, so each of its ${figure(length)} lines is searched for alone. To find them together, search for ${expression} without -F or -i`;
 }
 
 /** Returns the expression that finds any of the texts. If it fits, a single one gets the form that older services know. */
@@ -65,9 +81,17 @@ function refuseOver(given: number, limit: number, what: string): void {
     );
 }
 
-/** Files that were joined have a byte order mark each. */
-function linesOf(text: string): string[] {
-  return [...new Set(text.split(/[\r\n\ufeff]+/))].filter((line) => line.trim() !== '');
+/** Leaves out blank and repeated lines. Files that were joined have a byte order mark each. */
+function linesOf(content: string): ListLine[] {
+  const lines = new Map<string, ListLine>();
+  for (const [at, line] of content.split(/\r\n?|\n/).entries())
+    for (const text of line.split('\ufeff'))
+      if (text.trim() !== '' && !lines.has(text)) lines.set(text, { number: at + 1, text });
+  return [...lines.values()];
+}
+
+function distinct(lines: readonly ListLine[]): string[] {
+  return [...new Set(lines.map(({ text }) => text))];
 }
 
 async function textOf(path: string): Promise<string> {

@@ -1,0 +1,124 @@
+/**
+ * Warns of a list for `-f` that a tool saved with more than its ids: a header, padding, quotes or other columns.
+ *
+ * Only the list is looked at, so the warnings also hold for `-v` and `--follow`. They never change what is searched for.
+ */
+import { cut, figure, shown } from '../../terminal-text.js';
+
+export interface ListLine {
+  /** From 1, and counting blank lines, as an editor does. */
+  readonly number: number;
+  readonly text: string;
+}
+
+interface Shape {
+  /** Returns the lines that have this shape, or none if they are likely meant so. */
+  readonly find: (lines: readonly ListLine[]) => readonly ListLine[];
+  readonly fault: string;
+  readonly cure: string;
+}
+
+/** A header, a footer and two marks for an empty cell. More lines than that are a kind of value. */
+const STRAY_LINES_MAX = 4;
+/** Shows a UUID with the start of its next column. */
+const SHOWN_CHARACTERS_MAX = 50;
+
+/** Most ids have one of these, and most headers don't. */
+const ID_MARK = /[\d@]/;
+const HEADER = /^(.*[_ ])?(id|uuid|key|name|e-?mail)$/i;
+/** A rule, a dash for an empty cell, or the footer of psql. */
+const FILLER = /^[-+=?.\s]+$|^\(\d+ rows?\)$/;
+/** A comma with a space after it is prose, as in `Smith, Ann`, unless an id comes before it. */
+const SEPARATOR = /\t|[,;](?! )|^[^\s\d]*\d[^\s,;]*[,;] /;
+/** Pieces of JSON and names such as `cn=a,dc=b` have commas of their own. */
+const PAIR = /":|\w=\w/;
+
+const having = (lines: readonly ListLine[], pattern: RegExp): ListLine[] =>
+  lines.filter(({ text }) => pattern.test(text));
+const ifMost = (some: ListLine[], all: readonly ListLine[]): ListLine[] => (2 * some.length >= all.length ? some : []);
+
+const ARRAY: Shape = {
+  find: (lines) =>
+    /^\s*\[\s*(["'{]|[\d.]+\s*,|$)/.test(lines[0]!.text) && /\]\s*$/.test(lines.at(-1)!.text) ? lines : [],
+  fault: 'is a JSON array, but each line is searched for as it is',
+  cure: 'Put each id on a line of its own, without brackets, quotes, commas and spaces',
+};
+
+const STRAYS: Shape = {
+  find: straysOf,
+  fault: 'may have a header or filler, which is searched for too',
+  cure: 'Remove each such line that is no id',
+};
+
+/** Only the first that fits is told. */
+const SHAPES: readonly Shape[] = [
+  {
+    find: (lines) => having(lines, /^\d([.,]\d+)?E\+\d+$/),
+    fault: 'has numbers that a spreadsheet has rounded',
+    cure: 'Export the ids again, with their column formatted as text',
+  },
+  {
+    find: (lines) => (having(lines, /^("[^"]*"|'[^']*'),?\s*$/).length === lines.length ? lines : []),
+    fault: 'is in quotes, which are searched for too',
+    cure: 'Remove them and any commas after them, unless the values have them',
+  },
+  {
+    find: (lines) => ifMost(withCells(lines), lines),
+    fault: 'has columns or several ids on a line, but a line is searched for as a whole',
+    cure: 'Keep only the ids, each on a line of its own and without separators or padding, unless the values have them',
+  },
+  {
+    find: (lines) => lines.filter(({ text }) => text !== text.trim()),
+    fault: 'has lines that begin or end in spaces, which are searched for too',
+    cure: 'Remove the spaces, unless the values have them. With psql, give -At',
+  },
+  {
+    find: (lines) => ifMost(having(lines, /^\d{3,}\.0+$/), lines),
+    fault: 'has whole numbers with a fraction, which is searched for too',
+    cure: 'Remove the point and the zeros after it, unless the values have them',
+  },
+];
+
+/** `lines` are those of one file that aren't blank. */
+export function listWarnings(path: string, lines: readonly ListLine[]): string[] {
+  if (lines.length === 0) return [];
+  const list = `the list of -f ${shown(path)}`;
+  const told = ({ find, fault, cure }: Shape, namedMax: number): string => {
+    const found = find(lines);
+    const more = found.length > namedMax ? `, and ${figure(found.length - namedMax)} more` : '';
+    return `${list} ${fault}: ${found.slice(0, namedMax).map(named).join('; ')}${more}. ${cure}`;
+  };
+  const fits = ({ find }: Shape): boolean => find(lines).length > 0;
+  if (fits(ARRAY)) return [told(ARRAY, 1)];
+  const shape = SHAPES.find(fits);
+  return [...(shape ? [told(shape, 1)] : []), ...(fits(STRAYS) ? [told(STRAYS, STRAY_LINES_MAX)] : [])];
+}
+
+function named({ number, text }: ListLine): string {
+  return `line ${number}, ${shown(JSON.stringify(cut(text, SHOWN_CHARACTERS_MAX)))}`;
+}
+
+function withCells(lines: readonly ListLine[]): ListLine[] {
+  // A bar also joins a prefix to an id, as in `auth0|42`. Prefixes repeat, and a column of ids doesn't.
+  const hasBarColumns = new Set(lines.map(({ text }) => text.split('|')[0])).size > Math.max(1, lines.length / 2);
+  return lines.filter(
+    ({ text }) => (SEPARATOR.test(text) || (hasBarColumns && text.includes('|'))) && !PAIR.test(text),
+  );
+}
+
+/** Returns the few lines that are unlike the rest. A short one, such as `id`, is part of many other values. */
+function straysOf(lines: readonly ListLine[]): ListLine[] {
+  if (lines.length === 1) return [];
+  const texts = lines.map(({ text }) => text.trim());
+  const lengths = texts.filter((text) => ID_MARK.test(text)).map(({ length }) => length);
+  const median = texts.map(({ length }) => length).sort((a, b) => a - b)[texts.length >> 1]!;
+  const areIds = 2 * lengths.length > texts.length;
+  const idLengths = new Set(lengths);
+  // A random id may have no digit by chance, but is then as long as the others. Only a header may be so too.
+  const isUnlike = (text: string, at: number): boolean =>
+    areIds && (3 * text.length < median || (!ID_MARK.test(text) && (at === 0 || !idLengths.has(text.length))));
+  const areFew = texts.filter(isUnlike).length <= STRAY_LINES_MAX;
+  const isStray = (text: string, at: number): boolean =>
+    FILLER.test(text) || (at === 0 && HEADER.test(text)) || (areFew && isUnlike(text, at));
+  return lines.filter((_, at) => isStray(texts[at]!, at));
+}
