@@ -208,6 +208,9 @@ it.each([
   ['after.c.substring(0, 3) == "abc"', 'abcd', 'a', 5],
   ['timestamp(after.c) > timestamp("2025-01-01T00:00:00Z")', '2026-01-01T00:00:00Z', '', true],
   ['after.c > 5', 7, 'NaN', '7'],
+  ['after.c > 5', 7, '-Infinity', '7'],
+  ['after.c * 2 > 5', 7, 'NaN', '7'],
+  ['timestamp(after.c, "ms") < timestamp("2025-01-01T00:00:00Z")', 1000, 9223372036825200000, 1_767_225_600_000_000],
 ])('deletes a row whose value fails under %s, but not one of another type', (where, good, bad, retyped) => {
   const update = (c: unknown): TestRecord => event({ c: good }, { c });
   expect([bad, retyped].map(update).map(debezium(where))).toEqual([event({ c: good }, null), CHANGED]);

@@ -15,6 +15,7 @@ import { payloadReadsOf } from '../term-reads.js';
 import { type ExpressionLeaf, forEachTerm, operandsOf, type Term } from '../term.js';
 import {
   absenceTest,
+  finiteTimeTest,
   maybeUnchangedTest,
   objectTest,
   oddTextTest,
@@ -168,24 +169,20 @@ function kindsOf(leaf: Leaf): Literal['kind'][] {
 /** Matches if a function or an operator gets a text, number or boolean from a column, and takes none of that type. */
 function misfitOf({ term: root, inputs }: ExpressionLeaf): Predicate | undefined {
   const children: Predicate[] = [];
-  let isPartial = false;
+  let mayFailByValue = false;
   forEachTerm(root, (term) => {
-    isPartial ||= mayFailByValue(term);
+    mayFailByValue ||= term.term === 'arithmetic' || term.term === 'call' || term.term === 'matches_computed';
     for (const [at, operand] of operandsOf(term).entries()) {
       const input = operand.term === 'input' ? inputs[operand.index] : undefined;
       const kinds = kindsTaken(term, at);
       if (input?.from !== 'payload' || kinds.length === 0) continue;
       const isAtom: Predicate = { node: 'not', child: objectTest(input.path) };
-      children.push({ node: 'all', children: [retypedTest(input.path, kinds), isAtom] });
+      // A count that is no time in its unit, as in `timestamp(at, "ms")`, has another unit now.
+      if (term.term === 'call' && term.words.length > 0) children.push(finiteTimeTest(input.path));
+      else children.push({ node: 'all', children: [retypedTest(input.path, kinds), isAtom] });
     }
   });
-  return isPartial ? { node: 'any', children } : undefined;
-}
-
-/** A count that is no time in its unit, as in `timestamp(at, "ms")`, has another unit now. */
-function mayFailByValue(term: Term): boolean {
-  if (term.term === 'arithmetic') return term.op === 'divide' || term.op === 'remainder';
-  return term.term === 'call' ? term.words.length === 0 : term.term === 'matches_computed';
+  return mayFailByValue ? { node: 'any', children } : undefined;
 }
 
 function kindsTaken(term: Term, at: number): Literal['kind'][] {

@@ -113,9 +113,19 @@ export function absenceTest(paths: readonly Path[]): Predicate {
   );
 }
 
-/** Connect's JSON has the text "NaN" in a column of numbers. */
+/** Connect's JSON has these texts in a column of numbers. */
+const NOT_FINITE = ['NaN', 'Infinity', '-Infinity'];
+
+/** What Debezium writes for PostgreSQL's `infinity` and `-infinity` in a column of times, in any unit. */
+const ENDLESS = [9223372036825200000n, -9223372036832400000n];
+
+export function finiteTimeTest(path: Path): Predicate {
+  const literals = ENDLESS.map((value) => ({ kind: 'integer' as const, value }));
+  return { node: 'not', child: { ...isAmong(path, []), literals } };
+}
+
 export function retypedTest(path: Path, kinds: readonly Literal['kind'][]): Predicate {
-  return allOf(otherTypeTest(path, kinds), { node: 'not', child: isAmong(path, ['NaN']) });
+  return allOf(otherTypeTest(path, kinds), { node: 'not', child: isAmong(path, NOT_FINITE) });
 }
 
 /** Matches a value that isn't null, and can't be compared with a literal of any of these kinds. */
