@@ -49,7 +49,7 @@ import { GZIP, LZ4, type Packed, packRecords, packWithin, SNAPPY } from './pack.
  * | `keep`      | in the same codec                                                                           |
  * | `auto`      | in the same codec, unless it is small and the batches so far are smaller than those stored  |
  * | `auto_gzip` | the same, for a client that may lack every other codec than gzip                            |
- * | `auto_lz4`  | the same, but LZ4 stands in for gzip and zstd while that is smaller than what is stored     |
+ * | `auto_lz4`  | the same, but LZ4 stands in for gzip and zstd, which some builds of librdkafka lack         |
  */
 export type Compression = 'none' | 'keep' | 'auto' | 'auto_gzip' | 'auto_lz4';
 
@@ -186,9 +186,8 @@ export class FilteredBatches {
       const builtIn = codec === SNAPPY ? SNAPPY : LZ4;
       if (builtIn !== codec || stored === undefined) {
         const bytes = packRecords(builtIn, records);
-        // At the log's end, even a sparse view has small batches that match whole.
-        const isSmallEnough = (bytes ?? records).length <= Math.max(bytesMax, AUTO_PACKED_BYTES_MIN);
-        if (isSmallEnough || builtIn === codec) return bytes && { codec: builtIn, bytes };
+        // Also if that is larger than what is stored: matches come in bursts, so even a sparse view has whole batches.
+        return bytes && { codec: builtIn, bytes };
       }
     }
     if (stored !== undefined) return stored.length < plainBytes ? { codec, bytes: stored } : undefined;

@@ -84,8 +84,8 @@ describe.each(Object.entries(CODECS))('a topic in %s', (_, codec) => {
     expect((await read(logOf(codec, 5), 100, 'auto_lz4')).codecs).toEqual([codec[0] === 2 ? 2 : 3]);
   });
 
-  test('reaches librdkafka in its own codec and size if a view keeps all', async () => {
-    expect(await read(logOf(codec, 2000), 100, 'auto_lz4')).toMatchObject({ codecs: [codec[0]], ratio: 1 });
+  test('needs neither of librdkafka for a burst of matches', async () => {
+    expect((await read(logOf(codec, 2000), 100, 'auto_lz4')).codecs).toEqual([codec[0] === 2 ? 2 : 3]);
   });
 });
 
