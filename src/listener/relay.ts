@@ -277,7 +277,7 @@ export class Relay {
   private countConnection(): void {
     this.gone.signal.throwIfAborted();
     this.isUncounted = false;
-    const refusal = this.context.users.assign(this, this.identity.reader, this.identity.hasTemporaryKey);
+    const refusal = this.context.users.assign(this, this.identity.reader, this.identity);
     if (refusal !== undefined) throw new ConnectionFault(refusal);
   }
 

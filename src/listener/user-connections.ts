@@ -15,6 +15,15 @@ const HOLDERS_NAMED_MAX = 3;
 /** Refused clients come back at once, and each ranking sorts all users. */
 const RANKING_KEPT_MS = 1_000;
 
+/** Above this share of `kafka.connections_max`, one fleet could soon lock out all other users. */
+const CROWDED_SHARE = 0.8;
+
+/** How a connection has logged in. */
+interface Login {
+  readonly mechanism: string | undefined;
+  readonly hasTemporaryKey: boolean;
+}
+
 export class UserConnections {
   readonly refusals = { connections_max: 0, user_connections_max: 0, broker_closed: 0, broker_unreachable: 0 };
   readonly limits: Limits;
@@ -51,14 +60,17 @@ export class UserConnections {
 
   /**
    * Counts a connection for this user or address, in place of its earlier one. Returns the reason if it is refused. A
-   * user that `mayChange` with each connection would never reach the limit, so its address counts too.
+   * temporary key changes with each connection and would never reach the limit, so its address counts too. A whole
+   * fleet may share a token's user, so that is limited at each address, and in sum only while connections are scarce.
    */
-  assign(connection: object, { caller, address }: Holder, mayChange = false): string | undefined {
+  assign(connection: object, { caller, address }: Holder, login?: Login): string | undefined {
     this.release(connection);
     const holders = caller === null ? [] : [`the user ${caller}`];
-    if (caller === null || mayChange) holders.push(`the address ${address}`);
-    // No count is 0, so that sets no limit.
-    const full = holders.find((holder) => this.#counts.get(holder) === this.limits.user_connections_max);
+    if (caller === null || login?.hasTemporaryKey === true) holders.push(`the address ${address}`);
+    else if (login?.mechanism === 'OAUTHBEARER') holders.push(`the user ${caller} at ${address}`);
+    const { connections_max, user_connections_max: max } = this.limits;
+    const limited = this.open < CROWDED_SHARE * connections_max ? holders.slice(-1) : holders;
+    const full = limited.find((holder) => max > 0 && (this.#counts.get(holder) ?? 0) >= max);
     if (full !== undefined) {
       this.refusals.user_connections_max += 1;
       return `${full} has reached kafka.user_connections_max`;

@@ -1,6 +1,8 @@
 /** Whom the listener takes a connection for, and how many connections each user may have. */
 import { describe, expect, it } from 'vitest';
+import { PROCESS_CLOCK } from '../../../src/core/clock.js';
 import { METADATA, SASL_AUTHENTICATE, SASL_HANDSHAKE } from '../../../src/kafka/protocol/messages.js';
+import { UserConnections } from '../../../src/listener/user-connections.js';
 import { framed, HOST, listenTo, MockBroker, RawClient, text, until } from './stage.js';
 
 const [AUTHENTICATION_FAILED, ILLEGAL_SASL_STATE, TOPIC_FORBIDDEN] = [58, 34, 29];
@@ -138,6 +140,19 @@ describe('kafka.user_connections_max', () => {
     const clients = [];
     for (const token of tokens) clients.push(await logIn('OAUTHBEARER', [token]));
     expect(await Promise.all(clients.map(isOpen))).toEqual(expected);
+  });
+
+  it.each([
+    ['OAUTHBEARER', 8],
+    ['PLAIN', 2],
+  ])('lets a fleet with one user of %s take %i of 10 connections, and leaves room for others', (mechanism, taken) => {
+    const users = new UserConnections({ connections_max: 10, user_connections_max: 2 }, PROCESS_CLOCK);
+    const connect = (caller: string, host: number) =>
+      users.assign({}, { caller, address: `10.0.0.${host}` }, { mechanism, hasTemporaryKey: false });
+    const refusals = Array.from({ length: 10 }, (_, host) => connect('billing', host));
+    expect(refusals.slice(taken)).toEqual(Array(10 - taken).fill('the user billing has reached kafka.user_connections_max'));
+    expect(users.open).toBe(taken);
+    expect(connect('ann', 0)).toBeUndefined();
   });
 
   it('makes room when a connection ends, and counts a second login on one connection once', async () => {
