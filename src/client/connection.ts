@@ -14,6 +14,7 @@ import type { Warning } from '../wire/warnings.js';
 import { ConnectionError, ReplyError, ServiceError, WinnowError } from './errors.js';
 import { mayHaveArrived, networkFaultText } from './network/fault.js';
 import { LIVE_CHECK_MS, type Patience } from './network/patience.js';
+import type { OverlappingReads } from './repeated-reads.js';
 import { retryAfterMsOf, SYSTEM_TIMER, type Timer } from './timer.js';
 import { authorizationOf, tokenFrom, type TokenSource } from './token.js';
 import { wireText } from './wire-text.js';
@@ -35,6 +36,11 @@ export interface WinnowOptions {
   readonly onLeftOut?: (records: LeftOutRecords) => void;
   /** How long the service may stay silent before an attempt fails; default 30,000. Raise it for a slow machine. */
   readonly silenceMs?: number;
+  /**
+   * Why you call an iterator's `next()` while an earlier call waits. With `tasks`, each call gets its own record. With
+   * `timeouts`, the latest call gets every record. The default is like `tasks`, but warns once if one may be lost.
+   */
+  readonly overlappingReads?: OverlappingReads;
   /** Instead of the global `fetch`, e.g. to go through a proxy or to show a client certificate. */
   readonly fetch?: typeof fetch;
   /** Replaces the system clock and timers, e.g. in tests. */
@@ -76,6 +82,8 @@ const OUTCOME_UNKNOWN = 'The change may have been made, or may still be. Look be
 
 export class Connection {
   readonly timer: Timer;
+  readonly overlappingReads: OverlappingReads | undefined;
+  hasWarnedOfReads = false;
   /**
    * By a group's path, the catalog position at which this client last saw it get or keep a filter. Its reads ask for
    * that position, so the service refuses to read it unfiltered if a restore has lost the filter.
@@ -98,6 +106,9 @@ export class Connection {
       );
     }
     if (!(silenceMs > 0)) throw new WinnowError('invalid_request', `silenceMs must be more than 0, not ${silenceMs}.`);
+    if (![undefined, 'tasks', 'timeouts'].includes(options.overlappingReads))
+      throw new WinnowError('invalid_request', "overlappingReads must be 'tasks' or 'timeouts'.");
+    this.overlappingReads = options.overlappingReads;
     this.silenceMs = silenceMs;
     this.base = address.replace(/\/+$/, '');
     this.origin = new URL(address).origin;
@@ -171,6 +182,16 @@ export class Connection {
     if (failures < FAILURES_TO_WARN || this.timer.nowMs() < this.quietUntilMs) return;
     this.quietUntilMs = this.timer.nowMs() + WARNING_PAUSE_MS;
     console.warn(`winnow: Reading fails, and the client keeps trying. ${error.message}`);
+  }
+
+  noteDoubtfulRead(): void {
+    if (this.overlappingReads !== undefined || this.hasWarnedOfReads) return;
+    this.hasWarnedOfReads = true;
+    console.warn(
+      'winnow: A call of next() took a record while a later call waited. If it had timed out, that record is lost, ' +
+        'and commit() or ackThrough() may pass it. ' +
+        "Give new Winnow() the option overlappingReads: 'timeouts'. If several tasks share the iterator, give 'tasks'.",
+    );
   }
 
   noteWarning(warning: Warning): void {

@@ -211,7 +211,7 @@ export class Consumer implements AsyncIterable<WinnowRecord> {
   [Symbol.asyncIterator](): AsyncGenerator<WinnowRecord, void, void> {
     const ending = new AbortController();
     const storesByItself = this.policy.when !== 'disabled';
-    return withRepeatedReads(this.loop(ending.signal), this.timer, {
+    return withRepeatedReads(this.loop(ending.signal), this.reader.connection, {
       ending,
       // A wrong guess would store a record that nobody has handled.
       hasTasks: () => false,

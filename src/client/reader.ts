@@ -56,7 +56,8 @@ interface Loop {
 }
 
 export class GroupReader implements AsyncIterable<WinnowRecord> {
-  private readonly connection: Connection;
+  /** @internal */
+  readonly connection: Connection;
   private readonly group: GroupAddress;
   private readonly plan: ReaderPlan;
   private readonly readings = new Map<number, PartitionReading>();
@@ -131,7 +132,7 @@ export class GroupReader implements AsyncIterable<WinnowRecord> {
   [Symbol.asyncIterator](): AsyncGenerator<WinnowRecord, void, void> {
     const ending = new AbortController();
     const loop: Loop = { ending: ending.signal, pages: new WeakMap() };
-    return withRepeatedReads(this.records(loop), this.connection.timer, {
+    return withRepeatedReads(this.records(loop), this.connection, {
       hasTasks: () => this.tasks === 'several',
       onReceived: (record, isOvertaken) => this.noteReceived(record, isOvertaken),
       ending,
@@ -361,6 +362,7 @@ export class GroupReader implements AsyncIterable<WinnowRecord> {
 
   private warnOfOverlap(): void {
     this.overlap = 'warned';
+    if (this.connection.hasWarnedOfReads) return;
     console.warn(
       "winnow: Reads overlap, so commit() or ackThrough() may pass a record that you haven't handled. " +
         'For several tasks, use a reader and ack(). For a timeout, race the promise of next() itself.',

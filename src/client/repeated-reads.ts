@@ -70,6 +70,17 @@ interface Read<T, R> {
   readonly reject: (error: unknown) => void;
 }
 
+/** Why a program reads while an earlier read waits. Both kinds make the same calls, so only the program can tell. */
+export type OverlappingReads = 'tasks' | 'timeouts';
+
+/** What all iterators of a client share. */
+interface ReadingClient {
+  readonly timer: Timer;
+  readonly overlappingReads: OverlappingReads | undefined;
+  /** Hears that a value went to a read that may have timed out. */
+  noteDoubtfulRead(): void;
+}
+
 interface ReadHooks<T> {
   /** Whether several tasks are known to read. By default, reads that were made together show that. */
   readonly hasTasks?: () => boolean;
@@ -88,7 +99,7 @@ export type CountOnTheirWay = () => number;
 
 class Reads<T, R> {
   private readonly generator: Pick<AsyncGenerator<T, R, CountOnTheirWay>, 'next' | 'return'>;
-  private readonly timer: Timer;
+  private readonly client: ReadingClient;
   private readonly hooks: ReadHooks<T>;
   private readonly rounds = new CallRounds();
   /** From the first one that wasn't taken at the latest call. */
@@ -97,14 +108,15 @@ class Reads<T, R> {
   private advancing: Promise<void> | undefined;
   private serving: Promise<void> | undefined;
   private wake: (() => void) | undefined;
-  private hasReadTogether = false;
+  /** The most reads that were made together. So many can wait without any having timed out. */
+  private togetherMax = 1;
   /** The latest round began while no read waited, and nothing was looked at since. So no other task is at work. */
   private isAlone = false;
   private isOffering = false;
 
-  constructor(generator: AsyncGenerator<T, R, CountOnTheirWay>, timer: Timer, hooks: ReadHooks<T>) {
+  constructor(generator: AsyncGenerator<T, R, CountOnTheirWay>, client: ReadingClient, hooks: ReadHooks<T>) {
     this.generator = { next: generator.next.bind(generator), return: generator.return.bind(generator) };
-    this.timer = timer;
+    this.client = client;
     this.hooks = hooks;
   }
 
@@ -115,8 +127,9 @@ class Reads<T, R> {
     let begin: (() => void) | undefined;
     const result = new WatchedPromise<IteratorResult<T, R>>((resolve, reject) => {
       begin = () => {
-        if (this.rounds.noteCall() > 0) this.hasReadTogether = true;
-        else this.isAlone = this.waiting.length === 0;
+        const earlier = this.rounds.noteCall();
+        this.togetherMax = Math.max(this.togetherMax, earlier + 1);
+        if (earlier === 0) this.isAlone = this.waiting.length === 0;
         this.waiting.push({ round: this.rounds.latest, resolve, reject });
         this.wake?.();
         this.serving ??= this.serve();
@@ -172,7 +185,7 @@ class Reads<T, R> {
       } else if (at > 0 && overdue !== this.waiting[0]) {
         overdue = this.waiting[0];
         const arrived = new AbortController();
-        await Promise.race([this.advance(), this.timer.sleep(ROUND_WAIT_MS, arrived.signal)]);
+        await Promise.race([this.advance(), this.client.timer.sleep(ROUND_WAIT_MS, arrived.signal)]);
         arrived.abort();
       } else {
         const read = this.waiting.splice(at, 1)[0]!;
@@ -193,10 +206,16 @@ class Reads<T, R> {
       // No look shows that an error was caught, so it goes to all who wait, and to one more read.
       step.isTaken ||= wasMissed;
       read.reject(outcome.reason);
+    } else if (isOvertaken && this.client.overlappingReads === 'timeouts') {
+      // This read has timed out, so no look at its result counts.
+      read.resolve({ ...outcome.value });
     } else read.resolve(this.watched(step, { ...outcome.value }, isOvertaken));
+    const hasValue = 'value' in outcome && outcome.value.done !== true;
+    const isDoubtful = hasValue && isOvertaken && this.waiting.length >= this.togetherMax;
     this.isOffering = true;
     await awaitLook(() => step.isTaken);
     this.isOffering = false;
+    if (isDoubtful && step.isTaken) this.client.noteDoubtfulRead();
   }
 
   /**
@@ -205,7 +224,7 @@ class Reads<T, R> {
    */
   private watched(step: Step<T, R>, result: IteratorResult<T, R>, isOvertaken: boolean): IteratorResult<T, R> {
     const { hasTasks, isLossFinal, onReceived } = this.hooks;
-    const mayBeUnwrapped = isOvertaken && !(hasTasks?.() ?? this.hasReadTogether);
+    const mayBeUnwrapped = isOvertaken && !(hasTasks?.() ?? this.togetherMax > 1);
     const look = (isProof: boolean): IteratorResult<T, R> => {
       step.isTaken ||= isProof;
       this.isAlone = false;
@@ -232,10 +251,10 @@ class Reads<T, R> {
 /** Changes a generator's `next()` so that it first returns what earlier calls got while nobody looked. */
 export function withRepeatedReads<T, R>(
   generator: AsyncGenerator<T, R, CountOnTheirWay>,
-  timer: Timer,
+  client: ReadingClient,
   hooks: ReadHooks<T> = {},
 ): AsyncGenerator<T, R, void> {
-  const reads = new Reads(generator, timer, hooks);
+  const reads = new Reads(generator, client, hooks);
   return Object.assign(generator as AsyncGenerator<T, R, unknown>, {
     next: reads.next.bind(reads),
     return: reads.end.bind(reads),

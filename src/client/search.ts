@@ -93,7 +93,7 @@ export class Search implements AsyncIterable<SearchRecord> {
     // A second loop would be empty, as if nothing had matched.
     if (this.isStarted) throw new WinnowError('invalid_request', 'A search can be read only once. Start another.');
     this.isStarted = true;
-    return withRepeatedReads(this.replies(), this.connection.timer);
+    return withRepeatedReads(this.replies(), this.connection);
   }
 
   /** Reads to the end, for a search that counts. It throws as the loop does, and keeps no records. */

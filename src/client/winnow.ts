@@ -34,6 +34,7 @@ const OPTIONS: OptionNames<WinnowOptions> = {
   onSkipped: true,
   onLeftOut: true,
   silenceMs: true,
+  overlappingReads: true,
   fetch: true,
   timer: true,
 };
@@ -72,7 +73,7 @@ export class Winnow {
    * ended. A broken scan throws and isn't retried, because the application already has some of its pages.
    */
   scan(request: ScanOptions, signal?: AbortSignal): AsyncGenerator<ScanPage, ScanEnd, void> {
-    return withRepeatedReads(scanPages(this.connection, request, signal), this.connection.timer);
+    return withRepeatedReads(scanPages(this.connection, request, signal), this.connection);
   }
 
   /** Returns the brokers and stores that this caller may read. */
@@ -149,7 +150,7 @@ export class Winnow {
 
 /** Yields the entries of a list. `pageAt` returns one page of them, and the cursor of the next if there is one. */
 function listed<T, Cursor>(
-  { timer }: Connection,
+  connection: Connection,
   pageAt: (cursor?: Cursor) => Promise<[readonly T[], Cursor | undefined]>,
 ): AsyncGenerator<T> {
   async function* entries(): AsyncGenerator<T> {
@@ -160,7 +161,7 @@ function listed<T, Cursor>(
       cursor = next;
     } while (cursor !== undefined);
   }
-  return withRepeatedReads(entries(), timer);
+  return withRepeatedReads(entries(), connection);
 }
 
 export interface TopicOptions {
