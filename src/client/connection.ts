@@ -184,6 +184,10 @@ export class Connection {
     console.warn(`winnow: Reading fails, and the client keeps trying. ${error.message}`);
   }
 
+  renewPatience(): void {
+    this.options.patience?.noteAnswer();
+  }
+
   noteDoubtfulRead(): void {
     if (this.overlappingReads !== undefined || this.hasWarnedOfReads) return;
     this.hasWarnedOfReads = true;

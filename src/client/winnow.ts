@@ -76,6 +76,11 @@ export class Winnow {
     return withRepeatedReads(scanPages(this.connection, request, signal), this.connection);
   }
 
+  /** @internal Lets a command go on asking a service that has been silent. */
+  renewPatience(): void {
+    this.connection.renewPatience();
+  }
+
   /** Returns the brokers and stores that this caller may read. */
   async sources(): Promise<Source[]> {
     return (await this.connection.askAgain<SourceList>({ path: '/v1/sources' })).sources;

@@ -59,6 +59,10 @@ export class Partitions {
     return this.#sorted;
   }
 
+  /** Waits while the whole cluster is away, if the search may. See `Outage.isOver`. */
+  readonly isOutageOver = async (): Promise<boolean> =>
+    (await this.#query.outage?.isOver(this.topic, this.#deps.call)) === true;
+
   /** Finds the ranges that aren't known yet. Throws what concerns more than a partition. */
   async measure(find: FindRanges): Promise<void> {
     const { log, place } = this.topic;
@@ -76,7 +80,7 @@ export class Partitions {
     const wait = new LeaderWait(this.topic, leaderDeadlineAtMs, call.arrivedAtMs);
     const problemsIn = ({ partitions }: LogRanges): Problem[] =>
       partitions.flatMap((range) => ('problem' in range && !this.#isRuledOut(range) ? [range.problem] : []));
-    const found = await wait.retried(call.signal, ask, problemsIn);
+    const found = await wait.retried(call.signal, ask, problemsIn, this.isOutageOver);
     const { identity, partitions } = found;
     const general = problemsIn(found).find((problem) => problem.code !== 'unavailable' && !isOfPartition(problem));
     if (general !== undefined) throw new Refusal(general);
@@ -170,7 +174,8 @@ export class Partitions {
     if (this.#awaited.some(({ partition }) => ends[partition] === undefined)) {
       this.#leaderWait ??= new LeaderWait(this.topic, leaderDeadlineAtMs);
       // The other partitions go on during an election. Without any end, the topic itself may be gone.
-      if (ends.length === 0 || !(await this.#leaderWait.goesOn(call.signal)))
+      const isElecting = ends.length > 0 && (await this.#leaderWait.goesOn(call.signal));
+      if (!isElecting && !(await this.isOutageOver()))
         await this.lookUpRanges(find, (cursor) => cursor.isOpen && !this.#isRuledOut(cursor));
     } else this.#leaderWait = undefined;
     // A log that was cut is read again only once it has outgrown its old end, which may take long.

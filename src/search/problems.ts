@@ -15,6 +15,10 @@ export function isOfPartition({ code, field }: Problem): boolean {
   return ['source_corrupt', 'source_changed', 'not_found', 'too_large', 'unsupported', 'backend'].includes(code);
 }
 
+export function isTemporary({ code, retryable }: Problem): boolean {
+  return code === 'unavailable' && retryable !== false;
+}
+
 /** True for what retention and compaction cause in files for a moment. A broker's own faults were retried already. */
 export function mayPass(problem: Problem): boolean {
   const isOfFiles = isOfPartition(problem) && problem.field !== BROKER_FIELD;

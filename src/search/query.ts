@@ -9,6 +9,7 @@ import type { FilterPolicy, FoundRecord, SliceKeys } from '../scan/task.js';
 import type { RemoteView } from '../source/remote/remote-log.js';
 import type { LeftOut } from '../wire/page.js';
 import type { Warning } from '../wire/warnings.js';
+import type { Outage } from './outage.js';
 import type { SearchedLog, TimeRange } from './ranges.js';
 
 type Optional<T> = { readonly [K in keyof T]?: T[K] | undefined };
@@ -53,6 +54,8 @@ interface SearchOptions {
   limit: number;
   /** Default: none. Times count from the request's arrival. After `leaderWaitMs` it waits for no new leader. */
   budgets: Optional<{ examined: number; bytes: number; deadlineMs: number; leaderWaitMs: number }>;
+  /** With it, the search waits for a cluster that it has lost, whatever its budgets. */
+  outage: Outage;
   /** It carries the times, so they can be left out with it. */
   continuation: string;
   /** Selects the records that the filter rejects. */

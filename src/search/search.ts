@@ -10,7 +10,7 @@
  *   move, or every continuation might stop at that partition and never get to the others.
  */
 import { PROCESS_CLOCK } from '../core/clock.js';
-import { Refusal, refuse } from '../core/error-codes.js';
+import { type Problem, Refusal, refuse } from '../core/error-codes.js';
 import { abortedBy } from '../run/abort.js';
 import { refuseShutdown } from '../run/acquire.js';
 import type { Asker } from '../run/run-request.js';
@@ -26,7 +26,7 @@ import { keyWarnings } from './latest/key-warnings.js';
 import { LatestRecords } from './latest/latest.js';
 import { BUSY_START_MS_MAX, EVENT_BYTES, PROGRESS_MS, TASKS_AT_ONCE, WINDOW_BYTES_LEAST } from './limits.js';
 import { hasNews, Merge } from './merge.js';
-import { BROKER_FIELD, isOfPartition, whenFree } from './problems.js';
+import { BROKER_FIELD, isOfPartition, isTemporary, whenFree } from './problems.js';
 import type { FoundRecord, SearchEnd, SearchEvent, SearchQuery, SearchStatus } from './query.js';
 import { logOf } from './ranges.js';
 import { type GiveUp, PROCESS_ROOMS, Room, type Rooms } from './room.js';
@@ -75,6 +75,7 @@ export async function* search(
       if (runner.stopped.aborted) refuseShutdown();
       throw thrown;
     });
+    if (query.outage !== undefined) query.outage.hasBegun = true;
     const { totals: _totals, ...status } = topics.status();
     const ranges = topics.cursors.map((cursor) => cursor.report());
     yield { kind: 'begin', ...begin, ...status, ranges, specOf: (topic) => scans.checkedFor(topic).begin.spec };
@@ -127,6 +128,8 @@ class Search {
   readonly #planner: Planner;
   readonly #tasks = new Set<Promise<void>>();
   readonly #finished: [Window, Outcome][] = [];
+  /** Those whose latest window has failed, and is read again. */
+  readonly #retried = new Set<Cursor>();
   #warnings: readonly Warning[] = [];
   #hasMoved = false;
   #progressAtMs = PROCESS_CLOCK.nowMs() + PROGRESS_MS;
@@ -322,6 +325,7 @@ class Search {
   }
 
   #apply(window: Window, read: WindowRead): void {
+    this.#retried.delete(window.cursor);
     if (!this.#planner.learn(window, read)) return;
     this.#merge.apply(window, read);
     this.#hasMoved = true;
@@ -337,11 +341,23 @@ class Search {
     const { cursor } = window;
     if (!(thrown instanceof Refusal) || !isOfPartition(thrown.problem)) throw thrown;
     const { problem } = thrown;
+    if (await this.#triesAgain(cursor, problem)) return;
     if (problem.code !== 'source_corrupt') cursor.fail(problem);
     // Backwards, the records above the damage may still be readable.
     else if (this.#planner.halve(window)) return;
     else cursor.failAtDamage(window, problem);
     if (problem.field === BROKER_FIELD) await topics.lookUpRanges(cursor, problem);
+  }
+
+  /** Waits out an outage. The cursor hasn't moved, so its window is simply planned again. */
+  async #triesAgain(cursor: Cursor, problem: Problem): Promise<boolean> {
+    const { query, topics } = this.#parts;
+    if (query.outage === undefined || problem.field !== BROKER_FIELD || !isTemporary(problem)) return false;
+    if (await topics.all.find(({ topic }) => topic === cursor.topic)!.isOutageOver()) return true;
+    // The link may have come back just after the window failed.
+    const isFirst = query.outage.mayWait && !this.#retried.has(cursor);
+    this.#retried.add(cursor);
+    return isFirst;
   }
 
   /** Asks the broker's time index whether a waiting match can go out sooner. Returns true if ranks may have changed. */

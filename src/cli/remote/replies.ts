@@ -3,29 +3,39 @@
  *
  * Invariants:
  * - Once a search has begun, it ends with one `end`. That has a `problem` unless the search reached its end or limit.
+ * - After a lost connection it goes on from its latest progress, and gives no record twice.
  * - A slow reader slows the search.
  */
 import { once } from 'node:events';
 import { PassThrough } from 'node:stream';
+import { setTimeout as pause } from 'node:timers/promises';
+import { ConnectionError, ServiceError } from '../../client/errors.js';
 import type { SearchProgress } from '../../client/search-progress.js';
 import type { Search, SearchOptions, SearchProblem, SearchRecord } from '../../client/search.js';
 import type { Winnow } from '../../client/winnow.js';
+import { PROCESS_CLOCK } from '../../core/clock.js';
 import { type Problem, Refusal } from '../../core/error-codes.js';
+import { OUTAGE_PAUSE_MS } from '../../search/limits.js';
 import { remoteProblem } from './problem.js';
 
 export type Reply = { readonly search: Search } & (
   | { readonly kind: 'record'; readonly record: SearchRecord }
   | { readonly kind: 'problem'; readonly frame: SearchProblem }
   | { readonly kind: 'progress'; readonly progress: SearchProgress }
+  | { readonly kind: 'waiting'; readonly problem: Problem }
   | { readonly kind: 'end'; readonly problem: Problem | undefined }
 );
 
 /** Throws a `Refusal` if the search doesn't begin. Leaving the loop cancels it. */
-export async function* repliesOf(winnow: Winnow, options: SearchOptions): AsyncGenerator<Reply, void, void> {
+export async function* repliesOf(
+  winnow: Winnow,
+  options: SearchOptions,
+  outageMsMax: number,
+): AsyncGenerator<Reply, void, void> {
   const queue = new PassThrough({ objectMode: true });
   const leaving = new AbortController();
   const signal = AbortSignal.any([leaving.signal, options.signal!]);
-  fill(queue, winnow, { ...options, signal }).then(
+  fill(queue, winnow, { ...options, signal }, outageMsMax).then(
     () => queue.end(),
     (thrown: Error) => queue.destroy(thrown),
   );
@@ -36,20 +46,69 @@ export async function* repliesOf(winnow: Winnow, options: SearchOptions): AsyncG
   }
 }
 
-async function fill(queue: PassThrough, winnow: Winnow, options: SearchOptions): Promise<void> {
+async function fill(queue: PassThrough, winnow: Winnow, options: SearchOptions, outageMsMax: number): Promise<void> {
+  const { signal, limit } = options;
   const send = (reply: Reply): boolean => queue.write(reply);
-  const search: Search = winnow.search({
-    ...options,
-    onProblem: (frame) => send({ kind: 'problem', search, frame }),
-    onProgress: (progress) => send({ kind: 'progress', search, progress }),
-  });
-  let problem: Problem | undefined;
-  try {
-    for await (const record of search)
-      if (!send({ kind: 'record', search, record })) await once(queue, 'drain', { signal: options.signal });
-  } catch (thrown) {
-    problem = remoteProblem(thrown);
-    if (search.progress === undefined && search.partitions.length === 0) throw new Refusal(problem);
+  const repeats = new Repeats();
+  let lostAtMs: number | undefined;
+  let hasBegun = false;
+  for (let after: SearchProgress | undefined; ;) {
+    const search: Search = winnow.search({
+      ...options,
+      after,
+      ...(limit && { limit: limit - (after?.totals.matched ?? 0) }),
+      onProblem: (frame) => void (repeats.isNew('problem', frame) && send({ kind: 'problem', search, frame })),
+      onProgress: (progress) => {
+        lostAtMs = undefined;
+        repeats.noteProgress();
+        send({ kind: 'progress', search, progress });
+      },
+    });
+    try {
+      for await (const record of search)
+        if (repeats.isNew('record', record) && !send({ kind: 'record', search, record }))
+          await once(queue, 'drain', { signal });
+      return void send({ kind: 'end', search, problem: undefined });
+    } catch (thrown) {
+      const problem = remoteProblem(thrown);
+      hasBegun ||= search.progress !== undefined || search.partitions.length > 0;
+      if (!hasBegun) throw new Refusal(problem);
+      const nowMs = PROCESS_CLOCK.nowMs();
+      if (!isAway(thrown) || signal?.aborted === true || nowMs >= (lostAtMs ?? nowMs) + outageMsMax)
+        return void send({ kind: 'end', search, problem });
+      if (lostAtMs === undefined) send({ kind: 'waiting', search, problem });
+      lostAtMs ??= nowMs;
+    }
+    after = search.progress;
+    repeats.noteCut();
+    // If the signal aborts, the next search says so.
+    await pause(OUTAGE_PAUSE_MS, undefined, { signal }).catch(() => undefined);
+    winnow.renewPatience();
   }
-  send({ kind: 'end', search, problem });
+}
+
+/** True if the service can't be reached, or takes no request for now, as while it restarts. */
+function isAway(thrown: unknown): boolean {
+  return (thrown instanceof ConnectionError || thrown instanceof ServiceError) && thrown.retryable;
+}
+
+/** A continuation repeats the frames that came after its progress. That is about a second's worth. */
+class Repeats {
+  private sinceProgress: string[] = [];
+  private readonly expected = new Set<string>();
+
+  isNew(kind: string, { topic, partition, offset }: SearchRecord | SearchProblem): boolean {
+    if (offset === undefined) return true;
+    const key = `${kind} ${partition} ${offset} ${topic}`;
+    this.sinceProgress.push(key);
+    return !this.expected.delete(key);
+  }
+
+  noteProgress(): void {
+    this.sinceProgress = [];
+  }
+
+  noteCut(): void {
+    for (const key of this.sinceProgress.splice(0)) this.expected.add(key);
+  }
 }

@@ -10,6 +10,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { PROCESS_CLOCK } from '../../core/clock.js';
 import { type Problem, Refusal } from '../../core/error-codes.js';
 import { LEADER_WAIT_MS_MAX } from '../../core/limits/broker-limits.js';
+import { isTemporary } from '../problems.js';
 import type { SearchedTopic } from '../searched-topic.js';
 
 /** The pause before the next try. A consumer's is between 100 and 1,000 ms. */
@@ -36,21 +37,19 @@ export class LeaderWait {
     signal: AbortSignal,
     attempt: () => Promise<Result>,
     problemsOf: (result: Result) => readonly Problem[] = () => [],
+    isOutageOver?: () => Promise<boolean>,
   ): Promise<Result> {
+    const goesOn = async (): Promise<boolean> => (await this.goesOn(signal)) || (await isOutageOver?.()) === true;
     for (;;) {
       try {
         const result = await attempt();
-        if (!problemsOf(result).some(isTemporary) || !(await this.goesOn(signal))) return result;
+        if (!problemsOf(result).some(isTemporary) || !(await goesOn())) return result;
       } catch (thrown) {
         if (!(thrown instanceof Refusal && isTemporary(thrown.problem))) throw thrown;
-        if (!(await this.goesOn(signal))) throw thrown;
+        if (!(await goesOn())) throw thrown;
       }
       // If the signal has aborted, the next attempt says so in its own way.
       await pause(PAUSE_MS, undefined, { signal }).catch(() => undefined);
     }
   }
-}
-
-function isTemporary({ code, retryable }: Problem): boolean {
-  return code === 'unavailable' && retryable !== false;
 }

@@ -184,6 +184,7 @@ export class LatestRecords {
       readsToEnd: true,
       countsOnly: true,
       takeKeys,
+      outage: this.#query.outage,
       mayRead: () => mayRead?.() !== false && cursor.topic.mayRead(),
     };
     let offsets = cursor.latestDigest === undefined ? asked : rangeOf(cursor.range!.start, cursor.range!.end);

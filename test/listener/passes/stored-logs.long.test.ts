@@ -37,7 +37,9 @@ const COMPRESSIONS = ['auto', 'keep', 'none', 'auto_gzip', 'auto_lz4'] as const;
 function codecsOf(compression: Compression, stored: number): number[] {
   return stored === 0
     ? [0]
-    : { none: [0], keep: [0, stored], auto: [0, 1, stored], auto_gzip: [0, 1], auto_lz4: [0, stored === 2 ? 2 : 3] }[compression];
+    : { none: [0], keep: [0, stored], auto: [0, 1, stored], auto_gzip: [0, 1], auto_lz4: [0, stored === 2 ? 2 : 3] }[
+        compression
+      ];
 }
 
 const lastOf = (batch: Buffer) => Number(batch.readBigInt64BE(0)) + (batch[16] === 2 ? batch.readInt32BE(23) : 0);

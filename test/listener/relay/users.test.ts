@@ -150,7 +150,9 @@ describe('kafka.user_connections_max', () => {
     const connect = (caller: string, host: number) =>
       users.assign({}, { caller, address: `10.0.0.${host}` }, { mechanism, hasTemporaryKey: false });
     const refusals = Array.from({ length: 10 }, (_, host) => connect('billing', host));
-    expect(refusals.slice(taken)).toEqual(Array(10 - taken).fill('the user billing has reached kafka.user_connections_max'));
+    expect(refusals.slice(taken)).toEqual(
+      Array(10 - taken).fill('the user billing has reached kafka.user_connections_max'),
+    );
     expect(users.open).toBe(taken);
     expect(connect('ann', 0)).toBeUndefined();
   });

@@ -6,13 +6,14 @@
  */
 import { Refusal, refuse } from '../../../core/error-codes.js';
 import type { CountedRun } from '../../../scan/pages/plain-page.js';
+import { Outage } from '../../../search/outage.js';
 import type { SearchEnd, SearchEvent, SearchProblem, SearchQuery, SearchStatus } from '../../../search/query.js';
 import { tornText } from '../../faults.js';
 import type { Input, TopicInput } from '../../input/list.js';
 import type { InputReports } from './input-reports.js';
 import { prepareHints } from './log-hints.js';
 import { exampleIn } from './sampling.js';
-import { foundOf, type GrepLog, type GrepMatch, refuseEarly } from './search.js';
+import { foundOf, type GrepLog, type GrepMatch, refuseEarly, waitingText } from './search.js';
 import type { Selection } from './selection.js';
 import type { GrepRun } from './shared.js';
 
@@ -31,6 +32,7 @@ export class LogReading {
   private readonly reports: InputReports;
   /** Which topics are read, and from which end. */
   private readonly scope: Pick<SearchQuery, 'topics' | 'order'>;
+  private readonly outage = new Outage((problem) => this.run.printer.message(waitingText(problem)));
   private shown = NOTHING_SHOWN;
   /** As of the latest progress: the matches that were selected, and those that waited for their turn. */
   private found = 0;
@@ -77,7 +79,7 @@ export class LogReading {
     const rows = selection.countedRows;
     const countBy = rows && { rows, take: (run: CountedRun) => selection.takeRun(run) };
     const limit = selection.limit === Infinity ? undefined : selection.limit;
-    const query = { ...this.scope, follow, latest: options.latest, countsOnly, countBy, limit };
+    const query = { ...this.scope, follow, latest: options.latest, countsOnly, countBy, limit, outage: this.outage };
     this.shown = NOTHING_SHOWN;
     const { signal } = selection;
     for await (const event of remote?.log(this.run, log, query, signal) ?? search.log(log, query, signal)) {

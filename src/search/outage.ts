@@ -1,0 +1,60 @@
+/**
+ * Lets a command's search outlast a time in which its whole cluster can't be reached, as while a VPN reconnects.
+ *
+ * Invariants:
+ * - It waits only once the search has begun, so a wrong address or login fails at once.
+ * - While any broker answers, it doesn't wait. A dead broker then costs only its own partitions.
+ */
+import { setTimeout as pause } from 'node:timers/promises';
+import { PROCESS_CLOCK } from '../core/clock.js';
+import { type Problem, Refusal } from '../core/error-codes.js';
+import { LEADER_WAIT_MS_MAX } from '../core/limits/broker-limits.js';
+import type { LogCall } from '../run/logs/log.js';
+import { OUTAGE_MS_MAX, OUTAGE_PAUSE_MS } from './limits.js';
+import { isTemporary } from './problems.js';
+import type { SearchedTopic } from './searched-topic.js';
+
+export class Outage {
+  hasBegun = false;
+  readonly #onWait: (problem: Problem) => Promise<void>;
+  /** All who fail meanwhile share one wait. */
+  #waiting: Promise<boolean> | undefined;
+  #endedAtMs = -Infinity;
+  #hasGivenUp = false;
+
+  /** `onWait` is called once for each outage. */
+  constructor(onWait: (problem: Problem) => Promise<void>) {
+    this.#onWait = onWait;
+  }
+
+  get mayWait(): boolean {
+    return this.hasBegun && !this.#hasGivenUp;
+  }
+
+  /** Call it after a temporary failure. True if the cluster was away and is back, so that another try may succeed. */
+  async isOver(topic: SearchedTopic, call: LogCall): Promise<boolean> {
+    if (!this.mayWait || topic.log.mayElect === undefined) return false;
+    this.#waiting ??= this.#wait(topic, call).finally(() => (this.#waiting = undefined));
+    // Requests from before its end still fail, and brokers that have restarted need time to elect leaders.
+    return (await this.#waiting) && PROCESS_CLOCK.nowMs() < this.#endedAtMs + LEADER_WAIT_MS_MAX;
+  }
+
+  /** Returns false if the cluster stays away, or the search is cancelled. */
+  async #wait({ log, place }: SearchedTopic, call: LogCall): Promise<boolean> {
+    const { signal } = call;
+    const untilMs = PROCESS_CLOCK.nowMs() + OUTAGE_MS_MAX;
+    for (let tries = 0; !signal.aborted; tries++) {
+      const reply: unknown = await log.partitions(place.source, call).catch((thrown: unknown) => thrown);
+      if (signal.aborted) break;
+      if (!(reply instanceof Refusal && isTemporary(reply.problem))) {
+        if (tries > 0) this.#endedAtMs = PROCESS_CLOCK.nowMs();
+        return true;
+      }
+      this.#hasGivenUp = PROCESS_CLOCK.nowMs() >= untilMs;
+      if (this.#hasGivenUp) break;
+      if (tries === 0) await this.#onWait(reply.problem);
+      await pause(OUTAGE_PAUSE_MS, undefined, { signal }).catch(() => undefined);
+    }
+    return false;
+  }
+}
