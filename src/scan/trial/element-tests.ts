@@ -28,8 +28,8 @@ interface ElementTest extends Test {
 
 const { fieldText } = EXPRESSIONS.writing!;
 
-/** Beside Canal's rows, these tell which kind of change a record has, and not whose. */
-const OF_KIND: readonly unknown[] = ['table', 'type', 'isDdl'];
+/** Beside Canal's rows, these tell which kind of change a record has, and not whose. A `table` may be one tenant's. */
+const OF_KIND: readonly unknown[] = ['type', 'isDdl'];
 
 /** `rule` is that of the payload, and `rows` is where a change feed has a list of rows. */
 export function elementFindings(root: Predicate, rule: FieldRule, rows: Steps | undefined): Finding[] {

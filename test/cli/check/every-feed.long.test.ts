@@ -302,7 +302,8 @@ describe('a private view that tests some elements of a list', () => {
     ['data.all(r, r.org == "acme") && data.exists(r, r.id > 0)', 'note'],
     ['database == "shop" && data.exists(r, r.id > 0)', 'note'],
     ['record.key.id == 1 && data.exists(r, r.id > 0)', 'note'],
-    ['size(data) > 0 && table == "users" && data[0].org == "acme"', 'mistake'],
+    ['table == "users_acme" && data.exists(r, r.id > 0)', 'note'],
+    ['size(data) > 0 && type == "INSERT" && data[0].org == "acme"', 'mistake'],
     ['"acme" in data.map(r, r.org)', 'mistake'],
     ['data[0].org == "acme" || data.all(r, r.org == "acme")', 'mistake'],
   ])('on Canal, %s gives %s', async (where, level) => {
