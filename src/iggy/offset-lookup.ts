@@ -77,8 +77,12 @@ async function rangeOf(log: IggyPartition, { end, count }: PartitionSize, wanted
     Math.min(end, (await log.firstSince(timeUs, last))?.offset ?? end);
   // The two figures aren't read at one instant, so their difference isn't the start.
   const lowest = async (): Promise<number> => Math.min(end, (await log.edge('first')).first?.offset ?? end);
+  const start = sinceUs !== undefined ? await at(sinceUs) : count >= end ? 0 : await lowest();
+  const mayFollowLoss = wanted.wantsLoss && start > 0 && count < end;
+  const oldest = mayFollowLoss && sinceUs !== undefined ? (await log.edge('first')).first : undefined;
   return {
-    start: sinceUs !== undefined ? await at(sinceUs) : count >= end ? 0 : await lowest(),
+    start,
+    ...(mayFollowLoss && start <= (oldest?.offset ?? end) && { lostBeforeUs: Number(oldest?.timestamp ?? 0) }),
     end: untilUs === undefined ? end : await at(untilUs),
     ...(wantsNewest && last && { newestUs: BigInt(last.timestamp) }),
     ...(wantsIdentity && last && { identity: identityOfStamp(last) }),

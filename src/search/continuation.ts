@@ -12,20 +12,16 @@ import { refuse } from '../core/error-codes.js';
 import { readSearchToken, writeSearchToken } from '../wire/continuation.js';
 import { Cursor, type SavedCursor } from './cursor/cursor.js';
 import type { KeySpread } from './latest/seen-keys.js';
+import { isLossTold, type TopicCursors } from './miss-warnings.js';
 import { replyOf, type SearchQuery } from './query.js';
 import type { TimeRange } from './ranges.js';
-import type { SearchedTopic } from './searched-topic.js';
+import type { Loss, SearchedTopic } from './searched-topic.js';
 
 export const CONTINUATION_FIELD = '/continuation';
 
 export interface SearchPlace<Topic> extends TimeRange {
   readonly scanToken: string;
   readonly topics: readonly Topic[];
-}
-
-export interface TopicCursors {
-  readonly topic: SearchedTopic;
-  readonly cursors: readonly Cursor[];
 }
 
 export interface SavedTopic {
@@ -35,11 +31,12 @@ export interface SavedTopic {
   readonly view: string | undefined;
   /** 0.4.0 leaves it out, so the keys are then compared again. */
   readonly keySpread?: KeySpread | undefined;
+  readonly loss?: Loss | undefined;
   /** None if its partitions aren't known. */
   readonly rows: readonly SavedCursor[];
 }
 
-type OwnMembers = Pick<SavedTopic, 'view' | 'keySpread' | 'rows'>;
+type OwnMembers = Pick<SavedTopic, 'view' | 'keySpread' | 'loss' | 'rows'>;
 
 type Saved = Omit<SearchPlace<never>, 'topics'> & { readonly binding: string } & (
     | OwnMembers
@@ -51,19 +48,23 @@ export function writePlace(
   query: SearchQuery,
   { topics: read, ...place }: SearchPlace<TopicCursors>,
 ): string {
-  const topics = read.map(savedTopicOf);
+  const keepsLoss = isLossTold(place.sinceUs, read);
+  const topics = read.map((one) => savedTopicOf(one, keepsLoss));
   const own = query.topics === undefined ? ownMembersOf(topics[0]!) : ({ version: 2, topics } as const);
   const saved: Saved = { ...place, binding: bindingOf(query), ...own };
   return writeSearchToken(keys[0]!, deflateRawSync(JSON.stringify(saved), { level: 1 }));
 }
 
-function ownMembersOf({ view, keySpread, rows }: OwnMembers): OwnMembers {
-  return { view, keySpread, rows };
+function ownMembersOf({ view, keySpread, loss, rows }: OwnMembers): OwnMembers {
+  return { view, keySpread, loss, rows };
 }
 
-function savedTopicOf({ topic: { name, isNew, place, keySpread }, cursors }: TopicCursors): SavedTopic {
+function savedTopicOf(
+  { topic: { name, isNew, place, keySpread, loss }, cursors }: TopicCursors,
+  keepsLoss: boolean,
+): SavedTopic {
   const rows = cursors.map((cursor) => cursor.save());
-  return { name, ...(isNew && { isNew }), view: place.view?.version, keySpread, rows };
+  return { name, ...(isNew && { isNew }), view: place.view?.version, keySpread, ...(keepsLoss && { loss }), rows };
 }
 
 /** Throws `invalid_request` for a token that we didn't sign, and `conflict` for that of another search. */

@@ -9,10 +9,12 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { PROCESS_CLOCK } from '../core/clock.js';
 import { type Problem, Refusal } from '../core/error-codes.js';
 import { LEADER_WAIT_MS_MAX } from '../core/limits/broker-limits.js';
-import type { LogCall } from '../run/logs/log.js';
+import type { Log, LogCall } from '../run/logs/log.js';
 import { OUTAGE_MS_MAX, OUTAGE_PAUSE_MS } from './limits.js';
 import { isTemporary } from './problems.js';
-import type { SearchedTopic } from './searched-topic.js';
+import type { SearchedLog } from './ranges.js';
+
+type Topic = { readonly log: Log; readonly place: SearchedLog };
 
 export class Outage {
   hasBegun = false;
@@ -32,7 +34,7 @@ export class Outage {
   }
 
   /** Call it after a temporary failure. True if the cluster was away and is back, so that another try may succeed. */
-  async isOver(topic: SearchedTopic, call: LogCall): Promise<boolean> {
+  async isOver(topic: Topic, call: LogCall): Promise<boolean> {
     if (!this.mayWait || topic.log.mayElect === undefined) return false;
     this.#waiting ??= this.#wait(topic, call).finally(() => (this.#waiting = undefined));
     // Requests from before its end still fail, and brokers that have restarted need time to elect leaders.
@@ -40,7 +42,7 @@ export class Outage {
   }
 
   /** Returns false if the cluster stays away, or the search is cancelled. */
-  async #wait({ log, place }: SearchedTopic, call: LogCall): Promise<boolean> {
+  async #wait({ log, place }: Topic, call: LogCall): Promise<boolean> {
     const { signal } = call;
     const untilMs = PROCESS_CLOCK.nowMs() + OUTAGE_MS_MAX;
     for (let tries = 0; !signal.aborted; tries++) {

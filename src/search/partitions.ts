@@ -73,7 +73,9 @@ export class Partitions {
     const unknown = this.cursors.filter(({ isHeldBack }) => isHeldBack === undefined);
     if (this.#cursors.size > 0 && unknown.length === 0) return;
     if (log.lacksIndex === true && isFromStart) return this.#add(place.partitions?.[0] ?? 0, 'open');
-    const wanted = { sinceUs, untilUs, wantsIdentity: true, wantsVisibleEnd: true } as const;
+    // A single file is meant to be only a part of its log.
+    const wantsLoss = log.lacksIndex !== true;
+    const wanted = { sinceUs, untilUs, wantsIdentity: true, wantsVisibleEnd: true, wantsLoss } as const;
     const { call, leaderDeadlineAtMs } = this.#deps;
     const ask = (): Promise<LogRanges> => find(unknown.length > 0 ? this.#logOf(unknown) : place, wanted);
     // The wait counts from the search's start, so that many topics don't cost one each.
@@ -106,12 +108,21 @@ export class Partitions {
       // An empty range lies at the end, where a live search goes on.
       if (from < to) cursor.measure(from, to);
       else cursor.measure(end, end);
+      const isWantedBefore = Math.max(start, possible.start) < Math.min(range.start, last, possible.end);
+      if (range.lostBeforeUs !== undefined && isWantedBefore) this.#noteLoss(range.lostBeforeUs);
     }
     cursor.noteHeldBack(range.isHeldBack === true && visibleEnd < Math.min(last, possible.end));
     const cut = cursor.range!.end;
     // A live search reads on until it meets the cut.
     if (this.#query.follow !== true && cut !== 'open')
       cursor.lookAhead(Math.max(cut, start, possible.start), Math.min(visibleEnd, last, possible.end));
+  }
+
+  /** A view's reader may not see the record whose time this is. */
+  #noteLoss(beforeUs: number): void {
+    const { topic } = this;
+    const { partitions = 0, wholeFromUs = 0 } = topic.loss ?? {};
+    topic.loss = { partitions: partitions + 1, wholeFromUs: topic.place.view ? 0 : Math.max(wholeFromUs, beforeUs) };
   }
 
   /** Returns the offsets at which the filter can match. */

@@ -136,7 +136,7 @@ export interface SearchStatus {
   readonly heldBack: readonly number[];
   /** Set if the ranges and totals leave out the partitions and offsets that the filter rules out. */
   readonly isNarrowed?: true;
-  /** What `latest` has found out about the keys. Absent if there is nothing to say. */
+  /** What `latest` has found out about the keys and, at the end, what the search couldn't have found. */
   readonly warnings?: readonly Warning[];
 }
 
@@ -190,6 +190,9 @@ export type SearchEvent =
       continuation(): string;
     } & SearchStatus)
   | SearchEnd;
+
+/** Runs another search for the same caller, and ends with this one. */
+export type InnerSearch = (query: SearchQuery) => AsyncGenerator<SearchEvent, void, void>;
 
 /** Says what a search needs of its matches. Counting up to a limit needs their offsets, to know where to go on. */
 export function replyOf({ countsOnly, limit }: SearchQuery): 'records' | 'offsets' | 'count' {

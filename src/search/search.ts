@@ -26,8 +26,9 @@ import { keyWarnings } from './latest/key-warnings.js';
 import { LatestRecords } from './latest/latest.js';
 import { BUSY_START_MS_MAX, EVENT_BYTES, PROGRESS_MS, TASKS_AT_ONCE, WINDOW_BYTES_LEAST } from './limits.js';
 import { hasNews, Merge } from './merge.js';
+import { missWarnings } from './miss-warnings.js';
 import { BROKER_FIELD, isOfPartition, isTemporary, whenFree } from './problems.js';
-import type { FoundRecord, SearchEnd, SearchEvent, SearchQuery, SearchStatus } from './query.js';
+import type { FoundRecord, InnerSearch, SearchEnd, SearchEvent, SearchQuery, SearchStatus } from './query.js';
 import { logOf } from './ranges.js';
 import { type GiveUp, PROCESS_ROOMS, Room, type Rooms } from './room.js';
 import type { SearchedTopic } from './searched-topic.js';
@@ -56,11 +57,10 @@ export async function* search(
   const stop = abortedBy([signal, runner.stopped]);
   const room = new Room(rooms);
   let latest: LatestRecords | undefined;
+  const innerSearch: InnerSearch = (inner) =>
+    search(runner, inner, { ...asker, arrivedAtMs: PROCESS_CLOCK.nowMs() }, stop.signal, rooms);
   try {
-    if (query.latest === true)
-      latest = new LatestRecords(query, stop.signal, (ofKeys) =>
-        search(runner, ofKeys, { ...asker, arrivedAtMs: PROCESS_CLOCK.nowMs() }, stop.signal, rooms),
-      );
+    if (query.latest === true) latest = new LatestRecords(query, stop.signal, innerSearch);
     const log = logOf(runner, query.log);
     const leaderDeadlineAtMs = asker.arrivedAtMs + (query.budgets?.leaderWaitMs ?? Infinity);
     const chunks = new WindowChunks(leaderDeadlineAtMs);
@@ -90,6 +90,7 @@ export async function* search(
       // Half of the shard's slots stay free for its other work.
       tasksMax: Math.min(TASKS_AT_ONCE, Math.ceil(scansPerShard / 2)),
       deadlineAtMs: asker.arrivedAtMs + (query.budgets?.deadlineMs ?? Infinity),
+      innerSearch,
       continuation: () => writePlace(keys, query, { sinceUs, untilUs, scanToken: token, topics: topics.all }),
     }).events();
   } finally {
@@ -113,6 +114,7 @@ interface SearchParts {
   readonly room: Room;
   readonly stop: AbortController;
   readonly tasksMax: number;
+  readonly innerSearch: InnerSearch;
   deadlineAtMs: number;
   continuation(): string;
 }
@@ -144,11 +146,13 @@ class Search {
   }
 
   async *events(): AsyncGenerator<SearchEvent, void, void> {
-    const { stop, topics, latest, room, continuation } = this.#parts;
+    const { query, stop, topics, latest, room, innerSearch, continuation } = this.#parts;
     let ending: Pick<SearchEnd, 'stop' | 'problem'>;
     try {
       if (latest !== undefined) yield* this.#findLatest(latest);
       ending = { stop: yield* this.#untilStop() };
+      const misses = await missWarnings(query, topics.all, ending.stop, innerSearch);
+      this.#warnings = [...this.#warnings, ...misses];
     } catch (thrown) {
       if (stop.signal.aborted) ending = { stop: 'cancelled' };
       else if (thrown instanceof Refusal) ending = { stop: 'failed', problem: thrown.problem };

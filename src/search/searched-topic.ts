@@ -6,6 +6,13 @@ import type { OfTopic, SearchTotals } from './query.js';
 import type { SearchedLog } from './ranges.js';
 import { noTotals } from './totals.js';
 
+/** The partitions whose range begins where deleted records end. */
+export interface Loss {
+  readonly partitions: number;
+  /** The latest time at which one of them begins, or 0 if that is unknown. */
+  readonly wholeFromUs: number;
+}
+
 export class SearchedTopic {
   readonly name: string;
   readonly place: SearchedLog;
@@ -22,6 +29,7 @@ export class SearchedTopic {
   problem: Problem | undefined;
   /** With `latest`: set once the keys of its partitions have been compared. */
   keySpread: KeySpread | undefined;
+  loss: Loss | undefined;
 
   constructor(place: SearchedLog, log: Log, amongSeveral?: Pick<SearchedTopic, 'mayRead'>) {
     this.name = place.source.topic;

@@ -98,6 +98,7 @@ export class TopicSet {
     const topics = (found ?? [new SearchedTopic(query.log, this.#log)]).map((topic, at) => {
       topic.isNew = saved?.[at]!.isNew === true;
       topic.keySpread = saved?.[at]!.keySpread;
+      topic.loss = saved?.[at]!.loss;
       return this.#partitionsOf(topic, saved === undefined ? [] : cursorsOf(saved[at]!, topic, query));
     });
     this.untold.length = 0;

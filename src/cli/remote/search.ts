@@ -12,6 +12,7 @@ import { noMisses } from '../../scan/count/row.js';
 import type { CountedRun } from '../../scan/pages/plain-page.js';
 import type { RowSpec } from '../../scan/plan/spec.js';
 import { OUTAGE_MS_MAX } from '../../search/limits.js';
+import { RECORDS_DELETED } from '../../search/miss-warnings.js';
 import type { SearchQuery, SearchStatus, SearchTotals } from '../../search/query.js';
 import type { Warning } from '../../wire/warnings.js';
 import { type GrepEvent, type GrepLog, waitingText } from '../search/grep/search.js';
@@ -105,7 +106,8 @@ export class RemoteSearch {
   }
 
   private async warn(warning: Warning): Promise<void> {
-    const { printer, question } = this.run;
+    const { printer, question, outcome } = this.run;
+    outcome.hasLoss ||= warning.reason === RECORDS_DELETED;
     if (!this.isNews(warning.hint, warning.position)) return;
     for (const line of warningLines(warning, question.filter.filter_text)) await printer.message(line);
   }

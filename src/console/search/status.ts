@@ -113,7 +113,8 @@ function statusOfRecords(reading: SearchReader, whyFull: string | undefined, ove
       const text = `The filter couldn't evaluate ${countText(unjudged)} of ${counted(examined, 'record')}.`;
       return { text, tone: 'warn', nothing: 'unjudged' };
     }
-    const judged = unjudged === 0 ? `. The whole ${where} was read.` : ' that the filter could evaluate.';
+    const whole = progress?.warnings ? '.' : `. The whole ${where} was read.`;
+    const judged = unjudged === 0 ? whole : ' that the filter could evaluate.';
     return {
       text: `No match in ${counted(examined - unjudged, 'record')}${ofTopics}${judged}`,
       tone: 'plain',

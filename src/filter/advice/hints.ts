@@ -33,6 +33,8 @@ export interface Suspect {
   readonly within: Suspect | undefined;
   /** True if only a record can show whether it selects wrong ones, as for `timestamp(a)`. */
   readonly mayMisread: boolean;
+  /** True for a call of `search`. It is right even if some record has the text in another encoding. */
+  readonly isSearch?: boolean;
   /** Returns undefined if it works in this record. */
   symptomIn(record: Specimen): { symptom: Symptom; form?: Form | undefined; fixes?: Iterable<Fix> } | undefined;
   /** Compiles the condition of a fix. Returns undefined if that is refused. */
@@ -56,6 +58,8 @@ export interface Symptom {
   readonly isExpected?: boolean;
   /** True if a value is read as what it isn't. That can select wrong records, and not only too few. */
   readonly isOfType?: boolean;
+  /** True if it is only about the records that weren't added. */
+  readonly isGuess?: boolean;
 }
 
 /** How one record stores a value, such as in milliseconds. A fix is offered only if it suits each form that was seen. */
@@ -238,6 +242,7 @@ export class Hints {
   lines(sampled: number | 'all', hasSelected: boolean): HintLine[] {
     const first = sampled === 'all' ? undefined : `the first ${sampled.toLocaleString('en')} records`;
     return this.hints(first === undefined ? 'no record' : `none of ${first}`, '', first)
+      .filter(({ symptom }) => !symptom.isGuess || first !== undefined)
       .filter(({ suspect, symptom, fixes: [fix] }) =>
         hasSelected ? fix?.isOfHiddenField || symptom.isOfType : !suspect.isOptional,
       )
@@ -314,6 +319,15 @@ export class Specimen {
     this.mayQuote = mayQuote;
     this.reading = reading;
     this.regex = regex;
+  }
+
+  get payload(): Uint8Array | null {
+    return this.reading.payload;
+  }
+
+  /** True if the filter reads the payload as one text. */
+  get isText(): boolean {
+    return this.reading.filter.codec === 'text';
   }
 
   get headers(): Value | undefined {

@@ -282,7 +282,10 @@ export class KafkaOffsetLookup implements OffsetLookup {
     return (index) => found.get(index)!;
   }
 
-  #rangeOf(answers: readonly (ListedOffset | undefined)[], { wantsVisibleEnd }: WantedRanges): Range | Refusal {
+  #rangeOf(
+    answers: readonly (ListedOffset | undefined)[],
+    { wantsVisibleEnd, wantsLoss }: WantedRanges,
+  ): Range | Refusal {
     const error = answers.slice(0, -1).find((one) => one?.error)?.error;
     if (error !== undefined) return this.#refusal(error);
     const [written = -1, first, last, since, until] = answers.map((one) => one?.offset);
@@ -290,11 +293,13 @@ export class KafkaOffsetLookup implements OffsetLookup {
     const within = (offset: number, least: number) => (offset < 0 ? last! : Math.min(Math.max(offset, least), last!));
     const start = within(since ?? first!, first!);
     const newestMs = answers.at(-1)?.timeMs;
+    const isAfterLoss = wantsLoss && start > 0 && start === first;
     return {
       start,
       end: within(until ?? last!, start),
       ...(newestMs !== undefined && { newestUs: newestMs * 1000n }),
       ...(wantsVisibleEnd && { visibleEnd: last!, isHeldBack: written > last! }),
+      ...(isAfterLoss && { lostBeforeUs: Number(answers[3]?.timeMs ?? 0) * 1000 }),
     };
   }
 

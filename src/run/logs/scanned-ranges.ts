@@ -32,7 +32,16 @@ export async function scannedRange(
   const end = untilUs === undefined ? whole.end : Math.max(start, await offsetAt(readOne, untilUs, whole.end));
   const newestUs = wantsNewest && (await timeOfLast(readOne));
   const visible = wanted.wantsVisibleEnd && { visibleEnd: whole.end, isHeldBack };
-  return { start, end, ...(newestUs !== undefined && { newestUs }), ...visible };
+  const loss = wanted.wantsLoss && start > 0 && start === whole.start && (await lossOf(readOne));
+  return { start, end, ...(newestUs !== undefined && { newestUs }), ...visible, ...loss };
+}
+
+/** The first record may also be above 0 after compaction or an aborted transaction, which a scan doesn't count as skipped. */
+async function lossOf(readOne: ReadOne): Promise<Pick<Range, 'lostBeforeUs'>> {
+  const first = await readOne({ offset: 0 }, 'headers').catch(asRefusal);
+  if (first instanceof Refusal || !first.skipped_offsets) return {};
+  const [record] = recordsOf(first);
+  return { lostBeforeUs: record === undefined ? 0 : Number(partsOf(record).timestamp) };
 }
 
 async function wholeRange(readOne: ReadOne): Promise<Range & { readonly isHeldBack: boolean }> {

@@ -124,7 +124,10 @@ class TrialProgram extends ExplainingProgram {
     const reading =
       codec === 'headers_only' ? {} : { codec, ...(schemaRefs.length > 0 && { schema_refs: [...schemaRefs] }) };
     this.decoder = new RecordDecoder(compiler, planReading(reading), scan.spec.schemas);
-    const suspects = dialectNamed(filter.dialect).suspectsOf?.(lowered, regex) ?? [];
+    const suspects =
+      dialectNamed(filter.dialect)
+        .suspectsOf?.(lowered, regex)
+        .filter(({ isSearch }) => !isSearch) ?? [];
     this.hints = new Hints(suspects, regex, task.found?.hints, { mayQuote: this.paths.length === 0 });
     this.found = { ...(task.found ?? nothingFound(this.paths, task)), hints: this.hints.state };
     this.comparer = new VersionComparer(this.found.versions, this.paths, this.rules);

@@ -29,7 +29,7 @@ export function keyWarnings(topics: readonly SearchedTopic[]): Warning[] {
   return warnings;
 }
 
-function namesOf(topics: readonly SearchedTopic[]): string {
+export function namesOf(topics: readonly SearchedTopic[]): string {
   const names = topics.slice(0, NAMED_TOPICS_MAX).map(({ name }) => name);
   return names.join(', ') + (topics.length > names.length ? ` and ${topics.length - names.length} more` : '');
 }

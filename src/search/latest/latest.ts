@@ -16,12 +16,12 @@ import { type Problem, Refusal, refuse } from '../../core/error-codes.js';
 import { RecentlyUsed } from '../../core/recently-used.js';
 import { NO_KEY } from '../../core/record/verdict.js';
 import { refuseClientGone } from '../../run/acquire.js';
-import type { TopicCursors } from '../continuation.js';
 import type { Cursor } from '../cursor/cursor.js';
 import { rangeOf } from '../cursor/end.js';
 import { PARTITIONS_MAX } from '../limits.js';
+import type { TopicCursors } from '../miss-warnings.js';
 import { isOfPartition } from '../problems.js';
-import type { SearchEnd, SearchEvent, SearchProblem, SearchQuery } from '../query.js';
+import type { InnerSearch, SearchEnd, SearchProblem, SearchQuery } from '../query.js';
 import { addTotals } from '../totals.js';
 import { KeyTable } from './key-table.js';
 import { LatestOffsets, RECORDS_REMOVED } from './latest-offsets.js';
@@ -45,8 +45,6 @@ const OVER_BUDGET: Problem = {
   field: '/latest',
 };
 
-type RunSearch = (query: SearchQuery) => AsyncGenerator<SearchEvent, void, void>;
-
 /** Now and then it yields how many records' keys were read so far. */
 type Steps<Result> = AsyncGenerator<number, Result, void>;
 
@@ -62,13 +60,13 @@ export class LatestRecords {
   #keysRead = 0;
   readonly #query: SearchQuery;
   readonly #signal: AbortSignal;
-  readonly #search: RunSearch;
+  readonly #search: InnerSearch;
   readonly #account = new KeyAccount(PROCESS_KEY_MEMORY);
   /** What is left of `keyBudgets`. */
   readonly #left: { examined: number; bytes: number };
 
   /** Refuses a query that can't have `latest`. */
-  constructor(query: SearchQuery, signal: AbortSignal, search: RunSearch) {
+  constructor(query: SearchQuery, signal: AbortSignal, search: InnerSearch) {
     const place = { field: '/latest' };
     if (query.follow === true) refuse('invalid_request', 'A live search has no end, and so no latest records.', place);
     // Its reader would learn of records that the group's filter hides.

@@ -86,6 +86,7 @@ export interface WantedRanges {
   readonly wantsNewest?: true;
   readonly wantsIdentity?: true | undefined;
   readonly wantsVisibleEnd?: true;
+  readonly wantsLoss?: boolean;
 }
 
 export interface TopicRanges {
@@ -108,6 +109,8 @@ export interface Range {
   /** Only if it was wanted: the `end` without regard to times, and whether an open transaction hides records from there. */
   readonly visibleEnd?: number;
   readonly isHeldBack?: boolean;
+  /** Only if it was wanted, and all records before `start` are deleted: the time of the one there, or 0 if unknown. */
+  readonly lostBeforeUs?: number;
 }
 
 /** All its chunks come from the same log. Once that is cut, purged or created again, reads refuse `source_changed`. */

@@ -238,7 +238,9 @@ const STATUS_MEMBERS = {
   ),
   ...HELD_BACK_MEMBER,
   warnings: Type.Optional(
-    Type.Array(WarningsSchema.items, { description: 'With `latest`: a key is in several partitions, or may be.' }),
+    Type.Array(WarningsSchema.items, {
+      description: 'Matches may be deleted or have no time, or with `latest` a key may be in several partitions.',
+    }),
   ),
   continuation: Type.String(),
 };

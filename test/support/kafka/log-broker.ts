@@ -51,6 +51,8 @@ export class LogBroker extends AdminBroker {
   readonly unreadable = new Set<string>();
   /** How long a login lasts. With 0 it doesn't expire. */
   loginMs = 0;
+  /** If false, a lookup by time gives the end of the log. */
+  findsTimes = false;
   /** The users whose password is refused. */
   readonly lockedOut = new Set<string>();
   /** Each ListOffsets request, as `USER REPLICA_ID TOPIC`. */
@@ -152,6 +154,7 @@ export class LogBroker extends AdminBroker {
           const { localStart = start, tasksMax = Infinity } = this.remote.get(name) ?? {};
           if (timeMs === LOCAL_START) return { index, offset: localStart };
           if (timeMs >= 0n && at >= tasksMax) return { index, error: KAFKA_ERRORS.unknownServerError };
+          if (timeMs >= 0n && this.findsTimes) return { index, ...now.firstSince(Number(timeMs), start) };
           return { index, offset: timeMs === LOG_START ? start : now.endFor(isCommitted), leaderEpoch: now.epoch };
         }),
       })),

@@ -101,6 +101,13 @@ export class EpochLog {
       .flatMap(({ records }) => records.filter((record) => record.offset >= offset));
   }
 
+  /** As ListOffsets answers a time. It looks only at each batch's highest time. */
+  firstSince(timeMs: number, start: number): { offset: number; timeMs: bigint } {
+    const timeOf = ({ bytes }: ModelBatch): bigint => bytes.readBigInt64BE(35);
+    const found = this.batches.find((batch) => batch.next > start && timeOf(batch) >= timeMs);
+    return found ? { offset: Math.max(found.first, start), timeMs: timeOf(found) } : { offset: -1, timeMs: -1n };
+  }
+
   /** The aborted transactions that overlap these offsets, in the order in which they ended. */
   abortedIn(from: number, next: number): Transaction[] {
     return this.#transactions

@@ -70,11 +70,10 @@ function topicsWithMatches(log: GrepLog, end: SearchEnd): string[] {
   return searched.filter(({ totals }) => totals.matched > 0).map(({ topic }) => topic);
 }
 
-/** Says why the matches of `--latest` may be old states: a topic is a view, or has a key in several partitions. */
+/** Says why the matches of `--latest` may be old states if a topic is a view. */
 export async function latestCaveats({ runner }: LocalEngine, log: GrepLog, end: SearchEnd): Promise<string[]> {
   const views = await runner.logs.of(log).servedViews?.(topicsWithMatches(log, end), runner.stopped).catch(asRefusal);
-  const ofViews = views === undefined || views instanceof Refusal ? [] : views.map(viewCaveat);
-  return [...ofViews, ...(end.warnings ?? []).map(({ hint }) => hint)];
+  return views === undefined || views instanceof Refusal ? [] : views.map(viewCaveat);
 }
 
 /** Tells someone at a terminal that a count is one of versions, and not of keys. */

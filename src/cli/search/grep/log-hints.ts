@@ -22,6 +22,7 @@ export async function prepareHints(run: GrepRun, reports: InputReports, log: Gre
   if (hint !== undefined) lastNotes.add(hint);
   if (options.latest === true && options.quiet !== true)
     for (const caveat of await latestCaveats(search.engine, log, end)) lastNotes.add(caveat);
+  for (const warning of end.warnings ?? []) lastNotes.add(warning.hint);
   // The sample also shows a misspelt path in the lists, which matters most if something was printed.
   const checksPaths = hidesFields(question.filter) && options.quiet !== true;
   // A sample takes a search of its own, so matches get one only if they may be the wrong ones.

@@ -7,6 +7,7 @@
 import { Refusal, refuse } from '../../../core/error-codes.js';
 import type { CountedRun } from '../../../scan/pages/plain-page.js';
 import { Outage } from '../../../search/outage.js';
+import { RECORDS_DELETED } from '../../../search/miss-warnings.js';
 import type { SearchEnd, SearchEvent, SearchProblem, SearchQuery, SearchStatus } from '../../../search/query.js';
 import { tornText } from '../../faults.js';
 import type { Input, TopicInput } from '../../input/list.js';
@@ -150,6 +151,7 @@ export class LogReading {
   private async takeEnd(end: SearchEnd, countsOnly: boolean): Promise<SearchEnd> {
     this.run.status.isNarrowed ||= end.isNarrowed === true;
     this.run.outcome.hasMetLimit ||= end.stop === 'limit';
+    this.run.outcome.hasLoss ||= end.warnings?.some(({ reason }) => reason === RECORDS_DELETED) === true;
     const unsure = end.partitions.filter(({ unread }) => unread !== undefined);
     for (const { topic, totals, problem } of end.topics ?? [{ ...end, topic: undefined }]) {
       const report = this.reports.of(topic);

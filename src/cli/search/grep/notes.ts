@@ -80,7 +80,9 @@ async function hintsOf(
       : question.isText
         ? sample.storedTextHint(payloads, examined, hidesFields(question.filter))
         : (missingExpression(question.filter.filter_text, options) ?? textOffer(question));
-  const hints: Note[] = await sample.hints(payloads, examined, hasSelected);
+  const hints: Note[] = (await sample.hints(payloads, examined, hasSelected)).map((hint) =>
+    question.isText && hint.fix !== undefined ? { ...hint, text: `${hint.text}, without -F, -f or -i` } : hint,
+  );
   const otherCase = question.isText && !hasSelected ? await sample.letterCaseHint(payloads) : undefined;
   const undecoded =
     question.isText && !hasSelected ? await sample.undecodedHint(payloads, question.wideWords.length > 0) : undefined;

@@ -102,6 +102,7 @@ export async function runGrep(
         isCutShort: false,
         isHeldBack: false,
         hasMetLimit: false,
+        hasLoss: false,
         hasMismatch: false,
         hasMatchOutOfRange: false,
         hasToldOfRegistry: false,
@@ -127,6 +128,7 @@ export async function runGrep(
 function stopText({ options, question, outcome, limit }: GrepRun): string {
   if (outcome.isCutShort) return 'not all could be read';
   if (outcome.hasMetLimit || limit === 0) return 'stopped with enough matches';
-  if ((question.sinceUs ?? question.untilUs) !== undefined) return 'read the whole time range';
+  if ((question.sinceUs ?? question.untilUs) !== undefined)
+    return outcome.hasLoss ? 'read what is left of the time range' : 'read the whole time range';
   return options.newest === true ? 'read back to the start' : 'read to the end';
 }

@@ -39,6 +39,7 @@ export interface GrepRun extends SpanRun {
     | 'isCutShort'
     | 'isHeldBack'
     | 'hasMetLimit'
+    | 'hasLoss'
     | 'hasMismatch'
     | 'hasMatchOutOfRange'
     | 'hasToldOfRegistry',

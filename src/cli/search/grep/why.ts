@@ -1,6 +1,7 @@
 /** Keeps the first records of a search, for the hints at its end (docs/guides/search-a-topic.md "Hints"). */
 import { decodeJson } from '../../../codec/json/decode.js';
 import { childOf, type Value } from '../../../codec/value.js';
+import { asRefusal } from '../../../core/error-codes.js';
 import { isPlainText } from '../../../core/record/compression.js';
 import { MALFORMED, SELECTED, verdictOf } from '../../../core/record/verdict.js';
 import { shellWord } from '../../../core/shell-word.js';
@@ -164,7 +165,12 @@ export class WhySample {
     const isThorough = suspects.some((one) => all.includes(one));
     const isWanted = (): boolean =>
       !hints.isCleared && (isThorough || !hints.isQuiet || hints.state.records < GLANCED_RECORDS_MAX);
-    for await (const { reading } of this.readings(payloads, isWanted)) hints.add(reading);
+    const testsKey = !hasSelected && payloads.sources.some((one) => one.from === 'record' && one.field === 'key');
+    for await (const { found, reading } of this.readings(payloads, isWanted)) {
+      // This fetches the key's schema, so that a fix can name its fields.
+      if (testsKey) await payloads.decodedKey(found).catch(asRefusal);
+      hints.add(reading);
+    }
     const lines = hints.lines(records.length < examined ? records.length : 'all', hasSelected);
     if (name)
       lines.unshift({

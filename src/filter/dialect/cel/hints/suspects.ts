@@ -17,7 +17,7 @@ import type { LoweredFilter, Predicate, Span } from '../../../ir.js';
 import { isScaled } from '../../../term-decimals.js';
 import { nanosText, SECOND_NANOS } from '../../../term-times.js';
 import { atomText, isNanos, isNumber } from '../../../term-values.js';
-import type { ExpressionLeaf } from '../../../term.js';
+import { type ExpressionLeaf, loneSearchOf } from '../../../term.js';
 import type { RegexEngine } from '../../../text/regex.js';
 import { byName, isNamed, meantOf, readableJson, shownAs, type TermValue } from '../../../typed-values.js';
 import { shown } from '../../filter-reader.js';
@@ -29,6 +29,7 @@ import { parseTextList } from '../text-list.js';
 import { Patterns } from '../patterns.js';
 import { type CelNode, childrenOf, isRecordKey, isRoot, type NodeOf, textOf } from '../tree.js';
 import { columnOf, CONVERSION, NUMERIC_SETTINGS, readingOf } from './connect-columns.js';
+import { keyEncodingOf, keyFixes, ofSearch } from './encodings.js';
 import {
   areTimes,
   caseFixes,
@@ -94,11 +95,28 @@ export function suspectsOf(filter: LoweredFilter, regex: RegexEngine): readonly 
           : compiled(`(${text} ? 1 : 0) == 1`, filter, regex);
       });
       const decides = (record: Specimen): boolean => !contextOf(0) || record.truthOf(contextOf(0)!) !== NO_MATCH;
+      suspects.push(...searchSuspects(predicate, wanted, filter, regex));
       suspects.push(...suspectsIn(filter.spans!.get(predicate)!, wanted, filter, regex, guards, decides));
     }
   };
   visit(filter.root, MATCH, () => []);
   return known.set(filter, suspects.slice(0, SUSPECTS_MAX)).get(filter)!;
+}
+
+/** It needs only the lowered condition, so a list of any length has one. */
+function searchSuspects(leaf: Predicate, wanted: Truth, filter: LoweredFilter, regex: RegexEngine): Suspect[] {
+  const input = leaf.node === 'expression' && wanted === MATCH ? loneSearchOf(leaf) : undefined;
+  if (input === undefined) return [];
+  const compile = cached((condition: string) => compiled(condition, filter, regex));
+  const lower = cached((text: string) => expressionLeaf(parsed(text), new Patterns(text, regex, refuseIn(text))));
+  const symptomIn = (record: Specimen): Sighting => {
+    const holds = (one: LoweredFilter | undefined): boolean => one !== undefined && record.truthOf(one) === MATCH;
+    if (holds({ ...filter, root: leaf })) return undefined;
+    const read = (text: string): TermValue | undefined => record.valuesOf(lower(text))[0];
+    return ofSearch(record, input, read, (test) => holds(compile(test)));
+  };
+  const plain = { isOptional: false, root: undefined, within: undefined, mayMisread: false };
+  return [{ ...plain, span: filter.spans!.get(leaf)!, wanted, isSearch: true, symptomIn, compile }];
 }
 
 /** `guards` is shared by all conditions of the filter, and gets the fields that this one treats as optional. */
@@ -405,7 +423,14 @@ function ofValues(record: Specimen, values: TermValue[], site: Site, name: strin
     const remedy = `if it is a decimal in base64 from Kafka Connect, ${NUMERIC_SETTINGS}`;
     const ofTime = areTimes(site, literals) ? timeFormOf(value) : undefined;
     const form = isBase64 ? ({ remedy, test: undefined, fit: 'wrong', decides: true } as const) : ofTime;
-    return { symptom, form, fixes: kindFixes(site, value, kinds[0]!, literals) };
+    const ofKey = value instanceof Uint8Array && kinds[0] === 'text' ? keyFixes(record, site, value, literals) : [];
+    return { symptom, form, fixes: chained(kindFixes(site, value, kinds[0]!, literals), ofKey) };
+  }
+  const encoding = typeof value === 'string' && wanted === MATCH ? keyEncodingOf(value, site, literals) : undefined;
+  if (encoding !== undefined) {
+    const [start, end] = [`${name} is ${encoding} in `, ', but is compared with text'];
+    const symptom = { stage: STAGE_VALUE, start, records: 'all', end } as const;
+    return { symptom, fixes: keyFixes(record, site, value, literals) };
   }
   const padding = ofPadding(record, site, value, name);
   if (padding !== undefined && padding !== NOTHING) return padding;
@@ -463,6 +488,10 @@ function takesAsCondition(parent: CelNode, child: CelNode): boolean {
   return parent.kind === 'loop'
     ? parent.where === child && parent.quantifier !== 'map'
     : parent.kind === 'call' && /^(?:&&|\|\||!)$/.test(parent.name);
+}
+
+function* chained<Item>(...lists: Iterable<Item>[]): Generator<Item> {
+  for (const list of lists) yield* list;
 }
 
 function parsed(text: string): CelNode {

@@ -1,0 +1,83 @@
+/**
+ * Says what a search couldn't have found: records that are deleted, and records that no time range has.
+ *
+ * Invariant: of a view's base, a warning tells only what the offsets of its ranges do.
+ */
+import { asRefusal } from '../core/error-codes.js';
+import { timestampOf } from '../scan/pages/plain-page.js';
+import { expressionEntry } from '../scan/plan/expression-entry.js';
+import type { Warning } from '../wire/warnings.js';
+import type { Cursor } from './cursor/cursor.js';
+import { namesOf } from './latest/key-warnings.js';
+import type { InnerSearch, SearchEnd, SearchQuery } from './query.js';
+import type { SearchedTopic } from './searched-topic.js';
+
+export const RECORDS_DELETED = 'records_deleted';
+
+/** Each costs a fetch, and a producer that writes no times seldom keeps to one partition. */
+const PROBED_PARTITIONS_MAX = 4;
+
+/** The result is known by then, so a slow broker must not hold it up for long. */
+const LAST_RECORD: Omit<SearchQuery, 'log'> = {
+  filter: expressionEntry('true'),
+  order: 'newest',
+  limit: 1,
+  budgets: { deadlineMs: 1000, leaderWaitMs: 0 },
+};
+
+export interface TopicCursors {
+  readonly topic: SearchedTopic;
+  readonly cursors: readonly Cursor[];
+}
+
+/** Without `since`, nobody expects all records ever written, so only an empty result needs the warning. */
+export function isLossTold(sinceUs: number | undefined, topics: readonly TopicCursors[]): boolean {
+  return sinceUs !== undefined || topics.every(({ topic }) => topic.totals.matched === 0);
+}
+
+export async function missWarnings(
+  { sinceUs, order, follow, takeKeys }: SearchQuery,
+  topics: readonly TopicCursors[],
+  stop: SearchEnd['stop'],
+  search: InnerSearch,
+): Promise<Warning[]> {
+  if (follow === true || takeKeys !== undefined) return [];
+  const isAtEnd = stop === 'end_of_range';
+  const hasMetLoss = isAtEnd || (sinceUs !== undefined && order !== 'newest');
+  const lossy = hasMetLoss && isLossTold(sinceUs, topics) ? topics.filter(({ topic }) => topic.loss) : [];
+  const isMiss = isAtEnd && sinceUs !== undefined && topics.every(({ topic }) => topic.totals.matched === 0);
+  const untimed = isMiss ? await untimedAmong(topics, search) : [];
+  return [...(lossy.length > 0 ? [lossWarning(lossy)] : []), ...(untimed.length > 0 ? [timeWarning(untimed)] : [])];
+}
+
+function lossWarning(lossy: readonly TopicCursors[]): Warning {
+  const topics = lossy.map(({ topic }) => topic);
+  const count = topics.reduce((sum, { loss }) => sum + loss!.partitions, 0);
+  const all = lossy.reduce((sum, { cursors }) => sum + cursors.length, 0);
+  const wholeFromUs = Math.max(...topics.map(({ loss }) => loss!.wholeFromUs));
+  const time = new Date(wholeFromUs / 1000).toJSON() as string | null;
+  const which = wholeFromUs > 0 && time !== null ? `records before ${time}` : 'the oldest records';
+  const where = all > 1 ? `, in ${count} of ${all} partitions` : '';
+  const hint = `Retention or a deletion has taken ${which} from ${namesOf(topics)}${where}. Matches may be gone.`;
+  return { pointer: '', reason: RECORDS_DELETED, hint };
+}
+
+function timeWarning(topics: readonly SearchedTopic[]): Warning {
+  const hint = `The newest records of ${namesOf(topics)} have no time, so a time range skips them. Search without one.`;
+  return { pointer: '', reason: 'records_without_time', hint };
+}
+
+/** A search reads such records if they follow one of its range, so only a partition with an empty range hides them all. */
+async function untimedAmong(topics: readonly TopicCursors[], search: InnerSearch): Promise<SearchedTopic[]> {
+  const skipped = topics
+    .flatMap(({ topic, cursors }) => (topic.place.view === undefined ? cursors : []))
+    .filter(({ range, problem }) => problem === undefined && range?.start === range?.end && range?.end !== 0);
+  const untimed = new Set<SearchedTopic>();
+  const probe = async ({ topic, partition }: Cursor): Promise<void> => {
+    const log = { ...topic.place, partitions: [partition] };
+    for await (const event of search({ log, ...LAST_RECORD }))
+      if (event.kind === 'records' && timestampOf(event.records[0]!) <= 0) untimed.add(topic);
+  };
+  await Promise.all(skipped.slice(0, PROBED_PARTITIONS_MAX).map((cursor) => probe(cursor).catch(asRefusal)));
+  return [...untimed];
+}
