@@ -11,7 +11,8 @@ export async function newestOrders(winnow: Winnow, customerId: bigint): Promise<
     order: 'newest',
     limit: 20,
   });
-  // The loop throws if the search is incomplete, so an empty list means that there are no such orders.
+  // The loop throws if the search is incomplete, so an empty list means that the topic holds no such order.
+  // `search.warnings` then says whether retention may have taken one.
   for await (const record of search) orders.push(record.payload_json!);
   return orders;
 }

@@ -48,8 +48,7 @@ export function writePlace(
   query: SearchQuery,
   { topics: read, ...place }: SearchPlace<TopicCursors>,
 ): string {
-  const keepsLoss = isLossTold(place.sinceUs, read);
-  const topics = read.map((one) => savedTopicOf(one, keepsLoss));
+  const topics = read.map((one) => savedTopicOf(one, isLossTold(place.sinceUs, one.topic)));
   const own = query.topics === undefined ? ownMembersOf(topics[0]!) : ({ version: 2, topics } as const);
   const saved: Saved = { ...place, binding: bindingOf(query), ...own };
   return writeSearchToken(keys[0]!, deflateRawSync(JSON.stringify(saved), { level: 1 }));

@@ -30,9 +30,9 @@ export interface TopicCursors {
   readonly cursors: readonly Cursor[];
 }
 
-/** Without `since`, nobody expects all records ever written, so only an empty result needs the warning. */
-export function isLossTold(sinceUs: number | undefined, topics: readonly TopicCursors[]): boolean {
-  return sinceUs !== undefined || topics.every(({ topic }) => topic.totals.matched === 0);
+/** Without `since`, nobody expects all records ever written, so only a topic without a match needs the warning. */
+export function isLossTold(sinceUs: number | undefined, { loss, totals }: SearchedTopic): boolean {
+  return loss !== undefined && (sinceUs !== undefined || totals.matched === 0);
 }
 
 export async function missWarnings(
@@ -44,9 +44,9 @@ export async function missWarnings(
   if (follow === true || takeKeys !== undefined) return [];
   const isAtEnd = stop === 'end_of_range';
   const hasMetLoss = isAtEnd || (sinceUs !== undefined && order !== 'newest');
-  const lossy = hasMetLoss && isLossTold(sinceUs, topics) ? topics.filter(({ topic }) => topic.loss) : [];
-  const isMiss = isAtEnd && sinceUs !== undefined && topics.every(({ topic }) => topic.totals.matched === 0);
-  const untimed = isMiss ? await untimedAmong(topics, search) : [];
+  const lossy = hasMetLoss ? topics.filter(({ topic }) => isLossTold(sinceUs, topic)) : [];
+  const missed = topics.filter(({ topic }) => topic.totals.matched === 0);
+  const untimed = isAtEnd && sinceUs !== undefined ? await untimedAmong(missed, search) : [];
   return [...(lossy.length > 0 ? [lossWarning(lossy)] : []), ...(untimed.length > 0 ? [timeWarning(untimed)] : [])];
 }
 

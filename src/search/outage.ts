@@ -16,6 +16,9 @@ import type { SearchedLog } from './ranges.js';
 
 type Topic = { readonly log: Log; readonly place: SearchedLog };
 
+/** A broker that is stopped gives up its partitions, and answers for a moment longer. */
+const STOPPING_MS = 5000;
+
 export class Outage {
   hasBegun = false;
   readonly #onWait: (problem: Problem) => Promise<void>;
@@ -44,19 +47,28 @@ export class Outage {
   /** Returns false if the cluster stays away, or the search is cancelled. */
   async #wait({ log, place }: Topic, call: LogCall): Promise<boolean> {
     const { signal } = call;
-    const untilMs = PROCESS_CLOCK.nowMs() + OUTAGE_MS_MAX;
-    for (let tries = 0; !signal.aborted; tries++) {
+    const startedAtMs = PROCESS_CLOCK.nowMs();
+    for (let wasAway = false; !signal.aborted;) {
       const reply: unknown = await log.partitions(place.source, call).catch((thrown: unknown) => thrown);
       if (signal.aborted) break;
-      if (!(reply instanceof Refusal && isTemporary(reply.problem))) {
-        if (tries > 0) this.#endedAtMs = PROCESS_CLOCK.nowMs();
+      const waitedMs = PROCESS_CLOCK.nowMs() - startedAtMs;
+      if (reply instanceof Refusal && isTemporary(reply.problem)) {
+        this.#hasGivenUp = waitedMs >= OUTAGE_MS_MAX;
+        if (this.#hasGivenUp) break;
+        if (!wasAway) await this.#onWait(reply.problem);
+        wasAway = true;
+      } else if (wasAway || waitedMs >= STOPPING_MS || !(await hasNoLeader({ log, place }, call))) {
+        if (wasAway) this.#endedAtMs = PROCESS_CLOCK.nowMs();
         return true;
       }
-      this.#hasGivenUp = PROCESS_CLOCK.nowMs() >= untilMs;
-      if (this.#hasGivenUp) break;
-      if (tries === 0) await this.#onWait(reply.problem);
       await pause(OUTAGE_PAUSE_MS, undefined, { signal }).catch(() => undefined);
     }
     return false;
   }
+}
+
+/** False for a topic that is gone. */
+async function hasNoLeader({ log, place }: Topic, call: LogCall): Promise<boolean> {
+  const ends = (await log.ends?.(call)(place, undefined)) ?? [];
+  return ends.length > 0 && ends.every((end) => end === undefined);
 }

@@ -15,7 +15,7 @@ import { ifTold } from '../source/remote/retries.js';
 import { LeaderWait } from './chunks/leader-wait.js';
 import { Cursor } from './cursor/cursor.js';
 import type { End } from './cursor/end.js';
-import { changeProblem, isOfPartition } from './problems.js';
+import { changeProblem, isOfPartition, isTemporary } from './problems.js';
 import type { SearchQuery } from './query.js';
 import type { FindRanges, LogRanges, PartitionRange, SearchedLog } from './ranges.js';
 import type { SearchedTopic } from './searched-topic.js';
@@ -73,8 +73,8 @@ export class Partitions {
     const unknown = this.cursors.filter(({ isHeldBack }) => isHeldBack === undefined);
     if (this.#cursors.size > 0 && unknown.length === 0) return;
     if (log.lacksIndex === true && isFromStart) return this.#add(place.partitions?.[0] ?? 0, 'open');
-    // A single file is meant to be only a part of its log.
-    const wantsLoss = log.lacksIndex !== true;
+    // Files are often meant to be only a part of a log. Only a time range over a whole folder expects more.
+    const wantsLoss = log.isDistant === true || (sinceUs !== undefined && log.lacksIndex !== true);
     const wanted = { sinceUs, untilUs, wantsIdentity: true, wantsVisibleEnd: true, wantsLoss } as const;
     const { call, leaderDeadlineAtMs } = this.#deps;
     const ask = (): Promise<LogRanges> => find(unknown.length > 0 ? this.#logOf(unknown) : place, wanted);
@@ -238,6 +238,9 @@ export class Partitions {
     const needed = this.cursors.filter((cursor) => cursor.problem === undefined && areNeeded(cursor));
     if (needed.length === 0) return;
     const found = await find(this.#logOf(needed), {}).catch(asRefusal);
+    const answers = found instanceof Refusal ? [found] : found.partitions;
+    // The cluster may have gone since the caller has looked.
+    if (answers.some((one) => 'problem' in one && isTemporary(one.problem)) && (await this.isOutageOver())) return;
     if (this.#deps.call.signal.aborted) return;
     needed.forEach((cursor, at) => {
       const range = found instanceof Refusal ? found : found.partitions[at];

@@ -10,10 +10,12 @@ const BEGINNINGS: readonly (readonly [hex: string, what: string])[] = [
   ['1f8b', 'it is compressed with gzip; decompress it first.'],
   ['28b52ffd', 'it is compressed with zstd; decompress it first.'],
   ['04224d18', 'it is compressed with lz4; decompress it first.'],
+  ['82534e41505059', "it is compressed with Snappy, in xerial's framing; decompress it first."],
+  ['ff060000734e61507059', 'it is compressed with Snappy; decompress it first.'],
   ['425a68', 'it is compressed with bzip2; decompress it first.'],
   ['fd377a585a00', 'it is compressed with xz; decompress it first.'],
   ['504b0304', 'it is a zip archive; extract it first.'],
-  ['50415231', 'it is a Parquet file.'],
+  ['50415231', 'it is a Parquet file, which DuckDB can search.'],
   ['4f626a01', 'it is an Avro container file, which winnow grep reads.'],
   ['1e7b', 'it is a JSON sequence (RFC 7464), which winnow grep reads.'],
   ['4f5243', 'it is an ORC file.'],
@@ -35,6 +37,12 @@ const RANDOM_VALUES_MIN = 235;
 const TAR_MAGIC_AT = 257;
 
 const AFTER_ZEROS = 'Zeros are skipped only before lines of text, and only by commands such as winnow grep.';
+
+/** True if its first bytes name another format. Two could be chance. */
+export function isOfOtherKind({ bytes }: SegmentHead): boolean {
+  const hex = Buffer.from(bytes.subarray(0, 32)).toString('hex');
+  return BEGINNINGS.some(([beginning]) => beginning.length > 4 && hex.startsWith(beginning));
+}
 
 /** What a file seems to be, as the end of a sentence. */
 export function describeUnknown(head: SegmentHead): string {

@@ -3,7 +3,7 @@ import { gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { fileNameOf } from '../../src/source/files/segment-name.js';
 import { type Ended, winnow } from '../support/command.js';
-import { kafkaBatch, type KafkaRecordInput } from '../support/kafka/kafka-writer.js';
+import { kafkaBatch, type KafkaRecordInput, snappyInBlocks } from '../support/kafka/kafka-writer.js';
 import { MockRegistry } from '../support/mock-registry.js';
 import { newFolder, removeFolders, writeUnder } from '../support/scan/column-store.js';
 
@@ -91,6 +91,16 @@ it.concurrent.each<[string, (id: string, n: number) => string]>([
   writeUnder(folder, name, gzipSync([0, 1, 2, 3].map((n) => lineOf(text(n), n)).join('\n')));
   const { code, out, error } = await followed(['-F', text(2)], name);
   expect({ code, lines: out.match(/^\d+(?=:)/gm) }, error).toEqual({ code: 0, lines: ['3'] });
+});
+
+it('sends a test of a field on lines of base64 to -F, and offers no format for a file in Snappy', async () => {
+  writeUnder(folder, 'lines', Buffer.from(`${base64('{"id":"A"}')}\n`.repeat(2)));
+  writeUnder(folder, 'snappy', snappyInBlocks(Buffer.from('{"id":"A"}\n')));
+  expect((await grep('id == "A"', 'lines')).error).toMatch(/have base64.*-F/);
+  expect(await grep('-F', 'A', 'snappy')).toMatchObject({
+    code: 2,
+    error: expect.stringMatching(/Snappy.*first\.\n$/),
+  });
 });
 
 it.concurrent.each([['-F', 'ORD-9'], ['-F', '770009999'], ['record.key == "ORD-9"']])(

@@ -46,6 +46,12 @@ it.each<[string, string, object, string[]]>([
   expect(await warningsOf(topic, members)).toEqual(reasons);
 });
 
+it('warns of a topic without a match, although another has one', async () => {
+  const { end } = await stage.search({ topics: ['cut', 'whole'], filter_text: 'n == 1' });
+  expect(end.totals.matched).toBe(1);
+  expect(end.warnings).toMatchObject([{ reason: 'records_deleted', hint: expect.stringContaining('from cut,') }]);
+});
+
 it('warns at the end of a search that took several replies', async () => {
   const request = { source: { stream: 'kafka', topic: 'cut' }, ...MISS, max_examined: 2 };
   let { end } = await stage.search(request);
@@ -69,7 +75,8 @@ it("warns of a partition's folder that begins late, but not of compaction or of 
   const records = [{ offset: 7, value: '{"n":1}', timestamp: START_MS }];
   writeUnder(folder, `cut-0/${fileNameOf(7)}`, kafkaBatch({ baseOffset: 7, records }));
   writeUnder(folder, `compacted-0/${fileNameOf(0)}`, kafkaBatch({ baseOffset: 7, records }));
-  const errorOf = async (input: string) => (await winnow(['grep', 'n == 2', '--newest', input], '', folder)).error;
+  const errorOf = async (input: string) =>
+    (await winnow(['grep', 'n == 2', '--since', timeAt(-5), input], '', folder)).error;
   expect(await errorOf('cut-0')).toContain(`records before ${timeAt(0)}`);
   expect(await errorOf('compacted-0')).toBe('');
   expect(await errorOf(`cut-0/${fileNameOf(7)}`)).toBe('');

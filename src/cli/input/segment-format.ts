@@ -10,7 +10,7 @@ import {
   type StoredFormatName,
 } from '../../segment/formats.js';
 import { HEAD_BYTES, type SegmentHead } from '../../segment/head.js';
-import { describeUnknown } from '../../segment/unknown-file.js';
+import { describeUnknown, isOfOtherKind } from '../../segment/unknown-file.js';
 import { headOf } from '../../source/segment-head.js';
 import type { SegmentSource } from '../../source/segment-source.js';
 import { openFile } from '../../source/files/stored-file.js';
@@ -32,10 +32,9 @@ export function formatOf(file: string, source: SegmentSource, named: string | un
 }
 
 export function refuseUnknown(head: SegmentHead): never {
-  refuse(
-    'invalid_request',
-    `This file is not a log in a known format: ${describeUnknown(head)} If it is a log, name its format with --format.`,
-  );
+  // Read as lines, a compressed file would give "no match".
+  const advice = isOfOtherKind(head) ? '' : ' If it is a log, name its format with --format.';
+  refuse('invalid_request', `This file is not a log in a known format: ${describeUnknown(head)}${advice}`);
 }
 
 /** Returns the partition id stored in the segment, or 0. Only a poll reply stores one. */

@@ -8,6 +8,8 @@ const NOT_LINES = 'not one JSON record per line';
 const AS_TEXT = `To search its lines, give --codec text and an expression such as 'payload.contains("error")'.`;
 const PREFIXED = "These lines have a prefix before their JSON, such as a time or a container's name.";
 
+const IN_BASE64 = `These lines have base64, and are ${NOT_LINES}. Search for a text with -F, and its hint has the expression.`;
+
 export const ICONV_ADVICE =
   'Convert the text first. For Windows-1252 or Latin-1, pipe it through: iconv -f WINDOWS-1252 -t UTF-8';
 
@@ -25,6 +27,7 @@ export function otherTextKind(head: Uint8Array, adviceForText: string = AS_TEXT)
   if (lines.slice(0, hasObjects ? 1 : undefined).some(hasPrefix)) return `${PREFIXED} Give --skip-prefix.`;
   if (hasObjects || /^\[\s*\{/.test(text)) return undefined;
   if (/^<(\?xml|!doctype|html)/i.test(text)) return `This is HTML or XML, ${NOT_LINES}.`;
+  if (lines[0]!.split(',').some(isJsonInBase64)) return IN_BASE64;
   const [names = '', values = ''] = text.replaceAll(/"[^"]*"/g, 'x').split(/\r?\n/);
   const isTable = [',', ';', '\t'].some(
     (mark) => names.includes(mark) && names.split(mark).length === values.split(mark).length,
@@ -45,6 +48,11 @@ export function textKindForScan(head: Uint8Array): string | undefined {
   return kind?.startsWith(PREFIXED) === true
     ? `${PREFIXED} Read them with winnow grep --skip-prefix.`
     : (kind ?? documentAdvice(head, 'winnow grep '));
+}
+
+/** As a sink writes the values of `ByteArrayConverter`. `ey` is `{` before a quote. */
+function isJsonInBase64(cell: string): boolean {
+  return /^ey[\w+/]+=*$/.test(cell) && Buffer.from(cell, 'base64').toString().startsWith('{"');
 }
 
 function startOf(head: Uint8Array): string {

@@ -31,6 +31,7 @@ export async function prepareHints(run: GrepRun, reports: InputReports, log: Gre
   const isEmpty =
     examined === 0 &&
     !end.isNarrowed &&
+    !outcome.hasLoss &&
     (options.since ?? options.until) === undefined &&
     reports.all.every(({ heldBack }) => heldBack.size === 0);
   if (isEmpty && log.broker !== undefined && options.quiet !== true)
