@@ -86,10 +86,14 @@ export class Partitions {
     const { identity, partitions } = found;
     const general = problemsIn(found).find((problem) => problem.code !== 'unavailable' && !isOfPartition(problem));
     if (general !== undefined) throw new Refusal(general);
+    // If a partition still has older records, retention hasn't reached `since`. One that it has emptied was only idle.
+    const keepsOlder =
+      sinceUs !== undefined &&
+      partitions.some((one) => 'start' in one && one.start > 0 && one.lostBeforeUs === undefined);
     for (const range of partitions) {
       const cursor = this.#cursor(range.partition);
       if (cursor.range === undefined) cursor.identify('identity' in range ? range.identity : identity);
-      if (!('problem' in range)) this.#takeRange(cursor, range);
+      if (!('problem' in range)) this.#takeRange(cursor, range, keepsOlder);
       else if (this.#isRuledOut(range)) this.#add(range.partition, 0);
       else if (range.problem.code !== 'source_corrupt' || !isFromStart) cursor.fail(range.problem);
       else if (cursor.range === undefined) this.#add(range.partition, 'open');
@@ -98,7 +102,7 @@ export class Partitions {
     for (const cursor of unknown) if (cursor.state === 'unmeasured') cursor.fail(RECREATED);
   }
 
-  #takeRange(cursor: Cursor, range: PartitionRange): void {
+  #takeRange(cursor: Cursor, range: PartitionRange, keepsOlder: boolean): void {
     const { start = 0, end: last = Infinity } = this.#query.offsets ?? {};
     const { visibleEnd = range.end } = range;
     const end = Math.min(range.end, last);
@@ -109,7 +113,8 @@ export class Partitions {
       if (from < to) cursor.measure(from, to);
       else cursor.measure(end, end);
       const isWantedBefore = Math.max(start, possible.start) < Math.min(range.start, last, possible.end);
-      if (range.lostBeforeUs !== undefined && isWantedBefore) this.#noteLoss(range.lostBeforeUs);
+      const wasIdle = keepsOlder && range.start === visibleEnd;
+      if (range.lostBeforeUs !== undefined && isWantedBefore && !wasIdle) this.#noteLoss(range.lostBeforeUs);
     }
     cursor.noteHeldBack(range.isHeldBack === true && visibleEnd < Math.min(last, possible.end));
     const cut = cursor.range!.end;

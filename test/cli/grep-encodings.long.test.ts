@@ -93,6 +93,38 @@ it.concurrent.each<[string, (id: string, n: number) => string]>([
   expect({ code, lines: out.match(/^\d+(?=:)/gm) }, error).toEqual({ code: 0, lines: ['3'] });
 });
 
+it.concurrent.each<[string, string[], (n: number) => object]>([
+  [
+    'the second of two fields',
+    ['-F', text(1400)],
+    (n) => ({ ctx: base64(`{"t":"${n}z"}`), value: base64(`{"id":"${text(n)}"}`) }),
+  ],
+  [
+    'a key beside a value',
+    ['-F', text(1400)],
+    (n) => ({ key: base64(text(n)), value: base64('{"total":5,"paid":true}') }),
+  ],
+  ['other letter case', ['-iF', 'müller (7)'], (n) => ({ value: base64(`{"name":"MÜLLER (${n})"}`) })],
+  ['other letter case in Avro', ['-iF', text(7).toLowerCase()], (n) => ({ value: base64(avro(text(n))) })],
+  [
+    'Protobuf without a frame',
+    ['-F', text(7)],
+    (n) => ({ value: base64(Buffer.from(`\x08\xc8\x01\x12\x08${text(n)}`, 'latin1')) }),
+  ],
+])('an id is found in base64 in %s', async (_name, words, lineOf) => {
+  const name = `lines${(inputs += 1)}`;
+  writeUnder(folder, name, Buffer.from(Array.from({ length: 1500 }, (_, n) => JSON.stringify(lineOf(n))).join('\n')));
+  expect((await followed(words, name)).out.split('\n')).toHaveLength(2);
+});
+
+it("offers the key's field that looks like the id, also if the sample lacks that", async () => {
+  const records = Array.from({ length: 1500 }, (_, n) => ({
+    key: JSON.stringify({ org: 'acme', id: text(n) }),
+    value: '{}',
+  }));
+  expect((await followed([`record.key == "${text(1400)}"`], partitionOf(records))).out).toBe('1400:{}\n');
+});
+
 it('sends a test of a field on lines of base64 to -F, and offers no format for a file in Snappy', async () => {
   writeUnder(folder, 'lines', Buffer.from(`${base64('{"id":"A"}')}\n`.repeat(2)));
   writeUnder(folder, 'snappy', snappyInBlocks(Buffer.from('{"id":"A"}\n')));
@@ -109,7 +141,12 @@ it.concurrent.each([['-F', 'ORD-9'], ['-F', '770009999'], ['record.key == "ORD-9
     const records = Array.from({ length: 1200 }, (_, n) => ({
       key: text(n),
       headers: [['trace', n.toString(16).padStart(16, 'a')] as const],
-      value: JSON.stringify({ id: uuid(n % 10), sha: `deadbeef${1000 + n}`, name: 'Margaret' }),
+      value: JSON.stringify({
+        id: uuid(n % 10),
+        sha: `deadbeef${1000 + n}`,
+        name: 'Margaret',
+        cursor: base64(`{"page":${n}}`),
+      }),
     }));
     expect(await grep(...words, partitionOf(records))).toEqual({ code: 1, out: '', error: '' });
   },

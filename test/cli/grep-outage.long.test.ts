@@ -2,7 +2,9 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
-import { beforeAll, describe, it, type TestContext } from 'vitest';
+import { beforeAll, describe, expect, it, type TestContext } from 'vitest';
+import { repliesOf } from '../../src/cli/remote/replies.js';
+import { cel, Winnow } from '../../src/client/client.js';
 import { SearchStage, START_MS } from '../http/routes/search-stage.js';
 import { MAIN } from '../support/command.js';
 
@@ -97,4 +99,21 @@ describe.concurrent('a search that loses its connection', { timeout: 90_000 }, (
   it('fails without waiting if it has not begun', async (context) => {
     context.expect(await grep('cluster', 'n>=0', [1], context)).toMatchObject({ code: 2, hasWaited: false });
   });
+});
+
+it.each([
+  [{}, 2],
+  [{ order: 'newest' }, 1],
+  [{ latest: true }, 1],
+])('begins anew without a continuation only if new records would come last: %o', async (options, requests) => {
+  const frames = '{"frame":"begin","partitions":[{"partition":0}]}\n{"frame":"record","partition":0,"offset":7}\n';
+  const end = '{"frame":"end","stop":"end_of_range","partitions":[],"totals":{"matched":1}}\n';
+  const replies = [frames, frames + end];
+  const winnow = new Winnow({ address: 'http://127.0.0.1', fetch: async () => new Response(replies.shift()) });
+  const search = { source: { stream: 's', topic: 't' }, filter: cel`true`, signal: new AbortController().signal };
+  const seen = [];
+  for await (const reply of repliesOf(winnow, { ...search, ...options }, 60_000)) seen.push(reply);
+  expect(2 - replies.length).toBe(requests);
+  expect(seen.filter(({ kind }) => kind === 'record')).toHaveLength(1);
+  expect(seen.at(-1).problem === undefined).toBe(requests === 2);
 });

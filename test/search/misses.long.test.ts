@@ -19,6 +19,8 @@ beforeAll(() => {
   for (const topic of ['whole', 'cut']) for (let n = 0; n < 20; n++) stage.write(topic, n, { n }, { partition: n % 2 });
   broker.log('cut', 0).start = 3;
   broker.log('cut', 1).start = 4;
+  for (const n of [0, 1, 30]) stage.write('idle', n, { n }, { partition: n === 0 ? 0 : 1 });
+  broker.log('idle', 0).start = 1;
   stage.write('untimed', 0, { n: 0 });
   broker.log('untimed', 0).append(['{"n":1}'], { each: { timestamp: -1 } });
 });
@@ -37,6 +39,8 @@ it.each<[string, string, object, string[]]>([
   ['matches without a range', 'cut', {}, []],
   ['a miss within what is left', 'cut', { ...since(12), ...MISS }, []],
   ['a miss at offsets that are left', 'cut', { filter_text: 'record.offset == 8 && n < 0' }, []],
+  ['an emptied partition beside one with older records', 'idle', { ...since(20), ...MISS }, []],
+  ['an emptied partition beside one without', 'idle', { ...since(-20), ...MISS }, ['records_deleted']],
   ['a miss on a whole topic', 'whole', MISS, []],
   ['a range before a whole topic', 'whole', { ...since(-60), ...MISS }, []],
   ['a range after the last record', 'whole', since(60), []],

@@ -18,6 +18,8 @@ import { type Problem, Refusal } from '../../core/error-codes.js';
 import { OUTAGE_PAUSE_MS } from '../../search/limits.js';
 import { remoteProblem } from './problem.js';
 
+const NEW_KEYS = "The service has restarted without continuation.keys, so the search can't go on. Start it again.";
+
 export type Reply = { readonly search: Search } & (
   | { readonly kind: 'record'; readonly record: SearchRecord }
   | { readonly kind: 'problem'; readonly frame: SearchProblem }
@@ -74,7 +76,12 @@ async function fill(queue: PassThrough, winnow: Winnow, options: SearchOptions, 
       hasBegun ||= search.progress !== undefined || search.partitions.length > 0;
       if (!hasBegun) throw new Refusal(problem);
       const nowMs = PROCESS_CLOCK.nowMs();
-      if (!isAway(thrown) || signal?.aborted === true || nowMs >= (lostAtMs ?? nowMs) + outageMsMax)
+      // Without a continuation it would begin anew, with ranges that end later. That is the same only from old to new.
+      const hasPlace =
+        search.progress !== undefined || repeats.isEmpty || (options.order !== 'newest' && options.latest !== true);
+      if (lostAtMs !== undefined && problem.field === '/continuation')
+        return void send({ kind: 'end', search, problem: { ...problem, detail: NEW_KEYS } });
+      if (!isAway(thrown) || !hasPlace || signal?.aborted === true || nowMs >= (lostAtMs ?? nowMs) + outageMsMax)
         return void send({ kind: 'end', search, problem });
       if (lostAtMs === undefined) send({ kind: 'waiting', search, problem });
       lostAtMs ??= nowMs;
@@ -96,6 +103,10 @@ function isAway(thrown: unknown): boolean {
 class Repeats {
   private sinceProgress: string[] = [];
   private readonly expected = new Set<string>();
+
+  get isEmpty(): boolean {
+    return this.sinceProgress.length + this.expected.size === 0;
+  }
 
   isNew(kind: string, { topic, partition, offset }: SearchRecord | SearchProblem): boolean {
     if (offset === undefined) return true;

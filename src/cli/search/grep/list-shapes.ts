@@ -118,7 +118,9 @@ function straysOf(lines: readonly ListLine[]): ListLine[] {
   const isUnlike = (text: string, at: number): boolean =>
     areIds && (3 * text.length < median || (!ID_MARK.test(text) && (at === 0 || !idLengths.has(text.length))));
   const areFew = texts.filter(isUnlike).length <= STRAY_LINES_MAX;
+  // `Duplicate key` above `deadlock detected` is one of several phrases.
+  const isHeader = HEADER.test(texts[0]!) && (areIds || !texts[0]!.includes(' '));
   const isStray = (text: string, at: number): boolean =>
-    FILLER.test(text) || (at === 0 && HEADER.test(text)) || (areFew && isUnlike(text, at));
+    FILLER.test(text) || (at === 0 && isHeader) || (areFew && isUnlike(text, at));
   return lines.filter((_, at) => isStray(texts[at]!, at));
 }

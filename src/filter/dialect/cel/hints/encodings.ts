@@ -6,7 +6,7 @@
 import { isUtf8 } from 'node:buffer';
 import { plainOf, unwrapped } from '../../../../codec/value.js';
 import { Fault } from '../../../../core/record/verdict.js';
-import type { Fix, Specimen, Suspect } from '../../../advice/hints.js';
+import type { Fix, Specimen, Suspect, Symptom } from '../../../advice/hints.js';
 import type { SearchInput } from '../../../term.js';
 import { SoughtText } from '../../../text/sought-text.js';
 import type { TermValue } from '../../../typed-values.js';
@@ -23,6 +23,20 @@ type Read = (text: string) => TermValue | undefined;
 /** A value, and how an expression names it. */
 type Part = readonly [field: string, value: TermValue];
 
+/** A test for a text that a part has in an encoding. Unless it is `found`, only other records may have it there. */
+interface Hidden {
+  readonly part: Part;
+  readonly what: string;
+  readonly test: string;
+  readonly evidence: 'found' | 'likely' | 'possible';
+}
+
+/** A sink's value is over a third of its line. A cursor or a token in an ordinary record is less. */
+const GUESSED_SHARE_MIN = 1 / 3;
+/** A key, a value and a header. */
+const GUESSED_FIELDS_MAX = 3;
+/** Random bytes don't have a text of this length. */
+const UNLIKELY_LENGTH = 6;
 /** Shorter texts than `{"id":1}` in base64 are mostly words. */
 const BASE64 = /^[A-Za-z\d+/]{6,}={0,2}$/;
 /** Fewer digits are in many bytes by chance. */
@@ -65,15 +79,21 @@ export function* keyFixes(record: Specimen, site: Site, key: TermValue, literals
   const isObject = plainOf(unwrapped(decoded)) instanceof Map;
   if (isObject && !record.mayQuote) return;
   const parts = [...partsIn(record, [isObject ? 'record.key' : 'decoded(record.key)', decoded])];
-  const rankOf = ([field, value]: Part): number =>
-    field.startsWith('record.key.schema.') ? 2 : Number(INTEGER.test(bytesOf(value).toString()) !== areIntegers);
+  // The sample seldom has the wanted key. But `ORD-7` looks more like `ORD-1400` than `acme` does.
+  const shapeOf = (text: string): string => text.replaceAll(/\d+/g, '0');
+  const wanted = textOf(literals[0]!) ?? '';
+  const rankOf = ([field, value]: Part): number => {
+    const text = bytesOf(value).toString();
+    if (field.startsWith('record.key.schema.')) return 4;
+    if (INTEGER.test(text) !== areIntegers) return 3;
+    return shapeOf(text) === shapeOf(wanted) ? 0 : text.length === wanted.length ? 1 : 2;
+  };
   for (const [field, value] of parts.toSorted((a, b) => rankOf(a) - rankOf(b)))
     yield* write(typeof value === 'string' ? field : `string(${field})`);
 }
 
 /** Looks at a record in which `search` has found nothing. `holds` tells whether a fix selects it. */
 export function ofSearch(record: Specimen, input: SearchInput, read: Read, holds: (test: string) => boolean): Sighting {
-  let guess: Sighting;
   const [payload, key, headers] = ['payload', 'record.key', 'headers'].map((root) => unlessFault(() => read(root)));
   const line = payload === undefined || record.isText ? record.payload : null;
   const roots = Object.entries({ payload: line ? undefined : payload, 'record.key': key, headers });
@@ -82,20 +102,28 @@ export function ofSearch(record: Specimen, input: SearchInput, read: Read, holds
     .filter(([, value]) => typeof value === 'string' && value.startsWith('{'))
     .slice(0, CELLS_MAX)
     .flatMap(([field]) => [...partsIn(record, [`json(${field})`, unlessFault(() => read(`json(${field})`)) ?? null])]);
-  if (line && hiddenIn(['payload', line], input)?.isFound === true) return ofBinaryPayload(read);
+  if (line && hiddenIn(['payload', line], input)?.evidence === 'found') return ofBinaryPayload(read);
   const cells = line ? cellsIn(line) : [];
-  for (const part of [...cells, ...parts, ...inJson]) {
-    const { what, test, isFound } = hiddenIn(part, input) ?? {};
-    if (test === undefined || test.length > FIX_LENGTH_MAX) continue;
-    const codec = cells.includes(part) && !record.isText ? ' with --codec text' : '';
+  const sightingOf = (hidden: readonly Hidden[], symptom: Symptom): Sighting => {
+    const test = hidden.map((one) => one.test).join(' || ');
+    const codec = cells.includes(hidden[0]!.part) && !record.isText ? ' with --codec text' : '';
     const others = input.texts.length > 1 ? ', and likewise for the other texts,' : '';
-    const advice = `${what}, so search for \`${test}\`${others}${codec}`.replace(/,$/, '');
-    const isWhole = isFound && codec === '' && others === '' && holds(test);
-    const fixes = [{ text: test, advice, condition: isWhole ? test : undefined }];
-    if (isFound) return { symptom: { stage: 1, start: 'a record has this text in another encoding' }, fixes };
-    guess ??= { symptom: { stage: 0, start: 'the text may be in another encoding', isGuess: true }, fixes };
-  }
-  return guess ?? { symptom: { stage: -1 } };
+    const advice = `${hidden[0]!.what}, so search for \`${test}\`${others}${codec}`.replace(/,$/, '');
+    const isWhole = !symptom.isGuess && codec === '' && others === '' && holds(test);
+    return { symptom, fixes: [{ text: test, advice, condition: isWhole ? test : undefined }] };
+  };
+  const hidden = [...cells, ...parts, ...inJson]
+    .flatMap((part) => hiddenIn(part, input) ?? [])
+    .filter(({ test }) => test.length <= FIX_LENGTH_MAX);
+  const found = hidden.find(({ evidence }) => evidence === 'found');
+  if (found) return sightingOf([found], { stage: 1, start: 'a record has this text in another encoding' });
+  const lengthOf = ({ part: [, value] }: Hidden): number => bytesOf(value).length;
+  const longest = hidden.toSorted((a, b) => lengthOf(b) - lengthOf(a)).slice(0, GUESSED_FIELDS_MAX);
+  const isLikely = (one: Hidden): boolean =>
+    one.evidence === 'likely' &&
+    (one.part[0] === 'record.key' || lengthOf(one) >= GUESSED_SHARE_MIN * (record.payload?.length ?? 0));
+  if (!longest.some(isLikely)) return { symptom: { stage: -1 } };
+  return sightingOf(longest, { stage: 0, start: 'the text may be in another encoding', isGuess: true });
 }
 
 /** No expression reads the bytes of a payload, so only the record's place finds it. */
@@ -112,43 +140,48 @@ function ofBinaryPayload(read: Read): Sighting {
 }
 
 /** Returns a test if the value has one of the texts in an encoding, or if others like it may. */
-function hiddenIn(
-  [field, value]: Part,
-  input: SearchInput,
-): { what: string; test: string; isFound: boolean } | undefined {
-  if (typeof value !== 'string' && !(value instanceof Uint8Array)) return undefined;
-  const { texts, ignoresCase } = input;
-  if (typeof value === 'string' && BASE64.test(value)) {
-    const bytes = Buffer.from(value, 'base64');
-    const isFound = SoughtText.of(input).isIn(bytes);
-    const [inner, isText] = [bytes.toString(), isUtf8(bytes) && !hasFrame(bytes)];
-    // Ids and hex digits are valid base64 too, but don't decode to these.
-    if (!(isText ? isFound || /^(?:\{"|\[\{).*[}\]]$/s.test(inner) : hasFrame(bytes))) return undefined;
-    const folded = (text: string): string =>
-      ignoresCase ? text.replaceAll(/[A-Z]+/g, (one) => one.toLowerCase()) : text;
-    const foldedInner = folded(inner);
-    const text = (isFound ? texts.find((one) => foldedInner.includes(folded(one))) : undefined) ?? texts[0]!;
-    const test = isText
-      ? `string(base64.decode(${field}))${ignoresCase ? '.lowerAscii()' : ''}.contains(${literalText(folded(text))})`
-      : `hex(base64.decode(${field})).contains("${Buffer.from(text).toString('hex')}")`;
-    return { what: `\`${field}\` is base64`, test, isFound };
-  }
-  if (typeof value === 'string' && !value.startsWith('\0')) return undefined;
+function hiddenIn(part: Part, input: SearchInput): Hidden | undefined {
+  const [field, value] = part;
+  if (typeof value === 'string' && BASE64.test(value)) return inBase64(part, input);
+  if (!(value instanceof Uint8Array) && !(typeof value === 'string' && value.startsWith('\0'))) return undefined;
+  const { texts } = input;
   const bytes = bytesOf(value);
   const integer = integerIn(bytes);
   const isFound = integer !== undefined && texts.includes(integer);
   // Many topics have a counter in a header, so only a key is worth a guess.
   const mayBeId = integer !== undefined && field === 'record.key' && bytes[0] === 0 && /^\d{1,18}$/.test(texts[0]!);
-  if (isFound || mayBeId)
-    return {
-      what: `\`${field}\` is a binary integer`,
-      test: `bigEndian(${field}) == ${isFound ? integer : texts[0]}`,
-      isFound,
-    };
+  if (isFound || mayBeId) {
+    const test = `bigEndian(${field}) == ${isFound ? integer : texts[0]}`;
+    return { part, what: `\`${field}\` is a binary integer`, test, evidence: isFound ? 'found' : 'likely' };
+  }
   // A UUID is often stored as its 16 bytes.
   const digits = texts[0]!.replaceAll('-', '').toLowerCase();
   if (!HEX.test(digits) || !bytes.includes(Buffer.from(digits, 'hex'))) return undefined;
-  return { what: `\`${field}\` is binary`, test: `hex(${field}).contains("${digits}")`, isFound: true };
+  return { part, what: `\`${field}\` is binary`, test: `hex(${field}).contains("${digits}")`, evidence: 'found' };
+}
+
+function inBase64(part: Part, input: SearchInput): Hidden | undefined {
+  const [field, value] = part;
+  const bytes = Buffer.from(value as string, 'base64');
+  const inner = bytes.toString();
+  const isText = isUtf8(bytes) && !hasFrame(bytes);
+  const patternOf = (text: string): string => text.replaceAll(/[$()*+.?[\\\]^{|}]/g, '\\$&');
+  const spellingOf = (text: string): string | undefined =>
+    new RegExp(patternOf(text), input.ignoresCase ? 'iu' : 'u').exec(inner)?.[0];
+  const own = SoughtText.of(input).isIn(bytes) ? input.texts.find(spellingOf) : undefined;
+  // Ids and hex digits are valid base64 too, but don't decode to any of these.
+  const isFound = own !== undefined && (isText || own.length >= UNLIKELY_LENGTH);
+  const isLikely = isText ? /^(?:\{"|\[\{).*[}\]]$/s.test(inner) : hasFrame(bytes);
+  if (!isFound && !isLikely && !/^[ -~]+$/.test(inner)) return undefined;
+  const text = own ?? input.texts[0]!;
+  const ofText = input.ignoresCase
+    ? `matches(${literalText(`(?i)${patternOf(text)}`)})`
+    : `contains(${literalText(text)})`;
+  const test = isText
+    ? `string(base64.decode(${field})).${ofText}`
+    : `hex(base64.decode(${field})).contains("${Buffer.from(spellingOf(text) ?? text).toString('hex')}")`;
+  const evidence = isFound || (own !== undefined && isLikely) ? 'found' : isLikely ? 'likely' : 'possible';
+  return { part, what: `\`${field}\` is base64`, test, evidence };
 }
 
 /** The values in a value, other than lists and objects. */
