@@ -20,6 +20,9 @@ import { remoteProblem } from './problem.js';
 
 const NEW_KEYS = "The service has restarted without continuation.keys, so the search can't go on. Start it again.";
 
+/** Replies in a row that are cut off without getting further. So many are no outage, but a fault, as of a proxy. */
+const FUTILE_REPLIES_MAX = 3;
+
 export type Reply = { readonly search: Search } & (
   | { readonly kind: 'record'; readonly record: SearchRecord }
   | { readonly kind: 'problem'; readonly frame: SearchProblem }
@@ -53,6 +56,7 @@ async function fill(queue: PassThrough, winnow: Winnow, options: SearchOptions, 
   const send = (reply: Reply): boolean => queue.write(reply);
   const repeats = new Repeats();
   let lostAtMs: number | undefined;
+  let futileReplies = 0;
   let hasBegun = false;
   for (let after: SearchProgress | undefined; ;) {
     const search: Search = winnow.search({
@@ -61,7 +65,10 @@ async function fill(queue: PassThrough, winnow: Winnow, options: SearchOptions, 
       ...(limit && { limit: limit - (after?.totals.matched ?? 0) }),
       onProblem: (frame) => void (repeats.isNew('problem', frame) && send({ kind: 'problem', search, frame })),
       onProgress: (progress) => {
-        lostAtMs = undefined;
+        if (options.follow === true || progress.totals.examined > (after?.totals.examined ?? 0)) {
+          lostAtMs = undefined;
+          futileReplies = 0;
+        }
         repeats.noteProgress();
         send({ kind: 'progress', search, progress });
       },
@@ -81,7 +88,9 @@ async function fill(queue: PassThrough, winnow: Winnow, options: SearchOptions, 
         search.progress !== undefined || repeats.isEmpty || (options.order !== 'newest' && options.latest !== true);
       if (lostAtMs !== undefined && problem.field === '/continuation')
         return void send({ kind: 'end', search, problem: { ...problem, detail: NEW_KEYS } });
-      if (!isAway(thrown) || !hasPlace || signal?.aborted === true || nowMs >= (lostAtMs ?? nowMs) + outageMsMax)
+      if (search.partitions.length > 0) futileReplies += 1;
+      const isInVain = futileReplies > FUTILE_REPLIES_MAX || nowMs >= (lostAtMs ?? nowMs) + outageMsMax;
+      if (!isAway(thrown) || !hasPlace || signal?.aborted === true || isInVain)
         return void send({ kind: 'end', search, problem });
       if (lostAtMs === undefined) send({ kind: 'waiting', search, problem });
       lostAtMs ??= nowMs;
