@@ -112,14 +112,15 @@ it('goes on with a window in the next task if its slice has ended', async () => 
   expect(end).toMatchObject({ isComplete: true, totals: { examined: 6000, matched: 2000 } });
 });
 
-it('runs no scan for a partition that is empty, or has only older records', async () => {
+it('skips partitions that are empty or have only older records, but for a look at the times in four', async () => {
   const scans = scansOf(stage);
   const empty = Array.from({ length: 100 }, () => new ModelPartition());
-  const log = stage.topic([...empty, ...partitionsOf(100)]);
+  const older = partitionsOf(100);
+  const log = stage.topic([...empty, ...older]);
   const { end } = await stage.search({ log, filter: cel('true'), sinceUs: 60e6, untilUs: 120e6 });
   expect(end).toMatchObject({ isComplete: true, totals: { examined: 0 } });
-  // The one scan only checks the filter.
-  expect([scans(), stage.fetchedBytes]).toEqual([1, 0]);
+  // One scan only checks the filter. Each look has such a scan too, and one of the partition's last batch.
+  expect([scans(), stage.fetchedBytes]).toEqual([1 + 4 * 2, 4 * older[0]!.batches.at(-1)!.bytes.length]);
 });
 
 it.each(ORDERS)('fetches little more for a short range than the look-ahead has to see (%s)', async (order) => {
