@@ -67,6 +67,10 @@ export async function peek(
   while (!isEnough(head)) {
     const value = (await source.next().catch((thrown: unknown) => void failures.push(thrown)))?.value;
     if (value === undefined) break;
+    if (head.length === 0) {
+      head = room = value;
+      continue;
+    }
     // Doubling keeps the copying linear, however small the parts are.
     if (head.length + value.length > room.length) room = Buffer.concat([head], 2 * head.length + value.length);
     head = room.subarray(0, head.length + value.copy(room, head.length));

@@ -11,6 +11,13 @@ export const GATHER_MS = 10;
 /** Bytes that are read or unpacked in one step, so that a small file that unpacks to terabytes takes no more memory. */
 export const STEP_BYTES = 256 * KIB;
 
+/** Up to this size, a file costs more to open than to search. So it is begun before its turn, and unpacked in one go. */
+export const SMALL_FILE_BYTES = 2048 * KIB;
+export const SMALL_UNPACKED_BYTES_MAX = 16_384 * KIB;
+
+/** Node has four threads to read and unpack them. With more workers, each gets one. */
+export const FILES_AHEAD = 4;
+
 /** How often a followed input is looked at. Polling also works on network and container mounts, which send no events. */
 export const FOLLOW_POLL_MS = 200;
 

@@ -137,6 +137,12 @@ export class InputList {
 
   private addNamed(name: string, options: ClusterArguments): void {
     if (/^https?:\/\//.test(name)) refuse('invalid_request', 'This is a web address. Pipe it in with curl -sN.');
+    if (/^(s3a?|gs|abfss?):\/\//.test(name))
+      refuse(
+        'invalid_request',
+        'Winnow reads no object store. Copy the prefix, as with `rclone copy --transfers 32 REMOTE:BUCKET/PREFIX FOLDER`, ' +
+          'and search that folder.',
+      );
     if (/^[\w.-]+:\d+(\/|$)/.test(name) && !existsSync(name))
       refuse('not_found', `There is no such file. For a broker, write kafka://${name}`);
     const advice = namedClusters(options).adviceOn(name);

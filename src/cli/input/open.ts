@@ -14,11 +14,13 @@ import { eachChunks } from './each-records.js';
 import { followed } from './follow.js';
 import { formOf, type FormQuestion } from './json-form.js';
 import { valueChunks, ValueSplitter } from './json-values.js';
+import { SMALL_FILE_BYTES } from './limits.js';
 import { type LineChunk, type LineChunks, lineChunks } from './lines.js';
 import { type Input, type InputPlace, SPOOL_STORE } from './list.js';
 import { withoutPrefixes } from './prefix.js';
 import { type InputArguments, segmentOf } from './segment-argument.js';
 import { headOfFile, MAGIC_BYTES, looksLikeText, refuseUnknown, wrappingOf } from './segment-format.js';
+import { unpackedWhole } from './small-file.js';
 import { withSpooled } from './spool.js';
 import { unpacked } from './unpack.js';
 import { fromUtf16 } from './utf16.js';
@@ -97,10 +99,14 @@ export async function readInput(
     }
     return;
   }
-  const [zeros, rest] = await pastZeros(unpacked(tracked(inSteps(bytesOf(path, signal)), reach)));
+  const isSmall = input.kind === 'file' && stored !== undefined && stored.length <= SMALL_FILE_BYTES;
+  const whole = isSmall && wrappingOf(stored) === 'gzip' ? await unpackedWhole(path) : undefined;
+  if (whole !== undefined) reach(stored!.length);
+  const [zeros, rest] = await pastZeros(whole ?? unpacked(tracked(inSteps(bytesOf(path, signal)), reach)));
   const [afterZeros, all] = await peek(rest, (bytes) => tellsKind(bytes, zeros));
   const head = headOf(afterZeros, zeros);
-  if (!isLog(head, afterZeros.subarray(0, HEAD_BYTES), options, reader)) return readChunks(all, zeros);
+  if (!isLog(head, afterZeros.subarray(0, HEAD_BYTES), options, reader))
+    return whole === undefined ? readChunks(all, zeros) : reader.lines(chunksOf(all, options, reader, zeros));
   // A shorter head is all there is, or the stream has failed, which the copying reports.
   if (head.length >= HEAD_BYTES && (options.format ?? recogniseFormat(head)) === undefined) refuseUnknown(head);
   refuseEach(options);

@@ -10,11 +10,15 @@
  *
  * For example, `winnow grep -c 'id == 7' a.jsonl kafka://host/orders` has two inputs. The first turns out to hold lines,
  * the second is a log, and each prints its own count.
+ *
+ * Invariant: a small file is opened, and its first chunk judged, while those before it are read. But until its *turn* it
+ * prints nothing, and changes nothing that inputs share.
  */
 import { problemOf } from '../../../core/error-codes.js';
 import { hidesFields } from '../../../core/options/filter-options.js';
 import { refuseEach } from '../../input/each-path.js';
 import { transactionNotes, unsealedHints } from '../../input/file-hints.js';
+import { SMALL_FILE_BYTES } from '../../input/limits.js';
 import type { LineChunk } from '../../input/lines.js';
 import { type Input, logOf, type InputPlace, type TopicInput } from '../../input/list.js';
 import { type InputReader, type PlainFile, readInput } from '../../input/open.js';
@@ -33,6 +37,9 @@ export class InputGrep implements InputReader {
   private readonly selection: Selection;
   private readonly lineReading: LineReading;
   private readonly logReading: LogReading;
+  private turn = Promise.resolve();
+  private hasTurn = false;
+  private isSkipped = false;
 
   constructor(run: GrepRun, input: Input | TopicInput) {
     this.run = run;
@@ -50,11 +57,20 @@ export class InputGrep implements InputReader {
     return this.logReading.waiting;
   }
 
-  async read(): Promise<void> {
+  /** `before` resolves once the inputs before it have ended. */
+  async read(before?: Promise<void>): Promise<void> {
     const { input, selection, reports } = this;
     const { options, limit, status } = this.run;
-    if (selection.isStopped || limit === 0) return;
-    status.begin(input);
+    if (limit === 0) return;
+    this.turn = Promise.resolve(before).then(() => {
+      this.hasTurn = true;
+      this.isSkipped = selection.isStopped;
+      if (!this.isSkipped) status.begin(input);
+    });
+    // The caller hears of a bug in an earlier input from that one.
+    this.turn.catch(() => undefined);
+    if (input.kind !== 'file' || input.bytes > SMALL_FILE_BYTES) await this.turn;
+    if (selection.isStopped) return this.turn;
     try {
       if (input.kind === 'topic') {
         refuseEach(options);
@@ -63,8 +79,11 @@ export class InputGrep implements InputReader {
         await readInput(input, options, this, selection.signal);
       }
     } catch (thrown) {
+      await this.turn;
       await selection.fail(thrown);
     }
+    await this.turn;
+    if (this.isSkipped) return;
     selection.stop();
     const mayBeSlip = input.kind === 'unreadable';
     const slip = mayBeSlip
@@ -82,11 +101,13 @@ export class InputGrep implements InputReader {
   // `readInput` calls the methods below, once it knows whether a file holds lines or a log.
 
   lines(chunks: AsyncIterable<LineChunk>, file?: PlainFile): Promise<void> {
-    return this.lineReading.read(chunks, file);
+    return this.lineReading.read(chunks, file, this.turn);
   }
 
   async log(place: InputPlace, { mayGrow, file }: Parameters<InputReader['log']>[1]): Promise<void> {
     const { options } = this.run;
+    await this.turn;
+    if (this.isSkipped) return;
     this.reports.open();
     try {
       await this.logReading.read(logOf(place), mayGrow && options.follow === true);
@@ -101,13 +122,17 @@ export class InputGrep implements InputReader {
       for (const note of await transactionNotes(file, 0, Infinity)) await this.note(note);
   }
 
-  readonly reach = (position: number): void => this.run.status.reachInFile(position);
+  readonly reach = (position: number): void => {
+    if (this.hasTurn) this.run.status.reachInFile(position);
+  };
 
-  note(text: string): Promise<void> {
-    return this.reports.whole.say(text);
+  async note(text: string): Promise<void> {
+    await this.turn;
+    if (!this.isSkipped) await this.reports.whole.say(text);
   }
 
-  passOver(thrown: unknown): Promise<void> {
+  async passOver(thrown: unknown): Promise<void> {
+    await this.turn;
     return this.lineReading.passOver(thrown);
   }
 }

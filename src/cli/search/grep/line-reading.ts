@@ -26,7 +26,7 @@ const NO_WAY_BACK =
   '--newest needs a Kafka or Iggy log, and this input can only be read from its start. ' +
   'For its last matches, leave out --newest and -m, and add | tail -n 20.';
 
-const NO_KEYS = '--latest needs the keys of a Kafka log, and this input has none.';
+const NO_KEYS = 'needs the keys of a Kafka log, and this input has none.';
 
 /** So many lines, or bytes, may be held while the first time is looked for. A banner has some dozen lines. */
 const BANNER_MAX = { lines: 1000, bytes: 1024 * 1024 };
@@ -46,12 +46,16 @@ export class LineReading {
     this.encoding = new EncodingWatch(run.question.wideWords, reports.whole);
   }
 
-  /** Is called again each time a followed file was rotated. */
-  async read(chunks: AsyncIterable<LineChunk>, file: PlainFile | undefined): Promise<void> {
+  /** Is called again each time a followed file was rotated. Before the input's `turn`, it only judges one chunk. */
+  async read(chunks: AsyncIterable<LineChunk>, file: PlainFile | undefined, turn: Promise<void>): Promise<void> {
     const { run, reports, turns } = this;
     const { options, question, columns, sample, workers, printer } = run;
     if (options.newest === true) refuse('invalid_request', NO_WAY_BACK);
-    if (options.latest === true) refuse('invalid_request', NO_KEYS);
+    if (options.latest === true) refuse('invalid_request', `--latest ${NO_KEYS}`);
+    if (options.key !== undefined) refuse('invalid_request', `--key ${NO_KEYS}`);
+    // The sample is of the first records, and a missing time gets a message.
+    if (!sample.isFull || run.timePath !== undefined) await turn;
+    if (this.selection.isStopped) return;
     if (reports.isOpen)
       await printer.message(`${reports.whole.origin.name}: the file was rotated; reading from its start`);
     reports.open();
@@ -62,7 +66,8 @@ export class LineReading {
         if (isFirst) this.noteKind(chunk);
         isFirst = false;
         if (!sample.isFull) await sampleLines(run, chunk);
-        turns.push(this.judge(chunk, turns.at(-1)));
+        turns.push(this.judge(chunk, turns.at(-1) ?? turn));
+        await turn;
         if (turns.length > workers) await turns.shift();
         if (this.selection.isStopped) break;
       }

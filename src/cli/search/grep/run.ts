@@ -5,10 +5,13 @@
  */
 import type { Winnow } from '../../../client/winnow.js';
 import { schemeOf } from '../../../config/remote-url.js';
+import { refuse } from '../../../core/error-codes.js';
 import { usableProcessors } from '../../../pool/processors.js';
 import { PATIENCE_MS } from '../../../pool/worker-demand.js';
+import { byteRateOf } from '../../admin/byte-rate.js';
 import { countOf, EXIT_TROUBLE, STANDARD_OUTPUT } from '../../command-output.js';
 import { localAdviser } from '../../faults.js';
+import { FILES_AHEAD } from '../../input/limits.js';
 import { InputList } from '../../input/list.js';
 import { brokerIn, topicOf } from '../../input/topic.js';
 import { type LocalDeps, withLocalEngine } from '../../local-engine.js';
@@ -56,12 +59,13 @@ export async function runGrep(
   const most = options.maxCount === undefined ? Infinity : countOf(options.maxCount, '--max-count');
   const remote = winnow && (await (await import('../../remote/grep.js')).remoteGrep(winnow, files, question));
   const list = new InputList(remote ? [] : files, options, { takesBrokers: true });
-  const { stores, brokers, registries } = list;
+  const { stores, registries } = list;
+  const brokers = withByteRate(list.brokers, options);
   const given = options.newest === true ? list.byTopic() : list.inputs;
   const hasTopic = given.some(({ kind }) => kind === 'topic');
-  const largest = given.reduce((bytes, input) => Math.max(bytes, input.kind === 'file' ? input.bytes : 0), 0);
+  const bytes = given.reduce((sum, input) => sum + (input.kind === 'file' ? unpackedBytesOf(input) : 0), 0);
   const bytesEach = isQuick(question) ? BYTES_PER_THREAD_IF_QUICK : BYTES_PER_THREAD;
-  const wanted = hasTopic ? Infinity : 1 + Math.floor(largest / bytesEach);
+  const wanted = hasTopic ? Infinity : 1 + Math.floor(bytes / bytesEach);
   const workers = Math.min(usableProcessors(), SCAN_THREADS_MAX, wanted);
   const deps: LocalDeps = remote ? {} : { ...schemaDepsOf(options), registries };
   const hashes = (filter.hash ?? []).length > 0;
@@ -114,7 +118,7 @@ export async function runGrep(
     const greps = inputs.map((input) => new InputGrep(run, input));
     status.unprinted = { tally: run.tally, waiting: () => greps.reduce((sum, one) => sum + one.waiting, 0) };
     if (options.follow === true) await Promise.all(greps.map((one) => one.read()));
-    else for (const one of greps) await one.read();
+    else await readInTurns(greps, Math.max(FILES_AHEAD, workers));
     status.unprinted = undefined;
     if (run.tally !== undefined) run.printer.tally(run.tally);
     await run.printer.flush();
@@ -123,6 +127,33 @@ export async function runGrep(
     if (run.outcome.hasTrouble && !(quiet && status.selected > 0)) return EXIT_TROUBLE;
     return status.selected > 0 ? 0 : 1;
   });
+}
+
+/** A guess. Lines of JSON pack to about an eighth. */
+function unpackedBytesOf({ name, bytes }: { readonly name: string; readonly bytes: number }): number {
+  return /\.(gz|zst)$/.test(name) ? 8 * bytes : bytes;
+}
+
+/** Begins each input while up to `ahead` of those before it haven't ended. */
+async function readInTurns(greps: readonly InputGrep[], ahead: number): Promise<void> {
+  const reads: Promise<void>[] = [];
+  for (const one of greps) {
+    const read = one.read(reads.at(-1));
+    // A failure passes down the turns, so one of the waits below meets it.
+    read.catch(() => undefined);
+    if (reads.push(read) > ahead) await reads.shift();
+  }
+  await reads.at(-1);
+}
+
+/** The flag takes the place of a URL's `byte_rate`. */
+function withByteRate(brokers: InputList['brokers'], options: GrepArguments): InputList['brokers'] {
+  const rate = byteRateOf(options.byteRate, '--byte-rate');
+  if (rate === undefined) return brokers;
+  const all = Object.entries(brokers);
+  if (all.length === 0)
+    refuse('invalid_request', '--byte-rate limits what is fetched from a broker, and no input is a topic.');
+  return Object.fromEntries(all.map(([name, settings]) => [name, { ...settings, byteRate: rate ?? undefined }]));
 }
 
 function stopText({ options, question, outcome, limit }: GrepRun): string {
