@@ -42,6 +42,8 @@ export interface KeyValues {
   packed(): PackedParts | undefined;
   /** Takes the range of the key. The headers must be valid. A key in Glue's frame counts, also without `glue://`. */
   namesSchema(start: number, end: number): boolean;
+  /** Returns the key's prefix and its schema, or null for JSON's. Undefined if it has none, or if a field is encrypted. */
+  prefixed(): { readonly prefix: Uint8Array; readonly schema: FamilySchema | null } | undefined;
 }
 
 /** Returns the distinct paths that the filters read inside keys, sorted. */
@@ -98,6 +100,15 @@ export function keyValues<Schema extends FamilySchema>(
       stored.reading.namesSchema(start, end) ||
       isLikelyGlueFrame(record.bytes, start, end) ||
       isCompressedKey(record.bytes, start, end),
+    prefixed(): ReturnType<KeyValues['prefixed']> {
+      const { bytes, marks, headersStart, headersEnd: end } = record;
+      const { names } = stored;
+      const start = (marks & MARK_KEY_LAST) === 0 ? end : deps.recordKeyStart(bytes, headersStart, end);
+      if (start === end || !names.readPrefix(bytes, start, end)) return undefined;
+      const schema = names.resolve(bytes);
+      if (typeof schema === 'number' || names.encryptedFields(schema, undefined) !== null) return undefined;
+      return { prefix: bytes.slice(start, names.datumStart), schema };
+    },
     isEncrypted: (value: ValueRead): boolean =>
       key.state === 'structured' && reader.reading.encrypted?.(value) !== undefined,
     load(): Reason {

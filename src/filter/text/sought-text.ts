@@ -25,6 +25,8 @@ const PREPARED = new WeakMap<Sought, SoughtText>();
 export class SoughtText {
   /** False if no number, time or duration contains a text, so that they needn't be printed. */
   readonly mayBeInNumber: boolean;
+  /** A printed number has a text only in a run of at least this many digits. It is 0 if a text may span a point or a sign. */
+  readonly digitsMin: number;
   readonly #ignoresCase: boolean;
   readonly #search: Search;
   /** No shorter subject has a text. Most values are short, so this spares most searches. */
@@ -45,9 +47,13 @@ export class SoughtText {
     this.#ignoresCase = ignoresCase;
     this.#bytesMin = lengths.reduce((least, length) => Math.min(least, length));
     this.#search = searchOf(literals, ignoresCase ? LOWER_ASCII : SAME_BYTES)!;
-    this.mayBeInNumber =
-      literals.some((literal) => /^[-+.:\det]*[sz]?$/i.test(literal.toString())) ||
-      this.isIn(Buffer.from('NaN -Infinity'));
+    const numeric = literals.map(String).filter((literal) => /^[-+.:\det]*[sz]?$/i.test(literal));
+    const isInWord = this.isIn(Buffer.from('NaN -Infinity'));
+    this.mayBeInNumber = numeric.length > 0 || isInWord;
+    this.digitsMin = numeric.reduce(
+      (least, one) => Math.min(least, /^\d+$/.test(one) ? one.length : 0),
+      isInWord ? 0 : Infinity,
+    );
     this.#uuidBytes = searchOf(texts.flatMap((text) => uuidBytes(text) ?? []));
     this.#loweredUuids = searchOf(texts.filter((text) => /[A-F]/.test(text) && uuidBytes(text)).map(withoutCase));
   }

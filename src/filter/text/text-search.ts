@@ -1,5 +1,5 @@
 /**
- * Searches bytes for a literal in linear time (Knuth–Morris–Pratt). It makes at most two comparisons per byte of the
+ * Searches bytes for a literal in linear time (Knuth–Morris–Pratt). It makes at most three comparisons per byte of the
  * subject, so crafted input can't make it slow.
  *
  * Each byte of the subject is mapped through a fold table first. The literal must already be folded by the same table.
@@ -16,11 +16,14 @@ export class LiteralSearch {
   readonly #fold: Uint8Array;
   /** For each length of a partial match: how much of it survives when the next byte does not fit. */
   readonly #shorter: Int32Array;
+  /** One bit for each byte that the literal has. */
+  readonly #has = new Int32Array(8);
 
   constructor(literal: Uint8Array, fold: Uint8Array) {
     this.#literal = literal;
     this.#fold = fold;
     this.#shorter = new Int32Array(literal.length + 1);
+    for (const byte of literal) this.#has[byte >> 5]! |= 1 << byte;
     for (let i = 1, matched = 0; i < literal.length; i++) {
       while (matched > 0 && literal[i] !== literal[matched]) matched = this.#shorter[matched]!;
       if (literal[i] === literal[matched]) matched++;
@@ -38,6 +41,7 @@ export class LiteralSearch {
     const literal = this.#literal;
     const fold = this.#fold;
     const shorter = this.#shorter;
+    const has = this.#has;
     const length = literal.length;
     if (length === 0) return start;
     const first = literal[0]!;
@@ -45,6 +49,13 @@ export class LiteralSearch {
     for (let i = start; i < end; i++) {
       const byte = fold[bytes[i]!]!;
       if (matched === 0) {
+        if (i + length > end) return -1;
+        // No occurrence can cover a byte that the literal lacks.
+        const last = fold[bytes[i + length - 1]!]!;
+        if ((has[last >> 5]! & (1 << last)) === 0) {
+          i += length - 1;
+          continue;
+        }
         if (byte !== first) continue;
       } else {
         while (matched > 0 && byte !== literal[matched]) matched = shorter[matched]!;

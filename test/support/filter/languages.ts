@@ -6,11 +6,17 @@ import type { LoweredFilter } from '../../../src/filter/ir.js';
 import { cachedRegexEngine } from './regex-engine.js';
 
 /** Compiles a filter under the defaults of its language but for `filterOptions`. */
-export function loweredIn(dialect: string, text: string, filterOptions: Partial<FilterOptions> = {}): LoweredFilter {
+export function loweredIn(
+  dialect: string,
+  text: string,
+  filterOptions: Partial<FilterOptions> = {},
+  takesTextList = false,
+): LoweredFilter {
   const rules = DIALECTS.get(dialect)!.filterOptions;
   return compileFilter(dialect, text, {
     strict: false,
     regex: cachedRegexEngine,
+    takesTextList,
     ...(rules === null ? {} : { filterOptions: { ...optionDefaults(rules), ...filterOptions } }),
   }).lowered;
 }

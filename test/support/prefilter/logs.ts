@@ -73,7 +73,12 @@ export function randomLog(random: Seeded, theme: Theme, codec: PayloadCodec): Ra
       ? glueProducer(random, ownCodec())
       : randomProducer(random, ownCodec(), hasRegistry && !isGlue),
   );
-  const writer = new RecordWriter(random, theme, format);
+  const writer = new RecordWriter(
+    random,
+    theme,
+    format,
+    hasFolder && random.chance(0.4) ? random.pick(KEY_WRITERS) : undefined,
+  );
   const dull = Array.from({ length: DULL_RECORDS }, () => writer.record(random.pick(producers), false));
   // Few faults let a filter that stops at one get far.
   const faultShare = random.pick([0, 0.02, 0.3]);
@@ -115,14 +120,24 @@ function glueProducer(random: Seeded, codec: Producer['codec']): Producer {
 /** One names an unknown schema, and one is too deep. */
 const BAD_KEYS = [Buffer.of(0, 0, 0, 0, SCHEMA_IDS.unknown, 0), Buffer.from('{"a":'.repeat(130))];
 
+/** The producers of keys that name a schema. In the coded ones, the text is an enum. */
+const KEY_WRITERS = (['avro', 'protobuf'] as const).flatMap((codec) =>
+  [false, false, true].map((isCoded): Producer => {
+    const id = SCHEMA_IDS[codec === 'avro' && isCoded ? 'codedAvro' : codec];
+    return { codec, naming: 'prefix', isCoded, id, contentType: undefined };
+  }),
+);
+
 type Header = NonNullable<LogRecord['headers']>[number];
 
 class RecordWriter {
   private readonly random: Seeded;
   private readonly theme: Theme;
   private readonly format: SegmentFormat;
+  private readonly keyWriter: Producer | undefined;
 
-  constructor(random: Seeded, theme: Theme, format: SegmentFormat) {
+  constructor(random: Seeded, theme: Theme, format: SegmentFormat, keyWriter: Producer | undefined) {
+    this.keyWriter = keyWriter;
     this.random = random;
     this.theme = theme;
     this.format = format;
@@ -142,6 +157,12 @@ class RecordWriter {
     if (isBeside || random.chance(0.3)) headers.unshift(['unit', Buffer.from(text() || 'z').subarray(0, 255)]);
     if (isBeside && random.chance(0.3)) headers.push(['count', random.pick([17, 117])]);
     if (this.format !== 'kafka' || (!isBeside && random.chance(0.5))) return { payload, headers };
+    if (this.keyWriter !== undefined && random.chance(0.8)) {
+      const { codec, isCoded } = this.keyWriter;
+      const members = new Members({ a: isBeside ? nearText(random, theme) : dullText(random) });
+      const datum = new PayloadWriter(random, isBeside)[codec as 'avro' | 'protobuf'](members, isCoded);
+      return { payload, headers, key: Buffer.concat([nameOf(this.keyWriter)[0], datum]) };
+    }
     if (!isBeside || random.chance(0.4)) return { payload, headers, key: Buffer.from(text()) };
     const writer = new PayloadWriter(random, true);
     const key = new Members({ a: nearText(random, theme) });

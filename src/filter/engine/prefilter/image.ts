@@ -1,8 +1,12 @@
 /** Writes what the kernel's prefilter reads. `workers/kernel/prefilter/` has the layouts. */
 import type { SchemaFamily } from '../../../codec/value.js';
+import { KEY_PREFIXES_MAX } from './limits.js';
 import { type Encoding, hidersOf, type Probe } from './probes.js';
 
-const HEAD_BYTES = 32;
+const KEY_PREFIXES = 32;
+const KEY_PREFIX_BYTES = 32;
+export const KEY_PREFIX_BYTES_MAX = KEY_PREFIX_BYTES - 1;
+const HEAD_BYTES = KEY_PREFIXES + KEY_PREFIXES_MAX * KEY_PREFIX_BYTES;
 const FORMAT_BYTES = 392;
 const PREFIX = 56;
 const NAMES = 136;
@@ -41,7 +45,12 @@ export interface ApprovedFormat {
   readonly schema?: { readonly family: SchemaFamily; readonly index: number } | undefined;
 }
 
-export function prefilterImage(head: PrefilterHead, approved: readonly ApprovedFormat[]): Uint8Array {
+/** A key behind one of the `keyPrefixes` is searched as its bytes. */
+export function prefilterImage(
+  head: PrefilterHead,
+  approved: readonly ApprovedFormat[],
+  keyPrefixes: readonly Uint8Array[] = [],
+): Uint8Array {
   let length = HEAD_BYTES + approved.length * FORMAT_BYTES;
   const places = new Map<Uint8Array | undefined, number>();
   for (const clause of new Set([
@@ -57,6 +66,9 @@ export function prefilterImage(head: PrefilterHead, approved: readonly ApprovedF
   for (const [clause, place] of places) image.set(clause!, place);
   const { depthMax, payloadBytesMax, headerBytesMax, headerClause, numberLengthMin } = head;
   words.set([approved.length, depthMax, payloadBytesMax, headerBytesMax, placeOf(headerClause), numberLengthMin]);
+  words[6] = keyPrefixes.length;
+  for (const [at, prefix] of keyPrefixes.entries())
+    image.set([prefix.length, ...prefix], KEY_PREFIXES + at * KEY_PREFIX_BYTES);
   // The kernel takes the first that fits, and a payload format without a prefix may fit all.
   const ordered = approved.toSorted((one, other) => other.prefix.length - one.prefix.length);
   for (const [index, { names, prefix, allows, clauses, schema }] of ordered.entries()) {

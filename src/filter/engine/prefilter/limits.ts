@@ -6,6 +6,9 @@ export const PROBES_MAX = 64;
 /** The kernel tries payload formats one by one. A log rarely mixes more schemas, and the others are merely parsed. */
 export const FORMATS_MAX = 16;
 
+/** A topic's keys have one schema, or a few versions of it. Keys with others are merely decoded. */
+export const KEY_PREFIXES_MAX = 8;
+
 /** Of one filter. Two are used, and each of the others costs a search of the sample. */
 export const CLAUSES_MAX = 6;
 
