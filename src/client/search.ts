@@ -28,7 +28,7 @@ export type SearchSummary = Omit<SearchFrame<'end'>, 'frame' | 'stop'> & {
 };
 
 type Log = 'source' | 'topics' | 'store' | 'broker' | 'isolation' | 'partitions';
-type Range = 'invert' | 'order' | 'offsets' | 'read_to_end' | 'follow' | 'latest' | 'limit' | 'continuation';
+type Range = 'invert' | 'order' | 'offsets' | 'read_to_end' | 'follow' | 'key' | 'latest' | 'limit' | 'continuation';
 type Result = 'select' | 'count_by' | 'every_ms' | 'count_each' | 'histogram' | 'max_value_bytes' | 'raw' | 'pad_times';
 type Budgets = 'max_examined' | 'max_examined_bytes' | 'deadline_ms';
 
@@ -60,7 +60,7 @@ export class SearchIncompleteError extends WinnowError {
 
 /** Iterate it once. Leaving the loop cancels the search. */
 export class Search implements AsyncIterable<SearchRecord> {
-  /** About the filter, and with `latest` about the keys. They are there before the first record. */
+  /** Those about the filter and `latest` are there before the first record. The end may add what it couldn't have found. */
   warnings: readonly Warning[] = [];
   /** Those that `topics` stood for when the latest request began. They are there before the first record. */
   topics: NonNullable<SearchFrame<'begin'>['topics']> = [];

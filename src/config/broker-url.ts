@@ -14,9 +14,10 @@
  */
 import { isAbsolute } from 'node:path';
 import type { Destination } from '../core/destination.js';
+import { BYTE_RATE_MIN } from '../core/limits/catalog-limits.js';
 import { isLoopback } from '../core/loopback.js';
 import { readRegion, REGION_RULE, regionOfMskHost } from './aws-region.js';
-import { absolutePath, type SettingFault } from './setting.js';
+import { absolutePath, readSize, type SettingFault } from './setting.js';
 import { TLS_USES, type TlsSettings } from './tls-settings.js';
 
 export const SASL_MECHANISMS = ['plain', 'scram-sha-256', 'scram-sha-512', 'oauthbearer', 'aws-iam'] as const;
@@ -34,6 +35,8 @@ export interface BrokerSettings {
   /** For Winnow's own requests. The default is `winnow`. */
   readonly clientId?: string;
   readonly connectTo?: readonly Detour[];
+  /** The most bytes a second that searches fetch. */
+  readonly byteRate?: number | undefined;
 }
 
 /** A broker that is reached at another address than it advertises, as behind Docker or a forwarded port. */
@@ -100,7 +103,7 @@ const FILE_OPTIONS: readonly string[] = [...TLS_USES, 'token_file', 'assertion_f
 const FORM_OPTIONS = ['scope', 'audience'];
 export const TOKEN_SOURCE_OPTIONS = ['token_url', 'token_file', 'assertion_file', ...FORM_OPTIONS];
 const TOKEN_OPTIONS = [...TOKEN_SOURCE_OPTIONS, 'extensions'];
-const OPTIONS = ['sasl', ...TLS_USES, ...TOKEN_OPTIONS, 'region', 'client_id', 'connect_to'];
+const OPTIONS = ['sasl', ...TLS_USES, ...TOKEN_OPTIONS, 'region', 'client_id', 'connect_to', 'byte_rate'];
 /** Every request carries the id. This is room enough for the zone and other hints that some brokers take from it. */
 const CLIENT_ID_CHARS_MAX = 1024;
 /** RFC 7628 allows only letters in a name, and `auth` is the token's. */
@@ -123,6 +126,8 @@ export function readBrokerUrl(url: string): BrokerSettings | SettingFault {
   const clientId = options.get('client_id');
   if (clientId !== null && (clientId === '' || clientId.length > CLIENT_ID_CHARS_MAX))
     return { fault: `client_id must have 1 to ${CLIENT_ID_CHARS_MAX} characters` };
+  const rate = readByteRate(options);
+  if ('fault' in rate) return rate;
   const isLocal = addresses.every((address) => isLoopback(destinationOf(address, { connectTo }).host));
   const exposed = login && tls === undefined && !isLocal && optionNeedingTls(login);
   if (exposed) {
@@ -138,7 +143,15 @@ export function readBrokerUrl(url: string): BrokerSettings | SettingFault {
     ...(login === undefined ? {} : { login }),
     ...(clientId === null ? {} : { clientId }),
     ...(connectTo.length === 0 ? {} : { connectTo }),
+    ...rate,
   };
+}
+
+export function readByteRate(options: URLSearchParams): Pick<BrokerSettings, 'byteRate'> | SettingFault {
+  if (!options.has('byte_rate')) return {};
+  const byteRate = readSize(options.get('byte_rate')) ?? 0;
+  const fault = `byte_rate must be a size such as 20MiB, of at least ${BYTE_RATE_MIN} bytes a second`;
+  return byteRate >= BYTE_RATE_MIN ? { byteRate } : { fault };
 }
 
 /** Applies `connect_to`. The URL itself may name a broker by either of its addresses. */

@@ -7,7 +7,7 @@
  *
  * Invariant: error messages never repeat the URL, which may contain a password or a token.
  */
-import { type BrokerAddress, readAddress, readUser, splitUrl } from './broker-url.js';
+import { type BrokerAddress, readAddress, readByteRate, readUser, splitUrl } from './broker-url.js';
 import type { SettingFault } from './setting.js';
 import type { TlsSettings } from './tls-settings.js';
 
@@ -24,13 +24,15 @@ export interface IggySettings {
     | { readonly tokenFile: string };
   /** The server encrypts its records at rest. */
   readonly isEncrypted?: true;
+  /** The most bytes a second that searches fetch. */
+  readonly byteRate?: number | undefined;
 }
 
 const FORM = 'iggy://USER:PASSWORD@HOST:PORT or iggys://HOST:PORT?token_file=FILE';
 const PORT = 8090;
 
 export function readIggyUrl(url: string): IggySettings | SettingFault {
-  const parts = splitUrl(url, 'iggy', FORM, ['ca', 'token', 'token_file', 'encrypted']);
+  const parts = splitUrl(url, 'iggy', FORM, ['ca', 'token', 'token_file', 'encrypted', 'byte_rate']);
   if ('fault' in parts) return parts;
   const { userInfo, hosts, options, tls, advice } = parts;
   const read = hosts.split(',').map((text) => readAddress(text, 1, PORT));
@@ -51,8 +53,10 @@ export function readIggyUrl(url: string): IggySettings | SettingFault {
       ? { token: token.replaceAll(' ', '+') }
       : { tokenFile: tokenFile! };
   if ('fault' in login) return login;
+  const rate = readByteRate(options);
+  if ('fault' in rate) return rate;
   const nodes = { address, ...(spares.length > 0 && { spares }) };
-  return { ...nodes, ...(tls && { tls }), login, ...(isEncrypted && { isEncrypted }) };
+  return { ...nodes, ...(tls && { tls }), login, ...(isEncrypted && { isEncrypted }), ...rate };
 }
 
 export function addressesOf({ address, spares = [] }: IggySettings): BrokerAddress[] {

@@ -41,8 +41,15 @@ export class IggyLog extends IggyServer implements RemoteLog {
     return new IggyOffsetLookup(this, signal);
   }
 
-  open({ stream, topic }: TopicName, partition: number, signal: AbortSignal): Promise<IggyPartition> {
-    return IggyPartition.open(this, { stream, topic, partition }, signal);
+  async open(
+    { stream, topic }: TopicName,
+    partition: number,
+    signal: AbortSignal,
+    isOfSearch?: boolean,
+  ): Promise<IggyPartition> {
+    const opened = await IggyPartition.open(this, { stream, topic, partition }, signal);
+    opened.byteRate = isOfSearch === true ? this.byteRate : undefined;
+    return opened;
   }
 
   async storage(topics: readonly TopicName[], until: AbortSignal): Promise<Storage[]> {

@@ -41,6 +41,8 @@ const UNFLUSHED_MAX = { records: 1024, bytes: 1024 * 1024 };
 type Found = Polled & { readonly end: number; readonly isAfterGap?: true };
 
 export class IggyPartition implements RemotePartition {
+  /** What its reads count against. */
+  byteRate: IggyServer['byteRate'];
   readonly #server: IggyServer;
   readonly #place: PolledPartition;
   /** The end that the server told last. */
@@ -117,6 +119,7 @@ export class IggyPartition implements RemotePartition {
     return this.#server.settled(signal, async () => {
       const found = await this.#records(fromOffset, bytesMax, signal);
       const { first, whole, end } = found;
+      this.byteRate?.count(whole?.bytes.length ?? 0);
       await this.#checkSameLog();
       await this.#checkLeftovers(found);
       if (fromOffset > end)

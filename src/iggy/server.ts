@@ -31,7 +31,7 @@ export class IggyServer extends Retries {
 
   /** Doesn't connect yet. Refuses if a file or the login can't be used. */
   constructor(name: string, settings: IggySettings) {
-    super(name);
+    super(name, settings.byteRate);
     this.settings = settings;
     this.#tls = settings.tls && followedTls(`Broker ${name}`, settings.tls);
     this.#given = addressesOf(settings).map((address) => new IggyNode(address, this.#connect));

@@ -1,4 +1,4 @@
-/** What a worker does for the two passes of a search for each key's latest record (`search/latest/latest.ts`). */
+/** What a worker does for a search by key, and for the two passes of one for each key's latest record (`search/latest/`). */
 import { refuse } from '../core/error-codes.js';
 import { MARK_KEY_LAST, MARK_NULL_PAYLOAD } from '../core/record/record-marks.js';
 import { copyChunk } from '../segment/copy-chunk.js';
@@ -46,6 +46,26 @@ export class KeyCollector {
       offsets: new Float64Array(this.#offsets),
       keyless: this.#keyless,
     };
+  }
+}
+
+/** Tells the records that have one key from the others. */
+export class KeyTest {
+  readonly #key: Uint8Array;
+
+  /** Refuses a format that has no keys. */
+  constructor(key: string, format: FrameFormat) {
+    if (format !== 'kafka') refuse('invalid_request', "Only Kafka's records have keys.", { field: '/key' });
+    this.#key = Buffer.from(key);
+  }
+
+  holds(bytes: Uint8Array, headersStart: number, headersEnd: number, marks: number): boolean {
+    const key = this.#key;
+    const start = headersEnd - key.length;
+    if ((marks & MARK_KEY_LAST) === 0 || start < headersStart) return false;
+    // Keys mostly differ at their ends.
+    for (let at = key.length - 1; at >= 0; at--) if (bytes[start + at] !== key[at]) return false;
+    return recordKeyStart(bytes, headersStart, headersEnd) === start;
   }
 }
 

@@ -1,6 +1,6 @@
 /**
- * Wraps the program of a scan that belongs to a search (`search/`). It rejects the records outside the search's times
- * or offsets, inverts the verdicts on the others if asked to, and notes the times of all. Other scans don't run through
+ * Wraps the program of a scan that belongs to a search (`search/`). It rejects the records outside the search's times,
+ * offsets or key, inverts the verdicts on the others if asked to, and notes the times of all. Other scans don't run through
  * it, so they pay nothing for that.
  */
 import { Histogram } from '../core/histogram.js';
@@ -11,7 +11,7 @@ import type { Program } from '../filter/engine/program.js';
 import type { LogEntry } from '../filter/engine/record.js';
 import type { FrameFormat } from '../segment/formats.js';
 import type { CompiledFilterEntry } from './compile/compile.js';
-import { KeyCollector, OffsetMask } from './latest.js';
+import { KeyCollector, KeyTest, OffsetMask } from './latest.js';
 import type { SearchSpec } from './plan/spec.js';
 import { type ExaminedTimes, RUN_RECORDS } from './task.js';
 
@@ -28,6 +28,7 @@ export class SearchProgram implements Program {
   readonly #untilUs: number;
   readonly #histogram: Histogram | undefined;
   readonly #keys: KeyCollector | undefined;
+  readonly #key: KeyTest | undefined;
   readonly #mask: OffsetMask | undefined;
   /** True if a record from `sinceUs` on changes nothing but its run. */
   readonly #needsOnlyRuns: boolean;
@@ -48,6 +49,7 @@ export class SearchProgram implements Program {
     this.#untilUs = untilUs;
     this.#histogram = bucketUs === undefined ? undefined : new Histogram(bucketUs);
     this.#keys = readsOnlyKeys === true ? new KeyCollector(format) : undefined;
+    this.#key = spec.onlyKey === undefined ? undefined : new KeyTest(spec.onlyKey, format);
     this.#mask = onlyOffsets && new OffsetMask(onlyOffsets);
     this.#needsOnlyRuns =
       bucketUs === undefined && untilUs === Infinity && !this.#readsOnlyTimes && onlyOffsets === undefined;
@@ -99,7 +101,8 @@ export class SearchProgram implements Program {
     this.#judged = this.#isInside() ? 1 : 0;
     if (this.#judged === 0) return;
     this.#keys?.add(bytes, headersStart, headersEnd, marks ?? 0, record.offset);
-    if (this.#keys !== undefined || this.#mask?.has(record.offset) === false) this.#judged = 0;
+    const isOther = this.#key?.holds(bytes, headersStart, headersEnd, marks ?? 0) === false;
+    if (this.#keys !== undefined || isOther || this.#mask?.has(record.offset) === false) this.#judged = 0;
     else this.#program.begin(bytes, payloadStart, payloadEnd, headersStart, headersEnd, marks, entry);
   }
 
@@ -145,7 +148,7 @@ export class SearchProgram implements Program {
 
   /** True if it needs the bytes of records that the filter would rule out. */
   get #needsEveryRecord(): boolean {
-    return this.#isInverted || this.#keys !== undefined;
+    return this.#isInverted || this.#keys !== undefined || this.#key !== undefined;
   }
 
   #rejectedRows(frames: FrameTable, bytes: Uint8Array, from: number, end: number): number {

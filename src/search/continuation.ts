@@ -12,10 +12,11 @@ import { refuse } from '../core/error-codes.js';
 import { readSearchToken, writeSearchToken } from '../wire/continuation.js';
 import { Cursor, type SavedCursor } from './cursor/cursor.js';
 import type { KeySpread } from './latest/seen-keys.js';
-import { isLossTold, type TopicCursors } from './miss-warnings.js';
+import { isLossTold } from './miss-warnings.js';
+import type { Partitions } from './partitions.js';
 import { replyOf, type SearchQuery } from './query.js';
 import type { TimeRange } from './ranges.js';
-import type { Loss, SearchedTopic } from './searched-topic.js';
+import type { KeyChoice, Loss, SearchedTopic } from './searched-topic.js';
 
 export const CONTINUATION_FIELD = '/continuation';
 
@@ -32,11 +33,12 @@ export interface SavedTopic {
   /** 0.4.0 leaves it out, so the keys are then compared again. */
   readonly keySpread?: KeySpread | undefined;
   readonly loss?: Loss | undefined;
+  readonly keyChoice?: KeyChoice | undefined;
   /** None if its partitions aren't known. */
   readonly rows: readonly SavedCursor[];
 }
 
-type OwnMembers = Pick<SavedTopic, 'view' | 'keySpread' | 'loss' | 'rows'>;
+type OwnMembers = Pick<SavedTopic, 'view' | 'keySpread' | 'loss' | 'keyChoice' | 'rows'>;
 
 type Saved = Omit<SearchPlace<never>, 'topics'> & { readonly binding: string } & (
     | OwnMembers
@@ -46,7 +48,7 @@ type Saved = Omit<SearchPlace<never>, 'topics'> & { readonly binding: string } &
 export function writePlace(
   keys: readonly Uint8Array[],
   query: SearchQuery,
-  { topics: read, ...place }: SearchPlace<TopicCursors>,
+  { topics: read, ...place }: SearchPlace<Partitions>,
 ): string {
   const topics = read.map((one) => savedTopicOf(one, isLossTold(place.sinceUs, one.topic)));
   const own = query.topics === undefined ? ownMembersOf(topics[0]!) : ({ version: 2, topics } as const);
@@ -54,16 +56,23 @@ export function writePlace(
   return writeSearchToken(keys[0]!, deflateRawSync(JSON.stringify(saved), { level: 1 }));
 }
 
-function ownMembersOf({ view, keySpread, loss, rows }: OwnMembers): OwnMembers {
-  return { view, keySpread, loss, rows };
+function ownMembersOf({ view, keySpread, loss, keyChoice, rows }: OwnMembers): OwnMembers {
+  return { view, keySpread, loss, keyChoice, rows };
 }
 
-function savedTopicOf(
-  { topic: { name, isNew, place, keySpread, loss }, cursors }: TopicCursors,
-  keepsLoss: boolean,
-): SavedTopic {
-  const rows = cursors.map((cursor) => cursor.save());
-  return { name, ...(isNew && { isNew }), view: place.view?.version, keySpread, ...(keepsLoss && { loss }), rows };
+function savedTopicOf({ topic, allCursors }: Partitions, keepsLoss: boolean): SavedTopic {
+  const { name, isNew, place, keySpread, loss, hasMatch } = topic;
+  const rows = allCursors.map((cursor) => cursor.save());
+  const keyChoice = topic.keyChoice && { ...topic.keyChoice, ...(hasMatch && { hasMatch }) };
+  return {
+    name,
+    ...(isNew && { isNew }),
+    view: place.view?.version,
+    keySpread,
+    ...(keepsLoss && { loss }),
+    keyChoice,
+    rows,
+  };
 }
 
 /** Throws `invalid_request` for a token that we didn't sign, and `conflict` for that of another search. */
@@ -97,6 +106,7 @@ function bindingOf(query: SearchQuery): string {
   const place = [log.store, log.broker, log.isolation ?? 'committed', partitions, offsets?.start, offsets?.end];
   const kind = [order, isInverted, replyOf(query) === 'count', ...(query.readsToEnd === true ? ['to_end'] : [])];
   if (query.latest === true) kind.push('latest');
+  if (query.key !== undefined) kind.push(`key ${query.key}`);
   if (query.countBy !== undefined) kind.push(JSON.stringify(query.countBy.rows));
   const names = query.topics === undefined ? [] : [query.topics.names.toSorted()];
   return domainDigest('winnow.search', JSON.stringify([place, ...names, ...kind]));

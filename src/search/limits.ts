@@ -25,13 +25,17 @@ export const WINDOW_GROWTH = 4;
 /** A search without a limit reads its whole range, so small windows would spare it nothing. */
 export const WINDOW_GROWTH_WITHOUT_LIMIT = 64;
 
-/**
- * The bounds of a search's largest fetch, and what it begins with. With TASKS_AT_ONCE of the largest under way, a round
- * trip of 20 ms allows 1.6 GB/s.
- */
+/** The bounds of a search's largest fetch, and what it begins with. TASKS_AT_ONCE times that may be under way. */
 export const FETCH_BYTES_MIN = MIB / 4;
 export const FETCH_BYTES_FIRST = 2 * MIB;
 export const FETCH_BYTES_MAX = 8 * MIB;
+
+/** From a distant broker, the same bytes come in fetches of these sizes, so that they can fill many connections. */
+export const DISTANT_FETCH_BYTES_MIN = MIB / 2;
+export const DISTANT_FETCH_BYTES_MAX = MIB;
+
+/** A search with a limit that has read this much without a match will probably read on, so it may fetch ahead. */
+export const READ_IN_VAIN_BYTES = MIB / 2;
 
 /**
  * A fetch is sized to take at most this long at the pace of the last one, with its wait behind others. So a slow link

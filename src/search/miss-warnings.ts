@@ -7,6 +7,7 @@ import { asRefusal } from '../core/error-codes.js';
 import { timestampOf } from '../scan/pages/plain-page.js';
 import { expressionEntry } from '../scan/plan/expression-entry.js';
 import type { Warning } from '../wire/warnings.js';
+import { keyMissWarnings } from './by-key/choice-warnings.js';
 import type { Cursor } from './cursor/cursor.js';
 import { namesOf } from './latest/key-warnings.js';
 import type { InnerSearch, SearchEnd, SearchQuery } from './query.js';
@@ -36,18 +37,29 @@ export function isLossTold(sinceUs: number | undefined, { loss, totals }: Search
 }
 
 export async function missWarnings(
-  { sinceUs, order, follow, takeKeys }: SearchQuery,
+  query: SearchQuery,
   topics: readonly TopicCursors[],
   stop: SearchEnd['stop'],
   search: InnerSearch,
 ): Promise<Warning[]> {
-  if (follow === true || takeKeys !== undefined) return [];
+  const { sinceUs, order, follow, isInner } = query;
+  if (follow === true || isInner === true) return [];
   const isAtEnd = stop === 'end_of_range';
   const hasMetLoss = isAtEnd || (sinceUs !== undefined && order !== 'newest');
   const lossy = hasMetLoss ? topics.filter(({ topic }) => isLossTold(sinceUs, topic)) : [];
   const missed = topics.filter(({ topic }) => topic.totals.matched === 0);
   const untimed = isAtEnd && sinceUs !== undefined ? await untimedAmong(missed, search) : [];
-  return [...(lossy.length > 0 ? [lossWarning(lossy)] : []), ...(untimed.length > 0 ? [timeWarning(untimed)] : [])];
+  const ofKey = isAtEnd
+    ? keyMissWarnings(
+        topics.map(({ topic }) => topic),
+        query,
+      )
+    : [];
+  return [
+    ...ofKey,
+    ...(lossy.length > 0 ? [lossWarning(lossy)] : []),
+    ...(untimed.length > 0 ? [timeWarning(untimed)] : []),
+  ];
 }
 
 function lossWarning(lossy: readonly TopicCursors[]): Warning {

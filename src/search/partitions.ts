@@ -52,8 +52,16 @@ export class Partitions {
     for (const cursor of cursors) deps.onPlaced(cursor);
   }
 
-  /** Ascending. */
+  /** Those that are read, ascending. */
   get cursors(): readonly Cursor[] {
+    const chosen = this.topic.keyPartitions;
+    return chosen === undefined
+      ? this.allCursors
+      : this.allCursors.filter(({ partition }) => chosen.includes(partition));
+  }
+
+  /** Also those that a search with `key` may read later. */
+  get allCursors(): readonly Cursor[] {
     if (this.#sorted.length < this.#cursors.size)
       this.#sorted = [...this.#cursors.values()].sort((a, b) => a.partition - b.partition);
     return this.#sorted;
@@ -70,7 +78,7 @@ export class Partitions {
     // Then a log can be read without being measured, which would take a pass, and would fail at damage.
     const isFromStart = order !== 'newest' && sinceUs === undefined && offsets === undefined;
     // A continuation of 0.3.0 has ranges, but doesn't say what lies after them.
-    const unknown = this.cursors.filter(({ isHeldBack }) => isHeldBack === undefined);
+    const unknown = this.allCursors.filter(({ isHeldBack }) => isHeldBack === undefined);
     if (this.#cursors.size > 0 && unknown.length === 0) return;
     if (log.lacksIndex === true && isFromStart) return this.#add(place.partitions?.[0] ?? 0, 'open');
     // Files are often meant to be only a part of a log. Only a time range over a whole folder expects more.
@@ -104,22 +112,25 @@ export class Partitions {
 
   #takeRange(cursor: Cursor, range: PartitionRange, keepsOlder: boolean): void {
     const { start = 0, end: last = Infinity } = this.#query.offsets ?? {};
+    const { order, offsetsEach = Infinity } = this.#query;
     const { visibleEnd = range.end } = range;
     const end = Math.min(range.end, last);
     const possible = this.#possibleIn(cursor);
     if (cursor.range === undefined) {
       const [from, to] = [Math.max(range.start, start, possible.start), Math.min(end, possible.end)];
       // An empty range lies at the end, where a live search goes on.
-      if (from < to) cursor.measure(from, to);
-      else cursor.measure(end, end);
+      if (from >= to) cursor.measure(end, end);
+      else if (order === 'newest') cursor.measure(Math.max(from, to - offsetsEach), to);
+      else cursor.measure(from, Math.min(to, from + offsetsEach));
       const isWantedBefore = Math.max(start, possible.start) < Math.min(range.start, last, possible.end);
       const wasIdle = keepsOlder && range.start === visibleEnd;
       if (range.lostBeforeUs !== undefined && isWantedBefore && !wasIdle) this.#noteLoss(range.lostBeforeUs);
     }
     cursor.noteHeldBack(range.isHeldBack === true && visibleEnd < Math.min(last, possible.end));
     const cut = cursor.range!.end;
+    if (offsetsEach < Infinity) cursor.lookAhead(end, end);
     // A live search reads on until it meets the cut.
-    if (this.#query.follow !== true && cut !== 'open')
+    else if (this.#query.follow !== true && cut !== 'open')
       cursor.lookAhead(Math.max(cut, start, possible.start), Math.min(visibleEnd, last, possible.end));
   }
 

@@ -46,6 +46,12 @@ interface SearchOptions {
   order: 'oldest' | 'newest';
   /** Narrows the range of every partition. */
   offsets: Optional<{ start: number; end: number }>;
+  /** Narrows it further, to its first so many offsets in the search's order. */
+  offsetsEach: number;
+  /** Judges only the records whose key is this text, and reads first where such a key usually is. */
+  key: string;
+  /** True for a search on behalf of another. It takes no sample, and looks for no reason of a miss. */
+  isInner: boolean;
   /** Goes on with new records after the range. */
   follow: boolean;
   /** Looks for records before `until` up to the end of every partition, whatever their order. */
@@ -74,8 +80,15 @@ interface SearchOptions {
   latest: boolean;
   /** What `latest` may read for the keys, in all partitions. A search that needs more fails. Default: no bound. */
   keyBudgets: { readonly examined: number; readonly bytes: number };
-  /** No record is judged. Instead this gets the keys of each window once, and the log's identity at its end. */
-  takeKeys: (slices: readonly SliceKeys[], identity: string | undefined) => void;
+  /** No record is judged. Instead this gets the keys of each window once, and where they are from. */
+  takeKeys: (slices: readonly SliceKeys[], place: KeysPlace) => void;
+}
+
+export interface KeysPlace {
+  readonly topic: { readonly name: string };
+  readonly partition: number;
+  /** The log's, at the end of the window. */
+  readonly identity: string | undefined;
 }
 
 export type { FoundRecord };
@@ -136,7 +149,7 @@ export interface SearchStatus {
   readonly heldBack: readonly number[];
   /** Set if the ranges and totals leave out the partitions and offsets that the filter rules out. */
   readonly isNarrowed?: true;
-  /** What `latest` has found out about the keys and, at the end, what the search couldn't have found. */
+  /** What `key` and `latest` have found out and, at the end, what the search couldn't have found. */
   readonly warnings?: readonly Warning[];
 }
 

@@ -17,6 +17,8 @@ import type { Asker } from '../run/run-request.js';
 import type { Runner } from '../run/runner.js';
 import { REVOKED } from '../run/slice-driver.js';
 import type { Warning } from '../wire/warnings.js';
+import { choiceWarnings } from './by-key/choice-warnings.js';
+import { chooseByKey } from './by-key/key-choice.js';
 import { WindowChunks } from './chunks/window-chunks.js';
 import { CONTINUATION_FIELD, readPlace, writePlace } from './continuation.js';
 import type { Cursor } from './cursor/cursor.js';
@@ -58,12 +60,12 @@ export async function* search(
   const room = new Room(rooms);
   let latest: LatestRecords | undefined;
   const innerSearch: InnerSearch = (inner) =>
-    search(runner, inner, { ...asker, arrivedAtMs: PROCESS_CLOCK.nowMs() }, stop.signal, rooms);
+    search(runner, { ...inner, isInner: true }, { ...asker, arrivedAtMs: PROCESS_CLOCK.nowMs() }, stop.signal, rooms);
   try {
     if (query.latest === true) latest = new LatestRecords(query, stop.signal, innerSearch);
     const log = logOf(runner, query.log);
     const leaderDeadlineAtMs = asker.arrivedAtMs + (query.budgets?.leaderWaitMs ?? Infinity);
-    const chunks = new WindowChunks(leaderDeadlineAtMs);
+    const chunks = new WindowChunks(log, leaderDeadlineAtMs);
     const scans = new WindowScans(runner, log, chunks, query, asker);
     const topics = new TopicSet(runner, log, query, scans, { ...asker, signal: stop.signal, leaderDeadlineAtMs });
     const { begin, token } = await whenFree(PROCESS_CLOCK.nowMs() + BUSY_START_MS_MAX, stop.signal, async () => {
@@ -76,6 +78,10 @@ export async function* search(
       throw thrown;
     });
     if (query.outage !== undefined) query.outage.hasBegun = true;
+    if (query.key !== undefined && earlier === undefined && query.isInner !== true) {
+      await chooseByKey(query, topics.all, innerSearch);
+      topics.applyKeyChoices();
+    }
     const { totals: _totals, ...status } = topics.status();
     const ranges = topics.cursors.map((cursor) => cursor.report());
     yield { kind: 'begin', ...begin, ...status, ranges, specOf: (topic) => scans.checkedFor(topic).begin.spec };
@@ -141,7 +147,7 @@ class Search {
   constructor(parts: SearchParts) {
     this.#parts = parts;
     this.#merge = new Merge(parts.query, parts.room, parts.topics);
-    this.#planner = new Planner(parts.query, this.#merge, parts.room);
+    this.#planner = new Planner(parts.query, this.#merge, parts.room, parts.chunks);
     parts.stop.signal.addEventListener('abort', () => this.#wake());
   }
 
@@ -149,8 +155,12 @@ class Search {
     const { query, stop, topics, latest, room, innerSearch, continuation } = this.#parts;
     let ending: Pick<SearchEnd, 'stop' | 'problem'>;
     try {
-      if (latest !== undefined) yield* this.#findLatest(latest);
-      ending = { stop: yield* this.#untilStop() };
+      do {
+        if (latest !== undefined) yield* this.#findLatest(latest);
+        // A reader may stop at the first match, so it must know by then.
+        if (this.#status.warnings) yield { kind: 'progress', ...this.#status, waiting: 0, continuation };
+        ending = { stop: yield* this.#untilStop() };
+      } while (ending.stop === 'end_of_range' && topics.widenWhereKeyIsMissed());
       const misses = await missWarnings(query, topics.all, ending.stop, innerSearch);
       this.#warnings = [...this.#warnings, ...misses];
     } catch (thrown) {
@@ -192,8 +202,6 @@ class Search {
     }
     this.#parts.deadlineAtMs += PROCESS_CLOCK.nowMs() - startedAtMs;
     this.#warnings = keyWarnings(topics.all.map(({ topic }) => topic));
-    // A reader may stop at the first match, so it must know by then.
-    if (this.#warnings.length > 0) yield { kind: 'progress', ...this.#status, waiting: 0, continuation };
   }
 
   /**
@@ -232,12 +240,14 @@ class Search {
         this.#progressAtMs = PROCESS_CLOCK.nowMs() + PROGRESS_MS;
       }
       if (next?.hasFoundNothingYet === true && (await this.#lookUp())) continue;
-      this.#launch();
+      const dueAtMs = chunks.link.byteRate?.dueAtMs ?? -Infinity;
+      const isOverRate = next !== undefined && PROCESS_CLOCK.nowMs() < dueAtMs;
+      if (!isOverRate) this.#launch();
       await topics.mark();
       if (next === undefined) await this.#poll();
       else if (hasNews(next) || this.#finished.length > 0) continue;
-      else if (this.#tasks.size === 0) return 'budget';
-      else await this.#sleep(this.#hasMoved ? deadlineAtMs : Infinity);
+      else if (this.#tasks.size === 0 && !isOverRate) return 'budget';
+      else await this.#sleep(Math.min(this.#hasMoved ? deadlineAtMs : Infinity, isOverRate ? dueAtMs : Infinity));
     }
   }
 
@@ -271,12 +281,20 @@ class Search {
   }
 
   get #status(): SearchStatus {
-    const { topics, scans } = this.#parts;
+    const { query, topics, scans } = this.#parts;
+    const ofKey =
+      query.key === undefined
+        ? []
+        : choiceWarnings(
+            topics.all.map(({ topic }) => topic),
+            query.key,
+          );
+    const warnings = [...ofKey, ...this.#warnings];
     return {
       ...topics.status(),
       ...this.#merge.status(topics.cursors, topics.isKnown),
       ...(scans.bounds && { isNarrowed: true }),
-      ...(this.#warnings.length > 0 && { warnings: this.#warnings }),
+      ...(warnings.length > 0 && { warnings }),
     };
   }
 
@@ -304,7 +322,7 @@ class Search {
     if (free <= 0 || this.#finished.length > 0) return;
     if (this.#hasMoved) chunks.prefetch(this.#planner.upcoming(), room.bytes, stop.signal);
     for (let started = 0; started < free; started += 1) {
-      const planned = this.#planner.plan(this.#hasMoved, chunks.hasChunk);
+      const planned = this.#planner.plan(this.#hasMoved);
       if (planned === undefined) break;
       const task = this.#read(planned).then((outcomes) => {
         this.#tasks.delete(task);
@@ -335,7 +353,7 @@ class Search {
     this.#hasMoved = true;
     this.#parts.query.takeKeys?.(
       read.times.flatMap(({ keys }) => keys ?? []),
-      window.cursor.identity,
+      window.cursor,
     );
   }
 

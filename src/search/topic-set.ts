@@ -78,7 +78,8 @@ export class TopicSet {
 
   /** True if all that may match was read and delivered. */
   get isWhole(): boolean {
-    return this.isKnown && this.cursors.every(({ isWhole }) => isWhole);
+    const isNarrowed = this.all.some(({ topic }) => topic.keyPartitions !== undefined);
+    return this.isKnown && !isNarrowed && this.cursors.every(({ isWhole }) => isWhole);
   }
 
   /** The pause between two calls of {@link grow}, so that an idle live search takes little. */
@@ -99,6 +100,7 @@ export class TopicSet {
       topic.isNew = saved?.[at]!.isNew === true;
       topic.keySpread = saved?.[at]!.keySpread;
       topic.loss = saved?.[at]!.loss;
+      topic.keyChoice = saved?.[at]!.keyChoice;
       return this.#partitionsOf(topic, saved === undefined ? [] : cursorsOf(saved[at]!, topic, query));
     });
     this.untold.length = 0;
@@ -112,6 +114,19 @@ export class TopicSet {
     const given = query.log.partitions?.find((id) => !known.has(id));
     if (given !== undefined && this.untold.length === 0)
       refuse('not_found', `None of these topics has a partition ${given}.`, { given });
+  }
+
+  /** Call it when a topic's `keyChoice` has changed. */
+  applyKeyChoices(): void {
+    this.#keep(this.all);
+  }
+
+  /** Adds all partitions of the topics whose chosen ones had no match. Returns true if there are such topics. */
+  widenWhereKeyIsMissed(): boolean {
+    const missed = this.all.filter(({ topic }) => topic.keyPartitions !== undefined && !topic.hasMatch);
+    for (const { topic } of missed) topic.keyChoice = { why: 'missed' };
+    this.applyKeyChoices();
+    return missed.length > 0;
   }
 
   status(): Pick<SearchStatus, 'totals' | 'heldBack' | 'topics'> {

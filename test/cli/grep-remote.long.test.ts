@@ -113,6 +113,7 @@ const SEARCHES: [string, number, boolean][] = [
   ['true @/damaged -c', 2, true],
   ['record.partition==0&&record.offset<250 @/damaged,many --count-by record.size', 0, true],
   ['record.offset==900 @/many', 1, true],
+  ['true @/orders --key other', 0, true],
 ];
 
 it.each(SEARCHES)('grep %s prints the same, and exits with %i', async (words, code, hasSameMessages) => {

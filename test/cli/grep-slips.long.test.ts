@@ -17,6 +17,8 @@ it.each([
   ['true a.json --count-by a b', 2, /no space: --count-by a,b\n$/],
   ['true a.json --count-by a, b', 2, /no space: --count-by a,b\n$/],
   ['true --count-by a b.json', 2, /no such file or directory\n$/],
+  ['--key k kafka://broker.invalid/orders --latest', 2, /winnow grep true INPUT --key k --latest\n$/],
+  ['true s3://events/orders', 2, /no object store.*rclone copy/],
   [`${SIX_PATTERNS} a.json`, 2, /at most 4 patterns; this is pattern 5\./],
 ])('advises on %s', async (words, code, error) => {
   expect(await winnow(['grep', ...words.split(' ')], '', folder)).toMatchObject({

@@ -30,7 +30,7 @@ const TOPIC_IN_OPTIONS = /[?&](sasl=[\w-]+\/|topic=|[\w./-]+$)/;
 export const TOPIC_FIRST = ' The topic goes before the ?, and the options after it.';
 
 /** A last option that ends at the first slash, and one that names a file. */
-const LAST_WORD = /[?&](?:sasl|region|client_id|connect_to|encrypted)=[^&/]*(\/[^&@]*)$/;
+const LAST_WORD = /[?&](?:sasl|region|client_id|connect_to|byte_rate|encrypted)=[^&/]*(\/[^&@]*)$/;
 const LAST_FILE = /[?&](?:ca|cert|key|\w+_file)=([^&]*)$/;
 
 export interface BrokerArgument {

@@ -8,6 +8,7 @@ import type { SearchCount } from '../../client/search-progress.js';
 import type { SearchOptions, SearchProblem, SearchRecord, SearchSummary } from '../../client/search.js';
 import { objectText } from '../../core/json/object-text.js';
 import { NO_KEY } from '../../core/record/verdict.js';
+import { KEY_ENCODING } from '../../search/by-key/choice-warnings.js';
 import { SPLIT_KEYS, UNCOMPARED_KEYS } from '../../search/latest/key-warnings.js';
 import { messageOf } from '../command-output.js';
 import type { CompactedTopics } from './compacted-topics.js';
@@ -116,8 +117,8 @@ function isRead(summary: SearchSummary): boolean {
 
 /** True if the items are all that match, and every count is right. */
 function isExact({ totals, counts_approximate = false, counts_undecoded = 0, warnings = [] }: SearchSummary): boolean {
-  const mayBeOld = warnings.some(({ reason }) => reason === SPLIT_KEYS || reason === UNCOMPARED_KEYS);
-  return totals.broken === 0 && !counts_approximate && counts_undecoded === 0 && !mayBeOld;
+  const hasKeyDoubt = warnings.some(({ reason }) => [SPLIT_KEYS, UNCOMPARED_KEYS, KEY_ENCODING].includes(reason));
+  return totals.broken === 0 && !counts_approximate && counts_undecoded === 0 && !hasKeyDoubt;
 }
 
 function isHeldBack(summary: SearchSummary): boolean {

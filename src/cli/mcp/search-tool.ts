@@ -45,6 +45,12 @@ const INPUT = z.object({
     .describe('From this time on: 2026-01-31T14:30Z, or how long ago: 15m, 2h, 7d. Lines of a file have no such time.'),
   until: z.string().optional().describe('Before this time, written like since.'),
   read_to_end: z.boolean().optional().describe('With until: also find records that were written much later. Slower.'),
+  key: z
+    .string()
+    .optional()
+    .describe(
+      "Only records with this Kafka key, as text. Far faster than record.key. With latest: the key's present value.",
+    ),
   latest: z
     .boolean()
     .optional()
@@ -75,7 +81,7 @@ export const SEARCH: Tool<typeof INPUT> = {
   description: DESCRIPTION,
   input: INPUT,
   async run(given, { clientFor, codec, hasOtherEncoding }, signal) {
-    const { since, until, read_to_end, latest, order, limit, select, count_by, every } = given;
+    const { since, until, read_to_end, key, latest, order, limit, select, count_by, every } = given;
     const isCounting = count_by !== undefined || every !== undefined;
     const { place, fits, viewsLeftOut } = await placeOfTopics(clientFor(signal), given.topics, given.source);
     const options = {
@@ -85,6 +91,7 @@ export const SEARCH: Tool<typeof INPUT> = {
       ...(since !== undefined && { since: timeOf(since, 'since') }),
       ...(until !== undefined && { until: timeOf(until, 'until') }),
       ...(read_to_end && { read_to_end }),
+      ...(key !== undefined && { key }),
       ...(latest && { latest }),
       ...(select && { select }),
       ...(count_by && { count_by }),

@@ -83,6 +83,7 @@ export class RemoteSearch {
       ...(question.readsToEnd && { read_to_end: true }),
       ...(order && { order }),
       ...(follow && { follow }),
+      ...(question.key !== undefined && { key: question.key }),
       ...(latest && { latest }),
       ...(limit && { limit }),
       ...(columns?.spec.padsTimes && { pad_times: true }),

@@ -15,8 +15,9 @@ import { addOptions, HEADINGS } from '../help.js';
 /** Those that choose how the service decodes payloads. */
 export const CODEC_FLAGS: readonly string[] = ['--codec', '--schema-ref', '--reader-schema'];
 
-/** By the heading of a refused flag. */
+/** By a refused flag, or by its heading. */
 const ADVICE: Readonly<Record<string, string>> = {
+  '--byte-rate': "Leave it out. The service's operator can add byte_rate to its broker's URL.",
   [HEADINGS.hiding]: 'Search a view that hides these fields, or choose fields with --select.',
   [HEADINGS.faults]: 'Search a view of faults instead.',
   [HEADINGS.reading]: 'The service has its own schemas and registry, so leave it out.',
@@ -49,7 +50,7 @@ export async function runDirectOrRemote(
     const refusals = typed
       .filter((option) => !ofService.includes(option) && !workingFlags.includes(option.long!))
       .map(({ long, helpGroupHeading = '' }) => {
-        return `${long} doesn't work with --address. ${ADVICE[helpGroupHeading] ?? 'Leave it out.'}`;
+        return `${long} doesn't work with --address. ${ADVICE[long!] ?? ADVICE[helpGroupHeading] ?? 'Leave it out.'}`;
       });
     return refusals.length === 0 ? run(winnow) : refuse('invalid_request', refusals.join('\n'));
   });

@@ -43,8 +43,8 @@ const ABOUT_KAFKA_GROUP =
   'For Kafka consumers, this is their group.id. Those that run get the filter from their position on. Readers without a group then wait on this topic.';
 
 /** The parts of a search that narrow it, but are no part of its filter. */
-const BESIDE_FILTER = ['since', 'until', 'partitions', 'from', 'to', 'latest'];
-const ONLY_FILTER = `Only the filter applies, and not this search's time range, partitions, offsets or "Latest per key".`;
+const BESIDE_FILTER = ['since', 'until', 'partitions', 'from', 'to', 'key', 'latest'];
+const ONLY_FILTER = `Only the filter applies, and not this search's time range, partitions, offsets, key or "Latest per key".`;
 
 interface Props {
   readonly place: ShownPlace;

@@ -55,9 +55,10 @@ function Findings(props: FilterReportProps & { preview: Preview }): VNode {
   const text = filter.dialect === 'cel' ? textOf(filter) : '';
   if (examined === 0) return <Notes texts={[EMPTY_SAMPLE, ...gapsOf(preview)]} />;
   if (text === 'true') return <p class="muted">Type a filter to see what each of its conditions does.</p>;
-  const { partitions, from, to, latest } = currentAddress().params;
+  const { partitions, from, to, key, latest } = currentAddress().params;
   const cause = [
     'time range',
+    ...(key ? ['key'] : []),
     ...(partitions ? ['choice of partitions'] : []),
     ...((from ?? to) ? ['range of offsets'] : []),
   ].join(' or ');

@@ -23,7 +23,7 @@ export interface GrepSetting {
 }
 
 export function grepOf(question: SearchQuestion, setting: GrepSetting): { line: string } | { whyNot: string } {
-  const { filter, partitions, offsets, latest, since, until, order, topics = [question.source.topic!] } = question;
+  const { filter, partitions, offsets, key, latest, since, until, order, topics = [question.source.topic!] } = question;
   const { source, service, isLive } = setting;
   const server = serverOf(question, setting);
   if (latest && offsets?.end !== undefined) return { whyNot: "It can't take the latest records up to an offset." };
@@ -40,6 +40,7 @@ export function grepOf(question: SearchQuestion, setting: GrepSetting): { line: 
   const text = searchedText(expression).includes('\0') ? '' : searchedText(expression);
   const options = [
     isLive ? '--follow' : order === 'newest' && '--newest',
+    key && `--key=${shellWord(key)}`,
     latest && '--latest',
     since && `--since ${since.toISOString()}`,
     until && `--until ${until.toISOString()}`,

@@ -12,7 +12,7 @@ export type FilterBoxText = { readonly q: string; readonly as: string | undefine
 
 export type SearchQuestion = Pick<
   SearchOptions,
-  'source' | 'topics' | 'store' | 'broker' | 'partitions' | 'offsets' | 'latest' | 'order' | 'since' | 'until'
+  'source' | 'topics' | 'store' | 'broker' | 'partitions' | 'offsets' | 'key' | 'latest' | 'order' | 'since' | 'until'
 > & {
   readonly filter: FilterDefinition;
 };
@@ -55,6 +55,7 @@ export function questionOf(scope: SearchScope, params: Params, nowMs: number): S
   return {
     ...scopeMembers(scope),
     ...positionsOf(params),
+    ...(params['key'] && { key: params['key'] }),
     ...(params['latest'] === '1' && { latest: true }),
     // Only `all` reports every broken record. Text is also found in those, so it can take the faster way.
     filter: { ...filterOf(typed, params['codec']), validate: isPlainText(typed) ? 'candidates' : 'all' },

@@ -25,7 +25,7 @@ const LIVE_ON = { live: '1', until: undefined, from: undefined, to: undefined, l
 export function SearchOptions(props: SearchOptionsProps): VNode {
   const { params, question, partitionCount, isTimeless, hasUndecoded, onChange } = props;
   const codecs = useSession().capabilities.codecs.filter((name) => name !== 'headers_only');
-  const { codec, partitions, from, to } = params;
+  const { codec, partitions, from, to, key } = params;
   const isLatest = params['latest'] === '1';
   const hasPositions = Boolean(partitions || from || to);
   return (
@@ -36,6 +36,17 @@ export function SearchOptions(props: SearchOptionsProps): VNode {
           value={codec ?? 'auto'}
           choices={codecs.map((name) => [name, `Read as ${name}`])}
           onChoose={(name) => onChange({ codec: name === 'auto' ? undefined : name })}
+        />
+      )}
+      {(!isTimeless || key) && (
+        <input
+          class={key ? 'key' : 'key optional'}
+          aria-label="Key"
+          placeholder="Key"
+          title="Finds the records with exactly this key, and reads few partitions"
+          key={key}
+          defaultValue={key}
+          onChange={({ currentTarget: { value } }) => onChange({ key: value || undefined })}
         />
       )}
       {(!isTimeless || isLatest) && (

@@ -51,7 +51,7 @@ import { TakeAway } from './take-away.js';
 import { TopicPicker } from './topic-picker.js';
 
 /** Without these, a search selects every record. */
-const NARROWING = ['q', 'partitions', 'from', 'to', 'since', 'until', 'latest'];
+const NARROWING = ['q', 'partitions', 'from', 'to', 'since', 'until', 'key', 'latest'];
 
 /** A change of one of these starts another search. */
 const ASKED = [...NARROWING, 'as', 'codec', 'order', 'live'];

@@ -90,6 +90,8 @@ function statusOfRecords(reading: SearchReader, whyFull: string | undefined, ove
   const found = counted(matches, 'match', 'matches');
   if (phase === 'ended' && reading.deleted === 0 && doubtsOf(reading).length > 0)
     return { text: `${found} so far in ${counted(examined, 'record')}.`, tone: 'warn' };
+  if (phase === 'ended' && progress?.warnings?.some(({ reason }) => reason === 'partitions_skipped'))
+    return { text: `${found} in ${counted(examined, 'record')}.`, tone: 'plain' };
   if (reading.isComplete) {
     const ofTopics = progress?.topics ? ` of ${counted(progress.topics.length, 'topic')}` : '';
     if (matches > 0)
@@ -101,6 +103,8 @@ function statusOfRecords(reading: SearchReader, whyFull: string | undefined, ove
     const where = isNarrowed ? 'range that the filter allows' : rangeName(options);
     if (examined === 0 && isNarrowed)
       return { text: 'No record here has such a partition and offset.', tone: 'plain', nothing: 'no match' };
+    if (examined === 0 && options.key !== undefined && options.latest)
+      return { text: 'No match.', tone: 'plain', nothing: 'no match' };
     if (examined === 0 && broken === 0) return { text: `This ${where} is empty.`, tone: 'plain', nothing: 'empty' };
     if (reading.leftOut['no_key'] === examined)
       return {

@@ -18,7 +18,7 @@ const FILTER_NAMES = new Set(Object.keys({ ...FILTER_MEMBERS, ...CATALOG_MEMBERS
 
 /** Throws `forbidden` unless the caller may ask it. Each name that turns out to be a view's is added to `views`. */
 export async function queryOf(call: RouteCall, request: SearchRequest, views: Set<string>): Promise<SearchQuery> {
-  const { topics, schemas, order, offsets, follow, latest, limit, continuation } = request;
+  const { topics, schemas, order, offsets, follow, key, latest, limit, continuation } = request;
   // A group's grants cover only what its filter selects.
   if (request.invert === true && request.group !== undefined)
     refuse('invalid_request', "A group's filter can't be inverted. Remove `invert`, or send a filter.", {
@@ -37,6 +37,7 @@ export async function queryOf(call: RouteCall, request: SearchRequest, views: Se
     order,
     offsets,
     follow,
+    key,
     latest,
     limit,
     continuation,

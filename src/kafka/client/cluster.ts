@@ -13,7 +13,7 @@ import type { Refusal } from '../../core/error-codes.js';
 import { JointRequests } from '../../core/joint-requests.js';
 import { BROKER_ANSWER_MS_MAX, NARROW_TOPIC_PARTITIONS_MAX } from '../../core/limits/broker-limits.js';
 import { JOINT_TOPICS_MAX, RECENT_TOPIC_MS_MAX, RECENT_TOPICS_KEPT } from '../../core/limits/broker-limits.js';
-import { SPARE_BROKERS_MAX } from '../../core/limits/broker-limits.js';
+import { CLUSTER_FETCH_LINES_MAX, FETCH_LINES_MAX, SPARE_BROKERS_MAX } from '../../core/limits/broker-limits.js';
 import { isLoopback } from '../../core/loopback.js';
 import { RecentlyUsed } from '../../core/recently-used.js';
 import { faultOfAll, firstAnswer } from '../../source/remote/first-answer.js';
@@ -22,6 +22,7 @@ import { BrokerFault, ifTold, Retries } from '../../source/remote/retries.js';
 import { type RightsKind, rightsKindOf } from '../rights-kind.js';
 import { MissingRight, NeverReached } from './broker-fault.js';
 import { BrokerConnection, type BrokerConnectionOptions } from './connection.js';
+import { FetchLines } from './fetch-lines.js';
 import { JointFetches } from './joint-fetches.js';
 import { type BrokerQuestion, OUTLINE, type TopicOutline, topicsNamed } from './questions.js';
 import { iamKeysFor } from './tokens.js';
@@ -29,7 +30,7 @@ import { iamKeysFor } from './tokens.js';
 export class Cluster extends Retries {
   /** Called with each stretch of such waiting. Waits that overlap count once. */
   onThrottle: ((ms: number) => void) | undefined;
-  readonly jointFetches = new JointFetches((leader, question) => this.askForBatches(leader, question));
+  readonly jointFetches: JointFetches = new JointFetches(this);
   private readonly settings: BrokerSettings;
   /** The addresses at which a connection has ever been opened. */
   private readonly reached = new Set<string>();
@@ -42,6 +43,8 @@ export class Cluster extends Retries {
   private readonly tls: FollowedTls | undefined;
   /** By `HOST:PORT` and line. */
   private readonly connections = new ConnectionPool<BrokerConnection>();
+  /** By `HOST:PORT`. */
+  private readonly fetchLines = new Map<string, FetchLines>();
   /** The last broker to answer a request that any of them can answer. */
   private preferred: BrokerAddress | undefined;
   /** How often it was closed. It can be used again after that. */
@@ -55,7 +58,7 @@ export class Cluster extends Retries {
 
   /** Doesn't connect yet. Refuses if a file that the URL names can't be used. */
   constructor(name: string, settings: BrokerSettings, answerMsMax = BROKER_ANSWER_MS_MAX) {
-    super(name);
+    super(name, settings.byteRate);
     this.settings = settings;
     this.rightsKind = rightsKindOf(settings);
     const { tls, login, clientId } = settings;
@@ -67,6 +70,12 @@ export class Cluster extends Retries {
   /** The brokers for a request that any of them can answer, in the order in which they are tried. */
   get addresses(): readonly BrokerAddress[] {
     return this.preferredFirst([...this.settings.addresses, ...this.spare]);
+  }
+
+  /** True if some broker is so far away that a search needs several connections to it. */
+  get hasLongRoundTrip(): boolean {
+    for (const { isDistant } of this.fetchLines.values()) if (isDistant) return true;
+    return false;
   }
 
   /**
@@ -83,6 +92,8 @@ export class Cluster extends Retries {
       return await this.askOne(address, question, line);
     } catch (thrown) {
       if (!(thrown instanceof BrokerFault)) throw thrown;
+      // The connections of searches may have used up the broker's limit.
+      if (line?.startsWith('fetch ') !== true) this.linesTo(address).giveWay();
       const fault = faultOfAll([[this.textOf(address), this.inOwnTerms(thrown)]]);
       throw fault.isFinal || this.isKnown(address) ? fault : new NeverReached(fault, address);
     }
@@ -91,6 +102,28 @@ export class Cluster extends Retries {
   /** A quota mutes the connection of a fetch, and remote storage holds it up. Other requests must not wait for that. */
   askForBatches<Answer>(leader: BrokerAddress, question: BrokerQuestion<Answer>, isSlowed = false): Promise<Answer> {
     return this.ask(leader, question, isSlowed ? 'slow fetch' : 'fetch');
+  }
+
+  /**
+   * The same for a search, whose fetches count against `byteRate` and may use further connections. One that is begun
+   * ahead names the searches that it `isFor`, and is dropped if they have ended before its turn.
+   */
+  askForSearch<Answer>(
+    leader: BrokerAddress,
+    question: BrokerQuestion<Answer>,
+    { isSlowed = false, isFor }: { readonly isSlowed?: boolean; readonly isFor?: readonly AbortSignal[] },
+  ): Promise<Answer> {
+    const { closes } = this;
+    const lines = this.linesTo(leader);
+    const read: typeof question.read = (body, ...rest) => {
+      this.byteRate?.count(body.length);
+      lines.noteReply(body.length);
+      return question.read(body, ...rest);
+    };
+    const isWanted = (): boolean => this.closes === closes && isFor?.every(({ aborted }) => aborted) !== true;
+    if (!isSlowed) return lines.fetch({ ...question, read }, { isUrgent: isFor === undefined, isWanted });
+    lines.giveWay();
+    return this.askForBatches(leader, { ...question, read }, true);
   }
 
   /** Remote storage can hold up a lookup by time, and other requests must not wait for that. */
@@ -186,7 +219,24 @@ export class Cluster extends Retries {
     const noteId = (id: string): void => {
       if (this.isConfigured(address)) this.id = id;
     };
-    return connection.ask(question, (ms) => this.noteThrottle(ms), noteId);
+    const answer = await connection.ask(question, (ms) => this.noteThrottle(ms), noteId);
+    const lines = this.linesTo(address);
+    lines.roundTripMs = Math.min(lines.roundTripMs, connection.roundTripMs);
+    return answer;
+  }
+
+  private linesTo(address: BrokerAddress): FetchLines {
+    const [all, name] = [this.fetchLines, addressText(address)];
+    const known = all.get(name);
+    if (known !== undefined) return known;
+    const brokers = (): number => [...all.values()].filter(({ hasFetched }) => hasFetched).length;
+    const lines = new FetchLines({
+      ask: (question, line) => this.ask(address, question, line),
+      retire: (line) => this.connections.retire(`${name} ${line}`),
+      linesMax: () => Math.min(FETCH_LINES_MAX, Math.floor(CLUSTER_FETCH_LINES_MAX / brokers())),
+    });
+    all.set(name, lines);
+    return lines;
   }
 
   /**
@@ -246,6 +296,7 @@ export class Cluster extends Retries {
     const nowMs = PROCESS_CLOCK.nowMs();
     const addedMs = nowMs + ms - Math.max(nowMs, this.throttledUntilMs);
     if (addedMs <= 0) return;
+    for (const lines of this.fetchLines.values()) lines.giveWay();
     this.throttledUntilMs = nowMs + ms;
     this.onThrottle?.(addedMs);
   }

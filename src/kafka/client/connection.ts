@@ -56,6 +56,8 @@ const REPLY_BYTES_MIN = 4;
 const TLS_ALERT = 0x1503;
 
 export class BrokerConnection extends ReplySocket {
+  /** The shortest time that a reply has taken. */
+  roundTripMs = Infinity;
   protected readonly headerBytes = LENGTH_BYTES;
   protected readonly tlsAdvice: TlsAdvice;
   /** When to replace the connection because its login expires, on the process clock. */
@@ -109,7 +111,9 @@ export class BrokerConnection extends ReplySocket {
     const request = Buffer.concat([REQUEST_HEADER.write(header, headers.request), write(version)]);
     const length = Buffer.alloc(LENGTH_BYTES);
     length.writeInt32BE(request.length);
+    const sentAtMs = PROCESS_CLOCK.nowMs();
     const { body: reply } = await this.exchange(length, request, memory, answerMsMax);
+    this.roundTripMs = Math.min(this.roundTripMs, PROCESS_CLOCK.nowMs() - sentAtMs);
     if (reply.readInt32BE() !== id) throw this.end(new BrokerFault('sent a reply that belongs to another request'));
     const mute = (toldMs: number): void => {
       const ms = Math.min(toldMs, BROKER_THROTTLE_MS_MAX);

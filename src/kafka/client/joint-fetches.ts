@@ -12,21 +12,36 @@ import { BROKER_CHUNK_BYTES, JOINT_FETCH_BYTES_MAX } from '../../core/limits/bro
 import { replyMemory, reuseReplyMemory } from '../../source/remote/reply-memory.js';
 import { batchesOfEach, type BrokerQuestion, type FetchAnswer, type PartitionFetch } from './questions.js';
 
-type Send = <Answer>(leader: BrokerAddress, question: BrokerQuestion<Answer>) => Promise<Answer>;
+/** The signal aborts when its search has ended. */
+type WantedFetch = PartitionFetch & { readonly signal: AbortSignal };
+
+interface Cluster {
+  readonly hasLongRoundTrip: boolean;
+  askForSearch<Answer>(
+    leader: BrokerAddress,
+    question: BrokerQuestion<Answer>,
+    manner: { isFor: AbortSignal[] },
+  ): Promise<Answer>;
+}
 
 export class JointFetches {
-  readonly #send: Send;
-  readonly #requests = new JointRequests<PartitionFetch, FetchAnswer>(hasRoomFor);
+  readonly #cluster: Cluster;
+  /** For a distant broker, requests are small enough to fill several connections. */
+  readonly #requests = new JointRequests<WantedFetch, FetchAnswer>((fetches, more) =>
+    hasRoomFor(fetches, more, this.#cluster.hasLongRoundTrip ? JOINT_FETCH_BYTES_MAX : BROKER_CHUNK_BYTES),
+  );
 
-  constructor(send: Send) {
-    this.#send = send;
+  constructor(cluster: Cluster) {
+    this.#cluster = cluster;
   }
 
   /** The answer's records share their memory with no other's. Throws a `BrokerFault`. */
-  async fetch(leader: BrokerAddress, fetch: PartitionFetch): Promise<FetchAnswer> {
-    if (fetch.bytesMax > JOINT_FETCH_BYTES_MAX) return (await this.#send(leader, batchesOfEach([fetch])))[0]!;
+  async fetch(leader: BrokerAddress, fetch: WantedFetch): Promise<FetchAnswer> {
+    const send = (fetches: readonly WantedFetch[]): Promise<FetchAnswer[]> =>
+      this.#cluster.askForSearch(leader, batchesOfEach(fetches), { isFor: fetches.map(({ signal }) => signal) });
+    if (fetch.bytesMax > JOINT_FETCH_BYTES_MAX) return (await send([fetch]))[0]!;
     const key = [leader.host, leader.port, fetch.topicId === '', fetch.isCommitted].join(' ');
-    return this.#requests.ask(key, fetch, async (fetches) => apart(await this.#send(leader, batchesOfEach(fetches))));
+    return this.#requests.ask(key, fetch, async (fetches) => apart(await send(fetches)));
   }
 }
 
@@ -34,10 +49,11 @@ export class JointFetches {
 function hasRoomFor(
   fetches: readonly PartitionFetch[],
   { topic, topicId, partition, bytesMax }: PartitionFetch,
+  sumMax: number,
 ): boolean {
   const clashes = (other: PartitionFetch): boolean =>
     other.topic === topic && (other.partition === partition || other.topicId !== topicId);
-  return fetches.reduce((sum, other) => sum + other.bytesMax, bytesMax) <= BROKER_CHUNK_BYTES && !fetches.some(clashes);
+  return fetches.reduce((sum, other) => sum + other.bytesMax, bytesMax) <= sumMax && !fetches.some(clashes);
 }
 
 /** Copies each partition's records out of the reply. Otherwise one that waits for long would keep all in memory. */

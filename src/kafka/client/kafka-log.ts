@@ -49,9 +49,9 @@ export class KafkaLog extends Cluster implements RemoteLog {
     { topic, isCommitted }: RemoteTopic,
     partition: number,
     signal: AbortSignal,
-    isOneOfMany?: boolean,
+    isOfSearch?: boolean,
   ): Promise<PartitionLog> {
-    return PartitionLog.open(this, { topic, partition, isCommitted }, signal, isOneOfMany);
+    return PartitionLog.open(this, { topic, partition, isCommitted }, signal, isOfSearch);
   }
 
   async isViewTopic(topic: string, isListed: boolean, signal: AbortSignal): Promise<boolean | undefined> {

@@ -33,6 +33,14 @@ export function chunkOf(fetched: Fetched, fromOffset: number, isCommitted: boole
   };
 }
 
+/** Cuts off the batches that end before `offset`, which the chunk has. */
+export function restOfChunk(chunk: LogChunk, offset: number): LogChunk {
+  const batches = new FetchedBatches(chunk.bytes, []);
+  let at = 0;
+  while (batches.lastOffsetOf(at) < offset) at = batches.endOf(at);
+  return { ...chunk, bytes: chunk.bytes.subarray(at), firstOffset: batches.firstOffsetOf(at) };
+}
+
 /** Returns an offset at or before the last visible record, or the log's `start` if there is none. */
 export async function placeOfLast(
   log: Pick<RemotePartition, 'end' | 'read'>,

@@ -25,7 +25,7 @@ import { faultOf, HELD_BACK } from './broker-fault.js';
 import type { Cluster } from './cluster.js';
 import { isBlank } from './fetch-ends.js';
 import { FetchPace } from './fetch-pace.js';
-import { chunkOf, placeOfLast } from './log-chunk.js';
+import { chunkOf, placeOfLast, restOfChunk } from './log-chunk.js';
 import {
   batchesFrom,
   epochEnd,
@@ -71,6 +71,7 @@ export class PartitionLog implements RemotePartition {
   private readonly pace = new FetchPace();
   /** True once a leader has named a preferred replica. Only the leader is sure to know where the log ends. */
   private insistsOnLeader = false;
+  private isOfSearch = false;
 
   private constructor(cluster: Cluster, name: KafkaPartition, topicId: string, leader: Leader) {
     this.cluster = cluster;
@@ -84,13 +85,17 @@ export class PartitionLog implements RemotePartition {
     cluster: Cluster,
     name: KafkaPartition,
     signal: AbortSignal,
-    isOneOfMany: boolean = false,
+    isOfSearch: boolean = false,
   ): Promise<PartitionLog> {
     const recent = cluster.recentTopic(name.topic);
     const known = recent && leaderIn(recent, name.partition);
-    if (known !== undefined) return new PartitionLog(cluster, name, printedId(recent!.id), known);
-    const { topicId, leader } = await cluster.settled(signal, () => placeOf(cluster, name, isOneOfMany));
-    return new PartitionLog(cluster, name, topicId, leader);
+    const { topicId, leader } =
+      known === undefined
+        ? await cluster.settled(signal, () => placeOf(cluster, name, isOfSearch))
+        : { topicId: printedId(recent!.id), leader: known };
+    const log = new PartitionLog(cluster, name, topicId, leader);
+    log.isOfSearch = isOfSearch;
+    return log;
   }
 
   /** The log's end costs a request, and only `stored` needs it. */
@@ -181,12 +186,12 @@ export class PartitionLog implements RemotePartition {
   }
 
   /** It is tried once, and counts only while its leader does. Whatever goes wrong is left for `read` to meet. */
-  prefetch(fromOffset: number, bytesMax: number): Prefetch {
+  prefetch(fromOffset: number, bytesMax: number, ending: AbortSignal): Prefetch {
     const { cluster, name, topicId, leader } = this;
     if (leader === undefined || this.pace.isSlowed || this.insistsOnLeader)
       return { tookMs: Promise.resolve(0), take: async () => undefined };
     const startedAtMs = PROCESS_CLOCK.nowMs();
-    const fetch = { topicId, fromOffset, bytesMax, leaderEpoch: leader.epoch, ...name };
+    const fetch = { topicId, fromOffset, bytesMax, leaderEpoch: leader.epoch, signal: ending, ...name };
     const outcome = cluster.jointFetches
       .fetch(leader.address, fetch)
       .then((answer) => (namesReplica(answer) ? undefined : this.outcomeOf(answer, leader, fromOffset)))
@@ -210,6 +215,8 @@ export class PartitionLog implements RemotePartition {
       },
     };
   }
+
+  readonly restOf = restOfChunk;
 
   /** Like {@link fetchOnce}, but an empty chunk means the end of the log. */
   private async fetch(leader: Leader, fromOffset: number, bytesMax: number): Promise<FetchOutcome> {
@@ -243,7 +250,9 @@ export class PartitionLog implements RemotePartition {
     const { isSlowed } = this.pace;
     const manner = { isSlowed, insistsOnLeader };
     const question = batchesFrom({ ...name, topicId }, fromOffset, bytesMax, leader.epoch, manner);
-    const answer = await cluster.askForBatches(leader.address, question, isSlowed);
+    const answer = await (this.isOfSearch
+      ? cluster.askForSearch(leader.address, question, { isSlowed })
+      : cluster.askForBatches(leader.address, question, isSlowed));
     if (namesReplica(answer)) {
       this.insistsOnLeader = true;
       return this.fetchOnce(leader, fromOffset, bytesMax);

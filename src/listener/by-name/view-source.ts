@@ -72,6 +72,10 @@ export class ViewSource implements RemoteView {
     return this.#deps.broker.throttledUntilMs;
   }
 
+  get byteRate(): RemoteLog['byteRate'] {
+    return this.#deps.broker.byteRate;
+  }
+
   confirm(): Promise<void> {
     return confirmView(this.#deps.policies, this.#definition);
   }
@@ -103,9 +107,9 @@ export class ViewSource implements RemoteView {
     topic: RemoteTopic,
     partition: number,
     opening: AbortSignal,
-    isOneOfMany?: boolean,
+    isOfSearch?: boolean,
   ): Promise<RemotePartition> {
-    const base = await this.#guarded(this.#deps.broker.open(this.#baseOf(topic), partition, opening, isOneOfMany));
+    const base = await this.#guarded(this.#deps.broker.open(this.#baseOf(topic), partition, opening, isOfSearch));
     const ofBase = (identity: string | null | undefined): string | undefined =>
       identity?.replace(identityOfTopic(this.#ownId), identityOfTopic(this.#baseId));
     const view: RemotePartition = {

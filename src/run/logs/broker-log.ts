@@ -44,6 +44,14 @@ export class BrokerLog implements Log {
     return !this.remote.hasTransactions;
   }
 
+  get byteRate(): RemoteLog['byteRate'] {
+    return this.remote.byteRate;
+  }
+
+  get hasLongRoundTrip(): boolean {
+    return this.remote.hasLongRoundTrip === true;
+  }
+
   topics({ stream, topic }: WantedTopics, { signal }: LogCall): Promise<FoundTopic[]> {
     return whileWanted(signal, this.#deps.stopped, (ending) => this.remote.topics(topic, ending, stream));
   }
@@ -99,9 +107,9 @@ export class BrokerLog implements Log {
     topic: TopicPlace,
     partition: number,
     signal: AbortSignal,
-    isOneOfMany?: boolean,
+    isOfSearch?: boolean,
   ): Promise<RemotePartition> {
-    return this.remote.open(remoteTopicOf(topic), partition, signal, isOneOfMany);
+    return this.remote.open(remoteTopicOf(topic), partition, signal, isOfSearch);
   }
 
   async mayElect(topic: TopicPlace, signal: AbortSignal): Promise<boolean> {

@@ -18,12 +18,12 @@ import type { PlannedPartition } from '../../scan/plan/plan-segments.js';
 import type { PartitionPlace, TopicPlace } from '../../scan/plan/query.js';
 import type { FoundTopic, TopicName } from '../../source/files/listed-partition.js';
 import type { FetchedLog } from '../../source/remote/log-reading.js';
-import type { Range, RemotePartition, WantedRanges } from '../../source/remote/remote-log.js';
+import type { Range, RemoteLog, RemotePartition, WantedRanges } from '../../source/remote/remote-log.js';
 import type { Storage } from '../../source/remote/storage.js';
 import type { SchemaInput, StartInput } from '../../wire/scan-request.js';
 import type { Asker } from '../run-request.js';
 
-export interface Log {
+export interface Log extends Pick<RemoteLog, 'byteRate' | 'hasLongRoundTrip'> {
   /** Such as `Store data`, to begin a message with. */
   readonly title: string;
   /** True if its answers take a round trip, but no worker. Callers then ask several things at once. */
@@ -55,7 +55,7 @@ export interface Log {
     topic: TopicPlace,
     partition: number,
     signal: AbortSignal,
-    isOneOfMany?: boolean,
+    isOfSearch?: boolean,
   ): Promise<RemotePartition>;
   /** True if a replica can take over from a leader of the topic that has died. */
   mayElect?(topic: TopicPlace, signal: AbortSignal): Promise<boolean>;

@@ -8,6 +8,11 @@ export function expressionEntry(filter_text: string): Record<'dialect' | 'filter
   return { dialect: EXPRESSIONS.name, filter_text };
 }
 
+/** Writes a text as it stands in an expression. */
+export function textLiteral(text: string): string {
+  return EXPRESSIONS.writing!.literalText(text);
+}
+
 /** Returns undefined unless the filter begins as `winnow apply` writes a tenant's. It must have proved valid. */
 export function tenantIn({
   dialect,

@@ -174,7 +174,9 @@ export interface SearchSpec {
   readonly readsOnlyTimes?: boolean;
   /** The same if only their keys are wanted. */
   readonly readsOnlyKeys?: boolean;
-  /** Records at other offsets are rejected that way too. These are the bytes of ascending doubles. */
+  /** Records with another key are rejected that way too. */
+  readonly onlyKey?: string | undefined;
+  /** So are those at other offsets. These are the bytes of ascending doubles. */
   readonly onlyOffsets?: Uint8Array | undefined;
 }
 

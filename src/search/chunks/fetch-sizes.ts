@@ -1,11 +1,15 @@
 /** Learns from a search's chunks how many bytes to ask for: by the size of the records, and by the speed of the link. */
+import type { Log } from '../../run/logs/log.js';
 import type { LogChunk } from '../../source/remote/log-chunk.js';
 import {
+  DISTANT_FETCH_BYTES_MAX,
+  DISTANT_FETCH_BYTES_MIN,
   FETCH_BYTES_FIRST,
   FETCH_BYTES_MAX,
   FETCH_BYTES_MIN,
   QUICK_FETCH_MS,
   RECORD_BYTES_GUESS,
+  TASKS_AT_ONCE,
   WINDOW_GROWTH,
 } from '../limits.js';
 import type { UpcomingWindow } from '../windows/window.js';
@@ -28,12 +32,45 @@ const ROUND_TRIP_MS_MAX = 250;
  */
 const GUESSED_SHARE_MIN = 1 / 64;
 
+/** Under a byte rate, the fetches under way have at most this much of a second's worth. */
+const BURST_SECONDS = 0.5;
+
+/** What sizes depend on besides the records. It may change during a search. */
+export type Link = Pick<Log, 'byteRate' | 'hasLongRoundTrip'>;
+
 export class FetchSizes {
-  /** For one fetch. */
-  bytesMax = FETCH_BYTES_FIRST;
+  readonly #link: Link;
+  /** What one task may have under way. */
+  #taskBytes = FETCH_BYTES_FIRST;
   /** By the key of a cursor, as in its last chunk. One that had none takes the last of any. */
   readonly #bytesPerOffset = new Map<string, number>();
   #lastBytesPerOffset = RECORD_BYTES_GUESS;
+
+  constructor(link: Link = {}) {
+    this.#link = link;
+  }
+
+  /** What the byte rate allows at once. */
+  get burstBytes(): number {
+    return Math.ceil((this.#link.byteRate?.bytesPerSecond ?? Infinity) * BURST_SECONDS);
+  }
+
+  /** For all fetches under way. */
+  get sumMax(): number {
+    return Math.min(TASKS_AT_ONCE * this.#taskBytes, this.burstBytes);
+  }
+
+  /** For one fetch. */
+  get bytesMax(): number {
+    const whole = Math.floor(this.sumMax / TASKS_AT_ONCE);
+    const part = Math.min(Math.max(whole >> 2, DISTANT_FETCH_BYTES_MIN), DISTANT_FETCH_BYTES_MAX);
+    return this.#link.hasLongRoundTrip === true ? Math.min(whole, part) : whole;
+  }
+
+  /** How many of the largest fetches may be under way. */
+  get atOnce(): number {
+    return Math.floor(this.sumMax / this.bytesMax);
+  }
 
   bytesFor({ cursor, kind }: UpcomingWindow, offsets: number, roomBytes: number): number {
     const margin = kind === 'ahead' ? 1 : FETCH_MARGIN;
@@ -58,9 +95,10 @@ export class FetchSizes {
   learn(partition: string, { bytes, firstOffset, nextOffset }: LogChunk, tookMs: number): void {
     this.#lastBytesPerOffset = bytes.length / Math.max(nextOffset - firstOffset, 1);
     this.#bytesPerOffset.set(partition, this.#lastBytesPerOffset);
-    const grown = Math.max(this.bytesMax, bytes.length * WINDOW_GROWTH);
-    const quick = tookMs > ROUND_TRIP_MS_MAX ? Math.floor((bytes.length * QUICK_FETCH_MS) / tookMs) : Infinity;
-    this.bytesMax = Math.max(Math.min(grown, quick, FETCH_BYTES_MAX), FETCH_BYTES_MIN);
+    const ofTask = (bytes.length * this.atOnce) / TASKS_AT_ONCE;
+    const grown = Math.max(this.#taskBytes, Math.floor(ofTask * WINDOW_GROWTH));
+    const quick = tookMs > ROUND_TRIP_MS_MAX ? Math.floor((ofTask * QUICK_FETCH_MS) / tookMs) : Infinity;
+    this.#taskBytes = Math.max(Math.min(grown, quick, FETCH_BYTES_MAX), FETCH_BYTES_MIN);
   }
 
   #sizeIn(partition: string): number {

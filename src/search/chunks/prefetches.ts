@@ -29,6 +29,7 @@ export class Prefetches {
   /** By the key of a cursor, ascending. */
   readonly #ranges = new Map<string, PrefetchedRange[]>();
   readonly #taken = new WeakSet<PrefetchedRange>();
+  readonly #arrived = new WeakSet<PrefetchedRange>();
 
   of(partition: string): readonly PrefetchedRange[] {
     return this.#ranges.get(partition) ?? [];
@@ -37,6 +38,13 @@ export class Prefetches {
   add(partition: string, range: PrefetchedRange): void {
     this.#ranges.set(partition, [...this.of(partition), range]);
     this.bytes += range.bytes;
+    void range.prefetch.then((begun) => begun?.tookMs).then(() => this.#arrived.add(range));
+  }
+
+  /** True if the fetch of the partition's first range is over. */
+  hasArrived(partition: string): boolean {
+    const [first] = this.of(partition);
+    return first !== undefined && this.#arrived.has(first);
   }
 
   /** Returns the chunk that has `offset`, if one was prefetched. */

@@ -18,7 +18,7 @@ import type { Cursor } from '../cursor/cursor.js';
 import { PARTITIONS_MAX, QUICK_FETCH_MS, RECORD_BYTES_GUESS, ROOM_BYTES_MAX, TASKS_AT_ONCE } from '../limits.js';
 import { BROKER_FIELD } from '../problems.js';
 import type { UpcomingWindow, Window } from '../windows/window.js';
-import { FetchSizes } from './fetch-sizes.js';
+import { FetchSizes, type Link } from './fetch-sizes.js';
 import { LeaderWait } from './leader-wait.js';
 import { type PrefetchedRange, Prefetches } from './prefetches.js';
 
@@ -39,10 +39,11 @@ export interface WindowLog extends FetchedLog {
 }
 
 export class WindowChunks {
+  readonly link: Link;
   readonly #deadlineAtMs: number;
   /** Partitions are known by the keys of their cursors. */
   readonly #logs = new Map<string, Promise<RemotePartition>>();
-  readonly #sizes = new FetchSizes();
+  readonly #sizes: FetchSizes;
   readonly #prefetches = new Prefetches();
   /** By partition. */
   readonly #kept = new RecentlyUsed<Chunk>(PARTITIONS_MAX, ROOM_BYTES_MAX);
@@ -51,12 +52,19 @@ export class WindowChunks {
   #canPrefetch = false;
 
   /** The search waits for no new leader past `deadlineAtMs`. */
-  constructor(deadlineAtMs = Infinity) {
+  constructor(link: Link = {}, deadlineAtMs = Infinity) {
+    this.link = link;
+    this.#sizes = new FetchSizes(link);
     this.#deadlineAtMs = deadlineAtMs;
   }
 
   get keptBytes(): number {
     return this.#kept.totalWeight + this.#prefetches.bytes;
+  }
+
+  /** A window that goes backwards is fetched whole, so it must not be wider than the byte rate allows at once. */
+  offsetsMax({ key, isNewest }: Cursor): number {
+    return isNewest ? this.#sizes.offsetsIn(key, this.#sizes.burstBytes / TASKS_AT_ONCE) : Infinity;
   }
 
   /**
@@ -89,14 +97,23 @@ export class WindowChunks {
       for (const fault of chunk.faults ?? []) if (fault.offset >= offset) faults.push(fault);
       if (chunk !== kept) work += chunk.work ?? 0;
       const goesOn = kind === 'newest' && faults.length < VIEW_FAULTS_MAX && work < WINDOW_WORK_MAX;
-      return { ...chunk, end: goesOn ? to : Math.min(to, chunk.nextOffset) };
+      // Within a window, a batch that the chunk before had whole would count as damage.
+      const overlaps = offset > from && chunk.first < offset && offset < chunk.nextOffset;
+      const rest = (overlaps ? log.restOf?.(chunk, offset) : undefined) ?? chunk;
+      return { ...rest, end: goesOn ? to : Math.min(to, chunk.nextOffset) };
     };
     return { reading: { next }, faults, state };
   }
 
   /** True if the cursor's next window can share a task: its chunk was kept or prefetched, or is on its way. */
-  readonly hasChunk = ({ key }: Cursor): boolean =>
-    this.#prefetches.of(key).length > 0 || (this.#canPrefetch && this.#kept.has(key));
+  readonly hasChunk = (cursor: Cursor): boolean => {
+    const [ranges, isKept] = [this.#prefetches.of(cursor.key).length, this.#kept.has(cursor.key)];
+    return this.#comesInParts(cursor) ? ranges === 1 && !isKept : ranges > 0 || (this.#canPrefetch && isKept);
+  };
+
+  /** True if the cursor's next chunk has come from far away. Until it is read, it keeps another from being fetched. */
+  readonly isInTheWay = ({ key }: Cursor): boolean =>
+    this.link.hasLongRoundTrip === true && this.#prefetches.hasArrived(key);
 
   /**
    * Returns the window's kept or prefetched chunk, or undefined if its fetch failed or it lacks the offsets. It
@@ -126,32 +143,44 @@ export class WindowChunks {
    */
   prefetch(upcoming: readonly UpcomingWindow[], roomBytes: number, signal: AbortSignal): void {
     if (!this.#canPrefetch) return;
-    const bytesMax = Math.min(TASKS_AT_ONCE * this.#sizes.bytesMax, PREFETCH_ROOMS * roomBytes);
-    const lacksChunk = ({ cursor: { key } }: UpcomingWindow): boolean =>
-      this.#prefetches.of(key).length === 0 && !this.#inUse.has(key) && !this.#kept.has(key);
+    const { sumMax, atOnce } = this.#sizes;
+    const bytesMax = Math.min(sumMax, PREFETCH_ROOMS * roomBytes);
+    const rangesOf = ({ cursor }: UpcomingWindow): readonly PrefetchedRange[] => this.#prefetches.of(cursor.key);
+    const lacksChunk = (window: UpcomingWindow): boolean => {
+      const { cursor, from } = window;
+      const isKept =
+        this.#kept.has(cursor.key) && !(this.#comesInParts(cursor) && this.#kept.get(cursor.key)!.first > from);
+      return rangesOf(window).length === 0 && !this.#inUse.has(cursor.key) && !isKept;
+    };
     const begin = (window: UpcomingWindow, from: number): boolean => {
       const { cursor, offsets, to } = window;
       const { key } = cursor;
       const bytes = this.#sizes.bytesAheadFor(window, Math.min(offsets, to - from), roomBytes);
       if (from >= to || this.#prefetches.bytes + bytes > bytesMax) return false;
       const prefetch = this.#open(cursor, signal).then(
-        (log) => log.prefetch?.(from, bytes),
+        (log) => log.prefetch?.(from, bytes, signal),
         () => undefined,
       );
       this.#prefetches.add(key, { from, to: from + this.#sizes.offsetsIn(key, bytes), bytes, prefetch });
       return true;
     };
+    const goOn = (window: UpcomingWindow, rangesMax: number): void => {
+      while (rangesOf(window).length > 0 && rangesOf(window).length < rangesMax)
+        if (!begin(window, rangesOf(window).at(-1)!.to)) return;
+    };
+    const partsOf = ({ cursor, kind }: UpcomingWindow): number =>
+      kind === 'newest' && this.#comesInParts(cursor) ? Infinity : 1;
+    for (const window of upcoming) goOn(window, partsOf(window));
     // Fetches begin in bursts, so that many share a request: once a window in the sooner half of `upcoming` lacks its
     // chunk. While over half of `bytesMax` is in use, only the first few windows count.
-    const urgent = Math.min(upcoming.length / 2, this.#prefetches.bytes > bytesMax / 2 ? 2 * TASKS_AT_ONCE : Infinity);
-    if (upcoming.slice(0, Math.max(TASKS_AT_ONCE, urgent)).some(lacksChunk)) {
-      for (const window of upcoming.filter(lacksChunk)) if (!begin(window, window.from)) return;
+    const urgent = Math.min(upcoming.length / 2, this.#prefetches.bytes > bytesMax / 2 ? 2 * atOnce : Infinity);
+    if (upcoming.slice(0, Math.max(atOnce, urgent)).some(lacksChunk)) {
+      for (const window of upcoming.filter(lacksChunk)) {
+        if (!begin(window, window.from)) return;
+        goOn(window, partsOf(window));
+      }
     }
-    for (const window of upcoming) {
-      const ranges = (): readonly PrefetchedRange[] => this.#prefetches.of(window.cursor.key);
-      while (window.kind === 'oldest' && ranges().length > 0 && ranges().length * upcoming.length < TASKS_AT_ONCE)
-        if (!begin(window, ranges().at(-1)!.to)) break;
-    }
+    for (const window of upcoming) if (window.kind === 'oldest') goOn(window, atOnce / upcoming.length);
   }
 
   /** Call it when a window is done. It lets go of the partition's chunks, but for those that the cursor will need. */
@@ -167,6 +196,11 @@ export class WindowChunks {
     for (const key of this.#kept.keys()) this.#kept.delete(key);
     this.#inUse.clear();
     this.#prefetches.clear();
+  }
+
+  /** True if a window may need several chunks at once. Backwards it can't end with its first. */
+  #comesInParts({ isNewest }: Cursor): boolean {
+    return isNewest && this.link.hasLongRoundTrip === true;
   }
 
   async #prefetched({ key, topic }: Cursor, offset: number, signal: AbortSignal): Promise<Chunk | undefined> {

@@ -285,6 +285,14 @@ export class Cursor {
     [this.#latest, this.#latestDigest] = [latest, latest.digest];
   }
 
+  /** For the latest record of one key: leaves only that offset, or none. The range then says all that a digest would. */
+  keepOnly(offset: number | undefined): void {
+    const end = offset === undefined ? this.#start : offset + 1;
+    this.#latestDigest = '';
+    this.measure(offset ?? end, end);
+    this.lookAhead(end, end);
+  }
+
   fail(problem: Problem): void {
     this.#problem = problem;
     this.#onChange?.();

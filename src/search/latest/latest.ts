@@ -21,10 +21,12 @@ import { rangeOf } from '../cursor/end.js';
 import { PARTITIONS_MAX } from '../limits.js';
 import type { TopicCursors } from '../miss-warnings.js';
 import { isOfPartition } from '../problems.js';
-import type { InnerSearch, SearchEnd, SearchProblem, SearchQuery } from '../query.js';
+import type { InnerSearch, SearchEnd, SearchQuery } from '../query.js';
+import { keepLatestOfKey } from '../by-key/latest-of-key.js';
 import { addTotals } from '../totals.js';
 import { KeyTable } from './key-table.js';
 import { LatestOffsets, RECORDS_REMOVED } from './latest-offsets.js';
+import { OVER_BUDGET, problemOf } from './latest-problems.js';
 import { KeyAccount, PROCESS_KEY_MEMORY } from './memory.js';
 import { SeenKeys } from './seen-keys.js';
 
@@ -36,14 +38,6 @@ const KEPT_BYTES_MAX = 32 * 1024 * 1024;
 
 /** By their digests. */
 export const KEPT_OFFSETS: RecentlyUsed<LatestOffsets> = new RecentlyUsed(PARTITIONS_MAX, KEPT_BYTES_MAX);
-
-const OVER_BUDGET: Problem = {
-  code: 'too_large',
-  detail:
-    "`latest` reads all keys in one request, and this range is beyond the service's limits.max_examined or " +
-    'limits.max_examined_bytes. Search fewer partitions or from a later time, or use winnow grep --latest without --address.',
-  field: '/latest',
-};
 
 /** Now and then it yields how many records' keys were read so far. */
 type Steps<Result> = AsyncGenerator<number, Result, void>;
@@ -82,6 +76,7 @@ export class LatestRecords {
    * of those cursors.
    */
   async *find({ topic, cursors }: TopicCursors, onRead: (cursor: Cursor) => Promise<void>): Steps<void> {
+    if (this.#query.key !== undefined) return yield* keepLatestOfKey(this.#query, { topic, cursors }, this.#search);
     const fresh = cursors.filter((cursor) => cursor.latestDigest === undefined && cursor.needsWindow);
     const known = cursors.filter((cursor) => cursor.latestDigest !== undefined);
     const all = [...fresh, ...known];
@@ -163,7 +158,7 @@ export class LatestRecords {
   async *#readKeys(cursor: Cursor, table: KeyTable): Steps<KeysRead | Problem> {
     const { filter, schemas, checkOwner, sinceUs, untilUs, offsets: asked = {}, mayRead } = this.#query;
     const read: KeysRead = { start: Infinity, end: 0, keyless: 0, identity: undefined };
-    const takeKeys: SearchQuery['takeKeys'] = (slices, identity) => {
+    const takeKeys: SearchQuery['takeKeys'] = (slices, { identity }) => {
       read.identity = identity;
       for (const keys of slices) {
         table.add(keys);
@@ -219,11 +214,4 @@ export class LatestRecords {
     if (end.stop === 'budget' || this.#left.examined < 0 || this.#left.bytes < 0) throw new Refusal(OVER_BUDGET);
     return end.isComplete ? end : refuseClientGone();
   }
-}
-
-function problemOf(event: SearchProblem): Problem {
-  if ('problem' in event) return event.problem;
-  if ('deleted' in event) return RECORDS_REMOVED;
-  const detail = `The record at offset ${event.offset} can't be read (${event.reason}), and may be the latest of any key.`;
-  return { code: 'unsupported', detail };
 }

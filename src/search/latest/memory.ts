@@ -33,7 +33,7 @@ export class KeyAccount {
     if (!this.hasRoomFor(bytes)) this.onShortage?.();
     const { bytesMax, usedBytes } = this.#memory;
     if (this.#bytes + bytes > bytesMax) {
-      const detail = `The keys need more than ${bytesMax / MIB} MiB, so their latest records can't be found. Search fewer partitions, or a shorter time range.`;
+      const detail = `The keys need more than ${bytesMax / MIB} MiB, so their latest records can't be found. Search fewer partitions, a shorter time range, or one key with --key or \`key\`.`;
       refuse('too_large', detail, { field: '/latest', limit: bytesMax });
     }
     if (usedBytes + bytes > bytesMax)

@@ -6,10 +6,11 @@
  *
  * Invariant: until the search has moved, it reads only the next cursor's window, whatever the budgets.
  */
+import type { WindowChunks } from '../chunks/window-chunks.js';
 import type { Cursor } from '../cursor/cursor.js';
 import { AT_ONCE } from '../cursor/findings.js';
 import type { Span, WindowRead } from '../cursor/span.js';
-import { MANY_PARTITIONS, ROOM_BYTES_PER_RECORD, WINDOW_GROWTH } from '../limits.js';
+import { MANY_PARTITIONS, READ_IN_VAIN_BYTES, ROOM_BYTES_PER_RECORD, WINDOW_GROWTH } from '../limits.js';
 import type { Merge } from '../merge.js';
 import { replyOf, type SearchQuery } from '../query.js';
 import type { Room } from '../room.js';
@@ -41,13 +42,13 @@ export interface Task {
   readonly hasChunks: boolean;
 }
 
-/** Tells of a cursor whether its next chunk is there or on its way. */
-type HasChunk = (cursor: Cursor) => boolean;
+type Chunks = Pick<WindowChunks, 'link' | 'hasChunk' | 'isInTheWay' | 'offsetsMax'>;
 
 export class Planner {
   readonly #query: SearchQuery;
   readonly #merge: Merge;
   readonly #room: Room;
+  readonly #chunks: Chunks;
   readonly #sizes: WindowSizes;
   /** Windows that are thrown away or read again use it up too. */
   readonly #left: Budget;
@@ -57,8 +58,11 @@ export class Planner {
   readonly #sharing = new Set<Cursor>();
   /** The cursors whose next window needs a task of its own. */
   readonly #alone = new Set<Cursor>();
+  /** Of the windows since the last finding. */
+  #bytesInVain = 0;
 
-  constructor(query: SearchQuery, merge: Merge, room: Room) {
+  constructor(query: SearchQuery, merge: Merge, room: Room, chunks: Chunks) {
+    this.#chunks = chunks;
     this.#query = query;
     this.#merge = merge;
     this.#room = room;
@@ -72,9 +76,11 @@ export class Planner {
   }
 
   /** Returns one more task, unless no window is useful or the budgets allow none. */
-  plan(hasMoved: boolean, hasChunk: HasChunk): Task | undefined {
+  plan(hasMoved: boolean): Task | undefined {
+    const { hasChunk, isInTheWay } = this.#chunks;
     const mayReadAhead = hasMoved && this.#merge.heldBytes < this.#room.bytes;
-    const cursors = this.#waiting(mayReadAhead ? this.#horizon : 1);
+    const waiting = this.#waiting(mayReadAhead ? this.#horizon : 1);
+    const cursors = waiting.some(isInTheWay) ? waiting.filter(isInTheWay) : waiting;
     const budget = this.#budgetOfTask(hasMoved);
     const [first] = cursors;
     if (first === undefined || budget.bytes === 0 || (budget.examined === 0 && first.state === 'reading'))
@@ -94,8 +100,8 @@ export class Planner {
   /** Returns the running windows and those that will follow, the soonest first, if the search is sure to read them. */
   upcoming(): UpcomingWindow[] {
     const readsOn = this.#readsAll && this.#query.order !== 'newest';
-    // Otherwise only one window of each is certain, and fetching it early pays only if many can share a request.
-    if (!readsOn && this.#merge.partitions <= MANY_PARTITIONS) return [];
+    // Otherwise only one window of each is certain, and fetching it early pays only for many, or from far away.
+    if (!readsOn && this.#merge.partitions <= MANY_PARTITIONS && this.#chunks.link.hasLongRoundTrip !== true) return [];
     const budget = { examined: this.#examinedMax, bytes: this.#room.bytes };
     const waiting = this.#waiting(this.#horizon).filter((cursor) => this.#isSure(cursor));
     const windows: UpcomingWindow[] = [];
@@ -130,6 +136,7 @@ export class Planner {
     // No filter judges the records of a look-ahead, so only their bytes count.
     if (kind !== 'ahead') this.#left.examined -= sumOf(pages, 'examined');
     this.#left.bytes -= sumOf(pages, 'examined_bytes');
+    this.#bytesInVain = read.findings.length > 0 ? 0 : this.#bytesInVain + sumOf(pages, 'examined_bytes');
     if (kind === 'newest' && reached < to) {
       const fitting = Math.max(1, Math.min(reached - from, (to - from) >> 1));
       this.#sizes.narrow(cursor, stop === 'oversized_record' ? to - reached : fitting);
@@ -153,8 +160,10 @@ export class Planner {
     this.#alone.add(cursor);
   }
 
+  /** From far away, a wrong guess costs less than waiting for each window. */
   get #readsAll(): boolean {
-    return this.#query.limit === undefined && this.#query.follow !== true;
+    const isLikely = this.#bytesInVain > READ_IN_VAIN_BYTES && this.#chunks.link.hasLongRoundTrip === true;
+    return (this.#query.limit === undefined || isLikely) && this.#query.follow !== true;
   }
 
   get #examinedMax(): number {
@@ -233,7 +242,8 @@ export class Planner {
       return Math.min(width, wanted.records, Math.ceil(Math.min(bytes, wanted.bytes) / bytesPerOffset));
     }
     // Where the last window had no record, the budgets say nothing about offsets.
-    return bytesPerOffset === 0 ? width : Math.min(width, examined, Math.ceil(bytes / 2 / bytesPerOffset));
+    if (bytesPerOffset === 0) return width;
+    return Math.min(width, examined, Math.ceil(bytes / 2 / bytesPerOffset), this.#chunks.offsetsMax(cursor));
   }
 
   /**

@@ -300,7 +300,7 @@ function budgetsOf({ findings, examined, bytes }: Window): NonNullable<ScanQuery
 
 /** A live search gives what arrives, also if its time is from before `since`. */
 function searchSpecOf(query: SearchQuery, { cursor, kind, from, examined, bucketUs }: Window): SearchSpec {
-  const { isInverted = false, follow, sinceUs, untilUs, takeKeys } = query;
+  const { isInverted = false, follow, sinceUs, untilUs, takeKeys, key } = query;
   return {
     isInverted,
     workMax: WINDOW_WORK_MAX,
@@ -310,6 +310,7 @@ function searchSpecOf(query: SearchQuery, { cursor, kind, from, examined, bucket
     untilUs,
     readsOnlyTimes: kind === 'ahead',
     readsOnlyKeys: takeKeys !== undefined,
+    onlyKey: key,
     onlyOffsets: cursor.latest?.maskFrom(from, examined),
   };
 }

@@ -24,7 +24,7 @@ export interface LogChunk {
   readonly bytes: Uint8Array<SharedArrayBuffer>;
   /** Where the bytes begin, which may be below the offset that was asked for; `nextOffset` if there is nothing. */
   readonly firstOffset: number;
-  /** True if a scan can take it up after another chunk that already had its first records. */
+  /** True if a scan can take it up after another chunk that already had records of its first batch. */
   readonly mayOverlap?: true;
   /** True if it was fetched for one scan alone, which may give its memory back when it has read it. */
   readonly isExclusive?: true;

@@ -10,6 +10,7 @@ import type { Refusal } from '../../core/error-codes.js';
 import type { LogState, ReaderPlace } from '../../core/same-log.js';
 import type { SegmentFormatName } from '../../segment/formats.js';
 import type { FoundTopic, TopicName } from '../files/listed-partition.js';
+import type { ByteRate } from './byte-rate.js';
 import type { LogChunk } from './log-chunk.js';
 import type { Storage } from './storage.js';
 
@@ -22,6 +23,10 @@ export interface RemoteLog {
   readonly hasTransactions: boolean;
   /** When the latest wait for a quota ends, on the process clock. */
   readonly throttledUntilMs: number;
+  /** The limit that all its searches share. */
+  readonly byteRate?: ByteRate | undefined;
+  /** True if it is so far away that only many small fetches at once fill the link. */
+  readonly hasLongRoundTrip?: boolean;
   /**
    * Lists the topics in any order. `only` is a topic's name. It and `stream` may save work: others may still be listed.
    */
@@ -29,8 +34,11 @@ export interface RemoteLog {
   /** A topic that isn't there yet has none. */
   partitionCount(topic: TopicName, signal: AbortSignal): Promise<number>;
   offsetLookup(signal: AbortSignal): OffsetLookup;
-  /** Refuses `not_found` where there is no such partition. With `isOneOfMany`, what was learnt a moment ago will do. */
-  open(topic: RemoteTopic, partition: number, signal: AbortSignal, isOneOfMany?: boolean): Promise<RemotePartition>;
+  /**
+   * Refuses `not_found` where there is no such partition. With `isOfSearch`, what was learnt a moment ago will do, and
+   * reads count against `byteRate`.
+   */
+  open(topic: RemoteTopic, partition: number, signal: AbortSignal, isOfSearch?: boolean): Promise<RemotePartition>;
   /**
    * Resolves once a partition has a record at its offset in `ends`, or `signal` aborts. It may end without a record,
    * and does so after a failure: the scan that follows finds out.
@@ -139,7 +147,9 @@ export interface RemotePartition {
    */
   read(fromOffset: number, bytesMax: number, signal: AbortSignal): Promise<LogChunk>;
   /** Begins a fetch that a `read` would make later. Only a log whose chunks may overlap has it. */
-  prefetch?(fromOffset: number, bytesMax: number): Prefetch;
+  prefetch?(fromOffset: number, bytesMax: number, signal: AbortSignal): Prefetch;
+  /** Returns a prefetched chunk without its batches before the one that has `offset`. The memory stays the same. */
+  restOf?(chunk: LogChunk, offset: number): LogChunk;
 }
 
 export interface Prefetch {

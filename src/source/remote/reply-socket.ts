@@ -282,6 +282,14 @@ export class ConnectionPool<Connection extends ReplySocket> {
     }
   }
 
+  /** Closes a connection as soon as no request waits for its reply. */
+  retire(key: string): void {
+    this.all
+      .get(key)
+      ?.then((connection) => connection.closeWhenIdle())
+      .catch(() => undefined);
+  }
+
   /** Doesn't wait for logins, which can take longer than a shutdown may. Those connections are closed later. */
   async close(): Promise<void> {
     for (const opened of this.all.values()) opened.then((connection) => connection.close()).catch(() => undefined);

@@ -9,6 +9,7 @@ import { Refusal } from '../../core/error-codes.js';
 import { BROKER_ANSWER_MS_MAX, BROKER_PAUSE_MS_MAX, BROKER_PAUSE_MS_MIN } from '../../core/limits/broker-limits.js';
 import { BROKER_RETRY_MS_MAX } from '../../core/limits/broker-limits.js';
 import type { TlsTrouble } from '../../core/tls/diagnosis.js';
+import { ByteRate } from './byte-rate.js';
 
 /**
  * A failed exchange with a broker. The message completes a sentence that starts with the broker's name and address:
@@ -32,9 +33,12 @@ export class Retries {
   readonly name: string;
   /** When the latest wait for a quota ends, on the process clock. */
   throttledUntilMs = -Infinity;
+  /** For searches. */
+  readonly byteRate: ByteRate | undefined;
 
-  constructor(name: string) {
+  constructor(name: string, bytesPerSecond?: number) {
     this.name = name;
+    this.byteRate = bytesPerSecond === undefined ? undefined : new ByteRate(bytesPerSecond);
   }
 
   /**

@@ -19,6 +19,9 @@ import { ProblemSchema } from '../problem.js';
 import { CATALOG_MEMBERS, FILTER_MEMBERS, ScanRequestSchema } from '../scan-request.js';
 import { WARNINGS_MEMBER, WarningsSchema } from '../warnings.js';
 
+/** The key goes to a worker with every window, and into warnings. Real ones have a few dozen characters. */
+const KEY_CHARACTERS_MAX = 4096;
+
 /** Few records have more, and a thousand values of this size don't freeze a browser. */
 export const VALUE_BYTES_DEFAULT = 64 * 1024;
 
@@ -94,6 +97,13 @@ export const SearchRequestSchema = Type.Object(
       ),
     ),
     follow: flag('Keep the stream open, and send new records as they arrive.'),
+    key: Type.Optional(
+      Type.String({
+        maxLength: KEY_CHARACTERS_MAX,
+        description:
+          'Only the records whose key is this text. Other partitions than its usual ones are read only if those have no match.',
+      }),
+    ),
     latest: flag('Evaluate only the last record of each key in its partition, within the range.'),
     select: paths('Send only the values at these paths, instead of the payload, key and headers.'),
     count_by: paths('Send no records. Count the matches for each combination of the values at these paths.'),
@@ -239,7 +249,7 @@ const STATUS_MEMBERS = {
   ...HELD_BACK_MEMBER,
   warnings: Type.Optional(
     Type.Array(WarningsSchema.items, {
-      description: 'Matches may be deleted or have no time, or with `latest` a key may be in several partitions.',
+      description: "What the search couldn't have found, and what `key` and `latest` have found out about the keys.",
     }),
   ),
   continuation: Type.String(),

@@ -17,6 +17,8 @@ export interface GrepArguments extends InputArguments, ClusterArguments, FilterA
   readonly countBy?: string;
   /** In milliseconds. */
   readonly every?: number;
+  readonly key?: string;
+  readonly byteRate?: string;
   readonly latest?: boolean;
   readonly csv?: boolean;
   readonly verbatim?: boolean;

@@ -1,5 +1,5 @@
 /** `winnow grep EXPRESSION [FILE…]` prints the records that a CEL expression selects. */
-import { type Command, Option } from 'commander';
+import { type Command, InvalidArgumentError, Option } from 'commander';
 import { codecOptions, validateOptions } from '../../filter-options.js';
 import { addOptions } from '../../help.js';
 import { joinLists, optionFlags } from '../../option-flags.js';
@@ -18,7 +18,7 @@ const REMOTE_FLAGS = [
   ['--fixed-strings', '--file', '--ignore-case', '--invert-match', '--max-count', '--count', '--follow'],
   ['--select', '--count-by', '--every', '--csv', '--verbatim', '--json', '--raw'],
   ['--files-with-matches', '--with-filename', '--line-number', '--quiet', '--color'],
-  ['--latest', '--newest', '--since', '--until', '--read-to-end'],
+  ['--key', '--latest', '--newest', '--since', '--until', '--read-to-end'],
   ['--strict', '--no-messages', '--validate', '--fast', ...CODEC_FLAGS],
 ].flat();
 
@@ -42,6 +42,7 @@ Examples with topics:
   winnow fields kafka://localhost:9092/orders    # which fields a topic has
   winnow grep 'customer.id == 42' kafka://localhost:9092/orders --newest -m 1
   winnow grep -F cust-42 kafka://localhost:9092/orders --since 2d
+  winnow grep true kafka://localhost:9092/orders --key ORD-1042 --latest   # a key's present value
   winnow grep true kafka://localhost:9092/orders --count-by status
   winnow grep -F ORD-1042 kafka://localhost:9092   # all topics, merged by time
   winnow grep -cF ORD-1042 'kafka://localhost:9092/orders,pay*'   # a count for each topic
@@ -127,6 +128,10 @@ export function register(program: Command): void {
   optionFlags(command, ({ heading }) => heading === 'hiding');
   addOptions(command, 'topics', [
     new Option(
+      '--key <text>',
+      'only records with this key; reads the partitions where clients usually put it first',
+    ).argParser(oneKey),
+    new Option(
       '--latest',
       "search only the last record of each key, so that old states and deleted keys don't match",
     ).conflicts('follow'),
@@ -143,6 +148,7 @@ export function register(program: Command): void {
       'for JSON lines: the field that --since, --until and --every read; default: time',
     ),
     new Option('--read-to-end', 'with --until: look for older records up to the end, however late they were written'),
+    new Option('--byte-rate <size>', 'fetch at most this much a second from each address, such as 20MiB'),
   ]);
   addOptions(command, 'faults', [
     new Option(
@@ -161,4 +167,10 @@ export function register(program: Command): void {
       const { runGrep } = await import('./run.js');
       await runDirectOrRemote(command, REMOTE_FLAGS, (winnow) => runGrep(expression, files, options, winnow));
     });
+}
+
+/** A second one would replace the first without a word. */
+function oneKey(key: string, earlier: string | undefined): string {
+  if (earlier === undefined) return key;
+  throw new InvalidArgumentError('Give one key. For several, write the expression record.key in ["a", "b"].');
 }

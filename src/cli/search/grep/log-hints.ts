@@ -8,6 +8,7 @@ import { hidesFields } from '../../../core/options/filter-options.js';
 import type { SearchEnd } from '../../../search/query.js';
 import { compactionHint, latestCaveats } from './addresses.js';
 import type { InputReports } from './input-reports.js';
+import { isOfOneRecord } from './question.js';
 import { sampleLog } from './sampling.js';
 import type { GrepLog } from './search.js';
 import type { GrepRun } from './shared.js';
@@ -22,7 +23,6 @@ export async function prepareHints(run: GrepRun, reports: InputReports, log: Gre
   if (hint !== undefined) lastNotes.add(hint);
   if (options.latest === true && options.quiet !== true)
     for (const caveat of await latestCaveats(search.engine, log, end)) lastNotes.add(caveat);
-  for (const warning of end.warnings ?? []) lastNotes.add(warning.hint);
   // The sample also shows a misspelt path in the lists, which matters most if something was printed.
   const checksPaths = hidesFields(question.filter) && options.quiet !== true;
   // A sample takes a search of its own, so matches get one only if they may be the wrong ones.
@@ -31,6 +31,7 @@ export async function prepareHints(run: GrepRun, reports: InputReports, log: Gre
   const isEmpty =
     examined === 0 &&
     !end.isNarrowed &&
+    !isOfOneRecord(options) &&
     !outcome.hasLoss &&
     (options.since ?? options.until) === undefined &&
     reports.all.every(({ heldBack }) => heldBack.size === 0);

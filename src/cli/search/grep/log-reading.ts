@@ -7,6 +7,7 @@
 import { Refusal, refuse } from '../../../core/error-codes.js';
 import type { CountedRun } from '../../../scan/pages/plain-page.js';
 import { Outage } from '../../../search/outage.js';
+import { ALL_PARTITIONS, KEY_ENCODING } from '../../../search/by-key/choice-warnings.js';
 import { RECORDS_DELETED } from '../../../search/miss-warnings.js';
 import type { SearchEnd, SearchEvent, SearchProblem, SearchQuery, SearchStatus } from '../../../search/query.js';
 import { tornText } from '../../faults.js';
@@ -17,6 +18,7 @@ import { exampleIn } from './sampling.js';
 import { foundOf, type GrepLog, type GrepMatch, refuseEarly, waitingText } from './search.js';
 import type { Selection } from './selection.js';
 import type { GrepRun } from './shared.js';
+import { slowSearchNote } from './slow-search.js';
 
 /** What one search has added to the status line, which sums up all inputs. */
 type Shown = Record<'examined' | 'selected' | 'unvalidated', number>;
@@ -34,6 +36,7 @@ export class LogReading {
   /** Which topics are read, and from which end. */
   private readonly scope: Pick<SearchQuery, 'topics' | 'order'>;
   private readonly outage = new Outage((problem) => this.run.printer.message(waitingText(problem)));
+  private readonly told = new Set<string>();
   private shown = NOTHING_SHOWN;
   /** As of the latest progress: the matches that were selected, and those that waited for their turn. */
   private found = 0;
@@ -61,6 +64,7 @@ export class LogReading {
       const end = await this.search(log, follow, options.count === true || listsTopics);
       // Hints take a sample, which a service would audit as records that the user has seen.
       if (!run.remote) await prepareHints(run, this.reports, log, end);
+      for (const { hint } of end.warnings ?? []) if (!this.told.has(hint)) run.lastNotes.add(hint);
     } finally {
       this.found = 0;
       if (lacksExample && selection.count > 0 && columns!.hasUnseen)
@@ -83,6 +87,7 @@ export class LogReading {
     const query = { ...this.scope, follow, latest: options.latest, countsOnly, countBy, limit, outage: this.outage };
     this.shown = NOTHING_SHOWN;
     const { signal } = selection;
+    const startedAtMs = search.engine.clock.nowMs();
     for await (const event of remote?.log(this.run, log, query, signal) ?? search.log(log, query, signal)) {
       if ('heldBack' in event) await this.noteTopics(event, follow || event.kind === 'end');
       if (event.kind === 'begin') {
@@ -95,6 +100,7 @@ export class LogReading {
         await selection.take(event.records.map((record) => foundOf(record, log)));
       } else if (event.kind !== 'problem') {
         this.showProgress(event, follow, countsOnly);
+        if (event.kind === 'progress') await this.tellOfWait(event, log, search.engine.clock.nowMs() - startedAtMs);
         if (follow || options.strict === true) for (const report of reports.all) await report.reportGaps();
         if (event.kind === 'end') return await this.takeEnd(event, countsOnly);
       } else if (!('reason' in event)) {
@@ -107,6 +113,17 @@ export class LogReading {
     }
     this.forgetSearch();
     return this.search(log, follow, false);
+  }
+
+  /** Says at once why the search takes long, so that the user can stop it. */
+  private async tellOfWait(status: SearchStatus, log: GrepLog, tookMs: number): Promise<void> {
+    const { run, told } = this;
+    const ofKey = (status.warnings ?? []).filter(({ reason }) => reason === ALL_PARTITIONS || reason === KEY_ENCODING);
+    for (const note of [...ofKey.map(({ hint }) => hint), slowSearchNote(run, log, status, tookMs)]) {
+      if (note === undefined || told.has(note) || run.options.quiet === true) continue;
+      told.add(note);
+      await run.printer.message(note);
+    }
   }
 
   private forgetSearch(): void {
@@ -163,7 +180,7 @@ export class LogReading {
       await report.reportUnread(unsure.filter((one) => one.topic === topic).map(({ partition }) => partition));
     }
     // Without the keys no record was judged.
-    if (end.problem?.field === '/latest') this.reports.dropCount();
+    if (end.problem?.field === '/latest' || end.problem?.field === '/key') this.reports.dropCount();
     if (end.problem !== undefined) throw new Refusal(end.problem);
     if (end.stop !== 'end_of_range' && end.stop !== 'limit') refuseEarly(end.stop);
     return end;

@@ -9,7 +9,7 @@ import type { HintLine } from '../../../filter/advice/hints.js';
 import { readsPayload } from '../../../filter/ir.js';
 import { figure } from '../../terminal-text.js';
 import type { GrepRun } from './shared.js';
-import { textOffer } from './question.js';
+import { isOfOneRecord, textOffer } from './question.js';
 import { missingExpression } from './slips.js';
 import type { WhySample } from './why.js';
 
@@ -50,6 +50,7 @@ async function exactNotes(run: GrepRun): Promise<Note[]> {
     const { hashNotes } = await import('./hash-notes.js');
     notes.push(...(await hashNotes(run)));
   }
+  if (status.examined === 0 && isOfOneRecord(options)) return notes;
   if (status.examined === 0 && status.isNarrowed)
     return [`the searched range has no ${outcome.isHeldBack ? 'visible ' : ''}record with such a partition and offset`];
   if (status.examined === 0 && (question.sinceUs ?? question.untilUs) !== undefined)

@@ -25,6 +25,7 @@ export interface GrepQuestion {
   readonly sinceUs: number | undefined;
   readonly untilUs: number | undefined;
   readonly readsToEnd: boolean;
+  readonly key: string | undefined;
 }
 
 const { literalText } = EXPRESSIONS.writing!;
@@ -73,6 +74,7 @@ export function questionOf(argument: string, options: GrepArguments, listed?: Te
     sinceUs,
     untilUs,
     readsToEnd: options.readToEnd === true,
+    key: options.key,
   };
 }
 
@@ -138,4 +140,9 @@ function offerOf(text: string): string {
   if (masked(text) !== text) return 'To search for this as text, add -F.';
   const word = /^[\w@%+=:,./-]+$/.test(text) ? text : shellWord(text);
   return `To search for this as text, give -F ${text.startsWith('-') ? '-- ' : ''}${word}`;
+}
+
+/** Such a search examines only the key's latest record, so its count says nothing of the topic. */
+export function isOfOneRecord({ key, latest }: GrepArguments): boolean {
+  return key !== undefined && latest === true;
 }

@@ -3,6 +3,7 @@ import { existsSync } from 'node:fs';
 import { schemeOf } from '../../../config/remote-url.js';
 import { refuse } from '../../../core/error-codes.js';
 import { CEL_MARK } from '../../../core/filter-mark.js';
+import { shellWord } from '../../../core/shell-word.js';
 import { namedClusters } from '../../input/named-clusters.js';
 import { pathsIn } from '../../option-flags.js';
 import type { GrepArguments } from './arguments.js';
@@ -16,9 +17,12 @@ const FILE_ENDING = /\.(\w*json\w*|log|txt|csv|avro|gz|zst|\d+)$/i;
  */
 export function missingExpression(text: string, options: GrepArguments, isAlone = false): string | undefined {
   const flag = flagOf(options);
-  const rest = [options.latest && '--latest', flag && `${flag} PATHS`, options.every && '--every INTERVAL'].filter(
-    Boolean,
-  );
+  const rest = [
+    options.key !== undefined && `--key ${shellWord(options.key)}`,
+    options.latest && '--latest',
+    flag && `${flag} PATHS`,
+    options.every && '--every INTERVAL',
+  ].filter(Boolean);
   if ((rest.length === 0 && !isAlone) || !isInput(text, options)) return undefined;
   const command = ['winnow grep true INPUT', ...rest].join(' ');
   return `An input stands where the expression belongs. For all records, write: ${command}`;

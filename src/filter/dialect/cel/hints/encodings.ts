@@ -5,6 +5,7 @@
  */
 import { isUtf8 } from 'node:buffer';
 import { plainOf, unwrapped } from '../../../../codec/value.js';
+import { keyEncodingOf } from '../../../../core/record/key-encoding.js';
 import { Fault } from '../../../../core/record/verdict.js';
 import type { Fix, Specimen, Suspect, Symptom } from '../../../advice/hints.js';
 import type { SearchInput } from '../../../term.js';
@@ -48,19 +49,11 @@ const CELLS_MAX = 8;
 const DEPTH_MAX = 16;
 
 /** Says how a key that is UTF-8 differs from the plain texts that it is compared with, if it does. */
-export function keyEncodingOf(key: string, { node, parent }: Site, literals: readonly CelNode[]): string | undefined {
-  const encodingOf = (text: string): string | undefined =>
-    text.startsWith('\0')
-      ? 'binary'
-      : /^".*"$/s.test(text)
-        ? 'in JSON quotes'
-        : /^\{.*\}$/s.test(text)
-          ? 'JSON'
-          : undefined;
+export function otherEncodingOf(key: string, { node, parent }: Site, literals: readonly CelNode[]): string | undefined {
   // `contains` finds a text in any of them.
   const isFromStart = parent?.kind === 'call' && /^(?:==|in|startsWith)$/.test(parent.name);
   const arePlain = literals.length > 0 && literals.every((one) => /^[^"{\0]/.test(textOf(one) ?? ''));
-  return isRecordKey(node) && isFromStart && arePlain ? encodingOf(key) : undefined;
+  return isRecordKey(node) && isFromStart && arePlain ? keyEncodingOf(Buffer.from(key)) : undefined;
 }
 
 /** Fixes a test of `record.key` against texts. */

@@ -29,7 +29,7 @@ import { parseTextList } from '../text-list.js';
 import { Patterns } from '../patterns.js';
 import { type CelNode, childrenOf, isRecordKey, isRoot, type NodeOf, textOf } from '../tree.js';
 import { columnOf, CONVERSION, NUMERIC_SETTINGS, readingOf } from './connect-columns.js';
-import { keyEncodingOf, keyFixes, ofSearch } from './encodings.js';
+import { keyFixes, ofSearch, otherEncodingOf } from './encodings.js';
 import {
   areTimes,
   caseFixes,
@@ -426,7 +426,7 @@ function ofValues(record: Specimen, values: TermValue[], site: Site, name: strin
     const ofKey = value instanceof Uint8Array && kinds[0] === 'text' ? keyFixes(record, site, value, literals) : [];
     return { symptom, form, fixes: chained(kindFixes(site, value, kinds[0]!, literals), ofKey) };
   }
-  const encoding = typeof value === 'string' && wanted === MATCH ? keyEncodingOf(value, site, literals) : undefined;
+  const encoding = typeof value === 'string' && wanted === MATCH ? otherEncodingOf(value, site, literals) : undefined;
   if (encoding !== undefined) {
     const [start, end] = [`${name} is ${encoding} in `, ', but is compared with text'];
     const symptom = { stage: STAGE_VALUE, start, records: 'all', end } as const;

@@ -1,0 +1,90 @@
+/**
+ * Chooses the partitions that a search with `key` reads first (docs/contract/search.md §9), by the keys at both ends of
+ * each partition's range. If one of those isn't where a usual client puts it, the search reads all partitions.
+ *
+ * Invariant: the choice only saves time. A topic without a match in the chosen partitions is searched in all others.
+ */
+import { asRefusal } from '../../core/error-codes.js';
+import { type KeyEncoding, keyEncodingOf } from '../../core/record/key-encoding.js';
+import type { TopicCursors } from '../miss-warnings.js';
+import type { InnerSearch, SearchQuery } from '../query.js';
+import { usualPartitions } from './partitioners.js';
+
+/** A key in a wrong partition fits by chance three times in as many as there are partitions. So a few tell. */
+const SAMPLED_OFFSETS = 16;
+
+/** A broker sends whole batches, which may have 1 MiB each. What has come by then is enough. */
+const SAMPLE_MS_MAX = 2000;
+
+/** A topic with no more offsets for each partition is read whole. That takes no longer, and leaves no doubt. */
+const FEW_OFFSETS = 64;
+
+interface KeySample {
+  readonly encodings: Set<KeyEncoding | undefined>;
+  isUsual: boolean;
+}
+
+/** Gives each topic its `keyChoice`, unless it is read whole without a reason to tell. */
+export async function chooseByKey(
+  query: SearchQuery,
+  all: readonly TopicCursors[],
+  search: InnerSearch,
+): Promise<void> {
+  const key = Buffer.from(query.key!);
+  // Clients disagree about an empty key. The sample would show a group's readers what its filter hides.
+  if (key.length === 0 || query.follow === true || query.filter.group !== undefined) return;
+  const samples = await sampleKeys(
+    query,
+    new Map(all.map(({ topic, cursors }) => [topic.name, cursors.length])),
+    search,
+  );
+  // Among several, a topic's other partitions would be read too late for the order of time. Most have no match anyway.
+  const isOnlyTopic = all.length === 1;
+  for (const { topic, cursors } of all) {
+    const sample = samples.get(topic.name);
+    if (sample === undefined) continue;
+    const [encoding] = sample.encodings;
+    const partitions = usualPartitions(key, cursors.length);
+    const offsets = cursors.reduce((sum, { progress }) => sum + (progress?.all ?? 0), 0);
+    const isWholeTopic = query.log.partitions === undefined && cursors.at(-1)!.partition === cursors.length - 1;
+    const savesTime = partitions.length < cursors.length && offsets > FEW_OFFSETS * cursors.length;
+    if (!sample.encodings.has(keyEncodingOf(key))) topic.keyChoice = { why: encoding ?? 'plain text' };
+    // A view that hides or hashes keys has other ones than its producers wrote.
+    else if (isOnlyTopic && isWholeTopic && savesTime && topic.place.view?.hidesFields !== true)
+      topic.keyChoice = sample.isUsual ? { partitions, of: cursors.length } : { why: 'unusual' };
+  }
+}
+
+/** `counts` has each topic's partitions. A topic in which no key was seen has no sample. */
+async function sampleKeys(
+  query: SearchQuery,
+  counts: ReadonlyMap<string, number>,
+  search: InnerSearch,
+): Promise<Map<string, KeySample>> {
+  const samples = new Map<string, KeySample>();
+  const takeKeys: SearchQuery['takeKeys'] = (slices, { topic: { name }, partition }) => {
+    for (const { bytes, ends } of slices) {
+      for (const [at, end] of ends.entries()) {
+        const key = Buffer.from(bytes.subarray(ends[at - 1] ?? 0, end));
+        if (key.length === 0 || !counts.has(name)) continue;
+        const sample = samples.get(name) ?? { encodings: new Set(), isUsual: true };
+        samples.set(name, sample);
+        sample.encodings.add(keyEncodingOf(key));
+        sample.isUsual &&= usualPartitions(key, counts.get(name)!).includes(partition);
+      }
+    }
+  };
+  const { log, topics, filter, schemas, sinceUs, untilUs, offsets, mayRead, checkOwner } = query;
+  const range = { log, topics, sinceUs, untilUs, offsets, offsetsEach: SAMPLED_OFFSETS };
+  const partitions = [...counts.values()].reduce((sum, count) => sum + count, 0);
+  // Only the budget ends the sample of a single file, which has no range.
+  const budgets = { examined: FEW_OFFSETS * partitions, deadlineMs: SAMPLE_MS_MAX, leaderWaitMs: 0 };
+  const hooks = { takeKeys, ...(mayRead && { mayRead }), ...(checkOwner && { checkOwner }) };
+  const read = async (order: 'oldest' | 'newest'): Promise<void> => {
+    const events = search({ ...range, ...hooks, filter, schemas, order, budgets, countsOnly: true });
+    while ((await events.next()).done !== true);
+  };
+  // The search itself meets and reports what goes wrong here.
+  await Promise.all([read('oldest').catch(asRefusal), partitions > 1 && read('newest').catch(asRefusal)]);
+  return samples;
+}

@@ -1,0 +1,95 @@
+/**
+ * Finds the one record that a search with `key` and `latest` judges: of the key's last records in each partition, the
+ * one with the highest time. It reads backwards and keeps no other key, so a partition may have any number of them.
+ */
+import { type Problem, Refusal } from '../../core/error-codes.js';
+import { refuseClientGone } from '../../run/acquire.js';
+import { partsOf, timestampOf } from '../../scan/pages/plain-page.js';
+import { expressionEntry } from '../../scan/plan/expression-entry.js';
+import { OVER_BUDGET, problemOf } from '../latest/latest-problems.js';
+import type { TopicCursors } from '../miss-warnings.js';
+import type { FoundRecord, InnerSearch, SearchQuery } from '../query.js';
+import type { SearchedTopic } from '../searched-topic.js';
+
+/** Now and then it yields how many records were read so far. */
+type Steps<Result> = AsyncGenerator<number, Result, void>;
+
+/** Leaves the cursors only that record, or none if it is a tombstone. */
+export async function* keepLatestOfKey(
+  query: SearchQuery,
+  { topic, cursors }: TopicCursors,
+  search: InnerSearch,
+): Steps<void> {
+  const open = cursors.filter(({ latestDigest, problem }) => latestDigest === undefined && problem === undefined);
+  if (open.length === 0) return;
+  const lookup = new KeyLookup(query, topic, search);
+  const newest = yield* lookup.newestIn(cursors.map(({ partition }) => partition));
+  // Any partition that can't be read may have a newer record than the others.
+  if (lookup.problem !== undefined) return open.forEach((cursor) => cursor.fail(lookup.problem!));
+  const isDeleted = newest !== undefined && partsOf(newest).payload === null;
+  topic.keyTombstone = isDeleted ? { partition: newest.partition, offset: newest.offset } : undefined;
+  const latest = isDeleted ? undefined : newest;
+  for (const cursor of open) cursor.keepOnly(cursor.partition === latest?.partition ? latest.offset : undefined);
+}
+
+class KeyLookup {
+  problem: Problem | undefined;
+  readonly #query: SearchQuery;
+  readonly #topic: SearchedTopic;
+  readonly #search: InnerSearch;
+  #examined = 0;
+
+  constructor(query: SearchQuery, topic: SearchedTopic, search: InnerSearch) {
+    this.#query = query;
+    this.#topic = topic;
+    this.#search = search;
+  }
+
+  /**
+   * A merge by time may pass over a newer record that many older ones follow, as after a backfill. The start of a time
+   * range is exact, so the other partitions are searched again from the found record's time on.
+   */
+  async *newestIn(partitions: readonly number[]): Steps<FoundRecord | undefined> {
+    let newest = yield* this.#firstBackwards(partitions);
+    let others = partitions.filter((partition) => partition !== newest?.partition);
+    while (newest !== undefined && others.length > 0) {
+      const sinceUs = Math.max(timestampOf(newest) + 1, this.#query.sinceUs ?? 0);
+      const later = yield* this.#firstBackwards(others, sinceUs);
+      if (later === undefined) break;
+      const last = yield* this.#firstBackwards([later.partition]);
+      if (last !== undefined && timestampOf(last) > timestampOf(newest)) newest = last;
+      others = others.filter((partition) => partition !== later.partition);
+    }
+    return newest;
+  }
+
+  async *#firstBackwards(partitions: readonly number[], sinceUs = this.#query.sinceUs): Steps<FoundRecord | undefined> {
+    const { key, untilUs, offsets, outage, keyBudgets, mayRead } = this.#query;
+    if (this.problem !== undefined || (sinceUs ?? -1) >= (untilUs ?? Infinity)) return undefined;
+    const events = this.#search({
+      log: { ...this.#topic.place, partitions },
+      filter: expressionEntry('true'),
+      key,
+      sinceUs,
+      untilUs,
+      offsets,
+      outage,
+      order: 'newest',
+      limit: 1,
+      readsToEnd: true,
+      budgets: keyBudgets,
+      mayRead: () => mayRead?.() !== false && this.#topic.mayRead(),
+    });
+    let found: FoundRecord | undefined;
+    for await (const event of events) {
+      if (event.kind === 'progress') yield this.#examined + event.totals.examined;
+      else if (event.kind === 'problem') return void (this.problem = problemOf(event));
+      else if (event.kind === 'records') [found] = event.records;
+      else if (event.kind !== 'end') continue;
+      else if (event.stop === 'cancelled') refuseClientGone();
+      else if (event.problem || event.stop === 'budget') throw new Refusal(event.problem ?? OVER_BUDGET);
+      else this.#examined += event.totals.examined;
+    }
+    return found;
+  }
+}
