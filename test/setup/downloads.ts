@@ -13,7 +13,7 @@ import { fetchKafkaCommand, KAFKA_VERSION, kafkaFolder, testedKafkaVersions } fr
 import { NEWEST_NODES, nodeDownload, RELEASE_NODES } from './nodes.js';
 import { type Download, pipDownload } from './download.js';
 import { DUCKDB } from './duckdb.js';
-import { HELM, KUBERNETES } from './kubernetes.js';
+import { ARCHIVE_TOOLS, HELM, KUBERNETES } from './conda.js';
 import { PYTHON_TOOLS } from './python-tools.js';
 
 export function downloads(): Download[] {
@@ -45,7 +45,7 @@ export function downloads(): Download[] {
     },
     ...(testSuite === 'release' ? RELEASE_NODES : NEWEST_NODES).map(nodeDownload),
     ...(testSuite === 'release'
-      ? [DEBEZIUM, DUCKDB, KUBERNETES, INSTALLS.iam.download!, ...GLUE_DOWNLOADS, ...GENERATOR_DOWNLOADS]
+      ? [DEBEZIUM, DUCKDB, KUBERNETES, ARCHIVE_TOOLS, INSTALLS.iam.download!, ...GLUE_DOWNLOADS, ...GENERATOR_DOWNLOADS]
       : []),
     ...(findOnPath('helm') === undefined ? [HELM] : []),
   ];

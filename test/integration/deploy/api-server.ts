@@ -7,7 +7,7 @@ import { request } from 'node:https';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { expect, onTestFinished, vi } from 'vitest';
-import { KUBERNETES } from '../../setup/kubernetes.js';
+import { KUBERNETES } from '../../setup/conda.js';
 import { makeIdentity } from '../../support/certificates.js';
 import { freePorts } from '../../support/free-ports.js';
 import { endingWithUs } from '../../support/installed.js';

@@ -1,9 +1,10 @@
-/** What the chart's tests need from conda-forge, because Debian has no package of it. */
+/** What tests need from conda-forge, because Debian has no package of it, or too old a one. */
 import { cacheFolder, HELM_VERSION } from '../support/installed.js';
 import type { Download } from './download.js';
 
 export const HELM = condaDownload('Helm', HELM_VERSION, 'kubernetes-helm');
 export const KUBERNETES = condaDownload('Kubernetes', '1.34.3', 'kubernetes-server', 'etcd=3.4.16');
+export const ARCHIVE_TOOLS = condaDownload('rclone', '1.73.3', 'rclone', 'parallel=20260922');
 
 function condaDownload(title: string, version: string, name: string, ...others: string[]): Download {
   const folder = cacheFolder(`${title.toLowerCase()}-${version}`);
