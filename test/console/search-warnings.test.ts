@@ -18,3 +18,22 @@ test('a key in several partitions makes the status a warning', async () => {
   await reading.read();
   expect(statusOfReading(reading)).toEqual({ text: expect.stringContaining(warnings[0]!.hint), tone: 'warn' });
 });
+
+test('a deleted key is sent as a key, and its topic is not called empty', async () => {
+  const warnings = [{ pointer: '', reason: 'key_deleted', hint: 'The key was deleted.' }];
+  const totals = { examined: 0, matched: 0, broken: 0, deleted: 0, left_out: {} };
+  const end = { frame: 'end', stop: 'end_of_range', is_complete: true, totals, partitions: [], warnings };
+  const requests: object[] = [];
+  const winnow = new Winnow({
+    address: 'http://winnow.test',
+    fetch: async (_url, { body }) => {
+      requests.push(JSON.parse(body));
+      return new Response(`${JSON.stringify(end)}\n`);
+    },
+  });
+  const scope = { kind: 'store', name: 'shop', stream: 'shop', topic: 'orders' };
+  const reading = new SearchReader(winnow, questionOf(scope, { key: 'c1', latest: '1' }, 0), { onChange: () => {} });
+  await reading.read();
+  expect(requests).toMatchObject([{ key: 'c1', latest: true }]);
+  expect(statusOfReading(reading).text).toBe('No match. The key was deleted.');
+});

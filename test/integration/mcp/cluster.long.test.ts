@@ -110,6 +110,20 @@ describe('with the settings of a service that has a listener and a catalog', () 
     expect(await host.call('search', { ...given, latest: true })).toMatchObject({ is_complete: false, notes });
   });
 
+  it("gives one key's present value, or says that it was deleted", async () => {
+    stage.broker.add('tiers');
+    const states = [
+      ['a', '{"tier":"free"}'],
+      ['b', '{}'],
+      ['a', '{"tier":"gold"}'],
+      ['b', null],
+    ];
+    stage.broker.log('tiers').appendRecords(states.map(([key, value]) => ({ key, value })));
+    const latestOf = (key: string) => host.call('search', { topics: ['tiers'], key, latest: true });
+    expect(await latestOf('a')).toMatchObject({ is_complete: true, untrusted_data: [{ payload: { tier: 'gold' } }] });
+    expect(await latestOf('b')).toMatchObject({ untrusted_data: [], notes: [expect.stringContaining('was deleted')] });
+  });
+
   it('does not say that nothing matched if `latest` finds no key', async () => {
     addTopic('keyless', [{}]);
     const notes = [expect.stringContaining('have no key')];
