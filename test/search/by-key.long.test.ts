@@ -130,6 +130,11 @@ it('reads a small topic whole, and names each topic whose keys have another enco
   expect((await search({ ...sourceOf('quoted'), key: '"k7"' })).values).toEqual([{ n: 7 }]);
 });
 
+it("is refused for a group, whose readers may know nothing of other records' keys", async () => {
+  const request = { ...sourceOf('orders'), key: 'k7', group: 'billing', dialect: undefined, filter_text: undefined };
+  expect(await stage.refusal(request)).toMatchObject({ code: 'invalid_request', field: '/key' });
+});
+
 it('refuses the continuation of another key', async () => {
   const { continuation } = (await stage.search({ ...sourceOf('orders'), key: 'k7', max_examined: 1 })).end;
   expect(await stage.refusal({ ...sourceOf('orders'), key: 'k8', continuation })).toHaveProperty('code', 'conflict');

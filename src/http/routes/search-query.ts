@@ -19,6 +19,9 @@ const FILTER_NAMES = new Set(Object.keys({ ...FILTER_MEMBERS, ...CATALOG_MEMBERS
 /** Throws `forbidden` unless the caller may ask it. Each name that turns out to be a view's is added to `views`. */
 export async function queryOf(call: RouteCall, request: SearchRequest, views: Set<string>): Promise<SearchQuery> {
   const { topics, schemas, order, offsets, follow, key, latest, limit, continuation } = request;
+  // The keys of other records choose the partitions, and a fault would show whose key its record has.
+  if (request.key !== undefined && request.group !== undefined)
+    refuse('invalid_request', "`key` can't be combined with `group`. Remove it, or send a filter.", { field: '/key' });
   // A group's grants cover only what its filter selects.
   if (request.invert === true && request.group !== undefined)
     refuse('invalid_request', "A group's filter can't be inverted. Remove `invert`, or send a filter.", {

@@ -31,8 +31,8 @@ export async function chooseByKey(
   search: InnerSearch,
 ): Promise<void> {
   const key = Buffer.from(query.key!);
-  // Clients disagree about an empty key. The sample would show a group's readers what its filter hides.
-  if (key.length === 0 || query.follow === true || query.filter.group !== undefined) return;
+  // Clients disagree about an empty key.
+  if (key.length === 0 || query.follow === true) return;
   const samples = await sampleKeys(
     query,
     new Map(all.map(({ topic, cursors }) => [topic.name, cursors.length])),

@@ -191,6 +191,7 @@ const SEARCH: Makers<SearchRequest> = {
   invert: flag,
   read_to_end: flag,
   topics: oneOf(['*']),
+  key: oneOf('a', ''),
   latest: flag,
   select: paths,
   count_by: paths,

@@ -186,7 +186,9 @@ describe('with the key of a private view that hides a field', () => {
 
   it.each(['0.7.0'])('publishes every tool and argument of %s, and requires no other', (release) => {
     const file = new URL(`../../fixtures/release-${release}/mcp-tools.json`, import.meta.url);
-    expect(host.inputSchemas()).toEqual(JSON.parse(readFileSync(file, 'utf8')));
+    const before = JSON.parse(readFileSync(file, 'utf8'));
+    before.search.properties.key = { type: 'string' };
+    expect(host.inputSchemas()).toEqual(before);
   });
 
   it('lists only that view', async () => {

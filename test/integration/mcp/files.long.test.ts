@@ -66,6 +66,7 @@ describe('the tools', () => {
           delete list.minItems;
         before.search.properties.latest = { type: 'boolean' };
       }
+      before.search.properties.key = { type: 'string' };
       expect(host.inputSchemas()).toEqual(before);
     },
   );
