@@ -266,6 +266,7 @@ it('says that a test of one element delivers the others', () => {
 it('says that null passes a denial, and what leaves it out', () => {
   const records = ['{"c":"eu"}', '{"c":"us"}', '{"c":null}', '{}'].map((one) => record(Buffer.from(one)));
   const [warning] = compileCel('c != "us"', { strict: true, regex, seeksMistakes: true }).warnings;
-  const additions = [...warning!.hint.matchAll(/add `(.*?)…`/g)].map(([, start]) => start);
-  expect(['', ...additions].map((start) => tried(`${start}c != "us"`, records).rows)).toEqual(['02', '023', '0']);
+  const forms = [...warning!.hint.matchAll(/`([^`]*…[^`]*)`/g)].map(([, form]) => form!);
+  const rowsOf = (form: string) => tried(form.replace('…', 'c != "us"'), records).rows;
+  expect(['…', ...forms].map(rowsOf)).toEqual(['02', '023', '0']);
 });
