@@ -117,13 +117,22 @@ export async function raceSchemas(plan: Plan): Promise<void> {
 
 function writePartition(folder: string, codec: keyof typeof SCHEMAS, keyOf: (order: Order) => Buffer): string {
   const schema = SCHEMAS[codec];
+  const log = join(folder, fileNameOf(0));
+  let position = 0;
   mkdirSync(folder);
   for (let baseOffset = 0; baseOffset < BATCHES * BATCH_ORDERS; baseOffset += BATCH_ORDERS) {
     const records = Array.from({ length: BATCH_ORDERS }, (_, at) => {
       const order = { ...orderAt(baseOffset + at), seq: FIRST_NUMBER + baseOffset + at };
       return { key: keyOf(order), value: Buffer.concat([schema.prefix, schema.encode(order)]) };
     });
-    appendFileSync(join(folder, fileNameOf(0)), kafkaBatch({ baseOffset, records }));
+    const batch = kafkaBatch({ baseOffset, records });
+    appendFileSync(log, batch);
+    // As in a broker's folder, the index has each batch's last offset and its position.
+    const entry = Buffer.alloc(8);
+    entry.writeInt32BE(baseOffset + BATCH_ORDERS - 1);
+    entry.writeInt32BE(position, 4);
+    if (position > 0) appendFileSync(log.replace(/log$/, 'index'), entry);
+    position += batch.length;
   }
   return folder;
 }

@@ -27,6 +27,8 @@ export class SoughtText {
   readonly mayBeInNumber: boolean;
   /** A printed number has a text only in a run of at least this many digits. It is 0 if a text may span a point or a sign. */
   readonly digitsMin: number;
+  /** The only text as a number, if it is one of up to 15 digits without a leading zero. Otherwise 0. */
+  readonly integer: number;
   readonly #ignoresCase: boolean;
   readonly #search: Search;
   /** No shorter subject has a text. Most values are short, so this spares most searches. */
@@ -54,6 +56,7 @@ export class SoughtText {
       (least, one) => Math.min(least, /^\d+$/.test(one) ? one.length : 0),
       isInWord ? 0 : Infinity,
     );
+    this.integer = texts.length === 1 && /^[1-9]\d{0,14}$/.test(texts[0]!) ? Number(texts[0]) : 0;
     this.#uuidBytes = searchOf(texts.flatMap((text) => uuidBytes(text) ?? []));
     this.#loweredUuids = searchOf(texts.filter((text) => /[A-F]/.test(text) && uuidBytes(text)).map(withoutCase));
   }

@@ -66,14 +66,32 @@ export class TapeSieve {
   }
 
   private mayBeInEntries(first: number, container: number): boolean {
-    const { past } = this.run.taped.tape;
-    for (let cell = first; cell < past[container]!; cell = past[cell]!) if (this.mayHold(cell)) return true;
-    return false;
+    const { run, sought } = this;
+    const { tape, texts } = run.taped;
+    const { past } = tape;
+    const { kinds, starts, ends } = tape.slots;
+    const { bytes } = texts!.record;
+    let work = 0;
+    for (let cell = first, end = past[container]!; cell < end; cell = past[cell]!) {
+      // PERF: most cells are strings, and a call for each would cost more than their search.
+      if (kinds[cell] === SLOT_STRING) {
+        work += CELL_WORK + ends[cell]! - starts[cell]!;
+        if (work > run.workLeft || sought.isIn(bytes, starts[cell], ends[cell])) return true;
+      } else if (this.mayHold(cell)) return true;
+    }
+    return !run.spend(work);
   }
 
   private mayBeInInteger(integer: number): boolean {
     if (Math.abs(integer) < this.shortBelow) return false;
     const { out } = this;
+    const wanted = this.sought.integer;
+    if (wanted > 0 && Number.isSafeInteger(integer)) {
+      const past = 10 * this.shortBelow;
+      for (let rest = Math.abs(integer); rest >= wanted; rest = Math.floor(rest / 10))
+        if (rest - Math.floor(rest / past) * past === wanted) return true;
+      return false;
+    }
     out.kind = INTEGER;
     out.number = integer;
     out.rest = 0;
