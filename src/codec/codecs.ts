@@ -28,7 +28,7 @@ import { compileProtoText } from './protobuf/proto-text.js';
 import { compileProtobuf, type ProtobufSchema } from './protobuf/schema.js';
 import type { SchemaDecoder } from './schema-decoders.js';
 import { SchemaPrefix } from './schema-prefix.js';
-import { addingLength, asConfluentWrites, messageNamed, namedTypeOf, type RootedAvro } from './schema-roots.js';
+import { addingLength, asConfluentWrites, messageNamed, namedTypeOf, type RootedAvro, rootNamesOf } from './schema-roots.js';
 import type { PathShape } from './schema-shape.js';
 import type { Encryption, SchemaFinder, SchemaSource, ValueRead } from './schema-source.js';
 import { decodeText } from './text/decode.js';
@@ -143,6 +143,7 @@ export function decodersOfSchema(
     decode: schemaDecoder(reader === undefined ? writer : resolveSchema(writer, reader)),
     describe: (path: Path) => describeSchemaPath(reader?.family === writer.family ? reader : writer, path, true),
     encrypted: encryption?.fieldsOf(writer, reader),
+    rootNames: rootNamesOf(writer),
     typeName: (datum: Uint8Array) => namedTypeOf(writer, datum, 0)?.name,
   };
   if (writer.family === 'avro') {

@@ -9,6 +9,8 @@ export interface SchemaDecoder {
   readonly family: SchemaFamily;
   readonly decode: PayloadDecoder;
   readonly describe?: DescribePath;
+  /** Those of the records or the message that a datum can be. */
+  readonly rootNames?: readonly string[];
   /** Set if some fields hold ciphertext. */
   readonly encrypted?: EncryptedFields | undefined;
   /** Returns the full name of a valid datum's record, message or union branch. */

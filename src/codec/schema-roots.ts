@@ -23,6 +23,12 @@ export function namedTypeOf(
   return type.kind === 'record' || type.kind === 'enum' || type.kind === 'fixed' ? type : undefined;
 }
 
+/** Returns the names of the records or the message that a datum can be. */
+export function rootNamesOf({ family, root }: AvroSchema | ProtobufSchema): string[] {
+  if (family === 'protobuf') return [root.name];
+  return (root.kind === 'union' ? root.branches : [root]).flatMap((type) => (type.kind === 'record' ? type.name : []));
+}
+
 /** Returns the file's top-level message whose name, without its package, is at `start`…`end`. */
 export function messageNamed(
   { messages }: ProtobufSchema,

@@ -127,6 +127,7 @@ export const REASON_CODES = {
   deletes_kept: orNote(mistake('`upsert` delivers deletes as rows.')),
   table_changed: orNote(mistake('Readers must rebuild their tables. It is a note where `views.strict` applies.')),
   stale_rows: note('Old rows can stay, because the view lacks `as_table` or drops faults.'),
+  unmarked_rows: note('`upsert` takes the records for documents, whose fields may be absent.'),
   replica_identity: note('No sample can prove that old rows are whole.'),
   unverified_feed: note('The connector is unknown.'),
   placeholders: note('Sampled rows lack large values.'),

@@ -196,6 +196,34 @@ describe('a row that lacks a tested column', () => {
   });
 });
 
+describe('a flattened row that lacks a tested column, and has only its schema as a sign', () => {
+  const record = (namespace: string, name: string, field: string) => ({
+    type: 'record',
+    namespace,
+    name,
+    fields: [{ name: field, type: 'string' }],
+  });
+  const fateOf = (source: SchemaSource, datum: number[]) =>
+    viewOutput({ where: 'region == "eu"', as_table: 'upsert' }, source)(recordOf(Buffer.of(...PREFIX, ...datum)));
+
+  it.each([
+    [record('shop.orders', 'Value', 'area'), [0], CHANGED],
+    [['null', record('shop.orders', 'Value', 'area')], [2, 0], CHANGED],
+    [record('shop', 'OrderCancelled', 'area'), [0], TOMBSTONE],
+    [record('mongo.orders', 'Value', '_id'), [0], TOMBSTONE],
+  ])('is judged by the name of %j', (schema, datum, expected) => {
+    expect(fateOf({ kind: 'avro', schema: JSON.stringify(schema) }, datum)).toEqual(expected);
+  });
+
+  it.each([
+    ['area', CHANGED],
+    ['region', TOMBSTONE],
+  ])('is no NULL in Protobuf unless it is declared, as with %s', (field, expected) => {
+    const text = `syntax = "proto3"; package shop; message Value { int32 id = 1; optional string ${field} = 2; }`;
+    expect(fateOf({ kind: 'proto_text', text, messageType: 'shop.Value' }, [0, 8, 1])).toEqual(expected);
+  });
+});
+
 it('takes another type inside a JSON column for no match, and in the column itself for a change', () => {
   const row = event(null, { meta: '{"n":"a"}', placed: 1_767_225_600_000_000 });
   expect(upsert('json(after.meta).n > 5')(row)).toEqual(TOMBSTONE);
@@ -205,13 +233,23 @@ it('takes another type inside a JSON column for no match, and in the column itse
 it.each([
   ['int(after.c) > 5', '7', 'abc', true],
   ['100 / after.c > 5', 2, 0, '2'],
+  ['100 / int(after.c) > 5', '2', '0', '2.00'],
+  ['double(after.c) > 5', '12.50', 'unknown', 'BOI='],
+  ['double(after.c) > 5', '400.00', 'none', 'AJxA'],
+  ['double(after.c) > 5', '12.50', '', '12,50'],
+  ['double(after.c) > 5', '12.50', '1e999', '$12.50'],
+  ['bigEndian(base64.decode(after.c)) > 500', 'BOI=', 'n/a!', '12.50'],
+  ['timestamp(after.c) > timestamp(0)', '2026-01-01T00:00:00Z', '2026-02-30T00:00:00Z', '2026-01-01 00:00:00'],
+  ['timestamp(after.c) > timestamp(0)', '2026-01-01T00:00:00Z', 'infinity', '1767225600'],
+  ['duration(after.c) > duration("1m")', '1h', 'never', 'PT1H'],
+  ['bool(after.c)', 'true', 'maybe', 'Y'],
   ['after.c.substring(0, 3) == "abc"', 'abcd', 'a', 5],
   ['timestamp(after.c) > timestamp("2025-01-01T00:00:00Z")', '2026-01-01T00:00:00Z', '', true],
   ['after.c > 5', 7, 'NaN', '7'],
   ['after.c > 5', 7, '-Infinity', '7'],
   ['after.c * 2 > 5', 7, 'NaN', '7'],
   ['timestamp(after.c, "ms") < timestamp("2025-01-01T00:00:00Z")', 1000, 9223372036825200000, 1_767_225_600_000_000],
-])('deletes a row whose value fails under %s, but not one of another type', (where, good, bad, retyped) => {
+])('deletes a row whose value fails under %s, but not one of another type or form', (where, good, bad, retyped) => {
   const update = (c: unknown): TestRecord => event({ c: good }, { c });
   expect([bad, retyped].map(update).map(debezium(where))).toEqual([event({ c: good }, null), CHANGED]);
   expect([bad, retyped].map(update).map(upsert(where))).toEqual([TOMBSTONE, CHANGED]);

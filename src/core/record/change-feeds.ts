@@ -150,6 +150,11 @@ export const DEBEZIUM = {
   evidence: 'run',
 } as const satisfies ChangeFeed;
 
+/** Debezium names the Avro record or Protobuf message of a table's rows so, as in `shop.public.orders.Value`. */
+export function isRowTypeName(name: string): boolean {
+  return name.endsWith('.Value') && name !== 'google.protobuf.Value';
+}
+
 /** After `ExtractNewRecordState`, if that rewrites deletes or adds `op`. MongoDB's transform writes a boolean. */
 export const FLATTENED: ChangeFeed = {
   name: 'Debezium, flattened',

@@ -9,10 +9,9 @@
 import type { FrameTable, Prefilter } from '../../core/kernel.js';
 import { FILTER_WORK_MAX } from '../../core/limits/expression-limits.js';
 import { onceForEach } from '../../core/once-for-each.js';
-import type { Path } from '../../core/record/path.js';
 import { FAULT, NOT_CHANGE_EVENT, type Outcome, outcome, REJECTED } from '../../core/record/verdict.js';
 import type { LoweredFilter } from '../ir.js';
-import { type Part, type PartMaker, sharedIn } from '../table/row-judge.js';
+import { type Part, type PartMaker, type SchemaOutline, sharedIn } from '../table/row-judge.js';
 import { type TableJudge, tableJudge } from '../table/table-judge.js';
 import type { FamilySchema } from './deps.js';
 import { payloadLacksTenant } from './other-tenants.js';
@@ -37,8 +36,7 @@ interface Member extends Pick<TableJudge, 'judge'> {
   selection: number;
 }
 
-/** True if a schema has a field at the path. */
-export type Declares = (schema: FamilySchema, path: Path) => boolean;
+export type OutlineOf = (schema: FamilySchema) => SchemaOutline;
 
 export class TableProgram implements Program {
   readonly count: number;
@@ -56,7 +54,7 @@ export class TableProgram implements Program {
   private readonly parts: LoweredFilter[] = [];
   /** By the way in which views read payloads, and then by name. */
   private readonly shared = new Map<string, Map<string, unknown>>();
-  private readonly declares: Declares;
+  private readonly outlineOf: OutlineOf;
   private entry: LogEntry | undefined;
   private activeTables = 0;
   private marks = 0;
@@ -67,9 +65,9 @@ export class TableProgram implements Program {
   constructor(
     filters: readonly LoweredFilter[],
     compile: (filters: readonly LoweredFilter[], selectable: number) => InspectableProgram,
-    declares: Declares,
+    outlineOf: OutlineOf,
   ) {
-    this.declares = declares;
+    this.outlineOf = outlineOf;
     this.count = filters.length;
     this.candidates = new Int32Array(filters.length);
     this.members = filters.map((filter, i) => this.memberOf(filter, i));
@@ -175,7 +173,7 @@ export class TableProgram implements Program {
       trigger,
       part: (one) => this.partOf(one),
       shared: sharedIn(made),
-      declares: (path) => this.declaresTest(filter, path),
+      ofSchema: (question) => this.schemaTest(filter, question),
       timeMicros: () => (this.entry === undefined ? 0 : this.entry.timestampHigh * 2 ** 32 + this.entry.timestampLow),
     };
     const { judge, isOrdinary } = tableJudge(filter, maker);
@@ -185,11 +183,11 @@ export class TableProgram implements Program {
     return { ...idle, judge, family };
   }
 
-  private declaresTest(filter: LoweredFilter, path: Path): () => boolean {
-    const isDeclared = onceForEach((schema: FamilySchema) => ({ value: this.declares(schema, path) }));
+  private schemaTest(filter: LoweredFilter, question: (schema: SchemaOutline) => boolean): () => boolean {
+    const answerFor = onceForEach((schema: FamilySchema) => ({ value: question(this.outlineOf(schema)) }));
     return () => {
       const schema = this.places.payloadOf(filter).named?.writer;
-      return schema !== undefined && isDeclared(schema).value;
+      return schema !== undefined && answerFor(schema).value;
     };
   }
 

@@ -41,6 +41,7 @@ export interface Datum {
     readonly id: number | undefined;
     readonly typeName: string | undefined;
     readonly describe?: SchemaDecoder['describe'];
+    readonly rootNames?: SchemaDecoder['rootNames'];
   };
   /** The JSON Schema that was looked up for it. */
   readonly jsonSchema?: { readonly id: number | undefined };
@@ -322,7 +323,7 @@ export class DatumReader {
       return { ...this.#asJson(bytes), jsonSchema: { id }, encrypted: encryption?.fieldsOf(null, undefined) };
     const decoded = decoder.decode(bytes, this.#setting.limits);
     if (!decoded.ok) return { decoded };
-    const writer = { id, typeName: decoder.typeName?.(bytes), describe: decoder.describe };
+    const writer = { id, typeName: decoder.typeName?.(bytes), describe: decoder.describe, rootNames: decoder.rootNames };
     return { decoded, bytes, writer, encrypted: decoder.encrypted };
   }
 }

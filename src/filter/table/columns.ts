@@ -24,6 +24,7 @@ import {
   rowOf,
   testedPaths,
 } from './event-tests.js';
+import { otherFormTests } from './other-forms.js';
 
 export const CHANGED = outcome(REJECTED, COLUMN_CHANGED);
 export const UNSURE = outcome(REJECTED, OLD_ROW_UNSURE);
@@ -58,7 +59,7 @@ export interface Condition {
   readonly doubts: readonly Doubt[];
   /** True for an expression on whole columns, in which a mismatch is the only sign of another type. */
   readonly computes: boolean;
-  /** Set if a value can cause a mismatch too, as in `int("abc")` or `1 / 0`. It matches if a type is the cause. */
+  /** Set if a value can cause a mismatch too, as in `int("abc")` or `1 / 0`. It matches if a type or form is the cause. */
   readonly misfit: Predicate | undefined;
 }
 
@@ -166,7 +167,7 @@ function kindsOf(leaf: Leaf): Literal['kind'][] {
   return leaf.node === 'compare' ? leaf.literals.flatMap(({ kind }) => (kind === 'null' ? [] : kind)) : [];
 }
 
-/** Matches if a function or an operator gets a text, number or boolean from a column, and takes none of that type. */
+/** Matches if a function or an operator gets a text, number or boolean from a column, and takes none of that type or form. */
 function misfitOf({ term: root, inputs }: ExpressionLeaf): Predicate | undefined {
   const children: Predicate[] = [];
   let mayFailByValue = false;
@@ -180,6 +181,7 @@ function misfitOf({ term: root, inputs }: ExpressionLeaf): Predicate | undefined
       // A count that is no time in its unit, as in `timestamp(at, "ms")`, has another unit now.
       if (term.term === 'call' && term.words.length > 0) children.push(finiteTimeTest(input.path));
       else children.push({ node: 'all', children: [retypedTest(input.path, kinds), isAtom] });
+      if (term.term === 'call') children.push(...otherFormTests(term.callee.name, input.path));
     }
   });
   return mayFailByValue ? { node: 'any', children } : undefined;

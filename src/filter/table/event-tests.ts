@@ -83,9 +83,9 @@ function rowsOf({ row, oldRow, oldRows, hasRowLists }: ChangeFeed, event: Path):
 
 /**
  * Matches if the record shows that a database's row is there. A document, as of MongoDB or an outbox, is none. With
- * `withNulls`, the row must also have its columns that are NULL.
+ * `withNulls`, the row must also have its columns that are NULL. With `hasRowSchema`, a flattened row needs no other sign.
  */
-export function databaseRowTest(row: Path, withNulls: boolean): Predicate {
+export function databaseRowTest(row: Path, withNulls: boolean, hasRowSchema = false): Predicate {
   const event = row[0] === 'payload' ? ['payload'] : [];
   const has = (path: Path): Predicate => isPresent({ from: 'payload', path: [...event, ...path] });
   const signsOf = ({ signs }: ChangeFeed): Predicate[] => signs.map((paths) => allOf(...paths.map(has)));
@@ -100,7 +100,7 @@ export function databaseRowTest(row: Path, withNulls: boolean): Predicate {
   if (event.length > 0) signs.push(isAmong(['schema', 'type'], ['struct']));
   // MongoDB's documents have `_id`, and the outbox router adds the header `id`.
   const others = [has(['_id']), isPresent({ from: 'header', key: 'id' }), has(CONNECTOR_PATH)];
-  return allOf(objectTest(row), anyOf(...signs), { node: 'not', child: anyOf(...others) });
+  return allOf(objectTest(row), ...(hasRowSchema ? [] : [anyOf(...signs)]), { node: 'not', child: anyOf(...others) });
 }
 
 export function objectTest(path: Path): Predicate {
@@ -148,6 +148,11 @@ function otherTypeTest(path: Path, kinds: readonly Literal['kind'][]): Predicate
     }));
   });
   return allOf(...tests);
+}
+
+export function patternTest(path: Path, pattern: string): Predicate {
+  const source = { from: 'payload', path } as const;
+  return { node: 'text', source, kind: 'regex', pattern, caseInsensitive: false, undecided: NEVER };
 }
 
 /** One quick test for a column that should have a text. It matches a placeholder, another type or no value. */

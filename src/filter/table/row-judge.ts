@@ -4,7 +4,9 @@
  * Most rows give no doubt. That takes one test, which views of the same columns share, and the filter's own verdict then
  * stands. Only for other rows are the conditions asked one by one.
  */
+import type { SchemaDecoder } from '../../codec/schema-decoders.js';
 import { onceForEach } from '../../core/once-for-each.js';
+import { isRowTypeName } from '../../core/record/change-feeds.js';
 import { type Path, pathKey } from '../../core/record/path.js';
 import { FAULT, NO_REASON, OLDER_ROW, type Outcome, outcome, REJECTED } from '../../core/record/verdict.js';
 import { SELECTED, TYPE_MISMATCH, verdictOf } from '../../core/record/verdict.js';
@@ -24,6 +26,11 @@ import { databaseRowTest, objectTest } from './event-tests.js';
 /** Evaluates one part on the current record. */
 export type Part = () => Outcome;
 
+export interface SchemaOutline {
+  readonly describe?: SchemaDecoder['describe'];
+  readonly rootNames?: SchemaDecoder['rootNames'];
+}
+
 /** How an evaluator runs the parts of one view. */
 export interface PartMaker {
   /** If all of a view's triggers say a plain no to an ordinary record, so does the view. An index needs only these. */
@@ -31,8 +38,8 @@ export interface PartMaker {
   part(filter: LoweredFilter): Part;
   /** Views that read payloads alike may share what is made under one name. */
   shared<Made>(name: string, make: () => Made): Made;
-  /** The test is true if the schema of the current payload has a field there. A part must have read that payload. */
-  declares(path: Path): () => boolean;
+  /** Asks about the schema of the current payload, which a part must have read. Without one, the answer is no. */
+  ofSchema(question: (schema: SchemaOutline) => boolean): () => boolean;
   /** The timestamp of the current record, or 0 if it has none. */
   timeMicros(): number;
 }
@@ -128,6 +135,11 @@ export class RowJudge {
     });
   }
 
+  /** Returns the columns whose absence would count as "no", because nothing shows that the record is a row. It allocates. */
+  unguardedColumns(): Path[] {
+    return this.doubts.flatMap(({ kind, column }) => (kind === 'absent' && !this.rowTest(column, true)() ? [column] : []));
+  }
+
   /** With `atBest`, it says whether any row could match without the changed columns. */
   private resultOf(logic: Logic, other: RowJudge | undefined, atBest: boolean): Outcome {
     if (typeof logic === 'number') {
@@ -164,7 +176,7 @@ export class RowJudge {
     const { maker, filter } = this;
     const part = maker.shared(`doubt ${name}`, () => maker.part(validating(filter, test())));
     const isRow = result === CHANGED ? this.rowTest(column, unlessDeclared.length > 0) : () => true;
-    const declared = unlessDeclared.map((path) => maker.declares(path));
+    const declared = unlessDeclared.map((path) => maker.ofSchema(({ describe }) => describe?.(path).kind === 'value'));
     return () => part() === YES && isRow() && !declared.some(isTrue);
   }
 
@@ -179,11 +191,15 @@ export class RowJudge {
   private rowTest(column: Path, withNulls = false): () => boolean {
     const { maker, filter } = this;
     const row = column.slice(0, -1);
-    // The form `debezium` takes nothing but database rows.
-    const test = (): Predicate => (filter.asTable === 'debezium' ? objectTest(row) : databaseRowTest(row, withNulls));
-    const name = `row ${filter.asTable} ${pathKey(row)} ${withNulls}`;
-    const part = maker.shared(name, () => maker.part(validating(filter, test())));
-    return () => part() === YES;
+    const partOf = (test: Predicate): Part => maker.part(validating(filter, test));
+    return maker.shared(`row ${filter.asTable} ${pathKey(row)} ${withNulls}`, () => {
+      // The form `debezium` takes nothing but database rows.
+      const bySigns = partOf(filter.asTable === 'debezium' ? objectTest(row) : databaseRowTest(row, withNulls));
+      if (row.length > 0) return () => bySigns() === YES;
+      const hasRowSchema = maker.ofSchema(({ rootNames = [] }) => rootNames.some(isRowTypeName));
+      const bySchema = partOf(databaseRowTest(row, withNulls, true));
+      return () => bySigns() === YES || (hasRowSchema() && bySchema() === YES);
+    });
   }
 }
 

@@ -36,6 +36,8 @@ export interface TableJudge {
   readonly judge: (marks: number) => Outcome;
   /** For a record that `judge` has left out or stopped at: the columns that it couldn't judge. */
   readonly columnsInDoubt: (marks: number) => Path[];
+  /** The columns without which the record would become a tombstone, as a document does. */
+  readonly unguardedColumns?: () => Path[];
 }
 
 /** The listener links a program anew whenever a view joins it. */
@@ -74,7 +76,7 @@ function upsertJudge(filter: LoweredFilter, maker: PartMaker): TableJudge {
     const ofRow = row.judge(plain);
     return isDecided(ofRow) && ofRow !== YES ? AS_TOMBSTONE : ofRow;
   };
-  return { isOrdinary: hasKey, judge, columnsInDoubt: () => row.columnsInDoubt() };
+  return { isOrdinary: hasKey, judge, columnsInDoubt: () => row.columnsInDoubt(), unguardedColumns: () => row.unguardedColumns() };
 }
 
 function debeziumJudge(filter: LoweredFilter, maker: PartMaker): TableJudge {

@@ -45,7 +45,7 @@ import { checkTable } from './check-table.js';
 import { Hiding } from './hiding.js';
 import { checkOptionSchemas } from './option-schemas.js';
 import { PatternCache, patternKey } from './pattern-cache.js';
-import { declares, programInputs } from './program-inputs.js';
+import { outlineOf, programInputs } from './program-inputs.js';
 import { RecentlyUsed } from '../../core/recently-used.js';
 import { FETCH_FILTERS_MAX, FETCH_TEXTS_CACHED_MAX, SHARED_TOPICS_MAX } from '../../core/limits/fetch-filter-limits.js';
 import { SchemaCache, type SeenSchemas } from './schema-cache.js';
@@ -350,7 +350,7 @@ export class ScanCompiler {
       ? new TableProgram(
           lowered,
           (parts, selectable) => compileProgram(parts, timed, { ...options, selectable }),
-          declares,
+          outlineOf,
         )
       : compileProgram(lowered, timed, options);
     const columns = filterColumns({

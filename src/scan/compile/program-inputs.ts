@@ -3,11 +3,12 @@
  */
 import { describeSchemaPath, walkerMakers, type WriterSchema } from '../../codec/codecs.js';
 import { mayHaveBytes, mayHideText, mayReadPacked } from '../../codec/hidden-texts.js';
+import { rootNamesOf } from '../../codec/schema-roots.js';
 import type { Kernel } from '../../core/kernel.js';
 import { ValueTape } from '../../core/record/value-tape.js';
 import type { EvaluationLimits } from '../../filter/ir.js';
 import type { ProgramDeps } from '../../filter/engine/deps.js';
-import type { Declares } from '../../filter/engine/table-program.js';
+import type { OutlineOf } from '../../filter/engine/table-program.js';
 import type { RegexEngine } from '../../filter/text/regex.js';
 import { unpackPayload } from '../../segment/compressed-payload.js';
 import { HeaderTape } from '../../segment/header-tape.js';
@@ -40,5 +41,7 @@ export function programInputs(
 }
 
 /** For tables. SAFETY: a program with these inputs has no other schemas. */
-export const declares: Declares = (schema, path) =>
-  describeSchemaPath(schema as WriterSchema, path, true).kind === 'value';
+export const outlineOf: OutlineOf = (schema) => ({
+  describe: (path) => describeSchemaPath(schema as WriterSchema, path, true),
+  rootNames: rootNamesOf(schema as WriterSchema),
+});

@@ -9,6 +9,7 @@ import type { WriterSchema } from '../../codec/codecs.js';
 import { decodeJson } from '../../codec/json/decode.js';
 import type { SchemaFinder } from '../../codec/schema-source.js';
 import { childOf, type Value } from '../../codec/value.js';
+import { CONNECTOR_HEADER } from '../../core/record/change-feeds.js';
 import { faultAdvice } from '../../core/record/fault-advice.js';
 import type { Path } from '../../core/record/path.js';
 import { MATCH, NO_MATCH } from '../../core/record/truth.js';
@@ -30,8 +31,9 @@ import { NOTED_MAX } from './effects.js';
  * - `passed`: it matches, and lacks a column that the filter tests with `!has()`.
  * - `unsure`: its old row may be one of two.
  * - `whole`: it gives no doubt. A `snapshot` is such a row too.
+ * - `unmarked`: it has tested columns, but nothing shows that it is a row. A `document` lacks some of them.
  */
-type Sort = 'changed' | 'passed' | 'unsure' | 'whole' | 'snapshot';
+type Sort = 'changed' | 'passed' | 'unsure' | 'whole' | 'snapshot' | 'unmarked' | 'document';
 
 /** The place in time of the latest row of each sort, and the columns that made rows so. */
 type TableSample = Partial<Record<Sort, { latest: bigint; readonly columns: Set<string> }>>;
@@ -49,6 +51,7 @@ export interface JudgedRow {
   readonly datum: Datum | null | undefined;
   readonly judged: Outcome;
   readonly inDoubt: readonly Path[];
+  readonly unguarded: readonly Path[];
 }
 
 const NEW_SNAPSHOT = 'So a rebuild needs a new snapshot ("Rebuild the copy" in docs/guides/copy-part-of-a-table.md).';
@@ -66,7 +69,7 @@ export function columnNoter(
   const event = eventPathsOf(root)[0]!;
   const tested = conditions.flatMap(({ columns }) => columns);
   const askedAbsent = conditions.flatMap(({ test, asked }) => (test.node === 'not' ? asked : []));
-  return ({ tables, defaults }, { record, datum, judged, inDoubt }) => {
+  return ({ tables, defaults }, { record, datum, judged, inDoubt, unguarded }) => {
     if (datum?.decoded.ok !== true) return;
     const { value } = datum.decoded;
     const name = String(valueAt(value, [...event, 'source', 'table']));
@@ -81,6 +84,7 @@ export function columnNoter(
     const isKnown = (column: Path): boolean =>
       valueAt(value, column) !== undefined || datum.writer?.describe?.(column).kind === 'value';
     const lacking = askedAbsent.filter((column) => !isKnown(column) && valueAt(value, column.slice(0, -1)));
+    for (const column of unguarded) mark(isKnown(column) ? 'unmarked' : 'document', [column]);
     if (judged === CHANGED || judged === UNSURE) return mark(judged === CHANGED ? 'changed' : 'unsure', inDoubt);
     if (lacking.length > 0 && verdictOf(judged) === SELECTED) return mark('passed', lacking);
     if (inDoubt.length + lacking.length > 0 || ![...tested, ...askedAbsent].some(isKnown)) return;
@@ -97,7 +101,9 @@ export function columnNoter(
 export function columnFindings({ tables, defaults }: ColumnSample, isPrivate: boolean): Finding[] {
   const findings: Finding[] = [];
   const hasWhole = [...tables.values()].some(({ whole }) => whole);
-  for (const { changed, passed, unsure, whole, snapshot } of tables.values()) {
+  for (const { changed, passed, unsure, whole, snapshot, unmarked, document } of tables.values()) {
+    const usual = [...(unmarked?.columns ?? [])].filter((column) => document?.columns.has(column) !== true);
+    if (usual.length > 0) findings.push(unmarkedNote(listed({ columns: new Set(usual) })));
     const isAfter = (one: TableSample[Sort], other: TableSample[Sort]): boolean => one!.latest > (other?.latest ?? -1n);
     if (unsure) {
       const fact = `The view can't tell what recent updates do to a table, because their old row has NULL in ${listed(unsure)}.`;
@@ -122,6 +128,14 @@ export function columnFindings({ tables, defaults }: ColumnSample, isPrivate: bo
     }
   }
   return [...new Map(findings.map((one) => [one.hint, one])).values()];
+}
+
+function unmarkedNote(columns: string): Finding {
+  const hint =
+    `The records count as documents, so one without ${columns} becomes a tombstone. If they are a database's rows, ` +
+    `a rename would empty the readers' tables. To prevent that, give them the header ${CONNECTOR_HEADER}, ` +
+    "with Connect's InsertHeader and the database's name as its value. If the field is optional, test it with has().";
+  return note('unmarked_rows', hint);
 }
 
 /** They are only notes, because a snapshot may lie between these rows and the newest. */

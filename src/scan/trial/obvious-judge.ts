@@ -26,7 +26,7 @@ export function obviousJudge(
     trigger: part,
     part,
     shared: sharedIn(new Map()),
-    declares: (path) => () => reader.read(current(), limits)?.datum?.writer?.describe?.(path).kind === 'value',
+    ofSchema: (question) => () => question(reader.read(current(), limits)?.datum?.writer ?? {}),
     timeMicros: () => Number((current().timeNanos ?? 0n) / 1000n),
   });
 }

@@ -154,6 +154,7 @@ class TrialProgram extends ExplainingProgram {
       judged,
       datum: evaluator.read(record, limits)?.datum,
       inDoubt: this.table!.columnsInDoubt(cursor.frame.marks),
+      unguarded: this.table!.unguardedColumns?.() ?? [],
     });
     if (record.payload === null) found.feed.tombstones += 1;
     if (!record.key) found.feed.keyless += 1;

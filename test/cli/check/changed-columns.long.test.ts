@@ -5,7 +5,7 @@ import { newCatalog } from '../../support/catalog/catalog.js';
 import { serviceWith, stopServices } from '../../support/http-service.js';
 import { LogBroker } from '../../support/kafka/log-broker.js';
 
-const REASONS = ['column_changed', 'older_rows', 'old_row_unsure'];
+const REASONS = ['column_changed', 'older_rows', 'old_row_unsure', 'unmarked_rows'];
 const IN_EU = 'after.region == "eu"';
 
 const event = (after: object, more: object = {}, source: object = {}): object => ({
@@ -59,6 +59,22 @@ it.each(['debezium', 'upsert'])('names the column that the newest rows lack, as 
   expect(await findingsOf('after.active != 0', { as_table })).toMatch(/^mistake column_changed .*`active`/);
   expect(await findingsOf(`${IN_EU} || after.area == "eu"`, { as_table })).toBe('');
   expect(await findingsOf('after.active in [1, true]', { as_table })).toBe('');
+});
+
+it('notes bare rows under upsert until they are marked, or the field is known to be optional', async () => {
+  const of = (where: string): Promise<string> => findingsOf(where, { as_table: 'upsert' });
+  write({ region: 'eu', total: 1 }, { region: 'us' });
+  expect(await of('region == "eu" && total > 0')).toMatch(/^note unmarked_rows .*without `region` becomes/);
+  expect(await of('has(payload.region) && region == "eu"')).toBe('');
+  expect(await of('total > 0')).toBe('');
+
+  const header = /header (\S+),/.exec(await of('region == "eu"'))![1]!;
+  broker.add((topic = 'marked'), { partitions: 1 });
+  const marked = (row: object) => ({ key: '1', value: JSON.stringify(row), headers: [[header, 'h2']] });
+  broker.log(topic, 0).appendRecords([marked({ region: 'eu' })]);
+  expect(await of('region == "eu"')).toBe('');
+  broker.log(topic, 0).appendRecords([marked({ area: 'eu' })]);
+  expect(await of('region == "eu"')).toMatch(/^mistake column_changed/);
 });
 
 it('asks for a new snapshot until there is one, as a mistake if a default would match', async () => {
