@@ -186,10 +186,7 @@ export class Consumer implements AsyncIterable<WinnowRecord> {
     if (autoRejoin !== false) reading.autoRejoin(autoRejoin === true ? undefined : autoRejoin);
     this.leaseMs = leaseOf(options.leaseMs);
     if (partitions === undefined) {
-      ({ reader: this.reader, join: this.join } = reading.buildShared(
-        this.leaseMs,
-        pollLimitOf(options, reading.group),
-      ));
+      ({ reader: this.reader, join: this.join } = reading.buildShared(this.leaseMs, pollLimitOf(options)));
     } else {
       for (const name of ['leaseMs', 'maxPollIntervalMs'] as const) {
         if (options[name] !== undefined) refuseOption(name, 'left out when partitions are given', options[name]);

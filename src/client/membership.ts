@@ -16,7 +16,7 @@ import { backOffMs, type Connection, isRetryable } from './connection.js';
 import { PartitionLostError, type WinnowError } from './errors.js';
 import { type GroupAddress, groupPath, logOf } from './group-address.js';
 import type { PartitionReading } from './partition-reading.js';
-import type { GiveUpHandler, PollLimit } from './poll-limit.js';
+import { type GiveUpHandler, giveUpWarningFor, type PollLimit } from './poll-limit.js';
 import type { WinnowRecord } from './record.js';
 
 /** What a membership needs of the reader whose partitions it manages. */
@@ -126,7 +126,7 @@ export class Membership {
   }
 
   /** One timer serves all records: it sleeps until the oldest in hand, or the next to come, could reach the limit. */
-  private async watch({ ms, onGiveUp }: PollLimit): Promise<void> {
+  private async watch({ ms, onGiveUp = giveUpWarningFor(this.group, ms) }: PollLimit): Promise<void> {
     const { timer } = this.connection;
     while (!this.isOver) {
       const nowMs = timer.nowMs();

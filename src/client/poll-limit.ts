@@ -8,7 +8,7 @@ export type GiveUpHandler = (partitionIds: readonly number[]) => Promise<void> |
 
 export interface PollLimit {
   readonly ms: number;
-  readonly onGiveUp: GiveUpHandler;
+  readonly onGiveUp: GiveUpHandler | undefined;
 }
 
 /** The default handler. */

@@ -6,9 +6,9 @@ import type { Connection } from './connection.js';
 import { WinnowError } from './errors.js';
 import type { GroupAddress } from './group-address.js';
 import type { LocalGuard } from './local-guard.js';
-import { Membership } from './membership.js';
+import type { Membership } from './membership.js';
 import type { GroupStart } from './partition-reading.js';
-import { type GiveUpHandler, giveUpWarningFor, type PollLimit } from './poll-limit.js';
+import { type GiveUpHandler, type PollLimit } from './poll-limit.js';
 import { GroupReader, type ReaderPlan } from './reader.js';
 import { warnOfUnknownOptions } from './unknown-options.js';
 import { wireText } from './wire-text.js';
@@ -76,7 +76,7 @@ export class ReaderBuilder {
   join(options: MemberOptions = {}): this {
     if (typeof options !== 'object') refuseOption("join()'s argument", 'like { leaseMs: 10000 }', options);
     warnOfUnknownOptions('join()', options, { leaseMs: true, maxPollIntervalMs: true, onGiveUp: true });
-    return this.with({ joining: { leaseMs: leaseOf(options.leaseMs), limit: pollLimitOf(options, this.group) } });
+    return this.with({ joining: { leaseMs: leaseOf(options.leaseMs), limit: pollLimitOf(options) } });
   }
 
   /** Maximum number of records on a page. */
@@ -139,19 +139,6 @@ export class ReaderBuilder {
     const partitions = [...this.partitions];
     const plan =
       partitions.length > 0 ? this.plan : { joining: { leaseMs: LEASE_MS_DEFAULT, limit: undefined }, ...this.plan };
-    if (partitions.length > 0 && plan.joining !== undefined) {
-      throw new WinnowError(
-        'invalid_request',
-        'With join(), the group assigns the partitions. Leave out partition(n).',
-      );
-    }
-    if (partitions.length !== 1 && typeof plan.start === 'object' && 'continue' in plan.start) {
-      const given = partitions.length === 0 ? 'join() may get any' : `${partitions.length} were given`;
-      throw new WinnowError(
-        'invalid_request',
-        `A continuation belongs to one partition, but ${given}. Name only that one.`,
-      );
-    }
     // A reader with its own position would ignore a reset, and then acknowledge past the records to repeat.
     if (plan.onPolicyChange !== undefined && plan.start !== 'next') {
       refuseOption('start', "'next' with autoRejoin", plan.start);
@@ -165,7 +152,7 @@ export class ReaderBuilder {
     // Any other start would apply again each time that a partition moves.
     if (plan.start !== 'next') refuseOption('start', "'next' unless partitions are given", plan.start);
     const reader = new GroupReader(connection, group, { ...plan, partitions: [] });
-    return { reader, join: () => new Membership(connection, group, reader, leaseMs, limit) };
+    return { reader, join: () => reader.newMembership(leaseMs, limit) };
   }
 
   private with(more: Partial<typeof this.plan>): this {
@@ -200,13 +187,10 @@ export function leaseOf(leaseMs: number | undefined): number {
   return integer('leaseMs', leaseMs ?? LEASE_MS_DEFAULT, LEASE_MS_MIN, LEASE_MS_MAX);
 }
 
-export function pollLimitOf(
-  { maxPollIntervalMs, onGiveUp }: MemberOptions,
-  group: GroupAddress,
-): PollLimit | undefined {
+export function pollLimitOf({ maxPollIntervalMs, onGiveUp }: MemberOptions): PollLimit | undefined {
   if (maxPollIntervalMs === undefined) return undefined;
   const ms = integer('maxPollIntervalMs', maxPollIntervalMs, 1);
-  return { ms, onGiveUp: onGiveUp ?? giveUpWarningFor(group, ms) };
+  return { ms, onGiveUp };
 }
 
 /** Throws `invalid_request` for an option that has none of the allowed values. */

@@ -13,7 +13,7 @@
  */
 import { AutoRejoin, type PolicyChangeHandler } from './auto-rejoin.js';
 import type { Connection } from './connection.js';
-import { ClosedError, NotOfThisReaderError, PartitionLostError, ServiceError } from './errors.js';
+import { ClosedError, NotOfThisReaderError, PartitionLostError, ServiceError, WinnowError } from './errors.js';
 import type { GroupAddress } from './group-address.js';
 import { Membership } from './membership.js';
 import type { ScanPage } from './page.js';
@@ -91,6 +91,7 @@ export class GroupReader implements AsyncIterable<WinnowRecord> {
   private canWait = true;
 
   constructor(connection: Connection, group: GroupAddress, plan: ReaderPlan) {
+    checkPartitions(plan);
     this.connection = connection;
     this.group = group;
     this.plan = plan;
@@ -433,10 +434,15 @@ export class GroupReader implements AsyncIterable<WinnowRecord> {
     return result;
   }
 
+  /** @internal Joins the group, which then assigns this reader's partitions. */
+  newMembership(leaseMs: number, limit: Joining['limit']): Membership {
+    return new Membership(this.connection, this.group, this, leaseMs, limit);
+  }
+
   /** Joins the group for a read, unless the reader is still in it. */
   private async asMember<T>({ leaseMs, limit }: Joining, read: () => Promise<T> | T): Promise<T> {
     if (this.membership?.givingUp !== undefined) await this.endStay(this.membership);
-    const membership = (this.membership ??= new Membership(this.connection, this.group, this, leaseMs, limit));
+    const membership = (this.membership ??= this.newMembership(leaseMs, limit));
     if (this.begun !== undefined && !this.mayHandOut(this.begun.page)) this.unread.unshift(this.takeRest()!);
     membership.readEndedAtMs = Number.POSITIVE_INFINITY;
     try {
@@ -543,5 +549,18 @@ export class GroupReader implements AsyncIterable<WinnowRecord> {
     if (partition?.isLost === true) throw new PartitionLostError(partition.partitionId);
     if (partition === undefined || !this.isCurrent(partition)) throw new NotOfThisReaderError();
     return partition;
+  }
+}
+
+function checkPartitions({ partitions, joining, start }: ReaderPlan): void {
+  if (partitions.length > 0 && joining !== undefined) {
+    throw new WinnowError('invalid_request', 'With join(), the group assigns the partitions. Leave out partition(n).');
+  }
+  if (partitions.length !== 1 && typeof start === 'object' && 'continue' in start) {
+    const given = partitions.length === 0 ? 'join() may get any' : `${partitions.length} were given`;
+    throw new WinnowError(
+      'invalid_request',
+      `A continuation belongs to one partition, but ${given}. Name only that one.`,
+    );
   }
 }

@@ -182,9 +182,7 @@ export const CHECK_CODES = {
   rights: note('How clients get their rights.'),
 } as const satisfies Record<string, CodeRow>;
 
-const CODES = { ...REASON_CODES, ...CHECK_CODES };
-
-type Codes = typeof CODES;
+type Codes = typeof REASON_CODES & typeof CHECK_CODES;
 type Having<Table, Row> = { [Code in keyof Table]: Table[Code] extends Row ? Code : never }[keyof Table];
 
 export type WarningCode = keyof Codes;
@@ -194,7 +192,7 @@ export type CodeOf<Level extends UsualLevel> =
   | Having<Codes, { level: Level }>
   | (Level extends 'note' ? Having<Codes, { mayBeNote: true }> : never);
 
-/** Undefined for a code that this release doesn't know. */
+/** Undefined for a `reason` that this release doesn't know. */
 export function usualLevelOf(code: string): UsualLevel | undefined {
-  return Object.hasOwn(CODES, code) ? CODES[code as WarningCode].level : undefined;
+  return Object.hasOwn(REASON_CODES, code) ? REASON_CODES[code as keyof typeof REASON_CODES].level : undefined;
 }
