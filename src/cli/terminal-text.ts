@@ -3,6 +3,8 @@
  */
 import { escaped } from '../core/safe-text.js';
 
+export const SCHEMA_FOLDED = "Kafka Connect's schema is folded. To see it, add --json.";
+
 /** Control and direction characters as JSON escapes, also tabs and line ends. */
 export function shown(text: string): string {
   return escaped(text);

@@ -1,7 +1,7 @@
 /** What the console highlights in a payload for a filter. */
 import { expect, it } from 'vitest';
 import { excerptStart, type Highlight, highlightsIn } from '../../src/console/records/highlights.js';
-import { jsonOf } from '../../src/console/records/json.js';
+import { jsonOf } from '../../src/core/json/json-levels.js';
 import { soughtBy } from '../../src/console/records/sought.js';
 
 function find(filter: string, json: string): Highlight[] {

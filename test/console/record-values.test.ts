@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { celField, type SearchRecord } from '../../src/client/client.js';
 import { escaped } from '../../src/console/records/hidden.js';
-import { childrenOf, indented, type Json, jsonOf, typeOf } from '../../src/console/records/json.js';
+import { childrenOf, indented, type Json, jsonOf, typeOf } from '../../src/core/json/json-levels.js';
 import { keyPath, pathOf, plainText, valueAt } from '../../src/console/records/values.js';
 
 function shown(members: Partial<SearchRecord>, path: string): string {

@@ -5,6 +5,7 @@
  */
 import type { Command } from 'commander';
 import type { Winnow } from '../../client/winnow.js';
+import { withoutSchemaFields } from '../../core/record/connect-envelope.js';
 import type { Field, FieldsReply } from '../../wire/browse/fields.js';
 import { EXIT_TROUBLE, STANDARD_OUTPUT } from '../command-output.js';
 import {
@@ -22,7 +23,7 @@ import { codecOptions, type FilterArguments, filterOf } from '../filter-options.
 import { optionsFrom } from '../option-flags.js';
 import { CODEC_FLAGS, remoteOptions, runDirectOrRemote } from '../remote/service-flags.js';
 import { schemaDepsOf } from '../schemas-option.js';
-import { aligned, figure, percent, shown } from '../terminal-text.js';
+import { aligned, figure, percent, SCHEMA_FOLDED, shown } from '../terminal-text.js';
 
 const EXIT_NO_RECORDS = 1;
 
@@ -94,7 +95,8 @@ function printFields(
 ): number {
   const { out, error } = STANDARD_OUTPUT;
   const { reply, notes = [], unit } = sampled;
-  const { examined, fields, declared_fields: declared = [], undecoded, records_with_more: withMore } = reply;
+  const { examined, declared_fields: declared = [], undecoded, records_with_more: withMore } = reply;
+  const fields = withoutSchemaFields(reply.fields);
   if (options.json === true) out(JSON.stringify(reply));
   else {
     out(`examined ${recordsText(examined)}, ${rangeLine(reply, unit)}`);
@@ -105,6 +107,7 @@ function printFields(
       values ? `${shown(path)} is one of ${shown(values.join(', '))}${hasMore ? ', …' : ''}` : [],
     );
     if (enums.length > 0) for (const line of ['', ...enums]) out(line);
+    if (fields.length < reply.fields.length) out(`\n${SCHEMA_FOLDED}`);
     if (fields.some(({ path }) => /\[\d\]/.test(path))) out(`\n${LIST_HINT}`);
   }
   for (const one of undecoded)

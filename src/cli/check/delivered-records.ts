@@ -9,6 +9,8 @@ import type { SearchOptions, SearchProblem, SearchRecord, SearchSummary } from '
 import type { ViewDefinition } from '../../client/view.js';
 import type { Winnow } from '../../client/winnow.js';
 import { refuse } from '../../core/error-codes.js';
+import { tableFormOf } from '../../core/options/filter-options.js';
+import { withFoldedSchema } from '../../core/record/connect-envelope.js';
 import type { CheckSample, FilterCheck } from '../../wire/filter-request.js';
 import type { ViewStatus } from '../../wire/views.js';
 import type { Warning } from '../../wire/warnings.js';
@@ -17,7 +19,7 @@ import { type CommandOutput, EXIT_TROUBLE } from '../command-output.js';
 import { EXIT_DELIVERS, EXIT_NONE } from '../explain/preview.js';
 import { placeText } from '../explain/range.js';
 import { EXPRESSION_DIALECT } from '../filter-options.js';
-import { shown } from '../terminal-text.js';
+import { SCHEMA_FOLDED, shown } from '../terminal-text.js';
 import { printWarnings } from '../warnings.js';
 
 /** As in the check's own records. */
@@ -57,21 +59,25 @@ export async function deliveryOf(
 /** `told` are the warnings that have been printed. */
 export function printDelivery(
   output: CommandOutput,
-  { stream, name }: ViewStatus,
+  { stream, name, revision }: ViewStatus,
   { findings, delivered, has_random_secret }: Delivery,
   told: readonly Warning[] | undefined,
   isJson: boolean,
 ): void {
   if (!isJson && delivered.length > 0) {
-    const lines = ['', 'Some matches, as consumers get them:', ...delivered.flatMap(recordLines)];
+    const lines = ['', 'Some matches, as consumers get them:', ...recordsLines(delivered)];
     const random =
       'These hashes are made with a random secret. Consumers get other ones. To see those, preview the running view ' +
       `as it is saved. That needs the role searcher:${stream}/${name}.`;
     for (const line of has_random_secret ? [...lines, random] : lines) output.out(line);
   }
+  // No sample changes `replica_identity`, and it was told when the view became such a table.
+  const isTable = tableFormOf(revision?.beside ?? {}) === 'debezium';
+  const isTold = ({ reason, hint }: Warning): boolean =>
+    (isTable && reason === 'replica_identity') || told?.some((warning) => warning.hint === hint) === true;
   printWarnings(
     output,
-    findings.filter(({ hint }) => !told?.some((warning) => warning.hint === hint)),
+    findings.filter((finding) => !isTold(finding)),
   );
 }
 
@@ -88,7 +94,7 @@ export async function previewFaults(
   const { is_complete } = summary;
   const none = `No fault of ${view.faults_of} was found${is_complete ? '' : ', but not all records were read'}.`;
   const title = `Some faults of ${view.faults_of}, as they are stored, with nothing hidden:`;
-  const lines = records.length === 0 ? [none] : [title, ...records.flatMap(recordLines)];
+  const lines = records.length === 0 ? [none] : [title, ...recordsLines(records)];
   for (const line of isJson ? [JSON.stringify({ delivered: records, is_complete })] : lines) output.out(line);
   for (const { partition, offset, reason, problem } of problems) {
     const where = partition === undefined ? '' : `partition ${partition}: `;
@@ -129,14 +135,29 @@ function unlessRefused(thrown: unknown): undefined {
   if (!(thrown instanceof ServiceError)) throw thrown;
 }
 
-function recordLines(record: SearchRecord): string[] {
+function recordsLines(records: readonly SearchRecord[]): string[] {
+  let isFolded = false;
+  const fold = (json: string): string => {
+    const folded = withFoldedSchema(json);
+    isFolded ||= folded !== json;
+    return folded;
+  };
+  const lines = records.flatMap((record) => recordLines(record, fold));
+  return isFolded ? [...lines, SCHEMA_FOLDED] : lines;
+}
+
+function recordLines(record: SearchRecord, fold: (json: string) => string): string[] {
   const { key_json, key_text, key, headers_text, payload_json, payload_base64, cut = {} } = record;
   const startOf = (...members: string[]): string | undefined =>
-    members.flatMap((member) => (member in cut ? `${cut[member]}…` : []))[0];
+    members.flatMap((member) => (member in cut ? `${fold(cut[member]!)}…` : []))[0];
   const parts = {
-    key: key_json ?? JSON.stringify(key_text) ?? bytesText(key) ?? startOf('key_value', 'key_text', 'key'),
+    key:
+      (key_json && fold(key_json)) ??
+      JSON.stringify(key_text) ??
+      bytesText(key) ??
+      startOf('key_value', 'key_text', 'key'),
     headers: JSON.stringify(headers_text) ?? startOf('headers_text'),
-    payload: payload_json ?? bytesText(payload_base64) ?? startOf('payload', 'payload_base64'),
+    payload: (payload_json && fold(payload_json)) ?? bytesText(payload_base64) ?? startOf('payload', 'payload_base64'),
   };
   const lines = Object.entries(parts).flatMap(([name, text]) =>
     text === undefined ? [] : `  ${name.padEnd(8)} ${shown(text)}`,

@@ -7,6 +7,7 @@
  */
 import type { Command } from 'commander';
 import { PREVIEW_RECORDS_MAX } from '../../core/limits/service-limits.js';
+import { withFoldedSchema } from '../../core/record/connect-envelope.js';
 import { PREVIEW_HINT } from '../../core/record/fault-advice.js';
 import type { PreviewRecord, PreviewReply } from '../../wire/preview.js';
 import { type CommandOutput, countOf, EXIT_TROUBLE, guarded, STANDARD_OUTPUT } from '../command-output.js';
@@ -29,7 +30,7 @@ import {
 import type { Sampled } from './sample-inputs.js';
 import { schemaDepsOf, type SchemasArgument } from '../schemas-option.js';
 import { printWarnings } from '../warnings.js';
-import { cut, figure, shown, withDetail } from '../terminal-text.js';
+import { cut, figure, SCHEMA_FOLDED, shown, withDetail } from '../terminal-text.js';
 
 export const EXIT_DELIVERS = 0;
 export const EXIT_NONE = 1;
@@ -139,11 +140,13 @@ function replyLines(reply: PreviewReply, unit: string | undefined): string[] {
     ...funnelLines(reply.funnel, reply.examined),
     ...(reply.hints ?? []).map((hint) => shown(hint)),
     ...reply.records.flatMap((record) => ['', ...recordLines(record)]),
+    ...(reply.records.some((record) => payloadText(record) !== record.payload_text) ? ['', SCHEMA_FOLDED] : []),
   ];
 }
 
 function recordLines(record: PreviewRecord): string[] {
-  const { verdict, fault, payload_text: text, explanation } = record;
+  const { verdict, fault, explanation } = record;
+  const text = payloadText(record);
   const reason = fault === undefined ? '' : ` (${fault})${schemaText(record)}`;
   return [
     withDetail(
@@ -152,4 +155,14 @@ function recordLines(record: PreviewRecord): string[] {
     ),
     ...(explanation === undefined ? [] : explanationLines(explanation.root, 1)),
   ];
+}
+
+/** Nobody has checked that a preview's text is JSON. */
+function payloadText({ payload_text: text }: PreviewRecord): string | null {
+  try {
+    return text && withFoldedSchema(text);
+  } catch (thrown) {
+    if (!(thrown instanceof SyntaxError)) throw thrown;
+    return text;
+  }
 }

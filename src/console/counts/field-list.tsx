@@ -3,6 +3,7 @@ import './counts.css';
 import type { VNode } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
 import type { FieldsReply, TopValue } from '../../client/client.js';
+import { withoutSchemaFields } from '../../core/record/connect-envelope.js';
 import { fieldsOf, type KnownField, typesOf } from '../cel/fields.js';
 import { otherThan, presenceOf } from '../cel/paths.js';
 import { FindBox, moveFocus, SignButton } from '../parts/controls.js';
@@ -70,7 +71,8 @@ function Fields({ reply, ...props }: FieldListProps & { reply: FieldsReply }): V
     !isOfSample && total > 0 && shown.counts.fields.get(path)?.present === 0;
   const all = [...new Set([...leading.filter((field) => !isAbsent(field)), ...fieldsOf(reply)])];
   const { matchesError } = props.sample;
-  const found = all.filter(({ path }) => path.toLowerCase().includes(wanted.trim().toLowerCase()));
+  const sought = wanted.trim().toLowerCase();
+  const found = sought ? all.filter(({ path }) => path.toLowerCase().includes(sought)) : withoutSchemaFields(all);
   return (
     <>
       <FindBox label="Find a field" text={wanted} onText={setWanted} />
@@ -104,6 +106,9 @@ function Fields({ reply, ...props }: FieldListProps & { reply: FieldsReply }): V
           ))}
         </ul>
       </div>
+      {!sought && found.length < all.length && (
+        <p class="muted">Kafka Connect's schema is folded. To list its fields, find "schema".</p>
+      )}
       {found.length > limit && (
         <button onClick={() => setLimit(limit + FIELDS_STEP)}>Show more ({countText(found.length - limit)})</button>
       )}

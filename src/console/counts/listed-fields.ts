@@ -1,8 +1,9 @@
 /** Chooses the fields to count, and joins what a sample knows of a field with its counts among the matches. */
 import type { Field, FieldsReply, TopValue } from '../../client/client.js';
+import { withoutSchemaFields } from '../../core/record/connect-envelope.js';
 import { fieldsOf, type KnownField, typesOf } from '../cel/fields.js';
 import { candidatesOf } from '../records/conditions.js';
-import { jsonOf, typeOf } from '../records/json.js';
+import { jsonOf, typeOf } from '../../core/json/json-levels.js';
 import { mostFrequent, type ValueCounts } from './match-counts.js';
 
 export const TOPIC_PATH = 'record.topic';
@@ -31,7 +32,7 @@ export function leadingFields(sample: FieldsReply): KnownField[] {
   const sorts = ({ records, top_values: top, is_approximate }: Field): boolean =>
     !is_approximate && top.length > 1 && top.length <= OPEN_VALUES_MAX && records >= 2 * top.length;
   const rank = (field: Field): number => ['enum', 'string', 'bool'].indexOf(typesOf(field)[0]!);
-  const kinds = sample.fields
+  const kinds = withoutSchemaFields(sample.fields)
     .filter((field) => sorts(field) && rank(field) >= 0 && 2 * field.records >= sample.examined)
     .toSorted((a, b) => rank(a) - rank(b) || b.records - a.records);
   return [...fieldsOf(sample).filter(({ path }) => path === TOPIC_PATH), ...kinds].slice(0, OPEN_FIELDS_MAX);
@@ -44,7 +45,7 @@ export function isCountable({ path }: KnownField): boolean {
 
 /** The fields that hold single values. Those with few different ones come first. */
 function plainFields(sample: FieldsReply | undefined): KnownField[] {
-  const all = new Set([...(sample ? leadingFields(sample) : []), ...fieldsOf(sample)]);
+  const all = new Set([...(sample ? leadingFields(sample) : []), ...withoutSchemaFields(fieldsOf(sample))]);
   return [...all]
     .filter((field) => isCountable(field) && !typesOf(field).some((type) => ['map', 'list', 'bytes'].includes(type)))
     .toSorted((a, b) => Number(a.is_approximate ?? false) - Number(b.is_approximate ?? false));

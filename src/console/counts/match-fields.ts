@@ -7,7 +7,7 @@ import type { Field, FieldsReply, SearchRecord } from '../../client/client.js';
 import { celField } from '../../client/client.js';
 import { fieldsOf } from '../cel/fields.js';
 import { type Load, useLoad } from '../parts/use-load.js';
-import { childrenOf, type JsonStep } from '../records/json.js';
+import { childrenOf, type JsonStep } from '../../core/json/json-levels.js';
 import { type ShownValue, valueAt } from '../records/values.js';
 
 /** Each takes a request, and few topics have more kinds of records. */

@@ -2,6 +2,7 @@
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import type { FilterCheck, SearchRecord } from '../../client/client.js';
+import { withFoldedSchema } from '../../core/record/connect-envelope.js';
 import { recordText } from '../parts/place.js';
 import type { Load } from '../parts/use-load.js';
 import { PayloadText } from '../records/record-text.js';
@@ -37,7 +38,13 @@ export function BeforeAndAfter({ check: { value, error } }: { check: Load<Filter
   );
 }
 
-function Side({ title, record }: { title: string; record: SearchRecord }): VNode {
+function Side({ title, record: whole }: { title: string; record: SearchRecord }): VNode {
+  const { key_json: key, payload_json: payload } = whole;
+  const record = {
+    ...whole,
+    ...(key && { key_json: withFoldedSchema(key) }),
+    ...(payload && { payload_json: withFoldedSchema(payload) }),
+  };
   return (
     <section aria-label={title} tabIndex={0}>
       <h3>{title}</h3>

@@ -2,6 +2,7 @@
 import type { VNode } from 'preact';
 import type { FilterDefinition, SavedFilters } from '../../client/client.js';
 import { hidesFields } from '../../core/options/filter-options.js';
+import { withFoldedSchema } from '../../core/record/connect-envelope.js';
 import { bytesText, counted, countText, shareText } from '../parts/format.js';
 import { type ShownPlace, recordText, searchHref } from '../parts/place.js';
 import { type Session, useSession } from '../parts/session.js';
@@ -16,7 +17,8 @@ export type Diff = Awaited<ReturnType<SavedFilters['diff']>>;
 
 /** Each example takes a search, and a dialog has room for few. */
 const EXAMPLES_SHOWN = 3;
-const EXAMPLE_BYTES = 400;
+/** The data of Kafka Connect's envelope comes after a schema of some kilobytes. */
+const [EXAMPLE_BYTES, EXAMPLE_LENGTH] = [16_384, 400];
 
 /** A filter that is undefined delivers every record. */
 interface FilterDiffProps {
@@ -82,7 +84,8 @@ function Side({ verb, part, place, filter = EVERY_RECORD }: SideProps): VNode {
     const all: string[] = [];
     for (const { partition = 0, offset } of examples) {
       const { found } = await reader.read({ partition, offset }, 'true', { max_value_bytes: EXAMPLE_BYTES });
-      all.push(found?.payload_json ?? found?.cut?.['payload'] ?? 'Open the record to see it.');
+      const json = found?.payload_json ?? found?.cut?.['payload'];
+      all.push(json ? withFoldedSchema(json).slice(0, EXAMPLE_LENGTH) : 'Open the record to see it.');
     }
     return all;
   }, [part]);

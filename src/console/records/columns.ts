@@ -2,9 +2,9 @@
 import type { SearchRecord } from '../../client/client.js';
 import { sumOf } from '../parts/format.js';
 import { highlightsIn } from './highlights.js';
-import { typeOf } from './json.js';
+import { typeOf } from '../../core/json/json-levels.js';
 import type { Sought } from './sought.js';
-import { keyPath, pathOf, type ValuePath, valueAt } from './values.js';
+import { dataPath, keyPath, pathOf, type ValuePath, valueAt } from './values.js';
 
 export interface Column {
   /** A path in CEL, or a word such as `Key`. */
@@ -68,8 +68,9 @@ export function usualColumns(sample: readonly SearchRecord[], hasKey: boolean, s
   const add = (name: string, kind: Column['kind'], path = name): void =>
     void columns.push(measured({ name, kind, pathIn: fixedPath(path) }, sample));
   if (hasKey) {
-    const length = Math.min(measured({ name: 'Key', kind: 'value', pathIn: keyPath }, sample).wanted, ID_LENGTH);
-    columns.push({ name: 'Key', kind: 'value', pathIn: keyPath, least: length, wanted: length });
+    const key = folded({ name: 'Key', kind: 'value' }, keyPath, sample);
+    const length = Math.min(key.wanted, ID_LENGTH);
+    columns.push({ ...key, least: length, wanted: length });
   }
   const message = commonField(MESSAGES, sample);
   if (message !== undefined) {
@@ -79,8 +80,23 @@ export function usualColumns(sample: readonly SearchRecord[], hasKey: boolean, s
   const headers = pathOf('headers');
   if (sample.some((record) => highlightsIn(valueAt(record, headers), headers, sought).length > 0))
     add('Headers', 'value', 'headers');
-  add('Payload', message === undefined ? 'main' : 'value', 'payload');
-  return columns;
+  const payload = pathOf('payload')!;
+  return [
+    ...columns,
+    folded({ name: 'Payload', kind: message === undefined ? 'main' : 'value' }, () => payload, sample),
+  ];
+}
+
+/** If the sample has Kafka Connect's envelopes there, the column shows their data, and its heading says so. */
+function folded(
+  { name, kind }: Pick<Column, 'name' | 'kind'>,
+  wholeIn: (record: SearchRecord) => ValuePath,
+  sample: readonly SearchRecord[],
+): Column {
+  const dataIn = (record: SearchRecord): ValuePath | undefined => dataPath(record, wholeIn(record));
+  if (!sample.some(dataIn)) return measured({ name, kind, pathIn: wholeIn }, sample);
+  const pathIn = (record: SearchRecord): ValuePath => dataIn(record) ?? wholeIn(record);
+  return measured({ name: `${name} (schema folded)`, kind, pathIn }, sample);
 }
 
 /** The first of the paths at which most records, and some of each topic, have a text or a number. */

@@ -8,7 +8,7 @@ import { cel, celField, type ExpressionValue, type SearchRecord, type TopValue }
 import { DOUBLE_DIGITS, fits64Bits } from '../cel/literals.js';
 import { otherThan } from '../cel/paths.js';
 import { escaped } from './hidden.js';
-import { childrenOf, type Json, jsonTokensOf, typeOf } from './json.js';
+import { childrenOf, type Json, jsonTokensOf, typeOf } from '../../core/json/json-levels.js';
 import type { TopicReader } from './topic-reader.js';
 import type { BytesValue, ValuePath } from './values.js';
 

@@ -1,5 +1,5 @@
 /** Finds where the text of a value has what a filter looks for. */
-import { jsonOf, type JsonStep, jsonTokensOf, type JsonType, typeOf } from './json.js';
+import { jsonOf, type JsonStep, jsonTokensOf, type JsonType, typeOf } from '../../core/json/json-levels.js';
 import type { Sought, Span } from './sought.js';
 import type { ShownValue, ValuePath } from './values.js';
 

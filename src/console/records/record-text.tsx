@@ -4,7 +4,7 @@ import { useMemo, useState } from 'preact/hooks';
 import type { SearchRecord } from '../../client/client.js';
 import { countText } from '../parts/format.js';
 import { highlightsIn } from './highlights.js';
-import { indented } from './json.js';
+import { indented } from '../../core/json/json-levels.js';
 import type { Sought } from './sought.js';
 import { Stretch, ValueText } from './value-text.js';
 import { hexOf, storedBytes, valueAt } from './values.js';

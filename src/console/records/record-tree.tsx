@@ -2,9 +2,10 @@
 import type { VNode } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
 import type { SearchRecord } from '../../client/client.js';
+import { envelopeData } from '../../core/record/connect-envelope.js';
 import { moveFocus } from '../parts/controls.js';
 import { highlightsIn } from './highlights.js';
-import { childrenOf, type JsonStep, typeOf } from './json.js';
+import { childrenOf, type JsonStep, typeOf } from '../../core/json/json-levels.js';
 import type { Sought } from './sought.js';
 import type { Picked } from './value-menu.js';
 import { ValueText, Visible } from './value-text.js';
@@ -26,14 +27,18 @@ interface Shared {
   readonly onPick: (picked: Picked) => void;
   /** The branches with fewer steps than this start open. */
   readonly openLevels: number;
+  /** True in Kafka Connect's envelope, whose `schema` starts folded. */
+  readonly isEnvelope: boolean;
 }
 
-export function RecordTree({ record, sought, onPick }: Omit<Shared, 'openLevels'>): VNode {
+export function RecordTree({ record, sought, onPick }: Omit<Shared, 'openLevels' | 'isEnvelope'>): VNode {
   const roots = useMemo(() => {
     const root = (name: string, path: ValuePath): VNode => {
       const value = valueAt(record, path);
-      const openLevels = value.kind === 'json' && value.text.length <= SMALL_LENGTH ? OPEN_LEVELS : 1;
-      return <Node name={name} path={path} value={value} shared={{ record, sought, onPick, openLevels }} />;
+      const data = value.kind === 'json' ? envelopeData(value) : undefined;
+      const openLevels = value.kind === 'json' && (data ?? value).text.length <= SMALL_LENGTH ? OPEN_LEVELS : 1;
+      const shared = { record, sought, onPick, openLevels, isEnvelope: data !== undefined };
+      return <Node {...{ name, path, value, shared }} />;
     };
     const owners = ['headers', 'payload'].map((owner) => root(owner, { owner, steps: [] }));
     return [root('key', keyPath(record)), ...owners];
@@ -56,11 +61,12 @@ function Node({
   value: ShownValue;
   shared: Shared;
 }): VNode {
-  const { record, sought, onPick, openLevels } = shared;
+  const { record, sought, onPick, openLevels, isEnvelope } = shared;
   const depth = path.steps.length;
   const type = value.kind === 'json' && value.text.length > 2 ? typeOf(value) : undefined;
   const isBranch = (type === 'object' || type === 'list') && depth < DEPTH_MAX;
-  const [count, setCount] = useState(isBranch && depth < openLevels ? CHILDREN_PER_PART : 0);
+  const isSchema = isEnvelope && depth === 1 && name === 'schema';
+  const [count, setCount] = useState(isBranch && depth < openLevels && !isSchema ? CHILDREN_PER_PART : 0);
   const isHeaders = path.owner === 'headers' && depth === 0;
   const children = useMemo(() => {
     if (count === 0 || value.kind !== 'json') return [];
@@ -80,7 +86,12 @@ function Node({
   const hasMoreText = !isBranch && 'text' in value && (value.text?.length ?? 0) > length;
   const highlights = count === 0 ? highlightsIn(value, path, sought) : [];
   const text = (
-    <ValueText value={value} length={isBranch ? FOLDED_LENGTH : length} highlights={highlights} hasLines={isLines} />
+    <ValueText
+      value={value}
+      length={isSchema ? 1 : isBranch ? FOLDED_LENGTH : length}
+      highlights={highlights}
+      hasLines={isLines}
+    />
   );
   const showMore = (): void => (isBranch ? setCount(count + CHILDREN_PER_PART) : setLength(length + LINES_LENGTH));
   const pick = ({ currentTarget }: MouseEvent): void => {

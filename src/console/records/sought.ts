@@ -7,7 +7,7 @@ import { BOOL, NUMBER, TEXT } from '../cel/literals.js';
 import { splitFilter } from '../cel/parts.js';
 import { tokensOf } from '../cel/tokens.js';
 import { type Condition, HAS_ELEMENT, ONE_OF, readCondition } from '../conditions/condition.js';
-import type { JsonType } from './json.js';
+import type { JsonType } from '../../core/json/json-levels.js';
 import { pathOf, type ValuePath } from './values.js';
 
 /** A stretch of a text, in UTF-16 units. `to` is exclusive. */

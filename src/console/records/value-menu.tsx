@@ -8,7 +8,7 @@ import { Loaded } from '../parts/states.js';
 import { useLoad } from '../parts/use-load.js';
 import { conditionsFor } from './conditions.js';
 import { escaped } from './hidden.js';
-import type { Json } from './json.js';
+import type { Json } from '../../core/json/json-levels.js';
 import type { TopicReader } from './topic-reader.js';
 import { type BytesValue, type ValuePath, plainText } from './values.js';
 

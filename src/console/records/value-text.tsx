@@ -2,7 +2,7 @@
 import type { ComponentChildren, VNode } from 'preact';
 import { escaped, HIDDEN } from './hidden.js';
 import { excerptStart, type Highlight } from './highlights.js';
-import { jsonOf, jsonTokensOf, typeOf } from './json.js';
+import { jsonOf, jsonTokensOf, typeOf } from '../../core/json/json-levels.js';
 import type { Span } from './sought.js';
 import { type BytesValue, hexOf, type ShownValue } from './values.js';
 

@@ -1,6 +1,7 @@
 /** Finds the value that a record has at a path. Paths are CEL, as `POST /v1/fields` writes them. */
 import type { SearchRecord } from '../../client/client.js';
-import { childOf, type Json, jsonOf, type JsonStep, typeOf } from './json.js';
+import { childOf, type Json, jsonOf, type JsonStep, typeOf } from '../../core/json/json-levels.js';
+import { envelopeData } from '../../core/record/connect-envelope.js';
 
 /** Stored bytes that have no other reading. `text` is there if they are UTF-8 without a zero byte. */
 export interface BytesValue {
@@ -140,4 +141,10 @@ export function keyPath(record: SearchRecord): ValuePath {
 /** A key that is cut or missing has none. */
 function keyBytes({ key, key_text: text }: SearchRecord): Uint8Array {
   return typeof key === 'string' ? bytesOf(key, false).bytes : new TextEncoder().encode(text);
+}
+
+/** Returns the path of the data if the value at `path` is Kafka Connect's envelope. */
+export function dataPath(record: SearchRecord, path: ValuePath): ValuePath | undefined {
+  const value = valueAt(record, path);
+  return value.kind === 'json' && envelopeData(value) ? { ...path, steps: ['payload'] } : undefined;
 }

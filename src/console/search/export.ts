@@ -6,7 +6,7 @@
 import type { SearchRecord, Winnow } from '../../client/client.js';
 import { csvCell } from '../../core/safe-text.js';
 import { sumOf } from '../parts/format.js';
-import { typeOf } from '../records/json.js';
+import { typeOf } from '../../core/json/json-levels.js';
 import { pathOf, plainText, type ShownValue, valueAt } from '../records/values.js';
 import type { SearchQuestion } from './question.js';
 import { SearchReader } from './reading.js';

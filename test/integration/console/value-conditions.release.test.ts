@@ -4,7 +4,7 @@ import { celField, type SearchRecord } from '../../../src/client/client.js';
 import { listOf } from '../../../src/console/parts/use-load.js';
 import { membersOf, type ShownPlace } from '../../../src/console/parts/place.js';
 import { conditionsFor } from '../../../src/console/records/conditions.js';
-import { childrenOf, type Json } from '../../../src/console/records/json.js';
+import { childrenOf, type Json } from '../../../src/core/json/json-levels.js';
 import { TopicReader } from '../../../src/console/records/topic-reader.js';
 import {
   type BytesValue,
