@@ -5,7 +5,7 @@
 import { existsSync } from 'node:fs';
 import { type Command, Option } from 'commander';
 import { refuse } from '../core/error-codes.js';
-import type { GivenOptions } from '../core/options/filter-options.js';
+import { FILTER_OPTION_LIST, type GivenOptions } from '../core/options/filter-options.js';
 import { refuseIn } from '../core/text-place.js';
 import type { CelNode } from '../filter/dialect/cel/tree.js';
 import type { FilterTextSpec } from '../scan/plan/spec.js';
@@ -169,4 +169,15 @@ export async function filterPairOf(
 function without(given: GivenFilter, others: readonly string[], own: readonly string[]): GivenFilter {
   const kept = Object.entries(given).filter(([name]) => own.includes(name) || !others.includes(name));
   return Object.fromEntries(kept) as GivenFilter;
+}
+
+/** Returns the options of a view's filter that differ from their defaults, some of which depend on its language. */
+export function setOptionsOf(options: object, dialect: string | undefined): [name: string, value: unknown][] {
+  const defaults: Record<string, unknown> = {
+    ...Object.fromEntries(FILTER_OPTION_LIST.map((option) => [option.name, option.default])),
+    codec: dialect === EXPRESSION_DIALECT ? 'auto' : 'json',
+    fault_policy: dialect === 'net' ? 'drop' : 'stop',
+    validate: 'candidates',
+  };
+  return Object.entries(options).filter(([name, value]) => value !== undefined && value !== defaults[name]);
 }

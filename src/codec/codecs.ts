@@ -28,7 +28,14 @@ import { compileProtoText } from './protobuf/proto-text.js';
 import { compileProtobuf, type ProtobufSchema } from './protobuf/schema.js';
 import type { SchemaDecoder } from './schema-decoders.js';
 import { SchemaPrefix } from './schema-prefix.js';
-import { addingLength, asConfluentWrites, messageNamed, namedTypeOf, type RootedAvro, rootNamesOf } from './schema-roots.js';
+import {
+  addingLength,
+  asConfluentWrites,
+  messageNamed,
+  namedTypeOf,
+  type RootedAvro,
+  rootNamesOf,
+} from './schema-roots.js';
 import type { PathShape } from './schema-shape.js';
 import type { Encryption, SchemaFinder, SchemaSource, ValueRead } from './schema-source.js';
 import { decodeText } from './text/decode.js';

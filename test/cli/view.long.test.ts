@@ -109,17 +109,29 @@ it('change keeps the text and the options that are not repeated', async () => {
   expect(await view('change', '--where', 'a == 2')).toMatch(
     /^filter +a == 2\noptions +codec=cbor fault_policy=drop[^]*position on/m,
   );
-  expect(await view('change', '--reset-options')).toMatch(/^filter +a == 2\noptions +codec=auto fault_policy=stop/m);
+  expect(await view('change', '--reset-options')).toMatch(/^filter +a == 2\nstate /m);
 });
 
 it('a view validates only candidates, unless it is told otherwise or has a pass policy', async () => {
-  expect(await create()).toContain('validate=candidates');
+  const validation = async (): Promise<string> => JSON.parse(await view('show', '--json')).validate;
+  await create();
+  expect(await validation()).toBe('candidates');
   expect(await view('change', '--fault-policy', 'pass')).toContain('validate=all');
-  expect(await view('change', '--fault-policy', 'stop')).toContain('validate=candidates');
+  await view('change', '--fault-policy', 'stop');
+  expect(await validation()).toBe('candidates');
   expect(await view('change', '--validate', 'all')).toContain('validate=all');
   expect(await create()).toContain('validate=all');
   expect(await view('change', '--where', 'a == 2')).toContain('validate=all');
-  expect(await view('change', '--fast')).toContain('validate=candidates');
+  await view('change', '--fast');
+  expect(await validation()).toBe('candidates');
+});
+
+it('create, change and show list only the options that are set, and --json has all', async () => {
+  expect(await create()).not.toMatch(/^options/m);
+  expect(await view('change', '--mismatch-policy', 'pass')).toMatch(/^options +mismatch_policy=pass validate=all$/m);
+  await view('change', '--mismatch-policy', 'reject', '--codec', 'json');
+  expect(await view('show')).toMatch(/^options +codec=json$/m);
+  expect(JSON.parse(await view('show', '--json')).revision.beside).toMatchObject({ fault_policy: 'stop' });
 });
 
 it('change takes a saved filter, and says when the view leaves it', async () => {

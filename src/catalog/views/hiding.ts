@@ -3,35 +3,18 @@ import { refuse } from '../../core/error-codes.js';
 import {
   FIELD_LIST_NAMES,
   type FieldLists,
-  FILTER_OPTION_LIST,
   type HidingOptions,
   rewritesRecords,
 } from '../../core/options/filter-options.js';
-import type { DeliveryOptions } from '../../core/options/view-options.js';
+import { type DeliveryOptions, droppedLists } from '../../core/options/view-options.js';
 import { commandText } from '../../core/shell-word.js';
 import type { Finding } from '../../wire/filter-request.js';
 import { note } from '../../wire/findings.js';
 
-export { withoutLists } from '../../core/options/view-options.js';
-
-/** The hash context goes wherever the lists go. */
-type ListName = keyof HidingOptions;
-
-const LIST_NAMES = FILTER_OPTION_LIST.flatMap(({ name, heading }) => (heading === 'hiding' ? [name as ListName] : []));
+export { droppedLists, listsIn, withoutLists } from '../../core/options/view-options.js';
 
 /** The expression of a view that is given only lists. */
 export const EVERY_RECORD = 'true';
-
-/** Returns the lists among a filter's options, empty ones too. */
-export function listsIn(options: object = {}): HidingOptions {
-  return Object.fromEntries(Object.entries(options).filter(([name]) => LIST_NAMES.includes(name as ListName)));
-}
-
-/** Returns the lists of `before` that `after` neither repeats nor empties. Without hashes, no context is missed. */
-export function droppedLists(before: HidingOptions, after: HidingOptions): ListName[] {
-  const dropped = LIST_NAMES.filter((name) => before[name]?.length && after[name] === undefined);
-  return after.hash?.length ? dropped : dropped.filter((name) => name !== 'hash_context');
-}
 
 export function namesList(lists: FieldLists): boolean {
   return FIELD_LIST_NAMES.some((name) => lists[name] !== undefined);

@@ -168,7 +168,7 @@ export function statusMembers(
   if (listener !== undefined) {
     members.push(
       ['counts', 'records and bytes since the service started, on the replica that answered'],
-      ['records', `${listener.records_examined} examined, ${listener.records_matched} matched`],
+      ['records', `${listener.records_examined} examined, ${listener.records_matched} delivered`],
       [
         'bytes',
         `${listener.bytes_examined} examined, ${listener.bytes_returned} sent, ${listener.bytes_avoided} avoided`,

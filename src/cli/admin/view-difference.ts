@@ -3,8 +3,8 @@ import { changedParts, haveSameProperties, partsOf } from '../../catalog/views/d
 import type { FilterDefinition, Revision } from '../../client/change.js';
 import { countingOptions } from '../../core/options/view-options.js';
 import type { Finding } from '../../wire/filter-request.js';
-import { hasCode } from '../../wire/findings.js';
 import type { ViewStatus } from '../../wire/views.js';
+import { isCutShort } from '../check/check-first.js';
 import { figure } from '../terminal-text.js';
 import { type PrintedMember, type ServiceAccess, type ServiceArguments, unless } from './service-command.js';
 
@@ -26,7 +26,7 @@ export async function differenceMembers(
   const was: PrintedMember = ['was', old.filter_text + (changed.length > 0 ? `, with ${changed.join(', ')}` : '')];
   if (isSameFilter) return [was];
   // What has kept the check from the records would make the command wait a second time.
-  const diff = findings.some(hasCode('records_not_checked', 'topic_not_checked'))
+  const diff = findings.some(isCutShort)
     ? undefined
     : await unless(winnow.filters.diff(counting(old), counting(next), { source: { stream, topic }, broker: stream }));
   if (diff === undefined) return [was, ['drops', "unknown, because recent records couldn't be compared"]];

@@ -2,7 +2,7 @@
 import { REBUILD } from '../../catalog/views/table-form.js';
 import { tableFormOf } from '../../core/options/filter-options.js';
 import { shellWord } from '../../core/shell-word.js';
-import { haveSameFilter } from '../../positions/plans/rewind-plan.js';
+import { firstWrong, needsRebuild } from '../../core/view-undo.js';
 import type { HistoryEntry } from '../../wire/view-history.js';
 import type { ViewStatus } from '../../wire/views.js';
 import { shown } from '../terminal-text.js';
@@ -21,9 +21,7 @@ export function recoveryOf(
   changes: readonly HistoryEntry[],
   restored: HistoryEntry,
 ): Recovery {
-  const wrong = changes.find(
-    (one) => one.number > restored.number && (one.after_gap === true || !haveSameFilter(one, restored)),
-  );
+  const wrong = firstWrong(changes, restored);
   if (wrong === undefined) return { reply: {}, lines: ['Its filter is unchanged, so no group needs a rewind.'] };
   return rewindTo(wrong, options, status, restored);
 }
@@ -54,8 +52,7 @@ function rewindTo(
   const named = groups.length > 0 ? groups.map(({ group }) => `--group=${shellWord(group)}`) : ['--group=GROUP'];
   const command = commandFor(options, 'winnow view rewind', [name], ...named, `--to-change ${number}`);
   const reply = groups.length > 0 ? { rewind_command: command } : {};
-  // With `upsert`, a second reading sends a tombstone for each such row.
-  if (tableFormOf(present.definition?.beside ?? {}) === 'debezium')
+  if (needsRebuild(present))
     return { reply, lines: [`A rewind can't remove the rows that only a wrong filter selected. ${REBUILD}`] };
   const lines = [
     ...(groups_problem ? [shown(`Groups may be missing below, so name them yourself. ${groups_problem.detail}`)] : []),

@@ -1,6 +1,6 @@
 /** Formats a view's status for `winnow view` and `winnow kafka check`. */
 import { listsIn, withoutLists } from '../../catalog/views/hiding.js';
-import { hidesFields } from '../../core/options/filter-options.js';
+import { hidesFields, tableFormOf } from '../../core/options/filter-options.js';
 import { deliveryIn } from '../../core/options/view-options.js';
 import { commandText, shellWord } from '../../core/shell-word.js';
 import { shownLag } from '../../core/shown-lag.js';
@@ -10,22 +10,27 @@ import type { Finding } from '../../wire/filter-request.js';
 import { hasCode } from '../../wire/findings.js';
 import type { ViewReader } from '../../wire/group-status.js';
 import type { ViewObject, ViewStatus } from '../../wire/views.js';
+import type { Warning } from '../../wire/warnings.js';
+import { setOptionsOf } from '../filter-options.js';
 import { cut, figure, shown } from '../terminal-text.js';
 import { labelOf } from '../warnings.js';
 import { knownLag, lagText, membershipLines, riskLines, statusMembers, type GroupOrView } from './group-status.js';
 import { type PrintedMember, memberLines, timeText } from './service-command.js';
 import { aclMembers, grantLines } from './view-access.js';
 
-export const VIEW_HEADINGS = ['view', 'topic', 'groups', 'highest lag', 'state', 'filter'];
+export const VIEW_HEADINGS = ['view', 'topic', 'groups', 'records to scan', 'state', 'filter'];
 
 /** With the columns before it, a filter of this length fits a wide terminal. */
 const FILTER_CHARACTERS_SHOWN = 60;
+
+const NOTE_SENTENCES_SHOWN = 2;
 
 /** The findings that say that the filter can't judge records. */
 const isUnjudged = hasCode('registry_missing', 'records_unreadable', 'some_records_unreadable');
 
 export function viewRow(status: ViewStatus): string[] {
   const { name, topic, groups, groups_problem, revision, faults_of } = status;
+  const form = revision && tableFormOf(revision.beside);
   return [
     name,
     topic,
@@ -33,6 +38,7 @@ export function viewRow(status: ViewStatus): string[] {
     groups_problem === undefined ? highestLagText(groups) : '-',
     stateText(status) +
       (status.private ? ', private' : '') +
+      (form ? `, ${form} table` : '') +
       (status.byte_rate ? `, at most ${figure(status.byte_rate)} B/s` : '') +
       (revision && hidesFields(revision.beside) ? ', hides fields' : ''),
     cut(shown(faults_of ? `faults of ${faults_of}` : (revision?.filter_text ?? '-')), FILTER_CHARACTERS_SHOWN),
@@ -70,7 +76,7 @@ export function definitionLines(
   const resume = resumeHint(view);
   const isKept = view.state === 'deleted' && view.taken_over === true;
   const giveBack = commandText('winnow view delete', [name], '--give-back');
-  const options = Object.entries({ ...withoutLists(revision?.beside ?? {}), ...(validate && { validate }) }).map(
+  const options = setOptionsOf({ ...withoutLists(revision?.beside ?? {}), validate }, revision?.dialect).map(
     ([option, value]) => `${option}=${String(value)}`,
   );
   const readRight = view.access?.policies === undefined ? 'Read' : TOPIC_ACTIONS.Read;
@@ -106,7 +112,7 @@ export function viewLines(status: ViewStatus): string[] {
     ...(status.access?.notes ?? []),
   ];
   const lines = definitionLines(status, [
-    ...warnings.map((one): PrintedMember => [labelOf(one), `${one.reason}. ${one.hint}`]),
+    ...warnings.map((one): PrintedMember => [labelOf(one), `${one.reason}. ${briefHint(one)}`]),
     ['revision', revisionText(status)],
     ['in use', inUseText(status)],
     ['address', status.address],
@@ -125,6 +131,13 @@ export function viewLines(status: ViewStatus): string[] {
     ],
   ]);
   return status.access === undefined ? lines : [...lines, '', ...grantLines(status.access)];
+}
+
+/** A note comes at each `show`, so it is cut to its start, which has the fact and its consequence. */
+function briefHint({ level, hint }: Warning): string {
+  const sentences = hint.split(/(?<=\.) (?=[A-Z])/);
+  if (level !== 'note' || sentences.length <= NOTE_SENTENCES_SHOWN + 1) return hint;
+  return `${sentences.slice(0, NOTE_SENTENCES_SHOWN).join(' ')} For the rest, add --json.`;
 }
 
 function revisionText({ revision }: ViewStatus): string | undefined {
@@ -160,12 +173,16 @@ function groupMembers(status: ViewStatus): PrintedMember[] {
   ]);
 }
 
-/** Most causes are the same for all groups. */
+/** Says what the lag means, or why it is missing. Most causes are the same for all groups. */
 function matchLagMembers({ groups }: ViewStatus): PrintedMember[] {
   const details = groups.flatMap(
     (reader) => (shownLag(reader) === undefined && reader.match_lag_problem?.detail) || [],
   );
-  return Array.from(new Set(details), (detail) => ['no lag', detail]);
+  const meaning = 'counts the records to scan from the first waiting match on, also those that will be rejected';
+  return [
+    ['lag', groups.some((reader) => shownLag(reader)) ? meaning : undefined],
+    ...Array.from(new Set(details), (detail): PrintedMember => ['no lag', detail]),
+  ];
 }
 
 function faultMembers(status: ViewStatus): PrintedMember[] {

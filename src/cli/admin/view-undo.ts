@@ -6,16 +6,14 @@
  * - Run twice, as by two people at once, it doesn't bring the wrong filter back.
  */
 import type { Command } from 'commander';
-import { changedParts, haveSameProperties, partsOf } from '../../catalog/views/definition.js';
-import { droppedLists, listsIn } from '../../catalog/views/hiding.js';
-import type { Revision } from '../../client/change.js';
-import type { ChangeViewOptions, View, ViewFilter } from '../../client/view.js';
+import { haveSameProperties } from '../../catalog/views/definition.js';
+import type { View } from '../../client/view.js';
 import { askForAction } from '../../core/access/advice.js';
 import { refuse } from '../../core/error-codes.js';
-import { rewritesRecords, tableFormOf } from '../../core/options/filter-options.js';
 import { viewKey } from '../../core/view-key.js';
-import { changeNumbered, haveSameFilter } from '../../positions/plans/rewind-plan.js';
-import type { FilterCheck, Finding } from '../../wire/filter-request.js';
+import { baresFields, haveSameFilter, planUndo, restoredFilter } from '../../core/view-undo.js';
+import { changeNumbered } from '../../positions/plans/rewind-plan.js';
+import type { Finding } from '../../wire/filter-request.js';
 import { findingAt } from '../../wire/findings.js';
 import type { HistoryEntry } from '../../wire/view-history.js';
 import type { ViewStatus } from '../../wire/views.js';
@@ -87,19 +85,25 @@ async function restore(
   last: HistoryEntry,
 ): Promise<{ readonly findings: readonly Finding[] }> {
   const { view, name, options } = call;
-  const { byteRate, ...consent } = propertyOptions(wanted, before, options);
+  const { number, definition, filter_id, revision } = wanted;
+  const { step, byteRate, tenantCondition } = planUndo(wanted, last, before, options.leaveTenant);
   const ifChangedAt = before.changed_at;
-  if (haveSameFilter(wanted, last) && !consent.leaveTenant && consent.tenantCondition === undefined) {
-    if (byteRate !== undefined) return { ...(await view.setByteRate(byteRate, { ifChangedAt })), findings: [] };
-    if (wanted.properties && !haveSameProperties(wanted.properties, before))
-      refuse('conflict', `Change ${wanted.number} differs only in its tenant. If that is meant, add --leave-tenant.`);
-  }
+  if (step === 'rate') return { ...(await view.setByteRate(byteRate ?? null, { ifChangedAt })), findings: [] };
+  if (step === 'only_tenant')
+    refuse('conflict', `Change ${number} differs only in its tenant. If that is meant, add --leave-tenant.`);
   checkHasFilter(before);
-  const filter = filterOf(wanted, before.revision!, options);
-  const proposal = { target: { view: name, ...consent }, filter, file: undefined, meant: 'option_reset' };
+  if (step === 'dropped')
+    refuse('not_found', `The filter of change ${number} was dropped. Give its text to "winnow view change".`);
+  if (step === 'paused') {
+    const enable = commandFor(options, `winnow filter enable ${filter_id} ${revision}`, []);
+    refuse('conflict', `The filter of change ${number} is paused, so consumers would wait. First run: ${enable}`);
+  }
+  const consent = { widen: options.widen, leaveTenant: options.leaveTenant, tenantCondition };
+  const [filter, present] = [restoredFilter(definition!, before.revision!), presentOf(before.revision!)];
+  const proposal = { target: { view: name, ...consent }, filter, file: undefined, meant: 'option_reset', present };
   return checkFirst(call, proposal, options, async (check) => {
-    if (!options.widen && baresFields(check, before.revision!, wanted.definition!))
-      refuse('conflict', `Change ${wanted.number} may show what the view hides now. If that is meant, add --widen.`);
+    if (!options.widen && baresFields(check, before.revision!, definition!))
+      refuse('conflict', `Change ${number} may show what the view hides now. If that is meant, add --widen.`);
     return { ...(await view.change(filter, { ...consent, byteRate, ifChangedAt })), findings: check.findings };
   });
 }
@@ -107,22 +111,6 @@ async function restore(
 function checkHasFilter({ faults_of }: ViewStatus): void {
   if (faults_of !== undefined)
     refuse('invalid_request', `A view of faults has no filter of its own. Undo the change of ${faults_of}.`);
-}
-
-/** Names only the properties that must change. A view leaves its tenant only with the flag. */
-function propertyOptions(
-  { properties }: HistoryEntry,
-  present: ViewStatus,
-  { widen, leaveTenant }: UndoArguments,
-): Pick<ChangeViewOptions, 'widen' | 'leaveTenant' | 'tenantCondition' | 'byteRate'> {
-  const { tenant, byte_rate } = properties ?? present;
-  const getsTenant = tenant?.condition !== present.tenant?.condition && (leaveTenant || present.tenant === undefined);
-  return {
-    widen,
-    leaveTenant,
-    tenantCondition: getsTenant ? tenant?.condition : undefined,
-    byteRate: byte_rate === present.byte_rate ? undefined : (byte_rate ?? null),
-  };
 }
 
 function keptLines({ number, properties }: HistoryEntry, { tenant, byte_rate }: ViewStatus): string[] {
@@ -159,35 +147,4 @@ function previousIn(changes: readonly HistoryEntry[], { name, options }: UndoCal
     `Nothing was changed, because ${doubt}. To get that of change ${previous.number}, add --to ${previous.number}. ` +
       `For the others: ${commandFor(options, 'winnow view history', [name])}`,
   );
-}
-
-function filterOf({ number, definition }: HistoryEntry, present: Revision, options: UndoArguments): ViewFilter {
-  if (definition === undefined)
-    refuse('not_found', `The filter of change ${number} was dropped. Give its text to "winnow view change".`);
-  const { filter_id, revision, beside, enabled } = definition;
-  if (!enabled) {
-    const enable = commandFor(options, `winnow filter enable ${filter_id} ${revision}`, []);
-    refuse('conflict', `The filter of change ${number} is paused, so consumers would wait. First run: ${enable}`);
-  }
-  const lost = droppedLists(present.beside, beside);
-  return {
-    // Only a text takes lists, and the service's present secret.
-    ...(rewritesRecords(beside) ? presentOf(definition) : { filter_id, revision }),
-    ...Object.fromEntries(lost.map((list) => [list, list === 'hash_context' ? '' : []])),
-    ...(tableFormOf(present.beside) && { as_table: tableFormOf(beside) ?? 'none' }),
-  };
-}
-
-/**
- * Nobody types the lists of an undo, so it mustn't show a field unasked. More records are what it is for. Where the check
- * can't tell, as when it fails or the service is older, only the same lists pass.
- */
-function baresFields({ gains, findings }: FilterCheck, present: Revision, next: Revision): boolean {
-  const isUntold = findings.some(({ reason }) => reason === 'shows_more' || reason === 'filter_not_checked');
-  const changed = changedParts(partsOf(present), partsOf(next));
-  return (gains ?? (isUntold ? (['unknown'] as const) : [])).some((kind) => {
-    if (kind === 'unknown') return changed.some((name) => name in listsIn({ ...present.beside, ...next.beside }));
-    if (kind === 'hashes') return droppedLists(present.beside, next.beside).includes('hash_context');
-    return kind !== 'records';
-  });
 }

@@ -22,7 +22,7 @@ import { byteRateOf } from './byte-rate.js';
 import { APPLIES_FROM_NOW, type ChoiceArguments, resetOption } from './chosen-filter.js';
 import { skipText } from './group-status.js';
 import { lostViewsIn, lostViewText, summaryOf } from './kafka-readers.js';
-import { type PreviewArguments, previewView, viewPreviewOptions } from './preview-commands.js';
+import { presentOf, type PreviewArguments, previewView, viewPreviewOptions } from './preview-commands.js';
 import {
   EXIT_DONE,
   type ServiceAccess,
@@ -253,9 +253,10 @@ async function change(call: ViewCall): Promise<Result> {
       ? { filter_id, revision }
       : await chosenViewFilter(winnow.filters, file, options, status);
   const meant = isSameFilter ? 'hash_secret' : options.resetOptions && 'option_reset';
+  const present = status.revision && presentOf(status.revision);
   const changed = await checkFirst(
     call,
-    { target: { view: call.name, widen, leaveTenant }, filter, file, meant },
+    { target: { view: call.name, widen, leaveTenant }, filter, file, meant, present },
     options,
     async (check) => ({
       ...(await view.change(filter, { ifChangedAt: status.changed_at, widen, leaveTenant, byteRate })),

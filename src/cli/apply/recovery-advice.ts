@@ -1,5 +1,5 @@
 /** What `winnow apply` says about the groups of a view to which it has given an earlier filter again. */
-import { haveSameFilter } from '../../positions/plans/rewind-plan.js';
+import { haveSameFilter } from '../../core/view-undo.js';
 import { commandFor, type ServiceAccess, type ServiceArguments, unless } from '../admin/service-command.js';
 import { type Recovery, recoveryOf } from '../admin/view-recovery.js';
 import type { ApplyStep } from './entry.js';

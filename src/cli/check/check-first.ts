@@ -13,12 +13,13 @@
 import type { Command } from 'commander';
 import type { ServiceError } from '../../client/errors.js';
 import type { CheckTarget } from '../../client/filters.js';
-import type { ViewFaults, ViewFilter, ViewLists } from '../../client/view.js';
+import type { ViewDefinition, ViewFaults, ViewFilter, ViewLists } from '../../client/view.js';
 import { refuse } from '../../core/error-codes.js';
+import { newFindings } from '../../core/new-findings.js';
 import type { FilterCheck, Finding } from '../../wire/filter-request.js';
-import { isWaivable, refusedFindings } from '../../wire/findings.js';
+import { hasCode, isWaivable, refusedFindings } from '../../wire/findings.js';
 import type { Warning } from '../../wire/warnings.js';
-import type { ServiceAccess } from '../admin/service-command.js';
+import { type ServiceAccess, unless } from '../admin/service-command.js';
 import { printWarnings } from '../warnings.js';
 import { confirm, type Keyboard, keyboardFor } from './question.js';
 
@@ -27,10 +28,14 @@ const WIDEN_ADVICE = 'If readers are meant to get more, add --widen.';
 /** The findings that stand for a whole request that was refused or failed. */
 const NEVER_RAN: readonly string[] = ['name_not_checked', 'filter_not_checked'];
 
+/** The findings that say that the check didn't get to the records. */
+export const isCutShort = hasCode('records_not_checked', 'topic_not_checked');
+
 export interface CheckArguments {
   readonly strict?: true;
   readonly yes?: true;
   readonly widen?: true;
+  readonly json?: boolean;
 }
 
 export function checkOptions(command: Command, yes = "don't ask if a check finds a likely mistake"): Command {
@@ -50,6 +55,8 @@ export interface Proposal {
   readonly file: string | undefined;
   /** The reason of a finding that only tells what the command was run for. */
   readonly meant?: string | undefined;
+  /** What the view runs now. Its notes aren't told again. */
+  readonly present?: ViewDefinition | undefined;
 }
 
 /**
@@ -58,7 +65,7 @@ export interface Proposal {
  */
 export async function checkFirst<Reply extends { readonly warnings?: readonly Warning[] }>(
   { winnow, output }: ServiceAccess,
-  { target, filter, file, meant }: Proposal,
+  { target, filter, file, meant, present }: Proposal,
   options: CheckArguments,
   change: (check: FilterCheck) => Promise<Reply>,
 ): Promise<Reply> {
@@ -69,7 +76,12 @@ export async function checkFirst<Reply extends { readonly warnings?: readonly Wa
   // Whoever may not ask for the checks seldom may make the change, and only its refusal names the role that is needed.
   const canWait =
     !options.strict && check.is_strict !== true && findings.every(({ reason }) => NEVER_RAN.includes(reason));
-  const tell = (): void => printWarnings(output, worthTelling(findings, options, keyboard), text);
+  // What has kept the check from the records would make the command wait a second time.
+  const isCompared =
+    present && !options.json && findings.some(({ level }) => level === 'note') && !findings.some(isCutShort);
+  const old = isCompared ? await unless(winnow.filters.check(target, present)) : undefined;
+  const tell = (): void =>
+    printWarnings(output, worthTelling(newFindings(findings, old?.findings), options, keyboard), text);
   if (!canWait) tell();
   await decide(findings, options, keyboard, refusedByService(target, { ...check, findings }));
   const reply = await change(check).catch((thrown: unknown) => {

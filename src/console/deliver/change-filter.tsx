@@ -1,7 +1,7 @@
 /** Changes a filter. The button works only once the page shows what the text, as it now stands, would change. */
 import type { ComponentChildren, VNode } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
-import { type FilterDefinition, ServiceError, type ViewFilter } from '../../client/client.js';
+import { type FilterCheck, type FilterDefinition, ServiceError, type ViewFilter } from '../../client/client.js';
 import { hidesFields } from '../../core/options/filter-options.js';
 import { deliveryIn } from '../../core/options/view-options.js';
 import { withBracketedBranches } from '../cel/parts.js';
@@ -125,6 +125,8 @@ interface ReviewProps {
   readonly isFixed?: boolean;
   readonly isView?: boolean;
   readonly isPrivate?: boolean;
+  /** Says whether the button waits until the user lets consumers get more. */
+  readonly needsWiden?: (check: FilterCheck) => boolean;
   readonly apply: (filter: FilterDefinition, widen: boolean) => Promise<void>;
   readonly onClose: () => void;
   /** States the effect. */
@@ -141,6 +143,7 @@ export function ReviewDialog(props: ReviewProps): VNode {
     isView,
     isPrivate = false,
     label,
+    needsWiden,
     apply,
     children,
     ...dialog
@@ -156,8 +159,14 @@ export function ReviewDialog(props: ReviewProps): VNode {
   const lack = isSame ? 'This is the present filter. Edit it to see which records would come and go.' : lackOf(after);
   const { check, diff, preview } = useTrial(place, before, after, !lack);
   const findings = useFindings(checked, check.value ? after : undefined);
+  const running = useMemo(() => before, [JSON.stringify(before)]);
+  const ofRunning = useFindings(isView ? checked : undefined, running);
+  const present = isView && running ? ofRunning : undefined;
+  const asksToWiden = findings.value !== undefined && needsWiden?.(findings.value) === true;
+  const lacksConsent = needsWiden !== undefined && (findings.value === undefined || (asksToWiden && !findings.widen));
   const isBlind = diff.error !== undefined || diff.value?.examined === 0;
-  const isDisabled = [diff, preview, findings].some(({ value, error }) => !(value ?? error));
+  const isDisabled =
+    lacksConsent || [diff, preview, findings, present].some((load) => load && !(load.value ?? load.error));
   const run = (): Promise<void> => apply(after, findings.widen);
   const action = { label: isBlind ? `${label} without a sample` : label, isDisabled, run };
   const isInEditor = check.error && !isFixed && isShownInEditor(check.error, after);
@@ -166,7 +175,7 @@ export function ReviewDialog(props: ReviewProps): VNode {
       {!isFixed && <DraftEditor label="New filter" place={place} draft={after} onChange={setAfter} />}
       {text !== '' && <TextChange before={old} after={now} />}
       {isView && !isFixed && <TableChoice findings={findings} chosen={delivery.as_table} onChoose={setForm} />}
-      <ShownFindings findings={findings} />
+      <ShownFindings {...{ findings, present, asksToWiden }} />
       {lack && <p class="muted">{lack}</p>}
       {check.error && !isInEditor && <Problem error={check.error} retry={check.reload} />}
       {!lack && !check.error && !leavesTenant(findings.error) && (

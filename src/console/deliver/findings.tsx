@@ -8,6 +8,7 @@ import {
   type ViewFilter,
   type Warning,
 } from '../../client/client.js';
+import { newFindings } from '../../core/new-findings.js';
 import { hidesFields } from '../../core/options/filter-options.js';
 import { Fold } from '../parts/controls.js';
 import type { DialogAction } from '../parts/dialog.js';
@@ -148,11 +149,22 @@ export function Warnings({ warnings }: { warnings: readonly Warning[] }): VNode 
   );
 }
 
-export function ShownFindings({ findings }: { findings: Checking }): VNode {
+interface ShownFindingsProps {
+  readonly findings: Checking;
+  /** The check of what the view runs now, whose notes aren't shown again. */
+  readonly present?: Load<FilterCheck> | undefined;
+  /** True if the dialog itself needs the user's consent to show more. */
+  readonly asksToWiden?: boolean;
+}
+
+export function ShownFindings({ findings, present, asksToWiden }: ShownFindingsProps): VNode {
   const { value: check, error, isHiding, widen, setWiden } = findings;
   const isUntold = (reason: string): boolean =>
     !TOLD_BY_SAMPLE.has(reason) || (isHiding && reason === 'records_not_checked');
-  const notes = (check?.findings ?? []).filter(({ level, reason }) => level !== 'mistake' && isUntold(reason));
+  const all = check?.findings ?? [];
+  // While that check runs, any note may turn out to be old.
+  const old = present && !present.error ? (present.value?.findings ?? all) : [];
+  const notes = newFindings(all, old).filter(({ level, reason }) => level !== 'mistake' && isUntold(reason));
   const folded = notes.filter(({ reason }) => FOR_CONSUMERS.has(reason));
   return (
     <>
@@ -166,7 +178,7 @@ export function ShownFindings({ findings }: { findings: Checking }): VNode {
           <Warnings warnings={folded} />
         </Fold>
       )}
-      {(widen || (check?.is_strict && has(check, 'shows_more'))) && (
+      {(widen || asksToWiden || (check?.is_strict && has(check, 'shows_more'))) && (
         <label>
           <input type="checkbox" checked={widen} onChange={() => setWiden(!widen)} /> Let consumers get more.{' '}
           <span class="muted">What they have read can't be taken back.</span>

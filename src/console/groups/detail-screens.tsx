@@ -191,7 +191,7 @@ function Body(watched: Watched): VNode {
           )}
           {revision && isView(status) && (
             <Section title="History" isFolded>
-              <History view={status} place={place} />
+              <History {...watched} status={status} place={place} />
             </Section>
           )}
           {revision && !isView(status) && maySeeAll && (
@@ -264,7 +264,7 @@ function Readers({ status, ask, onEnd }: Watched & { status: ViewStatus }): VNod
           open={areFew || (reader.fell_to_zero ?? reader.may_miss) !== undefined}
         >
           <summary>
-            <b>{reader.group}</b> · lag {lagText(lagOfReader(reader))}
+            <b>{reader.group}</b> · records to scan: {lagText(lagOfReader(reader))}
           </summary>
           {reader.reads_base && <p class="muted">It also has offsets on {status.topic}.</p>}
           {reader.fell_to_zero && <FallToZero {...reader.fell_to_zero} />}

@@ -13,6 +13,7 @@ import {
   lagText,
   leftOutOf,
   statesOf,
+  isTable,
   whyNoMatchLag,
   type GroupOrViewStatus,
 } from './standing.js';
@@ -29,6 +30,7 @@ export function Badges({ status }: { status: GroupOrViewStatus }): VNode {
         <span class={`badge ${tone}`}>{label}</span>
       ))}
       {isPrivateView(status) && <span class="badge">private</span>}
+      {isTable(status) && <span class="badge">table</span>}
     </span>
   );
 }
@@ -49,7 +51,8 @@ export function Tiles({ status }: { status: GroupOrViewStatus }): VNode {
             {listener === undefined
               ? NOT_SERVED
               : `${shareText(listener.bytes_avoided, listener.bytes_examined)} of ${bytesText(listener.bytes_examined)}. ` +
-                `${countText(listener.records_matched)} of ${counted(listener.records_examined, 'record')} matched.`}
+                `${countText(listener.records_matched)} of ${counted(listener.records_examined, 'record')} delivered` +
+                (isTable(status) ? ', deletes included.' : '.')}
           </Tile>
         )}
         {isView(status) && status.fetching && <SparedTile view={status} fetching={status.fetching} />}
@@ -63,7 +66,7 @@ export function Tiles({ status }: { status: GroupOrViewStatus }): VNode {
 }
 
 function lagMeaning(status: GroupOrViewStatus): string {
-  if (isView(status)) return 'From the first waiting match on';
+  if (isView(status)) return 'All records from the first waiting match on';
   const matches = status.estimated_matches_left;
   return matches === undefined ? 'All records, not only matches' : `Matches among them: about ${countText(matches)}`;
 }

@@ -185,7 +185,7 @@ function Missing({ what, load: { value, rows, error, reload } }: { what: string;
 
 function aboutFigures(hasGroups: boolean, hasViews: boolean, { value, error }: Load<KafkaLoad | undefined>): string {
   const sentences = [
-    hasViews && "A view's lag counts from the first waiting match on.",
+    hasViews && "A view's records to scan count from the first waiting match on.",
     hasGroups && "A group's lag counts all records, not only matches.",
     value && `Rates are those of one replica, ${value.replica}, in the last ${Math.round(value.window_ms / 1000)} s.`,
     error && `The rates are ${UNAVAILABLE}. ${error.message}`,

@@ -107,7 +107,7 @@ export function columnsOf(hasListener: boolean, load: KafkaLoad | undefined): Fi
     return { ...lag, text: lagText(lag) };
   };
   const ofListener = [
-    { id: 'matches', heading: 'Matches/s', cellOf: summed(rate('records_matched'), rateText) },
+    { id: 'matches', heading: 'Delivered/s', cellOf: summed(rate('records_matched'), rateText) },
     { id: 'sent', heading: 'Sent/s', cellOf: summed(rate('bytes_sent'), (bytes) => bytesText(Math.ceil(bytes))) },
     { id: 'time', heading: 'Worker ms/s', cellOf: summed(rate('worker_ms'), rateText) },
     {
@@ -117,7 +117,7 @@ export function columnsOf(hasListener: boolean, load: KafkaLoad | undefined): Fi
     },
   ];
   return [
-    { id: 'lag', heading: 'Lag', cellOf: lagCell },
+    { id: 'lag', heading: 'Records to scan', cellOf: lagCell },
     ...(hasListener ? ofListener : []),
     { id: 'left-out', heading: 'Left out', cellOf: summed(leftOutOf, countText) },
   ];

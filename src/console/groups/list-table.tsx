@@ -6,7 +6,7 @@ import { counted, countText, UNAVAILABLE } from '../parts/format.js';
 import { Visible } from '../records/value-text.js';
 import { Badges } from './figures.js';
 import { type FigureColumn, filterTextOf, type ListRow, sharedFilterText, stateCounts } from './list-rows.js';
-import { type GroupOrViewStatus, inHeldOrder, isPrivateView, isView, whyNoMatchLag } from './standing.js';
+import { type GroupOrViewStatus, inHeldOrder, isPrivateView, isTable, isView, whyNoMatchLag } from './standing.js';
 import { NO_FILTER_READ, targetOf } from './watched.js';
 
 /** More rows than anyone reads, and few enough to draw at each refresh. */
@@ -119,6 +119,7 @@ function CountedBadges({ members }: Pick<ListRow, 'members'>): VNode {
         </span>
       ))}
       {members.every(isPrivateView) && <span class="badge">private</span>}
+      {members.every(isTable) && <span class="badge">table</span>}
     </span>
   );
 }

@@ -2,6 +2,7 @@
  * Sums up the status of a view or group: its states, its lag, and its place in the list. Unknown is never "ok" or 0.
  */
 import type { GroupStatus, ViewReader, ViewStatus } from '../../client/client.js';
+import { tableFormOf } from '../../core/options/filter-options.js';
 import { shownLag } from '../../core/shown-lag.js';
 import { type Condition, conditionsOf } from '../../core/view-health.js';
 import { countText, sumOf, UNAVAILABLE } from '../parts/format.js';
@@ -37,6 +38,10 @@ export function isView(status: GroupOrViewStatus): status is ViewStatus {
 
 export function isPrivateView(status: GroupOrViewStatus): status is ViewStatus & { private: true } {
   return isView(status) && status.private === true;
+}
+
+export function isTable({ revision }: GroupOrViewStatus): boolean {
+  return tableFormOf(revision?.beside ?? {}) !== undefined;
 }
 
 export function nameOf(status: GroupOrViewStatus): string {

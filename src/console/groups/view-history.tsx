@@ -3,29 +3,36 @@ import type { VNode } from 'preact';
 import type { ViewStatus } from '../../client/client.js';
 import { definitionOf } from '../deliver/definition.js';
 import { CompareOnRecords, TextChange } from '../deliver/revisions.js';
-import { bytesText, zonedTimeText } from '../parts/format.js';
+import { zonedTimeText } from '../parts/format.js';
 import type { ShownPlace } from '../parts/place.js';
 import { useSession } from '../parts/session.js';
 import { Loaded } from '../parts/states.js';
 import { useLoad } from '../parts/use-load.js';
 import { Visible } from '../records/value-text.js';
+import type { Watched } from './confirmations.js';
+import { UndoDialog } from './undo-dialog.js';
+import { byteRateText, rightsOn } from './watched.js';
 
 type Properties = Pick<ViewStatus, 'tenant' | 'byte_rate'>;
 
-interface HistoryProps {
-  readonly view: ViewStatus;
+interface HistoryProps extends Watched {
+  readonly status: ViewStatus;
   /** With it, a change can be tried on the base's records. */
   readonly place: ShownPlace | undefined;
 }
 
-export function History({ view: { name, changed_at }, place }: HistoryProps): VNode {
-  const { winnow } = useSession();
+export function History({ status, place, ask, onEnd }: HistoryProps): VNode {
+  const { winnow, me } = useSession();
+  const { name, changed_at } = status;
   const load = useLoad(async () => (await winnow.view(name).history()).changes.toReversed(), [name, changed_at]);
+  const made = load.value?.filter(({ rewind }) => !rewind).toReversed() ?? [];
+  const undoable = rightsOn(me, status).change && status.state !== 'deleted' ? made.slice(0, -1) : [];
   return (
     <Loaded load={load}>
       {(changes) => (
         <ol class="revisions bare">
           {changes.map(({ number, at_micros, author, definition, rewind, after_gap, keeps_filter, properties }, at) => {
+            const wanted = undoable.find((one) => one.number === number);
             const older = changes[at + 1]?.definition;
             const [before, after] = [
               older && definitionOf(older),
@@ -41,6 +48,14 @@ export function History({ view: { name, changed_at }, place }: HistoryProps): VN
                   </span>
                   {place && before && after && (
                     <CompareOnRecords title={`What change ${number} did`} {...{ place, before, after }} />
+                  )}
+                  {wanted && (
+                    <button
+                      class="quiet"
+                      onClick={() => ask(<UndoDialog {...{ status, wanted, onEnd }} changes={made} />)}
+                    >
+                      Restore
+                    </button>
                   )}
                 </div>
                 {rewind && <Visible text={`${rewind.group} was taken back to change ${rewind.to_change}.`} />}
@@ -64,7 +79,7 @@ export function History({ view: { name, changed_at }, place }: HistoryProps): VN
 function propertyTexts(after: Properties | undefined, before: Properties | undefined): string[] {
   const textsOf = ({ tenant, byte_rate }: Properties): string[] => [
     `Tenant: ${tenant?.condition ?? 'none'}`,
-    `Byte rate: ${byte_rate === undefined ? 'no limit' : `${bytesText(byte_rate)} a second`}`,
+    byteRateText(byte_rate),
   ];
   const known = before ? textsOf(before) : [];
   return after ? textsOf(after).filter((text) => !known.includes(text)) : [];

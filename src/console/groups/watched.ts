@@ -1,10 +1,15 @@
 /** Reads the status of one view or group, and tells where it reads and what the caller may do with it. */
 import type { ConsumerGroup, GroupRights, GroupStatus, Me, ViewRights, Winnow } from '../../client/client.js';
 import { groupOf, type DeliveryTarget } from '../deliver/target.js';
+import { bytesText } from '../parts/format.js';
 import { type ShownPlace, placeOf } from '../parts/place.js';
 import { isPrivateView, isView, type GroupOrViewStatus } from './standing.js';
 
 export const NO_FILTER_READ = 'You lack filter:read.';
+
+export function byteRateText(rate: number | undefined): string {
+  return `Byte rate: ${rate === undefined ? 'no limit' : `${bytesText(rate)} a second`}`;
+}
 
 export function targetOf(status: GroupOrViewStatus): DeliveryTarget {
   if (isView(status)) return { kind: 'view', name: status.name };

@@ -23,3 +23,19 @@ export function withoutLists<Options extends object>(options: Options): Omit<Opt
 export function countingOptions(options: Readonly<Record<string, unknown>>): object {
   return { ...withoutLists(options), ...(options['fault_policy'] === 'stop' && { fault_policy: 'drop' }) };
 }
+
+/** The hash context goes wherever the lists go. */
+type ListName = keyof HidingOptions;
+
+const LIST_NAMES = FILTER_OPTION_LIST.flatMap(({ name, heading }) => (heading === 'hiding' ? [name as ListName] : []));
+
+/** Returns the lists among a filter's options, empty ones too. */
+export function listsIn(options: object = {}): HidingOptions {
+  return Object.fromEntries(Object.entries(options).filter(([name]) => LIST_NAMES.includes(name as ListName)));
+}
+
+/** Returns the lists of `before` that `after` neither repeats nor empties. Without hashes, no context is missed. */
+export function droppedLists(before: HidingOptions, after: HidingOptions): ListName[] {
+  const dropped = LIST_NAMES.filter((name) => before[name]?.length && after[name] === undefined);
+  return after.hash?.length ? dropped : dropped.filter((name) => name !== 'hash_context');
+}

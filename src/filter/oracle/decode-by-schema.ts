@@ -323,7 +323,12 @@ export class DatumReader {
       return { ...this.#asJson(bytes), jsonSchema: { id }, encrypted: encryption?.fieldsOf(null, undefined) };
     const decoded = decoder.decode(bytes, this.#setting.limits);
     if (!decoded.ok) return { decoded };
-    const writer = { id, typeName: decoder.typeName?.(bytes), describe: decoder.describe, rootNames: decoder.rootNames };
+    const writer = {
+      id,
+      typeName: decoder.typeName?.(bytes),
+      describe: decoder.describe,
+      rootNames: decoder.rootNames,
+    };
     return { decoded, bytes, writer, encrypted: decoder.encrypted };
   }
 }

@@ -137,7 +137,9 @@ export class RowJudge {
 
   /** Returns the columns whose absence would count as "no", because nothing shows that the record is a row. It allocates. */
   unguardedColumns(): Path[] {
-    return this.doubts.flatMap(({ kind, column }) => (kind === 'absent' && !this.rowTest(column, true)() ? [column] : []));
+    return this.doubts.flatMap(({ kind, column }) =>
+      kind === 'absent' && !this.rowTest(column, true)() ? [column] : [],
+    );
   }
 
   /** With `atBest`, it says whether any row could match without the changed columns. */

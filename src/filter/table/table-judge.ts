@@ -76,7 +76,12 @@ function upsertJudge(filter: LoweredFilter, maker: PartMaker): TableJudge {
     const ofRow = row.judge(plain);
     return isDecided(ofRow) && ofRow !== YES ? AS_TOMBSTONE : ofRow;
   };
-  return { isOrdinary: hasKey, judge, columnsInDoubt: () => row.columnsInDoubt(), unguardedColumns: () => row.unguardedColumns() };
+  return {
+    isOrdinary: hasKey,
+    judge,
+    columnsInDoubt: () => row.columnsInDoubt(),
+    unguardedColumns: () => row.unguardedColumns(),
+  };
 }
 
 function debeziumJudge(filter: LoweredFilter, maker: PartMaker): TableJudge {

@@ -6,6 +6,7 @@
  * - Whatever is unknown leads further back, so it can only repeat records.
  */
 import { refuse } from '../../core/error-codes.js';
+import { haveSameFilter } from '../../core/view-undo.js';
 import type { Range } from '../../source/remote/remote-log.js';
 import type { HistoryEntry } from '../../wire/view-history.js';
 import type { RewoundPartition } from '../../wire/view-rewind.js';
@@ -35,10 +36,6 @@ export interface PlannedRewind extends RewoundPartition {
 }
 
 type Place = Required<Pick<RewoundPartition, 'offset' | 'basis'>>;
-
-export function haveSameFilter(a: HistoryEntry, b: HistoryEntry): boolean {
-  return a.filter_id === b.filter_id && a.revision === b.revision;
-}
 
 /** Throws `not_found` unless the history has a change of filter with this number. */
 export function changeNumbered(history: readonly HistoryEntry[], number: number): HistoryEntry {

@@ -62,11 +62,11 @@ it('folds tenants into one row, and counts, narrows and sorts them', async () =>
   ]);
   await expectAccessible(page);
   await expectTidy(page, 'tenants-folded');
-  await page.getByRole('button', { name: 'Matches/s' }).click();
+  await page.getByRole('button', { name: 'Delivered/s' }).click();
   await expectSoon(first('tbody a')).toEqual(['large-orders', 'orders-{tenant}']);
   await page.getByRole('link', { name: 'orders-{tenant}' }).click();
-  await page.getByRole('button', { name: 'Lag' }).click();
-  await expectSoon(first('[data-label=Lag]')).toEqual(['300', '0', '0']);
+  await page.getByRole('button', { name: 'Records to scan' }).click();
+  await expectSoon(first('[data-label="Records to scan"]')).toEqual(['300', '0', '0']);
   await expectTidy(page, 'tenants-listed');
   await page.getByRole('button', { name: 'paused: 1' }).click();
   await expectSoon(first('tbody a')).toEqual(['orders-t40']);

@@ -67,7 +67,7 @@ it('a share group outlasts a pause, a fault and a restart', { timeout: TIMEOUT_M
   // The acknowledgments of the other records have reached the broker.
   await eventually(async () => expect(await scene.official.shareLags(group)).toEqual([1]));
   const { out } = await command('show');
-  expect(out).toMatch(/records +4 examined, 2 matched/);
+  expect(out).toMatch(/records +4 examined, 2 delivered/);
   expect(out).toMatch(/stuck +partition 0 at 2: malformed/);
 
   await scene.write(topic, 'x');
