@@ -4,6 +4,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { appendFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { chooseTlsCurve } from '../tls-curve.js';
 import { makeIdentity } from '../../test/support/certificates.js';
 import { freePorts } from '../../test/support/free-ports.js';
 import { outputOf } from '../../test/support/installed.js';
@@ -100,6 +101,7 @@ export class Stage {
       if (missing !== '') throw new Error(missing);
       // The tests' broker has only Java's quick compiler, whose code doesn't use the processor's AES instructions.
       process.env['_JAVA_OPTIONS'] = `-XX:TieredStopAtLevel=4 ${process.env['_JAVA_OPTIONS'] ?? ''}`;
+      chooseTlsCurve(this.folder);
       const { cert, both } = makeIdentity(this.folder, 'broker');
       const port = (await freePorts(1))[0]!;
       const broker = await startKafkaBroker({

@@ -1,13 +1,36 @@
 /**
  * The floor of an inline scan: bare Fastify hands each body to a Piscina worker, which returns its last twentieth.
- * Nothing is decoded or logged. This file is both the server and its worker, and starts and stops like `winnow serve`.
+ * With `FLOOR_UNPACKS`, the worker first unpacks the body's zstd batches. Nothing is decoded or logged.
+ *
+ * This file is both the server and its worker, and starts and stops like `winnow serve`.
  */
 import { availableParallelism } from 'node:os';
 import { isMainThread } from 'node:worker_threads';
 import { move, Piscina } from 'piscina';
+import { RECORDS_AT } from '../../src/segment/kafka/layout.js';
+import { UnpackedBytes } from '../../src/segment/unpacked-bytes.js';
+import { unpackZstd } from '../../src/segment/kafka/zstd.js';
+
+const ZSTD_MAGIC = Buffer.of(0x28, 0xb5, 0x2f, 0xfd);
+/** A batch's length stands after its offset, and counts from the byte after itself. */
+const [LENGTH_AT, LENGTH_FROM] = [8, 12];
+const unpacked = process.env['FLOOR_UNPACKS'] ? new UnpackedBytes() : undefined;
 
 export default function lastTwentieth(body: Uint8Array): unknown {
+  if (unpacked !== undefined) unpackAll(Buffer.from(body.buffer, body.byteOffset, body.length), unpacked);
   return move(body.slice(-Math.ceil(body.length / 20)));
+}
+
+function unpackAll(body: Buffer, into: UnpackedBytes): void {
+  let start = body.indexOf(ZSTD_MAGIC);
+  if (start < 0) throw new Error('The body has no zstd.');
+  while (start >= 0) {
+    const batchAt = start - RECORDS_AT;
+    const end = batchAt + LENGTH_FROM + body.readInt32BE(batchAt + LENGTH_AT);
+    const fault = unpackZstd(body, start, end, 2 ** 26, into, true);
+    if (fault !== '') throw new Error(fault);
+    start = body.indexOf(ZSTD_MAGIC, end);
+  }
 }
 
 if (isMainThread) {

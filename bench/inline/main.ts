@@ -24,7 +24,7 @@ const COLUMNS: readonly { heading: string; decimals: number; of(round: Round): n
 const FLOOR: Server = {
   name: 'floor',
   isFloor: true,
-  start: () => startService({}, [], join(import.meta.dirname, 'floor.js')),
+  start: (given) => startService(given, [], join(import.meta.dirname, 'floor.js')),
 };
 const SHARDS_TURN_MS = 5000;
 

@@ -8,6 +8,7 @@ import { inTurns } from '../harness.js';
 import { usageOf } from '../macro/process-usage.js';
 import { ScanClient } from '../macro/scan-client.js';
 import type { ServiceProcess } from '../service-process.js';
+import { chooseTlsCurve } from '../tls-curve.js';
 import { bodyOf, checkPages, type InlineLoad, typeOf } from './loads.js';
 
 export interface Server {
@@ -67,7 +68,11 @@ export async function measureLoad(
     const own = { ...load, ...form };
     const [body, type] = [bodyOf(own), typeOf(own)];
     const tls = own.isTls ? makeIdentity(folder, 'winnow', 2, ['127.0.0.1']) : undefined;
-    const settings = tls ? { WINNOW_HTTP_TLS_CERT: tls.cert, WINNOW_HTTP_TLS_KEY: tls.key } : {};
+    if (tls) chooseTlsCurve(folder);
+    const settings = {
+      ...(tls && { WINNOW_HTTP_TLS_CERT: tls.cert, WINNOW_HTTP_TLS_KEY: tls.key }),
+      ...(isFloor && own.isZstd && { FLOOR_UNPACKS: 'true' }),
+    };
     const service = shared ?? (await start(settings));
     if (service !== shared) cleanUps.push(service.stop);
     if (load.sharesServer) shared = service;

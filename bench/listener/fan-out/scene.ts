@@ -14,6 +14,7 @@ import { MockRegistry } from '../../../test/support/mock-registry.js';
 import { profileFileMarkdown } from '../../cpu-profile.js';
 import { ORBIT_AVRO, ORBIT_PROTO, ORBIT_SCHEMA_IDS } from '../../datasets/orbit-schemas.js';
 import { JavaConsumer } from '../../java-consumer.js';
+import { chooseTlsCurve } from '../../tls-curve.js';
 import { type Listener, startListener } from '../stage.js';
 import { changeFeedOf, rowsWish } from './change-feed.js';
 import { brokerUrl, grantRights, guardedBroker, USERS } from './logins.js';
@@ -71,6 +72,7 @@ export async function onScene(options: Options, work: (scene: Scene) => Promise<
     // The tests' broker has only Java's quick compiler. That would overstate the cost of TLS and of derived topics.
     if (hasTls || hasStreams)
       process.env['_JAVA_OPTIONS'] = `-XX:TieredStopAtLevel=4 ${process.env['_JAVA_OPTIONS'] ?? ''}`;
+    if (hasTls) chooseTlsCurve(folder);
     const tls = hasTls ? makeIdentity(folder, 'server', 2, ['localhost', '127.0.0.1']) : undefined;
     const [guardedPort] = hasLogins || hasTls || brokerDelayMs > 0 ? await freePorts(1) : [];
     const relay = brokerDelayMs > 0 ? await startDelayingRelay({ port: guardedPort! }) : undefined;

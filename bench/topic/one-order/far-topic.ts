@@ -10,6 +10,7 @@ import { KAFKA_PASSWORD, KAFKA_USER } from '../../../test/support/kafka/kafka-br
 import { type KafkaBroker, startKafkaBroker } from '../../../test/support/kafka/kafka-broker.js';
 import { setQuota } from '../../../test/support/kafka/quotas.js';
 import { orderAt } from '../../datasets/orders.js';
+import { chooseTlsCurve } from '../../tls-curve.js';
 import { PRODUCER } from '../stage.js';
 import { hostOver, type Link } from './far-link.js';
 import { buildsOf, isWanted, type Plan, race, type Side } from './race.js';
@@ -24,6 +25,7 @@ const SETTINGS = ['broker.session.timeout.ms=15000'];
 const [NEAR, FAR, FARTHER] = [{ ms: 0 }, { ms: 30 }, { ms: 80 }];
 
 export async function raceFarTopic(plan: Plan): Promise<void> {
+  chooseTlsCurve(plan.folder);
   const [port] = (await freePorts(1)) as [number];
   const broker = await startKafkaBroker({
     settings: SETTINGS,
