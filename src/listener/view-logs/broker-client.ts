@@ -149,12 +149,13 @@ export class BrokerClient {
   async #waitForBudget(): Promise<number> {
     for (;;) {
       const bytes = this.budget.allowance();
-      this.#holdsBacklogs = bytes === 0;
+      this.#holdsBacklogs = bytes === 0 && !this.budget.isProbing;
       if (bytes > 0 || this.#stopped.aborted) return bytes;
       await pause(BUDGET_POLL_MS);
       this.budget.noteWait(BUDGET_POLL_MS);
       this.#options.metrics.fetches.recordBacklogWait(BUDGET_POLL_MS);
-      this.report.warn(0);
+      if (this.#holdsBacklogs) this.report.warn(0);
+      else this.report.noteProbing(BUDGET_POLL_MS);
     }
   }
 

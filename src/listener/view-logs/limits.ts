@@ -37,6 +37,13 @@ export const BUDGET_SHARE = 0.8;
 /** A budget has doubled after this much waiting. It passes the quota at only 2 % a second, but is tenfold after 90 s. */
 export const BUDGET_DOUBLES_MS = 50_000;
 
+/**
+ * A probe allows so many bytes a second, plus this multiple of the rate in the broker's window. That reaches 100 MB/s
+ * within a minute. A faster one would pass the quota so steeply that rounds are throttled too.
+ */
+export const PROBE_RATE_MIN = 3_000_000;
+export const PROBE_GROWTH = 1.25;
+
 /** Throttling divides a budget in use by at most this, because its cause may be another client's short burst. */
 export const BUDGET_CUT_MAX = 4;
 

@@ -144,6 +144,7 @@ export class LogFetcher {
     if (batches === undefined || known !== undefined || next <= from) return undefined;
     const piece = { from, next, batches, records: batches.isBroken ? answer.records : batches.bytes, aborted, block };
     log.add(piece);
+    if (isRound) this.brokerClient.budget.noteLive();
     log.noteTurn(nowMs);
     log.pace.noteRecords();
     return piece;

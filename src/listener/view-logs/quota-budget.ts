@@ -8,13 +8,17 @@
  * For example, with a quota of 10 MB/s and rounds that take 1, backlogs get 7. That grows slowly at first and then ever
  * faster, until the broker throttles a Fetch. So they find a quota that was raised.
  *
+ * A quota that the broker doesn't tell must be found by that throttling, and a burst would find it at the cost of the
+ * rounds. So while those bring records, backlogs *probe*: they may go only a little faster than Winnow has gone before.
+ *
  * Invariants:
- * - Nothing waits until the broker has told a quota, or has throttled Winnow while it read a backlog.
+ * - Nothing waits if the broker says that there is no quota, or if none is known and no live reader could suffer.
  * - Backlogs always get a trickle, even if the rounds alone use up the quota.
  */
 import type { Clock } from '../../core/clock.js';
 import { BUDGET_CUT_MAX, BUDGET_DEBT_S, BUDGET_DOUBLES_MS, BUDGET_FETCH_S, BUDGET_SHARE } from './limits.js';
-import { BUDGET_THROTTLE_MS_MIN, QUOTA_WINDOW_MS, THROTTLED_BYTES_MIN, TRICKLE_MS, TRICKLE_MS_MAX } from './limits.js';
+import { BUDGET_THROTTLE_MS_MIN, PROBE_GROWTH, PROBE_RATE_MIN, QUOTA_WINDOW_MS } from './limits.js';
+import { THROTTLED_BYTES_MIN, TRICKLE_MS, TRICKLE_MS_MAX } from './limits.js';
 
 const WINDOW_S = QUOTA_WINDOW_MS / 1000;
 
@@ -22,7 +26,10 @@ export class QuotaBudget {
   readonly #clock: Clock;
   /** The bytes of all replies in the window, by the second on the clock. */
   readonly #samples = new Map<number, number>();
-  #toldQuota = Infinity;
+  #toldQuota: number | undefined;
+  /** The most that the window has had, in bytes a second. */
+  #peakRate = 0;
+  #liveAtMs = -Infinity;
   /** The rate as it was last set, and how long backlogs have waited since. */
   #firstRate = Infinity;
   #waitedMs = 0;
@@ -39,7 +46,14 @@ export class QuotaBudget {
 
   /** Bytes a second, for rounds and backlogs together. */
   get rate(): number {
+    if (this.isProbing)
+      return Math.max(PROBE_RATE_MIN + (PROBE_GROWTH * this.#windowBytes()) / WINDOW_S, this.#peakRate);
     return this.#firstRate * 2 ** ((this.#waitedMs / BUDGET_DOUBLES_MS) ** 2);
+  }
+
+  get isProbing(): boolean {
+    const isUnknown = this.#toldQuota === undefined && this.#firstRate === Infinity;
+    return isUnknown && this.#clock.nowMs() - this.#liveAtMs < QUOTA_WINDOW_MS;
   }
 
   /** True from a throttled reply until the excess has left the broker's window. */
@@ -59,12 +73,17 @@ export class QuotaBudget {
 
   /** Only waiting raises the rate, so a quota isn't forgotten between two backlogs. */
   noteWait(ms: number): void {
-    this.#waitedMs += ms;
+    if (!this.isProbing) this.#waitedMs += ms;
+  }
+
+  /** A round has brought records. */
+  noteLive(): void {
+    this.#liveAtMs = this.#clock.nowMs();
   }
 
   /** Takes the broker's own word, in bytes a second. */
   noteQuota(quota: number): void {
-    if (quota !== this.#toldQuota) this.#setRate(BUDGET_SHARE * quota);
+    if (quota !== (this.#toldQuota ?? Infinity)) this.#setRate(BUDGET_SHARE * quota);
     this.#toldQuota = quota;
   }
 
@@ -73,6 +92,7 @@ export class QuotaBudget {
     const second = Math.floor(nowMs / 1000);
     if (!this.#samples.has(second)) this.#dropOldSamples();
     this.#samples.set(second, (this.#samples.get(second) ?? 0) + bytes);
+    this.#peakRate = Math.max(this.#peakRate, this.#windowBytes() / WINDOW_S);
     const paidAtMs = Math.max(this.#paidAtMs, nowMs - 1000 * BUDGET_FETCH_S) + (1000 * bytes) / this.rate;
     this.#paidAtMs = Math.min(paidAtMs, nowMs + 1000 * BUDGET_DEBT_S);
     if (isBacklog)

@@ -7,6 +7,13 @@ const ADVICE =
   'Raise consumer_byte_rate for the user or client id in kafka.broker with kafka-configs, and request_percentage if ' +
   'it has one. Winnow needs no restart. To stop a backlog, use winnow view pause.';
 
+const PROBING_ADVICE =
+  'They reach 100 MB/s within a minute. Winnow can read its quota instead if the principal in kafka.broker has ' +
+  'DescribeConfigs on the cluster, and uses PLAIN or SCRAM.';
+
+/** A shorter wait is over before anyone reads of it. */
+const PROBING_TOLD_MS = 5000;
+
 /** Each line begins a new count, so this ends only a count that no line has needed. */
 const COUNTED_MS_MAX = 2 * WARNING_REPEAT_MS;
 
@@ -17,6 +24,7 @@ export class QuotaReport {
   readonly #backlogBytes = new Map<string, number>();
   #countedFromMs = -Infinity;
   #dueAtMs = -Infinity;
+  #probedMs = 0;
 
   constructor(broker: string, options: FilteringOptions) {
     this.#broker = broker;
@@ -26,6 +34,17 @@ export class QuotaReport {
   noteBacklog(view: string, bytes: number): void {
     this.#forgetOld(COUNTED_MS_MAX);
     this.#backlogBytes.set(view, (this.#backlogBytes.get(view) ?? 0) + bytes);
+  }
+
+  /** Says once why backlogs wait although the broker has throttled nothing. */
+  noteProbing(waitedMs: number): void {
+    const wasTold = this.#probedMs >= PROBING_TOLD_MS;
+    this.#probedMs += waitedMs;
+    if (wasTold || this.#probedMs < PROBING_TOLD_MS) return;
+    this.#options.log.warn(
+      { broker: this.#broker, advice: PROBING_ADVICE },
+      "backlogs start slowly beside live readers, because Winnow's quota isn't known",
+    );
   }
 
   /** `throttleMs` is 0 if Winnow waits of its own accord. */

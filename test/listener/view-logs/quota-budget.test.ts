@@ -41,6 +41,7 @@ class Model {
           const throttleMs = this.#throttleFor(size);
           mutedUntilMs[line] = nowMs + throttleMs;
           budget.noteReply(throttleMs > 0 ? 0 : size, throttleMs, line === 'backlog');
+          if (line === 'round' && size > 0) budget.noteLive();
           return throttleMs === 0;
         };
         lateMs = Math.max(lateMs, nowMs - roundAtMs - STEP_MS);
@@ -66,8 +67,33 @@ class Model {
 }
 
 describe.each([10, 11])('at a broker that keeps %i whole samples', (samples) => {
-  it('a backlog never waits without a quota', () => {
-    expect(new Model(Infinity, samples).run(10).backlog).toBeCloseTo((OWN_FETCH_BYTES * 1000) / STEP_MS / MB);
+  const FULL_SPEED = (OWN_FETCH_BYTES * 1000) / STEP_MS / MB;
+
+  it('a backlog never waits if the broker says that there is no quota', () => {
+    const model = new Model(Infinity, samples);
+    model.tell();
+    expect(model.run(10).backlog).toBeCloseTo(FULL_SPEED);
+  });
+
+  it('a backlog never waits for an untold quota if no reader is live', () => {
+    const model = new Model(Infinity, samples);
+    model.liveRate = 0;
+    model.run(15, false);
+    expect(model.run(10).backlog).toBeCloseTo(FULL_SPEED);
+  });
+
+  it('a backlog beside live readers finds within a minute that there is no quota, and remembers it', () => {
+    const model = new Model(Infinity, samples);
+    expect(model.run(60).backlog).toBeGreaterThan(30);
+    expect(model.run(10).backlog).toBeGreaterThan(100);
+    model.run(3600, false);
+    expect(model.run(5).backlog).toBeGreaterThan(100);
+  });
+
+  it.each([7, 10, 20, 50])('the first replay finds an untold quota of %i MB/s with little delay', (quota) => {
+    const model = new Model(quota * MB, samples);
+    const late = Array.from({ length: 90 }, () => model.run(1).lateMs).filter((ms) => ms > 0);
+    expect(late.reduce((sum, ms) => sum + ms, 0)).toBeLessThan(500);
   });
 
   it('the first replay delays no round if the quota is told', () => {
