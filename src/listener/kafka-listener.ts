@@ -31,7 +31,7 @@ import { Readers } from './readers.js';
 import type { RelayContext } from './relay-context.js';
 import { Relay } from './relay.js';
 import { TopicIds } from './topic-ids.js';
-import { dialerOf, type Greet, greeterOf } from './transport.js';
+import { dialerOf, type Greet, greeterOf, type OnGreeted } from './transport.js';
 import { UserConnections } from './user-connections.js';
 import type { FindsLostViews } from './views/lost-views.js';
 import { PrivateBases } from './views/private-bases.js';
@@ -63,6 +63,8 @@ export interface ListenerOptions {
 }
 
 const CLOSED = 'a Kafka connection was closed';
+const LEFT_WAITING =
+  'the client left while it waited for its TLS handshake. If that goes on, add replicas (docs/operating/replicas.md)';
 /** How often transfers are checked within their time limit. */
 const CHECKS_PER_LIMIT = 8;
 /** A client id is cut to this length in the log. */
@@ -115,7 +117,7 @@ export class KafkaListener {
       openings: new Openings(),
       audit: options.audit,
       pace: new Pace(clock),
-      arrivals: new Arrivals(),
+      arrivals: new Arrivals(clock),
       dial: dialerOf(settings),
       logins: () => this.logins,
       onSaslRefused: (fields) => this.warn('a SASL request was refused', NO_SASL, fields),
@@ -226,7 +228,7 @@ export class KafkaListener {
     };
     this.arriving.add(socket);
     socket.once('close', endArrival);
-    this.greet(socket, (ready, { serverName, subject }) => {
+    const onGreeted: OnGreeted = (ready, { serverName, subject }) => {
       endArrival();
       const route = findRoute(serverName);
       if (route.isStandIn) void this.discovery.run();
@@ -237,7 +239,10 @@ export class KafkaListener {
         relay,
         running.then(() => this.relays.delete(relay)),
       );
-    });
+    };
+    const greet = (): void => this.greet(socket, onGreeted);
+    if (settings.tls === undefined) greet();
+    else arrivals.inTurn(socket, greet, () => this.warn(CLOSED, LEFT_WAITING, { address }));
   }
 
   /** A connection whose TLS handshake is still going has no login yet, and will get that of this table. */

@@ -48,6 +48,19 @@ export const LINGER_MS_MAX = 1_000;
 /** Requests pause for this many new connections in a row. The bound keeps a flood of connections from stopping them. */
 export const ARRIVAL_TURNS_MAX = 128;
 
+/** How many TLS handshakes begin in one turn of the event loop. */
+export const HANDSHAKE_LIMITS = {
+  /**
+   * As many as keep a turn this short, in ms. A login takes about ten turns, and clients allow it 5 s or more. Shorter
+   * turns would slow a crowd's start, because the empty fetches of its first consumers would fill more of them.
+   */
+  turnMs: 300,
+  /** Running consumers can make turns longer than that, and mustn't lock new ones out. */
+  least: 4,
+  /** An idle listener gets through these within that time. */
+  most: 48,
+} as const;
+
 /** The most brokers that get a port. Large clusters have a few hundred. */
 export const BROKER_PORTS_MAX = 1_024;
 

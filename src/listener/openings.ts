@@ -1,6 +1,6 @@
 /**
  * Bounds how many connections to one broker are being opened at once. After a restart all clients come together, and
- * their handshakes would all be slow, and time out together.
+ * their handshakes would all be slow, and time out together. The newest goes first, as in `arrivals.ts`.
  *
  * Invariant: each broker has its own queue, and once an attempt has timed out while none was answered, all who wait fail.
  */
@@ -34,7 +34,7 @@ export class Openings {
       else if (queue.answered === answered) for (const tell of queue.waiting.splice(0)) tell(false);
       return true;
     } finally {
-      const next = queue.waiting.shift();
+      const next = queue.waiting.pop();
       if (next !== undefined) next(true);
       else if (--queue.opening === 0) this.#queues.delete(broker);
     }

@@ -38,7 +38,7 @@ interface Handshake {
 }
 
 /** Gets the socket that carries the client's messages. */
-type OnGreeted = (socket: Socket, handshake: Handshake) => void;
+export type OnGreeted = (socket: Socket, handshake: Handshake) => void;
 
 interface CertificateWatch {
   readonly renewals: Renewals;

@@ -32,7 +32,8 @@ function stage() {
 
 it("dials for no client that has left while it waited, but for a producer's last request", async () => {
   const { answers, connect } = stage();
-  const [left, producer] = [connect(['slow'], 'ApiVersions', true), connect(['slow'], 'Produce', true)];
+  // The newest has the next turn.
+  const [producer, left] = [connect(['slow'], 'Produce', true), connect(['slow'], 'ApiVersions', true)];
   expect(answers).toHaveLength(OPENINGS_MAX);
   answers[0]!();
   expect(await left).toMatch(/the client left/);
