@@ -316,6 +316,13 @@ export const SETTINGS = {
       doc: 'The longest time for [moving connections](operating/replicas.md#restarts-and-upgrades) to other replicas.',
     }),
     behind_balancer: flag(false, { doc: 'Turns that handover on for a balancer other than the shipped HAProxy.' }),
+    connection_age: duration('0s', {
+      min: 0,
+      max: '24h',
+      doc:
+        "Closes a consumer's connection for fetches after about this time, so that a balancer " +
+        '[spreads them](operating/replicas.md#add-a-replica) over new replicas too. 0 keeps them.',
+    }),
     ready_needs_broker: flag(false, { doc: "Makes `/readyz` fail while `kafka.broker` doesn't answer." }),
     require_filter: flag(false, { doc: 'Makes a group without a filter wait, instead of getting every record.' }),
     keep_place: flag(true, {

@@ -44,6 +44,8 @@ export interface Handling {
   readonly groups?: (request: Request) => readonly string[];
   /** True if consumers send it before their first Fetch. */
   readonly isStart?: true;
+  /** True if its connection has no maximum age, because a disconnect could lose a write or cost a member its place. */
+  readonly pins?: true;
   readonly refuse?: (call: HandledCall) => Promise<Refused | undefined> | undefined;
   /** Runs before the broker gets the request. */
   readonly before?: (call: HandledCall) => Changed;
@@ -79,7 +81,7 @@ const showAndAudit: ReplyStep = async (call, reply) => {
 
 export const HANDLING: Readonly<Record<ApiName, Handling>> = {
   Fetch: OWN_PATH,
-  ShareFetch: OWN_PATH,
+  ShareFetch: { ...OWN_PATH, pins: true },
   ApiVersions: { keepsBody: true, rewrite: replies.capVersions },
   SaslHandshake: { keepsBody: true },
   SaslAuthenticate: { keepsBody: true },
@@ -97,6 +99,7 @@ export const HANDLING: Readonly<Record<ApiName, Handling>> = {
   OffsetForLeaderEpoch: { overlap: overlapOffsets, paced: offsetsAskedFor, keepsBody: true, after: [askBases] },
 
   Produce: {
+    pins: true,
     overlap: (request) => (hasReply(request) ? 'relayed' : undefined),
     refuse: (call) => call.views?.refusalOf(call, refuseProduce),
     rewrite: replies.rewriteProduce,
@@ -108,15 +111,16 @@ export const HANDLING: Readonly<Record<ApiName, Handling>> = {
   DescribeProducers: { keepsBody: true, after: [forViews(refuseAfter)] },
 
   FindCoordinator: { ...READ_ONLY, groups: coordinatedGroups, rewrite: replies.rewriteCoordinators },
-  JoinGroup: { groups: memberGroup, isStart: true, before: (call) => call.keeper?.follow('join', call) },
+  JoinGroup: { groups: memberGroup, isStart: true, pins: true, before: (call) => call.keeper?.follow('join', call) },
   SyncGroup: { groups: memberGroup, before: (call) => call.keeper?.follow('sync', call), after: [prepareAssignment] },
-  Heartbeat: { groups: memberGroup, before: (call) => call.keeper?.follow('classicHeartbeat', call) },
+  Heartbeat: { groups: memberGroup, pins: true, before: (call) => call.keeper?.follow('classicHeartbeat', call) },
   ConsumerGroupHeartbeat: {
     groups: memberGroup,
+    pins: true,
     before: (call) => call.keeper?.follow('heartbeat', call),
     after: [prepareAssignment],
   },
-  StreamsGroupHeartbeat: { groups: memberGroup },
+  StreamsGroupHeartbeat: { groups: memberGroup, pins: true },
   OffsetCommit: { groups: memberGroup, before: setCommitMetadata },
   OffsetFetch: {
     groups: fetchedGroups,

@@ -3,6 +3,8 @@
  * is to close it: the client connects again, and the balancer picks the replica. All at once, the handshakes and logins
  * would take longer than a group's session.
  *
+ * A connection is due when this replica stops, when its own replica is back, or at `kafka.connection_age`.
+ *
  * Invariants:
  * - A client whose filter depends on its group never waits for its turn. Split over two replicas, it would stall, or be
  *   taken for another program with its client id.
@@ -29,6 +31,8 @@ const NOTICE_MS = 5_000;
 
 export interface Movable {
   readonly needsOneReplica: boolean;
+  /** True once a Fetch has been answered, unless it has also carried a request that pins it (`handling.ts`). */
+  readonly onlyFetches: boolean;
   drain(): void;
 }
 
@@ -39,7 +43,7 @@ interface Peer {
   check?: BalancerCheck;
 }
 
-type Settings = Pick<ListenerSettings, 'handover_time' | 'behind_balancer'>;
+type Settings = Pick<ListenerSettings, 'handover_time' | 'behind_balancer' | 'connection_age'>;
 
 export class Handover implements Balanced {
   readonly #settings: Settings;
@@ -66,7 +70,9 @@ export class Handover implements Balanced {
     const peer: Peer = this.#peers.get(address) ?? { connections: new Map() };
     this.#peers.set(address, peer);
     peer.connections.set(connection, brokerNumber);
+    const aging = this.#age(connection);
     return () => {
+      clearInterval(aging);
       this.#due.delete(connection);
       peer.connections.delete(connection);
       if (peer.connections.size === 0) this.#peers.delete(address);
@@ -83,15 +89,14 @@ export class Handover implements Balanced {
     if (!isBack || this.#isLeaving) return;
     for (const [connection, brokerNumber] of peer.connections)
       if (brokerNumber % check.replicas !== check.replica) this.#due.add(connection);
-    this.#endMs = this.#clock.nowMs() + this.#settings.handover_time;
-    this.#steps ??= setInterval(() => this.#moveBack(), STEP_MS).unref();
+    this.#moveWithin(this.#settings.handover_time);
   }
 
   /** Moves all connections that have somewhere to go, within `kafka.handover_time`. The caller closes the rest. */
   async leave(): Promise<void> {
     const { handover_time: timeMs, behind_balancer: isBalanced } = this.#settings;
     this.#isLeaving = true;
-    this.#stopMovingBack();
+    this.#stopSteps();
     this.#endMs = this.#clock.nowMs() + timeMs;
     const noticedAtMs = this.#clock.nowMs() + Math.min(NOTICE_MS, timeMs / 2);
     while (this.#clock.nowMs() < this.#endMs) {
@@ -112,12 +117,27 @@ export class Handover implements Balanced {
     }
   }
 
-  #moveBack(): void {
-    this.#step();
-    if (this.#due.size === 0) this.#stopMovingBack();
+  /** Ages differ, so that a crowd which has come together doesn't move together. */
+  #age(connection: Movable): NodeJS.Timeout | undefined {
+    const { connection_age: meanMs, handover_time: timeMs } = this.#settings;
+    if (meanMs === 0) return undefined;
+    const onAge = (): void => {
+      if (this.#isLeaving || !connection.onlyFetches || connection.needsOneReplica) return;
+      this.#due.add(connection);
+      this.#moveWithin(Math.min(timeMs, meanMs / 4));
+    };
+    return setInterval(onAge, meanMs * (0.5 + Math.random())).unref();
   }
 
-  #stopMovingBack(): void {
+  #moveWithin(timeMs: number): void {
+    this.#endMs = Math.max(this.#endMs, this.#clock.nowMs() + timeMs);
+    this.#steps ??= setInterval(() => {
+      this.#step();
+      if (this.#due.size === 0) this.#stopSteps();
+    }, STEP_MS).unref();
+  }
+
+  #stopSteps(): void {
     clearInterval(this.#steps);
     this.#steps = undefined;
   }

@@ -84,6 +84,8 @@ export class Relay {
   private isUncounted = false;
   private isDraining = false;
   private isReplyLost = false;
+  private hasFetched = false;
+  private isPinned = false;
 
   /** `subject` is that of the client's certificate, if the listener has verified one. */
   constructor(socket: Socket, route: PortRoute, context: RelayContext, subject?: string) {
@@ -166,6 +168,10 @@ export class Relay {
     if (this.link !== undefined) this.context.readers.forget(this.link);
   }
 
+  get onlyFetches(): boolean {
+    return this.hasFetched && !this.isPinned;
+  }
+
   get needsOneReplica(): boolean {
     return this.link !== undefined && this.context.readers.needsOneReplica(this.link);
   }
@@ -242,6 +248,7 @@ export class Relay {
     await this.send([replyHeader(request), ...parts]);
     if (isFiltered) parts.forEach(discard);
     this.isReplyLost = !this.client.socket.writable;
+    this.hasFetched ||= request.name === 'Fetch';
   }
 
   private deliverInTurn(request: Request, overlap: Overlap, reply: () => Promise<Parts>): undefined {
@@ -258,6 +265,7 @@ export class Relay {
 
   private identify(request: Request): void {
     this.clientId = request.clientId;
+    this.isPinned ||= HANDLING[request.name].pins === true;
     this.load.noteRequest(request.clientId);
     if (this.audit !== undefined) this.audit.clientId = request.clientId;
     if (!LOGIN_APIS.has(request.name)) {

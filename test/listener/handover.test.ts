@@ -14,18 +14,22 @@ beforeEach(() => void vi.useFakeTimers({ now: 0 }));
 afterEach(() => void vi.useRealTimers());
 
 function handoverWith(settings: object = {}): Handover {
-  return new Handover({ handover_time: 30_000, behind_balancer: false, ...settings }, CLOCK);
+  return new Handover({ handover_time: 30_000, behind_balancer: false, connection_age: 0, ...settings }, CLOCK);
 }
 
 /** The result gets the time at which each connection is closed. */
-function open(handover: Handover, count: number, { broker = 0, needsOneReplica = false } = {}): number[] {
+function open(
+  handover: Handover,
+  count: number,
+  { broker = 0, needsOneReplica = false, onlyFetches = true } = {},
+): number[] {
   const times: number[] = [];
   for (let at = 0; at < count; at++) {
     const drain = (): void => {
       times.push(Date.now());
       remove();
     };
-    const remove = handover.add({ needsOneReplica, drain }, BALANCER, broker);
+    const remove = handover.add({ needsOneReplica, onlyFetches, drain }, BALANCER, broker);
   }
   return times;
 }
@@ -63,6 +67,28 @@ it('gives another balancer 5 s, but lets no client wait that needs one replica',
   const [views, groups] = [open(handover, 100), open(handover, 50, { needsOneReplica: true })];
   expect([await timeToLeave(handover), views[0]]).toEqual([15_000, 5000]);
   expect(groups).toEqual(Array(50).fill(0));
+});
+
+it('moves no connection for its age unless that is set', async () => {
+  const times = open(handoverWith({ behind_balancer: true }), 10);
+  await vi.advanceTimersByTimeAsync(86_400_000);
+  expect(times).toEqual([]);
+});
+
+it('moves a crowd for its age a few at a time, and all within two ages', async () => {
+  const times = open(handoverWith({ connection_age: 60_000 }), 3000);
+  await vi.advanceTimersByTimeAsync(150_000);
+  expect(times).toHaveLength(3000);
+  expect(times[0]).toBeGreaterThanOrEqual(30_000);
+  expect(times[2900]).toBeLessThan(120_000);
+  expect(Math.min(...times.slice(100).map((time, at) => time - times[at]!))).toBeGreaterThan(1000);
+});
+
+it('keeps producers, members and clients that need one replica at any age', async () => {
+  const handover = handoverWith({ connection_age: 1000 });
+  const kept = [open(handover, 5, { onlyFetches: false }), open(handover, 5, { needsOneReplica: true })];
+  await vi.advanceTimersByTimeAsync(60_000);
+  expect(kept).toEqual([[], []]);
 });
 
 it("gives another replica's brokers back gradually, on the word of their own balancer only", async () => {

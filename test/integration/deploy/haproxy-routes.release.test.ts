@@ -99,7 +99,7 @@ async function startReplicas({ http, all }: Ports, hasNames: boolean): Promise<R
     await once(server.listen(port, host), 'listening');
   };
   for (const [at, host] of REPLICA_HOSTS.entries()) {
-    const handover = new Handover({ handover_time: 30_000, behind_balancer: false }, PROCESS_CLOCK);
+    const handover = new Handover({ handover_time: 30_000, behind_balancer: false, connection_age: 0 }, PROCESS_CLOCK);
     const checks = createHttpServer(({ url, headers, socket }, reply) => {
       const replica = replicas[at]!;
       replica.check = readBalancerCheck(headers)!;
