@@ -91,7 +91,8 @@ it("folds the schema in an ordinary view's preview too", async () => {
 });
 
 it("lists the data's fields by the paths that a filter needs, and the schema's only with --json", async () => {
-  const fields = (...words: string[]): Promise<Ended> => winnow(['fields', 'kafka/rows', '--address', address, ...words]);
+  const fields = (...words: string[]): Promise<Ended> =>
+    winnow(['fields', 'kafka/rows', '--address', address, ...words]);
   const { out } = await fields();
   expect(out).toMatch(/^payload\.payload\.after\.region /m);
   expect(out).toMatch(/^record\.key\.payload\.id /m);

@@ -5,21 +5,22 @@
  */
 import { outputOf } from '../../../test/support/installed.js';
 import { missingForKafka } from '../../java-consumer.js';
+import { GROUP_BENCHMARKS, readGroupOptions } from '../groups/main.js';
 import { measureBacklog } from './backlog.js';
 import { measureChurn } from './churn.js';
 import { measureFarBroker } from './far-broker.js';
 import { measureLive } from './live.js';
 import { readOptions } from './options.js';
 import { measureOverload } from './overload.js';
-import { measureRollingRestart } from './rolling-restart.js';
 import { measurePolling } from './polling.js';
 import { measureQuota } from './quota.js';
 import { onScene } from './scene.js';
 import { measureStatus } from './status.js';
 
-// It has a scene and options of its own.
-if (process.argv[2] === 'restart') {
-  await measureRollingRestart(process.argv.slice(3));
+// These have a scene and options of their own.
+const ofGroups = GROUP_BENCHMARKS.get(process.argv[2] ?? '');
+if (ofGroups !== undefined) {
+  await ofGroups(readGroupOptions(process.argv.slice(3)));
   process.exit();
 }
 

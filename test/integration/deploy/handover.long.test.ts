@@ -1,8 +1,20 @@
-/** The short form of `npm run bench:views -- restart`, with a real HAProxy, broker and clients. */
-import { expect, it, vi } from 'vitest';
-import { restartBehindHaproxy } from '../../../bench/listener/fan-out/rolling-restart.js';
+/** The short forms of `npm run bench:views -- restart` and `growth`, with a real HAProxy, broker and clients. */
+import { afterAll, beforeAll, expect, it, vi } from 'vitest';
+import { grow } from '../../../bench/listener/groups/growth.js';
+import { restart } from '../../../bench/listener/groups/restart.js';
+import { type GroupScene, openGroupScene } from '../../../bench/listener/groups/scene.js';
 
 const GROUPS = 30;
+const UNHARMED = { rebalances: 0, missing: 0, repeated: 0, foreign: 0 };
+const stops: (() => unknown)[] = [];
+let scene: GroupScene;
+
+beforeAll(async () => {
+  scene = await openGroupScene({ groups: GROUPS, partitions: 1, hasRealTopics: false }, (stop) => stops.unshift(stop));
+}, 300_000);
+afterAll(async () => {
+  for (const stop of stops) await stop();
+});
 
 /** Each group has a connection for fetches and one to its coordinator. */
 async function expectMovedBack(turn: number, ended: readonly string[]): Promise<void> {
@@ -12,8 +24,14 @@ async function expectMovedBack(turn: number, ended: readonly string[]): Promise<
 }
 
 it('groups move to the standby and back without a rebalance or a wrong record', { timeout: 400_000 }, async () => {
-  const [figures] = await restartBehindHaproxy({ groups: GROUPS, sides: ['Winnow'], settle: expectMovedBack });
-  expect(figures).toMatchObject({ rebalances: 0, missing: 0, repeated: 0, foreign: 0, cut: 0 });
+  const figures = await restart(scene, { name: 'Winnow', build: {} }, { settle: expectMovedBack });
+  expect(figures).toMatchObject({ failover: { missing: 0, foreign: 0 }, rolling: UNHARMED, cut: 0 });
   // All but the last 20 connections have moved at 8 a second.
-  expect(figures!.longestStopMs).toBeGreaterThan(2000);
+  expect(figures.longestStopMs).toBeGreaterThan(2000);
+});
+
+it('a new replica behind round-robin gets fetches, and no group notices', { timeout: 400_000 }, async () => {
+  const steps = await grow(scene, {}, 3000, 3000);
+  expect(steps).toMatchObject([UNHARMED, UNHARMED, UNHARMED]);
+  expect(steps.at(-1)!.newestShare).toBeGreaterThan(0);
 });
