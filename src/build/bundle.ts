@@ -51,6 +51,9 @@ const PARTS: readonly Part[] = [
 
 const EXTENSIONS = { cjs: '.cjs', esm: '.js' } as const;
 
+/** Its files get their own prefix, because their names say nothing. */
+const AWS_SDK = /node_modules[\\/]@(?:aws-sdk|smithy)[\\/]/;
+
 /** This library is bundled although it is in `dependencies`. It is installed because the client's types import it. */
 const INSTALLED_FOR_TYPES = 'typebox';
 
@@ -88,7 +91,8 @@ export async function writeBundle(): Promise<string[]> {
         exports: 'named',
         strict: format === 'cjs',
         entryFileNames: `[name]${EXTENSIONS[format]}`,
-        chunkFileNames: `${name}-[name]${EXTENSIONS[format]}`,
+        chunkFileNames: ({ moduleIds }) =>
+          `${moduleIds.some((id) => AWS_SDK.test(id)) ? 'aws-sdk' : name}-[name]${EXTENSIONS[format]}`,
         footer: ({ isEntry, isDynamicEntry }) => (format === 'cjs' && !isEntry && !isDynamicEntry ? QUICK_EXPORTS : ''),
         // Node reads a file faster if it is short and all ASCII. Lines stay, because Node prints that of an uncaught error.
         minify: {

@@ -5,7 +5,7 @@
  */
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { BUNDLE } from './paths.js';
+import { BUNDLE, ROOT } from './paths.js';
 
 const LIBRARY_FOLDER = /^.*[\\/]node_modules[\\/](?:@[^\\/]+[\\/])?[^\\/]+/;
 
@@ -21,6 +21,8 @@ function noticeOf(folder: string): string {
   const { name, version, license }: Record<string, string> = JSON.parse(read(join(folder, 'package.json')));
   const files = readdirSync(folder).filter((file) => /^(licen[cs]e|notice|copying)/i.test(file));
   const texts = files.map((file) => read(join(folder, file)));
+  // Some packages of AWS's SDK only name this licence. Its text is the same for everyone.
+  if (texts.length === 0 && license === 'Apache-2.0') texts.push(read(join(ROOT, 'LICENSE')));
   if (texts.length === 0) throw new Error(`${name} has no licence text to bundle. Move it to "dependencies".`);
   return [`${name} ${version}: ${license}`, ...texts].join('\n\n');
 }

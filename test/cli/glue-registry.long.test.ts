@@ -36,7 +36,7 @@ it("AWS's library loads only when a record names a schema", async () => {
   const loadsLibrary = async (payload: string): Promise<boolean> => {
     const { out, error } = await grep(payload);
     expect(out).toBe('1\n');
-    return error.includes('@aws-sdk');
+    return error.includes('aws-sdk-');
   };
   expect(await loadsLibrary(Buffer.from('{"status":"PAID"}').toString('hex'))).toBe(false);
   expect(await loadsLibrary(GLUE_RECORDED.records[0]!.hex)).toBe(true);

@@ -66,7 +66,7 @@ it('leaves an install no choice of version: each library is packed with Winnow, 
 it('packs no library for one platform, and no overridden one, which npm 12 refuses', () => {
   const { packages } = JSON.parse(read('package-lock.json'));
   const packed = Object.keys(packages).filter((path) => packages[path].inBundle);
-  expect(packed).toContain('node_modules/@aws-sdk/core');
+  expect(packed).toContain('node_modules/fastify');
   const isOverridden = (path: string): boolean => path.replace(/.*node_modules\//, '') in MANIFEST.overrides;
   expect(packed.filter((path) => packages[path].os || isOverridden(path))).toEqual([]);
 });

@@ -68,7 +68,9 @@ it('holds the licence of each bundled library', () => {
   const notices = read('dist/bundle/NOTICES.txt')
     .split(/^={80}\n/m)
     .slice(1);
-  expect(notices.map((notice) => notice.split(' ')[0])).toEqual([
+  const names = notices.map((notice) => notice.split(' ')[0]!);
+  expect(names).toEqual(expect.arrayContaining(['@aws-sdk/core', '@aws-sdk/nested-clients', '@smithy/core']));
+  expect(names.filter((name) => !/^@(aws|aws-sdk|smithy)\//.test(name))).toEqual([
     '@codemirror/autocomplete',
     '@codemirror/commands',
     '@codemirror/language',
@@ -78,6 +80,7 @@ it('holds the licence of each bundled library', () => {
     '@lezer/highlight',
     '@marijn/find-cluster-break',
     '@tanstack/virtual-core',
+    'bowser',
     'cbor-x',
     'commander',
     'msgpackr',

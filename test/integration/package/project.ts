@@ -24,7 +24,7 @@ export const ROOT = join(import.meta.dirname, '../../..');
 export const MANIFEST = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));
 export const SCAN = ['scan', 'records.ndjson', '--filter', 'filter.json', '--count'];
 
-/** npm walks a bundled library again for each one that depends on it. That takes about 90 s of CPU time. */
+/** npm walks a bundled library again for each one that depends on it. That is slow beside other tests. */
 export const PACK_MS_MAX = 1_800_000;
 
 const filterOf = (expr: object): object => ({ v: 1, evaluator_version: 1, codec: 'json', fault_policy: 'pass', expr });
