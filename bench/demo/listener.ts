@@ -10,6 +10,7 @@ import { Checksum } from '../harness.js';
 import { missingForKafka } from '../java-consumer.js';
 import { type Consumed, onStage } from '../listener/stage.js';
 import { oracleOffsets } from '../oracle-offsets.js';
+import { temporaryFolder } from '../temporary-folder.js';
 
 const PERCENT = 5;
 const VIEW = 'low-slots';
@@ -22,6 +23,8 @@ export async function showListener(count: number): Promise<void> {
   const expected = new Checksum();
   for (const offset of oracleOffsets(orbitDataset(), count, selectivityFilter(PERCENT))) expected.add(offset);
   console.log(`\nStarting Kafka ${KAFKA_VERSION}, with ${figure(count)} records in the topic "orbit".`);
+  // The folders of the broker and the service go there, so that Ctrl-C removes them too.
+  process.env['TMPDIR'] = temporaryFolder();
   return onStage(count, async (stage) => {
     await stage.fill('orbit', 'none');
     const filter = await stage.view('orbit', VIEW, PERCENT);

@@ -2,15 +2,21 @@
  * `npm run build`: strips the types, and then runs `main.ts` with the same flags. It does nothing if the sources, the
  * libraries and the output are all as the last build left them. To force a build, delete `dist`.
  *
+ * With `--package`, it leaves out the tests, benchmarks, examples and source maps.
+ *
  * This file is JavaScript because it runs before anything is compiled. Paths are relative to the checkout's root.
  */
 import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
+import { setTimeout as pause } from 'node:timers/promises';
 
 /** It is removed first and written last, so a build that failed or was interrupted leaves none. */
 const STAMP = 'dist/build.digest';
+/** It has the process id of the build that runs. */
+const LOCK = 'dist/build.lock';
+const LOCK_POLL_MS = 200;
 const PRODUCT = ['src', 'workers'];
 const TOOLS = ['test', 'bench', 'examples'];
 const COMPILED = [...PRODUCT, ...TOOLS].map((folder) => join('dist', folder));
@@ -18,6 +24,7 @@ const COMPILED = [...PRODUCT, ...TOOLS].map((folder) => join('dist', folder));
 const MANIFESTS = ['tsconfig.json', 'package.json', 'package-lock.json', 'node_modules/.package-lock.json'];
 
 const flags = process.argv.slice(2);
+await takeLock();
 // The inputs are read first, so that a file saved during the build counts as a change next time.
 const inputs = digestOf([
   ...MANIFESTS.filter(existsSync),
@@ -28,9 +35,32 @@ const inputs = digestOf([
 if (!isCurrent()) {
   rmSync(STAMP, { force: true });
   removeOrphans();
-  run('node_modules/typescript-7/bin/tsc', '-p', 'src/build/tsconfig.code.json');
+  run('node_modules/typescript-7/bin/tsc', '-p', `src/build/tsconfig.${flags.includes('--package') ? 'package' : 'code'}.json`);
   run('dist/src/build/main.js', ...flags);
   writeFileSync(STAMP, stampOf(flags, digestOfOutput()));
+}
+
+/** Two builds at once would delete each other's files. */
+async function takeLock() {
+  mkdirSync('dist', { recursive: true });
+  for (let tries = 0; !tryLock(); tries++) {
+    if (tries === 0) console.error(`Waiting for another build. If none runs, delete ${LOCK}.`);
+    await pause(LOCK_POLL_MS);
+  }
+  process.on('exit', () => rmSync(LOCK, { force: true }));
+}
+
+function tryLock() {
+  try {
+    // This throws if the process of an interrupted build is gone.
+    if (existsSync(LOCK)) process.kill(Number(readFileSync(LOCK, 'utf8')), 0);
+    writeFileSync(LOCK, String(process.pid), { flag: 'wx' });
+    return true;
+  } catch (thrown) {
+    if (thrown.code === 'ESRCH') rmSync(LOCK, { force: true });
+    else if (!['EEXIST', 'ENOENT', 'EPERM'].includes(thrown.code)) throw thrown;
+    return thrown.code === 'ESRCH' && tryLock();
+  }
 }
 
 function isCurrent() {

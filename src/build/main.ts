@@ -4,6 +4,7 @@
  *
  *   --bench       also compiles the WebAssembly that only benchmarks use
  *   --debug       keeps function names in the WebAssembly, which a profile needs
+ *   --package     only concerns `build.js`
  *   --no-bundle   builds only the command; `prepare.js` passes it if the bundler can't be loaded
  */
 import { chmodSync, copyFileSync, rmSync } from 'node:fs';
@@ -15,7 +16,7 @@ import { BUNDLE, COMPILED, ROOT } from './paths.js';
 import { compileWasm } from './wasm.js';
 
 const FLAG = { type: 'boolean', default: false } as const;
-const { values: flags } = parseArgs({ options: { bench: FLAG, debug: FLAG, 'no-bundle': FLAG } });
+const { values: flags } = parseArgs({ options: { bench: FLAG, debug: FLAG, package: FLAG, 'no-bundle': FLAG } });
 const options = ['--config', 'workers/kernel/asconfig.json', ...(flags.debug ? ['--debug'] : [])];
 
 chmodSync(join(COMPILED, 'src/cli/main.js'), 0o755);

@@ -13,6 +13,8 @@ import { existsSync } from 'node:fs';
 const { npm_command: command, npm_config_global: global } = process.env;
 const isGlobal = global === 'true';
 const needsBundle = isGlobal || command === 'pack' || command === 'publish';
+/** For an install from git, npm builds in a clone that it then deletes. */
+const isTemporary = /[\\/]tmp[\\/]git-clone[^\\/]*$/.test(process.cwd());
 const hasCompiler = existsSync('node_modules/typescript');
 const [major, minor] = process.versions.node.split('.').map(Number);
 
@@ -28,7 +30,7 @@ if (major > 22 || (major === 22 && minor >= 12) || (major === 20 && minor >= 19)
 
 function prepare(hasBundler) {
   if (hasCompiler && hasBundler) {
-    run('npm run build');
+    run(`node src/build/build.js${isTemporary ? ' --package' : ''}`);
   } else if (needsBundle) {
     console.error(
       isGlobal

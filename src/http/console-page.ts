@@ -4,6 +4,7 @@
  * All their links are relative, so a proxy may put the service below a path.
  */
 import { createHash } from 'node:crypto';
+import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { promisify } from 'node:util';
 import { gunzip } from 'node:zlib';
@@ -13,6 +14,8 @@ import type { IdentityProvider } from './auth/identity-provider.js';
 
 /** The same folder from `dist/src/http` and from the bundle, where the build rewrites this URL. */
 const FOLDER = new URL('../../bundle/console/', import.meta.url);
+
+const UNBUILT = 'This build has no console. Run "npm run build", or if that fails, "npm ci" without --omit.';
 
 const TYPES = {
   'index.html': 'text/html; charset=utf-8',
@@ -69,8 +72,12 @@ async function originsOf(provider: IdentityProvider | undefined): Promise<string
   return [...new Set(urls.flatMap((url) => (url === undefined ? [] : new URL(url).origin)))];
 }
 
-/** `npm ci --omit=optional` leaves out the bundler, and then builds only the command. */
+/** An interrupted build lacks it. So does one after `npm ci --omit=optional`, which leaves out the bundler. */
+export function whyNoConsole(): string | undefined {
+  return existsSync(new URL('index.html.gz', FOLDER)) ? undefined : UNBUILT;
+}
+
 function refuseUnbuilt(thrown: NodeJS.ErrnoException): never {
   if (thrown.code !== 'ENOENT') throw thrown;
-  refuse('not_found', 'This build has no console. Run "npm ci" without --omit.');
+  refuse('not_found', UNBUILT);
 }

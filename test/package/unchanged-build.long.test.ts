@@ -1,8 +1,9 @@
 /** When `npm run build` builds, in a small checkout whose two build steps are stand-ins. */
-import { spawnSync } from 'node:child_process';
+import { execFile, spawnSync } from 'node:child_process';
 import { chmodSync, existsSync, mkdirSync, mkdtempSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
+import { promisify } from 'node:util';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 
 const BUILD = join(import.meta.dirname, '../../src/build/build.js');
@@ -74,6 +75,20 @@ it.each(['process.exit(1)', 'process.kill(process.pid)'])('builds again after a 
   expect(build('--debug')).toBe('failed');
   write(COMPILER, '');
   expect(build()).toBe('built');
+});
+
+it('lets only one of several builds at once do the work', async () => {
+  write('src/a.ts', '2');
+  const start = () => promisify(execFile)(process.execPath, [BUILD], { cwd: folder });
+  const ended = await Promise.all([start(), start(), start()]);
+  expect(ended.map(({ stdout }) => stdout).join('')).toBe('built\n');
+});
+
+it('takes over from a build that was killed', () => {
+  write(COMPILER, "process.kill(process.ppid, 'SIGKILL')");
+  expect([build('--debug'), existsSync(pathOf('dist/build.lock'))]).toEqual(['failed', true]);
+  write(COMPILER, '');
+  expect([build(), existsSync(pathOf('dist/build.lock'))]).toEqual(['built', false]);
 });
 
 it('builds again if a source was saved during the build', () => {

@@ -101,16 +101,17 @@ async function serve(options: ConfigArguments): Promise<void> {
     if (process.stderr.isTTY) {
       // The links come last, below the log of the start.
       await log.flush();
-      process.stderr.write(linksText(service, config));
+      const { whyNoConsole } = await import('../../http/console-page.js');
+      process.stderr.write(linksText(service, config, whyNoConsole()));
     }
   } catch (thrown) {
     await notStarted(log, thrown);
   }
 }
 
-function linksText({ linkAddress: address, kafkaAddress }: Service, config: Config): string {
+function linksText({ linkAddress: address, kafkaAddress }: Service, config: Config, noConsole?: string): string {
   const links = [
-    ...(config.console.enabled ? [`Console   ${address}/console/`] : []),
+    ...(config.console.enabled ? [`Console   ${noConsole ?? `${address}/console/`}`] : []),
     `HTTP API  ${address}/docs`,
     `Metrics   ${address}/metrics`,
     ...(kafkaAddress === undefined ? [] : [`Kafka     ${kafkaAddress}`]),
