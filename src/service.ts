@@ -282,6 +282,12 @@ async function startWithCatalog(config: Config, options: ServiceOptions, renewal
       'no API keys are configured: anyone who can reach this address can read the bases of private views, and publish them',
     );
   }
+  if (config.kafka?.behind_balancer && config.kafka.advertised_host === config.kafka.listen.host) {
+    log.warn(
+      { host: config.kafka.advertised_host },
+      "Kafka clients will bypass the balancer: set kafka.advertised_host to the balancer's name",
+    );
+  }
   const socketThreads = new SocketThreads({
     workers,
     onLost: (fault) => log.error({ fault: faultPlace(fault) }, 'a socket thread was lost'),

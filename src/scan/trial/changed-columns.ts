@@ -103,7 +103,8 @@ export function columnFindings({ tables, defaults }: ColumnSample, isPrivate: bo
   const hasWhole = [...tables.values()].some(({ whole }) => whole);
   for (const { changed, passed, unsure, whole, snapshot, unmarked, document } of tables.values()) {
     const usual = [...(unmarked?.columns ?? [])].filter((column) => document?.columns.has(column) !== true);
-    if (usual.length > 0) findings.push(unmarkedNote(listed({ columns: new Set(usual) })));
+    // Once the newest record is marked, the advice has been followed.
+    if (usual.length > 0 && unmarked!.latest >= (whole?.latest ?? -1n)) findings.push(unmarkedNote(listed({ columns: new Set(usual) })));
     const isAfter = (one: TableSample[Sort], other: TableSample[Sort]): boolean => one!.latest > (other?.latest ?? -1n);
     if (unsure) {
       const fact = `The view can't tell what recent updates do to a table, because their old row has NULL in ${listed(unsure)}.`;
@@ -133,8 +134,9 @@ export function columnFindings({ tables, defaults }: ColumnSample, isPrivate: bo
 function unmarkedNote(columns: string): Finding {
   const hint =
     `The records count as documents, so one without ${columns} becomes a tombstone. If they are a database's rows, ` +
-    `a rename would empty the readers' tables. To prevent that, give them the header ${CONNECTOR_HEADER}, ` +
-    "with Connect's InsertHeader and the database's name as its value. If the field is optional, test it with has().";
+    `a rename would empty the readers' tables. To prevent that, have the producer add the header ${CONNECTOR_HEADER} ` +
+    "with the kind of database, such as postgresql. Connect's InsertHeader can do that. " +
+    'If the field is optional, test it with has().';
   return note('unmarked_rows', hint);
 }
 

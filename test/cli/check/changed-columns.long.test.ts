@@ -68,12 +68,13 @@ it('notes bare rows under upsert until they are marked, or the field is known to
   expect(await of('has(payload.region) && region == "eu"')).toBe('');
   expect(await of('total > 0')).toBe('');
 
-  const header = /header (\S+),/.exec(await of('region == "eu"'))![1]!;
+  const header = /header (\S+) /.exec(await of('region == "eu"'))![1]!;
   broker.add((topic = 'marked'), { partitions: 1 });
-  const marked = (row: object) => ({ key: '1', value: JSON.stringify(row), headers: [[header, 'h2']] });
-  broker.log(topic, 0).appendRecords([marked({ region: 'eu' })]);
+  const marked = (row: object) => ({ key: '1', value: JSON.stringify(row), headers: [[header, 'postgresql']] });
+  write({ region: 'eu' });
+  broker.log(topic, 0).appendRecords([{ ...marked({ region: 'eu' }), timestamp: 2000 }]);
   expect(await of('region == "eu"')).toBe('');
-  broker.log(topic, 0).appendRecords([marked({ area: 'eu' })]);
+  broker.log(topic, 0).appendRecords([{ ...marked({ area: 'eu' }), timestamp: 3000 }]);
   expect(await of('region == "eu"')).toMatch(/^mistake column_changed/);
 });
 
