@@ -5,9 +5,11 @@ import { describe, expect, it } from 'vitest';
 import { entriesIn } from '../../src/cli/apply/catalog-file.js';
 import { loadConfig } from '../../src/config/load.js';
 import { readLoginsFile } from '../../src/config/logins-file.js';
-import { blocksOf, FORGE_PAGES, GUIDES, PAGES, proseOf, read, ROOT } from './pages.js';
+import { blocksOf, FORGE_PAGES, GUIDES, PAGES, proseOf, read, ROOT, sectionOf } from './pages.js';
 
 const { scripts } = JSON.parse(read('package.json')) as { scripts: Record<string, string> };
+
+const FIGURE = /(\d+(?:[.,]\d+)*)/g;
 
 interface Link {
   readonly path: string;
@@ -34,8 +36,14 @@ function linksOf(page: string): Link[] {
 
 /** For example, the heading "Read Iggy's data folder" has the anchor `read-iggys-data-folder`. */
 function anchorsOf(page: string): string[] {
-  const headings = captures(proseOf(page).toLowerCase(), /^#+ (.*)$/gm);
-  return headings.map((heading) => heading.replace(/[^\w -]/g, '').replaceAll(' ', '-'));
+  return captures(proseOf(page), /^(#+ .*)$/gm).map(anchorOf);
+}
+
+function anchorOf(heading: string): string {
+  return heading
+    .toLowerCase()
+    .replace(/^#+ |[^\w -]/g, '')
+    .replaceAll(' ', '-');
 }
 
 function isBroken({ path, anchor }: Link): boolean {
@@ -103,6 +111,24 @@ it('the manual has at most 70 pages and 102,000 words', () => {
 
 it('the README has at most 130 lines', () => {
   expect(read('README.md').trimEnd().split('\n').length).toBeLessThanOrEqual(130);
+});
+
+it("each of the README's figures stands in the section of the page on performance that it links to", () => {
+  const page = 'docs/operating/performance.md';
+  const sections = read(page).split(/^(?=#+ )/m);
+  const claims = read('README.md')
+    .split('\n')
+    .filter((line) => line.includes(`${page}#`));
+  expect(claims.length).toBeGreaterThan(5);
+  for (const claim of claims) {
+    const [anchor] = captures(claim, /performance\.md#([\w-]+)/g);
+    const section = sections.find((text) => anchorOf(text.split('\n')[0]!) === anchor)!;
+    const figures = captures(claim.replaceAll(/\]\(.*?\)/g, ''), FIGURE);
+    expect(figures, claim).not.toEqual([]);
+    expect(captures(section, FIGURE), claim).toEqual(expect.arrayContaining(figures));
+  }
+  const rows = sectionOf('README.md', 'Speed').match(/^\|.*\d.*$/gm)!;
+  expect(claims).toEqual(expect.arrayContaining(rows));
 });
 
 describe.each([...GUIDES, ...FORGE_PAGES])('%s', (page) => {
