@@ -35,7 +35,11 @@ const inputs = digestOf([
 if (!isCurrent()) {
   rmSync(STAMP, { force: true });
   removeOrphans();
-  run('node_modules/typescript-7/bin/tsc', '-p', `src/build/tsconfig.${flags.includes('--package') ? 'package' : 'code'}.json`);
+  run(
+    'node_modules/typescript-7/bin/tsc',
+    '-p',
+    `src/build/tsconfig.${flags.includes('--package') ? 'package' : 'code'}.json`,
+  );
   run('dist/src/build/main.js', ...flags);
   writeFileSync(STAMP, stampOf(flags, digestOfOutput()));
 }

@@ -315,7 +315,9 @@ export const SETTINGS = {
       max: '10m',
       doc: 'The longest time for [moving connections](operating/replicas.md#restarts-and-upgrades) to other replicas.',
     }),
-    behind_balancer: flag(false, { doc: 'Turns that handover on behind a plain balancer. Balancing by broker needs no setting.' }),
+    behind_balancer: flag(false, {
+      doc: 'Turns that handover on behind a plain balancer. Balancing by broker needs no setting.',
+    }),
     connection_age: duration('0s', {
       min: 0,
       max: '24h',

@@ -68,7 +68,9 @@ export function driftOf(filter: WatchedFilter, all: ReadonlyMap<string, FoundDri
     `That began near offset ${offset} of partition ${partition}${timeMs > 0 ? `, at ${timeText(timeMs)}` : ''}.`,
     hidden.length > 0 && 'A hidden field may now be delivered under another name.',
     tested.length > 0 && 'The filter may miss matches, or select wrong records.',
-    tested.length > 0 && tableFormOf(filter.revision.beside) === 'upsert' && 'Readers may get tombstones for valid rows.',
+    tested.length > 0 &&
+      tableFormOf(filter.revision.beside) === 'upsert' &&
+      'Readers may get tombstones for valid rows.',
   ];
   return {
     detail: sentences.filter(Boolean).join(' '),

@@ -104,7 +104,8 @@ export function columnFindings({ tables, defaults }: ColumnSample, isPrivate: bo
   for (const { changed, passed, unsure, whole, snapshot, unmarked, document } of tables.values()) {
     const usual = [...(unmarked?.columns ?? [])].filter((column) => document?.columns.has(column) !== true);
     // Once the newest record is marked, the advice has been followed.
-    if (usual.length > 0 && unmarked!.latest >= (whole?.latest ?? -1n)) findings.push(unmarkedNote(listed({ columns: new Set(usual) })));
+    if (usual.length > 0 && unmarked!.latest >= (whole?.latest ?? -1n))
+      findings.push(unmarkedNote(listed({ columns: new Set(usual) })));
     const isAfter = (one: TableSample[Sort], other: TableSample[Sort]): boolean => one!.latest > (other?.latest ?? -1n);
     if (unsure) {
       const fact = `The view can't tell what recent updates do to a table, because their old row has NULL in ${listed(unsure)}.`;
