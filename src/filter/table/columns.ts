@@ -24,7 +24,7 @@ import {
   rowOf,
   testedPaths,
 } from './event-tests.js';
-import { otherFormTests } from './other-forms.js';
+import { otherEncodingTests, otherFormTests } from './other-forms.js';
 
 export const CHANGED = outcome(REJECTED, COLUMN_CHANGED);
 export const UNSURE = outcome(REJECTED, OLD_ROW_UNSURE);
@@ -173,6 +173,7 @@ function misfitOf({ term: root, inputs }: ExpressionLeaf): Predicate | undefined
   let mayFailByValue = false;
   forEachTerm(root, (term) => {
     mayFailByValue ||= term.term === 'arithmetic' || term.term === 'call' || term.term === 'matches_computed';
+    if (term.term === 'call') children.push(...formTestsOf(term, inputs));
     for (const [at, operand] of operandsOf(term).entries()) {
       const input = operand.term === 'input' ? inputs[operand.index] : undefined;
       const kinds = kindsTaken(term, at);
@@ -181,10 +182,20 @@ function misfitOf({ term: root, inputs }: ExpressionLeaf): Predicate | undefined
       // A count that is no time in its unit, as in `timestamp(at, "ms")`, has another unit now.
       if (term.term === 'call' && term.words.length > 0) children.push(finiteTimeTest(input.path));
       else children.push({ node: 'all', children: [retypedTest(input.path, kinds), isAtom] });
-      if (term.term === 'call') children.push(...otherFormTests(term.callee.name, input.path));
     }
   });
   return mayFailByValue ? { node: 'any', children } : undefined;
+}
+
+function formTestsOf(call: Term & { term: 'call' }, inputs: ExpressionLeaf['inputs']): Predicate[] {
+  const tests: Predicate[] = [];
+  for (const operand of operandsOf(call))
+    forEachTerm(operand, (term) => {
+      const input = term.term === 'input' ? inputs[term.index] : undefined;
+      const testsOf = term === operand ? otherFormTests : otherEncodingTests;
+      if (input?.from === 'payload') tests.push(...testsOf(call.callee.name, input.path));
+    });
+  return tests;
 }
 
 function kindsTaken(term: Term, at: number): Literal['kind'][] {
