@@ -41,7 +41,7 @@ export const BUDGET_DOUBLES_MS = 50_000;
  * A probe allows so many bytes a second, plus this multiple of the rate in the broker's window. That reaches 100 MB/s
  * within a minute. A faster one would pass the quota so steeply that rounds are throttled too.
  */
-export const PROBE_RATE_MIN = 3_000_000;
+export const PROBE_RATE_MIN = 2_500_000;
 export const PROBE_GROWTH = 1.25;
 
 /** Throttling divides a budget in use by at most this, because its cause may be another client's short burst. */

@@ -46,9 +46,10 @@ export class QuotaBudget {
 
   /** Bytes a second, for rounds and backlogs together. */
   get rate(): number {
-    if (this.isProbing)
-      return Math.max(PROBE_RATE_MIN + (PROBE_GROWTH * this.#windowBytes()) / WINDOW_S, this.#peakRate);
-    return this.#firstRate * 2 ** ((this.#waitedMs / BUDGET_DOUBLES_MS) ** 2);
+    if (this.isProbing) return this.#probeRate;
+    const grown = this.#firstRate * 2 ** ((this.#waitedMs / BUDGET_DOUBLES_MS) ** 2);
+    // At twice the rate without throttling, the estimate was wrong, or the quota has been raised.
+    return this.#waitedMs < BUDGET_DOUBLES_MS ? grown : Math.max(grown, this.#probeRate);
   }
 
   get isProbing(): boolean {
@@ -107,10 +108,15 @@ export class QuotaBudget {
   /** By the end of the throttle time, the window's bytes would just fit what other clients leave of the quota. */
   #cut(throttleMs: number, nowMs: number): void {
     const quota = this.#windowBytes() / (WINDOW_S + throttleMs / 1000);
-    const leastRate = this.#waitedMs > 0 ? this.#firstRate / BUDGET_CUT_MAX : 0;
-    this.#setRate(Math.max(BUDGET_SHARE * quota, leastRate));
+    const rateInUse = this.isProbing ? this.#probeRate : this.#waitedMs > 0 ? this.#firstRate : 0;
+    this.#setRate(Math.max(BUDGET_SHARE * quota, rateInUse / BUDGET_CUT_MAX));
     this.#cutAtMs = nowMs;
+    this.#peakRate = 0;
     this.#isOverdrawn = true;
+  }
+
+  get #probeRate(): number {
+    return Math.max(PROBE_RATE_MIN + (PROBE_GROWTH * this.#windowBytes()) / WINDOW_S, this.#peakRate);
   }
 
   #setRate(rate: number): void {

@@ -30,6 +30,11 @@ class Model {
     for (const { budget } of this.#replicas) budget.noteQuota(this.quota);
   }
 
+  /** As a quota on requests does, or another client's burst. */
+  throttleOnce(): void {
+    for (const { budget } of this.#replicas) budget.noteReply(0, 50, false);
+  }
+
   /** Returns the longest time that a round was late, and the backlogs' MB a second. */
   run(seconds: number, hasBacklog = true): { lateMs: number; backlog: number } {
     let [lateMs, bytes] = [0, 0];
@@ -96,6 +101,16 @@ describe.each([10, 11])('at a broker that keeps %i whole samples', (samples) => 
     expect(late.reduce((sum, ms) => sum + ms, 0)).toBeLessThan(500);
   });
 
+  it('a backlog goes on after a stray throttle at its start, and is fast within two minutes', () => {
+    const model = new Model(Infinity, samples);
+    model.liveRate = 1000;
+    model.run(15, false);
+    model.run(1);
+    model.throttleOnce();
+    expect(model.run(100).backlog).toBeGreaterThan(10);
+    expect(model.run(20).backlog).toBeGreaterThan(100);
+  });
+
   it('the first replay delays no round if the quota is told', () => {
     const model = new Model(10 * MB, samples);
     model.tell();
@@ -114,7 +129,7 @@ describe.each([10, 11])('at a broker that keeps %i whole samples', (samples) => 
 
   it('a quota is still known after an hour without a backlog', () => {
     const model = new Model(10 * MB, samples);
-    model.run(15);
+    model.run(30);
     model.run(3600, false);
     expect(model.run(15).lateMs).toBe(0);
   });
