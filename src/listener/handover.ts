@@ -31,8 +31,8 @@ const NOTICE_MS = 5_000;
 
 export interface Movable {
   readonly needsOneReplica: boolean;
-  /** True once a Fetch has been answered, unless it has also carried a request that pins it (`handling.ts`). */
-  readonly onlyFetches: boolean;
+  /** True once a Fetch has been answered, unless a disconnect could lose a write or rebalance a group. */
+  readonly mayAge: boolean;
   drain(): void;
 }
 
@@ -122,7 +122,7 @@ export class Handover implements Balanced {
     const { connection_age: meanMs, handover_time: timeMs } = this.#settings;
     if (meanMs === 0) return undefined;
     const onAge = (): void => {
-      if (this.#isLeaving || !connection.onlyFetches || connection.needsOneReplica) return;
+      if (this.#isLeaving || !connection.mayAge || connection.needsOneReplica) return;
       this.#due.add(connection);
       this.#moveWithin(Math.min(timeMs, meanMs / 4));
     };

@@ -120,6 +120,7 @@ export class KafkaListener {
       arrivals: new Arrivals(clock),
       dial: dialerOf(settings),
       logins: () => this.logins,
+      hasOneBroker: () => [...this.ports.nodeIds].length < 2,
       onSaslRefused: (fields) => this.warn('a SASL request was refused', NO_SASL, fields),
       onMskIamRefused: (fields) => this.warn('the broker refused a login with AWS_MSK_IAM', USE_OAUTHBEARER, fields),
       cluster: {

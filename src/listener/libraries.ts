@@ -15,11 +15,13 @@ export interface Library {
   readonly resets: 'here' | 'elsewhere' | 'checks' | 'unknown';
   /** True if it asks for the end before it asks for its commits, and not only if it has none. */
   readonly asksEndFirst?: true;
+  /** True if it drops its metadata, and so rebalances its group, when its connection to a cluster's only broker closes. */
+  readonly rebootstraps?: true;
 }
 
 /** By `client.software.name`. The first row that fits counts. */
 const LIBRARIES: readonly (Library & { readonly software: RegExp })[] = [
-  { software: /^apache-kafka-java$/, marker: 'commit', codecs: 'all', resets: 'here' },
+  { software: /^apache-kafka-java$/, marker: 'commit', codecs: 'all', resets: 'here', rebootstraps: true },
   // With this name, a program says that it has set `enable.auto.offset.store=false`, so no control record moves its
   // commits. The name also fits the next row, so a replica that doesn't know it stays on the safe side.
   { software: /^librdkafka-manual-store$/, marker: 'commit', codecs: 'lz4', resets: 'here' },

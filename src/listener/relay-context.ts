@@ -37,6 +37,7 @@ export interface RelayContext extends UpstreamContext {
   readonly handleFetch: FetchHandler;
   /** What `kafka.logins_file` says now, if it is set. */
   logins(): LoginTable | undefined;
+  hasOneBroker(): boolean;
   onSaslRefused(fields: object): void;
   /** The broker has refused a client's login with AWS_MSK_IAM. */
   onMskIamRefused(fields: object): void;

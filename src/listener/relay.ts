@@ -25,6 +25,7 @@ import { discard } from './discard.js';
 import type { FetchCall } from './exchange.js';
 import { PlaceKeeper } from './floors/place-keeper.js';
 import { groupsNamed, type HandledCall, HANDLING, rewriteReply } from './handling.js';
+import { libraryOf } from './libraries.js';
 import type { ConnectionLoad } from './load/connection-load.js';
 import { ClientLogin, LoginRefusal } from './logins/client-login.js';
 import { refuseSasl } from './logins/refuse-sasl.js';
@@ -168,8 +169,9 @@ export class Relay {
     if (this.link !== undefined) this.context.readers.forget(this.link);
   }
 
-  get onlyFetches(): boolean {
-    return this.hasFetched && !this.isPinned;
+  get mayAge(): boolean {
+    const wouldRebalance = libraryOf(this.software?.name).rebootstraps && this.context.hasOneBroker();
+    return this.hasFetched && !this.isPinned && !wouldRebalance;
   }
 
   get needsOneReplica(): boolean {

@@ -21,7 +21,7 @@ function handoverWith(settings: object = {}): Handover {
 function open(
   handover: Handover,
   count: number,
-  { broker = 0, needsOneReplica = false, onlyFetches = true } = {},
+  { broker = 0, needsOneReplica = false, mayAge = true } = {},
 ): number[] {
   const times: number[] = [];
   for (let at = 0; at < count; at++) {
@@ -29,7 +29,7 @@ function open(
       times.push(Date.now());
       remove();
     };
-    const remove = handover.add({ needsOneReplica, onlyFetches, drain }, BALANCER, broker);
+    const remove = handover.add({ needsOneReplica, mayAge, drain }, BALANCER, broker);
   }
   return times;
 }
@@ -86,7 +86,7 @@ it('moves a crowd for its age a few at a time, and all within two ages', async (
 
 it('keeps producers, members and clients that need one replica at any age', async () => {
   const handover = handoverWith({ connection_age: 1000 });
-  const kept = [open(handover, 5, { onlyFetches: false }), open(handover, 5, { needsOneReplica: true })];
+  const kept = [open(handover, 5, { mayAge: false }), open(handover, 5, { needsOneReplica: true })];
   await vi.advanceTimersByTimeAsync(60_000);
   expect(kept).toEqual([[], []]);
 });
