@@ -141,7 +141,10 @@ export class Backlog {
     return turns
       .map((turn) => ({ ...turn, share: 1 / logsByView.size / logsByView.get(turn.readers[0]!.owner.viewName)! }))
       .sort(
-        (one, other) => this.#byLead(one.readers[0]!, other.readers[0]!) || one.log.turnAtMs - other.log.turnAtMs || 0,
+        (one, other) =>
+          this.#byLead(one.readers[0]!, other.readers[0]!) ||
+          one.log.turnsAtMs.backlog - other.log.turnsAtMs.backlog ||
+          0,
       );
   }
 

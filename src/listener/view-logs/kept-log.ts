@@ -80,6 +80,8 @@ export class KeptLog {
   readonly leaderEpoch: number;
   readonly isolation: Isolation;
   readonly pace = new FetchPace();
+  /** When it last got batches, or was the first to get none. New records at its end mustn't cost its backlog a turn. */
+  readonly turnsAtMs = { round: -Infinity, backlog: -Infinity };
   readonly #readers = new Set<LogReader>();
   #views: ViewLog[] = [];
   readonly #pieces: Piece[] = [];
@@ -88,7 +90,6 @@ export class KeptLog {
   #end = 0;
   #abortedEnd = 0;
   #answeredAtMs = -Infinity;
-  #turnAtMs = -Infinity;
   #tail: Tail | undefined;
   #hasEnded = false;
 
@@ -133,11 +134,6 @@ export class KeptLog {
     return this.#answeredAtMs;
   }
 
-  /** When it last had its turn: it got batches, or was the first to get none. */
-  get turnAtMs(): number {
-    return this.#turnAtMs;
-  }
-
   /** Undefined while rounds leave this log out. */
   get tail(): Tail | undefined {
     return this.#tail;
@@ -180,8 +176,8 @@ export class KeptLog {
     this.#end = Number(this.isolation === 'committed' ? stable : highWatermark);
   }
 
-  noteTurn(nowMs: number): void {
-    this.#turnAtMs = nowMs;
+  noteTurn(isRound: boolean, nowMs: number): void {
+    this.turnsAtMs[isRound ? 'round' : 'backlog'] = nowMs;
   }
 
   /** Rounds fetch it from `next` on. */

@@ -97,7 +97,7 @@ export class LogFetcher {
       noteFetched(wanted, answers);
       const missed = firstMissed(partitions, reply, isCommitted);
       wanted[missed]?.log.pace.noteEmpty(partitions[missed]!.bytesMax);
-      wanted[missed]?.log.noteTurn(nowMs);
+      wanted[missed]?.log.noteTurn(isRound, nowMs);
       for (const [at, one] of wanted.entries()) {
         const answer = answers[at];
         const piece = answer && !one.log.hasEnded ? this.#take(one, answer, block!, isRound, nowMs) : undefined;
@@ -145,7 +145,7 @@ export class LogFetcher {
     const piece = { from, next, batches, records: batches.isBroken ? answer.records : batches.bytes, aborted, block };
     log.add(piece);
     if (isRound) this.brokerClient.budget.noteLive();
-    log.noteTurn(nowMs);
+    log.noteTurn(isRound, nowMs);
     log.pace.noteRecords();
     return piece;
   }

@@ -150,7 +150,7 @@ export class Rounds {
     }
     // A throttled connection asks for less, and the same logs must not always be the ones that get it.
     if (this.#fetcher.brokerClient.budget.isOverdrawn)
-      wanted.sort((one, other) => one.log.turnAtMs - other.log.turnAtMs || 0);
+      wanted.sort((one, other) => one.log.turnsAtMs.round - other.log.turnsAtMs.round || 0);
     return wanted;
   }
 }

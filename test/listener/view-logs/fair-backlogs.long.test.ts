@@ -51,6 +51,27 @@ describe('two views that are behind', () => {
   });
 });
 
+describe("a view's backlog in two partitions", () => {
+  const stage = new Stage({ kafka: { cache_max: '2MiB' } });
+
+  it('moves in both, although new records keep arriving in one', async () => {
+    const base = stage.base(2);
+    for (const partition of [0, 1]) fill(base, 300, partition);
+    const [view, ofLive] = [await base.view('b'), await base.view('a')];
+    const live = await stage.open({ [`${ofLive}/1`]: 300 });
+    const replay = await stage.open({ [`${view}/0`]: 0, [`${view}/1`]: 0 });
+    // Each fetch of the backlog is throttled once, and a round brings a record meanwhile.
+    let fetches = 0;
+    stage.broker.beforeFetch = ({ partitions }) => {
+      if (partitions.every(({ offset }) => offset >= 300n) || fetches++ % 2 === 1) return undefined;
+      base.write('a', { partition: 1 });
+      return 4;
+    };
+    while (replay.places.every(({ offset }) => offset < 200)) await Promise.all([replay.poll(), live.poll()]);
+    for (const { offset } of replay.places) expect(offset).toBeGreaterThan(100);
+  });
+});
+
 describe('a backlog that the broker throttles', () => {
   const stage = new Stage();
 
