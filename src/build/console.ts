@@ -14,8 +14,10 @@ const SOURCE = join(ROOT, 'src/console');
 const WITHOUT_GROUP_READER: Plugin = {
   name: 'without-group-reader',
   load: {
-    filter: { id: /src[\\/]client[\\/]reader\.ts$/ },
-    handler: () => 'export function GroupReader() { throw new Error("The console is built without GroupReader."); }',
+    filter: { id: /src[\\/]client[\\/](reader|consumer)\.ts$/ },
+    handler: () =>
+      'function missing() { throw new Error("The console is built without readers."); }' +
+      'export { missing as GroupReader, missing as Consumer, missing as Commit };',
   },
 };
 
