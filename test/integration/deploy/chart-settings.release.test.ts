@@ -26,7 +26,8 @@ const CONFIGURATIONS = GUIDES.flatMap((page) =>
 function valuesOf(settings: Manifest): object {
   const { auth, catalog } = settings;
   const { listen, ports = ['0=9193'], server_names, advertised_host, advertised_ports, ...rest } = settings.kafka ?? {};
-  const { handover_time, ...kafka } = rest;
+  // The chart sets `behind_balancer` itself.
+  const { handover_time, behind_balancer: _, ...kafka } = rest;
   const { drain_time, ...http } = settings.http ?? {};
   const hasLogin = auth?.keys?.length > 0 || auth?.oidc_issuer || auth?.jwt_algorithm || auth?.allow_anonymous;
   return {
@@ -61,6 +62,11 @@ function valueOf(given: GivenSettings, section: string, key: string): Manifest {
   return typeof value === 'string' ? decodeURIComponent(value) : value;
 }
 
+/** The chart listens on all addresses, unless the settings restrict it to IPv4. */
+function hostOf(text: string): string {
+  return (parse(text) as Manifest).http?.host ?? '::';
+}
+
 /** Expects that the pod gets the values that `text` gives as winnow.toml. Returns the pod's variables. */
 async function expectSameInPod(host: Host, text: string): Promise<Variables> {
   const variables = mountPod(host, await renderAlone(valuesOf(parse(text))), {});
@@ -73,7 +79,7 @@ async function expectSameInPod(host: Host, text: string): Promise<Variables> {
       const wanted = valueOf(written, section, key);
       if (name === 'auth.keys' && wanted.length === 0) continue;
       expect(valueOf(inPod, section, key), name).toEqual(
-        name === 'kafka.listen' ? wanted.replace(/.*:/, '[::]:') : wanted,
+        name === 'kafka.listen' ? wanted.replace(/.*:/, `${hostOf(text).replace('::', '[::]')}:`) : wanted,
       );
     }
   }
@@ -109,7 +115,7 @@ it.each(CONFIGURATIONS)('takes configuration %i of %s, and config check accepts 
   const variables = await expectSameInPod(host, text);
   writeFiles(host, text);
   const options = host.withWinnow({ ...variables, HOME: host.root, AWS_EC2_METADATA_DISABLED: 'true' });
-  expect(await run(['winnow', 'config', 'check'], options)).toContain('host = "::"');
+  expect(await run(['winnow', 'config', 'check'], options)).toContain(`host = "${hostOf(text)}"`);
 });
 
 it.each([
