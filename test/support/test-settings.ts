@@ -2,7 +2,9 @@
  * The settings that every test service starts with. A busy machine can stall a process for seconds, so load shedding is
  * off and the timers are long. A test about one of them sets it again.
  */
-export const TEST_SETTINGS = {
+
+/** For replicas of several releases, because an earlier one refuses a setting that it doesn't know. */
+export const SETTINGS_OF_ANY_RELEASE = {
   WINNOW_HTTP_PORT: '0',
   WINNOW_POOL_WORKERS: '1',
   WINNOW_ADMISSION_LOOP_DELAY_MAX: '0ms',
@@ -10,5 +12,6 @@ export const TEST_SETTINGS = {
   WINNOW_HTTP_HEADERS_TIMEOUT: '60s',
   WINNOW_HTTP_IDLE_TIMEOUT: '1h',
   WINNOW_KAFKA_TRANSFER_TIMEOUT: '10m',
-  WINNOW_KAFKA_DRIFT_INTERVAL: '0s',
 } as const;
+
+export const TEST_SETTINGS = { ...SETTINGS_OF_ANY_RELEASE, WINNOW_KAFKA_DRIFT_INTERVAL: '0s' } as const;

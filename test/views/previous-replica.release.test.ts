@@ -11,7 +11,7 @@ import type { Ended } from '../support/command.js';
 import { serviceWith, stopServices } from '../support/http-service.js';
 import { LogBroker } from '../support/kafka/log-broker.js';
 import { newFolder, removeFolders, writeUnder } from '../support/scan/column-store.js';
-import { TEST_SETTINGS } from '../support/test-settings.js';
+import { SETTINGS_OF_ANY_RELEASE } from '../support/test-settings.js';
 
 const RELEASE = 'ea929304';
 const [WIDE, NARROW] = [cel`org == "acme"`, cel`org == "acme" && total > 5`];
@@ -27,7 +27,7 @@ beforeAll(async () => {
   broker.add('orders', { partitions: 1 });
   const settings = { ...broker.env, WINNOW_CATALOG_FILE: join(newFolder(), 'catalog.db') };
   ({ address } = await serviceWith(settings));
-  oldService = await startService({ ...TEST_SETTINGS, ...settings }, [], oldMain);
+  oldService = await startService({ ...SETTINGS_OF_ANY_RELEASE, ...settings }, [], oldMain);
 }, 600_000);
 afterAll(async () => {
   await oldService.stop();

@@ -11,7 +11,7 @@ import { Winnow } from '../../../src/client/client.js';
 import { cachedRelease } from '../../support/build-release.js';
 import { MAIN } from '../../support/command.js';
 import { freePorts } from '../../support/free-ports.js';
-import { TEST_SETTINGS } from '../../support/test-settings.js';
+import { SETTINGS_OF_ANY_RELEASE } from '../../support/test-settings.js';
 import { Connection } from '../private-views/connection.js';
 import { runMember } from '../tools/run-member.js';
 import { eventually, FILTER, isWanted, Scene, type Topic } from './scene.js';
@@ -41,7 +41,7 @@ beforeAll(async () => {
   const [port, nodePort] = await freePorts(2);
   oldAddress = `127.0.0.1:${port}`;
   oldSettings = {
-    ...TEST_SETTINGS,
+    ...SETTINGS_OF_ANY_RELEASE,
     WINNOW_CATALOG_FILE: join(scene.folder, 'catalog.db'),
     WINNOW_KAFKA_BROKER: scene.broker.address,
     WINNOW_KAFKA_LISTEN: oldAddress,

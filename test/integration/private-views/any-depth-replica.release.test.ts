@@ -9,7 +9,7 @@ import { cachedRelease } from '../../support/build-release.js';
 import { freePorts } from '../../support/free-ports.js';
 import { Seeded } from '../../support/random/seeded.js';
 import { HASH_SECRET } from '../../support/rewrite/obvious-rewriter.js';
-import { TEST_SETTINGS } from '../../support/test-settings.js';
+import { SETTINGS_OF_ANY_RELEASE } from '../../support/test-settings.js';
 import { eventually } from '../listener/scene.js';
 import { BASE, fetchOf, rightsToCreate, Stage } from './stage.js';
 
@@ -61,7 +61,7 @@ async function startReplica(command: string): Promise<Replica> {
     WINNOW_KAFKA_PRIVATE_BASES: BASE,
     WINNOW_VIEWS_HASH_SECRET: HASH_SECRET,
   };
-  const service = await startService({ ...TEST_SETTINGS, ...settings }, [], command);
+  const service = await startService({ ...SETTINGS_OF_ANY_RELEASE, ...settings }, [], command);
   return { service, winnow: new Winnow({ address: service.address }), listener: settings.WINNOW_KAFKA_LISTEN };
 }
 

@@ -5,7 +5,7 @@ import { type ServiceProcess, startService } from '../../../bench/service-proces
 import { cel, Winnow } from '../../../src/client/client.js';
 import { cachedRelease } from '../../support/build-release.js';
 import { freePorts } from '../../support/free-ports.js';
-import { TEST_SETTINGS } from '../../support/test-settings.js';
+import { SETTINGS_OF_ANY_RELEASE } from '../../support/test-settings.js';
 import type { Connection } from './connection.js';
 import { BASE, expectRefused, fetchOf, type NamedTopic, ordersIn, readAll, rightsToCreate, Stage } from './stage.js';
 
@@ -43,7 +43,7 @@ async function startOld(): Promise<void> {
     WINNOW_KAFKA_LISTEN: oldAddress,
     WINNOW_KAFKA_PORTS: `1=${nodePort}`,
   };
-  old = await startService({ ...TEST_SETTINGS, ...settings }, [], oldCommand);
+  old = await startService({ ...SETTINGS_OF_ANY_RELEASE, ...settings }, [], oldCommand);
 }
 
 function oldView(): ReturnType<Winnow['view']> {

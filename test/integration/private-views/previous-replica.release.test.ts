@@ -11,7 +11,7 @@ import { cel, Winnow } from '../../../src/client/client.js';
 import { cachedRelease } from '../../support/build-release.js';
 import { freePorts } from '../../support/free-ports.js';
 import { HASH_SECRET, hashOfText } from '../../support/rewrite/obvious-rewriter.js';
-import { TEST_SETTINGS } from '../../support/test-settings.js';
+import { SETTINGS_OF_ANY_RELEASE } from '../../support/test-settings.js';
 import { eventually } from '../listener/scene.js';
 import { BASE, fetchOf, rightsToCreate, Stage } from './stage.js';
 
@@ -66,7 +66,7 @@ async function startReplica(command: string): Promise<[ServiceProcess, kafkaAddr
     WINNOW_KAFKA_PRIVATE_BASES: BASE,
     WINNOW_VIEWS_HASH_SECRET: HASH_SECRET,
   };
-  return [await startService({ ...TEST_SETTINGS, ...settings }, [], command), settings.WINNOW_KAFKA_LISTEN];
+  return [await startService({ ...SETTINGS_OF_ANY_RELEASE, ...settings }, [], command), settings.WINNOW_KAFKA_LISTEN];
 }
 
 type View = ReturnType<Winnow['view']>;

@@ -6,7 +6,7 @@ import { cel, Winnow } from '../../../src/client/client.js';
 import { cachedRelease } from '../../support/build-release.js';
 import { MAIN } from '../../support/command.js';
 import { freePorts } from '../../support/free-ports.js';
-import { TEST_SETTINGS } from '../../support/test-settings.js';
+import { SETTINGS_OF_ANY_RELEASE } from '../../support/test-settings.js';
 import { eventually } from '../listener/scene.js';
 import { BASE, fetchOf, rightsToCreate, Stage } from '../private-views/stage.js';
 
@@ -68,7 +68,7 @@ async function startReplica(command: string, fetchesOnce: boolean, more = {}): P
     WINNOW_KAFKA_PORTS: `1=${nodePort}`,
     WINNOW_KAFKA_PRIVATE_BASES: BASE,
   };
-  const service = await startService({ ...TEST_SETTINGS, ...settings, ...more }, [], command);
+  const service = await startService({ ...SETTINGS_OF_ANY_RELEASE, ...settings, ...more }, [], command);
   started.push(service);
   const winnow = new Winnow({ address: service.address, onWarning: () => undefined });
   return { service, winnow, listener: settings.WINNOW_KAFKA_LISTEN };
