@@ -8,6 +8,7 @@ import { newFolder, removeFolders, writeUnder } from '../support/scan/column-sto
 const folder = newFolder();
 const RECORDS = '{"id":"ORD-1042","n":"9"}\n{"id":"x","n":"18"}\n{"id":"ORD-7","n":"12"}\n';
 writeUnder(folder, 'a.json', RECORDS);
+writeUnder(folder, 'mixed.json', '{"n":3}\n{"n":true}\n{"n":30}\n');
 writeUnder(folder, 'cut.json', `${RECORDS}{"id":"ORD\n`);
 afterAll(removeFolders);
 const run = (...words: string[]): ReturnType<typeof winnow> => winnow(words, '', folder);
@@ -23,12 +24,18 @@ it('gives the hint about a field of the wrong type in place of general advice', 
   expect(error).toBe('left out 3 records: 3 type_mismatch\n');
 });
 
-it('advises on a mismatch once if no hint explains it, and on calls only if there is one', async () => {
+it('gives that hint also if another condition has matches', async () => {
   const { error } = await run('grep', 'n < 10 || id == "x"', 'a.json', 'a.json');
+  expect(error.match(/write `double\(n\) < 10`/g)).toHaveLength(1);
+  expect(error).not.toContain('another type');
+});
+
+it('advises on a mismatch once if no hint explains it, and on calls only if there is one', async () => {
+  const { error } = await run('grep', 'n < 10', 'mixed.json', 'mixed.json');
   expect(error.match(/another type/g)).toHaveLength(1);
   expect(error).not.toContain('substring');
   expect((await run('grep', 'id.substring(0, 3) == "ORD"', 'a.json')).error).toContain('guard its call');
-  expect((await run('grep', '-s', 'n < 10 || id == "x"', 'a.json')).error).toBe('');
+  expect((await run('grep', '-s', 'n < 10', 'mixed.json')).error).toBe('');
 });
 
 it('names a record that is cut off, and says nothing of codecs', async () => {
