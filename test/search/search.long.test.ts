@@ -252,17 +252,19 @@ describe('a continuation', () => {
       const large = () => Math.floor(random.next() * 2 ** 25) * 2 ** 26 + random.below(2 ** 26);
       const topics = Array.from({ length: TOPICS_MAX }, () => {
         const name = String.fromCodePoint(...Array.from({ length: 255 }, () => 32 + random.below(95)));
-        return { topic: new SearchedTopic({ source: { stream: 'main', topic: name } }), cursors: [] as Cursor[] };
+        const topic = new SearchedTopic({ source: { stream: 'main', topic: name } });
+        topic.loss = { partitions: PARTITIONS_MAX, wholeFromUs: large() };
+        return { topic, allCursors: [] as Cursor[] };
       });
       for (let partition = 0; partition < PARTITIONS_MAX; partition++) {
-        const { topic, cursors } = topics[partition % TOPICS_MAX]!;
+        const { topic, allCursors } = topics[partition % TOPICS_MAX]!;
         const [start, read, counted, end] = [large(), large(), large(), large()].toSorted((a, b) => a - b);
         const identity = `iggy@${large()}=${random.below(2 ** 32).toString(16)}-${large()}/${random.below(2 ** 32)}`;
         const [records, bytes] = [random.below(DISORDER_RECORDS), random.below(DISORDER_BYTES)];
         const ahead: SavedLookAhead = [end! + records, large(), records, bytes, large(), large(), -large(), 0];
         const offsets = [start!, end! - start!, read! - start!, counted! - read!] as const;
         const saved: SavedCursor = [partition, ...offsets, large(), 0, identity, null, ahead];
-        cursors.push(Cursor.restore(topic, saved, { untilUs: large() }));
+        allCursors.push(Cursor.restore(topic, saved, { untilUs: large() }));
       }
       const query = { log: stage.topic([]), topics: { names: ['*'] }, filter: ALL };
       const token = writePlace([new Uint8Array(32)], query, { scanToken: '', topics });
