@@ -99,6 +99,10 @@ async function expectMatches(client: Client, records: readonly Written[] = writt
   }
 }
 
+function committedBy(client: Client, group: string): Promise<Record<number, number>> {
+  return scene.official.committed(`${client.groupPrefix ?? ''}${group}`);
+}
+
 async function expectCommits(client: Client): Promise<void> {
   for (const { view, group } of readings.get(client)!) {
     const name = `${client.groupPrefix ?? ''}${group}`;
@@ -179,10 +183,13 @@ describe('with default settings', { timeout: 240_000 }, () => {
   });
 
   describe('after a start with another catalog', () => {
-    let before: Map<Reader, number>;
+    const before = new Map<Reader, { lines: number; commits: Record<number, number> }>();
 
     beforeAll(async () => {
-      before = new Map(runningReaders().map((reader) => [reader, new Set(reader.lines).size]));
+      for (const client of LASTING) {
+        for (const { reader, group } of readings.get(client)!)
+          before.set(reader, { lines: new Set(reader.lines).size, commits: await committedBy(client, group) });
+      }
       await scene.listen({ WINNOW_CATALOG_FILE: join(scene.folder, 'other.db') });
       await write(NEWS);
       await eventually(async () => expect(await metric('withheld_total{reason="view_lost"}')).toBeGreaterThan(200));
@@ -192,8 +199,11 @@ describe('with default settings', { timeout: 240_000 }, () => {
 
     it.each(LASTING)('$name waits, and its group keeps its offsets', async (client) => {
       for (const { reader, group } of readings.get(client)!) {
-        expect([reader.hasEnded, new Set(reader.lines).size]).toEqual([false, before.get(reader)]);
-        expect(Object.values(await scene.official.committed(`${client.groupPrefix ?? ''}${group}`))).not.toContain(0);
+        const { lines, commits } = before.get(reader)!;
+        expect([reader.hasEnded, new Set(reader.lines).size]).toEqual([false, lines]);
+        // Connect first commits after a minute. Until then it has its floors, which are stored at offset 0.
+        const now = await committedBy(client, group);
+        for (const id of base.partitions) expect(now[id] ?? -1).toBeGreaterThanOrEqual(commits[id] ?? -1);
       }
     });
   });
