@@ -31,7 +31,7 @@ const NOTICE_MS = 5_000;
 
 export interface Movable {
   readonly needsOneReplica: boolean;
-  /** True once a Fetch has been answered, unless a disconnect could lose a write or rebalance a group. */
+  /** True once a Fetch has been answered, unless a disconnect could lose a write, rebalance a group or hang a client. */
   readonly mayAge: boolean;
   drain(): void;
 }

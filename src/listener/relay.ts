@@ -171,7 +171,9 @@ export class Relay {
 
   get mayAge(): boolean {
     const wouldRebalance = libraryOf(this.software?.name).rebootstraps && this.context.hasOneBroker();
-    return this.hasFetched && !this.isPinned && !wouldRebalance;
+    // kafkajs asks for no versions where it fetches. For seconds after a move, a second one makes it crash, and its
+    // `disconnect()` can spin for good.
+    return this.hasFetched && this.hasAskedVersions && !this.isPinned && !wouldRebalance;
   }
 
   get needsOneReplica(): boolean {

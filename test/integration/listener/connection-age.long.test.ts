@@ -34,10 +34,10 @@ async function generationsOf(scene: Scene, group: string): Promise<number> {
 it.each([2, 1])('on %i brokers, no group rebalances and no producer moves', { timeout: 300_000 }, async (brokers) => {
   const scene = await Scene.start({ brokers });
   onTestFinished(() => scene.stop());
-  const moved = await listenWithAge(scene, ['of-java', 'of-librdkafka', 'of-producer']);
+  const moved = await listenWithAge(scene, ['of-java', 'of-librdkafka', 'of-kafkajs', 'of-producer']);
   const base = await scene.topic(2);
   const view = await scene.view(base);
-  const libraries = ['java', 'librdkafka'] as const;
+  const libraries = ['java', 'librdkafka', 'kafkajs'] as const;
   const consumers = libraries.map((group) => scene.open(group, view, { group, clientId: `of-${group}` }));
   const generations = (): Promise<number[]> => Promise.all(libraries.map((group) => generationsOf(scene, group)));
   await vi.waitUntil(() => consumers.every(({ assigned }) => assigned.length > 0), 60_000);
@@ -56,5 +56,5 @@ it.each([2, 1])('on %i brokers, no group rebalances and no producer moves', { ti
   const wanted = (await scene.log(base)).records.filter(isWanted);
   for (const { records } of consumers) await vi.waitFor(() => expect(records).toHaveLength(wanted.length), 60_000);
   expect(await generations()).toEqual(atStart);
-  expect(moved).toMatchObject({ 'of-producer': 0, ...(brokers === 1 && { 'of-java': 0 }) });
+  expect(moved).toMatchObject({ 'of-producer': 0, 'of-kafkajs': 0, ...(brokers === 1 && { 'of-java': 0 }) });
 });
