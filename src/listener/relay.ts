@@ -171,8 +171,8 @@ export class Relay {
 
   get mayAge(): boolean {
     const wouldRebalance = libraryOf(this.software?.name).rebootstraps && this.context.hasOneBroker();
-    // kafkajs asks for no versions where it fetches. For seconds after a move, a second one makes it crash, and its
-    // `disconnect()` can spin for good.
+    // kafkajs must stay: for some seconds after a move, another move crashes its consumer, and `disconnect()` can hang.
+    // It doesn't name itself, but its connections for fetches never send ApiVersions.
     return this.hasFetched && this.hasAskedVersions && !this.isPinned && !wouldRebalance;
   }
 

@@ -1,6 +1,6 @@
 /**
- * The settings that every test service starts with. A busy machine can stall a process for seconds, so load shedding is
- * off and the timers are long. A test about one of them sets it again.
+ * The settings that test services start with. A busy machine can stall a process for seconds, so load shedding is off
+ * and the timers are long. A test about one of them sets it again.
  */
 
 /** For replicas of several releases, because an earlier one refuses a setting that it doesn't know. */
