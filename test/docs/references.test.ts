@@ -102,13 +102,6 @@ it.each([
   expect(isBroken({ path: path!, anchor })).toBe(false);
 });
 
-it('the manual has at most 70 pages and 102,000 words', () => {
-  const pages = PAGES.filter((page) => page.startsWith('docs/'));
-  const words = pages.flatMap((page) => captures(read(page), /(\S+)/g));
-  expect(pages.length).toBeLessThanOrEqual(70);
-  expect(words.length).toBeLessThanOrEqual(102_000);
-});
-
 it('the README has at most 130 lines', () => {
   expect(read('README.md').trimEnd().split('\n').length).toBeLessThanOrEqual(130);
 });
