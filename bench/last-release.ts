@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import { cachedRelease } from '../test/support/build-release.js';
 
-export const LAST_RELEASE = { version: '0.7.0', commit: 'ea929304' };
+export const LAST_RELEASE = { version: '0.8.0', commit: '277733eb' };
 
 /** Returns the folder of its checkout. */
 export async function builtLastRelease(): Promise<string> {
