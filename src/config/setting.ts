@@ -77,11 +77,16 @@ export function duration(fallback: string, bounds: Bounded): Setting<number> {
   });
 }
 
-/** The same setting, which also takes `auto`. */
-export function orAuto<Value>(setting: Setting<Value>): Setting<Value | 'auto'> {
-  const read = (given: unknown, key: string): Value | 'auto' | SettingFault =>
-    given === 'auto' ? given : setting.read(given, key);
-  return { ...setting, range: `\`auto\`, ${setting.range}`, read };
+/** The same setting, which also takes these words, such as `auto`. */
+export function orWords<const Word extends string, Value>(
+  words: readonly Word[],
+  setting: Setting<Value>,
+): Setting<Value | Word> {
+  const read = (given: unknown, key: string): Value | Word | SettingFault => {
+    const value = words.find((word) => word === given) ?? setting.read(given, key);
+    return isFault(value) ? { fault: `${value.fault}. It may also be ${words.map(shown).join(' or ')}` } : value;
+  };
+  return { ...setting, range: [...words.map((word) => `\`${word}\``), setting.range].join(', '), read };
 }
 
 /** It may be empty only if its default is. Messages don't repeat it, so it may be a secret. */

@@ -44,7 +44,7 @@ import {
   flag,
   integer,
   list,
-  orAuto,
+  orWords,
   path,
   type Setting,
   shown,
@@ -351,7 +351,19 @@ export const SETTINGS = {
         'of `kafka.broker` reads for its consumers. `*` stands for any text. That principal must use SASL, or a ' +
         'certificate if `kafka.logins_file` is set.',
     }),
-    tail_interval: orAuto(
+    quota: orWords(
+      ['auto', 'none'],
+      size('auto', {
+        min: '1 KiB',
+        max: '1 TiB',
+        doc:
+          'The `consumer_byte_rate` that the principal of `kafka.broker` has at each broker, in bytes a second, or ' +
+          '`none` if it has no quota. It [paces backlogs](guides/kafka-listener.md#backlogs-and-quotas), and is no ' +
+          'limit of its own. `auto` asks the broker, or else finds the quota by starting slowly.',
+      }),
+    ),
+    tail_interval: orWords(
+      ['auto'],
       duration('auto', {
         min: 0,
         max: '1s',

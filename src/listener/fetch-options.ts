@@ -17,6 +17,7 @@ export interface FilteringOptions {
     | 'broker'
     | 'fetch_once'
     | 'private_bases'
+    | 'quota'
     | 'tail_interval'
     | 'cache_max'
   >;

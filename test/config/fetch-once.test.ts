@@ -39,3 +39,11 @@ it('takes an interval of 0, and refuses values beyond the bounds', () => {
     /fetch_once: expected one of auto, true, false, given "yes".*tail_interval: must be.*cache_max: must be/,
   );
 });
+
+it('kafka.quota is auto, none or a size, and a wrong one is told of the words', () => {
+  const lines = ['', 'quota = "none"', 'quota = "10 MiB"', 'quota = 2000000'];
+  expect(lines.map((line) => listenerOf(SASL, line).quota)).toEqual(['auto', 'none', 10 * 2 ** 20, 2e6]);
+  expect(listenerOf(SASL, '', { WINNOW_KAFKA_QUOTA: 'none' }).quota).toBe('none');
+  for (const wrong of ['0', '"off"', '"10 MB/s"'])
+    expect(() => listenerOf(SASL, `quota = ${wrong}`)).toThrow(/kafka\.quota: .*may also be "auto" or "none"/);
+});

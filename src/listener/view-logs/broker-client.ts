@@ -61,6 +61,8 @@ export class BrokerClient {
     this.#broker = broker;
     this.#clock = options.clock;
     this.#stopped = stopped;
+    const { quota } = options.settings;
+    if (quota !== 'auto') this.budget.noteQuota(quota === 'none' ? Infinity : quota);
   }
 
   /** True while a backlog waits for its budget. */
@@ -88,7 +90,7 @@ export class BrokerClient {
 
   /** Resolves with the most bytes that a backlog may ask for. Backlogs get them in turn. It never rejects. */
   allowance(): Promise<number> {
-    void this.#askForQuota();
+    if (this.#options.settings.quota === 'auto') void this.#askForQuota();
     return (this.#lastAllowance = this.#lastAllowance.then(() => this.#waitForBudget()));
   }
 

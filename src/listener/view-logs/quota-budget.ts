@@ -12,7 +12,7 @@
  * rounds. So while those bring records, backlogs *probe*: they may go only a little faster than Winnow has gone before.
  *
  * Invariants:
- * - Nothing waits if the broker says that there is no quota, or if none is known and no live reader could suffer.
+ * - Nothing waits if there is known to be no quota, or if none is known and no live reader could suffer.
  * - Backlogs always get a trickle, even if the rounds alone use up the quota.
  */
 import type { Clock } from '../../core/clock.js';
@@ -82,7 +82,7 @@ export class QuotaBudget {
     this.#liveAtMs = this.#clock.nowMs();
   }
 
-  /** Takes the broker's own word, in bytes a second. */
+  /** Takes the quota that the broker or `kafka.quota` states, in bytes a second. Infinity means none. */
   noteQuota(quota: number): void {
     if (quota !== (this.#toldQuota ?? Infinity)) this.#setRate(BUDGET_SHARE * quota);
     this.#toldQuota = quota;

@@ -8,7 +8,8 @@ const ADVICE =
   'it has one. Winnow needs no restart. To stop a backlog, use winnow view pause.';
 
 const PROBING_ADVICE =
-  'They reach 100 MB/s within a minute. Winnow can read its quota instead if the principal in kafka.broker has ' +
+  'They reach 100 MB/s within a minute. To start at full speed, set kafka.quota to the consumer_byte_rate of the ' +
+  'principal in kafka.broker, or to "none" if it has none. Winnow reads the quota itself if that principal has ' +
   'DescribeConfigs on the cluster, and uses PLAIN or SCRAM.';
 
 /** A shorter wait is over before anyone reads of it. */
