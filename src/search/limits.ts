@@ -132,8 +132,8 @@ export const FILE_RETRIES = 3;
 /** How long a search that hasn't begun waits for a busy service. Longer, and the caller should hear of it. */
 export const BUSY_START_MS_MAX = 2000;
 
-/** How long a command waits for a cluster or service that it has read from. A VPN or a restart takes a few minutes. */
-export const OUTAGE_MS_MAX = 600_000;
+/** The default of `grep --reconnect-timeout`. A VPN or a restart takes a few minutes. */
+export const RECONNECT_TIMEOUT_MS_DEFAULT = 600_000;
 
 /** Each try has retries of its own, so this only keeps one that fails at once from spinning. */
 export const OUTAGE_PAUSE_MS = 250;

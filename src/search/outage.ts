@@ -10,7 +10,7 @@ import { PROCESS_CLOCK } from '../core/clock.js';
 import { type Problem, Refusal } from '../core/error-codes.js';
 import { LEADER_WAIT_MS_MAX } from '../core/limits/broker-limits.js';
 import type { Log, LogCall } from '../run/logs/log.js';
-import { OUTAGE_MS_MAX, OUTAGE_PAUSE_MS } from './limits.js';
+import { OUTAGE_PAUSE_MS } from './limits.js';
 import { isTemporary } from './problems.js';
 import type { SearchedLog } from './ranges.js';
 
@@ -21,19 +21,21 @@ const STOPPING_MS = 5000;
 
 export class Outage {
   hasBegun = false;
+  readonly #timeoutMs: number;
   readonly #onWait: (problem: Problem) => Promise<void>;
   /** All who fail meanwhile share one wait. */
   #waiting: Promise<boolean> | undefined;
   #endedAtMs = -Infinity;
   #hasGivenUp = false;
 
-  /** `onWait` is called once for each outage. */
-  constructor(onWait: (problem: Problem) => Promise<void>) {
+  /** `timeoutMs` is the longest wait for one outage, and 0 means no wait. `onWait` is called once for each outage. */
+  constructor(timeoutMs: number, onWait: (problem: Problem) => Promise<void>) {
+    this.#timeoutMs = timeoutMs;
     this.#onWait = onWait;
   }
 
   get mayWait(): boolean {
-    return this.hasBegun && !this.#hasGivenUp;
+    return this.#timeoutMs > 0 && this.hasBegun && !this.#hasGivenUp;
   }
 
   /** Call it after a temporary failure. True if the cluster was away and is back, so that another try may succeed. */
@@ -53,7 +55,7 @@ export class Outage {
       if (signal.aborted) break;
       const waitedMs = PROCESS_CLOCK.nowMs() - startedAtMs;
       if (reply instanceof Refusal && isTemporary(reply.problem)) {
-        this.#hasGivenUp = waitedMs >= OUTAGE_MS_MAX;
+        this.#hasGivenUp = waitedMs >= this.#timeoutMs;
         if (this.#hasGivenUp) break;
         if (!wasAway) await this.#onWait(reply.problem);
         wasAway = true;

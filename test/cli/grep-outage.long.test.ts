@@ -96,6 +96,24 @@ describe.concurrent('a search that loses its connection', { timeout: 90_000 }, (
     context.expect(hasWaited).toBe(true);
   });
 
+  it.for([
+    ['cluster', '0', false],
+    ['service', '0', false],
+    ['cluster', '20s', true],
+    ['service', '2s', true],
+  ] as const)('to the %s exits with 2 after --reconnect-timeout %s', async ([way, timeout, waits], context) => {
+    const { code, numbers, error } = await grep(way, `n>=0 --reconnect-timeout ${timeout}`, [500_000], context);
+    context.expect(code, error).toBe(2);
+    context.expect(numbers).toEqual(ALL.filter((n) => numbers.includes(n)));
+    context.expect(numbers.length).toBeLessThan(COUNT);
+    context.expect(/Waiting up to (\d+) seconds/.exec(error)?.[1]).toBe(waits ? timeout.slice(0, -1) : undefined);
+  });
+
+  it('refuses a --reconnect-timeout without a unit', async (context) => {
+    const ended = await grep('cluster', 'n>=0 --reconnect-timeout 30', [], context);
+    context.expect(ended).toMatchObject({ code: 2, numbers: [], error: expect.stringContaining('such as 30s') });
+  });
+
   it('fails without waiting if it has not begun', async (context) => {
     context.expect(await grep('cluster', 'n>=0', [1], context)).toMatchObject({ code: 2, hasWaited: false });
   });

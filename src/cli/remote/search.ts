@@ -11,11 +11,11 @@ import { rowText } from '../../scan/count/row-text.js';
 import { noMisses } from '../../scan/count/row.js';
 import type { CountedRun } from '../../scan/pages/plain-page.js';
 import type { RowSpec } from '../../scan/plan/spec.js';
-import { OUTAGE_MS_MAX } from '../../search/limits.js';
 import { RECORDS_DELETED } from '../../search/miss-warnings.js';
 import type { SearchQuery, SearchStatus, SearchTotals } from '../../search/query.js';
 import type { Warning } from '../../wire/warnings.js';
-import { type GrepEvent, type GrepLog, waitingText } from '../search/grep/search.js';
+import { reconnectTimeoutMsOf, waitingText } from '../search/grep/reconnect.js';
+import type { GrepEvent, GrepLog } from '../search/grep/search.js';
 import type { GrepRun } from '../search/grep/shared.js';
 import { warningLines } from '../warnings.js';
 import { badRecordOf, matchOf } from './payloads.js';
@@ -48,15 +48,16 @@ export class RemoteSearch {
 
   async *events(signal: AbortSignal): AsyncGenerator<GrepEvent, void, void> {
     const { countBy } = this.query;
+    const timeoutMs = reconnectTimeoutMsOf(this.run.options);
     let hasBegun = false;
-    for await (const reply of repliesOf(this.winnow, { ...this.request(), signal }, OUTAGE_MS_MAX)) {
+    for await (const reply of repliesOf(this.winnow, { ...this.request(), signal }, timeoutMs)) {
       const { warnings, topics } = reply.search;
       for (const warning of warnings) await this.warn(warning);
       if (!hasBegun) yield { kind: 'opened', topics: topics.map(({ topic }) => topic) };
       hasBegun = true;
       if (reply.kind === 'record') yield { kind: 'found', found: [matchOf(reply.record, this.log.source.topic)] };
       else if (reply.kind === 'problem') yield* this.problemEvents(reply.frame);
-      else if (reply.kind === 'waiting') await this.run.printer.message(waitingText(reply.problem));
+      else if (reply.kind === 'waiting') await this.run.printer.message(waitingText(reply.problem, timeoutMs));
       else if (reply.kind === 'end') return yield* this.endEvents(reply);
       else if (countBy === undefined || isExact(reply.progress)) yield* this.progressEvents(reply.progress);
       else break;

@@ -25,6 +25,13 @@ export function intervalMsOf(text: string): number {
   );
 }
 
+/** Reads the argument of `--reconnect-timeout`. Only 0 needs no unit. */
+export function timeoutMsOf(text: string): number {
+  const ms = text === '0' ? 0 : readDurationMs(text);
+  if (ms !== undefined) return ms;
+  throw new InvalidArgumentError('Give a length with its unit, such as 30s, 5m or 1h, or 0 for no wait.');
+}
+
 /** Returns microseconds as decimal text. */
 export function untilOf({ until }: UntilArgument): string | undefined {
   return until === undefined ? undefined : String(microsOf(until, '--until'));

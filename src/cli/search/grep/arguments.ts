@@ -19,6 +19,8 @@ export interface GrepArguments extends InputArguments, ClusterArguments, FilterA
   readonly every?: number;
   readonly key?: string;
   readonly byteRate?: string;
+  /** In milliseconds. */
+  readonly reconnectTimeout?: number;
   readonly latest?: boolean;
   readonly csv?: boolean;
   readonly verbatim?: boolean;

@@ -7,7 +7,7 @@ import { CODEC_FLAGS, remoteOptions, runDirectOrRemote } from '../../remote/serv
 import type { GrepArguments } from './arguments.js';
 import { clusterOption } from '../../input/cluster-option.js';
 import { inputOptions, segmentOptions } from '../../input/segment-argument.js';
-import { intervalMsOf, untilOption } from '../time-options.js';
+import { intervalMsOf, timeoutMsOf, untilOption } from '../time-options.js';
 
 /** The options that print something else than the record, and those that print something before it. */
 const OUTPUTS = ['json', 'count', 'filesWithMatches'];
@@ -18,7 +18,7 @@ const REMOTE_FLAGS = [
   ['--fixed-strings', '--file', '--ignore-case', '--invert-match', '--max-count', '--count', '--follow'],
   ['--select', '--count-by', '--every', '--csv', '--verbatim', '--json', '--raw'],
   ['--files-with-matches', '--with-filename', '--line-number', '--quiet', '--color'],
-  ['--key', '--latest', '--newest', '--since', '--until', '--read-to-end'],
+  ['--key', '--latest', '--newest', '--since', '--until', '--read-to-end', '--reconnect-timeout'],
   ['--strict', '--no-messages', '--validate', '--fast', ...CODEC_FLAGS],
 ].flat();
 
@@ -149,6 +149,10 @@ export function register(program: Command): void {
     ),
     new Option('--read-to-end', 'with --until: look for older records up to the end, however late they were written'),
     new Option('--byte-rate <size>', 'fetch at most this much a second from each address, such as 20MiB'),
+    new Option(
+      '--reconnect-timeout <duration>',
+      'how long to wait for a lost connection, such as 30s; 0 means not at all; default: 10m',
+    ).argParser(timeoutMsOf),
   ]);
   addOptions(command, 'faults', [
     new Option(

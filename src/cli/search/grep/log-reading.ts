@@ -15,7 +15,8 @@ import type { Input, TopicInput } from '../../input/list.js';
 import type { InputReports } from './input-reports.js';
 import { prepareHints } from './log-hints.js';
 import { exampleIn } from './sampling.js';
-import { foundOf, type GrepLog, type GrepMatch, refuseEarly, waitingText } from './search.js';
+import { reconnectTimeoutMsOf, waitingText } from './reconnect.js';
+import { foundOf, type GrepLog, type GrepMatch, refuseEarly } from './search.js';
 import type { Selection } from './selection.js';
 import type { GrepRun } from './shared.js';
 import { slowSearchNote } from './slow-search.js';
@@ -35,7 +36,7 @@ export class LogReading {
   private readonly reports: InputReports;
   /** Which topics are read, and from which end. */
   private readonly scope: Pick<SearchQuery, 'topics' | 'order'>;
-  private readonly outage = new Outage((problem) => this.run.printer.message(waitingText(problem)));
+  private readonly outage: Outage;
   private readonly told = new Set<string>();
   private shown = NOTHING_SHOWN;
   /** As of the latest progress: the matches that were selected, and those that waited for their turn. */
@@ -46,6 +47,8 @@ export class LogReading {
     this.input = input;
     this.selection = selection;
     this.reports = reports;
+    const timeoutMs = reconnectTimeoutMsOf(run.options);
+    this.outage = new Outage(timeoutMs, (problem) => run.printer.message(waitingText(problem, timeoutMs)));
     const topics = input.kind === 'topic' ? input.topics : undefined;
     this.scope = { topics, order: run.options.newest === true ? 'newest' : 'oldest' };
   }

@@ -2,12 +2,11 @@
  * Asks the engine for the verdicts of `winnow grep`. The filter passes what it can't judge, so each record is selected,
  * rejected or bad. `-v` takes the rejected ones. Negating the expression would lose those whose truth is unknown.
  */
-import { type Problem, Refusal, refuse } from '../../../core/error-codes.js';
+import { Refusal, refuse } from '../../../core/error-codes.js';
 import { type LogRecord, undecodedOf } from '../../../scan/describe/record-decoder.js';
 import { type CountedRun, type PlainPage, recordsOf, timestampOf } from '../../../scan/pages/plain-page.js';
 import type { ScanQuery } from '../../../scan/plan/query.js';
 import type { RowSpec } from '../../../scan/plan/spec.js';
-import { OUTAGE_MS_MAX } from '../../../search/limits.js';
 import type { FoundRecord, SearchEvent, SearchQuery } from '../../../search/query.js';
 import { search } from '../../../search/search.js';
 import type { LeftOut } from '../../../wire/page.js';
@@ -162,10 +161,6 @@ function* deliveredLines(chunk: LineChunk, pages: readonly PlainPage[]): Generat
 function withLineEndOf(line: Buffer, payload: Buffer): Buffer {
   const isLost = line.at(-1) === CARRIAGE_RETURN && payload.at(-1) !== CARRIAGE_RETURN;
   return isLost ? Buffer.concat([payload, line.subarray(-1)]) : payload;
-}
-
-export function waitingText({ detail }: Problem): string {
-  return `The connection is lost. Waiting up to ${OUTAGE_MS_MAX / 60_000} minutes to go on, or press Ctrl-C. ${detail}`;
 }
 
 export function refuseEarly(stop: string): never {
