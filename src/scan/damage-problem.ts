@@ -22,6 +22,10 @@ const NEWER_FILE = ' Read the topic from the broker instead of its files, or upg
 const CUT_FETCH =
   ' A Fetch reply may end like that. Send it as the last segment, with "sealed": false and its "last_offset".';
 
+/** For a request's segment without `verify_checksums`, whose caller may not know that they are verified. */
+const OWN_CHECKSUMS =
+  ' If you build or edit batches without setting their checksums, send the segment with "verify_checksums": false.';
+
 /** The location of the damage, as problems and pages report it. */
 export interface DamagePlace {
   readonly segment: number;
@@ -32,7 +36,7 @@ export interface DamagePlace {
 
 /** Builds the problem for a segment that has `fault` at `place`. `source` is the open segment. */
 export function damageProblem(
-  { place: stored }: SegmentSpec,
+  { place: stored, mayLackChecksums }: SegmentSpec,
   fault: FrameFault,
   source: SegmentSource,
   place: DamagePlace,
@@ -49,7 +53,9 @@ export function damageProblem(
   const after = place.offset_before === undefined ? '' : `, after offset ${place.offset_before}`;
   const hint = fault === 'version' ? NEWER_FILE : place.position === 0 ? hintIfNoLog(source) : '';
   const mayBeFetch = fault === 'torn' && 'inline' in stored && isKafka(headOf(source));
-  const detail = `${name} cannot be read at byte ${place.position}${after}: ${why}${mayBeFetch ? CUT_FETCH : hint}`;
+  const mayBeEdited = fault === 'checksum' && mayLackChecksums === true;
+  const advice = mayBeFetch ? CUT_FETCH : hint + (mayBeEdited ? OWN_CHECKSUMS : '');
+  const detail = `${name} cannot be read at byte ${place.position}${after}: ${why}${advice}`;
   return { code, detail, field: `/segments/${place.segment}`, ...place };
 }
 

@@ -67,6 +67,13 @@ describe('checksums', () => {
     },
   );
 
+  it('that a caller has not computed are refused with the name of the member that turns them off', () => {
+    const bytes = Buffer.concat(batchesOf([0, 1], undefined).map((batch) => batch.fill(255, 17, 21)));
+    expect(JSON.stringify(scan({ bytes }))).toMatch(/source_corrupt.*verify_checksums\W+false/);
+    expect(scan({ bytes, verify_checksums: false })).toMatchObject({ offsets: [0, 1] });
+    expect(JSON.stringify(scan({ bytes, verify_checksums: true }))).not.toContain('verify_checksums');
+  });
+
   const IGGY = {
     iggy: FORMATS.iggy,
     iggy_polled: FORMATS.iggy_polled,
