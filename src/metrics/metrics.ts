@@ -258,7 +258,7 @@ export class Metrics {
 
   /** Counts one request of this shard that got 429. */
   recordShardRefusal(shard: string): void {
-    this.shards.of(shard).refused += 1;
+    this.shards.countRefusal(shard);
   }
 
   /** Notes how long one slice or task had a worker. */

@@ -4,13 +4,19 @@
  * Invariants:
  * - Shard names come from callers, but at most SHARD_LABELS_MAX have series. The others share `other`.
  * - A shard keeps its series while it has scans. The one that has been idle longest makes way for a new shard.
+ * - A shard also keeps its series for REFUSALS_KEPT_MS after a refusal, so that a scrape sees every refusal.
  */
+import { type Clock, PROCESS_CLOCK } from '../core/clock.js';
 import type { GaugeSeries } from './group-figures.js';
 import { SHARD_LABELS_MAX } from './table.js';
+
+/** Prometheus scrapes every minute by default, and takes a series for stale after five minutes. */
+export const REFUSALS_KEPT_MS = 5 * 60_000;
 
 interface Figures {
   running: number;
   refused: number;
+  refusedAtMs: number;
   workerMs: number;
   /** The value of `#uses` when it was last counted in. */
   lastUse: number;
@@ -19,13 +25,24 @@ interface Figures {
 export class ShardFigures {
   readonly #other = newFigures();
   readonly #byLabel = new Map([['other', this.#other]]);
+  readonly #clock: Clock;
   #uses = 0;
+
+  constructor(clock: Clock = PROCESS_CLOCK) {
+    this.#clock = clock;
+  }
 
   /** Returns the figures to count this shard in. */
   of(shard: string): Figures {
     const figures = this.#byLabel.get(shard) ?? this.#add(shard);
     figures.lastUse = ++this.#uses;
     return figures;
+  }
+
+  countRefusal(shard: string): void {
+    const figures = this.of(shard);
+    figures.refused += 1;
+    figures.refusedAtMs = this.#clock.nowMs();
   }
 
   series(): GaugeSeries {
@@ -40,7 +57,10 @@ export class ShardFigures {
   #add(shard: string): Figures {
     // `other` is in the map too, hence `>` and not `>=`.
     if (this.#byLabel.size > SHARD_LABELS_MAX) {
-      const idle = [...this.#byLabel].filter(([, one]) => one.running === 0 && one !== this.#other);
+      const keptFromMs = this.#clock.nowMs() - REFUSALS_KEPT_MS;
+      const idle = [...this.#byLabel].filter(
+        ([, one]) => one.running === 0 && one.refusedAtMs <= keptFromMs && one !== this.#other,
+      );
       if (idle.length === 0) return this.#other;
       const [label] = idle.reduce((oldest, one) => (one[1].lastUse < oldest[1].lastUse ? one : oldest));
       this.#byLabel.delete(label);
@@ -52,5 +72,5 @@ export class ShardFigures {
 }
 
 function newFigures(): Figures {
-  return { running: 0, refused: 0, workerMs: 0, lastUse: 0 };
+  return { running: 0, refused: 0, refusedAtMs: -Infinity, workerMs: 0, lastUse: 0 };
 }
