@@ -6,13 +6,15 @@
  * JSON text, which a worker parses exactly. Duplicate members are refused. `check.ts` validates the shape afterwards.
  */
 import { Refusal } from '../core/error-codes.js';
-import { readJsonBytes } from '../core/json/exact-json.js';
+import { type JsonDocument, readJsonBytes } from '../core/json/exact-json.js';
 import { NumberedMembers } from '../core/json/numbered-members.js';
 import { plainJson, type PlainJson } from '../core/json/plain-json.js';
+import { JSON_VALUES_MAX } from '../core/limits/limits.js';
 import { CUT_MARK, cutSegments } from './cut-segments.js';
 import { staysJsonText } from './exact-members.js';
 import { readMsgpackBody } from './msgpack-body.js';
 import { bytesIn, SegmentRoom, segmentsIn } from './segment-room.js';
+import { refuseTooManyValues } from './too-many-values.js';
 
 /** Has a worker read a large body. The body's whole buffer moves to that worker, unless it is shared. */
 export interface BodyTask {
@@ -28,7 +30,7 @@ export interface BodyTask {
  * duplicate member or an unpaired surrogate.
  */
 export function readJsonBody(bytes: Uint8Array): PlainJson {
-  const document = readJsonBytes(bytes);
+  const document = readDocument(bytes);
   const numbered = new NumberedMembers();
   return plainJson(document, document.root, (pointer, node) => {
     if (staysJsonText(pointer)) return document.sourceOf(node);
@@ -36,6 +38,15 @@ export function readJsonBody(bytes: Uint8Array): PlainJson {
     if (node.kind !== 'number' || !node.isInteger || Number.isSafeInteger(document.doubleOf(node))) return undefined;
     return document.sourceOf(node);
   });
+}
+
+function readDocument(bytes: Uint8Array): JsonDocument {
+  try {
+    return readJsonBytes(bytes);
+  } catch (thrown) {
+    if (thrown instanceof Refusal && thrown.problem.limit === JSON_VALUES_MAX) refuseTooManyValues();
+    throw thrown;
+  }
 }
 
 /** Reads a body, whose inline segments become bytes. Nothing in the result is a view of the body. */

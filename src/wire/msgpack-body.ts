@@ -20,6 +20,7 @@ import { type Head, type Mistake, MsgpackReader } from '../core/msgpack-reader.j
 import { PackedRecords } from '../segment/list/packed-records.js';
 import { KNOWN_POINTER_LENGTH_MAX, staysJsonText } from './exact-members.js';
 import { SegmentRoom } from './segment-room.js';
+import { refuseTooManyValues } from './too-many-values.js';
 
 type Plain = null | boolean | number | string | Uint8Array | Plain[] | { [key: string]: Plain };
 
@@ -199,11 +200,7 @@ class Reader extends MsgpackReader {
   protected override head(): BodyHead {
     this.spend(0);
     this.values += 1;
-    if (this.values > JSON_VALUES_MAX) {
-      refuse('invalid_request', `The body has more than ${JSON_VALUES_MAX} values. Split it into several requests.`, {
-        limit: JSON_VALUES_MAX,
-      });
-    }
+    if (this.values > JSON_VALUES_MAX) refuseTooManyValues();
     const start = this.at;
     const head = super.head();
     if (head.is !== 'extension') return head;

@@ -233,6 +233,8 @@ describe.each([
   });
 });
 
+const TOO_MANY_VALUES = { code: 'too_large', limit: JSON_VALUES_MAX, detail: expect.stringContaining('headers') };
+
 it('the values of a MessagePack list count towards the limit of its body', () => {
   const headers = Array.from({ length: 10 }, () => ({ key: 'k', value: { kind: 'bool', value: true } }));
   const [valuesAround, valuesEach] = [8, 7 + 9 * headers.length];
@@ -243,5 +245,11 @@ it('the values of a MessagePack list count towards the limit of its body', () =>
     return runBodyTask({ kind: 'body', isMsgpack: true, bytes: encodeMsgpack({ rest, segments: [{ records }] }) });
   };
   expect(bytesIn(read(0))).toHaveLength(1);
-  expect(problemFrom(() => read(1))).toMatchObject({ limit: JSON_VALUES_MAX });
+  expect(problemFrom(() => read(1))).toMatchObject(TOO_MANY_VALUES);
+});
+
+it('a JSON list with too many values is too large as well', () => {
+  const headers = [{ key: 'k', value: { kind: 'raw', value: Array(JSON_VALUES_MAX).fill(0) } }];
+  const bytes = Buffer.from(JSON.stringify({ segments: [{ records: [{ offset: 0, payload: null, headers }] }] }));
+  expect(problemFrom(() => runBodyTask({ kind: 'body', bytes }))).toMatchObject(TOO_MANY_VALUES);
 });

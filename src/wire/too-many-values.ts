@@ -1,0 +1,10 @@
+/** The refusal of a body with too many values. It is `too_large`, so that a caller splits it as it does a long list. */
+import { refuse } from '../core/error-codes.js';
+import { JSON_VALUES_MAX } from '../core/limits/limits.js';
+
+export function refuseTooManyValues(): never {
+  const detail =
+    `The body has more than ${JSON_VALUES_MAX} values. Split it into several requests. ` +
+    "In a list of records, each of a record's headers counts as up to nine values.";
+  return refuse('too_large', detail, { limit: JSON_VALUES_MAX });
+}
