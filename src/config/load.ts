@@ -19,6 +19,7 @@ import { readRegistry, type RegistrySettings } from './registry-url.js';
 import { isFault, shown } from './setting.js';
 import type { Settings } from './settings.js';
 import { readServerTls, type ServerTls } from './tls-settings.js';
+import { placeOfTomlError } from './toml.js';
 
 /** The values of `settings.ts`, and what several of them mean together. A part that is off is undefined. */
 export interface Config extends Omit<Settings, 'kafka'> {
@@ -57,7 +58,7 @@ export function givenIn(text: string, env: Variables, file?: string): GivenSetti
     given.addFile(parse(text), file);
   } catch (thrown) {
     // The parser's message quotes the lines around the fault, and a line may hold a key: only the place is repeated.
-    const at = thrown instanceof TomlError ? ` at line ${thrown.line}, column ${thrown.column}` : '';
+    const at = thrown instanceof TomlError ? ` at line ${placeOfTomlError(text, thrown)}` : '';
     given.faults.push(`the file is not valid TOML${at}`);
   }
   return given.addVariables(env);

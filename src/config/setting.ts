@@ -5,6 +5,7 @@
  * (`"1.5s"` does, `"1.5ms"` doesn't). A value from a variable is always text.
  */
 import { isAbsolute, resolve } from 'node:path';
+import { findInvisible } from '../core/invisible-characters.js';
 
 /** Why a value is refused. It never repeats a secret. */
 export interface SettingFault {
@@ -166,7 +167,10 @@ export function isFault(value: unknown): value is SettingFault {
 
 /** Formats a value for an error message. Strings are shortened, and lists and tables show only their type. */
 export function shown(value: unknown): string {
-  if (typeof value === 'string') return JSON.stringify(value.slice(0, 64));
+  if (typeof value === 'string') {
+    const invisible = findInvisible(value);
+    return JSON.stringify(value.slice(0, 64)) + (invisible === undefined ? '' : ` with ${invisible}`);
+  }
   return typeof value === 'number' || typeof value === 'boolean' ? String(value) : typeof value;
 }
 

@@ -1,6 +1,7 @@
-/** Reads and writes the TOML of files that hold no secrets. */
+/** Reads and writes the TOML of files that hold no secrets, and says where any TOML file is invalid. */
 import { parse, TomlError } from 'smol-toml';
 import { refuse } from '../core/error-codes.js';
+import { findInvisible } from '../core/invisible-characters.js';
 
 /** What a terminal, an editor or git might act on, change or hide. */
 const UNSEEN = /[\p{Cc}\p{Cf}\u2028\u2029]/gu;
@@ -11,8 +12,14 @@ export function parseToml(text: string): Record<string, unknown> {
     return parse(text.replace(/^\uFEFF/, '').replaceAll('\r\n', '\n'), { integersAsBigInt: 'asNeeded' });
   } catch (thrown) {
     if (!(thrown instanceof TomlError)) throw thrown;
-    return refuse('invalid_request', `Line ${thrown.line}, column ${thrown.column}: ${thrown.message.trimEnd()}`);
+    return refuse('invalid_request', `Line ${placeOfTomlError(text, thrown)}: ${thrown.message.trimEnd()}`);
   }
+}
+
+/** Returns what follows the word "line", such as `3, column 7`. It repeats nothing of the line, which may be secret. */
+export function placeOfTomlError(text: string, { line, column }: TomlError): string {
+  const invisible = findInvisible(text.replace(/^\uFEFF/, '').split('\n')[line - 1] ?? '');
+  return `${line}, column ${column}${invisible === undefined ? '' : `, on a line with ${invisible}`}`;
 }
 
 export function tomlKey(name: string): string {

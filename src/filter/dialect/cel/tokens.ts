@@ -5,6 +5,7 @@
  * condition ended: for `a == 1 && (b > )` it blames the `&&`. Here a refusal points at the first character that can't
  * be meant.
  */
+import { findInvisible } from '../../../core/invisible-characters.js';
 import { CEL_LIMITS } from '../../../core/limits/expression-limits.js';
 import type { RefuseAt } from '../../../core/text-place.js';
 import { matchAt } from '../../text/pattern-classes.js';
@@ -60,7 +61,12 @@ function tokenAt(text: string, start: number, refuseAt: RefuseAt): Token {
   const number = matchAt(NUMBER, text, start);
   if (number !== null) return { kind: 'constant', text: number[0], start };
   const word = matchAt(WORD, text, start)?.[0];
-  if (word === undefined) return { kind: 'mark', text: matchAt(MARK, text, start)![0], start };
+  if (word === undefined) {
+    const mark = matchAt(MARK, text, start)![0];
+    const invisible = findInvisible(mark);
+    if (invisible !== undefined) refuseAt(start, `This is ${invisible}. Delete it, or type an ordinary space instead.`);
+    return { kind: 'mark', text: mark, start };
+  }
   return { kind: word === 'in' ? 'mark' : KEYWORDS.has(word) ? 'constant' : 'name', text: word, start };
 }
 
