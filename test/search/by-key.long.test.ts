@@ -177,6 +177,28 @@ it.each(['directly', 'through a service'])('is --key in a command that reads %s'
   expect(await grep('--key', 'k7', '--key', 'k8')).toMatchObject({ code: 2, out: '' });
 });
 
+const inEnvelope = (payload: unknown) => JSON.stringify({ schema: { type: 'struct', optional: false }, payload });
+
+it.each([
+  ['envelope', (n: number) => inEnvelope({ id: n }), '{"id":70}'],
+  ['envelope-with-spaces', (n: number) => inEnvelope({ id: n }), '{"schema": {}, "payload": {"id": 70}}'],
+  ['text-in-envelope', (n: number) => inEnvelope(`k${n}`), '"k70"'],
+  ['spaces', (n: number) => `{"id": ${n}}`, '{"id":70}'],
+  ['order', (n: number) => inEnvelope({ 'org-id': 'a"b', in: [n, true] }), '{"in":[70,true],"org-id":"a\\"b"}'],
+  ['null', (n: number) => `{"id":${n},"part":null}`, '{"part":null,"id":70}'],
+  ['long', (n: number) => `{"id": ${2n ** 62n + BigInt(n)}}`, `{"id":${2n ** 62n + 70n}}`],
+  ['unsigned', (n: number) => `{"id": ${2n ** 63n + BigInt(n)}}`, `{"id":${2n ** 63n + 70n}}`],
+])("each advice for a JSON key that isn't stored as it was typed finds its record: %s", async (name, keyOf, key) => {
+  const topic = `json-${name}`;
+  stage.broker.add(topic);
+  for (let n = 0; n < 100; n++) write(topic, 0, keyOf(n), { n });
+  const grep = (...words: string[]) => winnow(['grep', ...words, `kafka://${stage.broker.address}/${topic}`]);
+  const { code, error } = await grep('true', '--key', key);
+  const advised = Array.from(error.matchAll(/search for `([^`]+)`/g), ([, expression]) => expression!);
+  expect([code, advised.length > 0]).toEqual([1, true]);
+  for (const expression of advised) expect(await grep(expression)).toMatchObject({ code: 0, out: '{"n":70}\n' });
+});
+
 it('is refused for lines, which have no keys', async () => {
   expect(await winnow(['grep', 'true', '--key', 'a'], '{}\n')).toMatchObject({ code: 2, out: '' });
 });

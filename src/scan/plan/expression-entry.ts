@@ -1,5 +1,6 @@
 /** Lets the service write a filter of its own, and recognise a tenant's, without naming a language. */
 import { refuse } from '../../core/error-codes.js';
+import type { Path } from '../../core/record/path.js';
 import type { TenantFilter } from '../../filter/dialect/compiled-filter.js';
 import { EXPRESSIONS } from '../../filter/dialect/dialects.js';
 
@@ -11,6 +12,11 @@ export function expressionEntry(filter_text: string): Record<'dialect' | 'filter
 /** Writes a text as it stands in an expression. */
 export function textLiteral(text: string): string {
   return EXPRESSIONS.writing!.literalText(text);
+}
+
+/** Writes the field at `path` below `owner`, such as `record.key["order-id"]`. */
+export function fieldLiteral(path: Path, owner: string): string {
+  return EXPRESSIONS.writing!.fieldText(path, owner);
 }
 
 /** Returns undefined unless the filter begins as `winnow apply` writes a tenant's. It must have proved valid. */

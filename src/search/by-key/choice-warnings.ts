@@ -4,6 +4,7 @@ import type { Warning } from '../../wire/warnings.js';
 import { namesOf } from '../latest/key-warnings.js';
 import type { SearchQuery } from '../query.js';
 import type { KeyChoice, SearchedTopic } from '../searched-topic.js';
+import { keyExpression } from './key-expression.js';
 
 export const PARTITIONS_SKIPPED = 'partitions_skipped';
 export const ALL_PARTITIONS = 'all_partitions_read';
@@ -17,14 +18,13 @@ const QUOTE_ADVICE: Partial<Record<Why, string>> = {
 };
 
 export function choiceWarnings(topics: readonly SearchedTopic[], key: string): Warning[] {
-  const literal = textLiteral(key);
   const whyOf = ({ keyChoice }: SearchedTopic): Why | undefined =>
     keyChoice && 'why' in keyChoice ? keyChoice.why : undefined;
   const reasons = new Set(topics.flatMap((topic) => whyOf(topic) ?? []));
   const warnings = Array.from(reasons, (why) => ({
     pointer: '',
     reason: why === 'unusual' || why === 'missed' ? ALL_PARTITIONS : KEY_ENCODING,
-    hint: hintOf(why, namesOf(topics.filter((topic) => whyOf(topic) === why)), literal),
+    hint: hintOf(why, namesOf(topics.filter((topic) => whyOf(topic) === why)), key),
   }));
   const narrowed = topics.find(({ keyPartitions, hasMatch }) => keyPartitions !== undefined && hasMatch);
   if (narrowed === undefined) return warnings;
@@ -32,7 +32,7 @@ export function choiceWarnings(topics: readonly SearchedTopic[], key: string): W
   const which = `partition${partitions.length > 1 ? 's' : ''} ${partitions.join(', ')} of ${of}`;
   const hint =
     `The search covers only ${which} in ${narrowed.name}, where the usual clients put this key. ` +
-    `To get its records from all, search for \`record.key == ${literal}\` instead.`;
+    `To get its records from all, search for \`record.key == ${textLiteral(key)}\` instead.`;
   return [...warnings, { pointer: '', reason: PARTITIONS_SKIPPED, hint }];
 }
 
@@ -55,14 +55,14 @@ export function keyMissWarnings(
   if (topics.some(mayHaveKey)) return [];
   const hint =
     'No record with exactly this key matches. ' +
-    `To find it in another case, or as a part of a key, search for \`search(${textLiteral(key.trim() || key)}, "i")\` instead.`;
+    `To find it in another spelling, or as a part of a key, search for \`${keyExpression(key, true)}\` instead.`;
   return [{ pointer: '', reason: 'key_not_found', hint }];
 }
 
-function hintOf(why: Why, names: string, literal: string): string {
+function hintOf(why: Why, names: string, key: string): string {
   if (why === 'missed') return `The key's usual partitions in ${names} have no match, so the others are read too.`;
   if (why === 'unusual')
     return `Keys in ${names} aren't where the usual clients put them, as after partitions were added. So all are read.`;
-  const advice = QUOTE_ADVICE[why] ?? `Leave the key out, and search for \`search(${literal})\``;
+  const advice = QUOTE_ADVICE[why] ?? `Leave the key out, and search for \`${keyExpression(key)}\``;
   return `The sampled keys in ${names} are ${why}, and this one isn't. ${advice}.`;
 }
