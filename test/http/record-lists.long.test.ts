@@ -71,6 +71,34 @@ describe.each([
     expect([page.matched, page.warnings?.[0].reason]).toEqual([1, reason]);
   });
 
+  const ids = ['70410001', '70410002', '70410003'];
+  const rawId = (id: string) => ({ headers: [header('id', 'raw', id)] });
+  const binary = (id: string) => ({ key: base64([0xff, 0, Number(id.at(-1))]) });
+
+  it.each([
+    ['record.key == "70410003"', (key) => ({ key }), 'key_text'],
+    ['record.key != "70410003"', (key) => ({ key }), 'key_text'],
+    ['record.key in ["70410003", "a"]', (key) => ({ key }), 'key_text'],
+    ['record.key.lowerAscii().startsWith("7041")', (key) => ({ key }), 'key_text'],
+    ['record.key.matches("3$")', (key) => ({ key: key.repeat(4) }), 'key_text'],
+    ['search("70410003")', (key) => ({ key }), 'key_text'],
+    ['search("70410003")', (payload) => ({ payload, payload_text: null }), 'payload_text'],
+    ['headers.id == "70410003"', rawId, 'kind "string"'],
+    ['record.key == "70410003"', (key_text) => ({ key_text }), undefined],
+    ['record.key == "704100"', (id) => ({ key: btoa(id.slice(0, 6)) }), undefined],
+    ['record.key == "70410003"', rawId, undefined],
+    ['record.offset == 1', (key) => ({ key }), undefined],
+    ['hex(record.key) == "ff0003"', binary, undefined],
+    ['record.key == b"\\xff\\x00\\x03"', binary, undefined],
+    ['record.key != null && has(record.key) && size(record.key) == 3', binary, undefined],
+    ['search("paid")', binary, undefined],
+  ])('names the member for text only where %s would test text as base64: case %#', async (text, memberOf, remedy) => {
+    const records = ids.map((id, offset) => ({ offset, payload_text: '{}', ...memberOf(id) }));
+    const { examined, warnings = [] } = await scan(records, where(text));
+    const hints = warnings.filter(({ reason }) => reason === 'text_read_as_base64').map(({ hint }) => hint);
+    expect([examined, hints]).toEqual([3, remedy === undefined ? [] : [expect.stringContaining(remedy)]]);
+  });
+
   const headers = [
     header('text', 'string', 'é'.repeat(200)),
     header('empty', 'string', ''),

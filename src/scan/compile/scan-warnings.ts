@@ -9,6 +9,7 @@
 import { RecentlyUsed } from '../../core/recently-used.js';
 import type { Warning } from '../../wire/warnings.js';
 import type { FilterPolicy, ScanCursorState } from '../task.js';
+import { base64Warnings } from './base64-warnings.js';
 import type { CompiledScan, ScanCompiler } from './compile.js';
 import { validateFilter } from './filter-tasks.js';
 
@@ -31,7 +32,10 @@ export class ScanWarnings {
   atStart(scan: CompiledScan, index: number): Pick<FilterPolicy, 'warnings'> {
     if (scan.spec.warns !== true) return {};
     const ofSegment = scan.spec.segments.find(({ warning }) => warning !== undefined)?.warning;
-    const warnings = this.ofFilter(scan, index).concat(ofSegment ?? []);
+    // A caller that reads only through its groups must not learn what their filters test.
+    const doubted = scan.spec.isRestricted === true ? [] : scan.spec.segments.flatMap((one) => one.doubted ?? []);
+    const ofText = base64Warnings(scan.entries[index]!.lowered, doubted);
+    const warnings = this.ofFilter(scan, index).concat(ofSegment ?? [], ofText);
     return warnings.length === 0 ? {} : { warnings };
   }
 

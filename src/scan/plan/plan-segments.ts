@@ -66,6 +66,7 @@ function planSegment(input: SegmentInput, field: string, inline: Uint8Array[]): 
     place,
     ...(list && list.bytes.length > 0 && list.firstTime === 0 && { lacksTimes: true }),
     ...(list && doubtOfTime(list.firstTime, field)),
+    ...(list && list.doubted.length > 0 && { doubted: list.doubted }),
     // Only NDJSON lines are numbered from a base. Frames in other formats carry their own offsets.
     baseOffset: input.base_offset === undefined ? 0 : offsetOf(input.base_offset, `${field}/base_offset`),
     ...(input.last_offset === undefined ? {} : { lastOffset: offsetOf(input.last_offset, `${field}/last_offset`) }),
@@ -96,13 +97,13 @@ export function endingAt(end: number, segments: readonly SegmentSpec[]): Segment
 }
 
 /** Returns the segment's records, if it is a list. An empty one beside another form is a generated client's "unset". */
-function listOf(input: SegmentInput, field: string): Pick<FramedList, 'bytes' | 'firstTime'> | undefined {
+function listOf(input: SegmentInput, field: string): Pick<FramedList, 'bytes' | 'firstTime' | 'doubted'> | undefined {
   const { records } = input;
   if (records === undefined) return undefined;
   const other = NOT_OF_A_LIST.find((name) => input[name] !== undefined);
   if (!isFramed(records)) {
     if (records.length > 0) throw new Error("A list of records must pass through a body's reader.");
-    return other === undefined ? { bytes: new Uint8Array(0), firstTime: 0 } : undefined;
+    return other === undefined ? { bytes: new Uint8Array(0), firstTime: 0, doubted: [] } : undefined;
   }
   if (other === undefined) return records;
   return refuse('invalid_request', `A segment with \`records\` takes no \`${other}\`. Remove one of them.`, {

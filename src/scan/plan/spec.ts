@@ -1,4 +1,5 @@
 /** A planned scan: what to read, with which filters and budgets. It is plain data, and the same for every slice. */
+import type { DoubtedMember } from '../../core/record/unencoded-text.js';
 import type { TableTerms } from '../../filter/ir.js';
 import type { Warning } from '../../wire/warnings.js';
 import type { SchemaSource } from '../../codec/schema-source.js';
@@ -130,6 +131,8 @@ export interface SegmentSpec {
   readonly mayLackChecksums?: boolean;
   /** What the caller should know about a segment that it has sent. */
   readonly warning?: Warning;
+  /** The members of a list that may be text, although they were read as base64. */
+  readonly doubted?: readonly DoubtedMember[];
   /** The log's start offset. Records below it count as deleted, even if the segment still has them. */
   readonly logStart?: number;
   /** Transactions whose records are left out. */

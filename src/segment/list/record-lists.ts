@@ -10,10 +10,12 @@ import {
   headerOf,
   headersIn,
   integerOf,
+  type Members,
   members,
   U64_MAX,
 } from '../../core/record/given-record.js';
 import { TEXT_KEY_KIND } from '../../core/record/header-value.js';
+import { type DoubtedMember, UnencodedText } from '../../core/record/unencoded-text.js';
 import { FrameWriter, type ListedHeader, type ListedRecord } from './frame-writer.js';
 
 /**
@@ -34,6 +36,7 @@ export type FramedList = never[] & {
   bytes: Uint8Array;
   /** 0 if no record has a time. */
   readonly firstTime: number;
+  readonly doubted: readonly DoubtedMember[];
 };
 
 export function isFramed(records: unknown): records is FramedList {
@@ -63,12 +66,14 @@ export class RecordLists {
       refuse('too_large', detail, { field, limit: LISTED_RECORDS_MAX, given: this.#count });
     }
     const writer = new FrameWriter(room);
+    const unencoded = new UnencodedText();
     let firstTime = 0;
     for (let index = 0; index < count; index += 1) {
       const usual = reader.usual?.();
       const given = usual ?? reader.plain(index);
       try {
         const record = usual ?? recordOf(given);
+        if (usual === undefined) unencoded.note(given as Members);
         this.#follow(record.offset);
         firstTime ||= Number(record.timestamp);
         checkSize(writer.write(record));
@@ -76,7 +81,7 @@ export class RecordLists {
         throw below(`${field}/${index}`, thrown);
       }
     }
-    return Object.assign([], { bytes: writer.frames, firstTime });
+    return Object.assign([], { bytes: writer.frames, firstTime, doubted: unencoded.doubted });
   }
 
   #follow(offset: number): void {
