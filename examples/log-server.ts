@@ -143,7 +143,7 @@ async function send(body: string, { address, shard, token }: LogServerOptions, s
   try {
     const reply = await fetch(new URL('/v1/scan', address), { method: 'POST', headers, body, signal });
     const retryAfter = reply.headers.get('retry-after');
-    const passedOn = retryAfter === null ? {} : { 'retry-after': retryAfter };
+    const passedOn: Record<string, string> = retryAfter === null ? {} : { 'retry-after': retryAfter };
     return Response.json(await reply.json(), { status: reply.status, headers: passedOn });
   } catch (error) {
     const detail = `Winnow didn't answer: ${String((error as Error).cause ?? error)}`;
