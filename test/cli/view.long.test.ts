@@ -55,6 +55,7 @@ it('create ends with the address and the topic for consumers', async () => {
   expect(address).toMatch(/^127\.0\.0\.1:[1-9]/);
   expect((await create()).split('\n').at(-2)).toContain(`kcat -C -b ${address} -t ${name}`);
   expect(await view('list')).toMatch(new RegExp(`^${name} +orders +0 +- +ok +a == 1$`, 'm'));
+  expect(await view('list')).toMatch(/^view +topic +groups +records to scan +state +filter$/m);
   expect(await view('list', '--json')).toContain(`"name":"${name}"`);
 });
 

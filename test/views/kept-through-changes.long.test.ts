@@ -93,7 +93,7 @@ describe("a tenant's view", () => {
     await view.delete();
     await expect(view.create(base, where('true'))).rejects.toThrow(LEAVES);
     await view.create(base, where(ACME));
-    expect((await run('view', 'show', name)).out).toMatch(/tenant +acme: from a file/);
+    expect((await run('view', 'show', name)).out).toMatch(/tenant +acme: if the view is in a file/);
     expect(await run('view', 'change', name, '--leave-tenant')).toMatchObject({ code: 0 });
     expect((await view.change(where('true'))).tenant).toBeUndefined();
   });

@@ -84,7 +84,10 @@ export function definitionLines(
     ['view', name],
     ['topic', topic],
     ['private', view.private && `yes: consumers need ${readRight} on ${name}, and no ACL on ${topic}`],
-    ['tenant', view.tenant && `${view.tenant.name}: from a file, so the next "winnow apply" undoes other changes`],
+    [
+      'tenant',
+      view.tenant && `${view.tenant.name}: if the view is in a file, the next "winnow apply" undoes other changes`,
+    ],
     ['filter', revision?.filter_text],
     ['faults of', faults_of && `${faults_of}: as they are stored, with nothing hidden`],
     ...Object.entries(deliveryIn(revision?.beside)).map(([option, value]): PrintedMember => [option, String(value)]),

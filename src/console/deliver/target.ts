@@ -43,7 +43,7 @@ export function targetText(target: DeliveryTarget): string {
 }
 
 export function tenantText({ name }: NonNullable<ViewObject['tenant']>): string {
-  return `This view belongs to the tenant ${name}. It comes from a file, so the next \`winnow apply\` undoes other changes.`;
+  return `This view belongs to the tenant ${name}. If the view is in a file, the next \`winnow apply\` undoes other changes.`;
 }
 
 /** For a view that is to be created, give its `base` and privacy. */

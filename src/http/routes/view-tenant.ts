@@ -68,7 +68,8 @@ export async function tenantAfter(
     console: 'make them a view with another name',
   };
   const detail =
-    `The view ${kept.name} belongs to the tenant ${kept.tenant.name}, and comes from a file of \`winnow apply\`. ${cause} ` +
+    `The view ${kept.name} belongs to the tenant ${kept.tenant.name}. ${cause} ` +
+    'If a table with `tenants` has made the view, change it in that file of `winnow apply`. ' +
     `If its readers are meant to get other tenants' records, ${remedy.cli}.`;
   return refuse('conflict', detail, { field: '/leave_tenant', remedy });
 }
@@ -76,7 +77,7 @@ export async function tenantAfter(
 /** An earlier release changes a view without looking at its tenant. */
 export function tenantWarnings({ tenant, revision }: { tenant?: ViewTenant; revision?: Definition }): Warning[] {
   if (tenant === undefined || revision === undefined || escapeIn(revision, tenant) === undefined) return [];
-  const hint = `An older replica has changed this view, so ${tenant.name} may get other tenants' records. Apply its file again.`;
+  const hint = `An older replica has changed this view, so ${tenant.name} may get other tenants' records. Apply its file again, or change its filter back.`;
   return [warning('tenant_left', hint)];
 }
 
@@ -114,12 +115,12 @@ function escapeIn(definition: Definition, { condition }: ViewTenant): string | u
 /** Finds the changes that only the file may make, where they hold for all tenants. */
 function escapeBetween({ beside: before }: Definition, next: Definition): string | undefined {
   const option = SCHEMA_OPTIONS.find((name) => String(before[name]) !== String(next.beside[name]));
-  if (option !== undefined) return `Another ${option} can give a record another tenant, so change that in the file.`;
+  if (option !== undefined) return `Another ${option} can give a record another tenant.`;
   const [old, now] = [before, next.beside].map((lists) => pathsOf(lists).filter(({ list }) => list === 'hide'));
   const ofOthers = old!.filter(({ text, steps }) => OF_OTHER_OWNER.test(text) || OLD_ROWS.has(steps[0]));
   const lost = ofOthers.some((path) => !now!.some((one) => covers(one, path)));
   if (lost && tableFormOf(next.beside) !== 'debezium')
-    return "It hides old rows or headers that can be another tenant's, so change that in the file.";
+    return "It hides old rows or headers that can be another tenant's.";
   if (tableFormOf(before) === undefined || tableFormOf(next.beside) !== undefined) return undefined;
-  return 'Without as_table, a row that changes hands shows its other owner, so change that in the file.';
+  return 'Without as_table, a row that changes hands shows its other owner.';
 }
