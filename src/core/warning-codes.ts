@@ -128,10 +128,13 @@ export const REASON_CODES = {
   table_changed: orNote(mistake('Readers must rebuild their tables. It is a note where `views.strict` applies.')),
   stale_rows: note('Old rows can stay, because the view lacks `as_table` or drops faults.'),
   unmarked_rows: note('`upsert` takes the records for documents, whose fields may be absent.'),
+  infinite_date: note("A table's filter compares a date's `infinity` as a number, which is negative."),
   replica_identity: note('No sample can prove that old rows are whole.'),
   unverified_feed: note('The connector is unknown.'),
   placeholders: note('Sampled rows lack large values.'),
-  keys_missing: note('Sampled rows lack keys.'),
+  keys_missing: orNote(
+    mistake('Sampled rows lack keys. It is a mistake only if all do, in a feed that never writes keys.'),
+  ),
   event_incomplete: note('The lists remove `op` or `before` itself, at which sinks fail. Hide `before.*` instead.'),
 
   // The offsets of groups

@@ -201,6 +201,18 @@ export function operandsOf(term: Term): readonly Term[] {
   }
 }
 
+/** Returns a copy of the term with other operands. */
+export function mapOperands(term: Term, map: (operand: Term) => Term): Term {
+  const operands = new Set<unknown>(operandsOf(term));
+  if (operands.size === 0) return term;
+  const mapped = (member: unknown): unknown => (operands.has(member) ? map(member as Term) : member);
+  const members = Object.entries(term).map(([name, member]) => [
+    name,
+    Array.isArray(member) ? member.map(mapped) : mapped(member),
+  ]);
+  return Object.fromEntries(members) as Term;
+}
+
 /** True if the term makes a list or an object, whose entries are then no parts of the record. */
 export function makesEntries(term: Term): boolean {
   if (term.term !== 'call') return ['list', 'map', 'join', 'collect'].includes(term.term);

@@ -21,6 +21,7 @@ import { kindOf, namesOf } from '../core/view-key.js';
 import type { GroupFault, GroupStatus, ViewFigures } from '../wire/group-status.js';
 import type { LeftOut } from '../wire/page.js';
 import { ReaderWaits, type ShownWait, STOPPED } from './reader-waits.js';
+import { UNJUDGED_REASONS } from './unjudged-rows.js';
 
 export type Warn = (fields: object, message: string) => void;
 
@@ -30,6 +31,12 @@ export interface ReadCounts {
   readonly unvalidated?: number;
   readonly leftOut?: Readonly<LeftOut> | undefined;
 }
+
+/**
+ * The rows that a table can't judge don't count toward the share of records that are left out. The view may be right,
+ * as when most records of its topic are rows of another table, and its status has a warning of its own for them.
+ */
+const TABLE_REASONS: ReadonlySet<string> = new Set([...UNJUDGED_REASONS, 'older_row']);
 
 class Tally {
   examined = 0;
@@ -49,13 +56,14 @@ class Tally {
 
   /** Returns the number of records that were left out. */
   add({ examined, unvalidated = 0, leftOut = {} }: ReadCounts): number {
-    let added = 0;
+    let [added, ofTables] = [0, 0];
     for (const [reason, count] of Object.entries(leftOut)) {
       if (this.leftOut[reason] === undefined) this.logDueAtMs = -Infinity;
       this.leftOut[reason] = (this.leftOut[reason] ?? 0) + count;
       added += count;
+      if (TABLE_REASONS.has(reason)) ofTables += count;
     }
-    this.#leftOutShare = recentShare(this.#leftOutShare, this.examined, added, examined);
+    this.#leftOutShare = recentShare(this.#leftOutShare, this.examined, added - ofTables, examined);
     const validated = this.examined - this.unvalidated;
     this.#brokenShare = recentShare(this.#brokenShare, validated, brokenOf(leftOut), examined - unvalidated);
     this.examined += examined;

@@ -8,7 +8,13 @@ import { CONNECTORS } from '../../src/core/record/change-feeds.js';
 import { faultAdvice } from '../../src/core/record/fault-advice.js';
 import { PLACEHOLDER } from '../../src/core/record/placeholder.js';
 import { FUZZ_SUITE, fuzzSeed, testSize } from '../support/fuzz-mode.js';
-import { ALTERATIONS, AlteredTable, type Columns, MEANT_FILTERS } from '../support/random/altered-table.js';
+import {
+  ALTERATIONS,
+  type AlteredEvent,
+  AlteredTable,
+  type Columns,
+  MEANT_FILTERS,
+} from '../support/random/altered-table.js';
 import { Seeded } from '../support/random/seeded.js';
 import { PREFIX } from '../support/rewrite/record-rewriting.js';
 import { recordOf, type TestRecord, type TestView, viewOutput, viewOutputs } from '../support/rewrite/view-outputs.js';
@@ -30,8 +36,21 @@ interface Encoding {
   decode(bytes: Buffer): { op: string };
 }
 
+/** JavaScript prints the two counts for infinity with the same digits as a double. */
+const asJson = (value: object): string =>
+  JSON.stringify(value, (_, one) => (typeof one === 'bigint' ? Number(one) : one));
+
+const EXACT_LONG = avro.types.LongType.__with({
+  fromBuffer: (bytes: Buffer) => bytes.readBigInt64LE(),
+  toBuffer: (value: bigint) => Buffer.from(BigInt64Array.of(value).buffer),
+  fromJSON: BigInt,
+  toJSON: Number,
+  isValid: (value: unknown) => typeof value === 'bigint',
+  compare: (a: bigint, b: bigint) => Number(a - b),
+});
+
 const ENCODINGS: Record<string, (columns: Columns) => Encoding> = {
-  JSON: () => ({ encode: (value) => Buffer.from(JSON.stringify(value)), decode: (bytes) => JSON.parse(String(bytes)) }),
+  JSON: () => ({ encode: (value) => Buffer.from(asJson(value)), decode: (bytes) => JSON.parse(String(bytes)) }),
   Avro(columns) {
     const struct = (name: string, types: object) => ({
       type: 'record',
@@ -41,7 +60,7 @@ const ENCODINGS: Record<string, (columns: Columns) => Encoding> = {
     const source = struct('Source', { connector: 'string', table: 'string' });
     const { fields, ...envelope } = struct('Envelope', { before: struct('Row', columns), after: 'Row', source });
     const schema = JSON.stringify({ ...envelope, fields: [...fields, { name: 'op', type: 'string' }] });
-    const type = avro.Type.forSchema(JSON.parse(schema));
+    const type = avro.Type.forSchema(JSON.parse(schema), { registry: { long: EXACT_LONG } });
     return {
       source: { kind: 'avro', schema },
       encode: (value) => Buffer.concat([PREFIX, type.toBuffer(value)]),
@@ -49,7 +68,7 @@ const ENCODINGS: Record<string, (columns: Columns) => Encoding> = {
     };
   },
   Protobuf(columns) {
-    const names = { int: 'int32', string: 'string', boolean: 'bool' };
+    const names = { int: 'int32', long: 'int64', string: 'string', boolean: 'bool' };
     const fields = Object.entries(columns).map(([name, type], at) => `optional ${names[type]} ${name} = ${at + 1};`);
     const text = `syntax = "proto3";
       message Envelope { Row before = 1; Row after = 2; Source source = 3; string op = 4; }
@@ -58,7 +77,10 @@ const ENCODINGS: Record<string, (columns: Columns) => Encoding> = {
     const type = protobuf.parse(text).root.lookupType('Envelope');
     return {
       source: { kind: 'proto_text', text, messageType: 'Envelope' },
-      encode: (value) => Buffer.concat([PREFIX, Buffer.of(0), type.encode(value).finish()]),
+      encode(value) {
+        const texts = JSON.stringify(value, (_, one) => (typeof one === 'bigint' ? String(one) : one));
+        return Buffer.concat([PREFIX, Buffer.of(0), type.encode(type.fromObject(JSON.parse(texts))).finish()]);
+      },
       decode: (bytes) => type.decode(bytes.subarray(PREFIX.length + 1)) as unknown as { op: string },
     };
   },
@@ -92,7 +114,7 @@ describe.each(Object.entries(ENCODINGS))('a table in %s whose columns change', F
         const { results } = runner.run(recordOf(runner.encode(value)));
         for (const [at, reader] of readers.entries()) {
           const [{ filter, as_table, ids }, result] = [reader, results[at]!];
-          const place = `${as_table} ${filter.where} at ${JSON.stringify(value)}`;
+          const place = `${as_table} ${filter.where} at ${asJson(value)}`;
           if (typeof result !== 'string') {
             const isDelete = result.value === null || runner.decode(result.value).op === 'd';
             expect(!isDelete, place).toBe(meant !== undefined && filter.query(meant));
@@ -114,6 +136,58 @@ describe.each(Object.entries(ENCODINGS))('a table in %s whose columns change', F
       }
     }
     expect(said).toEqual(new Set([CHANGED, 'stop: unavailable_value']));
+  });
+});
+
+describe('a table whose producer leaves things out', FUZZ_SUITE, () => {
+  type Change = AlteredEvent['value'];
+  const withoutNulls = (row: object | null): object | null =>
+    row && Object.fromEntries(Object.entries(row).filter(([, value]) => value !== null));
+  const document = (idName: string, headers = {}, mark: object = { __deleted: false }) => ({
+    forms: ['upsert'] as const,
+    row: 'payload',
+    hasColumns: false,
+    write({ after }: Change): TestRecord {
+      const { id, ...fields } = (withoutNulls(after) ?? {}) as { id?: number };
+      const value = after === null ? { __deleted: true } : { [idName]: id, ...fields, ...mark };
+      return recordOf(Buffer.from(asJson(value)), { headers });
+    },
+  });
+  const FEEDS = {
+    "MongoDB's documents": document('_id'),
+    "MongoDB's documents with `id`": document('id'),
+    "MongoDB's documents with its header": document('id', { '__debezium.context.connectorName': 'mongodb' }, {}),
+    'events without NULLs': {
+      forms: FORMS,
+      row: 'after',
+      hasColumns: true,
+      write: ({ before, after, ...rest }: Change) =>
+        recordOf(Buffer.from(asJson({ ...rest, before: withoutNulls(before), after: withoutNulls(after) }))),
+    },
+  };
+
+  it.each(Object.entries(FEEDS))('equals its query for %s', (_, { forms, row, hasColumns, write }) => {
+    const views = forms.flatMap((as_table) => MEANT_FILTERS.map((filter) => ({ filter, as_table })));
+    const run = viewOutputs(
+      views.map(({ filter, as_table }) => ({ where: filter.where.replaceAll('after.', `${row}.`), as_table })),
+    );
+    const table = new AlteredTable(new Seeded(fuzzSeed(2)));
+    const copies = views.map(() => new Set<number>());
+    for (let step = 0; step < 200 * Math.sqrt(HISTORIES); step++) {
+      const { id, value } = table.change();
+      for (const [at, result] of run(write(value)).results.entries()) {
+        const [{ filter, as_table }, ids] = [views[at]!, copies[at]!];
+        const place = `${as_table} ${filter.where} at ${asJson(value)}`;
+        if (typeof result !== 'string')
+          ids[result.value === null || JSON.parse(String(result.value)).op === 'd' ? 'delete' : 'add'](id);
+        // An insert without a column can't be told from one after a rename.
+        else expect(hasColumns ? ['rejected', CHANGED] : ['rejected'], place).toContain(result);
+        expect(
+          [...ids].toSorted((a, b) => a - b),
+          place,
+        ).toEqual(table.idsOf(filter));
+      }
+    }
   });
 });
 
@@ -196,6 +270,40 @@ describe('a row that lacks a tested column', () => {
   });
 });
 
+describe('a record without the tested column', () => {
+  const MAXWELL = { database: 'shop', table: 'orders', ts: 1 };
+
+  it.each<[string, object]>([
+    ['payload', { __deleted: true }],
+    ['payload', { area: 'eu', __deleted: 'true' }],
+    ['payload', { area: 'eu', __op: 'd' }],
+    ['payload.payload', { schema: { type: 'struct' }, payload: { __deleted: true } }],
+    ['data', { ...MAXWELL, type: 'delete', data: { area: 'eu' } }],
+    ['data[0]', { ...MAXWELL, isDdl: false, type: 'DELETE', data: [{ area: 'eu' }] }],
+    ['data', { ...MAXWELL, type: 'update', data: { id: 1 }, old: { region: 'eu' } }],
+  ])('is a tombstone if it is a delete, or its old row has the column: %s in %j', (row, value) => {
+    expect(upsert(`${row}.region == "eu"`)(recordOf(value))).toEqual(TOMBSTONE);
+    const withTime = recordOf(value, { timeMicros: 1 });
+    expect(upsert(`${row}.region == "eu"`, { table: { sinceMicros: 2, isPrivate: true } })(withTime)).toEqual(
+      TOMBSTONE,
+    );
+  });
+
+  it.each<[object, TestRecord['headers']]>([
+    [{ id: 1, area: 'eu', __deleted: 'false' }, {}],
+    [{ id: 1, area: 'eu', __deleted: 'false', type: 'delete' }, {}],
+    [{ id: 1, area: 'eu', __deleted: false }, { '__debezium.context.connectorName': 'mysql' }],
+  ])('is no tombstone if it may be a renamed row: %j', (value, headers) => {
+    expect(upsert('region == "eu"')(recordOf(value, { headers }))).toBe(CHANGED);
+  });
+
+  it('is reported if the filter asks for the NULL that was left out', () => {
+    const update = event({ region: 'eu' }, { id: 1 });
+    expect(debezium('after.region == "eu" || after.region == null')(update)).toBe(CHANGED);
+    expect(debezium('after.region != null')(update)).toEqual(event({ region: 'eu' }, null));
+  });
+});
+
 describe('a flattened row that lacks a tested column, and has only its schema as a sign', () => {
   const record = (namespace: string, name: string, field: string) => ({
     type: 'record',
@@ -240,7 +348,7 @@ it.each([
   ['double(after.c) > 5', '12.50', '1e999', '$12.50'],
   ['bigEndian(base64.decode(after.c)) > 500', 'BOI=', 'n/a!', '12.50'],
   ['timestamp(after.c) > timestamp(0)', '2026-01-01T00:00:00Z', '2026-02-30T00:00:00Z', '2026-01-01 00:00:00'],
-  ['timestamp(after.c) > timestamp(0)', '2026-01-01T00:00:00Z', 'infinity', '1767225600'],
+  ['timestamp(after.c) > timestamp(0)', '2026-01-01T00:00:00Z', 'unknown', '1767225600'],
   ['duration(after.c) > duration("1m")', '1h', 'never', 'PT1H'],
   ['bool(after.c)', 'true', 'maybe', 'Y'],
   ['bool(after.c)', 'true', '', 'T'],
@@ -250,7 +358,7 @@ it.each([
   ['double(after.c.replace(",", ".")) > 5', '12,50', '1,2,3', 'BOI='],
   ['timestamp(after.c) > timestamp(0)', '2026-01-01T00:00:00Z', '0000-00-00 00:00:00', '2026-01-01T00:00Z'],
   ['timestamp(after.c) > timestamp(0)', '2026-01-01T00:00:00Z', 'never', 'Thu, 01 Jan 2026 00:00:00 GMT'],
-  ['timestamp(after.c) > timestamp(0)', 1_767_225_600, 9223372036825200000, 1_767_225_600_000],
+  ['timestamp(after.c) > timestamp(0)', 1_767_225_600, -9223372036832400000, 1_767_225_600_000],
   ['duration(after.c) > duration("1m")', '1h', '9999999h', '2 hours'],
   ['after.c.substring(0, 3) == "abc"', 'abcd', 'a', 5],
   ['timestamp(after.c) > timestamp("2025-01-01T00:00:00Z")', '2026-01-01T00:00:00Z', '', true],

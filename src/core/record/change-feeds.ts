@@ -55,6 +55,8 @@ export interface ChangeFeed {
   readonly metadata: Steps;
   /** True if its JSON may leave out a column that is NULL. */
   readonly absentMeansNull: boolean;
+  /** True if no setting makes it write records with keys. */
+  readonly lacksKeys?: boolean;
   readonly evidence: Evidence;
 }
 
@@ -182,6 +184,7 @@ export const CHANGE_FEEDS: readonly ChangeFeed[] = [
     oldRow: 'old',
     oldRows: { extent: 'changed' },
     hasRowLists: true,
+    lacksKeys: true,
     updateMark: { path: ['type'], values: ['UPDATE'] },
     deleteMarks: [{ path: ['type'], values: ['DELETE'] }],
     deleteHasRow: true,

@@ -3,7 +3,8 @@
  * show its value. A document may lack any field, but a row has all columns of its table, also those that are NULL.
  *
  * A column may be absent if the filter asks for it with `has()`, or if the row has a *twin* of it. Twins are the columns
- * in which two branches of an `||` differ, as in `region == "eu" || area == "eu"`.
+ * in which two branches of an `||` differ, as in `region == "eu" || area == "eu"`. It may also be absent if the
+ * event's other row has it: both rows have one schema, so the producer has only left out a NULL.
  */
 import { type Path, pathKey } from '../../core/record/path.js';
 import { COLUMN_CHANGED, FAULT, OLD_ROW_UNSURE, outcome, REJECTED } from '../../core/record/verdict.js';
@@ -16,6 +17,7 @@ import { type ExpressionLeaf, forEachTerm, operandsOf, type Term } from '../term
 import {
   absenceTest,
   finiteTimeTest,
+  inOtherRow,
   maybeUnchangedTest,
   objectTest,
   oddTextTest,
@@ -80,6 +82,8 @@ export function conditionsOf(root: Predicate, ofEvents: boolean): { logic: Logic
     const doubts = tested.map((path) => doubtOf('placeholder', UNAVAILABLE, path, () => placeholderTest(path)));
     for (const column of columns) {
       const names = [column, ...twinsOf(column)];
+      // An absent column matches nothing, so a condition that asks for NULL would silently miss the row.
+      if (!mayAskForNull(leaf, isNegated)) names.push(...names.flatMap(inOtherRow));
       // In `has(a) ? a == 1 : b == 1`, either may be absent.
       if (!optional.has(pathKey(column)) && asked.length === 0)
         doubts.push(doubtOf('absent', CHANGED, column, () => absenceTest(names), names));
@@ -135,6 +139,16 @@ function columnOf(path: readonly (Path[number] | null)[], ofEvents: boolean): Pa
   const name = path[row.length];
   const isInRow = !ofEvents || row.at(-1) === 'before' || row.at(-1) === 'after';
   return typeof name === 'string' && isInRow ? [[...row, name]] : [];
+}
+
+/** True for a condition such as `note == null`. */
+function mayAskForNull(leaf: Leaf, isNegated: boolean): boolean {
+  if (leaf.node === 'compare')
+    return leaf.literals.some(({ kind }) => kind === 'null') && (leaf.op === 'ne') === isNegated;
+  let hasNull = false;
+  if (leaf.node === 'expression')
+    forEachTerm(leaf.term, (term) => (hasNull ||= term.term === 'constant' && term.value === null));
+  return hasNull;
 }
 
 /** Returns the columns for which `has()` or `in` asks. */

@@ -84,7 +84,11 @@ function isBelow(input: Input, path: Path): input is Input & { from: 'payload' }
   return input.from === 'payload' && path.every((step, at) => input.path[at] === step);
 }
 
-function mapLeaves(node: Predicate, map: (leaf: Leaf, isNegated: boolean) => Predicate, isNegated = false): Predicate {
+export function mapLeaves(
+  node: Predicate,
+  map: (leaf: Leaf, isNegated: boolean) => Predicate,
+  isNegated = false,
+): Predicate {
   if (node.node === 'not') return { ...node, child: mapLeaves(node.child, map, !isNegated) };
   if (node.node !== 'all' && node.node !== 'any') return map(node, isNegated);
   return { ...node, children: node.children.map((child) => mapLeaves(child, map, isNegated)) };

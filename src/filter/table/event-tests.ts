@@ -7,12 +7,14 @@ import {
   CONNECTOR_PATH,
   CONNECTORS,
   FLATTENED,
+  type Mark,
 } from '../../core/record/change-feeds.js';
 import { type Path, pathKey } from '../../core/record/path.js';
 import { PLACEHOLDER, PLACEHOLDER_FORMS } from '../../core/record/placeholder.js';
 import { MATCH, NO_MATCH } from '../../core/record/truth.js';
-import type { CompareLeaf, Literal, Predicate, Undecided, ValueSource } from '../ir.js';
+import type { CompareLeaf, Literal, Predicate, Scalar, Undecided, ValueSource } from '../ir.js';
 import { readsBelow } from '../term-reads.js';
+import { INFINITY, MINUS_INFINITY } from './infinite-times.js';
 
 /** A `message` is from `pg_logical_emit_message`, and changes no row. The most frequent kinds come first. */
 export const EVENT_KINDS = ['update', 'create', 'delete', 'truncate', 'withoutOldRow', 'message'] as const;
@@ -67,6 +69,8 @@ export function placeholderTest(path: Path): Predicate {
   return anyOf(isAmong(path, PLACEHOLDER_FORMS), first, inMap, allOf(beginsAlike, hasBytes));
 }
 
+const DOCUMENT_CONNECTORS = [...CONNECTORS].flatMap(([name, { hasDocuments }]) => (hasDocuments ? name : []));
+
 const FEED_ROWS = [[], ['payload']].flatMap((event) => CHANGE_FEEDS.flatMap((feed) => rowsOf(feed, event)));
 
 /** Returns the row in which a path would name a column: that of a feed, or else the flattened one. */
@@ -81,6 +85,30 @@ function rowsOf({ row, oldRow, oldRows, hasRowLists }: ChangeFeed, event: Path):
   return names.map((name) => [...event, name, ...(hasRowLists ? [0] : [])]);
 }
 
+/** Returns where the same event has this column in its other row, such as `before.region` for `after.region`. */
+export function inOtherRow(column: Path): Path[] {
+  const event = column[0] === 'payload' ? ['payload'] : [];
+  const name = column[event.length];
+  return CHANGE_FEEDS.flatMap((feed) => {
+    const isInRow = rowsOf(feed, event).some((row) => pathKey(row) === pathKey(column.slice(0, -1)));
+    return isInRow ? [column.with(event.length, name === feed.row ? feed.oldRow! : feed.row!)] : [];
+  });
+}
+
+/** Matches a delete of a feed that writes it in the place of a row, such as `{"__deleted": true}`. */
+export function deleteTest(event: Path): Predicate {
+  const hasMark = ({ path, values }: Mark): Predicate => isAmong([...event, ...path], values);
+  const feeds = CHANGE_FEEDS.filter(({ deleteHasRow }) => deleteHasRow);
+  return anyOf(
+    ...feeds.map((feed) => allOf(anyOf(...feed.deleteMarks.map(hasMark)), anyOf(...signTests(feed, event)))),
+  );
+}
+
+function signTests({ signs }: ChangeFeed, event: Path): Predicate[] {
+  const has = (path: Path): Predicate => isPresent({ from: 'payload', path: [...event, ...path] });
+  return signs.map((paths) => allOf(...paths.map(has)));
+}
+
 /**
  * Matches if the record shows that a database's row is there. A document, as of MongoDB or an outbox, is none. With
  * `withNulls`, the row must also have its columns that are NULL. With `hasRowSchema`, a flattened row needs no other sign.
@@ -88,18 +116,24 @@ function rowsOf({ row, oldRow, oldRows, hasRowLists }: ChangeFeed, event: Path):
 export function databaseRowTest(row: Path, withNulls: boolean, hasRowSchema = false): Predicate {
   const event = row[0] === 'payload' ? ['payload'] : [];
   const has = (path: Path): Predicate => isPresent({ from: 'payload', path: [...event, ...path] });
-  const signsOf = ({ signs }: ChangeFeed): Predicate[] => signs.map((paths) => allOf(...paths.map(has)));
   if (row.length > event.length) {
     const feeds = CHANGE_FEEDS.filter((feed) => rowsOf(feed, event).some((one) => pathKey(one) === pathKey(row)));
     return allOf(
       objectTest(row),
-      anyOf(...feeds.flatMap((feed) => (withNulls && feed.absentMeansNull ? [] : signsOf(feed)))),
+      anyOf(...feeds.flatMap((feed) => (withNulls && feed.absentMeansNull ? [] : signTests(feed, event)))),
     );
   }
-  const signs = [...signsOf(FLATTENED), isPresent({ from: 'header', key: CONNECTOR_HEADER })];
+  const connector = { from: 'header', key: CONNECTOR_HEADER } as const;
+  const signs = [...signTests(FLATTENED, event), isPresent(connector)];
   if (event.length > 0) signs.push(isAmong(['schema', 'type'], ['struct']));
   // MongoDB's documents have `_id`, and the outbox router adds the header `id`.
   const others = [has(['_id']), isPresent({ from: 'header', key: 'id' }), has(CONNECTOR_PATH)];
+  // Older releases of MongoDB's transform write `id` instead. Only that transform writes `__deleted` as a boolean.
+  const hasBooleanMark = isAmong([...event, '__deleted'], [true, false]);
+  others.push(
+    { ...isAmong([], DOCUMENT_CONNECTORS), source: connector },
+    allOf(has(['id']), hasBooleanMark, { node: 'not', child: isPresent(connector) }),
+  );
   return allOf(objectTest(row), ...(hasRowSchema ? [] : [anyOf(...signs)]), { node: 'not', child: anyOf(...others) });
 }
 
@@ -116,12 +150,10 @@ export function absenceTest(paths: readonly Path[]): Predicate {
 /** Connect's JSON has these texts in a column of numbers. */
 const NOT_FINITE = ['NaN', 'Infinity', '-Infinity'];
 
-/** What Debezium writes for PostgreSQL's `infinity` and `-infinity` in a column of times, in any unit. */
-const ENDLESS = [9223372036825200000n, -9223372036832400000n];
-
+/** Matches unless a column of times has PostgreSQL's `infinity` or `-infinity`. */
 export function finiteTimeTest(path: Path): Predicate {
-  const literals = ENDLESS.map((value) => ({ kind: 'integer' as const, value }));
-  return { node: 'not', child: { ...isAmong(path, []), literals } };
+  const values = [INFINITY, MINUS_INFINITY].flatMap((one) => [...one.texts, ...one.counts, one.millis, ...one.days]);
+  return { node: 'not', child: isAmong(path, values) };
 }
 
 export function retypedTest(path: Path, kinds: readonly Literal['kind'][]): Predicate {
@@ -189,7 +221,10 @@ function isNoText(path: Path, undecided: Partial<Undecided>): Predicate {
   return { ...isAmong(path, ['']), op: 'lt', undecided: { ...NEVER, ...undecided } };
 }
 
-function isAmong(path: Path, texts: readonly string[]): CompareLeaf {
-  const literals = texts.map((value) => ({ kind: 'string' as const, value }));
+function isAmong(path: Path, values: readonly (string | boolean | bigint)[]): CompareLeaf {
+  const literals = values.map((value): Scalar => {
+    if (typeof value === 'string') return { kind: 'string', value };
+    return typeof value === 'boolean' ? { kind: 'boolean', value } : { kind: 'integer', value };
+  });
   return { node: 'compare', source: { from: 'payload', path }, op: 'in', literals, numbers: 'exact', undecided: NEVER };
 }

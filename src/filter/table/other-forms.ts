@@ -39,10 +39,10 @@ export function otherFormTests(name: string, path: Path): Predicate[] {
   if (forms === undefined) return [];
   // Debezium writes a decimal without a fixed scale as an object.
   const tests = [objectTest(path), textTest(path, forms.others, forms.own)];
+  if (name !== 'timestamp') return tests;
   // A count that is no time in seconds has another unit.
-  if (name === 'timestamp')
-    tests.push({ node: 'all', children: [retypedTest(path, ['string']), finiteTimeTest(path)] });
-  return tests;
+  tests.push(retypedTest(path, ['string']));
+  return [{ node: 'all', children: [{ node: 'any', children: tests }, finiteTimeTest(path)] }];
 }
 
 /** The same for a column that is edited first, as in `double(price.trim())`. Its own form is unknown, but is no base64. */

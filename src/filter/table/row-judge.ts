@@ -51,7 +51,7 @@ export function sharedIn(made: Map<string, unknown>): PartMaker['shared'] {
 export const YES = outcome(SELECTED, NO_REASON);
 export const NO = outcome(REJECTED, NO_REASON);
 const MISMATCH = outcome(REJECTED, TYPE_MISMATCH);
-const OLDER = outcome(REJECTED, OLDER_ROW);
+export const OLDER = outcome(REJECTED, OLDER_ROW);
 
 /** The listener links a program anew whenever a view joins it. */
 const derivedOf = onceForEach((filter: LoweredFilter) => {

@@ -24,10 +24,21 @@ import {
   verdictOf,
 } from '../../core/record/verdict.js';
 import type { LoweredFilter } from '../ir.js';
-import { textOf, UNAVAILABLE } from './columns.js';
+import { CHANGED, textOf, UNAVAILABLE } from './columns.js';
 import { eventPathsOf, onOldRow, onTable, scopeOf } from './conditions.js';
-import { EVENT_KINDS, type EventKind, kindTest, sparseOldRowTest } from './event-tests.js';
-import { doubtsNameOf, isBefore, isDecided, NO, type PartMaker, RowJudge, validating, YES } from './row-judge.js';
+import { deleteTest, EVENT_KINDS, type EventKind, kindTest, sparseOldRowTest } from './event-tests.js';
+import { withInfiniteTimes } from './infinite-times.js';
+import {
+  doubtsNameOf,
+  isBefore,
+  isDecided,
+  NO,
+  OLDER,
+  type PartMaker,
+  RowJudge,
+  validating,
+  YES,
+} from './row-judge.js';
 
 /** Both functions take the marks of the current record. */
 export interface TableJudge {
@@ -59,13 +70,19 @@ const derivedOf = onceForEach((filter: LoweredFilter) => {
 });
 
 export function tableJudge(filter: LoweredFilter, maker: PartMaker): TableJudge {
-  return (filter.asTable === 'upsert' ? upsertJudge : debeziumJudge)(filter, maker);
+  return (filter.asTable === 'upsert' ? upsertJudge : debeziumJudge)(filter, {
+    ...maker,
+    trigger: (one) => maker.trigger(withInfiniteTimes(one)),
+    part: (one) => maker.part(withInfiniteTimes(one)),
+  });
 }
 
 function upsertJudge(filter: LoweredFilter, maker: PartMaker): TableJudge {
   const scope = maker.trigger(derivedOf(filter).scope);
   const whole = maker.part(derivedOf(filter).whole);
   const row = new RowJudge(filter, maker);
+  const [event] = derivedOf(filter).events;
+  const isDelete = maker.shared(`delete ${event!.join()}`, () => maker.part(validating(filter, deleteTest(event!))));
   const judge = (marks: number): Outcome => {
     if (!hasKey(marks)) return outcome(REJECTED, KEYLESS);
     const ofScope = scope();
@@ -74,6 +91,8 @@ function upsertJudge(filter: LoweredFilter, maker: PartMaker): TableJudge {
     // A header may have decided before anything read the payload.
     if (isDecided(plain) && verdictOf(row.suspect()) === FAULT) return row.suspect();
     const ofRow = row.judge(plain);
+    // A deleted row is in no table, whichever columns its record has.
+    if ((ofRow === CHANGED || ofRow === OLDER) && isDelete() === YES) return AS_TOMBSTONE;
     return isDecided(ofRow) && ofRow !== YES ? AS_TOMBSTONE : ofRow;
   };
   return {

@@ -14,6 +14,7 @@ import type { Evaluator } from '../../filter/oracle/evaluate.js';
 import type { EvaluatedRecord, RecordValues } from '../../filter/oracle/record-values.js';
 import { eventPathsOf, type Input, inputsOf, onOldRow, onTable, scopeOf } from '../../filter/table/conditions.js';
 import { EVENT_KINDS, type EventKind, kindTest } from '../../filter/table/event-tests.js';
+import { withInfiniteTimes } from '../../filter/table/infinite-times.js';
 import { atomText } from '../../filter/term-values.js';
 import { isContainer, readableJson, shownAs, type TermValue } from '../../filter/typed-values.js';
 import type { Rejection, RejectionQuestion } from '../../wire/rejection.js';
@@ -42,7 +43,8 @@ export function rejectionOf(judged: JudgedRecord, { asTable, mayQuote }: Rejecti
   // With `upsert`, only a condition on the key rejects a record. Any other makes a tombstone of it.
   if (asTable === 'upsert') written.sort((a, b) => scopeOf(b).length - scopeOf(a).length);
   const tested = written.map((condition) => asTested(condition, kind, filter.root));
-  const evaluator = judged.evaluatorOf({ node: 'all', children: tested });
+  const root: Predicate = { node: 'all', children: tested };
+  const evaluator = judged.evaluatorOf(asTable === undefined ? root : withInfiniteTimes({ ...filter, root }).root);
   const at = explain(evaluator, record, limits).root.children!.findIndex(({ truth = MATCH }) => truth !== MATCH);
   if (at < 0) return { isRemoval };
   const fields = fieldsOf(tested[at]!, evaluator.read(record, limits)!, mayQuote);

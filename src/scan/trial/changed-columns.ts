@@ -8,8 +8,8 @@ import type { AvroType } from '../../codec/avro/schema.js';
 import type { WriterSchema } from '../../codec/codecs.js';
 import { decodeJson } from '../../codec/json/decode.js';
 import type { SchemaFinder } from '../../codec/schema-source.js';
-import { childOf, type Value } from '../../codec/value.js';
-import { CONNECTOR_HEADER } from '../../core/record/change-feeds.js';
+import { childOf, plainOf, type Value } from '../../codec/value.js';
+import { CONNECTOR_HEADER, feedOf } from '../../core/record/change-feeds.js';
 import { faultAdvice } from '../../core/record/fault-advice.js';
 import type { Path } from '../../core/record/path.js';
 import { MATCH, NO_MATCH } from '../../core/record/truth.js';
@@ -20,6 +20,7 @@ import { leafJudge } from '../../filter/oracle/evaluate-leaf.js';
 import type { EvaluatedRecord } from '../../filter/oracle/record-values.js';
 import { CHANGED, type Condition, conditionsOf, UNSURE } from '../../filter/table/columns.js';
 import { eventPathsOf } from '../../filter/table/conditions.js';
+import { INFINITY } from '../../filter/table/infinite-times.js';
 import type { RegexEngine } from '../../filter/text/regex.js';
 import type { Finding } from '../../wire/filter-request.js';
 import { mistake, note } from '../../wire/findings.js';
@@ -43,6 +44,8 @@ export interface ColumnSample {
   readonly tables: Map<unknown, TableSample>;
   /** The tested columns whose default may meet a condition. */
   readonly defaults: Set<string>;
+  /** The columns that have a date's `infinity`, and that the filter orders as plain numbers. */
+  readonly infiniteDates: Set<string>;
 }
 
 /** A record with the table's verdict on it, as if the view were private and older than the record. */
@@ -69,9 +72,14 @@ export function columnNoter(
   const event = eventPathsOf(root)[0]!;
   const tested = conditions.flatMap(({ columns }) => columns);
   const askedAbsent = conditions.flatMap(({ test, asked }) => (test.node === 'not' ? asked : []));
-  return ({ tables, defaults }, { record, datum, judged, inDoubt, unguarded }) => {
+  const ordered = conditions.flatMap(orderedColumns);
+  return ({ tables, defaults, infiniteDates }, { record, datum, judged, inDoubt, unguarded }) => {
     if (datum?.decoded.ok !== true) return;
     const { value } = datum.decoded;
+    for (const column of ordered) {
+      const stored = plainOf(valueAt(value, column) ?? null);
+      if (INFINITY.days.some((days) => days < 0n && days === stored)) infiniteDates.add(nameOf(column));
+    }
     const name = String(valueAt(value, [...event, 'source', 'table']));
     if (!tables.has(name) && tables.size >= NOTED_MAX) return;
     const table = tables.get(name) ?? tables.set(name, {}).get(name)!;
@@ -84,7 +92,10 @@ export function columnNoter(
     const isKnown = (column: Path): boolean =>
       valueAt(value, column) !== undefined || datum.writer?.describe?.(column).kind === 'value';
     const lacking = askedAbsent.filter((column) => !isKnown(column) && valueAt(value, column.slice(0, -1)));
-    for (const column of unguarded) mark(isKnown(column) ? 'unmarked' : 'document', [column]);
+    // Beside its row, a feed's event has members such as Canal's `type`, which are no columns.
+    const hasOwnMembers = feedOf((path) => valueAt(value, [...event, ...path]) !== undefined)?.row !== undefined;
+    for (const column of unguarded)
+      if (!hasOwnMembers || column.length > event.length + 1) mark(isKnown(column) ? 'unmarked' : 'document', [column]);
     if (judged === CHANGED || judged === UNSURE) return mark(judged === CHANGED ? 'changed' : 'unsure', inDoubt);
     if (lacking.length > 0 && verdictOf(judged) === SELECTED) return mark('passed', lacking);
     if (inDoubt.length + lacking.length > 0 || ![...tested, ...askedAbsent].some(isKnown)) return;
@@ -98,8 +109,14 @@ export function columnNoter(
   };
 }
 
-export function columnFindings({ tables, defaults }: ColumnSample, isPrivate: boolean): Finding[] {
-  const findings: Finding[] = [];
+/** Returns the column of a condition such as `due > 20454`. */
+function orderedColumns({ test, columns }: Condition): readonly Path[] {
+  const leaf = test.node === 'not' ? test.child : test;
+  return leaf.node === 'compare' && ['lt', 'lte', 'gt', 'gte'].includes(leaf.op) ? columns : [];
+}
+
+export function columnFindings({ tables, defaults, infiniteDates }: ColumnSample, isPrivate: boolean): Finding[] {
+  const findings = [...infiniteDates].map(infiniteDateNote);
   const hasWhole = [...tables.values()].some(({ whole }) => whole);
   for (const { changed, passed, unsure, whole, snapshot, unmarked, document } of tables.values()) {
     const usual = [...(unmarked?.columns ?? [])].filter((column) => document?.columns.has(column) !== true);
@@ -130,6 +147,15 @@ export function columnFindings({ tables, defaults }: ColumnSample, isPrivate: bo
     }
   }
   return [...new Map(findings.map((one) => [one.hint, one])).values()];
+}
+
+/** It is only a note, because a column of integers may have the same number. */
+function infiniteDateNote(column: string): Finding {
+  const hint =
+    `A row has a negative number in \`${column}\` that Debezium writes for PostgreSQL's date \`infinity\`. A ` +
+    'comparison with a number puts that row before every date. If the column is a date, compare it as a time: ' +
+    `multiply it by 86400 inside timestamp(), as in timestamp(after.due * 86400) > timestamp("2027-01-01T00:00:00Z").`;
+  return note('infinite_date', hint);
 }
 
 function unmarkedNote(columns: string): Finding {

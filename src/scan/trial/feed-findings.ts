@@ -192,7 +192,19 @@ function upsertFindings(feed: FeedSample, { mayMatchDelete }: FeedView): Finding
       findingAt(feed.hasMatchingDelete && feed.tombstones === 0 ? 'mistake' : 'note', 'deletes_kept', hint),
     );
   }
-  if (keyless > truncates)
-    findings.push(note('keys_missing', `\`upsert\` leaves out records without a key, such as ${keyless} recent ones.`));
+  if (keyless > truncates) findings.push(missingKeysFinding(feed));
   return findings;
+}
+
+/** Other producers may write keys later, or for other records than the sampled ones, so their view may be right. */
+function missingKeysFinding({ keyless, hasKeys, kind }: FeedSample): Finding {
+  const fact = `\`upsert\` leaves out records without a key, such as ${keyless} recent ones.`;
+  if (hasKeys) return note('keys_missing', fact);
+  if (!kind?.lacksKeys)
+    return note(
+      'keys_missing',
+      `${fact} No sampled record has a key, so the view stays empty until the producer writes keys.`,
+    );
+  const remedy = 'Copy each row to another topic with its primary key as the key, and make the view of that topic.';
+  return mistake('keys_missing', `${fact} ${kind.name} never writes a key, so the view would stay empty. ${remedy}`);
 }

@@ -46,6 +46,8 @@ export interface FeedSample {
   hasMatchingDelete?: boolean;
   tombstones: number;
   keyless: number;
+  /** True if any record has a key. */
+  hasKeys?: boolean;
   truncates: number;
   /** True if Debezium has left out a large column of a new row. */
   hasPlaceholder?: boolean;

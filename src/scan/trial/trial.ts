@@ -157,7 +157,8 @@ class TrialProgram extends ExplainingProgram {
       unguarded: this.table!.unguardedColumns?.() ?? [],
     });
     if (record.payload === null) found.feed.tombstones += 1;
-    if (!record.key) found.feed.keyless += 1;
+    if (record.key) found.feed.hasKeys = true;
+    else found.feed.keyless += 1;
     noteHashed(found.traps, before, tree.encrypted ?? {});
     const reading = this.hints.isCleared ? undefined : evaluator.read(withAllHeaders(record), limits);
     if (reading !== undefined) this.hints.add(reading);
@@ -337,7 +338,7 @@ function nothingFound(paths: readonly RecordPath[], { latest, ofKeys }: TrialTas
     versions: { ...noVersions(), isCut: [latest, ofKeys].some(({ earlier }) => earlier?.isCut) },
     events: new Set(),
     feed: emptyFeedSample(),
-    columns: { tables: new Map(), defaults: new Set() },
+    columns: { tables: new Map(), defaults: new Set(), infiniteDates: new Set() },
     knowsPayload: false,
     privateNotes: [],
     traps: new Map(),

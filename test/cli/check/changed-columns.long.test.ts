@@ -5,7 +5,7 @@ import { newCatalog } from '../../support/catalog/catalog.js';
 import { serviceWith, stopServices } from '../../support/http-service.js';
 import { LogBroker } from '../../support/kafka/log-broker.js';
 
-const REASONS = ['column_changed', 'older_rows', 'old_row_unsure', 'unmarked_rows'];
+const REASONS = ['column_changed', 'older_rows', 'old_row_unsure', 'unmarked_rows', 'infinite_date'];
 const IN_EU = 'after.region == "eu"';
 
 const event = (after: object, more: object = {}, source: object = {}): object => ({
@@ -107,6 +107,28 @@ it('advises a condition on the table if the topic has others', async () => {
   write(event({ region: 'eu' }), event({ name: 'Ann' }, {}, { table: 'users' }));
   expect(await findingsOf(IN_EU)).toMatch(/^note column_changed .*source\.table/);
   expect(await findingsOf(`source.table == "orders" && ${IN_EU}`)).toBe('');
+});
+
+it('objects to rows without keys only if their feed never writes any', async () => {
+  const of = (where: string): Promise<string> => findingsOf(where, { as_table: 'upsert' });
+  const canal = JSON.stringify({ data: [{ region: 'eu' }], isDdl: false, table: 'orders', type: 'INSERT' });
+  const where = 'data[0].region == "eu" && payload.type != "DELETE"';
+  broker.log(topic, 0).append([canal]);
+  expect(await of(where)).toMatch(/^mistake keys_missing .*Canal never writes a key/);
+  broker.log(topic, 0).append([canal], { each: { key: '1' } });
+  expect(await of(where)).toBe('');
+  broker.add((topic = 'keyless'), { partitions: 1 });
+  broker.log(topic, 0).append([JSON.stringify(event({ region: 'eu' }))]);
+  expect(await of(IN_EU)).toBe('');
+});
+
+it("notes a date's infinity that the filter compares as a number, until it compares a time", async () => {
+  write(event({ due: 20_000 }));
+  expect(await findingsOf('after.due > 20819')).toBe('');
+  write(event({ due: -622191234 }));
+  const said = await findingsOf('after.due > 20819');
+  expect(said).toMatch(/^note infinite_date .*`due`/);
+  expect(await findingsOf(/as in (.*)\.$/.exec(said)![1]!)).toBe('');
 });
 
 it('objects to SQL Server only at an update that has two readings', async () => {

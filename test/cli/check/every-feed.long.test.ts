@@ -142,6 +142,14 @@ const withHidden = (view: TestView, { hint }: Finding): TestView => ({
   hide: [/list `([^`]*)` in `hide`/.exec(hint)![1]!],
 });
 
+it.each([
+  ['Canal', 'data[0].org == "acme" && payload.type != "DELETE"'],
+  ['AWS DMS', 'has(data.org) && data.org == "acme" && metadata.operation != "delete"'],
+])("takes no member of %s's events for a column", async (name, where) => {
+  const values = [FEEDS[name]!.change('insert', ACME)];
+  expect(await findingOf('unmarked_rows', values, { where, as_table: 'upsert' }, {})).toBeUndefined();
+});
+
 it('tries every feed of the table', () => {
   expect(Object.keys(FEEDS)).toEqual(CHANGE_FEEDS.map(({ name }) => name));
 });

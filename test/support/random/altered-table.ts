@@ -10,13 +10,15 @@ export interface MeantRow {
   readonly isActive: boolean;
   readonly level: string | null;
   readonly note: string;
+  /** A day since 1970, which may be infinite. The table has it as `date`, `timestamp` and `timestamptz`. */
+  readonly until: number | null;
 }
 
 /** `placeholders` makes the database leave an unchanged `note` out of both rows. */
 export const ALTERATIONS = ['rename', 'drop', 'add', 'retype', 'placeholders'] as const;
 export type Alteration = (typeof ALTERATIONS)[number];
 
-export type Columns = Readonly<Record<string, 'int' | 'string' | 'boolean'>>;
+export type Columns = Readonly<Record<string, 'int' | 'long' | 'string' | 'boolean'>>;
 
 export interface AlteredEvent {
   readonly id: number;
@@ -42,6 +44,30 @@ const ofAcme = (where: string, query: MeantFilter['query'], ...breaksAt: Alterat
   breaksAt,
 });
 
+const LIMIT_DAY = 20_819;
+const LIMIT = 'timestamp("2027-01-01T00:00:00Z")';
+
+/** The guide's tests of the three columns of times. */
+const TIMES = ['timestamp(after.due * 86400)', 'timestamp(after.made, "us")', 'timestamp(after.paid)'];
+
+const RELATIONS: Record<string, (day: number) => boolean> = {
+  [`< ${LIMIT}`]: (day) => day < LIMIT_DAY,
+  [`<= ${LIMIT}`]: (day) => day <= LIMIT_DAY,
+  [`> ${LIMIT}`]: (day) => day > LIMIT_DAY,
+  [`>= ${LIMIT}`]: (day) => day >= LIMIT_DAY,
+  [`== ${LIMIT}`]: (day) => day === LIMIT_DAY,
+  [`!= ${LIMIT}`]: (day) => day !== LIMIT_DAY,
+  [`in [${LIMIT}]`]: (day) => day === LIMIT_DAY,
+};
+
+/** As in SQL, NULL meets neither a comparison nor its negation. */
+const TIME_FILTERS = TIMES.flatMap((time) =>
+  Object.entries(RELATIONS).flatMap(([relation, holds]) => [
+    ofAcme(`${time} ${relation}`, (row) => isAcmes(row) && row.until !== null && holds(row.until)),
+    ofAcme(`!(${time} ${relation})`, (row) => isAcmes(row) && row.until !== null && !holds(row.until)),
+  ]),
+);
+
 /** Those that break at nothing cover both forms of their column, as the advice says, or test another. */
 export const MEANT_FILTERS: readonly MeantFilter[] = [
   ofAcme('after.region == "eu"', isInEurope, 'rename'),
@@ -54,6 +80,7 @@ export const MEANT_FILTERS: readonly MeantFilter[] = [
   ofAcme('after.active in [1, true]', isActive),
   ofAcme('!after.note.contains("secret")', (row) => isAcmes(row) && row.note !== 'secret', 'drop', 'placeholders'),
   ofAcme('has(after.level) && after.level == "gold"', (row) => isAcmes(row) && row.level === 'gold'),
+  ...TIME_FILTERS,
 ];
 
 export class AlteredTable {
@@ -69,6 +96,9 @@ export class AlteredTable {
     const { made } = this;
     return {
       id: 'int',
+      due: 'int',
+      made: 'long',
+      paid: 'string',
       org: 'string',
       [made.has('rename') ? 'area' : 'region']: 'string',
       active: made.has('retype') ? 'boolean' : 'int',
@@ -88,6 +118,7 @@ export class AlteredTable {
       isActive: random.chance(0.6),
       level: this.made.has('add') ? random.pick(['gold', 'tin', null]) : null,
       note: random.pick(['open', 'open', 'secret']),
+      until: random.pick([LIMIT_DAY - 1, LIMIT_DAY, LIMIT_DAY + 1, Infinity, Infinity, -Infinity, -Infinity, null]),
     };
     const old = this.rows.get(id);
     const name = random.pick(Object.keys(fresh)) as keyof MeantRow;
@@ -105,12 +136,23 @@ export class AlteredTable {
     return [...this.rows.values()].flatMap((row) => (query(row) ? row.id : [])).toSorted((a, b) => a - b);
   }
 
+  /** A snapshot and a later change have different numbers for an infinite date. */
+  #storedTimes(day: number | null): object {
+    if (day === null) return { due: null, made: null, paid: null };
+    if (day === Infinity)
+      return { due: this.#random.pick([-622191234, -2147472692]), made: 9223372036825200000n, paid: 'infinity' };
+    if (day === -Infinity)
+      return { due: this.#random.pick([-625821272, -2147472691]), made: -9223372036832400000n, paid: '-infinity' };
+    return { due: day, made: BigInt(day) * 86_400_000_000n, paid: new Date(day * 86_400_000).toISOString() };
+  }
+
   #stored(row: MeantRow, isLeftOut: boolean): object {
     const active = this.made.has('retype') ? row.isActive : Number(row.isActive);
     const values: Record<string, unknown> = {
       ...row,
       area: row.region,
       active,
+      ...this.#storedTimes(row.until),
       ...(isLeftOut && { note: PLACEHOLDER }),
     };
     return Object.fromEntries(Object.keys(this.columns).map((name) => [name, values[name]]));

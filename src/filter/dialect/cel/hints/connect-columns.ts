@@ -5,6 +5,8 @@
  * Invariants:
  * - A test of the stored form, such as `due < 20454`, is right, and gets no hint.
  * - A rewritten test selects what SQL selects, so never a NULL. Where none is exact, none is offered.
+ * - PostgreSQL's `infinity` is the exception to both. Only a view with `as_table` orders it, and only in a test of a time
+ *   (`../../../table/infinite-times.ts`). In any other filter, a rewritten test counts it as a mismatch.
  */
 import { childOf, type Value } from '../../../../codec/value.js';
 import { meaningInConnect } from '../../../../core/record/connect-meanings.js';
