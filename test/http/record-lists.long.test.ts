@@ -267,3 +267,21 @@ it('a large MessagePack body takes a worker for base64 text, but none for a bin 
     expect(parse).toHaveBeenCalledTimes(tasks);
   }
 });
+
+it.each([
+  ['cel', 'record.key == "70410003"', { key: '70410003' }, ['text_read_as_base64']],
+  ['cel', 'record.key == "70410003"', { key_text: '70410003' }, []],
+  [
+    'iii',
+    '{"metadata.headers.id": {"$eq": "70410003"}}',
+    { headers: [header('id', 'raw', '70410003')] },
+    ['text_read_as_base64'],
+  ],
+])('the test of the %s filter %s on %j has the warnings %j', async (dialect, filter_text, record, reasons) => {
+  const options = dialect === 'iii' && { document: 'input' };
+  const body = JSON.stringify({ dialect, filter_text, ...options, record: { payload_text: '{}', ...record } });
+  const headers = { 'content-type': 'application/json' };
+  const reply = await fetch(`${service.address}/v1/filters/test`, { method: 'POST', headers, body });
+  const { warnings = [] } = await reply.json();
+  expect([reply.status, warnings.map(({ reason }) => reason)]).toEqual([200, reasons]);
+});

@@ -24,6 +24,7 @@ import type { FilterWarning } from '../../filter/dialect/compiled-filter.js';
 import { type EvaluationLimits, type LoweredFilter, readsPayload } from '../../filter/ir.js';
 import { scopeOf } from '../../filter/table/conditions.js';
 import type { ExplainNode, ExplanationReply, TestReply, ValidateReply } from '../../wire/filter-request.js';
+import { base64Warnings } from './base64-warnings.js';
 import type { ScanCompiler } from './compile.js';
 import { sharedDecoders } from './payload-decoders.js';
 import type { DefinedFilter, DefineTask, TestTask, ValidateTask } from '../task.js';
@@ -82,7 +83,8 @@ function refuseUnscoped(): never {
 export function testFilter(compiler: ScanCompiler, task: TestTask): TestReply {
   const schemas = compiler.schemaCache.seenBy(task.schemas);
   const { lowered, digest } = compiler.compileText(task.filter, schemas);
-  const record = readTestRecord(task.record);
+  const { doubted, ...record } = readTestRecord(task.record);
+  const warnings = base64Warnings(lowered, doubted);
   const { max_payload_bytes: maxPayloadBytes = Infinity, max_depth: maxDepth } = task.limits ?? {};
   const limits = {
     maxPayloadBytes: Math.min(maxPayloadBytes, compiler.limits.maxPayloadBytes),
@@ -92,6 +94,7 @@ export function testFilter(compiler: ScanCompiler, task: TestTask): TestReply {
   return {
     policy: { dialect: task.filter.dialect, digest },
     explanation: explanationOf(evaluator, record, limits),
+    ...(warnings.length > 0 && { warnings }),
   };
 }
 

@@ -23,12 +23,13 @@ import { NumberedMembers } from '../../core/json/numbered-members.js';
 import { plainJson } from '../../core/json/plain-json.js';
 import type { EvaluatedRecord } from '../../filter/oracle/record-values.js';
 import { RECORD_KEY_HEADER } from '../../core/record/record-marks.js';
+import { type DoubtedMember, UnencodedText } from '../../core/record/unencoded-text.js';
 import { storedHeaders } from '../preview/explained-record.js';
 
 const ROOT = '/record';
 
 /** The record to evaluate. Throws `invalid_request` with `field`. */
-export function readTestRecord(text: string): EvaluatedRecord {
+export function readTestRecord(text: string): EvaluatedRecord & { readonly doubted: readonly DoubtedMember[] } {
   const document = readJson(text);
   const numbered = new NumberedMembers();
   const plain = plainJson(document, document.root, (_, node) => void numbered.countIn(node), ROOT);
@@ -52,7 +53,10 @@ export function readTestRecord(text: string): EvaluatedRecord {
   const { topic } = record;
   if (topic !== undefined && typeof topic !== 'string')
     refuse('invalid_request', '`topic` must be a string.', { field: `${ROOT}/topic` });
+  const unencoded = new UnencodedText();
+  unencoded.note(record);
   return {
+    doubted: unencoded.doubted,
     payload: payload === undefined ? new Uint8Array(0) : payload,
     headers(need) {
       const found = headers(need);
