@@ -65,6 +65,6 @@ function dateFault({ title }: PemFile, certificate: X509Certificate, unixMs: num
   return `${title} has a certificate for ${shownSubject(certificate)} that ${when}. Replace it, or correct this machine's clock.`;
 }
 
-export function shownSubject({ subject = 'an empty subject' }: X509Certificate): string {
+export function shownSubject({ subject = 'an empty subject' }: Pick<X509Certificate, 'subject'>): string {
   return subject.split('\n').reverse().join(',');
 }

@@ -1,8 +1,10 @@
 /** Does the server's side of TLS handshakes, on connections that the HTTP port or the Kafka listener has accepted. */
 import type { Socket } from 'node:net';
-import { createServer, type SecureContextOptions, type Server, type TlsOptions, type TLSSocket } from 'node:tls';
+import { createServer, type PeerCertificate, type SecureContextOptions, type Server, type TlsOptions, type TLSSocket } from 'node:tls';
+import { WALL_CLOCK } from '../core/clock.js';
 import { clientAddress } from '../core/dual-stack.js';
 import { onceForEach } from '../core/once-for-each.js';
+import { trustIntermediates } from './client-authorities.js';
 import { subjectOf } from './subject.js';
 
 /** What a client claims to be. It is only for the log. */
@@ -19,57 +21,100 @@ const NO_HANDSHAKE = ". The client doesn't use TLS, or a balancer sends a PROXY 
 
 export type OnHandshakeFault = (reason: string, client: TlsClient) => void;
 
+interface Handshake {
+  readonly client: TlsClient;
+  readonly onReady: (secure: TLSSocket) => void;
+  /** True once we know its TLS socket, whose `tlsClientError` then reports any failure. */
+  hasTlsSocket: boolean;
+  /** True once it has succeeded, or its failure has been reported. */
+  isOver: boolean;
+}
+
 export class Handshakes {
   /** It never listens. */
   readonly #server: Server;
-  readonly #waiting = new Map<string, (secure: TLSSocket) => void>();
+  readonly #onFault: OnHandshakeFault;
+  /** By the ends of their TCP connections. */
+  readonly #handshakes = new Map<string, Handshake>();
+  #context: SecureContextOptions = {};
+  #contextChangesAtMs = Infinity;
 
   constructor(options: TlsOptions, onFault: OnHandshakeFault) {
+    this.#onFault = onFault;
     const server = (this.#server = createServer(options));
+    // A closed socket no longer tells its ends, so the result is kept.
+    const handshakeOf = onceForEach((socket: TLSSocket) => {
+      const handshake = this.#handshakes.get(endsOf(socket));
+      if (handshake !== undefined) watchClient(socket, handshake);
+      return { handshake };
+    });
     server.on('secureConnection', (socket) => {
-      const onReady = this.#waiting.get(endsOf(socket));
-      if (onReady === undefined) socket.destroy();
-      else onReady(socket);
+      const { handshake } = handshakeOf(socket);
+      if (handshake === undefined || handshake.isOver) return void socket.destroy();
+      handshake.isOver = true;
+      handshake.onReady(socket);
     });
     // Node closes a refused connection before it reports it. Only this event hands out the socket earlier.
-    const clientOf = onceForEach(watchClient);
-    server.on('keylog', (_line, socket) => clientOf(socket));
+    server.on('keylog', (_line, socket) => handshakeOf(socket));
     server.on('tlsClientError', ({ code, message }: NodeJS.ErrnoException, socket) => {
-      const client = clientOf(socket);
-      // Equal reasons are logged only now and then, and one client mustn't hide another.
-      const whose = client.subject === undefined ? '' : ` for ${client.subject}`;
+      const { handshake } = handshakeOf(socket);
       const hint = code === 'ERR_SSL_WRONG_VERSION_NUMBER' ? NO_HANDSHAKE : '';
-      onFault(
-        `the TLS handshake failed (${String(socket.authorizationError ?? code ?? message)})${whose}${hint}`,
-        client,
-      );
+      if (handshake !== undefined) this.#fail(handshake, String(socket.authorizationError ?? code ?? message), hint);
       socket.destroy();
     });
   }
 
-  /** Sets the certificates for the handshakes that begin from now on. */
+  /** Sets the certificates for the handshakes that begin from now on. `context.ca` is as `readTlsFiles` returns it. */
   use(context: SecureContextOptions): void {
-    this.#server.setSecureContext(context);
+    const trusted = context.ca && trustIntermediates(context.ca.toString(), WALL_CLOCK.unixMs());
+    this.#server.setSecureContext(trusted ? { ...context, ca: trusted.ca } : context);
+    this.#context = context;
+    this.#contextChangesAtMs = trusted ? trusted.changesAtMs : Infinity;
   }
 
-  /** Calls `onReady`, unless the handshake fails. */
-  begin(socket: Socket, onReady: (secure: TLSSocket) => void): void {
+  /** Calls `onReady`, unless the handshake fails. Returns a function that closes the connection, and reports the cause. */
+  begin(socket: Socket, onReady: (secure: TLSSocket) => void): (cause: string) => void {
+    if (WALL_CLOCK.unixMs() >= this.#contextChangesAtMs) this.use(this.#context);
     const ends = endsOf(socket);
-    this.#waiting.set(ends, onReady);
-    socket.once('close', () => this.#waiting.delete(ends));
+    const handshake = { client: { address: clientAddress(socket) }, onReady, hasTlsSocket: false, isOver: false };
+    this.#handshakes.set(ends, handshake);
+    socket.once('close', () => {
+      this.#handshakes.delete(ends);
+      if (!handshake.hasTlsSocket) this.#fail(handshake, 'ECONNRESET');
+    });
     this.#server.emit('connection', socket);
+    return (cause) => {
+      this.#fail(handshake, cause);
+      socket.destroy();
+    };
+  }
+
+  /** Reports only a handshake's first failure. */
+  #fail(handshake: Handshake, cause: string, hint = ''): void {
+    if (handshake.isOver) return;
+    handshake.isOver = true;
+    const { client } = handshake;
+    // Equal reasons are logged only now and then, and one client mustn't hide another.
+    const whose = client.subject === undefined ? '' : ` for ${client.subject}`;
+    this.#onFault(`the TLS handshake failed (${cause})${whose}${hint}`, client);
   }
 }
 
-/** The result gets its subject at the end of the handshake, just before Node judges the certificate. */
-function watchClient(socket: TLSSocket): TlsClient {
-  const client: TlsClient = { address: clientAddress(socket) };
+/** Returns undefined if the client has sent none. In Node 20, `getPeerX509Certificate` leaks the rest of the chain. */
+export function peerCertificateOf(socket: TLSSocket): PeerCertificate | undefined {
+  // Node gives an empty object without a certificate, and null for a closed socket.
+  const certificate: PeerCertificate | null = socket.getPeerCertificate();
+  return certificate?.raw === undefined ? undefined : certificate;
+}
+
+/** The client gets its subject at the end of the handshake, just before Node judges the certificate. */
+function watchClient(socket: TLSSocket, handshake: Handshake): void {
+  handshake.hasTlsSocket = true;
   socket.prependOnceListener('secure', () => {
-    const certificate = socket.getPeerX509Certificate();
+    const certificate = peerCertificateOf(socket);
     if (certificate !== undefined && certificate.raw.length <= CLAIM_MAX.certificateBytes)
-      client.subject = subjectOf(certificate)?.slice(0, CLAIM_MAX.subjectLength);
+      handshake.client.subject = subjectOf(certificate)?.slice(0, CLAIM_MAX.subjectLength);
   });
-  return client;
 }
 
 /** Identifies a TCP connection. Node doesn't tell which socket a TLS socket wraps. */

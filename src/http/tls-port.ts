@@ -12,11 +12,11 @@ import { constants, X509Certificate } from 'node:crypto';
 import type { Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
 import type { FollowedTls } from '../config/followed-tls.js';
-import { Handshakes } from '../config/handshakes.js';
+import { Handshakes, type OnHandshakeFault, peerCertificateOf } from '../config/handshakes.js';
 import type { Renewals } from '../config/renewals.js';
-import { readTlsFiles } from '../config/tls-files.js';
+import { readServerTlsFiles } from '../config/server-certificate.js';
 import type { ServerTls } from '../config/tls-settings.js';
-import { WALL_CLOCK } from '../core/clock.js';
+import { PROCESS_CLOCK, WALL_CLOCK } from '../core/clock.js';
 import type { Problem } from '../core/error-codes.js';
 import type { TlsOptions } from '../core/tls/options.js';
 import type { Logger } from './log.js';
@@ -35,9 +35,17 @@ const CERTIFICATE_ADVICE: Readonly<Record<string, string>> = {
   CERT_HAS_EXPIRED: "It or its issuer's has expired. Renew it.",
   CERT_NOT_YET_VALID: "It isn't valid yet. Wait, or correct the clock of the service.",
   INVALID_PURPOSE: 'Use one whose extended key usage has clientAuth.',
+  UNABLE_TO_GET_ISSUER_CERT:
+    "Its issuer is in the service's http.tls_ca, but is out of date, isn't a CA, or has an extended key usage without " +
+    'clientAuth. Put a valid CA for clients there.',
 };
 const UNTRUSTED_ADVICE =
-  "Send it with its intermediate certificates, and put its root CA in the service's http.tls_ca.";
+  "Send it with its intermediate certificates, and put the CA that issued it in the service's http.tls_ca.";
+
+/** Anybody can make handshakes fail, so each reason is logged at most once in this time. */
+const FAULT_LOG_INTERVAL_MS = 10_000;
+/** OpenSSL has a few dozen reasons that a client can cause. */
+const FAULT_REASONS_MAX = 64;
 
 /** What a handshake has shown. */
 interface Verdict {
@@ -56,19 +64,18 @@ export class TlsPort {
   /** Refuses if a file can't be used. */
   constructor(paths: ServerTls, renewals: Renewals, log: Pick<Logger, 'info'>) {
     const requestCert = paths.ca !== undefined;
-    this.#handshakes = new Handshakes({ requestCert, rejectUnauthorized: false }, (reason, client) =>
-      log.info({ reason, ...client }, 'an HTTP connection was closed'),
-    );
+    this.#handshakes = new Handshakes({ requestCert, rejectUnauthorized: false }, createFaultLog(log));
     const secureOptions = constants.SSL_OP_NO_RENEGOTIATION | (requestCert ? constants.SSL_OP_NO_TICKET : 0);
     const use = (files: TlsOptions): void => this.#handshakes.use({ ...files, secureOptions });
-    const owner = 'http.tls_cert, tls_key and tls_ca';
-    this.#files = renewals.follow('http.tls_cert', (read) => readTlsFiles(owner, paths, read), use);
+    this.#files = renewals.follow('http.tls_cert', (read) => readServerTlsFiles('http', paths, read), use);
     use(this.#files.value);
   }
 
   /** Calls `onReady` with the socket that carries HTTP. Closes a connection that isn't that far within `timeoutMs`. */
   greet(socket: Socket, timeoutMs: number, onReady: (carrier: Socket) => void): void {
-    const timer = setTimeout(() => socket.destroy(), timeoutMs);
+    // A connection that has sent nothing isn't logged, because browsers and balancers open such connections in advance.
+    let abort: (cause: string) => void = () => socket.destroy();
+    const timer = setTimeout(() => abort(`it took longer than http.headers_timeout, ${timeoutMs} ms`), timeoutMs);
     const pass = (carrier: Socket): void => {
       clearTimeout(timer);
       carrier.allowHalfOpen = true;
@@ -81,7 +88,7 @@ export class TlsPort {
       socket.pause().unshift(first);
       if (first[0] !== HANDSHAKE_RECORD) return pass(socket.resume());
       const { ca } = this.#files.value;
-      this.#handshakes.begin(socket, (secure) => {
+      abort = this.#handshakes.begin(socket, (secure) => {
         this.#verdicts.set(secure, ca === undefined ? {} : { ca, ...judgeClient(secure) });
         pass(secure);
       });
@@ -110,10 +117,22 @@ export class TlsPort {
   }
 }
 
+/** A line's `suppressed` counts the failures with the same reason that weren't logged since the line before. */
+function createFaultLog(log: Pick<Logger, 'info'>): OnHandshakeFault {
+  const lastLines = new Map<string, { readonly atMs: number; suppressed: number }>();
+  return (reason, client) => {
+    const [last, nowMs] = [lastLines.get(reason), PROCESS_CLOCK.nowMs()];
+    if (last !== undefined && nowMs - last.atMs < FAULT_LOG_INTERVAL_MS) return void last.suppressed++;
+    if (last === undefined && lastLines.size >= FAULT_REASONS_MAX) lastLines.delete(lastLines.keys().next().value!);
+    lastLines.set(reason, { atMs: nowMs, suppressed: 0 });
+    log.info({ reason, ...client, suppressed: last?.suppressed ?? 0 }, 'an HTTP connection was closed');
+  };
+}
+
 function judgeClient(socket: TLSSocket): Verdict {
-  const certificate = socket.getPeerX509Certificate();
+  const certificate = peerCertificateOf(socket);
   if (certificate === undefined) return { refusal: { code: 'forbidden', detail: NO_CERTIFICATE } };
-  if (socket.authorized) return { endsAtMs: Date.parse(certificate.validTo) };
+  if (socket.authorized) return { endsAtMs: Date.parse(certificate.valid_to) };
   const reason = String(socket.authorizationError);
   const detail = `The service refuses the client certificate (${reason}). ${CERTIFICATE_ADVICE[reason] ?? UNTRUSTED_ADVICE}`;
   return { refusal: { code: 'forbidden', detail } };

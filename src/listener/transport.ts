@@ -7,11 +7,11 @@ import { destinationOf } from '../config/broker-url.js';
 import { CertifiedNames } from '../config/certified-names.js';
 import { FollowedFiles } from '../config/followed-files.js';
 import { followedTls } from '../config/followed-tls.js';
-import { Handshakes, type OnHandshakeFault } from '../config/handshakes.js';
+import { Handshakes, type OnHandshakeFault, peerCertificateOf } from '../config/handshakes.js';
 import type { ListenerSettings } from '../config/listener-settings.js';
 import type { Renewals } from '../config/renewals.js';
+import { readServerTlsFiles } from '../config/server-certificate.js';
 import { subjectOf } from '../config/subject.js';
-import { readTlsFiles } from '../config/tls-files.js';
 import { onceForEach } from '../core/once-for-each.js';
 import { connectBroker } from '../source/remote/connect-broker.js';
 import type { Receiver } from '../source/remote/socket-reads.js';
@@ -95,7 +95,7 @@ export function greeterOf(settings: ListenerSettings, onFault: OnHandshakeFault,
   };
   const followed = new FollowedFiles(
     (read) => ({
-      files: readTlsFiles('kafka.tls_cert, tls_key and tls_ca', tls, read),
+      files: readServerTlsFiles('kafka', tls, read),
       names: CertifiedNames.of(settings, read),
     }),
     use,
@@ -103,9 +103,9 @@ export function greeterOf(settings: ListenerSettings, onFault: OnHandshakeFault,
   use(followed.value);
   watch?.renewals.add('kafka.tls_cert', followed);
   return (socket, onReady) =>
-    handshakes.begin(socket, (secure) => {
+    void handshakes.begin(socket, (secure) => {
       CARRIERS.set(secure, socket);
-      const certificate = secure.authorized ? secure.getPeerX509Certificate() : undefined;
+      const certificate = secure.authorized ? peerCertificateOf(secure) : undefined;
       const serverName = typeof secure.servername === 'string' ? secure.servername : undefined;
       onReady(secure, { serverName, subject: certificate && subjectOf(certificate) });
     });

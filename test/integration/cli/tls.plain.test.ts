@@ -58,7 +58,7 @@ it.each<[string, string[], string, string?]>([
   ['no CA', [], 'in --tls-ca'],
   ['another CA', ['--tls-ca', stranger.cert], 'in --tls-ca'],
   ['no certificate', CA, 'takes --tls-cert and --tls-key'],
-  ["a stranger's certificate", pair(stranger.cert, stranger.key), 'put its root CA'],
+  ["a stranger's certificate", pair(stranger.cert, stranger.key), 'put the CA that issued it'],
   ['swapped files', pair(tls.client.key, tls.client.cert), 'client.key has no certificate'],
   ['another key', pair(tls.client.cert, stranger.key), "isn't that of the first certificate"],
   ['no key', [...CA, '--tls-cert', tls.client.cert], 'client.crt has no private key'],

@@ -8,7 +8,7 @@ import { text } from 'node:stream/consumers';
 import { connect as connectTls, type ConnectionOptions, type TLSSocket } from 'node:tls';
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { loadConfig } from '../../../src/config/load.js';
-import { WALL_CLOCK } from '../../../src/core/clock.js';
+import { PROCESS_CLOCK, WALL_CLOCK } from '../../../src/core/clock.js';
 import { type Identity, issueIdentity, makeIdentity } from '../../support/certificates.js';
 import {
   ask,
@@ -78,8 +78,8 @@ describe('callers', () => {
       const mistakes: [Identity | undefined, string][] = [
         [undefined, 'and got none'],
         [expired, 'has expired. Renew it'],
-        [makeIdentity(tls.folder, 'stranger'), 'put its root CA'],
-        [issueIdentity(tls.folder, 'other', '/CN=broker', namesake), 'put its root CA'],
+        [makeIdentity(tls.folder, 'stranger'), 'put the CA that issued it'],
+        [issueIdentity(tls.folder, 'other', '/CN=broker', namesake), 'put the CA that issued it'],
       ];
       const body = scanBody().padEnd(4_000_000);
       for (const [identity, words] of mistakes) {
@@ -187,6 +187,35 @@ describe('a connection', () => {
     const drip = setInterval(() => slow.write('x'), 50);
     await closed(slow).finally(() => clearInterval(drip));
     await eventually(async () => (await connections(service)) === 0);
+  });
+
+  it('is logged with its address and the timeout if its handshake stalls, once for many', async () => {
+    const service = await serviceWith({ ...tls.mutual, WINNOW_HTTP_HEADERS_TIMEOUT: '1s' });
+    const stall = async (): Promise<unknown> => {
+      const socket = await dial(service);
+      socket.write(HALF_HELLO);
+      return closed(socket);
+    };
+    await Promise.all(Array.from({ length: 20 }, stall));
+    await eventually(async () => (await connections(service)) === 0);
+    const logged = (): object[] => service.lines.filter(({ message }) => message === 'an HTTP connection was closed');
+    const line = { address: '127.0.0.1', reason: expect.stringContaining('http.headers_timeout, 1000 ms') };
+    expect(logged()).toMatchObject([line]);
+
+    const realMs = PROCESS_CLOCK.nowMs.bind(PROCESS_CLOCK);
+    const clock = vi.spyOn(PROCESS_CLOCK, 'nowMs').mockImplementation(() => realMs() + 10_000);
+    onTestFinished(() => clock.mockRestore());
+    await stall();
+    expect(logged()).toMatchObject([line, { ...line, suppressed: 19 }]);
+  });
+
+  it('is logged with its address if its client leaves during the handshake', async () => {
+    const service = await serviceWith(tls.mutual);
+    await closed((await dial(service)).end(HALF_HELLO));
+    await eventually(() => service.lines.some(({ message }) => message === 'an HTTP connection was closed'));
+    expect(service.lines).toContainEqual(
+      expect.objectContaining({ address: '127.0.0.1', reason: 'the TLS handshake failed (ECONNRESET)' }),
+    );
   });
 
   it('gets 408 if it is silent after its handshake, and is closed when it is idle', async () => {
