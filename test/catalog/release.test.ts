@@ -14,7 +14,7 @@ import { migrate, MIGRATIONS } from '../../src/catalog/db/migrations.js';
 import { noteDigest } from '../../src/catalog/groups/start-note.js';
 import { type CatalogPlace, openCatalog, openDatabase } from '../../src/catalog/open-catalog.js';
 import { DEFAULT_SETTINGS } from '../../src/catalog/settings.js';
-import { commitOf, floorOf } from '../../src/kafka/floor.js';
+import { commitOf, floorOf, isReset, metadataOf } from '../../src/kafka/floor.js';
 import { CatalogScene, PAID } from '../support/catalog/catalog-scene.js';
 import { sqliteDatabases, testDatabases } from '../support/catalog/databases.js';
 
@@ -145,7 +145,7 @@ it(`a backup of release 0.2.0 is restored into ${kind} whole`, async () => {
   await catalog.close();
 });
 
-it.each(['0.3.0', '0.4.0', '0.5.0', '0.6.0', '0.7.0'])(
+it.each(['0.3.0', '0.4.0', '0.5.0', '0.6.0', '0.7.0', '0.8.0'])(
   'a catalog of release %s is backed up as it is',
   async (release) => {
     const [folder, place, file] = [resolve(RELEASE, `../release-${release}`), inFile(), newFile()];
@@ -198,6 +198,10 @@ const VIEWS = [
 const LATER_VIEWS = [...VIEWS, ['gone', 'deleted', true, undefined], ['partner', 'active', true, undefined]];
 const TENANTS = ['orders-eu', 'orders-us'].map((name) => [name, 'active', true, undefined]);
 const TABLES = ['table-debezium', 'table-upsert'].map((name) => [name, 'active', undefined, undefined]);
+const VIEWS_OF_0_8 = [
+  ['single-tenant', 'active', true, undefined],
+  ['table-renamed', 'active', undefined, undefined],
+];
 
 /** Backups leave these out. */
 const NO_NOTES = { groups: [], origin: undefined, onceKept: undefined };
@@ -220,6 +224,12 @@ describe.each([
     release: '0.7.0',
     stored: { offset: 56, log_identity: 'iggy@56=00000000-0/5630' },
     views: [...LATER_VIEWS, ...TENANTS, ...TABLES].toSorted(),
+    notes: { groups: COMMITS, origin: 'made', onceKept: ['region'] },
+  },
+  {
+    release: '0.8.0',
+    stored: { offset: 56, log_identity: 'iggy@199=00000000-0/10078' },
+    views: [...LATER_VIEWS, ...TENANTS, ...TABLES, ...VIEWS_OF_0_8].toSorted(),
     notes: { groups: COMMITS, origin: 'made', onceKept: ['region'] },
   },
 ])('release $release, with every kind of view, a group and notes of topics', ({ release, views, notes, stored }) => {
@@ -254,6 +264,7 @@ describe.each([
 it.each([
   ['0.6.0', {}],
   ['0.7.0', { start: 0, recovery: 'reset', asksForEnd: 'second' }],
+  ['0.8.0', { start: 0, recovery: 'reset', asksForEnd: 'second', software: noteDigest('kafka', 'confluent-kafka-python') }],
 ])('a group that started at the end under release %s keeps its start note and its floor', async (release, facts) => {
   const [folder, place] = [resolve(RELEASE, `../release-${release}`), inFile()];
   copyFileSync(join(folder, 'catalog.db'), place.file);
@@ -266,4 +277,20 @@ it.each([
   const { offset, metadata } = JSON.parse(readFileSync(join(folder, 'floor.json'), 'utf8'));
   const stored = { offset: BigInt(offset), metadata };
   expect([floorOf(stored), commitOf(stored)]).toEqual([4, undefined]);
+});
+
+it('a reset to 0 under release 0.8.0 is still a deliberate one, and its mark is hidden from clients', () => {
+  const { offset, metadata } = JSON.parse(readFileSync(resolve(RELEASE, '../release-0.8.0/reset.json'), 'utf8'));
+  const stored = { offset: BigInt(offset), metadata };
+  expect([isReset(stored), commitOf(stored), floorOf(stored), metadataOf(stored)]).toEqual([true, 0, undefined, '']);
+});
+
+it('a table that left out a row under release 0.8.0 keeps the reason', async () => {
+  const place = inFile();
+  copyFileSync(resolve(RELEASE, '../release-0.8.0/catalog.db'), place.file);
+  const catalog = (await openCatalog({ ...place, ...DEFAULT_SETTINGS }))!;
+  const progress = await catalog.progress.ofViews('kafka', ['table-renamed', 'table-debezium']);
+  await catalog.close();
+  expect(progress.get('table-renamed')?.unjudged).toEqual(['column_changed']);
+  expect(progress.get('table-debezium')?.unjudged).toEqual([]);
 });

@@ -97,6 +97,9 @@ it.each([
   ['0.6.0', 'docs/contract/kafka-progress.md'],
   ['0.6.0', 'docs/operating/monitoring.md#a-group-that-may-miss-matches'],
   ['0.7.0', 'docs/operating/leaving.md'],
+  ['0.8.0', 'docs/guides/copy-part-of-a-table.md'],
+  ['0.8.0', 'docs/operating/replicas.md'],
+  ['0.8.0', 'docs/reference/client.md'],
 ])('a message of %s points to %s, which still exists', (_release, target) => {
   const [path, anchor] = target.split('#');
   expect(isBroken({ path: path!, anchor })).toBe(false);

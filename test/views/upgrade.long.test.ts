@@ -38,6 +38,14 @@ const LATER_VIEWS: typeof VIEWS = [
   ["a tenant's view", 'orders-eu', [{ region: 'eu', email: '36bcff93-602d-80b2-8a55-554fa2d25b36' }]],
   ["another tenant's view", 'orders-us', [{ region: 'us', email: 'b8232191-3d88-8179-a579-ffee8aec55cc' }]],
 ];
+const TABLES: typeof VIEWS = [
+  ['a table with deletes', 'table-debezium', [CHANGES[0], { ...CHANGES[1], after: null, op: 'd' }]],
+  ['a table with tombstones', 'table-upsert', [CHANGES[0], null]],
+];
+const BYTE_RATE_HISTORY = [
+  { kind: 'create', properties: { private: true } },
+  { kind: 'change', properties: { private: true, byte_rate: 5 << 20 }, keeps_filter: true },
+];
 const HISTORY = [
   { kind: 'create', definition: { filter_text: 'region == "uk"' }, snapshot: { end_offsets: [4], groups: [] } },
   {
@@ -55,6 +63,8 @@ interface Release {
   readonly views: typeof VIEWS;
   readonly applied?: string[];
   readonly replies?: [command: string, reply: object][];
+  /** True if its `views.toml` has `tenant_condition`. */
+  readonly exportsTenants?: true;
 }
 
 const RELEASES: Release[] = [
@@ -68,11 +78,7 @@ const RELEASES: Release[] = [
   {
     release: '0.7.0',
     key: 'a key of the seventh release',
-    views: [
-      ...LATER_VIEWS,
-      ['a table with deletes', 'table-debezium', [CHANGES[0], { ...CHANGES[1], after: null, op: 'd' }]],
-      ['a table with tombstones', 'table-upsert', [CHANGES[0], null]],
-    ],
+    views: [...LATER_VIEWS, ...TABLES],
     replies: [
       ['view show orders-eu', { tenant: { name: 'eu' } }],
       ['view show team', { byte_rate: 5 << 20 }],
@@ -80,9 +86,23 @@ const RELEASES: Release[] = [
     ],
     applied: ['tenants.toml'],
   },
+  {
+    release: '0.8.0',
+    key: 'a key of the eighth release',
+    views: [...LATER_VIEWS, ...TABLES, ['a view that was made with --tenant-condition', 'single-tenant', [ORDERS[1]]]],
+    replies: [
+      ['view show orders-eu', { tenant: { name: 'eu' } }],
+      ['view show single-tenant', { tenant: { name: 'us', condition: 'region == "us"' } }],
+      ['view show team', { byte_rate: 5 << 20 }],
+      ['view history eu', { changes: HISTORY }],
+      ['view history team', { changes: BYTE_RATE_HISTORY }],
+    ],
+    applied: ['tenants.toml'],
+    exportsTenants: true,
+  },
 ];
 
-describe.each(RELEASES)('release $release', ({ release, key, views, applied = [], replies = [] }) => {
+describe.each(RELEASES)('release $release', ({ release, key, views, applied = [], replies = [], exportsTenants }) => {
   const folder = join(import.meta.dirname, `../fixtures/release-${release}`);
   let broker: LogBroker;
   let service: TestService;
@@ -161,9 +181,8 @@ describe.each(RELEASES)('release $release', ({ release, key, views, applied = []
     const address = ['--address', service.address];
     const apply = ['apply', join(folder, 'views.toml'), '--prune', '--dry-run', '--exit-code'];
     expect(await runHere([...apply, ...address])).toMatchObject({ code: 0 });
-    // No earlier release exported a view's tenant.
     const { out } = await runHere(['export', ...address]);
-    expect(out.replaceAll(TENANT_LINE, '')).toBe(textOf('views.toml'));
-    expect(out.match(TENANT_LINE) ?? []).toHaveLength(2 * applied.length);
+    expect(exportsTenants ? out : out.replaceAll(TENANT_LINE, '')).toBe(textOf('views.toml'));
+    expect(out.match(TENANT_LINE) ?? []).toHaveLength(exportsTenants ? 3 : 2 * applied.length);
   });
 });
