@@ -49,6 +49,8 @@ function needsMark(block: PemBlock, certificate: X509Certificate, all: readonly 
 }
 
 function markTrusted({ raw }: X509Certificate): string {
-  const lines = Buffer.concat([raw, TRUSTED_FOR_CLIENTS]).toString('base64').replaceAll(/.{1,64}/g, '$&\n');
+  const lines = Buffer.concat([raw, TRUSTED_FOR_CLIENTS])
+    .toString('base64')
+    .replaceAll(/.{1,64}/g, '$&\n');
   return `-----BEGIN TRUSTED CERTIFICATE-----\n${lines}-----END TRUSTED CERTIFICATE-----\n`;
 }

@@ -1,6 +1,13 @@
 /** Does the server's side of TLS handshakes, on connections that the HTTP port or the Kafka listener has accepted. */
 import type { Socket } from 'node:net';
-import { createServer, type PeerCertificate, type SecureContextOptions, type Server, type TlsOptions, type TLSSocket } from 'node:tls';
+import {
+  createServer,
+  type PeerCertificate,
+  type SecureContextOptions,
+  type Server,
+  type TlsOptions,
+  type TLSSocket,
+} from 'node:tls';
 import { WALL_CLOCK } from '../core/clock.js';
 import { clientAddress } from '../core/dual-stack.js';
 import { onceForEach } from '../core/once-for-each.js';

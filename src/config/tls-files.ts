@@ -32,7 +32,9 @@ export function readTlsFiles(owner: string, settings: TlsSettings, read: ReadFil
     if (key === undefined) refuse('invalid_request', `${owner}: the certificate ${certName} needs a key.`);
     const keyName = nameOf(settings.key!);
     const privateKey = createPrivateKey(key);
-    const index = pemBlocks(cert.toString()).findIndex(({ text }) => new X509Certificate(text).checkPrivateKey(privateKey));
+    const index = pemBlocks(cert.toString()).findIndex(({ text }) =>
+      new X509Certificate(text).checkPrivateKey(privateKey),
+    );
     if (index !== 0) {
       const advice = ` It belongs to certificate ${index + 1}. Put that certificate first, followed by its issuers.`;
       const fault = `the key ${keyName} isn't that of the first certificate in ${certName}.`;

@@ -264,7 +264,10 @@ describe.each([
 it.each([
   ['0.6.0', {}],
   ['0.7.0', { start: 0, recovery: 'reset', asksForEnd: 'second' }],
-  ['0.8.0', { start: 0, recovery: 'reset', asksForEnd: 'second', software: noteDigest('kafka', 'confluent-kafka-python') }],
+  [
+    '0.8.0',
+    { start: 0, recovery: 'reset', asksForEnd: 'second', software: noteDigest('kafka', 'confluent-kafka-python') },
+  ],
 ])('a group that started at the end under release %s keeps its start note and its floor', async (release, facts) => {
   const [folder, place] = [resolve(RELEASE, `../release-${release}`), inFile()];
   copyFileSync(join(folder, 'catalog.db'), place.file);
