@@ -77,6 +77,7 @@ const AGAINST_LOSS = [
   'http/routes/generated-callers.long',
   'integration/mqtt/aedes.plain',
   'http/segments-and-stores.long',
+  'integration/deploy/reverse-proxies.plain',
   'integration/http/recovery.long',
   'integration/http/shutdown.plain',
   'integration/iggy/service.plain',

@@ -55,7 +55,10 @@ export async function buildApp(options: AppOptions): Promise<FastifyInstance> {
   const provider = auth.oidc && new IdentityProvider(auth.oidc, options);
   const guard = await Guard.open(auth, provider, options);
   const connections = new Connections(http, options.clock, options.metrics, options.log);
+  /** The requests whose client waits for "100 Continue", and so sends no body. */
   const waiting = new WeakMap<IncomingMessage, ServerResponse>();
+  const closeIfEarly = (reply: ServerResponse): void =>
+    connections.closeAfterEarlyReply(reply, !waiting.has(reply.req) && !options.runner().stopped.aborted);
   const routes: RouteOptions[] = [];
   const app = Fastify({
     logger: false,
@@ -69,6 +72,7 @@ export async function buildApp(options: AppOptions): Promise<FastifyInstance> {
     clientErrorHandler: (error, socket) => connections.refuseBroken(error, socket),
     frameworkErrors: (error, request, reply) => {
       request.trace ??= traceOf(request as FastifyRequest, reply.raw);
+      closeIfEarly(reply.raw);
       void replyWithProblem(request as FastifyRequest, reply, problemOfError(error) ?? INTERNAL_ERROR);
     },
   });
@@ -111,9 +115,11 @@ export async function buildApp(options: AppOptions): Promise<FastifyInstance> {
       if (request.routeOptions.config?.route?.isOperation !== true) refuseShutdown();
     }
     await guard.admit(request, reply);
+    // Fastify never reads the body of these methods.
+    if (request.method === 'GET' || request.method === 'HEAD') closeIfEarly(reply.raw);
   });
   app.setErrorHandler((error, request, reply) => {
-    if (!options.runner().stopped.aborted) connections.linger(request.raw, reply.getHeader('connection') === 'close');
+    closeIfEarly(reply.raw);
     const problem = problemOfError(error);
     if (problem !== undefined) return replyWithProblem(request, reply, problem);
     const { requestId, route, gone } = request.trace;
@@ -124,7 +130,10 @@ export async function buildApp(options: AppOptions): Promise<FastifyInstance> {
   });
   // Handles missing files under /docs. They match a wildcard route, so the `is404` check above misses them.
   app.setNotFoundHandler((request, reply) => replyWithProblem(request, reply, NOTHING_HERE));
-  addBodyReaders(app, options, (request) => waiting.get(request.raw)?.writeContinue());
+  addBodyReaders(app, options, ({ raw }) => {
+    waiting.get(raw)?.writeContinue();
+    waiting.delete(raw);
+  });
   await app.register(swagger, openApiOptions(RESOURCES, options.version, isGuarded(auth)));
   const deps: RouteDeps = {
     ...options,

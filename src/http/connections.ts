@@ -4,7 +4,7 @@
  * Invariant: a malformed request is counted and logged exactly once, like any other. It keeps its request id if it
  * already has one, and otherwise gets a new one. A connection that stays silent counts as a timed-out request.
  */
-import type { IncomingMessage, Server } from 'node:http';
+import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import { finished } from 'node:stream';
 import type { Config } from '../config/load.js';
@@ -110,14 +110,20 @@ export class Connections {
   }
 
   /**
-   * Keeps reading a refused request whose connection is to close, until its body has arrived or timed out. Node would
-   * close at once, and a client that reads only after it has sent everything, such as Python's urllib, would get a
-   * broken pipe instead of the reply.
+   * Call this before a reply that doesn't wait for the request's body, such as a refusal. If a part of the body is still
+   * to come, the reply gets `Connection: close`. Otherwise HAProxy 2.6 may reuse the connection after its caller has
+   * given up the upload, and we would discard another caller's request as the rest of the body.
+   *
+   * With `shouldDrain`, the connection closes only when the body has arrived or timed out. Node would close at once,
+   * and a client that reads only after it has sent everything, such as Python's urllib, would get a broken pipe instead
+   * of the reply.
    */
-  linger(request: IncomingMessage, isLastReply: boolean): void {
-    const { socket, headers, complete } = request;
-    const isClosing = isLastReply || headers.connection?.toLowerCase() === 'close';
-    if (complete || headers.expect !== undefined || !isClosing) return;
+  closeAfterEarlyReply(reply: ServerResponse, shouldDrain: boolean): void {
+    const request = reply.req;
+    if (reply.headersSent || hasBodyArrived(request)) return;
+    reply.setHeader('connection', 'close');
+    if (!shouldDrain) return;
+    const { socket } = request;
     const close = socket.destroySoon.bind(socket);
     // Node calls this after the last reply of a connection.
     socket.destroySoon = (): void => {
@@ -154,4 +160,10 @@ export class Connections {
     this.dropsLoggedAtMs = nowMs;
     this.dropped = 0;
   }
+}
+
+/** Node sets `complete` a moment after the last byte, so a small body may lie whole in the buffer before that. */
+function hasBodyArrived({ complete, headers, readableLength }: IncomingMessage): boolean {
+  if (complete) return true;
+  return headers['transfer-encoding'] === undefined && readableLength >= Number(headers['content-length'] ?? 0);
 }

@@ -35,7 +35,8 @@ export class ReplyStream {
   }
 
   write(frames: Uint8Array): void {
-    if (!this.reply.headersSent) this.reply.writeHead(200, { 'content-type': this.type });
+    // Without the second header, nginx holds frames back until it has 4 kB of them.
+    if (!this.reply.headersSent) this.reply.writeHead(200, { 'content-type': this.type, 'x-accel-buffering': 'no' });
     this.reply.write(frames);
   }
 

@@ -86,6 +86,17 @@ it.each(['close', 'keep-alive'])('a refused client that said "%s" can send the r
   expect(await once(socket.end(body), 'close')).toEqual([false]);
 });
 
+it.each([
+  ['whole', 0, 'keep-alive'],
+  ['unfinished', 1, 'close'],
+])('a refusal whose body is %s, lacking %i bytes, says "Connection: %s"', async (_body, lacking, wanted) => {
+  const socket = connect(service.port, '127.0.0.1');
+  socket.write(`POST /v1/unknown HTTP/1.1\r\nHost: a\r\nContent-Length: ${2 + lacking}\r\n\r\n{}`);
+  const [reply] = await once(socket, 'data');
+  socket.destroy();
+  expect(String(reply)).toMatch(new RegExp(`^HTTP/1.1 404.*\r\nconnection: ${wanted}\r\n`, 'is'));
+});
+
 it('a large scan needs no slot of uploads', async () => {
   const headers = { 'winnow-shard': 'other' };
   const upload = open(service, {

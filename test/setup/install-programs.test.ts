@@ -55,7 +55,7 @@ describe('the set-up', () => {
     expect(commandsFor(['postgres', 'maven'], { hasCommand: () => true }).join()).not.toContain('create_main_cluster');
   });
 
-  const servers = ['prometheus', 'prometheus-node-exporter', 'haproxy'];
+  const servers = ['prometheus', 'prometheus-node-exporter', 'haproxy', 'nginx'];
   it.each(servers)('turns off the %s that it has installed, but not one that was there', (server) => {
     const missingOnce = (): Machine['missingPrograms'] => vi.fn().mockReturnValueOnce([server]).mockReturnValue([]);
     expect(commandsFor([], { missingPrograms: missingOnce() }).slice(1)).toEqual([

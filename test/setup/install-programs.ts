@@ -81,6 +81,13 @@ const PROGRAMS = {
     macos: undefined,
   },
   haproxy: { what: 'HAProxy 2.6 or later', apt: 'haproxy', dnf: 'haproxy', macos: undefined },
+  nginx: { what: 'nginx 1.19.5 or later', apt: 'nginx', dnf: 'nginx', macos: undefined },
+  buildah: {
+    what: 'Buildah, newuidmap and ip, to build and run the image',
+    apt: 'buildah uidmap iproute2',
+    dnf: 'buildah shadow-utils iproute',
+    macos: undefined,
+  },
   systemd: { what: 'systemd-analyze, to check the unit', apt: 'systemd', dnf: 'systemd', macos: undefined },
   helm: {
     what: 'Helm (helm on PATH; see https://helm.sh/docs/intro/install/), or micromamba to fetch it',
@@ -105,7 +112,7 @@ const PREFERRED: Partial<Record<Program, string>> = {
 };
 const APT_INSTALL = ['env', 'DEBIAN_FRONTEND=noninteractive', 'apt-get', 'install', '-qq', '--no-install-recommends'];
 /** apt starts these for the whole machine. Each has one name as a package, a command and a service. */
-const SERVERS = ['prometheus', 'prometheus-node-exporter', 'haproxy'] as const;
+const SERVERS = ['prometheus', 'prometheus-node-exporter', 'haproxy', 'nginx'] as const;
 const CLUSTER_SETTINGS = '/etc/postgresql-common/createcluster.conf';
 
 /** Returns once nothing is missing. Throws a `SetupError` with advice otherwise. */

@@ -2,7 +2,7 @@
  * `npm run test:setup`: gets everything that the suites other than `npm test` need and `npm ci` doesn't bring.
  * It prints every command before it runs it, and does nothing if all is there. With `TEST_SUITE=release` it also
  * gets the heavy Kafka clients, Kafka's commands, the older broker, Debezium, DuckDB, Kubernetes, the generators
- * of OpenAPI clients and Prometheus's node exporter.
+ * of OpenAPI clients, Buildah and Prometheus's node exporter.
  */
 import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
@@ -12,6 +12,7 @@ import { testSuite } from '../support/fuzz-mode.js';
 import {
   findChromium,
   findHaproxy,
+  findNginx,
   findNodeExporter,
   findOnPath,
   findPgBouncer,
@@ -50,6 +51,13 @@ const machine: Machine = {
     if (process.platform === 'linux' && !machine.hasCommand('systemd-analyze')) missing.push('systemd');
     if (process.platform === 'linux' && testSuite === 'release' && !hasNssWrapper()) missing.push('nssWrapper');
     if (process.platform === 'linux' && findHaproxy() === undefined) missing.push('haproxy');
+    if (process.platform === 'linux' && findNginx() === undefined) missing.push('nginx');
+    if (
+      process.platform === 'linux' &&
+      testSuite === 'release' &&
+      !['buildah', 'newuidmap', 'ip'].every(machine.hasCommand)
+    )
+      missing.push('buildah');
     if (tools.has('micromamba') && !machine.hasCommand('micromamba'))
       missing.push(testSuite === 'release' ? 'micromamba' : 'helm');
     return missing;

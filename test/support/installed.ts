@@ -69,6 +69,10 @@ export function findHaproxy(): string | undefined {
   return findOnPath('haproxy') ?? ['/usr/sbin/haproxy'].find((path) => existsSync(path));
 }
 
+export function findNginx(): string | undefined {
+  return findOnPath('nginx') ?? ['/usr/sbin/nginx'].find((path) => existsSync(path));
+}
+
 /** Debian has its own name for Prometheus's node exporter. */
 export function findNodeExporter(): string | undefined {
   return findOnPath('prometheus-node-exporter') ?? findOnPath('node_exporter');

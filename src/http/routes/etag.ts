@@ -13,8 +13,11 @@ import { replyTypeOf, type RouteCall } from '../route.js';
 
 const TAG_ENDINGS = { [JSON_TYPE]: '', [MSGPACK_TYPE]: '-msgpack', [CBOR_TYPE]: '-cbor' };
 
-/** `"12"` for one object, or `"12.7"` for a group and its filter. */
-const TAG_PATTERN = /^"(\d{1,16})(?:\.(\d{1,16}))?(?:-msgpack|-cbor)?"$/;
+/**
+ * `"12"` for one object, or `"12.7"` for a group and its filter. A proxy that compresses a reply makes its tag weak, as
+ * in `W/"12"`. RFC 9110 lets no weak tag match in `If-Match`, but ours still names exactly one version of the object.
+ */
+const TAG_PATTERN = /^(?:W\/)?"(\d{1,16})(?:\.(\d{1,16}))?(?:-msgpack|-cbor)?"$/;
 
 /** The `headers` of a route that calls {@link unlessCached}. */
 export const READ_HEADERS = {
@@ -43,7 +46,7 @@ function tagsIn(header: string): string[] {
 
 /**
  * Returns the catalog positions that `If-Match` allows. Returns `undefined` if the header is missing or `*`, since
- * changing an object requires it to exist anyway. Weak and foreign tags match nothing. Throws if there are no others.
+ * changing an object requires it to exist anyway. Foreign tags match nothing. Throws if there are no others.
  *
  * `isOfGroup` selects the group's part of a two-part tag instead of the filter's.
  */

@@ -313,12 +313,15 @@ describe('an ETag', () => {
     expect((await call('GET', '/v1/filters')).headers.vary).toBe('Accept');
   });
 
-  it('allows a change from any place in a list, unless it is weak', async () => {
+  it('allows a change from any place in a list, also if a proxy has made the tag weak', async () => {
     const { id, changed_at } = await registered('tag-list');
     const change = async (tags: string): Promise<number> =>
       (await call('PATCH', `/v1/filters/${id}`, { description: 'new' }, { 'if-match': tags })).status;
-    expect(await change(`"0", W/"${changed_at}", "a,*,b"`)).toBe(409);
+    expect(await change(`"0", W/"${changed_at + 1}", "a,*,b"`)).toBe(409);
     expect(await change(`"0", "a,b",, "${changed_at}" ,"999999"`)).toBe(200);
+    const weak = `W/${(await call('GET', `/v1/filters/${id}`)).headers.etag}`;
+    expect(await change(`W/"${changed_at}"`)).toBe(409);
+    expect(await change(weak)).toBe(200);
   });
 
   it('spares a reader what it holds', async () => {
