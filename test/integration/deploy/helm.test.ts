@@ -24,6 +24,7 @@ import {
   HTTPS_VALUES,
   type Manifest,
   render,
+  renderAlone,
   SQLITE_VALUES,
   TLS_VALUES,
   withNames,
@@ -116,6 +117,23 @@ it('serves HTTP over mutual TLS with the files of a Secret, and lets probes, che
     { scheme: 'https', tlsConfig: { ...HTTPS_VALUES.serviceMonitor.tlsConfig, serverName: 'winnow.logs.svc' } },
   ]);
   expect(await notesOf(HTTPS_VALUES)).toMatch(/at https:\/\/winnow\..*WINNOW_TLS_CERT/s);
+});
+
+it.each([
+  [{}, { host: '::', port: 7373 }],
+  [
+    { host: '0.0.0.0', port: 8080 },
+    { host: '0.0.0.0', port: 8080 },
+  ],
+])("listens where the chart says with settings.http %j, whatever the image's variables say", async (http, wanted) => {
+  const objects = await renderAlone({
+    image: { repository: 'registry.example/winnow' },
+    secrets: { values: { continuation_keys: 'n'.repeat(32) } },
+    settings: { auth: { allow_anonymous: true }, http },
+  });
+  const config = loadConfig(find(objects, 'ConfigMap').data['winnow.toml'], mountPod(new Host(), objects, {}));
+  expect(config.http).toMatchObject(wanted);
+  expect(podOf(objects).spec.containers[0].ports).toEqual([{ name: 'http', containerPort: wanted.port }]);
 });
 
 it('has a pod finish its scans after SIGTERM, unless its image is too old for that', async () => {

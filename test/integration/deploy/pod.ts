@@ -1,11 +1,23 @@
 /** Gives a process the files and variables of the chart's pod. */
-import { symlinkSync } from 'node:fs';
+import { chmodSync, mkdirSync, symlinkSync } from 'node:fs';
 import { expect } from 'vitest';
+import { read } from '../../docs/pages.js';
 import { find, type Manifest } from './chart.js';
 import type { Host, Variables } from './host.js';
 
 /** The absolute paths in settings, also those in a URL's options. */
 export const POD_PATHS = /(?<![\w.])\/(?:etc|var|run)\/[\w./-]+/g;
+
+/** A container gets the `ENV` of its image, unless the pod has a variable of the same name. */
+const IMAGE_VARIABLES = [
+  ...read('config/deploy/Dockerfile')
+    .split(/^FROM /m)
+    .at(-1)!
+    .replaceAll('\\\n', '')
+    .matchAll(/^ENV (.*)$/gm),
+]
+  .flatMap(([, pairs]) => pairs!.split(/ +/))
+  .map((pair) => pair.split('='));
 
 /** Moves those paths below the host's root. */
 export function relocate(host: Host, text: string): string {
@@ -26,21 +38,55 @@ function filesOf({ configMap, projected }: Manifest, objects: Manifest[], own: V
   );
 }
 
-/** Mounts the pod's volumes as the kubelet does, with each file a link through `..data`. Returns the pod's variables. */
+/** For a plain process, whose paths all lie below the host's root. Returns the variables of the pod and of its image. */
 export function mountPod(host: Host, objects: Manifest[], own: Variables): Variables {
+  writeVolumes(host, objects, own, (text) => relocate(host, text), 0o440);
+  return { ...Object.fromEntries(IMAGE_VARIABLES), ...variablesOf(objects, (value) => host.local(value)) };
+}
+
+/** For a container, which keeps the chart's paths. `volumes` gives the host's folder for each of the container's. */
+export function mountPodForContainer(
+  host: Host,
+  objects: Manifest[],
+  own: Variables,
+): { variables: Variables; volumes: Variables } {
+  // The kubelet would give the volumes to the pod's group. Only root could do that here, so they are open to all.
+  writeVolumes(host, objects, own, (text) => text, 0o444);
+  const paths: string[] = podOf(objects).spec.containers[0].volumeMounts.map(({ mountPath }: Manifest) => mountPath);
+  for (const path of paths) {
+    mkdirSync(host.path(path), { recursive: true });
+    chmodSync(host.path(path), 0o777);
+  }
+  return {
+    variables: variablesOf(objects, (value) => value),
+    volumes: Object.fromEntries(paths.map((path) => [path, host.path(path)])),
+  };
+}
+
+/** Writes the pod's volumes as the kubelet does, with each file a link through `..data`. */
+function writeVolumes(
+  host: Host,
+  objects: Manifest[],
+  own: Variables,
+  movePaths: (text: string) => string,
+  mode: number,
+): void {
   const { containers, volumes } = podOf(objects).spec;
-  const [{ volumeMounts, env, resources }] = containers;
-  for (const { name, mountPath } of volumeMounts) {
+  for (const { name, mountPath } of containers[0].volumeMounts) {
     const volume = volumes.find((one: Manifest) => one.name === name);
     const files = filesOf(volume, objects, own);
     for (const [file, text] of files) {
-      host.write(`${mountPath}/..2026_01_01/${file}`, relocate(host, text), 0o440);
+      host.write(`${mountPath}/..2026_01_01/${file}`, movePaths(text), mode);
       symlinkSync(`..data/${file}`, host.path(`${mountPath}/${file}`));
     }
     if (files.length > 0) symlinkSync('..2026_01_01', host.path(`${mountPath}/..data`));
   }
+}
+
+function variablesOf(objects: Manifest[], movePaths: (text: string) => string): Variables {
+  const [{ env, resources }] = podOf(objects).spec.containers;
   const valueOf = ({ value, valueFrom }: Manifest): string => {
-    if (value !== undefined) return host.local(value);
+    if (value !== undefined) return movePaths(value);
     const { name, key } = valueFrom.secretKeyRef ?? {};
     if (name !== undefined) return atob(find(objects, 'Secret', name).data[key]);
     expect(valueFrom.resourceFieldRef).toEqual({ resource: 'requests.cpu', divisor: '1' });

@@ -3,6 +3,7 @@
 {{- $secretValues := include "winnow.secretValues" . | fromJson }}
 {{- $hasHaproxy := include "winnow.hasHaproxy" . }}
 {{- $given := include "winnow.given" . | fromJsonArray }}
+{{- $http := include "winnow.http" . | fromJson }}
 {{- $probeScheme := eq (include "winnow.scheme" .) "https" | ternary ", scheme: HTTPS" "" }}
 {{- $hasOwnData := false }}
 {{- range .Values.extraVolumeMounts }}{{ if eq (clean .mountPath) "/var/lib/winnow" }}{{ $hasOwnData = true }}{{ end }}{{ end }}
@@ -64,6 +65,9 @@ spec:
           args: [serve]
           env:
             - { name: WINNOW_CONFIG, value: /etc/winnow/settings/winnow.toml }
+            # The image sets these two variables, which would override the address in winnow.toml.
+            - { name: WINNOW_HTTP_HOST, value: {{ $http.host | quote }} }
+            - { name: WINNOW_HTTP_PORT, value: {{ int $http.port | quote }} }
             {{- range include "winnow.secretNames" . | fromJsonArray }}
             {{- $isOfSettings := not (hasKey ($.Values.secrets.values | default dict) .) }}
             {{- if and $isOfSettings (has . (list "views_hash_secret" "auth_jwt_key")) (regexMatch "[\r\n]$" (get $secretValues .)) }}
@@ -86,7 +90,7 @@ spec:
           envFrom: {{- toYaml . | nindent 12 }}
           {{- end }}
           ports:
-            - { name: http, containerPort: {{ (include "winnow.http" . | fromJson).port }} }
+            - { name: http, containerPort: {{ $http.port }} }
             {{- range include "winnow.listenerPorts" . | fromJsonArray }}
             - { name: kafka-{{ . }}, containerPort: {{ . }} }
             {{- end }}
