@@ -11,6 +11,7 @@ import { PATIENT_SETTINGS, startService } from '../service-process.js';
 import { COMPARISONS, printForms, printFormsHead } from './forms.js';
 import { type InlineLoad, LOADS } from './loads.js';
 import { measureLoad, type Round, type Server } from './measure.js';
+import { compareMemory, MEMORY_LOADS } from './memory.js';
 import { compareShards, GREEDY_LOADS } from './shards.js';
 
 type Build = Server & { readonly profileFolder?: string | undefined };
@@ -34,6 +35,7 @@ const { values } = parseArgs({
     alone: { type: 'boolean', default: false },
     forms: { type: 'boolean', default: false },
     shards: { type: 'boolean', default: false },
+    memory: { type: 'boolean', default: false },
     only: { type: 'string', multiple: true, default: [''] },
     rounds: { type: 'string', default: '3' },
     set: { type: 'string', multiple: true, default: [] },
@@ -42,7 +44,8 @@ const { values } = parseArgs({
   },
 });
 const roundCount = values.smoke ? 1 : integer('--rounds', values.rounds, 1);
-if (values.forms && values.shards) throw new Error('Give --forms or --shards, not both.');
+if ([values.forms, values.shards, values.memory].filter(Boolean).length > 1)
+  throw new Error('Give only one of --forms, --shards and --memory.');
 /** The log is at its default level, because its line is part of a request's cost. Shards are isolated by the defaults. */
 const settings = { ...(!values.shards && PATIENT_SETTINGS), WINNOW_LOG_LEVEL: 'info' };
 const ownSettings = { ...settings, ...Object.fromEntries(values.set.map(variableOf)) };
@@ -51,6 +54,7 @@ const profiles: string[] = [];
 console.log(`Node ${process.version}, ${roundCount} rounds, for one request: median (min–max)\n`);
 if (values.forms) await compareForms();
 else if (values.shards) await measureQuietShard();
+else if (values.memory) await measurePeakMemory();
 else await compareBuilds();
 for (const profile of profiles) console.log(`\n${profile}`);
 
@@ -80,6 +84,11 @@ async function measureQuietShard(): Promise<void> {
   await compareShards(servers, loads, roundCount, values.smoke ? 100 : SHARDS_TURN_MS);
 }
 
+async function measurePeakMemory(): Promise<void> {
+  const loads = named(values.only, MEMORY_LOADS).slice(0, values.smoke ? 1 : undefined);
+  await compareMemory([thisBuild('memory'), ...(await otherBuilds())], loads, roundCount);
+}
+
 function chosen<Load extends InlineLoad>(loads: readonly Load[]): Load[] {
   return named(values.only, loads).map((load) => (values.smoke ? { ...load, requests: 4, warmUpRounds: 0 } : load));
 }
@@ -107,7 +116,7 @@ async function otherBuilds(): Promise<Server[]> {
     builds.push({ name: LAST_RELEASE.version, checkout: await builtLastRelease() });
   return builds.map(({ name, checkout }) => ({
     name,
-    start: () => startService(settings, [], resolve(checkout, 'dist/src/cli/main.js')),
+    start: (more) => startService({ ...settings, ...more }, [], resolve(checkout, 'dist/src/cli/main.js')),
   }));
 }
 

@@ -1,13 +1,17 @@
 /**
  * The semaphores of admission (docs/contract/scan-protocol.md §4).
  *
- * A scan takes a slot when its headers arrive, inline bytes once its body is read, and a turn before every slice.
+ * A scan takes a slot when its headers arrive, memory before a large body is read, and a turn before every slice.
  * Because of the turns, shards alternate between slices, however many scans each one runs. Other tasks, such as
  * `validate`, go through the `tasks` semaphore before they wait for a turn.
  *
  * Resources that can be held for long, such as slots, have a reserve for quiet shards.
  */
-import { ADMISSION_QUEUE_MAX } from '../core/limits/service-limits.js';
+import {
+  ADMISSION_QUEUE_MAX,
+  FRAMES_COUNTED_AHEAD_BYTES_MAX,
+  MSGPACK_BODY_BYTES_MAX,
+} from '../core/limits/service-limits.js';
 import { Callers } from './callers.js';
 import { FairSemaphore, type SemaphoreWatchers } from './fair-semaphore.js';
 
@@ -33,7 +37,7 @@ export interface Admission {
   readonly searches: FairSemaphore;
   /** Units: requests with a large body, other than scans and searches. A full shard waits. */
   readonly uploads: FairSemaphore;
-  /** Units: bytes of inline segments. */
+  /** Units: bytes of large request bodies, and of the segments that are decoded from them. */
   readonly inlineBytes: FairSemaphore;
   /** Units: bytes of scans that wait for records. When it is full, a scan answers without waiting. */
   readonly waitingBytes: FairSemaphore;
@@ -54,6 +58,9 @@ const RESERVE_SHARE = 1 / 4;
 /** The bodies of scans that wait for records stay in memory. */
 const WAITING_BYTES_MAX = 64 * 2 ** 20;
 
+/** What the largest request body counts for while it is uploaded. */
+const LARGEST_BODY_BYTES = MSGPACK_BODY_BYTES_MAX + FRAMES_COUNTED_AHEAD_BYTES_MAX;
+
 /** Creates the semaphores. `turnWatchers` learn how many wait for a worker, and how long each shard had one. */
 export function createAdmission(caps: AdmissionCaps, turnWatchers?: SemaphoreWatchers): Admission {
   const anyShard = { holdersPerShard: Number.MAX_SAFE_INTEGER / 2, queuePerShard: 0 };
@@ -66,11 +73,14 @@ export function createAdmission(caps: AdmissionCaps, turnWatchers?: SemaphoreWat
     slots: new FairSemaphore({ ...scans, queuePerShard: caps.queue_per_shard, queue: ADMISSION_QUEUE_MAX }),
     searches: new FairSemaphore({ ...scans, queuePerShard: 0, queue: 0 }),
     uploads: new FairSemaphore({ ...scans, queuePerShard: ADMISSION_QUEUE_MAX, queue: ADMISSION_QUEUE_MAX }),
-    // A scan's body is in memory before it asks for these, so a quiet shard's wait would save nothing.
     inlineBytes: new FairSemaphore({
       ...anyShard,
       units: caps.inline_bytes_max,
-      reserve: Infinity,
+      // The reserve fits a body of any size, so one shard's stalled uploads never make another shard's upload wait.
+      reserve: Math.max(
+        withReserve(caps.inline_bytes_max).reserve,
+        Math.min(caps.inline_bytes_max, LARGEST_BODY_BYTES),
+      ),
       queue: ADMISSION_QUEUE_MAX,
     }),
     waitingBytes: new FairSemaphore({ ...anyShard, ...withReserve(WAITING_BYTES_MAX), queue: 0 }),

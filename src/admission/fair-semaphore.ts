@@ -1,6 +1,6 @@
 /**
  * Shares one bounded resource between shards. It decides who gets some now, who waits and who is refused
- * (docs/contract/scan-protocol.md §4). Scan slots, inline bytes and turns on a worker each have a semaphore.
+ * (docs/contract/scan-protocol.md §4). Scan slots, body memory and turns on a worker each have a semaphore.
  *
  * A semaphore is only counters, with no timers or promises. Callers pass the time in, and waiters get a callback.
  *
@@ -16,7 +16,7 @@
 
 /**
  * A shard is quiet while it holds less than this share of the units. With the defaults that is one scan, or under 8 MiB
- * of segments. So a shard with one long stream still gets its next scan at once.
+ * of request bodies. So a shard with one long stream still gets its next scan at once.
  */
 const QUIET_SHARE = 1 / 32;
 
@@ -83,6 +83,11 @@ export interface Permit {
    * after a refusal.
    */
   release(nowMs: number): boolean;
+  /**
+   * Changes the units of a held permit, and does nothing in any other state. It never waits, because holders that wait
+   * for each other would deadlock. So the units in use may exceed the total, and later requests then wait for longer.
+   */
+  resize(units: number, nowMs: number): void;
 }
 
 /** What the owner of a semaphore may want to know. */
@@ -95,7 +100,7 @@ export interface SemaphoreWatchers {
 
 interface Entry {
   readonly shard: string;
-  readonly units: number;
+  units: number;
   readonly deadlineAtMs: number;
   readonly settle: Settle;
   state: 'waiting' | 'held' | 'gone';
@@ -161,7 +166,10 @@ export class FairSemaphore {
       return { state: 'refused', refusal };
     }
     const entry: Entry = { shard, units, deadlineAtMs, settle, state: 'waiting', grantedAtMs: 0 };
-    const permit: Permit = { release: (atMs) => this.release(entry, atMs) };
+    const permit: Permit = {
+      release: (atMs) => this.release(entry, atMs),
+      resize: (newUnits, atMs) => this.resize(entry, newUnits, atMs),
+    };
     if (this.fitsReserve(state, units) || (this.canServe(state, units) && !this.isSomeoneAhead())) {
       this.shards.set(shard, state);
       this.grant(entry, state, nowMs);
@@ -248,6 +256,14 @@ export class FairSemaphore {
     this.forget(entry.shard, state);
     this.serveWaiting(nowMs);
     return true;
+  }
+
+  private resize(entry: Entry, units: number, nowMs: number): void {
+    if (entry.state !== 'held') return;
+    this.shards.get(entry.shard)!.units += units - entry.units;
+    this.all.units += units - entry.units;
+    entry.units = units;
+    this.serveWaiting(nowMs);
   }
 
   private dequeue(entry: Entry, state: ShardState): void {

@@ -45,13 +45,8 @@ export class ColumnIndex {
    * Builds the blocks that a scan would use, taking turns as its slices would. It begins at the segment `fromPath`. If
    * there is none, retention has deleted it and all before it, so it begins at the first.
    */
-  async build(
-    { planned, inlinePermit }: PreparedScan,
-    fromPath: string | undefined,
-    gone: AbortSignal,
-  ): Promise<IndexBuilt> {
+  async build({ planned }: PreparedScan, fromPath: string | undefined, gone: AbortSignal): Promise<IndexBuilt> {
     const { deps } = this;
-    inlinePermit?.release(deps.clock.nowMs());
     if (deps.cache.setup === undefined) refuse('unsupported', 'Columns are turned off. Set columns.enabled to true.');
     const files = planned.spec.segments.map(
       (_, at) =>

@@ -152,7 +152,7 @@ export const SETTINGS = {
     inline_bytes_max: size('256 MiB', {
       min: '1 MiB',
       max: '64 GiB',
-      doc: 'Most bytes of inline segments in running scans. Further scans wait, except those of quiet shards.',
+      doc: 'Most memory for request bodies over 32 KiB, including the frames that are made from lists of records. Further uploads [wait](contract/scan-protocol.md#the-memory-of-request-bodies), and quiet shards have a reserve.',
     }),
     loop_delay_max: duration('500ms', {
       min: 0,

@@ -6,7 +6,8 @@
  * - A shutdown must be able to interrupt an upload.
  * - Inline segments should be copied only once on their way to the workers.
  *
- * Invariant: on every route, more than a small body is read only while the request holds a slot.
+ * Invariant: on every route, more than a small body is read only while the request holds a slot, and a
+ * share of `admission.inline_bytes_max`.
  */
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { IncomingMessage } from 'node:http';
@@ -14,15 +15,21 @@ import type { Readable } from 'node:stream';
 import { copyBytes } from '../core/copy-bytes.js';
 import { Refusal, type Problem } from '../core/error-codes.js';
 import { freeBytes } from '../core/free-bytes.js';
-import { SHARED_BODY_BYTES_MIN, SMALL_BODY_BYTES_MAX } from '../core/limits/service-limits.js';
+import { CHUNKED_BODY_GUESS_BYTES, SMALL_BODY_BYTES_MAX } from '../core/limits/service-limits.js';
 import type { BodyMemory } from '../run/body-memory.js';
 import { JSON_TYPE, MSGPACK_TYPE } from './accept.js';
 import type { AppOptions } from './app-options.js';
 import { decodeBody } from './decode-body.js';
 import { unsupportedMediaType } from './problem-reply.js';
+import type { RequestTrace } from './trace.js';
+import type { Runner } from '../run/runner.js';
+import { bytesIn } from '../wire/segment-room.js';
 
 /** Smaller chunks are cheaper to leave to the garbage collector. */
 const FREED_CHUNK_BYTES_MIN = 8 * 1024;
+
+/** A request waits for its body's memory for this share of `http.request_timeout`. The rest is left for the upload. */
+const MEMORY_WAIT_SHARE = 1 / 2;
 
 /** Registers readers for JSON and MessagePack and removes all others. `begin` is called just before a body is read. */
 export function addBodyReaders(
@@ -42,23 +49,20 @@ export function addBodyReaders(
       if (announced > limit) throw new Refusal(tooLarge(limit, announced));
       const { trace } = request;
       const { stopped } = runner();
-      const bytes = new BodyBytes(announced, isMsgpack && announced >= SHARED_BODY_BYTES_MIN, trace.bodyMemory);
-      const admit = async (): Promise<void> => {
-        trace.slot ??= await runner().admitUpload(trace, trace.gone);
-        // The reply may have closed just after the slot was granted. Nothing else would release it then.
-        if (trace.gone.aborted) trace.slot.release();
-      };
-      if (announced > SMALL_BODY_BYTES_MAX) await admit();
+      const bytes = new BodyBytes(announced, limit, trace.bodyMemory);
+      const waitEndsAtMs = trace.arrivedAtMs + http.request_timeout * MEMORY_WAIT_SHARE;
+      if (announced > SMALL_BODY_BYTES_MAX) await admitLargeBody(announced, waitEndsAtMs, trace, runner());
       begin(request);
       try {
+        let allowedBytes = Math.min(limit, Math.max(announced, SMALL_BODY_BYTES_MAX));
         // A chunked body shows only now that it is large.
-        if (!(await readBody(body, bytes, Math.min(limit, SMALL_BODY_BYTES_MAX), stopped))) {
-          if (bytes.length <= limit) await admit();
-          if (bytes.length > limit || !(await readBody(body, bytes, limit, stopped)))
-            throw new Refusal(tooLarge(limit, bytes.length));
+        while (!(await readBody(body, bytes, allowedBytes, stopped))) {
+          if (bytes.length > limit) throw new Refusal(tooLarge(limit, bytes.length));
+          allowedBytes = bytes.length < CHUNKED_BODY_GUESS_BYTES ? Math.min(limit, CHUNKED_BODY_GUESS_BYTES) : limit;
+          await admitLargeBody(allowedBytes, waitEndsAtMs, trace, runner());
         }
       } catch (thrown) {
-        trace.bodyMemory?.release();
+        trace.bodyMemory.release();
         throw thrown;
       } finally {
         // Drain what is left of a refused body.
@@ -67,9 +71,27 @@ export function addBodyReaders(
       const whole = bytes.whole();
       // Some clients set a content type on every request, even on those without a body.
       if (whole.byteLength === 0 && request.routeOptions.config.route?.mayLackBody) return undefined;
-      return decodeBody(whole, isMsgpack, trace, runner());
+      trace.bodyBudget?.countArrived(bytes.length);
+      const decoded = await decodeBody(whole, isMsgpack, trace, runner());
+      trace.bodyBudget?.countDecoded(Math.max(bytes.length, segmentMemoryOf(decoded)));
+      return decoded;
     });
   }
+}
+
+/** Waits for a slot, unless the request has one, and for the memory of a body of this size. */
+async function admitLargeBody(bytes: number, waitEndsAtMs: number, trace: RequestTrace, runner: Runner): Promise<void> {
+  trace.slot ??= await runner.admitUpload(trace, trace.gone);
+  // The reply may have closed just after the slot was granted. Nothing else would release it then.
+  if (trace.gone.aborted) trace.slot.release();
+  trace.bodyBudget ??= runner.newBodyBudget(trace.shard, waitEndsAtMs, trace.gone);
+  await trace.bodyBudget.reserve(bytes);
+}
+
+/** Returns the size of the buffers in which a decoded body has its segments, including their unused parts. */
+function segmentMemoryOf(body: unknown): number {
+  const buffers = new Set(bytesIn(body).map(({ bytes }) => bytes.buffer));
+  return [...buffers].reduce((sum, { byteLength }) => sum + byteLength, 0);
 }
 
 /** True for a compressed body and for a charset other than UTF-8. */
@@ -88,26 +110,23 @@ function isEncoded(headers: FastifyRequest['headers']): boolean {
 class BodyBytes {
   length = 0;
   private readonly announcedBytes: number;
-  private readonly isShared: boolean;
-  readonly pooled: BodyMemory | undefined;
+  private readonly limit: number;
+  private readonly pool: BodyMemory;
   private memory: Buffer = Buffer.alloc(0);
 
-  /** Workers can read inline segments in place if the memory `isShared`. A chunked body announces 0 bytes. */
-  constructor(announcedBytes: number, isShared: boolean, pooled: BodyMemory | undefined) {
+  /** A chunked body announces 0 bytes. */
+  constructor(announcedBytes: number, limit: number, pool: BodyMemory) {
     this.announcedBytes = announcedBytes;
-    this.isShared = isShared;
-    this.pooled = pooled;
+    this.limit = limit;
+    this.pool = pool;
   }
 
   add(chunk: Buffer): void {
     const end = this.length + chunk.byteLength;
     if (end > this.memory.byteLength) {
-      const size = Math.max(this.announcedBytes, end, 2 * this.length);
-      const larger =
-        this.pooled?.take(size) ??
-        (this.isShared ? Buffer.from(new SharedArrayBuffer(size)) : Buffer.allocUnsafe(size));
+      const larger = this.pool.take(Math.max(this.announcedBytes, end, Math.min(2 * this.length, this.limit)));
       copyBytes(this.whole(), larger, 0);
-      this.pooled?.giveBack(this.memory);
+      this.pool.giveBack(this.memory);
       this.memory = larger;
     }
     copyBytes(chunk, this.memory, this.length);
@@ -133,9 +152,8 @@ function readBody(body: Readable, bytes: BodyBytes, limit: number, stopped: Abor
     };
     const onData = (chunk: Buffer): void => {
       bytes.add(chunk);
-      // PERF: the next chunk then gets the same memory, and no collection becomes due. Without the pool, only those
-      // collections free the shared memory of earlier bodies.
-      if (bytes.pooled !== undefined && chunk.length >= FREED_CHUNK_BYTES_MIN && ownsChunks(body)) freeBytes(chunk);
+      // PERF: the next chunk then gets the same memory, and no collection becomes due.
+      if (chunk.length >= FREED_CHUNK_BYTES_MIN && ownsChunks(body)) freeBytes(chunk);
       if (bytes.length > limit) settle(false);
     };
     const onEnd = (): void => settle(true);

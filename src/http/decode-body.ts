@@ -1,7 +1,7 @@
 /**
  * Decodes a body that has arrived: on the main thread if that is cheap, and otherwise in a worker, on its shard's turn.
  *
- * Invariant: afterwards a scan has borrowed at most one piece of memory, which has all its inline segments.
+ * Invariant: afterwards a request has borrowed at most one piece of memory, which has all its inline segments.
  */
 import { Refusal, refuse } from '../core/error-codes.js';
 import {
@@ -44,16 +44,16 @@ export async function decodeBody(
     if (inPlace !== undefined) return inPlace;
     const mayBeList = isMsgpack || seemsLargeJsonList(bytes);
     const roomBytes = mayBeList ? Math.ceil(bytes.length * ROOM_PER_LIST_BYTE) : roomNeededBy(bytes);
-    const room = roomBytes > 0 ? bodyMemory?.take(roomBytes) : undefined;
+    const room = roomBytes > 0 ? bodyMemory.take(roomBytes) : undefined;
     const task: BodyTask = { kind: 'body', bytes, isMsgpack, room };
     let body = mayBeList ? undefined : readJsonIfCheap(task);
     if (body === undefined) body = await runner.parseBody(task, shard, gone);
-    bodyMemory?.giveBack(bytes);
-    if (bodyMemory !== undefined) gatherSegments(body, room, bodyMemory);
+    bodyMemory.giveBack(bytes);
+    gatherSegments(body, room, bodyMemory);
     return body;
   } catch (thrown) {
     // After any other failure no memory goes back: a worker that is being killed may still write to it.
-    if (thrown instanceof Refusal && ['invalid_request', 'too_large'].includes(thrown.code)) bodyMemory?.release();
+    if (thrown instanceof Refusal && ['invalid_request', 'too_large'].includes(thrown.code)) bodyMemory.release();
     throw thrown;
   }
 }

@@ -16,7 +16,8 @@ import type { Config } from '../config/load.js';
 import type { Clock, WallClock } from '../core/clock.js';
 import type { Problem } from '../core/error-codes.js';
 import type { Metrics } from '../metrics/metrics.js';
-import type { BodyMemory } from '../run/body-memory.js';
+import type { BodyBudget } from '../run/body-budget.js';
+import { BodyMemory } from '../run/body-memory.js';
 import type { Asker, Rights, ScanSlot } from '../run/run-request.js';
 import { statusOf } from '../wire/problem.js';
 import type { SchemaList } from '../wire/schema-list.js';
@@ -64,8 +65,13 @@ export class RequestTrace implements RequestAtWork {
    * over.
    */
   slot: ScanSlot | null = null;
-  /** Set by a route that releases it. A closed reply doesn't, because a worker may still use the body. */
-  bodyMemory: BodyMemory | undefined;
+  /**
+   * A scan gives this memory back to the pool when it ends. A closed reply doesn't, because a worker may still use the
+   * body. Other routes leave their segments to the garbage collector.
+   */
+  readonly bodyMemory = new BodyMemory();
+  /** Set for a large body. It is released when the reply closes, so it also covers a reply that nobody reads. */
+  bodyBudget: BodyBudget | undefined;
 
   /** Throws `forbidden` unless the caller has the permission right now. Call it again before every slice. */
   readonly permit: PermissionCheck;
@@ -114,6 +120,7 @@ export class RequestTrace implements RequestAtWork {
     this.gone = gone.signal;
     this.whenClosed(() => {
       this.slot?.release();
+      this.bodyBudget?.release();
       this.audit.fails(this.outcome);
       const isWhole = reply.writableFinished && !this.isCut;
       if (!isWhole) gone.abort();

@@ -35,7 +35,7 @@ export class Lane {
   private cpuFile: string | undefined;
   private readonly port: MessagePort;
   private readonly killer = new AbortController();
-  private readonly sentMemory = new SentMemory(() => this.port.postMessage('collect' satisfies ThreadOrder, []));
+  private readonly sentMemory = new SentMemory(() => this.askToCollect());
   private announce: () => void = () => undefined;
   private settle: ((answer: Answer) => void) | undefined;
 
@@ -67,6 +67,11 @@ export class Lane {
         this.answer({ thrown: thrown as Error });
       }
     });
+  }
+
+  /** Has the thread collect its garbage after the task that it is running. */
+  askToCollect(): void {
+    this.port.postMessage('collect' satisfies ThreadOrder, []);
   }
 
   cpuMs(): number {

@@ -12,6 +12,7 @@ import v8 from 'node:v8';
 import type { Worker } from 'node:worker_threads';
 import { Piscina } from 'piscina';
 import type { Problem } from '../core/error-codes.js';
+import { startCollection } from '../core/shared-garbage.js';
 import { PAYLOAD_BYTES_MAX } from '../core/limits/limits.js';
 import { WORKER_HEAP_MIB_MAX, WORKER_YOUNG_MIB_MAX } from '../core/limits/service-limits.js';
 import type { WorkerReply, WorkerSetup, WorkerTask } from '../scan/task.js';
@@ -126,6 +127,12 @@ export class ScanPool {
     if (fault === undefined) return pool;
     await pool.close();
     throw new Error("A worker thread couldn't start, so the command went on without it.", { cause: fault });
+  }
+
+  /** Has all threads collect their garbage. Shared memory is freed only when every thread that has seen it has done so. */
+  collectGarbage(): void {
+    startCollection();
+    for (const lane of this.lanes) if (lane.isReady) lane.askToCollect();
   }
 
   /** The number of started threads, idle or busy. */

@@ -11,7 +11,8 @@ import { createRequire } from 'node:module';
 import { fileURLToPath } from 'node:url';
 import { type MessagePort, workerData } from 'node:worker_threads';
 import { isMemoryExhausted } from '../core/limits/memory-exhausted.js';
-import { startCollection } from '../core/shared-garbage.js';
+import { SHORT_PARSE_BYTES_MAX } from '../core/limits/service-limits.js';
+import { collectingHeapGrowth, startCollection } from '../core/shared-garbage.js';
 import type { WorkerReply, WorkerSetup, WorkerTask } from '../scan/task.js';
 import { replyBuffers } from './carried.js';
 import { ownCpuFile } from './cpu-time.js';
@@ -66,7 +67,8 @@ function serve(entry: RunTask, port: MessagePort): Promise<never> {
 async function answer(entry: RunTask, port: MessagePort, task: WorkerTask): Promise<void> {
   let reply: WorkerReply<unknown>;
   try {
-    reply = await entry(task);
+    const isLargeBody = task.kind === 'body' && task.bytes.length > SHORT_PARSE_BYTES_MAX;
+    reply = await (isLargeBody ? collectingHeapGrowth(() => entry(task)) : entry(task));
   } catch (thrown) {
     if (isMemoryExhausted(thrown)) endThread();
     else say(port, { thrown: asPlain(thrown) });

@@ -4,6 +4,7 @@
 import type { FairSemaphore, SemaphoreRefusal, Permit } from '../admission/fair-semaphore.js';
 import type { Clock } from '../core/clock.js';
 import { refuse } from '../core/error-codes.js';
+import type { RunMetrics } from './run-metrics.js';
 
 /** The longest delay that `setTimeout` accepts, in ms. A longer one fires immediately. */
 const TIMER_MS_MAX = 2 ** 31 - 1;
@@ -59,6 +60,20 @@ export function acquire(
     signal.addEventListener('abort', onAbort, { once: true });
     if (Number.isFinite(ask.deadlineAtMs)) awaitDeadline();
   });
+}
+
+/** Like {@link acquire}, but counts a refusal and throws it. It also throws if `signal` aborts. */
+export async function acquireOrRefuse(
+  semaphore: FairSemaphore,
+  ask: PermitRequest,
+  { clock, metrics }: { readonly clock: Clock; readonly metrics: Pick<RunMetrics, 'recordRefusal'> },
+  signal: AbortSignal,
+): Promise<Permit> {
+  const entry = await acquire(semaphore, ask, clock, signal);
+  if (entry === null) return refuseClientGone();
+  if ('permit' in entry) return entry.permit;
+  metrics.recordRefusal(entry.refusal.reason);
+  return refusePermit(entry.refusal);
 }
 
 /** Turns a semaphore's refusal into the contract's problem: `capacity_exhausted`, or `unavailable` while draining. */

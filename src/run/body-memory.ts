@@ -1,24 +1,19 @@
 /**
- * The memory that one scan's body borrows from the pool. With new memory for each body, half of an inline scan's CPU
+ * The memory that one request's body borrows from the pool. With new memory for each body, half of an inline scan's CPU
  * time would go to collecting garbage.
  *
  * Invariants:
  * - The memory has other callers' bytes. Only views of what this request has written may be read.
  * - It goes back only when nothing can read or write it. In any doubt, it is left to the garbage collector.
  * - Nothing that outlives a scan points into it: pages and planned schemas are copies.
- * - All that a running scan keeps is counted: its segments by admission, and the rest here.
+ * - `body-budget.ts` counts the memory, whether it is borrowed or new.
  */
-import { BODY_SPARE_BYTES_MAX, POOLED_BODY_BYTES_MAX } from '../core/limits/service-limits.js';
-import type { InlineBytes } from '../source/inline.js';
+import { POOLED_BODY_BYTES_MAX } from '../core/limits/service-limits.js';
 import { newMemory, replyMemory, REUSED_BYTES_MIN, reuseReplyMemory } from '../source/remote/reply-memory.js';
-
-/** Like the pool, this count belongs to the process. */
-let allSpareBytes = 0;
 
 export class BodyMemory {
   /** Once the body is read, at most one is left, which has all the segments. */
   readonly #borrowed = new Set<ArrayBufferLike>();
-  #spareBytes = 0;
 
   /** Returns memory that isn't cleared. Workers can see it, unless it is small. */
   take(bytes: number): Buffer {
@@ -34,19 +29,6 @@ export class BodyMemory {
     if (this.#borrowed.delete(bytes.buffer)) reuseReplyMemory(bytes);
   }
 
-  /** Returns the body's segments, `bytes` in total, if they may stay where they are. {@link release} must follow. */
-  keep(segments: readonly Uint8Array[], bytes: number): readonly InlineBytes[] | undefined {
-    const [memory] = this.#borrowed;
-    if (memory === undefined) return undefined;
-    const spareBytes = memory.byteLength - bytes;
-    // Base64 in a MessagePack body is decoded into ordinary memory, which each slice would copy.
-    const areShared = segments.every(({ buffer }) => buffer instanceof SharedArrayBuffer);
-    if (bytes === 0 || !areShared || allSpareBytes + spareBytes > BODY_SPARE_BYTES_MAX) return void this.abandon();
-    this.#spareBytes += spareBytes;
-    allSpareBytes += spareBytes;
-    return segments as readonly InlineBytes[];
-  }
-
   /** Sees to it that nobody else ever gets the memory, because something may still use it. */
   abandon(): void {
     this.#borrowed.clear();
@@ -55,7 +37,5 @@ export class BodyMemory {
   /** Call it when nothing uses the body any more. A second call does nothing. */
   release(): void {
     for (const memory of this.#borrowed) this.giveBack(new Uint8Array(memory));
-    allSpareBytes -= this.#spareBytes;
-    this.#spareBytes = 0;
   }
 }

@@ -1,5 +1,4 @@
 /** What callers hand to the runner, and what they hold between its steps: admit, prepare, scan. */
-import type { Permit } from '../admission/fair-semaphore.js';
 import type { GroupKey } from '../catalog/catalog.js';
 import type { RegistryUsers } from '../core/access/registry-access.js';
 import type { Problem } from '../core/error-codes.js';
@@ -37,7 +36,7 @@ export interface Rights extends RegistryRights {
   readonly ownSchemas: (registry: RegistryUsers) => Promise<OwnSchemas | undefined>;
 }
 
-export interface RunRequest extends Pick<Asker, 'baseOfView'> {
+export interface RunRequest extends Pick<Asker, 'baseOfView' | 'bodyBudget'> {
   readonly slot: ScanSlot;
   readonly rights: Rights | undefined;
   readonly query: ScanQuery;
@@ -90,19 +89,17 @@ export interface Asker {
   readonly requestId: string;
   /** Absent if nothing limits the caller. */
   readonly rights?: Rights | undefined;
+  /** Set if the request has a large body (`body-budget.ts`). */
+  readonly bodyBudget?: { checkDeadline(deadlineAtMs: number): void } | undefined;
   /** True if a message may name topics that weren't asked for. */
   readonly mayList?: () => boolean;
   /** Returns the base of the view whose empty topic has this id, or null if the caller may not see that view. */
   readonly baseOfView?: ((topicId: string) => Promise<string | null | undefined>) | undefined;
 }
 
-/**
- * A planned scan with its inline bytes in shared memory. It doesn't keep the request body alive, unless the body is
- * itself in shared memory and consists mostly of those bytes, or `BodyMemory` counts the rest.
- */
+/** A planned scan with its inline bytes in shared memory. */
 export interface PreparedScan {
   readonly planned: PlannedScan;
   /** Called if the scan is refused before its first page. */
   readonly onRefusal?: (problem: Problem) => void;
-  readonly inlinePermit: Permit | undefined;
 }

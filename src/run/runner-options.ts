@@ -14,7 +14,7 @@ import type { RunMetrics } from './run-metrics.js';
 import type { ScanDeps } from './slice-driver.js';
 
 export interface RunnerOptions extends Pick<ScanDeps, 'pageMemory' | 'onSlice'> {
-  readonly pool: Pick<TaskPool, 'run'>;
+  readonly pool: Pick<TaskPool, 'run'> & { collectGarbage?(): void };
   readonly admission: Admission;
   readonly metrics: RunMetrics;
   readonly clock: Clock;

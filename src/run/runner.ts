@@ -1,5 +1,5 @@
 /**
- * Everything between a request and the workers: slots, inline bytes, turns, cancellation and draining
+ * Everything between a request and the workers: slots, turns, cancellation and draining
  * (docs/internals/architecture.md). Both HTTP and the command line run their scans through it.
  *
  * Invariants:
@@ -14,6 +14,7 @@ import type { Definition } from '../catalog/catalog.js';
 import { Refusal, refuse } from '../core/error-codes.js';
 import { DEADLINE_MS_DEFAULT } from '../core/limits/limits.js';
 import { SHORT_PARSE_BYTES_MAX } from '../core/limits/service-limits.js';
+import { collectingHeapGrowth } from '../core/shared-garbage.js';
 import type { Gain } from '../core/view-gain.js';
 import type { FetchJob, FetchPassReply, FetchTaskReply } from '../scan/fetch/fetch-task.js';
 import type { PlainPage } from '../scan/pages/plain-page.js';
@@ -29,6 +30,7 @@ import { readingUpTo } from '../source/remote/log-reading.js';
 import { type BodyTask, withOwnRoom } from '../wire/body.js';
 import type { TestReply, TestRequest, ValidateReply, ValidateRequest } from '../wire/filter-request.js';
 import { notChecked } from '../wire/not-checked.js';
+import { BodyBudget, checkInlineSize } from './body-budget.js';
 import { CallerLimits } from './caller-limits.js';
 import { runChunks, type ScannedChunk, type WantedChunk } from './chunks-run.js';
 import { type OneTask, oneTaskCompileMs } from './compile-time.js';
@@ -36,7 +38,7 @@ import { definitionOf, type DefinePlace } from './definition.js';
 import { type FetchedSchemas, metSchemas } from './fetched-schemas.js';
 import type { LogCall } from './logs/log.js';
 import { Logs } from './logs/logs.js';
-import { type PermitRequest, acquire, refusePermit, refuseClientGone } from './acquire.js';
+import { type PermitRequest, acquire, acquireOrRefuse, refusePermit, refuseClientGone } from './acquire.js';
 import type { ScanSlot, RunRequest, Asker, PreparedScan, ReadRequest, UnadmittedRequest } from './run-request.js';
 import { resolveWithoutCatalog, storedOffsets } from './groups/policies.js';
 import { type RecordForm, RecordDescriber } from './record-describer.js';
@@ -206,11 +208,17 @@ export class Runner {
     const permit =
       task.bytes.length > SHORT_PARSE_BYTES_MAX && (await this.takePermit(admission.largeBodies, ask, gone));
     try {
-      const { ok: body } = await this.onTurn(task, shard, Infinity, gone);
+      const parse = (): Promise<Success<unknown>> => this.onTurn(task, shard, Infinity, gone);
+      const { ok: body } = await (permit ? collectingHeapGrowth(parse) : parse());
       return gone.aborted ? refuseClientGone() : withOwnRoom(body, task);
     } finally {
       if (permit) permit.release(clock.nowMs());
     }
+  }
+
+  /** Returns what counts one request's body against `admission.inline_bytes_max`. Its owner must release it. */
+  newBodyBudget(shard: string, waitEndsAtMs: number, gone: AbortSignal): BodyBudget {
+    return new BodyBudget(this.options, shard, waitEndsAtMs, gone);
   }
 
   /** Returns what writes the frames of one search's records. */
@@ -250,11 +258,9 @@ export class Runner {
   }
 
   /**
-   * Resolves groups and revisions, opens the partition in its log, plans the scan and reserves its
-   * inline bytes. The result must be passed to {@link scan}, which releases those bytes.
+   * Resolves groups and revisions, opens the partition in its log, and plans the scan for {@link scan}.
    *
-   * Throws the request's refusal, `too_large` if the inline bytes could never fit, or `capacity_exhausted` if they
-   * don't fit before the scan's deadline.
+   * Throws the request's refusal, or `too_large` if its inline segments exceed `admission.inline_bytes_max`.
    */
   async prepare(run: RunRequest, gone: AbortSignal): Promise<PreparedScan> {
     const { slot, query, span, search, mayRead, isCounted, rights, baseOfView, requestId } = run;
@@ -294,28 +300,28 @@ export class Runner {
     };
     const spec = { ...plan.spec, segments, ...more };
     if (spec.log !== undefined) await policies?.checkLog(query, resolved, spec.log, rights?.consumes);
-    const { planned, inlinePermit } = await this.place(
+    const { planned } = await this.place(
       { ...plan, spec },
       registry,
-      { shard: slot.shard, rights, bodyMemory: run.bodyMemory },
+      { shard: slot.shard, rights, bodyMemory: run.bodyMemory, bodyBudget: run.bodyBudget },
       gone,
     );
     const reading = fetching && readingUpTo(query.end, fetching.reading);
-    return { planned: { ...planned, mayRead, isCounted, log: reading }, inlinePermit };
+    return { planned: { ...planned, mayRead, isCounted, log: reading } };
   }
 
   /**
    * Runs one scan to its last frame. Throws a `Refusal` if nothing has been sent yet; later faults become an error
    * frame and are returned as the outcome. `gone` aborts when the receiver disconnects. Doesn't release the slot.
    */
-  async scan({ planned, inlinePermit }: PreparedScan, sink: ScanSink, gone: AbortSignal): Promise<ScanOutcome> {
-    return this.cancellable(inlinePermit, gone, (deps, signals) => runScan(planned, deps, sink, signals));
+  async scan({ planned }: PreparedScan, sink: ScanSink, gone: AbortSignal): Promise<ScanOutcome> {
+    return this.cancellable(gone, (deps, signals) => runScan(planned, deps, sink, signals));
   }
 
   /** In place of {@link scan}: runs its filter over chunks that were fetched already. */
   scanChunks(scan: PreparedScan, wanted: WantedChunk[], gone: AbortSignal): Promise<(ScannedChunk | undefined)[]> {
     const { caps } = this.options;
-    return this.cancellable(scan.inlinePermit, gone, (...given) => runChunks(scan.planned, wanted, caps, ...given));
+    return this.cancellable(gone, (...given) => runChunks(scan.planned, wanted, caps, ...given));
   }
 
   /**
@@ -393,14 +399,10 @@ export class Runner {
   }
 
   /** Runs a preview or diff (docs/contract/scan-protocol.md §2). Draining cancels it like a scan. */
-  explain<Answer>(
-    { planned, inlinePermit }: PreparedScan,
-    job: ExplainJob,
-    gone: AbortSignal,
-  ): Promise<Explained<Answer>> {
+  explain<Answer>({ planned }: PreparedScan, job: ExplainJob, gone: AbortSignal): Promise<Explained<Answer>> {
     const { admission, clock } = this.options;
     const { shard, deadlineAtMs } = planned;
-    return this.cancellable(inlinePermit, gone, async (deps, signals) => {
+    return this.cancellable(gone, async (deps, signals) => {
       const permit = await this.takePermit(admission.tasks, { shard, units: 1, deadlineAtMs }, gone);
       try {
         return await runExplain<Answer>(planned, deps, signals, job);
@@ -425,15 +427,21 @@ export class Runner {
     await Promise.allSettled(this.running.values());
   }
 
-  /** Fetches a plan's schemas and those of `more`, reserves its inline bytes and puts them in shared memory. */
+  /** Fetches a plan's schemas and those of `more`, and puts its inline bytes in shared memory. */
   private async place(
     plan: ScanPlan,
     registry: Registry,
-    { shard, rights, bodyMemory }: Pick<Asker, 'shard' | 'rights'> & Pick<RunRequest, 'bodyMemory'>,
+    {
+      shard,
+      rights,
+      bodyMemory,
+      bodyBudget,
+    }: Pick<Asker, 'shard' | 'rights' | 'bodyBudget'> & Pick<RunRequest, 'bodyMemory'>,
     gone: AbortSignal,
     ...more: FilterTextSpec[]
   ): Promise<PreparedScan> {
     const { deadlineAtMs } = plan;
+    bodyBudget?.checkDeadline(deadlineAtMs);
     const limited = rights && plan.spec.segments.map((one) => (one.isListed ? one : { ...one, grants: rights.stores }));
     const spec = limited ? { ...plan.spec, segments: limited } : plan.spec;
     const patience = { deadlineAtMs, signals: [gone, this.stopped] };
@@ -441,25 +449,23 @@ export class Runner {
     const named = { filters: [...spec.filters, ...more], schemas: spec.schemas, isAllSent: plan.inline.length > 0 };
     const ownSchemas = await checkNamedSchemas(named, rights, registry, patience);
     const schemas = await fetched?.completeScan(spec, more, patience);
-    const bytes = plan.inline.reduce((sum, view) => sum + view.byteLength, 0);
-    const inlinePermit = await this.reserveInline(bytes, shard, deadlineAtMs, gone);
+    checkInlineSize(plan.inline, this.options.inlineBytesMax);
     this.scans += 1;
     const planned = {
       spec: schemas === undefined ? spec : { ...spec, schemas, ...(name !== undefined && { registry: name }) },
       scanKey: String(this.scans),
-      inline: bodyMemory?.keep(plan.inline, bytes) ?? inSharedMemory(plan.inline, bytes),
+      inline: inSharedMemory(plan.inline),
       bodyMemory,
       deadlineAtMs,
       bounds: this.options.bounds,
       shard,
       ownSchemas,
     };
-    return { planned, inlinePermit };
+    return { planned };
   }
 
-  /** Starts a run that draining or a disconnect can cancel, and releases its inline bytes when it ends. */
+  /** Starts a run that draining or a disconnect can cancel. */
   private async cancellable<T>(
-    inlinePermit: Permit | undefined,
     gone: AbortSignal,
     start: (deps: ScanDeps, signals: ScanSignals) => Promise<T>,
   ): Promise<T> {
@@ -476,7 +482,6 @@ export class Runner {
     } finally {
       this.running.delete(stop);
       gone.removeEventListener('abort', onGone);
-      inlinePermit?.release(clock.nowMs());
     }
   }
 
@@ -491,28 +496,6 @@ export class Runner {
     if (admission.slots.holdersOf(shard) + admission.tasks.holdersOf(shard) === 0) return;
     metrics.recordRefusal('event_loop');
     refusePermit({ reason: 'event_loop', retryAfterS: SHED_RETRY_AFTER_S });
-  }
-
-  private async reserveInline(
-    bytes: number,
-    shard: string,
-    deadlineAtMs: number,
-    signal: AbortSignal,
-  ): Promise<Permit | undefined> {
-    const { admission, inlineBytesMax } = this.options;
-    if (bytes === 0) return undefined;
-    if (bytes > inlineBytesMax) {
-      refuse(
-        'too_large',
-        `The inline segments have ${bytes} bytes, but the limit is ${inlineBytesMax}. Send fewer at a time, or read them from a store.`,
-        {
-          field: '/segments',
-          limit: inlineBytesMax,
-          given: bytes,
-        },
-      );
-    }
-    return this.takePermit(admission.inlineBytes, { shard, units: bytes, deadlineAtMs }, signal);
   }
 
   /** Runs a task about one filter. If its record names a schema that the worker lacks, it runs again with that. */
@@ -577,12 +560,7 @@ export class Runner {
   }
 
   /** Waits for a permit. Throws if the semaphore refuses. */
-  private async takePermit(semaphore: FairSemaphore, ask: PermitRequest, signal: AbortSignal): Promise<Permit> {
-    const { clock, metrics } = this.options;
-    const entry = await acquire(semaphore, ask, clock, signal);
-    if (entry === null) return refuseClientGone();
-    if ('permit' in entry) return entry.permit;
-    metrics.recordRefusal(entry.refusal.reason);
-    return refusePermit(entry.refusal);
+  private takePermit(semaphore: FairSemaphore, ask: PermitRequest, signal: AbortSignal): Promise<Permit> {
+    return acquireOrRefuse(semaphore, ask, this.options, signal);
   }
 }

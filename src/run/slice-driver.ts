@@ -13,7 +13,6 @@ import type { Clock } from '../core/clock.js';
 import { copyBytes } from '../core/copy-bytes.js';
 import { type Problem, Refusal } from '../core/error-codes.js';
 import type { PageMemory } from '../core/page-memory.js';
-import { SHARED_BODY_SEGMENTS_SHARE_MIN } from '../core/limits/service-limits.js';
 import type { TaskPool } from '../pool/scan-pool.js';
 import type { ScanSpec } from '../scan/plan/spec.js';
 import { distrustsSchemas } from '../scan/plan/plan-schemas.js';
@@ -247,16 +246,10 @@ export function sharedCopyOf(bytes: Uint8Array): SharedArrayBuffer {
   return memory;
 }
 
-/**
- * Makes a plan's inline segments, `bytes` in total, visible to all workers. They stay in the request body if it is in
- * shared memory and consists mostly of them. Otherwise they are copied once.
- */
-export function inSharedMemory(views: readonly Uint8Array[], bytes: number): InlineBytes[] {
+/** Makes a plan's inline segments visible to all workers. A segment is copied only if its memory isn't shared yet. */
+export function inSharedMemory(views: readonly Uint8Array[]): InlineBytes[] {
   return views.map((view) => {
-    const { buffer } = view;
-    if (buffer instanceof SharedArrayBuffer && bytes >= buffer.byteLength * SHARED_BODY_SEGMENTS_SHARE_MIN) {
-      return new Uint8Array(buffer, view.byteOffset, view.byteLength);
-    }
-    return sharedCopyOf(view);
+    const { buffer, byteOffset, byteLength } = view;
+    return buffer instanceof SharedArrayBuffer ? new Uint8Array(buffer, byteOffset, byteLength) : sharedCopyOf(view);
   });
 }

@@ -205,14 +205,14 @@ export class Sample<Answer extends RangeRead> {
     if (listsIds && this.runner.registries.choose(place).name !== this.spec.registry)
       refuse('invalid_request', 'The filter lists ids of another schema registry. Sample this input by itself.');
     const query: ScanQuery = { place, filters: [EVERY_RECORD], schemas, start: { offset }, end };
-    const { planned, inlinePermit } = await this.runner.prepare(
+    const { planned } = await this.runner.prepare(
       { slot, rights, query, requestId, encoding: 'json', framed: false },
       this.gone,
     );
     const leftMs = deadlineAtMs - PROCESS_CLOCK.nowMs();
     const log = planned.log && this.notingFaults(part, planned.log);
     const chunk = log && (await nextChunk(log, { offset, bytesMax: Infinity }, leftMs, stop));
-    return { planned: { ...planned, log, chunk, deadlineAtMs, mayRead }, inlinePermit };
+    return { planned: { ...planned, log, chunk, deadlineAtMs, mayRead } };
   }
 
   private notingFaults(part: SamplePart, reading: FetchedLog['reading']): FetchedLog['reading'] {

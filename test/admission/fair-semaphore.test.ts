@@ -385,3 +385,17 @@ it('whoever watches a semaphore knows how many wait, whichever way they leave', 
   semaphore.drain(6);
   expect(seen).toEqual([3, 2, 1, 0]);
 });
+
+it('a permit that grows beyond the total makes others wait, and one that shrinks lets them in', () => {
+  const [semaphore, log] = [new FairSemaphore(WIDE), [] as string[]];
+  const permit = held(ask(semaphore, 'a', 1_000, 60));
+  permit.resize(120, 0);
+  queue(semaphore, log, 'waiter', 'b', 1_000, 30);
+  permit.resize(71, 0);
+  expect([semaphore.used, log.length]).toEqual([71, 0]);
+  permit.resize(70, 0);
+  expect([semaphore.used, log.length]).toEqual([100, 1]);
+  permit.release(0);
+  permit.resize(50, 0);
+  expect(semaphore.used).toBe(30);
+});

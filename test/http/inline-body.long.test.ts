@@ -3,7 +3,7 @@
  * piece by piece selects, wherever they stand in the body and whatever stands beside them.
  */
 import { afterAll, describe, expect, it } from 'vitest';
-import { SHARED_BODY_BYTES_MIN } from '../../src/core/limits/service-limits.js';
+import { REUSED_BYTES_MIN } from '../../src/source/remote/reply-memory.js';
 import { encodeIggySegment } from '../support/segment/iggy-frames.js';
 import { encodeMsgpack } from '../../src/wire/msgpack.js';
 import { framesOfText, open, replyTo, scanBody, serviceWith, stopServices } from '../support/http-service.js';
@@ -25,7 +25,7 @@ function segmentOf(first: number, count: number, padding: number): Uint8Array {
   );
 }
 
-/** A body of more than SHARED_BODY_BYTES_MIN; `filterBytes` is the length of the filter's text. */
+/** A body that is large enough for shared memory; `filterBytes` is the length of the filter's text. */
 function bodyOf(segments: readonly Uint8Array[], filterBytes: number, filters: number): Uint8Array {
   const bytes = encodeMsgpack({
     ...(JSON.parse(scanBody()) as object),
@@ -37,7 +37,7 @@ function bodyOf(segments: readonly Uint8Array[], filterBytes: number, filters: n
     count: 1_000,
     max_examined: 10_000,
   });
-  expect(bytes.length).toBeGreaterThan(SHARED_BODY_BYTES_MIN);
+  expect(bytes.length).toBeGreaterThan(REUSED_BYTES_MIN);
   return bytes;
 }
 

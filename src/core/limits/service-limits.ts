@@ -31,12 +31,6 @@ export const MSGPACK_BODY_BYTES_MAX = 65 * MIB;
 export const SMALL_BODY_BYTES_MAX = 32 * KIB;
 
 /**
- * MessagePack bodies of at least this size are read into shared memory. For smaller ones, allocating that memory costs
- * more than the copy it saves.
- */
-export const SHARED_BODY_BYTES_MIN = 256 * KIB;
-
-/**
  * Bodies of at least this size are parsed by a worker, not counting MessagePack's bin values. For smaller ones, the extra
  * turn costs about what it saves. It is above SMALL_BODY_BYTES_MAX, so a body that waits for a worker has a slot.
  */
@@ -55,16 +49,19 @@ export const WORKER_SEGMENTS_BYTES_MIN = 512 * KIB;
 export const POOLED_BODY_BYTES_MAX = 32 * MIB;
 
 /**
- * The pooled memory that all running scans may keep beyond their inline segments: an eighth of the default budget for
- * those, which is what the pool adds to new memory. It is counted apart, so that it never makes a scan wait.
+ * Until a body is decoded, it counts twice against `admission.inline_bytes_max`: once for itself, and once for the
+ * frames or segments that are made from it. The second part is at most this large. It covers what frames can add to a
+ * list, which is about 80 bytes for each of 100,000 records. A larger body needs its full size twice only while a worker
+ * decodes it, and large bodies take turns for that.
  */
-export const BODY_SPARE_BYTES_MAX = 32 * MIB;
+export const FRAMES_COUNTED_AHEAD_BYTES_MAX = 8 * MIB;
 
 /**
- * Any other body is kept only if inline segments make up at least this share of it. Otherwise they are copied
- * out, because admission counts only the segments and not the rest of the body.
+ * A chunked body doesn't announce its size, so it first counts as a body of this size. If it grows beyond that, it
+ * waits for the memory of the largest allowed body. The bytes that it has read are not counted during that wait, which
+ * is 40 MiB for the default of 80 scans.
  */
-export const SHARED_BODY_SEGMENTS_SHARE_MIN = 0.9;
+export const CHUNKED_BODY_GUESS_BYTES = 512 * KIB;
 
 /**
  * A worker parses a body in one turn. Even a JSON list of tiny records takes only about ten slices' time at this size.
@@ -73,8 +70,8 @@ export const SHARED_BODY_SEGMENTS_SHARE_MIN = 0.9;
 export const SHORT_PARSE_BYTES_MAX = MIB / 2;
 
 /**
- * Scans that may wait for a slot or for inline bytes, over all shards. A waiting request has only its headers, or its
- * body, in memory; past 256 waiters the drain rate of a loaded service makes the wait longer than most deadlines.
+ * Requests that may wait for a slot, or for the memory of their body, over all shards. Past 256 waiters, the drain rate
+ * of a loaded service makes the wait longer than most deadlines.
  */
 export const ADMISSION_QUEUE_MAX = 256;
 

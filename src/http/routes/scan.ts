@@ -9,7 +9,6 @@
 import { Refusal, refuse } from '../../core/error-codes.js';
 import { PAGES_DEFAULT } from '../../core/limits/limits.js';
 import type { RefusalListener } from '../../status/group-monitor.js';
-import { BodyMemory } from '../../run/body-memory.js';
 import type { PreparedScan, RunRequest, ScanQuery, ScanSlot } from '../../run/run-request.js';
 import { ScanFrameSchema } from '../../wire/reply-frames.js';
 import { PageSchema } from '../../wire/page.js';
@@ -151,7 +150,7 @@ function scanRoute(formOf: FormChoice, own: Pick<Route, 'id' | 'url' | 'summary'
           throw thrown;
         })
         .finally(() => {
-          call.trace.bodyMemory?.release();
+          call.trace.bodyMemory.release();
           held.slot.release();
         });
     },
@@ -170,7 +169,6 @@ async function takeSlot({ request, reply, trace, runner }: RouteCall, formOf: Fo
   trace.slot = await runner().admit(trace.shard, trace.arrivedAtMs, trace.gone, trace.callerId);
   // The client disconnected while it was queued, so send no reply.
   if (trace.slot === null) reply.hijack();
-  else trace.bodyMemory = new BodyMemory();
 }
 
 /** A scan that waits for records gives its slot back, and puts a new one into `held` afterwards. */
@@ -195,6 +193,7 @@ async function prepare(
     baseOfView: trace.baseOfView,
     query,
     bodyMemory: trace.bodyMemory,
+    bodyBudget: trace.bodyBudget,
     requestId: trace.requestId,
     encoding,
     framed,
@@ -211,12 +210,11 @@ async function prepare(
 }
 
 /** Returns a function that prepares a scan as this caller, only to see whether it is refused. */
-function preparerFor({ trace, runner, clock }: RouteCall, held: Held): (query: ScanQuery) => Promise<void> {
+function preparerFor({ trace, runner }: RouteCall, held: Held): (query: ScanQuery) => Promise<void> {
   return async (query) => {
     const { rights, baseOfView, requestId, gone } = trace;
     const run = { slot: held.slot, rights, baseOfView, requestId, query, encoding: 'plain', framed: true } as const;
-    const { inlinePermit } = await runner().prepare(run, gone);
-    inlinePermit?.release(clock.nowMs());
+    await runner().prepare(run, gone);
   };
 }
 

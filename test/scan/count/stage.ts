@@ -57,7 +57,7 @@ export function scan(
     framed: true,
     wantsWholePages: true,
   });
-  const inline = inSharedMemory(plan.inline, 0);
+  const inline = inSharedMemory(plan.inline);
   const task = firstSliceTask({ ...plan, inline, scanKey: `${scans++}`, bounds: { ...WIDE_BOUNDS, recordsMax } });
   const pages: PlainPage[] = [];
   for (let state: ScanState | null = null; ;) {
