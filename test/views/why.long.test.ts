@@ -130,6 +130,13 @@ it.each([
   expect(await answerAt(1)).toMatchObject({ answer: 'selected', verdicts: [{ as_delete: true }] });
 });
 
+it('takes no row of a table for a delete because its time is infinite', async () => {
+  log.append(['{"until":"infinity"}', '{"until":"-infinity"}'], { each: { key: 'k' } });
+  await view().create(base, { ...cel`timestamp(until) > timestamp(0)`, as_table: 'upsert' });
+  expect((await why(0)).now!.detail).toBe('Change 1 lets it through.');
+  expect((await why(1)).now).toMatchObject({ verdict: 'selected', as_delete: true });
+});
+
 it('says a reason once for all groups that share it', async () => {
   log.append([US]);
   await view().create(base, IN_EU);
