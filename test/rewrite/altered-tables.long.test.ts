@@ -40,6 +40,7 @@ interface Encoding {
 const asJson = (value: object): string =>
   JSON.stringify(value, (_, one) => (typeof one === 'bigint' ? Number(one) : one));
 
+// oxlint-disable-next-line no-underscore-dangle -- avsc has no other name for it.
 const EXACT_LONG = avro.types.LongType.__with({
   fromBuffer: (bytes: Buffer) => bytes.readBigInt64LE(),
   toBuffer: (value: bigint) => Buffer.from(BigInt64Array.of(value).buffer),
