@@ -395,7 +395,7 @@ export const SETTINGS = {
     }),
     tls_cert: path('file', { doc: 'The PEM certificate that clients see. Empty turns TLS off.' }),
     tls_key: path('file', { doc: 'Its PEM key.' }),
-    tls_ca: path('file', { doc: 'A PEM certificate. If it is set, clients need a certificate from this issuer.' }),
+    tls_ca: path('file', { doc: 'A PEM file of CAs. If it is set, clients need a certificate from one of them.' }),
     logins_file: path('file', {
       doc: "Maps the subjects of clients' certificates to credentials at the broker. Other clients are refused. Needs `kafka.tls_ca`.",
     }),
