@@ -29,7 +29,7 @@ import {
   TLS_VALUES,
   withNames,
 } from './chart.js';
-import { Host, run, serve, statusOf, type Variables } from './host.js';
+import { blockWith, Host, run, serve, statusOf, type Variables } from './host.js';
 import { mountPod, podOf } from './pod.js';
 
 const tls = new HttpTls();
@@ -279,6 +279,12 @@ it('renders server names and private bases that the service accepts', async () =
   const effective = await run(['winnow', 'config', 'check'], host.withWinnow(variables));
   for (const text of [`server_names = "${NAMES}"`, 'ports = []', 'private_bases = ["orders","logs-*"]'])
     expect(effective).toContain(text);
+});
+
+it("gives the listener's Service the page's annotation for AWS's load balancer", async () => {
+  const values = parse(blockWith('aws-load-balancer'));
+  const { metadata } = find(await render(values), 'Service', 'winnow-kafka');
+  expect(metadata.annotations).toEqual(values.listener.serviceAnnotations);
 });
 
 it("keeps the consumers' addresses behind a load balancer, unless it is told not to", async () => {

@@ -4,7 +4,6 @@
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { statSync } from 'node:fs';
 import { expect, it, onTestFinished } from 'vitest';
 import { scanBody } from '../../support/http-service.js';
 import { endingWithUs } from '../../support/installed.js';
@@ -56,7 +55,9 @@ it("builds an image that serves IPv4 and IPv6 with the chart's settings", { time
   const settings = { ...SQLITE_VALUES.settings, kafka: null };
   const objects = await render({ ...SQLITE_VALUES, settings, listener: { brokerPorts: null } });
   const secret = { auth_keys: host.read('auth_keys'), continuation_keys: host.read('continuation_keys') };
-  const { variables, volumes } = mountPodForContainer(host, objects, secret);
+  const { variables, volumes: allVolumes } = mountPodForContainer(host, objects, secret);
+  // The image's own VOLUME stands in for the pod's, because Buildah doesn't reliably mount a folder over it.
+  const { '/var/lib/winnow': _data, ...volumes } = allVolumes;
   const [pod] = podOf(objects).spec.containers;
   const { WINNOW_HTTP_PORT: _port, WINNOW_POOL_WORKERS: _workers, ...longTimers } = TEST_SETTINGS;
   const inNetwork = await startNetwork();
@@ -68,7 +69,8 @@ it("builds an image that serves IPv4 and IPv6 with the chart's settings", { time
   // Buildah doesn't pass SIGTERM on, so the service's process notes its own id.
   const notingPid = ['sh', '-c', 'echo $$ > /var/lib/winnow/pid && exec "$@"', 'sh'];
   const service = await serve(inPod([...notingPid, ...Entrypoint, ...pod.args]), {});
-  const terminate = (): void => void process.kill(Number(host.read('/var/lib/winnow/pid')));
+  const pid = parseInt(await inImage('sh', '-c', 'read pid < /var/lib/winnow/pid && echo $pid'));
+  const terminate = (): void => void process.kill(pid);
   onTestFinished(() => (service.process.exitCode === null ? terminate() : undefined));
   await expect.poll(checkHealth, { timeout: 60_000 }).toBe('');
 
@@ -87,7 +89,7 @@ it("builds an image that serves IPv4 and IPv6 with the chart's settings", { time
     const page = await curl(...key, '-H', 'content-type: application/json', '-d', scan, `${address}/v1/scan`);
     expect(JSON.parse(page)).toMatchObject({ offsets: [2] });
   }
-  expect(statSync(host.path('/var/lib/winnow/catalog.db')).uid).not.toBe(0);
+  expect(await inImage('find', '/var/lib/winnow/catalog.db', '-printf', '%U:%G')).toBe(User);
 
   const closed = once(service.process, 'close');
   terminate();

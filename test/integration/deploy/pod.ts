@@ -1,5 +1,5 @@
 /** Gives a process the files and variables of the chart's pod. */
-import { chmodSync, mkdirSync, symlinkSync } from 'node:fs';
+import { mkdirSync, symlinkSync } from 'node:fs';
 import { expect } from 'vitest';
 import { read } from '../../docs/pages.js';
 import { find, type Manifest } from './chart.js';
@@ -50,13 +50,10 @@ export function mountPodForContainer(
   objects: Manifest[],
   own: Variables,
 ): { variables: Variables; volumes: Variables } {
-  // The kubelet would give the volumes to the pod's group. Only root could do that here, so they are open to all.
+  // The kubelet would give the files to the pod's group. Only root could do that here, so all may read them.
   writeVolumes(host, objects, own, (text) => text, 0o444);
   const paths: string[] = podOf(objects).spec.containers[0].volumeMounts.map(({ mountPath }: Manifest) => mountPath);
-  for (const path of paths) {
-    mkdirSync(host.path(path), { recursive: true });
-    chmodSync(host.path(path), 0o777);
-  }
+  for (const path of paths) mkdirSync(host.path(path), { recursive: true });
   return {
     variables: variablesOf(objects, (value) => value),
     volumes: Object.fromEntries(paths.map((path) => [path, host.path(path)])),
