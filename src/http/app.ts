@@ -57,8 +57,8 @@ export async function buildApp(options: AppOptions): Promise<FastifyInstance> {
   const connections = new Connections(http, options.clock, options.metrics, options.log);
   /** The requests whose client waits for "100 Continue", and so sends no body. */
   const waiting = new WeakMap<IncomingMessage, ServerResponse>();
-  const closeIfEarly = (reply: ServerResponse): void =>
-    connections.closeAfterEarlyReply(reply, !waiting.has(reply.req) && !options.runner().stopped.aborted);
+  const closeIfEarly = (reply: Pick<FastifyReply, 'raw' | 'getHeader'>): void =>
+    connections.closeAfterEarlyReply(reply, !waiting.has(reply.raw.req) && !options.runner().stopped.aborted);
   const routes: RouteOptions[] = [];
   const app = Fastify({
     logger: false,
@@ -72,7 +72,7 @@ export async function buildApp(options: AppOptions): Promise<FastifyInstance> {
     clientErrorHandler: (error, socket) => connections.refuseBroken(error, socket),
     frameworkErrors: (error, request, reply) => {
       request.trace ??= traceOf(request as FastifyRequest, reply.raw);
-      closeIfEarly(reply.raw);
+      closeIfEarly(reply);
       void replyWithProblem(request as FastifyRequest, reply, problemOfError(error) ?? INTERNAL_ERROR);
     },
   });
@@ -116,10 +116,10 @@ export async function buildApp(options: AppOptions): Promise<FastifyInstance> {
     }
     await guard.admit(request, reply);
     // Fastify never reads the body of these methods.
-    if (request.method === 'GET' || request.method === 'HEAD') closeIfEarly(reply.raw);
+    if (request.method === 'GET' || request.method === 'HEAD') closeIfEarly(reply);
   });
   app.setErrorHandler((error, request, reply) => {
-    closeIfEarly(reply.raw);
+    closeIfEarly(reply);
     const problem = problemOfError(error);
     if (problem !== undefined) return replyWithProblem(request, reply, problem);
     const { requestId, route, gone } = request.trace;

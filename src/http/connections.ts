@@ -4,9 +4,10 @@
  * Invariant: a malformed request is counted and logged exactly once, like any other. It keeps its request id if it
  * already has one, and otherwise gets a new one. A connection that stays silent counts as a timed-out request.
  */
-import type { IncomingMessage, Server, ServerResponse } from 'node:http';
+import type { IncomingMessage, Server } from 'node:http';
 import type { Socket } from 'node:net';
 import { finished } from 'node:stream';
+import type { FastifyReply } from 'fastify';
 import type { Config } from '../config/load.js';
 import type { Clock } from '../core/clock.js';
 import type { Metrics } from '../metrics/metrics.js';
@@ -118,16 +119,18 @@ export class Connections {
    * and a client that reads only after it has sent everything, such as Python's urllib, would get a broken pipe instead
    * of the reply.
    */
-  closeAfterEarlyReply(reply: ServerResponse, shouldDrain: boolean): void {
-    const request = reply.req;
-    if (reply.headersSent || hasBodyArrived(request)) return;
-    reply.setHeader('connection', 'close');
+  closeAfterEarlyReply(reply: Pick<FastifyReply, 'raw' | 'getHeader'>, shouldDrain: boolean): void {
+    const request = reply.raw.req;
+    if (reply.raw.headersSent || hasBodyArrived(request)) return;
+    const wasClosing = !reply.raw.shouldKeepAlive || reply.getHeader('connection') === 'close';
+    reply.raw.setHeader('connection', 'close');
     if (!shouldDrain) return;
     const { socket } = request;
     const close = socket.destroySoon.bind(socket);
     // Node calls this after the last reply of a connection.
     socket.destroySoon = (): void => {
-      socket.end();
+      // If the connection closes only because of HAProxy, send no early FIN. A client may take it for a failure.
+      if (wasClosing) socket.end();
       finished(request, close);
     };
   }
