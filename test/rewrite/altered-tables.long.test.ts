@@ -150,7 +150,8 @@ describe('a table whose producer leaves things out', FUZZ_SUITE, () => {
     hasColumns: false,
     write({ after }: Change): TestRecord {
       const { id, ...fields } = (withoutNulls(after) ?? {}) as { id?: number };
-      const value = after === null ? { __deleted: true } : { [idName]: id, ...fields, ...mark };
+      const value =
+        after === null ? { __deleted: true } : { [idName]: String(id).padStart(24, '0'), ...fields, ...mark };
       return recordOf(Buffer.from(asJson(value)), { headers });
     },
   });
@@ -292,6 +293,8 @@ describe('a record without the tested column', () => {
 
   it.each<[object, TestRecord['headers']]>([
     [{ id: 1, area: 'eu', __deleted: 'false' }, {}],
+    [{ id: 1, area: 'eu', __deleted: false }, {}],
+    [{ id: '123e4567-e89b-12d3-a456-426614174000', area: 'eu', __deleted: false }, {}],
     [{ id: 1, area: 'eu', __deleted: 'false', type: 'delete' }, {}],
     [{ id: 1, area: 'eu', __deleted: false }, { '__debezium.context.connectorName': 'mysql' }],
   ])('is no tombstone if it may be a renamed row: %j', (value, headers) => {

@@ -128,11 +128,12 @@ export function databaseRowTest(row: Path, withNulls: boolean, hasRowSchema = fa
   if (event.length > 0) signs.push(isAmong(['schema', 'type'], ['struct']));
   // MongoDB's documents have `_id`, and the outbox router adds the header `id`.
   const others = [has(['_id']), isPresent({ from: 'header', key: 'id' }), has(CONNECTOR_PATH)];
-  // Older releases of MongoDB's transform write `id` instead. Only that transform writes `__deleted` as a boolean.
+  // Older releases of MongoDB's transform write `id` instead, and `__deleted` as a boolean. A SQL row may have both
+  // too, after a cast. Taking that row for a document would delete it at a rename, so `id` must be as long as an ObjectId.
   const hasBooleanMark = isAmong([...event, '__deleted'], [true, false]);
   others.push(
     { ...isAmong([], DOCUMENT_CONNECTORS), source: connector },
-    allOf(has(['id']), hasBooleanMark, { node: 'not', child: isPresent(connector) }),
+    allOf(isObjectId([...event, 'id']), hasBooleanMark, { node: 'not', child: isPresent(connector) }),
   );
   return allOf(objectTest(row), ...(hasRowSchema ? [] : [anyOf(...signs)]), { node: 'not', child: anyOf(...others) });
 }
@@ -210,6 +211,14 @@ function allOf(...children: Predicate[]): Predicate {
 
 function anyOf(...children: Predicate[]): Predicate {
   return { node: 'any', children };
+}
+
+/** The hexadecimal text of MongoDB's default id has this many characters. */
+const OBJECT_ID_LENGTH = 24;
+
+function isObjectId(path: Path): Predicate {
+  const [source, pattern] = [{ from: 'payload', path } as const, '?'.repeat(OBJECT_ID_LENGTH)];
+  return { node: 'text', source, kind: 'glob', pattern, caseInsensitive: false, undecided: NEVER };
 }
 
 function isPresent(source: ValueSource): Predicate {
