@@ -347,7 +347,7 @@ function liveFiguresOf(
       main_thread_busy_seconds_total: [[{}, performance.eventLoopUtilization().active / 1000]],
       worker_busy_seconds_total: [[{}, pool.busyMs() / 1000]],
     },
-    queueDepth: admission.slots.waiting + admission.inlineBytes.waiting,
+    queueDepth: admission.slots.waiting + admission.inlineBytes.waiting + admission.overdrafts.waiting,
     workersBusy: pool.busy,
     workersIdle: Math.max(pool.workers - pool.busy, 0),
   };

@@ -152,7 +152,7 @@ export const SETTINGS = {
     inline_bytes_max: size('256 MiB', {
       min: '1 MiB',
       max: '64 GiB',
-      doc: 'Most memory for request bodies over 32 KiB, including the frames that are made from lists of records. Further uploads [wait](contract/scan-protocol.md#the-memory-of-request-bodies), and quiet shards have a reserve.',
+      doc: 'The memory for request bodies over 32 KiB, including the frames that are made from lists of records. Further uploads [wait](contract/scan-protocol.md#the-memory-of-request-bodies). Quiet shards have a reserve on top, which is 73 MiB by default.',
     }),
     loop_delay_max: duration('500ms', {
       min: 0,

@@ -15,7 +15,7 @@ import type { Readable } from 'node:stream';
 import { copyBytes } from '../core/copy-bytes.js';
 import { Refusal, type Problem } from '../core/error-codes.js';
 import { freeBytes } from '../core/free-bytes.js';
-import { CHUNKED_BODY_GUESS_BYTES, SMALL_BODY_BYTES_MAX } from '../core/limits/service-limits.js';
+import { SMALL_BODY_BYTES_MAX } from '../core/limits/service-limits.js';
 import type { BodyMemory } from '../run/body-memory.js';
 import { JSON_TYPE, MSGPACK_TYPE } from './accept.js';
 import type { AppOptions } from './app-options.js';
@@ -58,7 +58,7 @@ export function addBodyReaders(
         // A chunked body shows only now that it is large.
         while (!(await readBody(body, bytes, allowedBytes, stopped))) {
           if (bytes.length > limit) throw new Refusal(tooLarge(limit, bytes.length));
-          allowedBytes = bytes.length < CHUNKED_BODY_GUESS_BYTES ? Math.min(limit, CHUNKED_BODY_GUESS_BYTES) : limit;
+          allowedBytes = Math.min(limit, 2 * bytes.length);
           await admitLargeBody(allowedBytes, waitEndsAtMs, trace, runner());
         }
       } catch (thrown) {

@@ -123,11 +123,11 @@ export const METRICS = {
   admission_refused_total: counter('Requests refused at admission', {
     reason: ['shard_full', 'queue_full', 'queue_deadline', 'draining', 'event_loop', 'caller_full'],
   }),
-  admission_queue_depth: gauge('Scans that wait for a slot or for inline bytes'),
+  admission_queue_depth: gauge('Scans that wait for a slot, and requests that wait for the memory of their body'),
   broker_throttled_seconds_total: counter(
     "Time for which a broker's quota made scans, searches and Winnow's fetches for views wait",
   ),
-  admission_wait_seconds: histogram('Time a scan waited for its slot and its inline bytes', REQUEST_BUCKETS),
+  admission_wait_seconds: histogram('Time that an admitted scan waited for its slot', REQUEST_BUCKETS),
   scans_running: gauge('Scans that hold a slot', { shard: ['other'] }),
   shard_refused_total: counter("A shard's requests that got 429", { shard: ['other'] }),
   shard_worker_seconds_total: counter("Time for which a shard's slices and tasks had a worker", { shard: ['other'] }),

@@ -423,6 +423,7 @@ export class Runner {
     admission.slots.drain(clock.nowMs());
     admission.uploads.drain(clock.nowMs());
     admission.inlineBytes.drain(clock.nowMs());
+    admission.overdrafts.drain(clock.nowMs());
     for (const stop of this.running.keys()) stop.abort();
     await Promise.allSettled(this.running.values());
   }

@@ -86,16 +86,25 @@ it("one shard's stalled uploads delay neither another shard's largest body nor i
   expect([large, small].map(({ text }) => JSON.parse(text).offsets)).toEqual([[3], [3]]);
 });
 
-it('a chunked body waits again when it outgrows its first share', async () => {
+it('a slow chunked body counts for what has arrived, and not as the largest possible body', async () => {
   const service = await start();
-  const holder = announce(service, 1024 * KIB);
-  await holder.asked;
-  const chunked = (kib) => sendChunked(service, scanOf(kib));
-  expect(JSON.parse((await chunked(400)).text).offsets).toEqual([3]);
-  const large = chunked(1000);
+  const slow = open(service, { headers: { 'winnow-shard': 'busy' } });
+  held.push(slow);
+  await new Promise((sent) => slow.write(' '.repeat(300 * KIB), sent));
+  const reply = await ask(service, { headers: { 'winnow-shard': 'busy' }, body: scanOf(900) });
+  expect(JSON.parse(reply.text).offsets).toEqual([3]);
+});
+
+it('only one chunked body at a time grows beyond the budget', async () => {
+  const service = await start();
+  await announce(service, 1500 * KIB).asked;
+  const uploads = [1, 2].map(() => open(service, { headers: { 'winnow-shard': 'busy' } }));
+  held.push(...uploads);
+  const body = scanOf(1000, { deadline_ms: 60_000 });
+  for (const upload of uploads) upload.write(body);
   await waiting(service, 1);
-  holder.request.destroy();
-  expect(JSON.parse((await large).text).offsets).toEqual([3]);
+  const replies = await Promise.all(uploads.map((upload) => replyTo(upload.end())));
+  expect(replies.map(({ text }) => JSON.parse(text).offsets)).toEqual([[3], [3]]);
 });
 
 it('a burst of chunked and announced bodies that exceeds the budget many times is served whole', async () => {
@@ -132,5 +141,6 @@ it('a request that has waited for half of the request timeout gets 429, and neve
   const service = await start({ WINNOW_HTTP_REQUEST_TIMEOUT: '6s' });
   await fillBudget(service);
   const reply = await replyTo(announce(service, 100 * KIB).request);
+  expect(reply.text).toContain('admission.inline_bytes_max');
   expect([reply.status, Number(reply.headers['retry-after']) >= 1]).toEqual([429, true]);
 });

@@ -57,13 +57,6 @@ export const POOLED_BODY_BYTES_MAX = 32 * MIB;
 export const FRAMES_COUNTED_AHEAD_BYTES_MAX = 8 * MIB;
 
 /**
- * A chunked body doesn't announce its size, so it first counts as a body of this size. If it grows beyond that, it
- * waits for the memory of the largest allowed body. The bytes that it has read are not counted during that wait, which
- * is 40 MiB for the default of 80 scans.
- */
-export const CHUNKED_BODY_GUESS_BYTES = 512 * KIB;
-
-/**
  * A worker parses a body in one turn. Even a JSON list of tiny records takes only about ten slices' time at this size.
  * Larger bodies never get all workers at once.
  */
