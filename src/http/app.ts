@@ -55,10 +55,13 @@ export async function buildApp(options: AppOptions): Promise<FastifyInstance> {
   const provider = auth.oidc && new IdentityProvider(auth.oidc, options);
   const guard = await Guard.open(auth, provider, options);
   const connections = new Connections(http, options.clock, options.metrics, options.log);
-  /** The requests whose client waits for "100 Continue", and so sends no body. */
+  /** The requests that expect "100 Continue", and haven't got it. */
   const waiting = new WeakMap<IncomingMessage, ServerResponse>();
   const closeIfEarly = (reply: Pick<FastifyReply, 'raw' | 'getHeader'>): void =>
-    connections.closeAfterEarlyReply(reply, !waiting.has(reply.raw.req) && !options.runner().stopped.aborted);
+    connections.closeAfterEarlyReply(reply, {
+      shouldDrain: !options.runner().stopped.aborted,
+      expectsContinue: waiting.has(reply.raw.req),
+    });
   const routes: RouteOptions[] = [];
   const app = Fastify({
     logger: false,

@@ -117,9 +117,12 @@ export class Connections {
    *
    * With `shouldDrain`, the connection closes only when the body has arrived or timed out. Node would close at once,
    * and a client that reads only after it has sent everything, such as Python's urllib, would get a broken pipe instead
-   * of the reply.
+   * of the reply. That includes a request that `expectsContinue`, because its client may upload without waiting.
    */
-  closeAfterEarlyReply(reply: Pick<FastifyReply, 'raw' | 'getHeader'>, shouldDrain: boolean): void {
+  closeAfterEarlyReply(
+    reply: Pick<FastifyReply, 'raw' | 'getHeader'>,
+    { shouldDrain, expectsContinue }: { shouldDrain: boolean; expectsContinue: boolean },
+  ): void {
     const request = reply.raw.req;
     if (reply.raw.headersSent || hasBodyArrived(request)) return;
     const wasClosing = !reply.raw.shouldKeepAlive || reply.getHeader('connection') === 'close';
@@ -130,7 +133,8 @@ export class Connections {
     // Node calls this after the last reply of a connection.
     socket.destroySoon = (): void => {
       // If the connection closes only because of HAProxy, send no early FIN. A client may take it for a failure.
-      if (wasClosing) socket.end();
+      // A client that does wait for "100 Continue" never sends the body, so only the FIN ends its connection.
+      if (wasClosing || expectsContinue) socket.end();
       finished(request, close);
     };
   }

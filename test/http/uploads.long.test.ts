@@ -97,6 +97,27 @@ it.each([
   expect(String(reply)).toMatch(new RegExp(`^HTTP/1.1 404.*\r\nconnection: ${wanted}\r\n`, 'is'));
 });
 
+it.each([
+  ['uploads without waiting', 7_000_000],
+  ['waits', 0],
+])('a client that expects "100 Continue" and %s gets the refusal, and then a clean end', async (_how, sentBytes) => {
+  const holder = await holding(VALIDATE);
+  const linesBefore = service.lines.length;
+  const socket = connect({ port: service.port, host: '127.0.0.1', allowHalfOpen: true });
+  const closed = once(socket, 'close');
+  socket.write('POST /v1/unknown HTTP/1.1\r\nHost: a\r\nExpect: 100-continue\r\nContent-Length: 7000000\r\n\r\n');
+  let reply = '';
+  await once(
+    socket.on('data', (chunk) => (reply += chunk)),
+    'end',
+  );
+  socket.end(Buffer.alloc(sentBytes));
+  await closed;
+  expect(reply.match(/HTTP\/1.1 \d+/g)).toEqual(['HTTP/1.1 404']);
+  await replyTo(holder.end(LARGE_FILTER));
+  expect(service.lines.slice(linesBefore).filter(({ route }) => route === 'other')).toHaveLength(1);
+});
+
 it('a large scan needs no slot of uploads', async () => {
   const headers = { 'winnow-shard': 'other' };
   const upload = open(service, {
