@@ -156,6 +156,27 @@ it.each(['TLSv1.2', 'TLSv1.3'] as const)(
   },
 );
 
+it.each([
+  ['nobody with an intermediate CA alone', false, {}, [403, 403]],
+  ['the callers of every CA under a root', true, {}, [503, 503]],
+  ['only the callers of CALLER_ISSUER', true, { CALLER_ISSUER: 'Brokers CA' }, [503, 403]],
+])('admits %s', async (_who, hasRoot, variables, wanted) => {
+  const authorities = ['Brokers', 'Laptops'].map((name) => issueIdentity(tls.folder, name, `/CN=${name} CA`, tls.ca));
+  const file = join(tls.folder, 'callers.crt');
+  writeFileSync(file, [authorities[0]!, ...(hasRoot ? [tls.ca] : [])].map(({ cert }) => readFileSync(cert)).join(''));
+  const { address, haproxy } = await startBalancer({ CALLER_CA: file, ...variables });
+  // No replica runs, so a caller that is admitted gets 503.
+  for (const at of [0, 1]) await haproxy.expectReplica(at, 'DOWN');
+  for (const [at, authority] of authorities.entries()) {
+    const caller = issueIdentity(tls.folder, 'caller', '/CN=caller', authority);
+    const cert = [caller, authority].map((identity) => readFileSync(identity.cert)).join('');
+    const agent = new Agent({ ...tls.showing(caller), cert });
+    // The second request resumes the TLS session.
+    for (let round = 0; round < 2; round++)
+      expect((await askSecurely(`${address}/stats`, { agent })).status).toBe(wanted[at]);
+  }
+});
+
 releaseTest('serves a whole stream and the command, and tells callers what is wrong', async () => {
   const { address, startReplica } = await startBalancer();
   const topics = (...flags: string[]) => winnow(['topics', '--address', address, '--tls-ca', tls.ca.cert, ...flags]);
