@@ -87,7 +87,9 @@ export class GivenSettings {
     for (const name of Object.keys(env).filter(isSetting)) {
       const [, section, key] = /^WINNOW_([A-Z]+)_([A-Z0-9_]+)$/.exec(name)?.map((part) => part.toLowerCase()) ?? [];
       if (section === undefined || key === undefined) {
-        this.faults.push(`${name}: unknown variable (the form is WINNOW_SECTION_KEY, such as WINNOW_HTTP_PORT)`);
+        this.faults.push(
+          `${name}: unknown variable (the form is WINNOW_SECTION_KEY, all in capitals, such as WINNOW_HTTP_PORT, or WINNOW_STORES_EV for the store ev)`,
+        );
       } else
         this.add(
           name,

@@ -211,6 +211,10 @@ describe('refusals', () => {
     },
   );
 
+  it('a variable with a name in lower case is told to use capitals', () => {
+    expect(refusal('', { WINNOW_STORES_ev: '/data' })).toMatch(/all in capitals.*WINNOW_STORES_EV/);
+  });
+
   it('every fault is named at once', () => {
     const detail = refusal('[http]\nport = "x"\nnope = 1', { WINNOW_LIMITS_COUNT: 'many' });
     for (const name of ['http.port', 'http.nope', 'limits.count']) expect(detail).toContain(name);
