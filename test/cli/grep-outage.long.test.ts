@@ -6,7 +6,8 @@ import { beforeAll, describe, expect, it, type TestContext } from 'vitest';
 import { repliesOf } from '../../src/cli/remote/replies.js';
 import { cel, Winnow } from '../../src/client/client.js';
 import { SearchStage, START_MS } from '../http/routes/search-stage.js';
-import { MAIN } from '../support/command.js';
+import { MAIN, winnow as runWinnow } from '../support/command.js';
+import { freePorts } from '../support/free-ports.js';
 
 const WAITING = 'Waiting up to 10 minutes';
 const COUNT = 1200;
@@ -107,6 +108,21 @@ describe.concurrent('a search that loses its connection', { timeout: 90_000 }, (
     context.expect(numbers).toEqual(ALL.filter((n) => numbers.includes(n)));
     context.expect(numbers.length).toBeLessThan(COUNT);
     context.expect(/Waiting up to (\d+) seconds/.exec(error)?.[1]).toBe(waits ? timeout.slice(0, -1) : undefined);
+  });
+
+  it('retries the first request to a service that is down, and then points to --address alone', async (context) => {
+    const [port] = await freePorts(1);
+    const address = `http://127.0.0.1:${port}`;
+    const { code, error } = await runWinnow([
+      'grep',
+      'n>=0',
+      'main/long',
+      '--address',
+      address,
+      '--reconnect-timeout',
+      '0',
+    ]);
+    context.expect([code, error]).toEqual([2, expect.stringMatching(/Trying again.*correct --address\.\n$/s)]);
   });
 
   it('refuses a --reconnect-timeout without a unit', async (context) => {

@@ -117,11 +117,17 @@ export async function withService(
       if (saysUnknownRequest(error.message))
         lines.push('If --address is right, the service is older than this command. Upgrade it.');
       if (socketCodeOf(error.cause) === 'ECONNREFUSED')
-        lines.push('"winnow serve" starts a service. If yours runs elsewhere, give --address or set WINNOW_ADDRESS.');
+        lines.push(`"winnow serve" starts a service. If yours runs elsewhere, ${addressAdvice(given)}.`);
       for (const line of lines) output.error(`winnow ${command}: ${shown(line)}`);
       return EXIT_TROUBLE;
     }
   });
+}
+
+/** The variable is no help to someone who gave the flag: the flag overrides it, and `grep` ignores it. */
+function addressAdvice({ address }: ServiceArguments): string {
+  const isFromFlag = process.argv.some((word) => word === '--address' || word === `--address=${address}`);
+  return isFromFlag ? 'correct --address' : 'give --address or set WINNOW_ADDRESS';
 }
 
 /** Turns a failure with one of these codes into `undefined`. Without codes, any failure to get the reply. */

@@ -151,7 +151,7 @@ export function register(program: Command): void {
     new Option('--byte-rate <size>', 'fetch at most this much a second from each address, such as 20MiB'),
     new Option(
       '--reconnect-timeout <duration>',
-      'how long to wait for a lost connection, such as 30s; 0 means not at all; default: 10m',
+      'how long to wait for a lost connection, such as 30s; 0 means not at all, but the first request is still retried for a few seconds; default: 10m',
     ).argParser(timeoutMsOf),
   ]);
   addOptions(command, 'faults', [
