@@ -295,16 +295,54 @@ describe('a record without the tested column', () => {
     [{ id: 1, area: 'eu', __deleted: 'false' }, {}],
     [{ id: 1, area: 'eu', __deleted: false }, {}],
     [{ id: '123e4567-e89b-12d3-a456-426614174000', area: 'eu', __deleted: false }, {}],
+    [{ id: 'a'.repeat(24), area: 'eu', __deleted: false, __table: 'orders' }, {}],
+    [{ id: 'a'.repeat(24), area: 'eu', __deleted: false, __lsn: 5 }, {}],
+    [{ id: 'a'.repeat(24), area: 'eu', __deleted: false }, { __table: 'orders' }],
     [{ id: 1, area: 'eu', __deleted: 'false', type: 'delete' }, {}],
     [{ id: 1, area: 'eu', __deleted: false }, { '__debezium.context.connectorName': 'mysql' }],
   ])('is no tombstone if it may be a renamed row: %j', (value, headers) => {
     expect(upsert('region == "eu"')(recordOf(value, { headers }))).toBe(CHANGED);
   });
 
+  it("is no document of MongoDB if it has a row's schema", () => {
+    const row = { id: 'a'.repeat(24), area: 'eu', __deleted: false };
+    const wrapped = (name: string) => recordOf({ schema: { type: 'struct', name }, payload: row });
+    expect(upsert('payload.payload.region == "eu"')(wrapped('shop.orders.Value'))).toBe(CHANGED);
+    expect(upsert('payload.payload.region == "eu"')(wrapped('shop.orders'))).toEqual(TOMBSTONE);
+    const fields = Object.entries(row).map(([name, value]) => ({ name, type: typeof value }));
+    const schema = JSON.stringify({ type: 'record', name: 'shop.orders.Value', fields });
+    const view = viewOutput({ where: 'region == "eu"', as_table: 'upsert' }, { kind: 'avro', schema });
+    expect(view(recordOf(Buffer.concat([PREFIX, avro.Type.forSchema(JSON.parse(schema)).toBuffer(row)])))).toBe(
+      CHANGED,
+    );
+  });
+
+  it.each([
+    [
+      { id: 1, region: 'eu' },
+      { id: 1, area: 'eu' },
+    ],
+    [
+      { id: 1, area: 'eu' },
+      { id: 1, region: 'us' },
+    ],
+    [{ id: 1 }, { id: 1, region: 'us' }],
+  ])('is reported in an update from %j to %j', (before, after) => {
+    expect(debezium('after.region == "eu"')(event(before, after))).toBe(CHANGED);
+  });
+
+  it('is judged if the old row makes no difference, or the new row only leaves out a NULL', () => {
+    const [view, row] = [debezium('after.region == "eu"'), { id: 1, region: 'eu' }];
+    expect(view(event({ id: 1 }, row))).toEqual(event(null, row));
+    expect(view(event(row, { id: 1 }))).toEqual(event(row, null));
+    expect(upsert('after.region == "eu"')(event(row, { id: 1 }))).toEqual(TOMBSTONE);
+    expect(upsert('after.region == "eu"')(event(row, { id: 1, area: 'eu' }))).toBe(CHANGED);
+  });
+
   it('is reported if the filter asks for the NULL that was left out', () => {
-    const update = event({ region: 'eu' }, { id: 1 });
+    const update = event({ id: 1, region: 'eu' }, { id: 1 });
     expect(debezium('after.region == "eu" || after.region == null')(update)).toBe(CHANGED);
-    expect(debezium('after.region != null')(update)).toEqual(event({ region: 'eu' }, null));
+    expect(debezium('after.region != null')(update)).toEqual(event({ id: 1, region: 'eu' }, null));
   });
 });
 

@@ -5,6 +5,8 @@ import { PREFIX } from '../support/rewrite/record-rewriting.js';
 import { recordOf, viewOutput, viewOutputs } from '../support/rewrite/view-outputs.js';
 
 const LIMIT = 'timestamp("2027-01-01T00:00:00Z")';
+const LATE = '2030-01-01T00:00:00Z';
+const CHANGED = 'left out: column_changed';
 
 /** Returns whether an `upsert` view keeps each row, or why it left the row out. A row is its columns as JSON. */
 function kept(where: string, ...rows: string[]): unknown[] {
@@ -24,6 +26,8 @@ it.each([
   ['timestamp(c, "ms")', '9223372036825200', '-9223372036832400'],
   ['timestamp(c, "ns")', '9223372036854775807', '-9223372036854775808'],
   ['timestamp(int(c / 1000000))', '9223372036825200000', '-9223372036832400000'],
+  ['timestamp(c == null ? 0 : c, "us")', '9223372036825200000', '-9223372036832400000'],
+  ['timestamp((c == null ? 0 : c) * 86400)', '-622191234', '-625821272'],
   ['timestamp(c * 86400)', '-622191234', '-625821272'],
   ['timestamp(86400 * c)', '-622191233', '-625821271'],
   ['timestamp(c * 86400000, "ms")', '-2147472692', '-2147472691'],
@@ -47,13 +51,50 @@ it.each([
   [`(c == null ? ${LIMIT} : timestamp(c)) >= ${LIMIT}`, true, false],
   [`[c].exists(one, timestamp(one) > ${LIMIT})`, true, false],
   ['timestamp(c).getFullYear() > 2027', true, false],
-  ['timestamp(c).getMonth() != 1', false, false],
+  [`timestamp(c == null ? start : c) > ${LIMIT}`, true, false],
+  [`timestamp(none == null ? c : none) > ${LIMIT}`, true, false],
+  [`timestamp(c != null ? start : c) < ${LIMIT}`, true, true],
+  [`(c == null ? timestamp(start) : timestamp(c)) + duration("1h") > ${LIMIT}`, true, false],
   ['int(timestamp(c)) < 0', false, true],
   ['!string(timestamp(c)).startsWith("2026")', true, true],
   ['c == "infinity"', true, false],
 ])('judges %s', (where, ofAbove, ofBelow) => {
   const rest = '"start":"2026-01-01T00:00:00Z","none":null,"due":-622191234';
   expect(kept(where, `"c":"infinity",${rest}`, `"c":"-infinity",${rest}`)).toEqual([ofAbove, ofBelow]);
+});
+
+describe.each([
+  [`timestamp((after.c + after.n) * 86400) > ${LIMIT}`, -2147472692, 30_000],
+  [`timestamp(after.c + after.n, "us") > ${LIMIT}`, 9223372036825200000, 1.9e15],
+  [`[timestamp(after.c)].exists(t, t > ${LIMIT})`, 'infinity', LATE],
+  [`timestamp(after.c.trim()) > ${LIMIT}`, 'infinity', LATE],
+  ['(timestamp(after.c) - timestamp(after.d)).getHours() > 24', 'infinity', LATE],
+  ['timestamp(after.c).getMonth() != 1', '-infinity', LATE],
+  ['timestamp(after.c.ends).getMonth() != 1', { ends: 'infinity' }, { ends: LATE }],
+  ['after.c.exists(one, timestamp(one).getMonth() != 1)', ['infinity'], [LATE]],
+])('an infinite time that makes %s fail', (where, infinite, finite) => {
+  const rowOf = (c: unknown) => ({ c, n: 1, d: '2026-01-01T00:00:00Z' });
+  const update = (was: unknown, is: unknown) =>
+    recordOf({ before: rowOf(was), after: rowOf(is), source: { table: 't' }, op: 'u' }, { timeMicros: 5 });
+
+  it.each(['upsert', 'debezium'] as const)('is left out with %s, in a new and in an old record', (as_table) => {
+    for (const sinceMicros of [1, 9]) {
+      const view = viewOutput({ where, as_table, table: { sinceMicros, isPrivate: false } });
+      expect(view(update(finite, finite))).toMatchObject({ value: update(finite, finite).value });
+      expect(view(update(finite, infinite))).toBe(CHANGED);
+    }
+  });
+
+  it('is left out of a row that has no mark', () => {
+    const view = viewOutput({ where: where.replaceAll('after.', ''), as_table: 'upsert' });
+    expect(view(recordOf(rowOf(infinite)))).toBe(CHANGED);
+  });
+});
+
+it('lets another condition decide where an infinite time fails', () => {
+  const rows = ['"c":"infinity","n":1', '"c":"infinity","n":2'];
+  expect(kept('timestamp(c).getMonth() == 1 && n == 1', ...rows)).toEqual([CHANGED, false]);
+  expect(kept('timestamp(c).getMonth() == 1 || n == 1', ...rows)).toEqual([true, CHANGED]);
 });
 
 it("takes a date's infinity for an ordinary number in any other column", () => {
@@ -90,4 +131,13 @@ describe('in Avro, whose schema names the types', () => {
     const rows = [rowOf(-2147472692, 'infinity'), rowOf(-2147472691, '-infinity'), rowOf(0, '1970-01-01T00:00:00Z')];
     expect(rows.map(view)).toEqual([rows[0], recordOf(null), recordOf(null)]);
   });
+
+  it.each(['due.getMonth() == 1', `[due].exists(t, t + duration("1h") > ${LIMIT})`])(
+    'never deletes infinity under %s',
+    (where) => {
+      const view = viewOutput({ where, as_table: 'upsert' }, { kind: 'avro', schema: JSON.stringify(schema) });
+      const row = recordOf(Buffer.concat([PREFIX, type.toBuffer({ due: -2147472692, start: 0, paid: LATE })]));
+      expect([row, CHANGED]).toContainEqual(view(row));
+    },
+  );
 });

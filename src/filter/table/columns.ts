@@ -3,21 +3,21 @@
  * show its value. A document may lack any field, but a row has all columns of its table, also those that are NULL.
  *
  * A column may be absent if the filter asks for it with `has()`, or if the row has a *twin* of it. Twins are the columns
- * in which two branches of an `||` differ, as in `region == "eu" || area == "eu"`. It may also be absent if the
- * event's other row has it: both rows have one schema, so the producer has only left out a NULL.
+ * in which two branches of an `||` differ, as in `region == "eu" || area == "eu"`. It may also be absent from
+ * the new row of an update if the producer has only left out a NULL (`lostColumnTest`).
  */
 import { type Path, pathKey } from '../../core/record/path.js';
 import { COLUMN_CHANGED, FAULT, OLD_ROW_UNSURE, outcome, REJECTED } from '../../core/record/verdict.js';
 import { type Outcome, UNAVAILABLE_VALUE } from '../../core/record/verdict.js';
 import { parametersAt } from '../functions/call.js';
 import type { ValueType } from '../functions/value-types.js';
-import { forEachLeaf, type Leaf, type Literal, type Predicate, sourcesOf } from '../ir.js';
+import { EVERYTHING, forEachLeaf, type Leaf, type Literal, type Predicate, sourcesOf } from '../ir.js';
 import { payloadReadsOf } from '../term-reads.js';
 import { type ExpressionLeaf, forEachTerm, operandsOf, type Term } from '../term.js';
 import {
   absenceTest,
-  finiteTimeTest,
-  inOtherRow,
+  infiniteTimeTest,
+  lostColumnTest,
   maybeUnchangedTest,
   objectTest,
   oddTextTest,
@@ -63,6 +63,8 @@ export interface Condition {
   readonly computes: boolean;
   /** Set if a value can cause a mismatch too, as in `int("abc")` or `1 / 0`. It matches if a type or form is the cause. */
   readonly misfit: Predicate | undefined;
+  /** Set for an expression. It matches if the expression reads an infinite time, which may be the cause of a mismatch. */
+  readonly infinity: Predicate | undefined;
 }
 
 /** The filter without `!`. A number is the index of a condition. */
@@ -83,10 +85,12 @@ export function conditionsOf(root: Predicate, ofEvents: boolean): { logic: Logic
     for (const column of columns) {
       const names = [column, ...twinsOf(column)];
       // An absent column matches nothing, so a condition that asks for NULL would silently miss the row.
-      if (!mayAskForNull(leaf, isNegated)) names.push(...names.flatMap(inOtherRow));
+      const isAbsent = mayAskForNull(leaf, isNegated) ? absenceTest : lostColumnTest;
       // In `has(a) ? a == 1 : b == 1`, either may be absent.
       if (!optional.has(pathKey(column)) && asked.length === 0)
-        doubts.push(doubtOf('absent', CHANGED, column, () => absenceTest(names), names));
+        doubts.push(
+          doubtOf(isAbsent === absenceTest ? 'absent' : 'lost', CHANGED, column, () => isAbsent(names), names),
+        );
       const kinds = [...(literals.get(pathKey(column)) ?? [])].toSorted();
       if (kinds.length > 0 && kindsOf(leaf).length > 0)
         doubts.push(doubtOf(`no ${kinds.join()}`, CHANGED, column, () => retypedTest(column, kinds)));
@@ -96,7 +100,8 @@ export function conditionsOf(root: Predicate, ofEvents: boolean): { logic: Logic
     const computes = leaf.node === 'expression' && columns.length > 0 && !looksInside(leaf, ofEvents);
     const test: Predicate = isNegated ? { node: 'not', child: leaf } : leaf;
     const misfit = computes ? misfitOf(leaf) : undefined;
-    return { name: `condition ${isNegated} ${textOf(leaf)}`, test, columns, asked, doubts, computes, misfit };
+    const infinity = leaf.node === 'expression' ? infinityOf(leaf) : undefined;
+    return { name: `condition ${isNegated} ${textOf(leaf)}`, test, columns, asked, doubts, computes, misfit, infinity };
   };
 
   const logicOf = (node: Predicate, isNegated: boolean, outer: TwinsOf): Logic => {
@@ -194,11 +199,16 @@ function misfitOf({ term: root, inputs }: ExpressionLeaf): Predicate | undefined
       if (input?.from !== 'payload' || kinds.length === 0) continue;
       const isAtom: Predicate = { node: 'not', child: objectTest(input.path) };
       // A count that is no time in its unit, as in `timestamp(at, "ms")`, has another unit now.
-      if (term.term === 'call' && term.words.length > 0) children.push(finiteTimeTest(input.path));
+      if (term.term === 'call' && term.words.length > 0) children.push(EVERYTHING.root);
       else children.push({ node: 'all', children: [retypedTest(input.path, kinds), isAtom] });
     }
   });
   return mayFailByValue ? { node: 'any', children } : undefined;
+}
+
+function infinityOf(leaf: ExpressionLeaf): Predicate | undefined {
+  const paths = new Map(payloadReadsOf(leaf).map(({ path }) => [JSON.stringify(path), path]));
+  return paths.size === 0 ? undefined : { node: 'any', children: [...paths.values()].map(infiniteTimeTest) };
 }
 
 function formTestsOf(call: Term & { term: 'call' }, inputs: ExpressionLeaf['inputs']): Predicate[] {

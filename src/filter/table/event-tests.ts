@@ -14,6 +14,7 @@ import { PLACEHOLDER, PLACEHOLDER_FORMS } from '../../core/record/placeholder.js
 import { MATCH, NO_MATCH } from '../../core/record/truth.js';
 import type { CompareLeaf, Literal, Predicate, Scalar, Undecided, ValueSource } from '../ir.js';
 import { readsBelow } from '../term-reads.js';
+import type { Term } from '../term.js';
 import { INFINITY, MINUS_INFINITY } from './infinite-times.js';
 
 /** A `message` is from `pg_logical_emit_message`, and changes no row. The most frequent kinds come first. */
@@ -85,14 +86,34 @@ function rowsOf({ row, oldRow, oldRows, hasRowLists }: ChangeFeed, event: Path):
   return names.map((name) => [...event, name, ...(hasRowLists ? [0] : [])]);
 }
 
-/** Returns where the same event has this column in its other row, such as `before.region` for `after.region`. */
-export function inOtherRow(column: Path): Path[] {
-  const event = column[0] === 'payload' ? ['payload'] : [];
-  const name = column[event.length];
-  return CHANGE_FEEDS.flatMap((feed) => {
-    const isInRow = rowsOf(feed, event).some((row) => pathKey(row) === pathKey(column.slice(0, -1)));
-    return isInRow ? [column.with(event.length, name === feed.row ? feed.oldRow! : feed.row!)] : [];
-  });
+/**
+ * Matches if a column is absent under all of these names, and is not just a NULL that the producer has left out of an
+ * update's new row. It is such a NULL if the old row has the column, and the new row has no column that could be its
+ * new name. An old row gets no such excuse, because it may hold only the key.
+ */
+export function lostColumnTest(names: readonly Path[]): Predicate {
+  const row = names[0]!.slice(0, -1);
+  const event = row[0] === 'payload' ? ['payload'] : [];
+  const feed = CHANGE_FEEDS.find((one) => rowsOf(one, event).some((path) => pathKey(path) === pathKey(row)));
+  if (feed?.oldRow === undefined || row[event.length] !== feed.row) return absenceTest(names);
+  const oldRow = row.with(event.length, feed.oldRow);
+  const reasons = [absenceTest(names.map((name) => [...oldRow, name.at(-1)!]))];
+  // An old row with only the changed columns always lacks some columns of the new row.
+  if (feed.oldRows?.extent !== 'changed') reasons.push(addedColumnTest(row, oldRow));
+  return allOf(absenceTest(names), anyOf(...reasons));
+}
+
+/** Matches if `row` has a column that `oldRow` lacks. */
+function addedColumnTest(row: Path, oldRow: Path): Predicate {
+  const isInOldRow: Term = { term: 'in', item: { term: 'variable', level: 0 }, of: { term: 'input', index: 1 } };
+  const where: Term = { term: 'not', of: isInOldRow };
+  return {
+    node: 'expression',
+    inputs: [row, oldRow].map((path) => ({ from: 'payload', path })),
+    term: { term: 'quantify', quantifier: 'exists', level: 0, of: { term: 'input', index: 0 }, where },
+    workMax: EXPRESSION_WORK_MAX,
+    text: `added column ${pathKey(row)}`,
+  };
 }
 
 /** Matches a delete of a feed that writes it in the place of a row, such as `{"__deleted": true}`. */
@@ -128,14 +149,28 @@ export function databaseRowTest(row: Path, withNulls: boolean, hasRowSchema = fa
   if (event.length > 0) signs.push(isAmong(['schema', 'type'], ['struct']));
   // MongoDB's documents have `_id`, and the outbox router adds the header `id`.
   const others = [has(['_id']), isPresent({ from: 'header', key: 'id' }), has(CONNECTOR_PATH)];
-  // Older releases of MongoDB's transform write `id` instead, and `__deleted` as a boolean. A SQL row may have both
-  // too, after a cast. Taking that row for a document would delete it at a rename, so `id` must be as long as an ObjectId.
-  const hasBooleanMark = isAmong([...event, '__deleted'], [true, false]);
-  others.push(
-    { ...isAmong([], DOCUMENT_CONNECTORS), source: connector },
-    allOf(isObjectId([...event, 'id']), hasBooleanMark, { node: 'not', child: isPresent(connector) }),
-  );
+  others.push({ ...isAmong([], DOCUMENT_CONNECTORS), source: connector });
+  if (!hasRowSchema) others.push(olderMongoTest(event));
   return allOf(objectTest(row), ...(hasRowSchema ? [] : [anyOf(...signs)]), { node: 'not', child: anyOf(...others) });
+}
+
+/** Members of `source` that SQL connectors have and MongoDB's lacks. Flattening may add them as fields or headers. */
+const SQL_SOURCE_NAMES = ['table', 'schema', 'lsn', 'txId', 'file', 'pos', 'gtid', 'scn', 'change_lsn', 'commit_lsn'];
+
+/**
+ * Older releases of MongoDB's transform write `id` for `_id`, and `__deleted` as a boolean. A SQL row may have both too,
+ * after a cast. Taking that row for a document would delete it at a rename. So `id` must be as long as an ObjectId, and
+ * the record must have no sign of a SQL row.
+ */
+function olderMongoTest(event: Path): Predicate {
+  const names = SQL_SOURCE_NAMES.flatMap((name) => [`__${name}`, `__source_${name}`]);
+  const sqlSigns = [
+    ...names.map((name) => isPresent({ from: 'payload', path: [...event, name] })),
+    ...[...names, CONNECTOR_HEADER].map((key) => isPresent({ from: 'header', key })),
+  ];
+  if (event.length > 0) sqlSigns.push(patternTest(['schema', 'name'], String.raw`\.Value$`));
+  const hasBooleanMark = isAmong([...event, '__deleted'], [true, false]);
+  return allOf(isObjectId([...event, 'id']), hasBooleanMark, { node: 'not', child: anyOf(...sqlSigns) });
 }
 
 export function objectTest(path: Path): Predicate {
@@ -151,10 +186,32 @@ export function absenceTest(paths: readonly Path[]): Predicate {
 /** Connect's JSON has these texts in a column of numbers. */
 const NOT_FINITE = ['NaN', 'Infinity', '-Infinity'];
 
-/** Matches unless a column of times has PostgreSQL's `infinity` or `-infinity`. */
-export function finiteTimeTest(path: Path): Predicate {
-  const values = [INFINITY, MINUS_INFINITY].flatMap((one) => [...one.texts, ...one.counts, one.millis, ...one.days]);
-  return { node: 'not', child: isAmong(path, values) };
+const INFINITE_TIMES = [INFINITY, MINUS_INFINITY].flatMap((one) => [
+  ...one.texts,
+  ...one.counts,
+  one.millis,
+  ...one.days,
+]);
+
+/** Matches if the value is PostgreSQL's `infinity` or `-infinity`. In the path, `null` stands for any element of a list. */
+export function infiniteTimeTest(path: readonly (Path[number] | null)[]): Predicate {
+  const listAt = path.indexOf(null);
+  if (listAt < 0) return isAmong(path as Path, INFINITE_TIMES);
+  const testBelow = (of: Term, at: number, level: number): Term => {
+    const step = path[at];
+    if (step === undefined)
+      return { term: 'among', item: of, among: INFINITE_TIMES.map((value) => ({ term: 'constant', value })) };
+    if (step !== null) return testBelow({ term: 'member', of, key: { term: 'constant', value: step } }, at + 1, level);
+    const where = testBelow({ term: 'variable', level }, at + 1, level + 1);
+    return { term: 'quantify', quantifier: 'exists', level, of, where };
+  };
+  return {
+    node: 'expression',
+    inputs: [{ from: 'payload', path: path.slice(0, listAt) as Path }],
+    term: testBelow({ term: 'input', index: 0 }, listAt, 0),
+    workMax: EXPRESSION_WORK_MAX,
+    text: `infinite time ${JSON.stringify(path)}`,
+  };
 }
 
 export function retypedTest(path: Path, kinds: readonly Literal['kind'][]): Predicate {

@@ -6,6 +6,8 @@
  *
  *   (until in ["infinity", …] ? LATEST : until in ["-infinity", …] ? EARLIEST : timestamp(until)) > limit
  *
+ * Where an infinite time still makes an expression fail, `row-judge.ts` leaves the record out.
+ *
  * Invariant: a row without an infinite time gets the verdict of the filter as it was written. The added tests
  * count toward its limit on work.
  */
@@ -124,6 +126,7 @@ const rewrittenLeaf = onceForEach((leaf: ExpressionLeaf): Leaf => {
 /** With `isTime`, the term is used as a time, so a field needs no `timestamp()` around it. */
 function findInfinities(term: Term, isTime: boolean, depth: number): Infinities | undefined {
   if (isField(term)) return isTime ? fieldInfinities(term, (one) => anyTimes(one, false)) : undefined;
+  if (term.term === 'choose') return chosenInfinities(term, (one) => findInfinities(one, isTime, depth));
   if (term.term === 'arithmetic') return sumInfinities(term, isTime, depth);
   if (term.term !== 'call' || term.args.length === 0) return undefined;
   const [name, first] = [term.callee.name, term.args[0]!];
@@ -135,9 +138,10 @@ function findInfinities(term: Term, isTime: boolean, depth: number): Infinities 
 }
 
 /** Takes the argument of `timestamp()`: a field, which may be converted to another unit, as in `due * 86400`. */
-function countInfinities(argument: Term, mayBeMillis: boolean): Infinities | undefined {
-  let [term, factor] = [argument, 1];
+function countInfinities(argument: Term, mayBeMillis: boolean, outerFactor = 1): Infinities | undefined {
+  let [term, factor] = [argument, outerFactor];
   while (!isField(term)) {
+    if (term.term === 'choose') return chosenInfinities(term, (one) => countInfinities(one, mayBeMillis, factor));
     if (term.term === 'call' && term.callee.name === 'int') term = term.args[0]!;
     else if (term.term === 'arithmetic' && term.op !== 'remainder') {
       const isSwapped = term.left.term === 'constant' && (term.op === 'multiply' || term.op === 'add');
@@ -151,6 +155,22 @@ function countInfinities(argument: Term, mayBeMillis: boolean): Infinities | und
   // A date's infinity is an ordinary count in any other unit: -622191234 seconds are in 1950.
   const isDays = factor % Number(DAY_SECONDS) === 0;
   return fieldInfinities(term, (one) => (isDays ? one.days : anyTimes(one, mayBeMillis || factor === 1 / 1000)));
+}
+
+/** `a ? b : c` is infinite if the chosen branch is. */
+function chosenInfinities(
+  choice: TermOf<'choose'>,
+  find: (term: Term) => Infinities | undefined,
+): Infinities | undefined {
+  const [ofTrue, ofFalse] = [find(choice.ifTrue), find(choice.ifFalse)];
+  const type = (ofTrue ?? ofFalse)?.type;
+  if (type === undefined) return undefined;
+  const test = (side: 'above' | 'below'): Term => ({
+    ...choice,
+    ifTrue: ofTrue?.[side] ?? constant(false),
+    ifFalse: ofFalse?.[side] ?? constant(false),
+  });
+  return { type, above: test('above'), below: test('below') };
 }
 
 /** A sum or difference is infinite if one side is, unless the other side is NULL. */

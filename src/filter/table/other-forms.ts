@@ -4,7 +4,7 @@
  */
 import type { Path } from '../../core/record/path.js';
 import type { Predicate } from '../ir.js';
-import { finiteTimeTest, objectTest, patternTest, retypedTest } from './event-tests.js';
+import { objectTest, patternTest, retypedTest } from './event-tests.js';
 
 const NUMBER = String.raw`^(?:[A-Z]{3} |[A-Z]{0,2}\p{Sc}|[-+( ])*\.?\d`;
 
@@ -39,10 +39,9 @@ export function otherFormTests(name: string, path: Path): Predicate[] {
   if (forms === undefined) return [];
   // Debezium writes a decimal without a fixed scale as an object.
   const tests = [objectTest(path), textTest(path, forms.others, forms.own)];
-  if (name !== 'timestamp') return tests;
   // A count that is no time in seconds has another unit.
-  tests.push(retypedTest(path, ['string']));
-  return [{ node: 'all', children: [{ node: 'any', children: tests }, finiteTimeTest(path)] }];
+  if (name === 'timestamp') tests.push(retypedTest(path, ['string']));
+  return tests;
 }
 
 /** The same for a column that is edited first, as in `double(price.trim())`. Its own form is unknown, but is no base64. */

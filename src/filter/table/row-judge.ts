@@ -86,6 +86,8 @@ export class RowJudge {
   private readonly holds: ReadonlyMap<string, () => boolean>;
   /** By the condition's index: whether a mismatch there means another type. */
   private readonly computes: readonly (() => boolean)[];
+  /** By the condition's index: whether it reads an infinite time. */
+  private readonly readsInfinity: readonly (() => boolean)[];
 
   constructor(filter: LoweredFilter, maker: PartMaker) {
     const { logic, conditions, tests, doubts, name } = derivedOf(filter);
@@ -96,6 +98,7 @@ export class RowJudge {
     this.doubts = doubts;
     this.tests = tests.map((test, at) => maker.shared(conditions[at]!.name, () => maker.part(test)));
     this.computes = conditions.map((one) => (one.computes ? this.retypeTest(one) : () => false));
+    this.readsInfinity = conditions.map((one) => this.infinityTest(one));
     ({ suspect: this.suspect, holds: this.holds } = maker.shared(name, () => {
       const suspect = doubts.length === 0 ? () => NO : maker.part(validating(filter, suspicionOf(doubts)));
       return { suspect, holds: new Map(doubts.map((doubt) => [doubt.name, this.doubtTest(doubt)])) };
@@ -121,6 +124,8 @@ export class RowJudge {
     // Deleting a row that the reader never had keeps its table right, and only shows that row.
     if (found === UNSURE && plain === YES && !isPrivate) return YES;
     if ((found !== CHANGED && found !== UNSURE) || !isBefore(this.maker, sinceMicros)) return found;
+    // An old record with an infinite time is no record from before the column was added.
+    for (let at = 0; at < this.tests.length; at++) if (this.failsAtInfinity(at)) return CHANGED;
     // The column may not have been added yet, and the check has looked at such records.
     if (found === UNSURE || (plain === YES && isPrivate)) return OLDER;
     const needsColumn = asTable === 'upsert' && this.resultOf(this.logic, other, true) === NO;
@@ -129,16 +134,16 @@ export class RowJudge {
 
   /** Returns the columns that keep the current record's conditions from a verdict. It allocates. */
   columnsInDoubt(): Path[] {
-    return this.conditions.flatMap(({ columns, doubts, computes }, at) => {
+    return this.conditions.flatMap(({ columns, doubts }, at) => {
       const held = doubts.filter((doubt) => this.has(doubt)).map(({ column }) => column);
-      return held.length === 0 && computes && this.valueOf(at, undefined) === CHANGED ? columns : held;
+      return held.length === 0 && this.valueOf(at, undefined) === CHANGED ? columns : held;
     });
   }
 
   /** Returns the columns whose absence would count as "no", because nothing shows that the record is a row. It allocates. */
   unguardedColumns(): Path[] {
     return this.doubts.flatMap(({ kind, column }) =>
-      kind === 'absent' && !this.rowTest(column, true)() ? [column] : [],
+      (kind === 'absent' || kind === 'lost') && !this.rowTest(column, true)() ? [column] : [],
     );
   }
 
@@ -166,8 +171,12 @@ export class RowJudge {
     if (doubt === UNAVAILABLE) return ifUnchanged ?? doubt;
     if (doubt === CHANGED) return doubt;
     let value = this.tests[at]!();
-    if (value === MISMATCH) value = this.computes[at]!() ? CHANGED : NO;
+    if (value === MISMATCH) value = this.computes[at]!() || this.readsInfinity[at]!() ? CHANGED : NO;
     return doubt === UNSURE && ifUnchanged !== value ? doubt : value;
+  }
+
+  private failsAtInfinity(at: number): boolean {
+    return this.tests[at]!() === MISMATCH && this.readsInfinity[at]!();
   }
 
   private has({ name }: Doubt): boolean {
@@ -188,6 +197,13 @@ export class RowJudge {
     if (misfit === undefined) return isRow;
     const part = maker.shared(`misfit ${name}`, () => maker.part(validating(filter, misfit)));
     return () => part() === YES && isRow();
+  }
+
+  private infinityTest({ name, infinity }: Condition): () => boolean {
+    if (infinity === undefined) return () => false;
+    const { maker, filter } = this;
+    const part = maker.shared(`infinity ${name}`, () => maker.part(validating(filter, infinity)));
+    return () => part() === YES;
   }
 
   private rowTest(column: Path, withNulls = false): () => boolean {
