@@ -12,6 +12,7 @@ import {
   ALTERATIONS,
   type AlteredEvent,
   AlteredTable,
+  asJson,
   type Columns,
   MEANT_FILTERS,
 } from '../support/random/altered-table.js';
@@ -35,10 +36,6 @@ interface Encoding {
   encode(value: object): Buffer;
   decode(bytes: Buffer): { op: string };
 }
-
-/** JavaScript prints the two counts for infinity with the same digits as a double. */
-const asJson = (value: object): string =>
-  JSON.stringify(value, (_, one) => (typeof one === 'bigint' ? Number(one) : one));
 
 // oxlint-disable-next-line no-underscore-dangle -- avsc has no other name for it.
 const EXACT_LONG = avro.types.LongType.__with({

@@ -7,7 +7,7 @@ import { winnow } from '../../support/command.js';
 import { FUZZ_SUITE, fuzzSample, fuzzSeed, testSize } from '../../support/fuzz-mode.js';
 import { serviceWith, stat } from '../../support/http-service.js';
 import type { SeenRecord } from '../../support/kafka/kafkajs-batches.js';
-import { AlteredTable, MEANT_FILTERS, type MeantFilter } from '../../support/random/altered-table.js';
+import { AlteredTable, asJson, MEANT_FILTERS, type MeantFilter } from '../../support/random/altered-table.js';
 import { type Feed, RandomTable, type Row, TENANTS } from '../../support/random/random-table.js';
 import { Seeded } from '../../support/random/seeded.js';
 import { newFolder, removeFolders, writeUnder } from '../../support/scan/column-store.js';
@@ -182,9 +182,7 @@ describe('when a tested column changes', FUZZ_SUITE, () => {
     const write = (): void => {
       const events = Array.from({ length: 60 }, () => table.change());
       const timestamp = Date.now() + 1;
-      base
-        .log()
-        .appendRecords(events.map(({ id, value }) => ({ key: `${id}`, value: JSON.stringify(value), timestamp })));
+      base.log().appendRecords(events.map(({ id, value }) => ({ key: `${id}`, value: asJson(value), timestamp })));
     };
     const rebuilt = async (): Promise<number[]> => {
       const [consumer, ids] = [await stage.open({ [name]: 0 }), new Set<number>()];

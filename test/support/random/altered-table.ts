@@ -83,6 +83,10 @@ export const MEANT_FILTERS: readonly MeantFilter[] = [
   ...TIME_FILTERS,
 ];
 
+/** JavaScript prints the two counts for infinity with the same digits as a double. */
+export const asJson = (value: object): string =>
+  JSON.stringify(value, (_, one) => (typeof one === 'bigint' ? Number(one) : one));
+
 export class AlteredTable {
   readonly rows = new Map<number, MeantRow>();
   readonly made = new Set<Alteration>();
