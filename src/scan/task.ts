@@ -58,6 +58,8 @@ export interface SliceTask {
   readonly scanKey: string;
   /** MessagePack of `ScanSpec`. */
   readonly spec: SharedArrayBuffer;
+  /** MessagePack of the spec's filters, if it has a `filtersKey`. The `filters` in `spec` are empty then. */
+  readonly packedFilters?: SharedArrayBuffer | undefined;
   readonly control: SharedArrayBuffer;
   readonly inline: readonly InlineBytes[];
   /**

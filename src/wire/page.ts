@@ -215,6 +215,9 @@ const PAGE_MEMBERS = {
   fault: Type.Optional(PageFaultSchema),
   unevaluated: Type.Array(Type.Object({ offset: Uint53, reason: Type.String() }, { $id: 'UnevaluatedRecord' })),
   evaluation_limits: Type.Optional(EvaluationLimitsSchema),
+  too_large_offsets: Type.Optional(
+    Type.Array(Uint53, { description: 'The records that the policy `drop` left out as `too_large`. They may match.' }),
+  ),
   torn_bytes: Type.Optional(Uint53),
   records: Type.Optional(PageRecordsSchema),
   offsets: Type.Optional(Type.Array(Uint53, { description: 'The matches, if `reply` is `offsets`.' })),

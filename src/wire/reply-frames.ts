@@ -1,5 +1,5 @@
 /**
- * Schemas for the `begin`, `progress`, `end` and `error` frames of a streamed reply
+ * Schemas for the `begin`, `progress`, `left_out`, `end` and `error` frames of a streamed reply
  * (docs/contract/scan-protocol.md §1 "Reply"). Page frames are in `page.ts`.
  *
  * A complete stream ends with exactly one `end` or `error` frame. A stream without one was cut off, and must not be
@@ -18,7 +18,7 @@ import {
   PageFrameSchema,
   PLACE_MEMBERS,
 } from './page.js';
-import { anyFrameOf, Uint53, words } from './primitives.js';
+import { anyFrameOf, Uint53, uint53, words } from './primitives.js';
 import { ProblemSchema } from './problem.js';
 import { WARNINGS_MEMBER } from './warnings.js';
 
@@ -51,6 +51,54 @@ export const ProgressFrameSchema = Type.Object(
 );
 export type ProgressFrame = Type.Static<typeof ProgressFrameSchema>;
 
+/** A record in a `left_out` frame has the ids of its filters if there are at most this many. */
+export const LEFT_OUT_IDS_MAX = 8;
+
+export const LeftOutFrameSchema = Type.Object(
+  {
+    frame: Type.Literal('left_out'),
+    records: Type.Array(
+      Type.Object(
+        {
+          offset: Uint53,
+          reason: Type.String({ description: "As in a page's `left_out`, such as `malformed` or `too_large`." }),
+          filter_count: uint53('How many filters left the record out for this reason.'),
+          ids: Type.Optional(
+            Type.Array(Type.String(), { description: `Those filters, if there are at most ${LEFT_OUT_IDS_MAX}.` }),
+          ),
+        },
+        { $id: 'LeftOutRecord' },
+      ),
+    ),
+  },
+  { $id: 'LeftOutFrame', description: 'Only in a sparse reply: records that filters left out without saying no.' },
+);
+export type LeftOutFrame = Type.Static<typeof LeftOutFrameSchema>;
+
+const OtherFiltersSchema = Type.Object(
+  {
+    count: uint53('How many filters these are. Each has examined all its records, and has no page.'),
+    next_scan_offset: PLACE_MEMBERS.next_scan_offset,
+    frontier: Type.Optional(FrontierSchema),
+    matches: Type.Array(
+      Type.Object(
+        {
+          id: Type.String(),
+          matched: Uint53,
+          offsets: Type.Optional(Type.Array(Uint53, { description: 'The matches, if `reply` is `offsets`.' })),
+        },
+        { $id: 'FilterMatches' },
+      ),
+      { description: 'Those of these filters that have a match.' },
+    ),
+  },
+  {
+    $id: 'OtherFilters',
+    description: 'Only in a sparse reply: all filters that are neither in `filters` nor refused.',
+  },
+);
+export type OtherFilters = Type.Static<typeof OtherFiltersSchema>;
+
 export const TotalsSchema = Type.Object({ pages: Uint53, ...COUNT_MEMBERS }, { $id: 'FilterTotals' });
 
 export const EndFrameSchema = Type.Object(
@@ -75,6 +123,12 @@ export const EndFrameSchema = Type.Object(
         { $id: 'FilterEnd' },
       ),
     ),
+    others: Type.Optional(OtherFiltersSchema),
+    refused: Type.Optional(
+      Type.Array(Type.Object({ id: Type.String(), problem: ProblemSchema }, { $id: 'RefusedFilter' }), {
+        description: 'Only in a sparse reply: the filters that did not run.',
+      }),
+    ),
   },
   { $id: 'EndFrame' },
 );
@@ -98,4 +152,5 @@ export const ScanFrameSchema = anyFrameOf('ScanFrame', [
   ProgressFrameSchema,
   EndFrameSchema,
   ErrorFrameSchema,
+  LeftOutFrameSchema,
 ]);

@@ -345,6 +345,14 @@ export const ScanRequestSchema = Type.Object(
       ),
     ),
     reply: Type.Optional(words(REPLY_FORMS, 'What to return for the matches. Default `records`.')),
+    sparse: Type.Optional(
+      Type.Boolean({
+        description:
+          'For many filters. If true, the reply is a stream whose size follows the matches and not the filters: the ' +
+          '`end` frame sums up most filters in `others`. A refused filter is listed in `refused`, and the rest still ' +
+          'run. It needs `segments`.',
+      }),
+    ),
     progress_ms: Type.Optional(
       Budget(1, `The time between a stream's \`progress\` frames. Default ${PROGRESS_MS_DEFAULT}.`),
     ),

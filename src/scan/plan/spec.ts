@@ -10,6 +10,7 @@ import type { StoreGrants } from '../../source/files/links.js';
 import type { OpenedBefore } from '../../source/segment-source.js';
 import type { FilterOptions, OutsideOptions } from '../../filter/dialect/compiled-filter.js';
 import type { ResolvedPolicy } from '../../wire/policy.js';
+import type { Problem } from '../../core/error-codes.js';
 import type { LogState } from '../../core/same-log.js';
 
 export type ReplyForm = 'records' | 'headers' | 'offsets' | 'count';
@@ -79,6 +80,8 @@ export interface FilterSpec extends OutsideOptions {
 export interface FilterEntrySpec extends FilterSpec {
   readonly id: string;
   readonly start: StartSpec;
+  /** Only in a sparse scan: why the planner has refused this entry. Its `text` and `dialect` are empty then. */
+  readonly refusal?: Problem;
 }
 
 /** A writer schema from the request's `/schemas`. Only workers compile it. */
@@ -195,6 +198,13 @@ export interface ScanSpec extends FilterSetSpec {
   /** Set only if a whole partition is read, from a store or a broker. */
   readonly log?: LogState;
   readonly filters: readonly FilterEntrySpec[];
+  /**
+   * Set if the request's list of filters is remembered. Equal keys mean equal `filters` within the process, so a worker
+   * unpacks and compiles the list only once (`SliceTask.packedFilters`).
+   */
+  readonly filtersKey?: string;
+  /** Set with `filtersKey`: the request's `start`. It applies to each entry that has no start of its own. */
+  readonly start?: StartSpec;
   /** Filters stop before their first record of this time or later. Microseconds as decimal text. */
   readonly until?: string;
   /** Set if the scan belongs to a search (`scan/search-program.ts`). */
@@ -205,6 +215,8 @@ export interface ScanSpec extends FilterSetSpec {
   readonly framed: boolean;
   /** True if pages may be sent before they are full (`flushed`). Streams do so unless asked for whole pages. */
   readonly flushes: boolean;
+  /** True if the reply sums up the filters that have nothing unusual to report (`scan/sparse-reply.ts`). */
+  readonly isSparse?: true;
   readonly diagnostic: boolean;
   /** True if the caller may read these records only through its groups (`scan/compile/restricted-scan.ts`). */
   readonly isRestricted?: boolean;
