@@ -340,8 +340,8 @@ export class SliceRunner {
       changes.filter(({ continuation }) => continuation !== undefined).map(({ filter }) => filter),
     );
     const key = this.deps.continuationKeys[0]!;
-    const starts = entries.flatMap(({ binding }, filter) =>
-      signed.has(filter) ? [] : { filter, continuation: continuationOf(spec, table, filter, binding, key) },
+    const starts = entries.flatMap((entry, filter) =>
+      signed.has(filter) ? [] : { filter, continuation: continuationOf(spec, table, filter, entry, key) },
     );
     return [...starts, ...changes];
   }

@@ -9,7 +9,8 @@ import { OFFSET_MAX } from '../core/limits/limits.js';
 import { markOfIdentity, stampOfIdentity } from '../core/log-identity.js';
 import { type CursorMark, startMark } from '../source/cursor-place.js';
 import { type Continuation, readContinuation } from '../wire/continuation.js';
-import type { CompiledFilterEntry, CompiledScan } from './compile/compile.js';
+import { bindingOf } from './compile/binding.js';
+import type { CompiledScan } from './compile/compile.js';
 import type { RowStart } from './progress-table.js';
 import { checkContinued, identityAt } from '../core/same-log.js';
 import type { ScanSpec, SegmentSpec, StartSpec } from './plan/spec.js';
@@ -17,7 +18,7 @@ import type { ScanSpec, SegmentSpec, StartSpec } from './plan/spec.js';
 /** Returns where a filter starts. Throws `invalid_request`, `conflict` or `source_changed` for a bad continuation. */
 export function startOf(scan: CompiledScan, index: number, keys: readonly Uint8Array[]): RowStart {
   const spec = scan.spec.filters[index]!.start;
-  const { start, hint, logIdentity } = resolved(scan.entries[index]!, spec, keys);
+  const { start, hint, logIdentity } = resolved(scan, index, spec, keys);
   const { log } = scan.spec;
   if (log === undefined) return { start, hint };
   const before = start.at === 'offset' ? start.offset - 1 : -1;
@@ -29,10 +30,10 @@ export function startOf(scan: CompiledScan, index: number, keys: readonly Uint8A
   return { start, hint, stamp: stampOfIdentity(logIdentity ?? identityAt(log, before)) };
 }
 
-function resolved(entry: CompiledFilterEntry, spec: StartSpec, keys: readonly Uint8Array[]): Continuation {
+function resolved(scan: CompiledScan, index: number, spec: StartSpec, keys: readonly Uint8Array[]): Continuation {
   switch (spec.at) {
     case 'continue':
-      return readContinuation(keys, spec.token, entry.binding, spec.pointer);
+      return readContinuation(keys, spec.token, bindingOf(scan.spec, scan.entries[index]!), spec.pointer);
     case 'offset':
       return { start: { at: 'offset', offset: spec.offset } };
     case 'timestamp':

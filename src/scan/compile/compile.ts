@@ -28,7 +28,7 @@ import {
   type FilterWarning,
   type OutsideOptions,
 } from '../../filter/dialect/compiled-filter.js';
-import { compileFilter, dialectNamed } from '../../filter/dialect/dialects.js';
+import { compileFilter } from '../../filter/dialect/dialects.js';
 import { OUTSIDE_OPTIONS, savedValues } from '../../filter/dialect/filter-options.js';
 import { type EvaluationLimits, EVERYTHING, type LoweredFilter } from '../../filter/ir.js';
 import { compileProgram, type Program } from '../../filter/engine/program.js';
@@ -36,7 +36,7 @@ import { TableProgram } from '../../filter/engine/table-program.js';
 import { regexesOf } from '../../filter/text/pattern-bound.js';
 import type { RegexEngine } from '../../filter/text/regex.js';
 import { TableRewriter } from '../../rewrite/table/table-rewriter.js';
-import { type ContinuationBinding, NO_DIGEST } from '../../wire/continuation.js';
+import { NO_DIGEST } from '../../wire/continuation.js';
 import { decodeFromThread } from '../../wire/msgpack.js';
 import type { ResolvedPolicy, PagePolicy } from '../../wire/policy.js';
 import { readerOf, SlotRows } from '../count/slot-rows.js';
@@ -82,9 +82,13 @@ const PREPARED_TEXTS_MAX = 2 * 1024 * 1024;
 const PROGRAM_IDLE_MS = 60_000;
 
 /** One filter of a compiled scan. */
-export interface CompiledFilterEntry extends OutputRules {
+export interface CompiledFilterEntry extends RunnableFilter {
   readonly policy: FilterPolicy;
-  readonly binding: ContinuationBinding;
+  /** The name of its dialect. Empty if it has no filter. */
+  readonly dialect: string;
+  readonly resolved: ResolvedPolicy | undefined;
+  /** Only in a sparse scan: why the entry doesn't run. It then selects nothing, reads nothing and never faults. */
+  readonly refusal?: Problem;
 }
 
 /** The filters of one pass, ready to run. */
@@ -294,8 +298,7 @@ export class ScanCompiler {
     const prepared = this.prepared.get(description);
     const key = prepared?.key ?? filterSetKey(spec, schemas);
     const compiled = this.filterSet(key, spec, schemas, counters);
-    const entries =
-      prepared?.entries ?? compiled.filters.map((filter, i) => compiledEntry(spec, spec.filters[i]!, filter));
+    const entries = prepared?.entries ?? compiled.filters.map((filter, i) => compiledEntry(spec.filters[i]!, filter));
     if (prepared === undefined && description.length <= PREPARED_TEXTS_MAX) {
       this.prepared.set(description, { key, entries }, description.length);
     }
@@ -471,20 +474,13 @@ function checkPatterns(filters: readonly RunnableFilter[]): void {
 }
 
 /** Builds the policy that reply frames and pages report for a filter, and the binding of its continuations. */
-function compiledEntry(spec: ScanSpec, entry: FilterEntrySpec, filter: RunnableFilter): CompiledFilterEntry {
-  const { digest, options } = filter;
+function compiledEntry(entry: FilterEntrySpec, filter: RunnableFilter): CompiledFilterEntry {
+  const { digest } = filter;
   const { resolved } = entry;
-  const source = {
-    stream: spec.stream,
-    topic: spec.topic,
-    partitionId: spec.partitionId,
-    generation: spec.generation,
-    ...(resolved === undefined ? {} : { resolved }),
-  };
   const policy = { id: entry.id, policy: policyOf(entry, digest) };
-  const dialect = isUnfiltered(resolved) ? 0 : dialectNamed(entry.dialect).code;
+  const dialect = isUnfiltered(resolved) ? '' : entry.dialect;
   checkOptions(entry, filter);
-  return { ...filter, policy, binding: { ...source, dialect, digest, options } };
+  return { ...filter, policy, dialect, resolved };
 }
 
 /** Throws `conflict` if a saved filter had other options. */

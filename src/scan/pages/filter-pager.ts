@@ -17,10 +17,11 @@ import { NO_REASON, type Outcome, REASON_NAMES, SCHEMA_PENDING } from '../../cor
 import type { EvaluationLimits } from '../../filter/ir.js';
 import type { FrameFormat } from '../../segment/formats.js';
 import type { Frame } from '../../segment/frame.js';
-import { type ContinuationBinding, writeContinuation, type ContinuationHint } from '../../wire/continuation.js';
+import { writeContinuation, type ContinuationHint } from '../../wire/continuation.js';
 import type { StopName } from '../../core/stop-names.js';
 import type { PageFault } from '../../wire/page.js';
 import type { ScanBudgets } from '../budgets.js';
+import { bindingOf } from '../compile/binding.js';
 import type { CompiledFilterEntry } from '../compile/compile.js';
 import { runBytes } from './plain-page.js';
 import type { Counter } from '../count/counter.js';
@@ -303,7 +304,7 @@ export class FilterPager {
     if (stoppedAt >= 0 || last >= 0) offsets.next_scan_offset = nextScanOffset;
     if (last >= 0 && !spec.diagnostic) offsets.safe_ack_offset = last;
     table.proveHint(index, (hint) => context.proofOf(hint, Math.max(stoppedAt, last)));
-    const continuation = continuationOf(spec, table, index, entry.binding, context.signingKey);
+    const continuation = continuationOf(spec, table, index, entry, context.signingKey);
     const logIdentity = offsets.safe_ack_offset === undefined ? undefined : logIdentityOf(spec, table, index);
     const skipped = table.pageSkipped(index);
     const torn = tornBytes === 0 ? {} : { torn_bytes: tornBytes };
@@ -354,13 +355,13 @@ export function continuationOf(
   spec: ScanSpec,
   table: ProgressTable,
   filter: number,
-  binding: ContinuationBinding,
+  entry: CompiledFilterEntry,
   signingKey: Uint8Array,
 ): string {
   if (spec.search?.resumesByOffset === true) return '';
   const start = table.continuationStart(filter);
   const hint = table.hint(filter);
-  return writeContinuation(signingKey, binding, {
+  return writeContinuation(signingKey, bindingOf(spec, entry), {
     start,
     hint: hint.segment < 0 ? undefined : hint,
     logIdentity: logIdentityOf(spec, table, filter),

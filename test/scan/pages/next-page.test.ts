@@ -1,6 +1,7 @@
 /** A request for the next page reuses what the worker prepared for the one before, unless anything else has changed. */
 import { expect, it } from 'vitest';
 import { sharedCopyOf } from '../../../src/run/slice-driver.js';
+import { bindingOf } from '../../../src/scan/compile/binding.js';
 import { noCounters } from '../../../src/scan/counters.js';
 import type { FilterEntrySpec, ScanSpec } from '../../../src/scan/plan/spec.js';
 import { inlineSource } from '../../../src/source/inline.js';
@@ -22,7 +23,7 @@ const { spec } = planOf(request);
 const { compiler } = newRunner();
 let scans = 0;
 
-function entryOf(filter: Partial<FilterEntrySpec>, more: Partial<ScanSpec> = {}): unknown {
+function entryOf(filter: Partial<FilterEntrySpec>, more: Partial<ScanSpec> = {}) {
   const encoded = packedForThread({ ...spec, filters: [{ ...spec.filters[0], ...filter }], ...more });
   return compiler.compiled(String(scans++), sharedCopyOf(encoded), noCounters()).entries[0];
 }
@@ -34,7 +35,7 @@ it('another start keeps the prepared filters', () => {
 it('another source, filter or policy does not', () => {
   const first = entryOf({});
   for (const source of [{ stream: 'x' }, { topic: 'x' }, { generation: 'x' }, { partitionId: 1 }]) {
-    expect(entryOf({}, source)).toMatchObject({ binding: source });
+    expect(bindingOf({ ...spec, ...source }, entryOf({}, source))).toMatchObject(source);
   }
   expect(entryOf({ text: textOf('b') })).not.toEqual(first);
   for (const generation of [1, 2]) {
