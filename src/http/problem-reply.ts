@@ -51,6 +51,7 @@ export function unsupportedMediaType(): Problem {
 /** Answers a request with a problem and notes it as the request's outcome. */
 export function replyWithProblem(request: FastifyRequest, reply: FastifyReply, problem: Problem): FastifyReply {
   request.trace.outcome = problem.code;
+  request.trace.field = problem.field;
   if (problem.code === 'capacity_exhausted') request.trace.reason = problem.detail;
   if (ERROR_CATALOGUE[problem.code].retryAfter && problem.retryable !== false) {
     reply.header('retry-after', problem.retry_after_s ?? RETRY_AFTER_S_DEFAULT);

@@ -28,13 +28,15 @@ interface LoggedScan {
 export class ScanSummary {
   readonly logged: LoggedScan;
   readonly #metrics: Metrics;
+  readonly #shard: string;
   /** By the index of the filter. Groups have their own alerts. */
   readonly #isOfGroup: readonly boolean[];
 
   /** It doesn't keep the request. */
-  constructor({ source, partition_id, filters }: ScanRequest, metrics: Metrics) {
+  constructor({ source, partition_id, filters }: ScanRequest, metrics: Metrics, shard: string) {
     this.logged = { stream: source.stream, topic: source.topic, partition: Number(partition_id) };
     this.#metrics = metrics;
+    this.#shard = shard;
     this.#isOfGroup = filters.map(({ group }) => group !== undefined);
   }
 
@@ -48,7 +50,7 @@ export class ScanSummary {
 
   #note({ filter, stop, fault, delivered, counts: { examined, leftOut = {} } }: PageOut): void {
     const { logged } = this;
-    if (!this.#isOfGroup[filter]) this.#metrics.recordScanPage(stop, leftOut);
+    if (!this.#isOfGroup[filter]) this.#metrics.recordScanPage(this.#shard, stop, leftOut);
     logged.examined = (logged.examined ?? 0) + examined;
     logged.delivered = (logged.delivered ?? 0) + delivered;
     for (const [reason, count] of Object.entries(leftOut)) {

@@ -6,6 +6,7 @@
  */
 import { randomUUID } from 'node:crypto';
 import type { ServerResponse } from 'node:http';
+import type { Socket } from 'node:net';
 import { DEFAULT_SHARD } from '../admission/shard.js';
 import type { Audit } from '../audit/audit.js';
 import { type Caller, mayDo, maySeeView, permit, type PermissionCheck } from '../core/access/caller.js';
@@ -29,6 +30,23 @@ import type { ScanSummary } from './scan-summary.js';
 
 /** W3C Trace Context: a version, the trace's id, the caller's span and flags. Versions after 00 may add fields. */
 const TRACEPARENT = /^(?!ff|00-.{53})[\da-f]{2}-(?!0{32})([\da-f]{32})-(?!0{16})[\da-f]{16}-[\da-f]{2}(?:-|$)/;
+
+/** A pointer can end in a member name that the caller made up, of any length. Winnow's own pointers are far shorter. */
+const LOGGED_FIELD_CHARS_MAX = 128;
+
+/** The statuses of a request that is refused for what it says. */
+const INVALID_STATUSES = new Set([400, 413, 415, 422]);
+
+/** How many bytes each connection had read and written when its last request ended. */
+const countedBytes = new WeakMap<Socket, { read: number; written: number }>();
+
+/** Returns the bytes that a connection has read and written since the last call, which are those of one request. */
+function takeNewBytes(socket: Socket): { read: number; written: number } {
+  const before = countedBytes.get(socket) ?? { read: 0, written: 0 };
+  const now = { read: socket.bytesRead ?? before.read, written: socket.bytesWritten ?? before.written };
+  countedBytes.set(socket, now);
+  return { read: now.read - before.read, written: now.written - before.written };
+}
 
 interface TraceDeps {
   readonly clock: Clock;
@@ -59,6 +77,8 @@ export class RequestTrace implements RequestAtWork {
   outcome = 'ok';
   /** Why the credentials were refused, or which limit was met, for the log. It repeats no part of the request. */
   reason: string | undefined;
+  /** The JSON pointer to the part of the request that was refused, for the log. */
+  field: string | undefined;
   scan: ScanSummary | undefined;
   /**
    * The slot of a scan, a search or an upload. It is released when the reply closes, unless the handler has taken it
@@ -118,6 +138,7 @@ export class RequestTrace implements RequestAtWork {
     };
     const gone = new AbortController();
     this.gone = gone.signal;
+    const { socket } = reply.req;
     this.whenClosed(() => {
       this.slot?.release();
       this.bodyBudget?.release();
@@ -129,6 +150,12 @@ export class RequestTrace implements RequestAtWork {
       const ms = clock.nowMs() - this.arrivedAtMs;
       metrics.recordRequest(route, outcome, ms);
       if (outcome === 'capacity_exhausted') metrics.recordShardRefusal(this.shard);
+      const bytes = takeNewBytes(socket);
+      // A caller without credentials must not take the shards' series away from the others.
+      if (route === 'scan' && status !== 401) {
+        const result = outcome === 'ok' ? 'ok' : INVALID_STATUSES.has(status) ? 'invalid' : 'failed';
+        metrics.recordScan(this.shard, result, bytes.read, bytes.written);
+      }
       const level = outcome === 'backend' ? 'error' : isPolled ? 'debug' : 'info';
       log[level]({ request_id: this.requestId, route, status, outcome, ms, ...this.logged() }, 'request');
     });
@@ -174,12 +201,13 @@ export class RequestTrace implements RequestAtWork {
 
   /** Returns the members that only some requests have in their line. */
   private logged(): object {
-    const { caller, reason, shard, scan } = this;
+    const { caller, reason, field, shard, scan } = this;
     const { headers } = this.reply.req;
     const traceId = TRACEPARENT.exec(String(headers['traceparent']))?.[1];
     return {
       ...(caller !== undefined && { caller: caller.name }),
       ...(reason !== undefined && { reason }),
+      ...(field !== undefined && { field: field.slice(0, LOGGED_FIELD_CHARS_MAX) }),
       ...(traceId !== undefined && { trace_id: traceId }),
       ...((shard !== DEFAULT_SHARD || this.route === 'scan') && { shard }),
       ...scan?.logged,

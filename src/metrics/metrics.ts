@@ -14,7 +14,7 @@ import { FetchMetrics } from './fetch-metrics.js';
 import type { GaugeSeries } from './group-figures.js';
 import { ShardFigures } from './shard-figures.js';
 import { metricRows, METRICS, viewMetric } from './table.js';
-import type { BlockMaker, BlockRemoval, MetricName, MetricRow } from './table.js';
+import type { BlockMaker, BlockRemoval, MetricName, MetricRow, ScanResult } from './table.js';
 
 /** Prefix of every metric of the table. */
 export const METRIC_PREFIX = 'winnow_';
@@ -172,9 +172,22 @@ export class Metrics {
   }
 
   /** Counts what a page of `POST /v1/scan` keeps from a reader without a group. */
-  recordScanPage(stop: string, leftOut: Readonly<Record<string, number>>): void {
+  recordScanPage(shard: string, stop: string, leftOut: Readonly<Record<string, number>>): void {
     if (isStuckStop(stop)) this.add('scan_pages_stuck_total', { stop }, 1);
-    for (const [reason, count] of Object.entries(leftOut)) this.add('scan_records_left_out_total', { reason }, count);
+    for (const [reason, count] of Object.entries(leftOut)) {
+      this.add('scan_records_left_out_total', { reason }, count);
+      if (count > 0) this.shards.countLeftOut(shard, reason, count);
+    }
+  }
+
+  /** Counts the filters that one sparse scan refused. */
+  recordRefusedFilters(shard: string, count: number): void {
+    if (count > 0) this.shards.countRefusedFilters(shard, count);
+  }
+
+  /** Counts one finished `POST /v1/scan`. */
+  recordScan(shard: string, result: ScanResult, requestBytes: number, replyBytes: number): void {
+    this.shards.countScan(shard, result, requestBytes, replyBytes);
   }
 
   /** Counts one finished request. `outcome` is `ok`, an error code or `client_gone`. */

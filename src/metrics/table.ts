@@ -69,7 +69,11 @@ const BLOCK_REMOVALS = ['displaced', 'gone', 'stale', 'dropped', 'unwritten'] as
 export type BlockMaker = (typeof BLOCK_MAKERS)[number];
 export type BlockRemoval = (typeof BLOCK_REMOVALS)[number];
 
-/** Shards with a series of their own; the next ones share `other`. Each costs about 200 bytes a scrape. */
+/** How a scan ended. `invalid` is a request that was refused for what it says, so that a retry would fail too. */
+export const SCAN_RESULTS = ['ok', 'invalid', 'failed'] as const;
+export type ScanResult = (typeof SCAN_RESULTS)[number];
+
+/** Shards with a series of their own; the next ones share `other`. Each costs about 600 bytes a scrape. */
 export const SHARD_LABELS_MAX = 64;
 
 /** Seconds, from a refusal's 100 µs to the longest deadline. */
@@ -131,25 +135,48 @@ export const METRICS = {
   scans_running: gauge('Scans that hold a slot', { shard: ['other'] }),
   shard_refused_total: counter("A shard's requests that got 429", { shard: ['other'] }),
   shard_worker_seconds_total: counter("Time for which a shard's slices and tasks had a worker", { shard: ['other'] }),
+  shard_scans_total: counter("A shard's scans. `invalid` is a status of 400, 413, 415 or 422", {
+    shard: ['other'],
+    result: SCAN_RESULTS,
+  }),
+  shard_request_bytes_total: counter("Bytes of a shard's scan requests, with their HTTP headers", { shard: ['other'] }),
+  shard_reply_bytes_total: counter("Bytes of the replies to a shard's scans, with their HTTP headers", {
+    shard: ['other'],
+  }),
+  shard_filters_refused_total: counter("Filters that a shard's sparse scans refused, once for each scan", {
+    shard: ['other'],
+  }),
+  shard_records_left_out_total: counter(
+    "Record and filter pairs that a shard's scans without a group left out although the filter did not say no",
+    { shard: [], reason: [] },
+  ),
   scan_pages_stuck_total: counter("Pages of scans without a group that ended at a record which the reader can't pass", {
     stop: STUCK_STOPS,
   }),
-  scan_records_left_out_total: counter('Records that scans without a group left out although no filter said no', {
-    reason: SHOWN_REASONS,
-  }),
+  scan_records_left_out_total: counter(
+    'Record and filter pairs that scans without a group left out although the filter did not say no',
+    {
+      reason: SHOWN_REASONS,
+    },
+  ),
   records_scanned_total: counter('Records read, counted once however many filters examine them'),
   bytes_scanned_total: counter('Stored frame bytes read'),
   records_examined_total: counter('Record and filter pairs examined', { codec: CODEC_NAMES }),
   records_total: counter('Record and filter pairs by outcome', { outcome: RECORD_OUTCOME_LABELS }),
-  record_faults_total: counter('Records that a filter could not evaluate', { reason: SHOWN_REASONS }),
-  records_left_out_total: counter('Records of scans and fetches that were left out although no filter said no', {
-    reason: SHOWN_REASONS,
-  }),
+  record_faults_total: counter('Record and filter pairs that could not be evaluated', { reason: SHOWN_REASONS }),
+  records_left_out_total: counter(
+    'Record and filter pairs of scans and fetches that were left out although the filter did not say no',
+    {
+      reason: SHOWN_REASONS,
+    },
+  ),
   strings_emptied_total: counter('Strings that were emptied because they may hold a field that `**` hides'),
   records_unvalidated_total: counter('Records of scans and fetches that were rejected without being validated'),
-  bytes_examined_total: counter('Stored frame bytes of examined pairs'),
-  bytes_returned_total: counter('Stored frame bytes of delivered pairs'),
-  bytes_avoided_total: counter('Frame bytes that scans examined and did not deliver, uncompressed'),
+  bytes_examined_total: counter('Stored frame bytes of examined record and filter pairs'),
+  bytes_returned_total: counter('Stored frame bytes of delivered record and filter pairs'),
+  bytes_avoided_total: counter(
+    'Frame bytes of record and filter pairs that scans examined and did not deliver, uncompressed',
+  ),
   records_skipped_total: counter('Record and filter pairs rejected without evaluation', { by: ['index', 'prefilter'] }),
   pages_total: counter('Pages by stop', { stop: STOP_NAMES }),
   slice_seconds: histogram('Time of a slice on its worker', SLICE_BUCKETS),

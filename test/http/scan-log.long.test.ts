@@ -79,4 +79,27 @@ it('names the reader that is stuck, even if another filter goes on, and counts w
   expect(JSON.stringify(service.lines)).not.toContain('secret');
   expect(await stat(service, 'winnow_scan_pages_stuck_total', { stop: 'fault' })).toBe(1);
   expect(await stat(service, 'winnow_scan_records_left_out_total')).toBe(3);
+  expect(await stat(service, 'winnow_shard_records_left_out_total', { shard: 'node-1', reason: 'malformed' })).toBe(1);
+});
+
+it('logs the field of a refusal, and counts the scan as invalid for its shard', async () => {
+  const filters = [{ id: 'a', dialect: 'cel', filter_text: 'secret ==' }];
+  const line = await lineOf(scanBody({ filters }), { 'winnow-shard': 'node-2' });
+  expect(line).toMatchObject({ status: 400, shard: 'node-2', field: '/filters/0/filter_text' });
+  expect(JSON.stringify(line)).not.toContain('secret');
+  expect(await stat(service, 'winnow_shard_scans_total', { shard: 'node-2', result: 'invalid' })).toBe(1);
+  expect(await stat(service, 'winnow_shard_scans_total', { shard: 'node-2', result: 'ok' })).toBe(0);
+});
+
+it('counts the bytes of each request and reply once', async () => {
+  const labels = { shard: 'node-3' };
+  const body = scanBody({ pages: 0 }) + ' '.repeat(10_000);
+  for (let sent = 0; sent < 3; sent += 1) await lineOf(body, { 'winnow-shard': labels.shard });
+  const headerBytes = (await stat(service, 'winnow_shard_request_bytes_total', labels)) / 3 - body.length;
+  expect(headerBytes).toBeGreaterThan(0);
+  expect(headerBytes).toBeLessThan(500);
+  const replyBytes = (await stat(service, 'winnow_shard_reply_bytes_total', labels)) / 3;
+  const { text } = await ask(service, { body });
+  expect(replyBytes).toBeGreaterThan(text.length);
+  expect(replyBytes).toBeLessThan(text.length + 500);
 });

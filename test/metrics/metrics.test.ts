@@ -34,6 +34,11 @@ const CONTRACT_NAMES = [
   'scans_running',
   'shard_refused_total',
   'shard_worker_seconds_total',
+  'shard_scans_total',
+  'shard_request_bytes_total',
+  'shard_reply_bytes_total',
+  'shard_filters_refused_total',
+  'shard_records_left_out_total',
   'scan_pages_stuck_total',
   'scan_records_left_out_total',
   'records_scanned_total',
@@ -252,6 +257,19 @@ describe('labels', () => {
     const refused = (await sink.snapshot())['winnow_shard_refused_total'];
     expect(refused).toHaveLength(SHARD_LABELS_MAX + 1);
     expect(refused).toContainEqual({ labels: { shard: 'eager' }, value: 3 * SHARD_LABELS_MAX });
+  });
+
+  it('keeps the refused filters and the records left out of a shard while many others come and go', async () => {
+    const sink = metrics();
+    sink.recordRefusedFilters('refusing', 3);
+    sink.recordScanPage('dropping', 'end_of_scan', { malformed: 7 });
+    for (let index = 0; index < 3 * SHARD_LABELS_MAX; index += 1) sink.recordScan(`shard-${index}`, 'ok', 1, 1);
+    const stats = await sink.snapshot();
+    expect(stats['winnow_shard_filters_refused_total']).toContainEqual({ labels: { shard: 'refusing' }, value: 3 });
+    expect(stats['winnow_shard_records_left_out_total']).toEqual([
+      { labels: { shard: 'dropping', reason: 'malformed' }, value: 7 },
+    ]);
+    expect(stats['winnow_shard_reply_bytes_total']).toHaveLength(SHARD_LABELS_MAX + 1);
   });
 
   it('a label whose shard is idle is given to a new shard', async () => {

@@ -179,7 +179,7 @@ async function prepare(
   formOf: FormChoice,
 ): Promise<{ form: ScanReplyForm; prepared: PreparedScan }> {
   const { request, trace, runner, groupMonitor, config, metrics } = call;
-  const summary = (trace.scan = new ScanSummary(body, metrics));
+  const summary = (trace.scan = new ScanSummary(body, metrics, trace.shard));
   const audit = new ScanAudit(trace.audit, body, body.filters);
   const mayRead = scanAccess(trace, body);
   const accept = new Accept(request.headers.accept);
