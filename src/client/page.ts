@@ -40,6 +40,8 @@ export interface ScanPage {
   readonly dropped: number;
   /** Those of `rejected` and `dropped` that the filter didn't say no to, by reason. Undefined if there are none. */
   readonly leftOut?: LeftOut | undefined;
+  /** The offsets of the records that were dropped as `too_large`. They may match. Undefined if there are none. */
+  readonly tooLargeOffsets?: readonly number[] | undefined;
   /** With `validate: 'candidates'`: those of `rejected` that weren't validated. Undefined if there are none. */
   readonly unvalidated?: number | undefined;
   /** The warnings of `validate`, on the first page of a filter that the request brought, and those about segments. */
@@ -98,6 +100,7 @@ export function pageOf(wire: WirePage, wanted: ExpectedPage): ScanPage {
     unevaluatedCount: wire.unevaluated_count,
     dropped: wire.dropped,
     leftOut: wire.left_out,
+    tooLargeOffsets: wire.too_large_offsets,
     unvalidated: wire.unvalidated,
     examinedBytes: wire.examined_bytes,
     nextScanOffset: wire.next_scan_offset,

@@ -9,8 +9,8 @@ import type { PageFrame } from '../wire/page.js';
 import type { FilterEntryInput, ScanRequest, SegmentInput } from '../wire/scan-request.js';
 import type { Connection, Exchange } from './connection.js';
 import { documentText } from './document-text.js';
-import { ConnectionError, ReplyError, ServiceError } from './errors.js';
-import { pageOf, type ScanPage } from './page.js';
+import { ConnectionError, ReplyError, ServiceError, WinnowError } from './errors.js';
+import { type ExpectedPage, pageOf, type ScanPage } from './page.js';
 
 type Frame = BeginFrame | PageFrame | ProgressFrame | EndFrame | ErrorFrame;
 
@@ -27,7 +27,7 @@ export interface ListedRecord extends Omit<WireRecord, 'offset' | 'timestamp' | 
 }
 
 /** The members of a scan's request (docs/contract/scan-protocol.md §1 "Request"). */
-export interface ScanOptions extends Omit<ScanRequest, 'segments' | 'filters'> {
+export interface ScanOptions extends Omit<ScanRequest, 'segments' | 'filters' | 'sparse'> {
   /** A `filter` is a document or its text, so `` { id: 'eu', ...cel`region == "eu"` } `` is an entry. */
   filters: readonly (Omit<FilterEntryInput, 'filter'> & { filter?: string | object })[];
   segments?: readonly (Omit<SegmentInput, 'records'> & { records?: readonly ListedRecord[] })[];
@@ -52,20 +52,11 @@ export async function* scanPages(
   request: ScanOptions,
   signal?: AbortSignal,
 ): AsyncGenerator<ScanPage, ScanEnd, unknown> {
-  const filters = request.filters?.map((entry) => {
-    const { filter, ...others } = entry;
-    if (typeof filter === 'string' && entry.filter_text === undefined) return { ...others, filter_text: filter };
-    // This only checks. A document is sent as it is, so that the service's refusals point into it.
-    if (filter) documentText(filter, entry.dialect);
-    return entry;
-  });
-  const wanted = {
-    partitionId: request.partition_id,
-    generation: request.source.generation ?? '',
-    isCountOnly: request.reply === 'count',
-  };
-  const ask = { method: 'POST', path: '/v1/scan', body: { ...request, filters }, signal } as const;
-  const exchange = await connection.open(ask, 'application/x-ndjson');
+  // Most matches of a sparse reply are in no page, so this loop would lose them.
+  if ('sparse' in request && request.sparse === true)
+    throw new WinnowError('invalid_request', 'scan() does not take "sparse". Call scanSparse() instead.');
+  const wanted = expectedPageOf(request);
+  const exchange = await openScan(connection, request, signal);
   const warnings = new Map<string, ScanPage['warnings']>();
   for await (const frame of framesOf<Frame>(exchange)) {
     if (frame.frame === 'begin') for (const filter of frame.filters) warnings.set(filter.id, filter.warnings);
@@ -79,6 +70,27 @@ export async function* scanPages(
   throw new ConnectionError(
     "The scan's reply was cut off before its last frame. Continue from the last page's continuation.",
   );
+}
+
+/** Sends the request, and waits for the headers of its streamed reply. */
+export function openScan(connection: Connection, request: ScanOptions, signal?: AbortSignal): Promise<Exchange> {
+  const filters = request.filters?.map((entry) => {
+    const { filter, ...others } = entry;
+    if (typeof filter === 'string' && entry.filter_text === undefined) return { ...others, filter_text: filter };
+    // This only checks. A document is sent as it is, so that the service's refusals point into it.
+    if (filter) documentText(filter, entry.dialect);
+    return entry;
+  });
+  const ask = { method: 'POST', path: '/v1/scan', body: { ...request, filters }, signal } as const;
+  return connection.open(ask, 'application/x-ndjson');
+}
+
+export function expectedPageOf(request: ScanOptions): ExpectedPage {
+  return {
+    partitionId: request.partition_id,
+    generation: request.source.generation ?? '',
+    isCountOnly: request.reply === 'count',
+  };
 }
 
 /** Yields the frames of a reply, which aren't checked against `F`, and then ends the exchange. */

@@ -22,6 +22,7 @@ import { integer } from './reader-builder.js';
 import { withRepeatedReads } from './repeated-reads.js';
 import { type ScanEnd, type ScanOptions, scanPages } from './scan.js';
 import { Search, type SearchOptions } from './search.js';
+import { scanSparse, type SparseScanOptions, type SparseScanResult } from './sparse-scan.js';
 import { type OptionNames, warnOfUnknownOptions } from './unknown-options.js';
 import { askStatus, View, type ViewStatusOptions } from './view.js';
 
@@ -74,6 +75,14 @@ export class Winnow {
    */
   scan(request: ScanOptions, signal?: AbortSignal): AsyncGenerator<ScanPage, ScanEnd, void> {
     return withRepeatedReads(scanPages(this.connection, request, signal), this.connection);
+  }
+
+  /**
+   * Runs many filters over your own records, such as those of all subscribers of a broker. The reply grows with the
+   * matches and not with the filters, and a refused filter doesn't stop the others. Temporary failures are retried.
+   */
+  scanSparse(request: SparseScanOptions, signal?: AbortSignal): Promise<SparseScanResult> {
+    return this.connection.retried(() => scanSparse(this.connection, request, signal), signal);
   }
 
   /** @internal Lets a command go on asking a service that has been silent. */

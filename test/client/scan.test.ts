@@ -151,6 +151,82 @@ describe('a scan', () => {
   });
 });
 
+describe('a sparse scan', () => {
+  const request = {
+    ...REQUEST,
+    segments: [],
+    reply: 'records',
+    filters: ['f', 'few', 'none', 'bad'].map((id) => ({ id, filter_text: '{}' })),
+  } as const;
+  const timer = {
+    nowMs: () => 0,
+    sleep: (_: number, over?: AbortSignal) => new Promise<void>((wake) => over ?? wake()),
+  };
+  const leftOut = { offset: 1, reason: 'too_large', filter_count: 1, ids: ['few'] };
+  const paged = { id: 'f', stop: 'budget', next_scan_offset: 3, totals: { matched: 1, unevaluated_count: 1 } };
+  const others = { count: 2, next_scan_offset: 9, matches: [{ id: 'few', matched: 2, offsets: [4, 8] }] };
+  const end = { frame: 'end', filters: [paged], others, refused: [{ id: 'bad', problem: PROBLEM }] };
+  const frames = [{ frame: 'left_out', records: [leftOut] }, pageFrame(), end];
+
+  it('merges the pages and the last frame into one result', async () => {
+    const result = await (await winnowAt(framesAs(frames))).scanSparse(request);
+    expect(Object.fromEntries(result.matches)).toMatchObject({
+      f: { count: 2, offsets: [0, 2], records: { length: 2 }, unevaluated: new Map([[2, 'invalid_json']]) },
+      few: { count: 2, offsets: [4, 8] },
+    });
+    expect([[...result.stopped], [...result.refused], result.leftOut]).toEqual([
+      [['f', paged]],
+      [['bad', PROBLEM]],
+      [leftOut],
+    ]);
+    expect(request.filters.map(({ id }) => result.nextScanOffset(id))).toEqual([3, 9, 9, undefined]);
+    expect(() => result.nextScanOffset('other')).toThrow('no filter with the id "other"');
+  });
+
+  it.each([
+    ['ends without its last frame', [pageFrame()], 'ConnectionError'],
+    [
+      'breaks off with an error frame',
+      [pageFrame(), { frame: 'error', problem: PROBLEM, filters: [] }],
+      'ServiceError',
+    ],
+  ])('that %s is repeated from its start, and fails if that never helps', async (_, broken, name) => {
+    let requests = 0;
+    const winnow = await winnowAt((...call) => framesAs(++requests === 2 ? frames : broken)(...call), { timer });
+    expect((await winnow.scanSparse(request)).matches.get('f')!.offsets).toEqual([0, 2]);
+    await expect(winnow.scanSparse(request)).rejects.toMatchObject({ name, retryable: true });
+  });
+
+  const withMatch = (match: object): object => ({ ...end, others: { ...others, matches: [match] } });
+  it.each([
+    ['is not sparse', [pageFrame(), { frame: 'end', filters: [paged] }]],
+    ['lacks a filter', [pageFrame(), { ...end, refused: [] }]],
+    ['lacks a page', [end]],
+    ['repeats a page', [pageFrame(), pageFrame(), end]],
+    ['has a page of a filter in `others`', [pageFrame(), pageFrame({ id: 'none' }), end]],
+    ['names a filter twice', [pageFrame(), withMatch({ id: 'f', matched: 1, offsets: [4] })]],
+    ['names an unknown filter', [pageFrame(), withMatch({ id: 'other', matched: 1, offsets: [4] })]],
+    ['lacks an offset', [pageFrame(), withMatch({ id: 'few', matched: 2, offsets: [4] })]],
+    ['has a match past its next offset', [pageFrame(), withMatch({ id: 'few', matched: 1, offsets: [9] })]],
+  ])('refuses a reply that %s', async (_, reply) => {
+    await expect((await winnowAt(framesAs(reply))).scanSparse(request)).rejects.toMatchObject({ name: 'ReplyError' });
+  });
+
+  it('says that an older service needs an upgrade', async () => {
+    const problem = { ...PROBLEM, status: 400, code: 'invalid_request', retryable: false, field: '/sparse' };
+    const winnow = await winnowAt((_request, response) => response.writeHead(400).end(JSON.stringify(problem)));
+    await expect(winnow.scanSparse(request)).rejects.toMatchObject({
+      code: 'invalid_request',
+      message: expect.stringContaining('Upgrade the service'),
+    });
+  });
+
+  it('is refused by scan(), whose pages would lack most matches', async () => {
+    const sparse = { ...request, sparse: true };
+    await expect((await winnowAt(framesAs(frames))).scan(sparse).next()).rejects.toThrow('scanSparse()');
+  });
+});
+
 describe('a call', () => {
   it('shows who asks, waits as it is told, and asks again', async () => {
     const seen: (string | undefined)[] = [];
