@@ -100,7 +100,7 @@ groups:
           summary: Records for {{ or $labels.view $labels.group }} are left out ({{ $labels.reason }})
           description: The filter didn't say no to them, and the log has advice. A record that you skip counts too. This ends 15 minutes after the last one.
 
-      # These two are for callers of POST /v1/scan that bring their own filter, such as brokers.
+      # These three are for callers of POST /v1/scan that bring their own filter, such as brokers.
       - alert: WinnowScansStuck
         expr: sum without (instance, pod) (increase(winnow_scan_pages_stuck_total[15m])) > 0
         labels: { severity: warning }
@@ -108,12 +108,33 @@ groups:
           summary: Scans end at a record that their reader can't pass ({{ $labels.stop }})
           description: The log's lines with "stop":"{{ $labels.stop }}" name the shard, topic, partition and offset. The reader can start after that offset. For fault, it can also set fault_policy to drop, and must then start at an offset in place of its continuation. For oversized_record, it can set large_records. This ends 15 minutes after the last such page.
 
+      # A shard's series begins with its first such record, and increase() doesn't see that step. The last line is for
+      # replicas up to 0.8.0, which don't count by shard.
       - alert: WinnowScansLeaveRecordsOut
-        expr: sum without (instance, pod) (increase(winnow_scan_records_left_out_total[15m])) > 0
+        expr: |
+          sum without (instance, pod) (
+            increase(winnow_shard_records_left_out_total[15m]) > 0
+            or (winnow_shard_records_left_out_total unless last_over_time(winnow_shard_records_left_out_total[1h] offset 15m))
+            or (increase(winnow_scan_records_left_out_total[15m]) > 0 unless on (job, instance) last_over_time(winnow_shard_scans_total[15m]))
+          )
         labels: { severity: warning }
         annotations:
-          summary: Scans leave records out ({{ $labels.reason }})
-          description: The filter didn't say no to them. The log's lines with "left_out" name the shard, topic and partition. This ends 15 minutes after the last one.
+          summary: Scans{{ with $labels.shard }} of the shard {{ . }}{{ end }} leave records out ({{ $labels.reason }})
+          description: The filter didn't say no to them. The log's lines with "left_out" name the shard, topic and partition. If that is usual for this shard, as with empty messages, silence its shard and reason. This ends 15 minutes after the last one.
+
+      # A sparse scan gets 200 although it refuses filters.
+      - alert: WinnowScansRefused
+        expr: |
+          (
+            sum without (instance, pod, result) (rate(winnow_shard_scans_total{result="invalid"}[5m]))
+            > sum without (instance, pod, result) (rate(winnow_shard_scans_total{result="ok"}[5m]))
+          )
+          or sum without (instance, pod) (rate(winnow_shard_filters_refused_total[5m])) > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: Most scans of the shard {{ $labels.shard }} are invalid, or some of its filters keep being refused
+          description: Their readers get no records. The log's lines of this shard with a status of 400 name the "field". A sparse scan tells its caller in "refused". With over 64 regex patterns, the caller should keep the refused filters in a list of their own, so that each is refused only once.
 
       # A new group has no commits yet. The wait gives it time for its floors, or without them for its first matches.
       - alert: WinnowGroupMayMissMatches

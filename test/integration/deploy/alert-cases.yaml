@@ -142,6 +142,40 @@ tests:
           - { labels: '{alertname="WinnowScansLeaveRecordsOut"}', value: 1 }
       - { expr: *firing, eval_time: 40m, exp_samples: [] }
 
+  - name: records that scans leave out fire once for each shard, also with a shard's first record
+    interval: 1m
+    input_series:
+      - { series: 'up{job="winnow", instance="a"}', values: 1x90 }
+      - { series: 'winnow_shard_scans_total{instance="a", shard="mqtt", result="ok"}', values: 0+9x90 }
+      - { series: 'winnow_scan_records_left_out_total{instance="a", reason="malformed"}', values: 0+7x90 }
+      - { series: 'winnow_shard_records_left_out_total{instance="a", shard="mqtt", reason="malformed"}', values: 0+7x90 }
+      - { series: 'winnow_shard_records_left_out_total{instance="a", shard="log", reason="malformed"}', values: _x50 1x40 }
+    promql_expr_test:
+      - { expr: &shards 'count by (alertname, shard) (ALERTS{alertstate="firing"})', eval_time: 45m, exp_samples: &mqtt [{ labels: '{alertname="WinnowScansLeaveRecordsOut", shard="mqtt"}', value: 1 }] }
+      - expr: *shards
+        eval_time: 55m
+        exp_samples:
+          - { labels: '{alertname="WinnowScansLeaveRecordsOut", shard="mqtt"}', value: 1 }
+          - { labels: '{alertname="WinnowScansLeaveRecordsOut", shard="log"}', value: 1 }
+      - { expr: *shards, eval_time: 70m, exp_samples: *mqtt }
+
+  - name: a shard with mostly invalid scans or lasting refused filters fires, and one with a few mistakes doesn't
+    interval: 1m
+    input_series:
+      - { series: 'up{job="winnow", instance="a"}', values: 1x30 }
+      - { series: 'winnow_shard_scans_total{instance="a", shard="invalid", result="ok"}', values: 50x30 }
+      - { series: 'winnow_shard_scans_total{instance="a", shard="invalid", result="invalid"}', values: 0+60x30 }
+      - { series: 'winnow_shard_filters_refused_total{instance="a", shard="sparse"}', values: 0+60x30 }
+      - { series: 'winnow_shard_scans_total{instance="a", shard="healthy", result="ok"}', values: 0+60x30 }
+      - { series: 'winnow_shard_scans_total{instance="a", shard="healthy", result="invalid"}', values: 0+1x30 }
+      - { series: 'winnow_shard_filters_refused_total{instance="a", shard="healthy"}', values: 0x17 5x13 }
+    promql_expr_test:
+      - expr: *shards
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{alertname="WinnowScansRefused", shard="invalid"}', value: 1 }
+          - { labels: '{alertname="WinnowScansRefused", shard="sparse"}', value: 1 }
+
   - name: health checks that fail during restarts fire nothing, but those of a replica that stays unready do
     interval: 1m
     input_series:

@@ -107,7 +107,7 @@ describe('a Prometheus that scrapes a view and a group, each stuck at a broken r
         expect.arrayContaining([
           `Partition 0 of the view ${view} is stuck at offset 5`,
           "Scans end at a record that their reader can't pass (fault)",
-          'Scans leave records out (type_mismatch)',
+          'Scans of the shard default leave records out (type_mismatch)',
           `Records for ${group} are left out (foreign_codec)`,
           `Records for ${view} are left out (foreign_codec)`,
           `The group ${group} is stuck at offset 5 of ${topic}, partition 0`,
