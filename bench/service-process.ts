@@ -43,8 +43,13 @@ export async function startService(
     env: { ...foreignEnvironment(), WINNOW_HTTP_PORT: '0', WINNOW_LOG_LEVEL: 'warn', ...settings },
     stdio: ['ignore', 'pipe', 'pipe'],
   });
+  return serviceOf(child);
+}
+
+/** Waits for a child that announces its address and stops like `winnow serve`. Its output must be piped. */
+export async function serviceOf(child: ChildProcess): Promise<ServiceProcess> {
   const errors: string[] = [];
-  child.stderr.on('data', (chunk: Buffer) => errors.push(chunk.toString()));
+  child.stderr!.on('data', (chunk: Buffer) => errors.push(chunk.toString()));
   const log = (): string => errors.join('');
   const address = await whenStarted('the service', child, addressIn, log);
   return { address, pid: child.pid!, log, stop };

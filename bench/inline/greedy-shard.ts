@@ -8,6 +8,7 @@ import { ScanClient, unlessRefused } from '../macro/scan-client.js';
 
 export interface Greed {
   readonly address: string;
+  readonly apiKey: string | undefined;
   readonly callers: number;
   readonly body: Uint8Array;
   readonly type: string;
@@ -16,7 +17,7 @@ export interface Greed {
 /** Without it, refused callers would take the cores that they share with the service. */
 const REFUSED_PAUSE_MS = 200;
 
-const { address, callers, body, type } = workerData as Greed;
+const { address, apiKey, callers, body, type } = workerData as Greed;
 let isStopped = false;
 let served = 0;
 
@@ -25,7 +26,7 @@ await Promise.all(Array.from({ length: callers }, call));
 parentPort!.postMessage(served, []);
 
 async function call(): Promise<void> {
-  const client = new ScanClient(address, { shard: 'greedy' });
+  const client = new ScanClient(address, { shard: 'greedy', apiKey });
   for (;;) {
     if (isStopped) return client.close();
     if ((await unlessRefused(client.post(body, type, type))) === undefined) await setTimeout(REFUSED_PAUSE_MS);

@@ -9,11 +9,13 @@ import { usageOf } from '../macro/process-usage.js';
 import { ScanClient } from '../macro/scan-client.js';
 import type { ServiceProcess } from '../service-process.js';
 import { chooseTlsCurve } from '../tls-curve.js';
-import { bodyOf, checkPages, type InlineLoad, typeOf } from './loads.js';
+import { bodyOf, checkPages, type InlineLoad, replyTypeOf, typeOf } from './loads.js';
 
 export interface Server {
   readonly name: string;
-  readonly isFloor?: boolean;
+  /** Absent for this build. */
+  readonly kind?: 'other build' | 'go' | 'floor';
+  readonly apiKey?: string | undefined;
   /** What it changes in the load, for itself. */
   readonly form?: Partial<InlineLoad>;
   start(settings: Record<string, string>): Promise<ServiceProcess>;
@@ -30,7 +32,11 @@ export interface Round {
 
 interface Side {
   readonly pid: number;
-  readonly callers: readonly (() => Promise<Buffer>)[];
+  readonly hasMainThread: boolean;
+  /** Of one round. */
+  readonly requests: number;
+  readonly callers: readonly ((body: Uint8Array) => Promise<Buffer>)[];
+  nextBody(): Uint8Array;
   check(replies: readonly Buffer[]): void;
 }
 
@@ -50,59 +56,73 @@ export async function measureLoad(
 ): Promise<{ roundsByServer: Round[][]; warmAtUs: number }> {
   const folder = mkdtempSync(join(tmpdir(), 'winnow-bench-inline-'));
   const cleanUps: (() => unknown)[] = [() => rmSync(folder, { recursive: true })];
-  let shared: ServiceProcess | undefined;
+  let shared: Promise<ServiceProcess> | undefined;
   try {
-    const sides: Side[] = [];
-    for (const server of servers) sides.push(await open(server));
+    const opening = servers.map(open);
+    // If one server fails to start, the others must have started before the clean-up can stop them.
+    await Promise.allSettled(opening);
+    const sides = await Promise.all(opening);
     const timeRound = load.sharesServer ? timeEachRequest : timeWholeRound;
-    for (let round = 0; round < load.warmUpRounds; round++) await timeRound(sides, load.requests);
+    const turnCount = load.sharesServer ? load.requests : (load.turns ?? Math.ceil(load.requests / TURN_REQUESTS));
+    for (let round = 0; round < load.warmUpRounds; round++) await timeRound(sides, turnCount);
     const warmAtUs = Number(process.hrtime.bigint() / 1000n);
     const measured: Round[][] = [];
-    while (measured.length < rounds) measured.push(await timeRound(sides, load.requests));
+    while (measured.length < rounds) measured.push(await timeRound(sides, turnCount));
     return { roundsByServer: sides.map((_, at) => measured.map((round) => round[at]!)), warmAtUs };
   } finally {
     await Promise.all(cleanUps.map(async (cleanUp) => cleanUp()));
   }
 
-  async function open({ start, isFloor, form }: Server): Promise<Side> {
+  async function open({ start, kind, apiKey, form }: Server): Promise<Side> {
     const own = { ...load, ...form };
-    const [body, type] = [bodyOf(own), typeOf(own)];
+    const isFloor = kind === 'floor';
+    const [body, type, replyType] = [bodyOf(own), typeOf(own), replyTypeOf(own)];
+    let sequence = 0;
+    // The floor doesn't read the filters, and its replies are compared with `body`.
+    const nextBody = (): Uint8Array => (own.hasNewFilter && !isFloor ? bodyOf(own, sequence++) : body);
     const tls = own.isTls ? makeIdentity(folder, 'winnow', 2, ['127.0.0.1']) : undefined;
     if (tls) chooseTlsCurve(folder);
     const settings = {
       ...(tls && { WINNOW_HTTP_TLS_CERT: tls.cert, WINNOW_HTTP_TLS_KEY: tls.key }),
       ...(isFloor && own.isZstd && { FLOOR_UNPACKS: 'true' }),
     };
-    const service = shared ?? (await start(settings));
-    if (service !== shared) cleanUps.push(service.stop);
-    if (load.sharesServer) shared = service;
-    const { address, pid } = service;
+    const isOwn = shared === undefined;
+    const starting = shared ?? start(settings);
+    if (load.sharesServer) shared = starting;
+    const { address, pid, stop } = await starting;
+    if (isOwn) cleanUps.push(stop);
     const clients = Array.from(
       { length: load.callers ?? 1 },
-      () => new ScanClient(address, tls && { agent: new Agent({ keepAlive: true, ca: readFileSync(tls.cert) }) }),
+      () =>
+        new ScanClient(address, { apiKey, agent: tls && new Agent({ keepAlive: true, ca: readFileSync(tls.cert) }) }),
     );
     cleanUps.push(...clients.map((client) => () => client.close()));
     return {
       pid,
-      callers: clients.map((client) => () => client.post(body, type, type)),
+      hasMainThread: kind !== 'go',
+      requests: (kind && kind !== 'floor' ? load.fewerRequests?.[kind] : undefined) ?? load.requests,
+      nextBody,
+      callers: clients.map((client) => (sent) => client.post(sent, replyType, type)),
       check: (replies) => (isFloor ? checkFloor(body, replies) : checkPages(own, replies)),
     };
   }
 }
 
 /** CPU time is read around the whole round, so it includes the garbage that a side collects after its turn. */
-async function timeWholeRound(sides: readonly Side[], requests: number): Promise<Round[]> {
+async function timeWholeRound(sides: readonly Side[], turnCount: number): Promise<Round[]> {
   const usagesBefore = sides.map(({ pid }) => usageOf(pid));
   if (usagesBefore.includes(null)) throw new Error('Reading the CPU time of threads needs Linux.');
-  const turnCount = Math.ceil(requests / TURN_REQUESTS);
-  const turns = await inTurns(sides, turnCount, (side) => takeTurn(side, Math.min(requests, TURN_REQUESTS)));
+  const turns = await inTurns(sides, turnCount, (side, turn) => {
+    const sentBefore = (next: number): number => Math.ceil((side.requests * next) / turnCount);
+    return takeTurn(side, sentBefore(turn + 1) - sentBefore(turn));
+  });
   const usagesAfter = sides.map(({ pid }) => usageOf(pid));
-  return sides.map(({ check }, at) => {
+  return sides.map(({ check, hasMainThread }, at) => {
     const [before, after, calls] = [usagesBefore[at]!, usagesAfter[at]!, turns[at]!.flat()];
     check(calls.map(({ reply }) => reply));
     return {
       allThreadsMs: (after.allThreadsMs - before.allThreadsMs) / calls.length,
-      mainThreadMs: (after.mainThreadMs - before.mainThreadMs) / calls.length,
+      mainThreadMs: hasMainThread ? (after.mainThreadMs - before.mainThreadMs) / calls.length : Number.NaN,
       latenciesMs: calls.map(({ latencyMs }) => latencyMs),
       peakMiB: after.peakRssBytes / 2 ** 20,
     };
@@ -111,7 +131,11 @@ async function timeWholeRound(sides: readonly Side[], requests: number): Promise
 
 /** For sides that share a server. They must leave the same garbage, because any of them may collect it. */
 async function timeEachRequest(sides: readonly Side[], requests: number): Promise<Round[]> {
-  const turns = await inTurns(sides, requests, async (side) => (await timeWholeRound([side], 1))[0]!);
+  const turns = await inTurns(
+    sides,
+    requests,
+    async (side) => (await timeWholeRound([{ ...side, requests: 1 }], 1))[0]!,
+  );
   return turns.map((own) => ({
     allThreadsMs: own.reduce((sum, turn) => sum + turn.allThreadsMs, 0) / requests,
     mainThreadMs: own.reduce((sum, turn) => sum + turn.mainThreadMs, 0) / requests,
@@ -120,14 +144,15 @@ async function timeEachRequest(sides: readonly Side[], requests: number): Promis
   }));
 }
 
-async function takeTurn({ callers }: Side, requests: number): Promise<Call[]> {
+async function takeTurn({ callers, nextBody }: Side, requests: number): Promise<Call[]> {
   const calls: Call[] = [];
   let unsent = requests;
   await Promise.all(
     callers.map(async (call) => {
       while (unsent-- > 0) {
+        const body = nextBody();
         const sentAt = performance.now();
-        const reply = await call();
+        const reply = await call(body);
         calls.push({ reply, latencyMs: performance.now() - sentAt });
       }
     }),

@@ -87,7 +87,13 @@ export async function measureMemory(server: Server, { bursts }: MemoryLoad): Pro
   try {
     const calls = bursts.flatMap((burst, at) =>
       Array.from({ length: burst.requests }, (_, index) =>
-        send(service.address, burst, bodies[at]!, `shard-${at}-${Math.floor(index / REQUESTS_PER_SHARD)}`),
+        send(
+          service.address,
+          burst,
+          bodies[at]!,
+          `shard-${at}-${Math.floor(index / REQUESTS_PER_SHARD)}`,
+          server.apiKey,
+        ),
       ),
     );
     const served = (await Promise.all(calls)).filter(Boolean).length;
@@ -114,11 +120,12 @@ function encodeBody({ records, paddingBytes, form, isPreview }: Burst): Uint8Arr
 }
 
 /** Resolves with false if the request got 429, or passed its deadline. */
-async function send(address: string, burst: Burst, body: Uint8Array, shard: string): Promise<boolean> {
+async function send(address: string, burst: Burst, body: Uint8Array, shard: string, apiKey?: string): Promise<boolean> {
   const headers = {
     'content-type': burst.form === 'JSON list' ? 'application/json' : 'application/msgpack',
     'winnow-shard': shard,
     accept: 'application/json',
+    ...(apiKey && { authorization: `Bearer ${apiKey}` }),
     ...(burst.isChunked && { 'transfer-encoding': 'chunked' }),
   };
   const url = `${address}/v1/${burst.isPreview ? 'filters/preview' : 'scan'}`;

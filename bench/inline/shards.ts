@@ -14,6 +14,7 @@ import type { Server } from './measure.js';
 interface Side {
   readonly build: string;
   readonly address: string;
+  readonly apiKey: string | undefined;
   readonly greedy?: InlineLoad & { readonly body: Uint8Array };
 }
 
@@ -51,7 +52,7 @@ export async function compareShards(
   try {
     for (const { start } of servers) services.push(await start({}));
     const sides = services.flatMap(({ address }, at): Side[] => {
-      const alone = { build: servers[at]!.name, address };
+      const alone = { build: servers[at]!.name, address, apiKey: servers[at]!.apiKey };
       const known = greedyLoads.filter(({ list }) => at === 0 || list === undefined);
       return [alone, ...known.map((greedy) => ({ ...alone, greedy }))];
     });
@@ -65,13 +66,14 @@ export async function compareShards(
   }
 }
 
-async function takeTurn({ address, greedy }: Side, body: Uint8Array, turnMs: number): Promise<Turn> {
-  const client = new ScanClient(address, { shard: 'quiet' });
+async function takeTurn({ address, apiKey, greedy }: Side, body: Uint8Array, turnMs: number): Promise<Turn> {
+  const client = new ScanClient(address, { shard: 'quiet', apiKey });
   const scan = (): Promise<Buffer | undefined> => unlessRefused(client.post(body, typeOf(QUIET)));
   // A broker's connection is open already.
   await scan();
   const stopGreedy =
-    greedy && (await startGreedy({ address, callers: GREEDY_CALLERS, body: greedy.body, type: typeOf(greedy) }));
+    greedy &&
+    (await startGreedy({ address, apiKey, callers: GREEDY_CALLERS, body: greedy.body, type: typeOf(greedy) }));
   const turn = { latenciesMs: [] as number[], refused: 0, greedyScansPerSecond: Number.NaN };
   const pages: Buffer[] = [];
   try {

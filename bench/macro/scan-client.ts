@@ -19,15 +19,21 @@ export interface ReplyFrame {
   readonly continuation?: string;
 }
 
+interface ClientOptions {
+  readonly agent?: Agent | undefined;
+  readonly shard?: string;
+  readonly apiKey?: string | undefined;
+}
+
 export class ScanClient {
   private readonly agent: Agent;
   private readonly address: string;
   private readonly headers: Record<string, string>;
 
   /** An `https` address needs an agent of `node:https`. */
-  constructor(address: string, { agent, shard }: { agent?: Agent; shard?: string } = {}) {
+  constructor(address: string, { agent, shard, apiKey }: ClientOptions = {}) {
     this.agent = agent ?? new Agent({ keepAlive: true, maxSockets: 1 });
-    this.headers = shard === undefined ? {} : { 'winnow-shard': shard };
+    this.headers = { ...(shard && { 'winnow-shard': shard }), ...(apiKey && { authorization: `Bearer ${apiKey}` }) };
     this.address = address;
   }
 
