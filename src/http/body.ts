@@ -20,6 +20,7 @@ import type { BodyMemory } from '../run/body-memory.js';
 import { JSON_TYPE, MSGPACK_TYPE } from './accept.js';
 import type { AppOptions } from './app-options.js';
 import { decodeBody } from './decode-body.js';
+import { KnownFilters } from './known-filters.js';
 import { unsupportedMediaType } from './problem-reply.js';
 import type { RequestTrace } from './trace.js';
 import type { Runner } from '../run/runner.js';
@@ -41,6 +42,7 @@ export function addBodyReaders(
     { type: JSON_TYPE, limit: http.json_body_max, isMsgpack: false },
     { type: MSGPACK_TYPE, limit: http.msgpack_body_max, isMsgpack: true },
   ];
+  const knownFilters = new KnownFilters();
   app.removeAllContentTypeParsers();
   for (const { type, limit, isMsgpack } of readers) {
     app.addContentTypeParser(type, async (request: FastifyRequest, body: FastifyRequest['raw']) => {
@@ -72,7 +74,8 @@ export function addBodyReaders(
       // Some clients set a content type on every request, even on those without a body.
       if (whole.byteLength === 0 && request.routeOptions.config.route?.mayLackBody) return undefined;
       trace.bodyBudget?.countArrived(bytes.length);
-      const decoded = await decodeBody(whole, isMsgpack, trace, runner());
+      const known = trace.route === 'scan' ? knownFilters : undefined;
+      const decoded = await decodeBody(whole, isMsgpack, trace, runner(), known);
       trace.bodyBudget?.countDecoded(Math.max(bytes.length, segmentMemoryOf(decoded)));
       return decoded;
     });

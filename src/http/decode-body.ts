@@ -12,15 +12,20 @@ import {
 } from '../core/limits/service-limits.js';
 import type { BodyMemory } from '../run/body-memory.js';
 import type { Runner } from '../run/runner.js';
-import { type BodyTask, readAroundSegments, runBodyTask } from '../wire/body.js';
-import { roomNeededBy } from '../wire/cut-segments.js';
+import { type BodyTask, readJsonBody } from '../wire/body.js';
+import type { FilterListRange } from '../wire/filter-list-range.js';
+import { readJsonFast } from '../wire/json-body.js';
 import { readMsgpackInPlace } from '../wire/msgpack-body.js';
 import { bytesIn, SegmentRoom } from '../wire/segment-room.js';
 import { JSON_TYPE, MSGPACK_TYPE } from './accept.js';
+import type { KnownFilters } from './known-filters.js';
 import type { RequestTrace } from './trace.js';
 
 /** A frame has up to 60 bytes more than its record in a list. So this fits records of 240 bytes or more. */
 const ROOM_PER_LIST_BYTE = 1.25;
+const ROOM_PER_BASE64_BYTE = 0.75;
+
+const BYTES_NAME = Buffer.from('"bytes"');
 
 /** The name is also a form of reply, and a generated client sends an empty list beside `bytes`. */
 const LIST_NAME = Buffer.from('"records"');
@@ -32,22 +37,34 @@ const JSON_START = /^\s*\{\s*["}]/;
 const MSGPACK_START = /^(?:[\x81-\x8f]|\xde..|\xdf....)[\xa1-\xbf]/s;
 const START_BYTES = 64;
 
+/** With `knownFilters`, a list of filters that the caller has sent before is skipped, and counts towards no size here. */
 export async function decodeBody(
   bytes: Buffer,
   isMsgpack: boolean,
-  { shard, gone, bodyMemory }: RequestTrace,
+  { shard, gone, bodyMemory, caller }: RequestTrace,
   runner: Runner,
+  knownFilters?: KnownFilters,
 ): Promise<unknown> {
   try {
     checkType(bytes, isMsgpack);
-    const inPlace = isMsgpack ? readMsgpackInPlace(bytes) : undefined;
-    if (inPlace !== undefined) return inPlace;
-    const mayBeList = isMsgpack || seemsLargeJsonList(bytes);
-    const roomBytes = mayBeList ? Math.ceil(bytes.length * ROOM_PER_LIST_BYTE) : roomNeededBy(bytes);
-    const room = roomBytes > 0 ? bodyMemory.take(roomBytes) : undefined;
-    const task: BodyTask = { kind: 'body', bytes, isMsgpack, room };
-    let body = mayBeList ? undefined : readJsonIfCheap(task);
+    const sender = { identity: caller?.identity, isMsgpack };
+    const found = knownFilters?.find(bytes, sender);
+    const filtersHint = knownFilters && { known: found?.range };
+    const inPlace = isMsgpack ? readMsgpackInPlace(bytes, filtersHint) : undefined;
+    if (inPlace !== undefined) {
+      knownFilters?.resolve(inPlace, bytes, sender, found);
+      return inPlace;
+    }
+    const parts = partsAround(bytes, found?.range);
+    const unknownBytes = bytes.length - (found?.range.length ?? 0);
+    const mayBeList = isMsgpack || parts.some(seemsJsonList);
+    const roomPerByte = mayBeList ? ROOM_PER_LIST_BYTE : parts.some(mayHaveBase64) ? ROOM_PER_BASE64_BYTE : 0;
+    const room = roomPerByte > 0 ? bodyMemory.take(Math.ceil(unknownBytes * roomPerByte)) : undefined;
+    const task: BodyTask = { kind: 'body', bytes, isMsgpack, room, filtersHint };
+    const needsWorker = isMsgpack || unknownBytes >= (mayBeList ? WORKER_LIST_BYTES_MIN : WORKER_SEGMENTS_BYTES_MIN);
+    let body = needsWorker ? undefined : readJsonIfCheap(task, unknownBytes);
     if (body === undefined) body = await runner.parseBody(task, shard, gone);
+    knownFilters?.resolve(body, bytes, sender, found);
     bodyMemory.giveBack(bytes);
     gatherSegments(body, room, bodyMemory);
     return body;
@@ -68,9 +85,18 @@ function checkType(bytes: Buffer, isMsgpack: boolean): void {
   refuse('invalid_request', detail, { position: 0 });
 }
 
+function partsAround(bytes: Buffer, skipped: FilterListRange | undefined): Buffer[] {
+  if (skipped === undefined) return [bytes];
+  return [bytes.subarray(0, skipped.position), bytes.subarray(skipped.position + skipped.length)];
+}
+
+function mayHaveBase64(bytes: Buffer): boolean {
+  // PERF: searching 8 MiB with many quotes would stop the main thread for 50 to 125 ms.
+  return bytes.length >= WORKER_BODY_BYTES_MIN || bytes.includes(BYTES_NAME);
+}
+
 /** A wrong guess costs only time. The search is as short as the bodies that the main thread would otherwise parse. */
-function seemsLargeJsonList(bytes: Buffer): boolean {
-  if (bytes.length < WORKER_LIST_BYTES_MIN) return false;
+function seemsJsonList(bytes: Buffer): boolean {
   const start = bytes.subarray(0, WORKER_BODY_BYTES_MIN);
   for (let guess = 0, at = -1; guess < LIST_GUESSES_MAX; guess += 1) {
     at = start.indexOf(LIST_NAME, at + 1);
@@ -81,11 +107,12 @@ function seemsLargeJsonList(bytes: Buffer): boolean {
 }
 
 /** Returns undefined if a worker must read the body. */
-function readJsonIfCheap(task: BodyTask): unknown {
-  const { bytes, room } = task;
-  if (bytes.length < WORKER_BODY_BYTES_MIN) return runBodyTask(task);
-  if (room === undefined || bytes.length >= WORKER_SEGMENTS_BYTES_MIN) return undefined;
-  return readAroundSegments(bytes, room, SMALL_BODY_BYTES_MAX);
+function readJsonIfCheap({ bytes, room, filtersHint }: BodyTask, unknownBytes: number): unknown {
+  const workBytesMax = unknownBytes < WORKER_BODY_BYTES_MIN ? WORKER_BODY_BYTES_MIN : SMALL_BODY_BYTES_MAX;
+  const body = readJsonFast(bytes, new SegmentRoom(room), filtersHint, workBytesMax);
+  // The ordinary reader is several times slower, and skips nothing.
+  if (body !== undefined || bytes.length > SMALL_BODY_BYTES_MAX) return body;
+  return new SegmentRoom(room).takeSegments(readJsonBody(bytes));
 }
 
 /** Exchanges a room that was too small for one that fits. One without segments goes back, since nothing would count it. */

@@ -1,6 +1,6 @@
 /**
  * Decodes JSON request bodies to plain values (docs/reference/http.md "Encodings"). `msgpack-body.ts` does the same for
- * MessagePack.
+ * MessagePack. This is the ordinary reader, which takes the bodies that the fast one (`json-body.ts`) gives up on.
  *
  * No precision is lost. Integers beyond ±(2^53−1) become decimal strings. Filters, test records and JSON Schemas stay
  * JSON text, which a worker parses exactly. Duplicate members are refused. `check.ts` validates the shape afterwards.
@@ -10,10 +10,11 @@ import { type JsonDocument, readJsonBytes } from '../core/json/exact-json.js';
 import { NumberedMembers } from '../core/json/numbered-members.js';
 import { plainJson, type PlainJson } from '../core/json/plain-json.js';
 import { JSON_VALUES_MAX } from '../core/limits/limits.js';
-import { CUT_MARK, cutSegments } from './cut-segments.js';
 import { staysJsonText } from './exact-members.js';
+import type { FilterListHint } from './filter-list-range.js';
+import { readJsonFast } from './json-body.js';
 import { readMsgpackBody } from './msgpack-body.js';
-import { bytesIn, SegmentRoom, segmentsIn } from './segment-room.js';
+import { bytesIn, SegmentRoom } from './segment-room.js';
 import { refuseTooManyValues } from './too-many-values.js';
 
 /** Has a worker read a large body. The body's whole buffer moves to that worker, unless it is shared. */
@@ -21,8 +22,10 @@ export interface BodyTask {
   readonly kind: 'body';
   readonly bytes: Uint8Array;
   readonly isMsgpack?: boolean;
-  /** Takes the decoded segments. For JSON it has at least the length that `roomNeededBy` gives. */
+  /** Takes the decoded segments. */
   readonly room?: Uint8Array | undefined;
+  /** Set for a scan, whose list of filters the main thread may remember. */
+  readonly filtersHint?: FilterListHint | undefined;
 }
 
 /**
@@ -50,10 +53,10 @@ function readDocument(bytes: Uint8Array): JsonDocument {
 }
 
 /** Reads a body, whose inline segments become bytes. Nothing in the result is a view of the body. */
-export function runBodyTask({ bytes, isMsgpack, room }: BodyTask): unknown {
+export function runBodyTask({ bytes, isMsgpack, room, filtersHint }: BodyTask): unknown {
   const segments = new SegmentRoom(room);
-  if (isMsgpack) return segments.takeSegments(readMsgpackBody(bytes, segments));
-  return (room && readAroundSegments(bytes, room)) ?? segments.takeSegments(readJsonBody(bytes));
+  if (isMsgpack) return segments.takeSegments(readMsgpackBody(bytes, segments, filtersHint));
+  return readJsonFast(bytes, new SegmentRoom(room), filtersHint) ?? segments.takeSegments(readJsonBody(bytes));
 }
 
 /**
@@ -67,26 +70,4 @@ export function withOwnRoom(body: unknown, { room }: BodyTask): unknown {
       segment.bytes = new Uint8Array(room.buffer, segment.bytes.byteOffset, segment.bytes.length);
   }
   return body;
-}
-
-/** The fast reader. It returns undefined for anything unusual, so that the ordinary one words every refusal. */
-export function readAroundSegments(bytes: Uint8Array, room: Uint8Array, restBytesMax?: number): unknown {
-  const cut = cutSegments(bufferOf(bytes), bufferOf(room), restBytesMax);
-  if (cut === undefined) return undefined;
-  try {
-    const body = readJsonBody(cut.rest);
-    const marked = segmentsIn(body).filter((segment) => segment?.bytes === CUT_MARK);
-    if (marked.length !== cut.segments.length) return undefined;
-    for (const [at, segment] of marked.entries()) segment!.bytes = cut.segments[at];
-    // The search misses a name that has an escape.
-    if (segmentsIn(body).some((segment) => typeof segment?.bytes === 'string')) return undefined;
-    return new SegmentRoom(marked.length === 0 ? room : undefined).takeLists(body);
-  } catch (thrown) {
-    if (thrown instanceof Refusal) return undefined;
-    throw thrown;
-  }
-}
-
-function bufferOf({ buffer, byteOffset, length }: Uint8Array): Buffer {
-  return Buffer.from(buffer, byteOffset, length);
 }

@@ -19,6 +19,7 @@ import { WORKER_BODY_BYTES_MIN, WORKER_LIST_BYTES_MIN } from '../core/limits/ser
 import { type Head, type Mistake, MsgpackReader } from '../core/msgpack-reader.js';
 import { PackedRecords } from '../segment/list/packed-records.js';
 import { KNOWN_POINTER_LENGTH_MAX, staysJsonText } from './exact-members.js';
+import { type FilterListHint, locate } from './filter-list-range.js';
 import { SegmentRoom } from './segment-room.js';
 import { refuseTooManyValues } from './too-many-values.js';
 
@@ -36,23 +37,29 @@ const MISTAKES: Readonly<Record<Mistake, string>> = {
 const LIST_POINTER = /^\/segments\/\d+\/records$/;
 const BYTES_POINTER = /^\/segments\/\d+\/bytes$/;
 
+const DIGIT_NINE = 0x39;
+
 const FOR_A_WORKER = new Error('This body is too much work for the main thread.');
 
 /**
  * Reads a MessagePack body. Only its segments' `bytes` are views of it. Throws `invalid_request` with `position` (bytes
  * from 0) or, for members, `field`.
  */
-export function readMsgpackBody(bytes: Uint8Array, room: SegmentRoom = new SegmentRoom()): Plain {
-  return new Reader(bytes, room, false).readWhole();
+export function readMsgpackBody(
+  bytes: Uint8Array,
+  room: SegmentRoom = new SegmentRoom(),
+  hint?: FilterListHint,
+): Plain {
+  return new Reader(bytes, room, false, hint).readWhole();
 }
 
 /**
  * Like {@link readMsgpackBody}, for the main thread. All `bin` values are views, and so cost nothing. Returns undefined
  * if a large body has much else, such as a list of records or base64 text.
  */
-export function readMsgpackInPlace(bytes: Uint8Array): Plain | undefined {
+export function readMsgpackInPlace(bytes: Uint8Array, hint?: FilterListHint): Plain | undefined {
   try {
-    return new Reader(bytes, new SegmentRoom(), true).readWhole();
+    return new Reader(bytes, new SegmentRoom(), true, hint).readWhole();
   } catch (thrown) {
     if (thrown === FOR_A_WORKER) return undefined;
     throw thrown;
@@ -62,6 +69,9 @@ export function readMsgpackInPlace(bytes: Uint8Array): Plain | undefined {
 class Reader extends MsgpackReader {
   private readonly room: SegmentRoom;
   private readonly isInPlace: boolean;
+  private readonly hint: FilterListHint | undefined;
+  /** False once the list of filters has a value whose memory doesn't follow from its bytes, or is a view of the body. */
+  private mayRememberFilters = true;
   private depth = 0;
   private values = 0;
   private isInList = false;
@@ -69,10 +79,11 @@ class Reader extends MsgpackReader {
   private cheapEnd = WORKER_BODY_BYTES_MIN;
   private readonly numbered = new NumberedMembers();
 
-  constructor(bytes: Uint8Array, room: SegmentRoom, isInPlace: boolean) {
+  constructor(bytes: Uint8Array, room: SegmentRoom, isInPlace: boolean, hint: FilterListHint | undefined) {
     super(bytes);
     this.room = room;
     this.isInPlace = isInPlace;
+    this.hint = hint;
   }
 
   readWhole(): Plain {
@@ -106,11 +117,13 @@ class Reader extends MsgpackReader {
         for (let i = 0; i < head.length; i += 1) {
           const key = this.key();
           this.numbered.count(key);
+          // V8 may give an object a large array for a name that is a number.
+          if (key.charCodeAt(0) <= DIGIT_NINE) this.mayRememberFilters = false;
           const at = `${pointer}/${pointerToken(key)}`;
           if (Object.hasOwn(members, key)) {
             refuse('invalid_request', 'This member is given more than once. Remove the duplicate.', { field: at });
           }
-          const value = this.plain(at);
+          const value = pointer === '' && key === 'filters' ? this.filters() : this.plain(at);
           // Assigning `__proto__` would set the prototype instead of a member.
           if (key !== '__proto__') members[key] = value;
           else Object.defineProperty(members, key, { value, enumerable: true, configurable: true, writable: true });
@@ -121,6 +134,21 @@ class Reader extends MsgpackReader {
     }
   }
 
+  private filters(): Plain {
+    const { at: position, values, hint } = this;
+    if (hint?.known?.position === position) {
+      this.at += hint.known.length;
+      this.cheapEnd += hint.known.length;
+      this.values += hint.known.values;
+      if (this.values > JSON_VALUES_MAX) refuseTooManyValues();
+      return locate([], hint.known, true) as Plain;
+    }
+    this.mayRememberFilters = true;
+    const entries = this.plain('/filters');
+    if (hint === undefined || !this.mayRememberFilters || !Array.isArray(entries)) return entries;
+    return locate(entries, { position, length: this.at - position, values: this.values - values }, false) as Plain;
+  }
+
   private items(count: number, pointer: string): Plain[] {
     const items: Plain[] = [];
     for (let i = 0; i < count; i += 1) items.push(this.plain(`${pointer}/${i}`));
@@ -128,12 +156,14 @@ class Reader extends MsgpackReader {
   }
 
   private records(count: number, pointer: string): Plain[] {
-    if (this.isInPlace && this.bytes.length >= WORKER_LIST_BYTES_MIN) throw FOR_A_WORKER;
+    const unknownBytes = this.bytes.length - (this.hint?.known?.length ?? 0);
+    if (this.isInPlace && unknownBytes >= WORKER_LIST_BYTES_MIN) throw FOR_A_WORKER;
     this.isInList = true;
     const packed = new PackedRecords(this.bytes);
     const list = this.room.takeList(pointer, {
       count,
       usual: () => {
+        this.spend(0);
         const record = packed.read(this.at, JSON_VALUES_MAX - this.values);
         if (record === undefined) return undefined;
         this.at = packed.at;
@@ -149,6 +179,7 @@ class Reader extends MsgpackReader {
   private bin(length: number, pointer: string): Uint8Array {
     const bytes = this.take(length);
     this.cheapEnd += length;
+    this.mayRememberFilters = false;
     return this.isInPlace || this.isInList || isAt(pointer, BYTES_POINTER) ? bytes : new Uint8Array(bytes);
   }
 

@@ -97,7 +97,15 @@ function textCheck({ minLength = 0, maxLength = Infinity, pattern }: Schema): Qu
 
 function listCheck({ items = {}, minItems = 0, maxItems = Infinity }: Schema): QuickCheck {
   const check = build(items);
-  return (value) => Array.isArray(value) && value.length >= minItems && value.length <= maxItems && value.every(check);
+  // A frozen list is one that comes again and again (`http/known-filters.ts`), and stays valid.
+  const validLists = new WeakSet<unknown[]>();
+  return (value) => {
+    if (!Array.isArray(value) || value.length < minItems || value.length > maxItems) return false;
+    if (validLists.has(value)) return true;
+    if (!value.every(check)) return false;
+    if (Object.isFrozen(value)) validLists.add(value);
+    return true;
+  };
 }
 
 /** Leaves an object with unknown members to the library, whether or not the schema allows them. */

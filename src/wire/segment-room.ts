@@ -25,11 +25,7 @@ export class SegmentRoom {
       if (typeof bytes === 'string') segment!.bytes = decodeBase64(bytes, (length) => this.#take(length)) ?? bytes;
       else if (bytes instanceof Uint8Array) segment!.bytes = this.copyOf(bytes);
     }
-    return this.takeLists(body);
-  }
-
-  /** Frames the body's lists of records, unless its reader has done that. Returns the body. */
-  takeLists(body: unknown): unknown {
+    // A list that its reader has framed is empty here.
     for (const [at, segment] of segmentsIn(body).entries()) {
       const records = segment?.records;
       if (Array.isArray(records) && records.length > 0)
@@ -46,6 +42,12 @@ export class SegmentRoom {
     const list = this.#lists.frame(field, reader, this.#free);
     if (list.bytes.buffer === this.#free.buffer) this.#take(list.bytes.length);
     return list;
+  }
+
+  /** `write` gets at least `lengthMax` bytes, and returns the part at their start that it has filled. */
+  takeWritten(lengthMax: number, write: (free: Buffer) => Buffer): Buffer {
+    if (lengthMax > this.#free.length) return write(Buffer.allocUnsafeSlow(lengthMax));
+    return this.#take(write(this.#free).length);
   }
 
   copyOf(bytes: Uint8Array): Buffer {

@@ -2,8 +2,9 @@
 import { isDeepStrictEqual } from 'node:util';
 import { expect, it } from 'vitest';
 import { Refusal } from '../../src/core/error-codes.js';
-import { readAroundSegments, readJsonBody, runBodyTask } from '../../src/wire/body.js';
-import { roomNeededBy } from '../../src/wire/cut-segments.js';
+import { readJsonBody, runBodyTask } from '../../src/wire/body.js';
+import { readJsonFast } from '../../src/wire/json-body.js';
+import { SegmentRoom } from '../../src/wire/segment-room.js';
 import { FUZZ_SUITE, fuzzScale, fuzzSeed } from '../support/fuzz-mode.js';
 import { Seeded } from '../support/random/seeded.js';
 
@@ -68,7 +69,7 @@ function outcomeOf(read: () => unknown): unknown {
 /** The room has old bytes, and so has the memory behind the body. */
 function expectAgreement(body: Buffer, what: string): void {
   const bytes = Buffer.concat([body, Buffer.from('QUJD"}]}')]).subarray(0, body.length);
-  const room = roomNeededBy(bytes) > 0 ? Buffer.alloc(roomNeededBy(bytes), 'old') : undefined;
+  const room = Buffer.alloc(Math.ceil(bytes.length * 0.75), 'old');
   const fast = outcomeOf(() => runBodyTask({ kind: 'body', bytes, room }));
   const ordinary = outcomeOf(() => readOrdinarily(body));
   expect(isDeepStrictEqual(fast, ordinary), what).toBe(true);
@@ -77,7 +78,7 @@ function expectAgreement(body: Buffer, what: string): void {
 it('the fast reader takes every good body itself, with escapes too', FUZZ_SUITE, () => {
   for (let round = 0; round < fuzzScale(4000, 10_000); round += 1) {
     const body = Buffer.from(randomBody());
-    const fast = readAroundSegments(body, Buffer.alloc(roomNeededBy(body), 'old'));
+    const fast = readJsonFast(body, new SegmentRoom(Buffer.alloc(body.length, 'old')));
     expect(isDeepStrictEqual(fast, readOrdinarily(body)), `round ${round}`).toBe(true);
   }
 });

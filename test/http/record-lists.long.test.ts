@@ -214,9 +214,9 @@ describe.each(['json', 'msgpack'])('in %s,', (encoding) => {
     expect(write).not.toHaveBeenCalled();
   });
 
-  it('a list of 100 kB is read by a worker, and a short one is not', async () => {
+  it('a list of 200 kB is read by a worker, and a short one is not', async () => {
     const parse = vi.spyOn(Runner.prototype, 'parseBody');
-    for (const [tasks, count] of [300, 3000].entries()) {
+    for (const [tasks, count] of [300, 6000].entries()) {
       const page = await scanIn(encoding, [{ records: numbered(count) }], where('n % 100 == 0'));
       expect(page.matched).toBe(count / 100);
       expect(parse).toHaveBeenCalledTimes(tasks);

@@ -3,10 +3,11 @@ import { afterEach, describe, expect, it, vi } from 'vitest';
 import { JSON_VALUES_MAX } from '../../src/core/limits/limits.js';
 import { encodeHeaders, type HeaderInput } from '../../src/segment/header-encode.js';
 import { PackedRecords } from '../../src/segment/list/packed-records.js';
-import { runBodyTask } from '../../src/wire/body.js';
+import { readJsonBody, runBodyTask } from '../../src/wire/body.js';
+import { readJsonFast } from '../../src/wire/json-body.js';
 import { readMsgpackInPlace } from '../../src/wire/msgpack-body.js';
 import { encodeMsgpack } from '../../src/wire/msgpack.js';
-import { bytesIn } from '../../src/wire/segment-room.js';
+import { bytesIn, SegmentRoom } from '../../src/wire/segment-room.js';
 import { FUZZ_SUITE, fuzzScale, fuzzSeed } from '../support/fuzz-mode.js';
 import { Seeded } from '../support/random/seeded.js';
 import { problemFrom } from '../support/refused.js';
@@ -206,6 +207,7 @@ describe.each([
       expect(framesIn(runBodyTask({ kind: 'body', bytes, isMsgpack, room: room(bytes) }))).toEqual(expected);
       fastRecords += read.mock.results.filter(({ value }) => value !== undefined).length;
       if (isMsgpack) expect(framesIn(readMsgpackInPlace(bytes))).toEqual(expected);
+      else expect(framesIn(readJsonFast(bytes, new SegmentRoom()))).toEqual(expected);
       read.mockClear();
     }
     expect(fastRecords > 2 * rounds).toBe(isMsgpack);
@@ -223,7 +225,8 @@ describe.each([
       const read = (more) => outcomeOf(() => framesIn(runBodyTask({ kind: 'body', bytes, isMsgpack, ...more })));
       const fast = read({ room: room(bytes) });
       const off = withoutFastReader();
-      expect(fast).toEqual(read({}));
+      const readOrdinarily = () => framesIn(new SegmentRoom().takeSegments(readJsonBody(bytes)));
+      expect(fast).toEqual(isMsgpack ? read({}) : outcomeOf(readOrdinarily));
       off.mockRestore();
       expect(fast.thrown).not.toBeInstanceOf(Error);
       refusals += Number('thrown' in fast);

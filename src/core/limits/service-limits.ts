@@ -36,8 +36,23 @@ export const SMALL_BODY_BYTES_MAX = 32 * KIB;
  */
 export const WORKER_BODY_BYTES_MIN = 256 * KIB;
 
-/** The same for a body with a list of records. A smaller one has at most 3,700, which take a few ms. */
-export const WORKER_LIST_BYTES_MIN = 64 * KIB;
+/**
+ * The same for a body with a list of records. A smaller one has up to 200 records of 600 bytes, which take about as long
+ * as the extra turn, or at most 7,400 tiny ones, which take a few ms.
+ */
+export const WORKER_LIST_BYTES_MIN = 128 * KIB;
+
+/** A shorter list of filters isn't remembered (`http/known-filters.ts`), because parsing it takes only microseconds. */
+export const KNOWN_LIST_FILTERS_MIN = 16;
+
+/** The most lists of filters that are remembered, over all callers. A scan's body is compared with each of its caller's. */
+export const KNOWN_LISTS_MAX = 64;
+
+/** The memory of all remembered lists of filters, including their parsed entries and their plans. */
+export const KNOWN_LISTS_MEMORY_BYTES_MAX = 32 * MIB;
+
+/** The same for one list. 4,096 filters of 200 bytes count about 6 MiB. */
+export const KNOWN_LIST_MEMORY_BYTES_MAX = KNOWN_LISTS_MEMORY_BYTES_MAX / 4;
 
 /**
  * A JSON body below this size needs no worker if nearly all of it is inline segments. Decoding them costs the main

@@ -20,7 +20,7 @@ import { FrameWriter, type ListedHeader, type ListedRecord } from './frame-write
 
 /**
  * The most records in all lists of a request. A scan with the default budgets gets through as many, and a worker turns
- * them into frames in a tenth of a second from MessagePack, or about a second from JSON.
+ * them into frames in about a tenth of a second.
  */
 export const LISTED_RECORDS_MAX = MAX_EXAMINED_DEFAULT;
 
@@ -43,11 +43,19 @@ export function isFramed(records: unknown): records is FramedList {
   return Array.isArray(records) && 'bytes' in records;
 }
 
+export interface UsualRecord extends ListedRecord {
+  /** The members that were given in base64, as plain values. They may be text by mistake (`UnencodedText`). */
+  readonly given?: Members | undefined;
+}
+
 /** Gives the records of a list. Each is asked for once, in order. */
 export interface ListReader {
+  /** How many records the list is known to have before it is read. */
   readonly count: number;
+  /** For a list whose length shows only at its end. It is asked after those records, and after each further one. */
+  hasMore?(): boolean;
   /** Returns the next record if that is quick and it is valid. Otherwise it stays the next. */
-  usual?(): ListedRecord | undefined;
+  usual?(): UsualRecord | undefined;
   /** Returns the next record as plain values, unchecked. */
   plain(index: number): unknown;
 }
@@ -60,20 +68,17 @@ export class RecordLists {
   /** Frames the records of the list at `field`, in `room` if they fit. */
   frame(field: string, reader: ListReader, room: Buffer): FramedList {
     const { count } = reader;
-    this.#count += count;
-    if (this.#count > LISTED_RECORDS_MAX) {
-      const detail = `The request lists ${this.#count} records, but the limit is ${LISTED_RECORDS_MAX}. Send them in several requests.`;
-      refuse('too_large', detail, { field, limit: LISTED_RECORDS_MAX, given: this.#count });
-    }
+    this.#add(count, field);
     const writer = new FrameWriter(room);
     const unencoded = new UnencodedText();
     let firstTime = 0;
-    for (let index = 0; index < count; index += 1) {
+    for (let index = 0; index < count || reader.hasMore?.(); index += 1) {
+      if (index >= count) this.#add(1, field);
       const usual = reader.usual?.();
-      const given = usual ?? reader.plain(index);
+      const given = usual === undefined ? reader.plain(index) : usual.given;
       try {
         const record = usual ?? recordOf(given);
-        if (usual === undefined) unencoded.note(given as Members);
+        if (given !== undefined) unencoded.note(given as Members);
         this.#follow(record.offset);
         firstTime ||= Number(record.timestamp);
         checkSize(writer.write(record));
@@ -82,6 +87,13 @@ export class RecordLists {
       }
     }
     return Object.assign([], { bytes: writer.frames, firstTime, doubted: unencoded.doubted });
+  }
+
+  #add(count: number, field: string): void {
+    this.#count += count;
+    if (this.#count <= LISTED_RECORDS_MAX) return;
+    const detail = `The request lists ${this.#count} records, but the limit is ${LISTED_RECORDS_MAX}. Send them in several requests.`;
+    refuse('too_large', detail, { field, limit: LISTED_RECORDS_MAX, given: this.#count });
   }
 
   #follow(offset: number): void {
@@ -109,7 +121,7 @@ function recordOf(given: unknown): ListedRecord {
 }
 
 /** It takes `key_kind` too, so that the records of a page can be sent as they are. */
-function listedHeaderOf(given: unknown, index: number): ListedHeader {
+export function listedHeaderOf(given: unknown, index: number): ListedHeader {
   const field = `/headers/${index}`;
   const header = members(given, field, HEADER_MEMBERS);
   const [key, value] = headerOf(header, field);
