@@ -41,7 +41,7 @@ export function inView<Saved extends Definition>(revision: Saved): Saved {
   return { ...revision, beside: { validate: 'candidates', ...revision.beside } };
 }
 
-/** As `optionsOf` in `scan/compile/compile.ts` writes them. */
+/** As `optionsOf` in `scan/compile/bound-options.ts` writes them. */
 type Options = [
   codec: string,
   fault: string,

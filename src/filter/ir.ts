@@ -5,7 +5,7 @@
  * a missing path, an explicit null, and a value whose type can't be compared.
  *
  * Invariants:
- * - `all` and `any` have at least one child, except in `EVERYTHING`.
+ * - `all` and `any` have at least one child, except in `EVERYTHING` and `NOTHING`.
  * - Children keep their written order. The contract fixes the evaluation order, because the mismatch flag depends on
  *   it.
  * - Integers are exact `bigint`s in −2^63 … 2^64−1, and doubles are finite.
@@ -245,6 +245,9 @@ export const EVERYTHING: LoweredFilter = {
   isLenient: true,
   root: { node: 'all', children: [] },
 };
+
+/** Rejects every record without reading it, so it never faults. It stands for a refused entry of a sparse scan. */
+export const NOTHING: LoweredFilter = { ...EVERYTHING, root: { node: 'not', child: EVERYTHING.root } };
 
 /** Returns the ids of all schemas that a filter needs: those of the writers, then that of the reader. */
 export function schemaIdsOf({

@@ -4,7 +4,7 @@ import { secretMarkIn } from '../../core/options/secret-mark.js';
 import type { ComparedDefinition, CompareTask } from '../task.js';
 import { planSavedFilter, type SavedDefinition } from './plan-resolved.js';
 
-/** Where `optionsOf` in `../compile/compile.ts` puts the hashes of the listed schemas. */
+/** Where `optionsOf` in `../compile/bound-options.ts` puts the hashes of the listed schemas. */
 const SCHEMAS_PLACE = 4;
 
 export function planCompare(before: SavedDefinition | undefined, after: SavedDefinition): CompareTask {

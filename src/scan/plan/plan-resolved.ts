@@ -24,7 +24,7 @@ export interface SavedDefinition {
   readonly dialect: string;
   readonly filter_text: string;
   readonly digest: string;
-  /** Everything other than the digest that decides the selection. See `optionsOf` in `scan/compile/compile.ts`. */
+  /** Everything other than the digest that decides the selection. See `optionsOf` in `scan/compile/bound-options.ts`. */
   readonly options: string;
   /** The options next to the filter, as members of a filter entry. */
   readonly beside: Readonly<Record<string, unknown>>;

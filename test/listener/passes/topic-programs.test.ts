@@ -10,6 +10,7 @@ import {
 import { type PlannedFilter, PlannedFilters } from '../../../src/listener/passes/planned-filters.js';
 import { SharedProgram } from '../../../src/listener/passes/shared-program.js';
 import { TopicPrograms } from '../../../src/listener/passes/topic-programs.js';
+import { FilterCompiler } from '../../../src/scan/compile/filter-compiler.js';
 import { FilterStage } from '../../support/kafka/fetch-filter-stage.js';
 import { newRunner } from '../../support/scan/scan-harness.js';
 
@@ -126,7 +127,7 @@ it('a slow filter leaves a trial of many, and the others pass it', () => {
 it('a worker parses only the filter that joins, and forgets the program that it replaces', async () => {
   const [stage, planned, shared] = [new FilterStage(), new PlannedFilters(undefined), new SharedProgram()];
   const { compiler } = newRunner();
-  const parses = vi.spyOn(compiler, 'compileText');
+  const parses = vi.spyOn(FilterCompiler.prototype, 'add');
   const versions = [];
   for (let tenant = 0; tenant < 10; tenant++) {
     shared.add(await planned.plan(stage.group(`tenant == ${tenant}`), Infinity, new AbortController().signal));

@@ -28,8 +28,10 @@ function entryOf(filter: Partial<FilterEntrySpec>, more: Partial<ScanSpec> = {})
   return compiler.compiled(String(scans++), sharedCopyOf(encoded), noCounters()).entries[0];
 }
 
-it('another start keeps the prepared filters', () => {
-  expect(entryOf({ start: { at: 'offset', offset: 3, pointer: '/start' } }, { requestId: 'next' })).toBe(entryOf({}));
+it('another start keeps the compiled filter', () => {
+  expect(entryOf({ start: { at: 'offset', offset: 3, pointer: '/start' } }, { requestId: 'next' }).lowered).toBe(
+    entryOf({}).lowered,
+  );
 });
 
 it('another source, filter or policy does not', () => {

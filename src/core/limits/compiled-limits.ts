@@ -1,0 +1,30 @@
+/**
+ * Bounds on what a worker caches of compiled filters, in bytes of memory as `scan/compile/compiled-memory.ts` estimates
+ * them. Together they must leave room in WORKER_HEAP_MIB_MAX. Each cache keeps its newest entry, whatever its size.
+ */
+
+const MIB = 1024 * 1024;
+
+/** Single filters, for scans and the Kafka proxy. Most of them also count in the programs that they are part of. */
+export const COMPILED_FILTERS_BYTES_MAX = 96 * MIB;
+
+/** The programs of scans, with their filters. */
+export const SCAN_PROGRAMS_BYTES_MAX = 96 * MIB;
+
+/**
+ * The programs of the Kafka proxy, with their filters. A round of fetches uses them all in turn, so a cache that is too
+ * small would link each one again in every round.
+ */
+export const FETCH_PROGRAMS_BYTES_MAX = 192 * MIB;
+
+/** The decoded specs of running scans. The lists of filters that callers send again may take as much. */
+export const DECODED_SPECS_BYTES_MAX = 16 * MIB;
+
+/** The number of specs, of lists and of programs of scans: as many as run at once in the whole service by default. */
+export const SCANS_CACHED_MAX = 64;
+
+/**
+ * A program that hasn't run for this long gives way to new ones. Its weight leaves out its patterns, about 1 MiB each,
+ * because the programs that do run must all fit.
+ */
+export const PROGRAM_IDLE_MS = 60_000;
