@@ -26,7 +26,8 @@ import type { RunnerOptions } from './run/runner-options.js';
 import { CACHE_RESULTS_SHARE } from './core/limits/fetch-filter-limits.js';
 import { FetchFilter } from './listener/passes/fetch-filter.js';
 import { HASH_SECRET_BYTES_MIN } from './core/limits/rewrite-limits.js';
-import { type HashSecrets, TURNS_AWAITED, TURNS_CELLS, type WorkerModules, type WorkerTask } from './scan/task.js';
+import { type HashSecrets, TURNS_AWAITED, TURNS_CELLS, type WorkerTask } from './scan/task.js';
+import type { WorkerModules } from './scan/worker-setup.js';
 
 export interface RuntimeOptions<Pool extends TaskPool = TaskPool> extends Pick<
   RunnerOptions,

@@ -72,6 +72,7 @@ const AGAINST_LOSS = [
   'cli/grep-small-files.long',
   'integration/cli/grep-output',
   'integration/cli/preview',
+  'http/sparse.long',
   'http/record-lists.long',
   'wire/record-lists.long',
   'http/routes/generated-callers.long',

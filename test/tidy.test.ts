@@ -198,14 +198,19 @@ const NARROWED: readonly { from: string; to: string; files: RegExp; why: string 
   { from: 'guard', to: 'client', files: /\/document-text\.ts$/, why: 'both must give a filter the same digest' },
   { from: 'console', to: 'client', files: /\/client\.ts$/, why: 'a program can do whatever the console does' },
   { from: 'registry', to: 'kafka', files: /\/tokens\.ts$/, why: 'a registry gets its tokens as a broker does' },
-  { from: 'pool', to: 'scan', files: /\/(fetch-|view-)?task\.ts$/, why: 'the pool carries tasks, it does not scan' },
+  {
+    from: 'pool',
+    to: 'scan',
+    files: /\/((fetch-|view-)?task|worker-setup)\.ts$/,
+    why: 'the pool carries tasks, it does not scan',
+  },
   { from: 'listener', to: 'source', files: /\/remote\/[a-z-]+\.ts$/, why: 'it talks to brokers, and reads no records' },
   { from: 'search', to: 'filter', files: /\/nearest-word\.ts$/, why: 'filters are compiled in workers' },
   ...['run', 'status', 'search', 'listener', 'drift'].map((from) => ({
     from,
     to: 'scan',
     files:
-      /\/((fetch-|view-|drift-)?task|plan\/[a-z-]+|count\/(counts|fields|limits|row-text)|plain-page|pass-reply|progress|control)\.ts$/,
+      /\/((fetch-|view-|drift-)?task|plan\/[a-z-]+|count\/(counts|fields|limits|row-text)|plain-page|pass-reply|sparse-slice|progress|control)\.ts$/,
     why: 'the main thread plans, hands out tasks and adds up their counts; scanning happens in workers',
   })),
   {

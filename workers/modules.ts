@@ -4,7 +4,7 @@
  * It runs once per process on the main thread, which loads this file by its URL (`src/pool/modules.ts`).
  */
 import type { EngineChoice } from '../src/core/engine.js';
-import type { WorkerModules } from '../src/scan/task.js';
+import type { WorkerModules } from '../src/scan/worker-setup.js';
 import { hasWasmSimd, loadKernelModule } from './kernel-module.js';
 import { loadRegexModule } from './regex-module.js';
 

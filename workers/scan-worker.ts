@@ -6,7 +6,7 @@
  */
 import { workerData } from 'node:worker_threads';
 import { columnDepsOf, type ColumnSetup } from '../src/column-cache/worker-view.js';
-import type { WorkerSetup } from '../src/scan/task.js';
+import type { WorkerSetup } from '../src/scan/worker-setup.js';
 import { newTaskRunner } from './task-runner.js';
 
 refuseCodeGeneration();

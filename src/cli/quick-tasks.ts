@@ -11,7 +11,8 @@
 import { hidesFields } from '../core/options/filter-options.js';
 import { EXPRESSIONS } from '../filter/dialect/dialects.js';
 import type { FilterSpec, ScanSpec } from '../scan/plan/spec.js';
-import type { WorkerSetup, WorkerTask } from '../scan/task.js';
+import type { WorkerTask } from '../scan/task.js';
+import type { WorkerSetup } from '../scan/worker-setup.js';
 import { decodeFromThread } from '../wire/msgpack.js';
 
 /** A parenthesis, unless it belongs to one of the functions that only read. It also finds those in quoted texts. */

@@ -56,13 +56,13 @@ export class BackgroundBuilds {
   /** Call it after every slice of a scan, once its turn is given back. */
   noteSlice(
     scan: ScanSpec,
-    { scanKey, spec }: Pick<BlockTask, 'scanKey' | 'spec'>,
+    { scanKey, spec, packedFilters }: Pick<BlockTask, 'scanKey' | 'spec' | 'packedFilters'>,
     wanted: readonly WantedBlock[],
   ): void {
     const { turns, workers, clock, cache } = this.deps;
     if (turns.used - turns.holdersOf(SHARD) + 1 >= workers) this.crowdedAtMs = clock.nowMs();
     for (const { segment, columnsKey, ...block } of wanted) {
-      const task = { kind: 'block', scanKey, spec, segment, block, registry: scan.registry } as const;
+      const task = { kind: 'block', scanKey, spec, packedFilters, segment, block, registry: scan.registry } as const;
       const build = { task, file: namedFileOf(scan, segment)!, compileMs: compileMsOf(scan) };
       this.queue.noteColdRead(build, columnsKey, cache.lru.now());
     }

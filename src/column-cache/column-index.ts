@@ -103,8 +103,8 @@ export class ColumnIndex {
     which: WhichBlock,
   ): Promise<Exclude<WorkerReply<BlockReply>, { problem: unknown }>> {
     if (this.deps.stopped.aborted) refuse('unavailable', 'The service is shutting down. Try again.');
-    const { scanKey, spec } = driver.first;
-    const reply = await driver.run<BlockReply>({ kind: 'block', scanKey, spec, ...which });
+    const { scanKey, spec, packedFilters } = driver.first;
+    const reply = await driver.run<BlockReply>({ kind: 'block', scanKey, spec, packedFilters, ...which });
     if (reply === null) return refuseClientGone();
     if ('refusal' in reply) return refusePermit(reply.refusal);
     if ('problem' in reply) throw new Refusal(reply.problem);

@@ -5,6 +5,7 @@
 import type { ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import type { EncodedSink, ScanBegin, ScanEnd, ScanFailure, ScanStatus } from '../run/sink.js';
+import type { LeftOutFrame } from '../wire/reply-frames.js';
 import type { ScanReplyForm } from './accept.js';
 import { beginFrame, encodeReplyFrame, endFrame, errorFrame, ProgressReport } from './scan-reply.js';
 
@@ -87,8 +88,12 @@ export class ScanStream extends ReplyStream implements EncodedSink {
     this.write(encodeReplyFrame(this.encoding, this.report.frame(status)));
   }
 
+  leftOut(records: LeftOutFrame['records']): void {
+    this.write(encodeReplyFrame(this.encoding, { frame: 'left_out', records }));
+  }
+
   end(end: ScanEnd): void {
-    this.reply.end(encodeReplyFrame(this.encoding, endFrame(end)));
+    this.reply.end(encodeReplyFrame(this.encoding, endFrame(end, this.requestId)));
   }
 
   error(failure: ScanFailure): void {

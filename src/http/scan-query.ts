@@ -33,6 +33,12 @@ export function queryOf(request: ScanRequest): ScanQuery {
       given: version,
     });
   }
+  if (request.sparse === true && segments === undefined && (store ?? broker) !== undefined) {
+    const detail =
+      'A sparse reply has no continuations, which a reader of a whole partition needs to notice that the log was ' +
+      'replaced. Send `segments`, or leave out `sparse`.';
+    refuse('invalid_request', detail, { field: '/sparse' });
+  }
   return {
     place: {
       source,
@@ -48,6 +54,7 @@ export function queryOf(request: ScanRequest): ScanQuery {
     start: request.start,
     untilUs: request.until?.timestamp,
     reply: request.reply,
+    isSparse: request.sparse,
     budgets: {
       count: numberOf(request.count),
       max_reply_bytes: numberOf(request.max_reply_bytes),

@@ -3,12 +3,12 @@
  * (docs/contract/scan-protocol.md §1 "Reply"). Pages aren't built here; they arrive from the workers already encoded.
  */
 import type { FilterProgress, ScanBegin, ScanEnd, ScanFailure, ScanStatus } from '../run/sink.js';
-import type { BeginFrame, EndFrame, ErrorFrame, ProgressFrame } from '../wire/reply-frames.js';
+import type { BeginFrame, EndFrame, ErrorFrame, LeftOutFrame, ProgressFrame } from '../wire/reply-frames.js';
 import { encodeMsgpack } from '../wire/msgpack.js';
 import { problemDocument } from '../wire/problem.js';
 import type { ScanReplyForm } from './accept.js';
 
-export type ScanReplyFrame = BeginFrame | ProgressFrame | EndFrame | ErrorFrame;
+export type ScanReplyFrame = BeginFrame | ProgressFrame | LeftOutFrame | EndFrame | ErrorFrame;
 
 /** Encodes a frame as an NDJSON line or a MessagePack object. No number in a frame exceeds 2^53. */
 export function encodeReplyFrame(encoding: ScanReplyForm['encoding'], frame: ScanReplyFrame): Uint8Array {
@@ -21,22 +21,22 @@ export function beginFrame({ requestId, budgets, filters }: ScanBegin): BeginFra
 
 /** Builds the progress frames of one scan. Each lists only the filters that changed since the previous frame. */
 export class ProgressReport {
-  /** The match count and offset last reported for each filter. */
-  private readonly said: { matched: number; next: number | undefined }[] = [];
+  /** The match count and offset last reported for each filter, by its id. */
+  private readonly said = new Map<string, { matched: number; next: number | undefined }>();
 
   frame({ recordsScanned, bytesScanned, filters }: ScanStatus): ProgressFrame {
     const changed: ProgressFrame['filters'] = [];
-    filters.forEach(({ id, totals: { matched }, reached_offset: next }, at) => {
-      const before = this.said[at];
+    filters.forEach(({ id, totals: { matched }, reached_offset: next }) => {
+      const before = this.said.get(id);
       if (before !== undefined && before.matched === matched && before.next === next) return;
-      this.said[at] = { matched, next };
+      this.said.set(id, { matched, next });
       changed.push({ id, matched, ...(next === undefined ? {} : { next_scan_offset: next }) });
     });
     return { frame: 'progress', records_scanned: recordsScanned, bytes_scanned: bytesScanned, filters: changed };
   }
 }
 
-export function endFrame({ filters }: ScanEnd): EndFrame {
+export function endFrame({ filters, others, refused }: ScanEnd, requestId: string): EndFrame {
   return {
     frame: 'end',
     filters: filters.map(({ stop, budget, filled_by, fault, frontier, held_back, ...filter }) => ({
@@ -51,6 +51,10 @@ export function endFrame({ filters }: ScanEnd): EndFrame {
       ...offsets(filter),
       continuation: filter.continuation,
     })),
+    ...(others && { others }),
+    ...(refused && {
+      refused: refused.map(({ id, problem }) => ({ id, problem: problemDocument(problem, requestId) })),
+    }),
   };
 }
 

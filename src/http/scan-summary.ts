@@ -7,7 +7,8 @@
 import { isStuckStop, type StopName } from '../core/stop-names.js';
 import type { Metrics } from '../metrics/metrics.js';
 import type { PreparedScan } from '../run/run-request.js';
-import type { PageOut } from '../run/sink.js';
+import type { PageOut, SparseSlice } from '../run/sink.js';
+import type { PlannedScan } from '../run/slice-driver.js';
 import type { PageFault } from '../wire/page.js';
 import type { ScanRequest } from '../wire/scan-request.js';
 
@@ -19,6 +20,7 @@ interface LoggedScan {
   examined?: number;
   delivered?: number;
   left_out?: Record<string, number>;
+  refused_filters?: number;
   /** That of the last page, unless a reader got stuck before. */
   stop?: StopName;
   /** Without the detail, which may quote the record. */
@@ -45,10 +47,25 @@ export class ScanSummary {
       prepared.planned.onPage?.(page);
       this.#note(page);
     };
-    return { ...prepared, planned: { ...prepared.planned, onPage } };
+    const onSend: PlannedScan['onSend'] = (reply) => {
+      prepared.planned.onSend?.(reply);
+      if (reply.sparse !== undefined) this.#noteSparse(reply.sparse);
+    };
+    return { ...prepared, planned: { ...prepared.planned, onPage, onSend } };
   }
 
-  #note({ filter, stop, fault, delivered, counts: { examined, leftOut = {} } }: PageOut): void {
+  /** The filters that have ended without a page count as one page. */
+  #noteSparse({ refused = [], others }: SparseSlice): void {
+    if (refused.length > 0) {
+      this.logged.refused_filters = refused.length;
+      this.#metrics.recordRefusedFilters(this.#shard, refused.length);
+    }
+    if (others === undefined) return;
+    const delivered = others.matches.reduce((sum, { matched }) => sum + matched, 0);
+    this.#note({ filter: others.anyFilter, stop: 'end_of_visible', delivered, counts: others.counts });
+  }
+
+  #note({ filter, stop, fault, delivered, counts: { examined, leftOut = {} } }: Omit<PageOut, 'bytes'>): void {
     const { logged } = this;
     if (!this.#isOfGroup[filter]) this.#metrics.recordScanPage(this.#shard, stop, leftOut);
     logged.examined = (logged.examined ?? 0) + examined;

@@ -7,7 +7,8 @@
 import { createRequire } from 'node:module';
 import { fileURLToPath } from 'node:url';
 import type { EngineChoice, EngineName } from '../core/engine.js';
-import type { WorkerModules, WorkerReply, WorkerSetup, WorkerTask } from '../scan/task.js';
+import type { WorkerReply, WorkerTask } from '../scan/task.js';
+import type { WorkerModules, WorkerSetup } from '../scan/worker-setup.js';
 
 /** Where the compiled loader is. */
 export const MODULES_URL = new URL('../../workers/modules.js', import.meta.url);

@@ -11,7 +11,7 @@ import { setMaxListeners } from 'node:events';
 import type { FairSemaphore, Permit } from '../admission/fair-semaphore.js';
 import { SHED_RETRY_AFTER_S } from '../admission/loop-delay.js';
 import type { Definition } from '../catalog/catalog.js';
-import { Refusal, refuse } from '../core/error-codes.js';
+import { type Problem, Refusal, refuse } from '../core/error-codes.js';
 import { DEADLINE_MS_DEFAULT } from '../core/limits/limits.js';
 import { SHORT_PARSE_BYTES_MAX } from '../core/limits/service-limits.js';
 import { collectingHeapGrowth } from '../core/shared-garbage.js';
@@ -22,7 +22,8 @@ import { planCompare } from '../scan/plan/plan-compare.js';
 import { type DefineRequest, followsRegistry, planDefine, planTest, planValidate } from '../scan/plan/plan-filter.js';
 import type { ExplainPlan, RangeInput } from '../scan/plan/plan-preview.js';
 import { withSchemas } from '../scan/plan/plan-schemas.js';
-import { plannedStarts, planScan, type ScanPlan } from '../scan/plan/plan.js';
+import { plannedStarts } from '../scan/plan/plan-entries.js';
+import { planScan, type ScanPlan } from '../scan/plan/plan.js';
 import type { FilterTextSpec } from '../scan/plan/spec.js';
 import type { DefinedFilter, ExplainJob, ListTask, TopicTask, WorkerReply } from '../scan/task.js';
 import { CONTROL_CELLS } from '../scan/task.js';
@@ -266,12 +267,15 @@ export class Runner {
     const { slot, query, span, search, mayRead, isCounted, rights, baseOfView, requestId } = run;
     const { policies, caps } = this.options;
     const { place } = query;
+    const refusals = query.isSparse ? new Map<number, Problem>() : undefined;
     const resolved =
-      policies === undefined ? resolveWithoutCatalog(query) : await policies.resolve(query, run.checkOwner);
+      policies === undefined ? resolveWithoutCatalog(query) : await policies.resolve(query, run.checkOwner, refusals);
     const log = this.logs.of(place);
     const stored = storedOffsets(resolved).concat(run.known ?? []);
     const call = { shard: slot.shard, arrivedAtMs: slot.arrivedAtMs, requestId, rights, baseOfView, signal: gone };
-    const partition = await log.open({ place, starts: plannedStarts(query, resolved), stored }, call);
+    // Only a whole partition is opened at its filters' starts, and a sparse scan never reads one.
+    const starts = query.isSparse ? [] : plannedStarts(query, resolved);
+    const partition = await log.open({ place, starts, stored }, call);
     const plan = planScan({
       query: withSchemas(query, await log.schemasOf?.(place.source)),
       partition,
@@ -282,6 +286,7 @@ export class Runner {
       framed: run.framed,
       wantsWholePages: run.wantsWholePages ?? false,
       resolved,
+      ...(refusals && { refusals }),
       isRestricted: rights?.isRestricted(place),
     });
     const registry = this.registries.choose(

@@ -30,7 +30,9 @@ import type {
   WorkerReply,
 } from '../scan/task.js';
 import { reuseReplyMemory } from '../source/remote/reply-memory.js';
+import type { LeftOutFrame } from '../wire/reply-frames.js';
 import type { FilterEnd, ScanSink } from './sink.js';
+import { SparseFrames } from './sparse-frames.js';
 import {
   driveSlices,
   type PlannedScan,
@@ -65,6 +67,8 @@ class ScanRun {
   private readonly scanned = { recordsScanned: 0, bytesScanned: 0 };
   /** The filters' progress as of the last successful slice. */
   private readonly filters: ScanProgress;
+  /** Only in a sparse scan. */
+  private readonly sparse: SparseFrames | undefined;
   private hasExamined = false;
   /** Why the scan can't go on. The next slice is its last. */
   private brokenOffBy: Problem | undefined;
@@ -81,9 +85,12 @@ class ScanRun {
     this.signals = signals;
     this.driver = driver;
     this.pageHolder = 'borrowPage' in sink ? deps.pageMemory?.newHolder() : undefined;
-    // A group without a filter has no dialect.
-    this.dialects = [...new Set(scan.spec.filters.map(({ dialect }) => dialect))].filter((dialect) => dialect !== '');
-    this.filters = new ScanProgress(scan.spec.filters.map(({ id }) => id));
+    this.sparse = scan.spec.isSparse && new SparseFrames(scan.spec.filters);
+    this.dialects = dialectsOf(scan.spec.filters);
+    this.filters = new ScanProgress(
+      scan.spec.filters.map(({ id }) => id),
+      scan.spec.isSparse,
+    );
   }
 
   async toTheEnd(): Promise<ScanOutcome> {
@@ -123,7 +130,7 @@ class ScanRun {
       const fetchesEarly = isFirst && !this.hasExamined;
       const early = fetchesEarly ? await this.fetch(reply, answer.wanted) : undefined;
       if (early !== undefined) return this.fail(early, state);
-      this.filters.apply(reply.state);
+      this.filters.apply(reply.state, reply.done);
       this.count(reply);
       if (reply.times !== undefined) this.scan.onTimes?.(reply.times);
       this.send(reply, isFirst);
@@ -173,9 +180,12 @@ class ScanRun {
   }
 
   private send(reply: SliceReply, isFirst: boolean): void {
-    const { framed, requestId, budgets } = this.scan.spec;
+    const { framed, requestId, budgets, isSparse } = this.scan.spec;
+    const { begin = [], sparse } = reply;
     this.scan.onSend?.(reply);
-    if (framed && isFirst) this.sink.begin?.({ requestId, budgets, filters: reply.begin ?? [] });
+    if (framed && isFirst)
+      this.sink.begin?.({ requestId, budgets, filters: isSparse ? begin.filter(({ warnings }) => warnings) : begin });
+    if (sparse !== undefined) this.sendLeftOut(this.sparse!.takeSlice(sparse, reply.done));
     for (const page of reply.pages) {
       this.scan.onPage?.(page);
       this.sendPage(page);
@@ -183,6 +193,10 @@ class ScanRun {
     if (!framed || reply.done || !isFirst) return;
     this.progressAtMs = this.deps.clock.nowMs();
     this.awaitProgress();
+  }
+
+  private sendLeftOut(records: LeftOutFrame['records']): void {
+    if (records.length > 0) this.sink.leftOut?.(records);
   }
 
   private sendPage({ bytes, plain }: PageOut): void {
@@ -195,10 +209,10 @@ class ScanRun {
 
   /** Sends a progress frame if none was sent for `progress_ms` and the receiver is reading. */
   private sendProgress(): void {
-    const { budgets, framed } = this.scan.spec;
+    const { budgets, framed, isSparse } = this.scan.spec;
     const nowMs = this.deps.clock.nowMs();
     if (!framed || nowMs - this.progressAtMs < budgets.progress_ms || this.sink.isDrained === false) return;
-    this.sink.progress?.({ ...this.scanned, filters: this.filters.all() });
+    this.sink.progress?.({ ...this.scanned, filters: isSparse ? this.filters.withMatches() : this.filters.all() });
     this.progressAtMs = nowMs;
   }
 
@@ -217,10 +231,10 @@ class ScanRun {
     // A single page says `corrupt` or `flushed`, and the next request gets the problem.
     if (!this.scan.spec.framed) return 'ok';
     if (problem === undefined) {
-      this.sink.end?.({ filters: this.filters.all().map(endOf) });
+      this.sink.end?.({ filters: this.filters.all().map(endOf), ...this.sparse?.endMembers() });
       return 'ok';
     }
-    this.sink.error?.({ problem, filters: this.filters.all() });
+    this.sink.error?.({ problem, filters: this.resumableFilters() });
     return problem.code;
   }
 
@@ -228,17 +242,25 @@ class ScanRun {
   private fail(problem: Problem, state: ScanState | null): ScanOutcome {
     const named = problem.code === 'backend' ? { ...problem, detail: `${problem.detail} ${this.where()}` } : problem;
     if (state === null || !this.scan.spec.framed) throw new Refusal(named);
-    this.sink.error?.({ problem: named, filters: this.filters.all() });
+    this.sendLeftOut(this.sparse?.takeHeldBack() ?? []);
+    this.sink.error?.({ problem: named, filters: this.resumableFilters() });
     return named.code;
   }
 
-  /** Names the first few running filters and their offsets, for an error message. */
+  /** Returns the filters for an `error` frame. In a sparse scan, only those that have had a page have a continuation. */
+  private resumableFilters(): readonly FilterProgress[] {
+    const filters = this.filters.all();
+    return this.scan.spec.isSparse ? filters.filter(({ totals }) => totals.pages > 0) : filters;
+  }
+
+  /** Says for an error message what was running. Nobody knows which of several filters was at fault, so none is named. */
   private where(): string {
-    const running = this.filters.all().filter((filter) => filter.stop === undefined);
-    const named = running.slice(0, 3).map(({ id, next_scan_offset: next }) => {
-      return `${JSON.stringify(id)} ${next === undefined ? 'at its start' : `at offset ${next}`}`;
-    });
-    return `Filter ${named.join(', ')}${running.length > named.length ? ', …' : ''}.`;
+    const [first, ...others] = this.filters.running();
+    if (first === undefined) return '';
+    if (others.length > 0)
+      return `${others.length + 1} filters were running. If this happens again, scan half of them at a time to find the cause.`;
+    const next = first.next_scan_offset;
+    return `Filter ${JSON.stringify(first.id)} ${next === undefined ? 'at its start' : `at offset ${next}`}.`;
   }
 
   /** Waits for the receiver, but not past the deadline or a stop: then a last slice closes the pages. */
@@ -257,6 +279,13 @@ class ScanRun {
       void this.sink.drained?.().then(done);
     });
   }
+}
+
+/** A group without a filter has no dialect, and neither has a refused entry. */
+function dialectsOf(filters: PlannedScan['spec']['filters']): string[] {
+  const dialects: string[] = [];
+  for (const { dialect } of filters) if (dialect !== '' && !dialects.includes(dialect)) dialects.push(dialect);
+  return dialects;
 }
 
 function endOf({ stop, ...filter }: FilterProgress): FilterEnd {

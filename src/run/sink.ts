@@ -10,9 +10,11 @@ import type { Problem } from '../core/error-codes.js';
 import type { StopName } from '../core/stop-names.js';
 import type { PlainPage } from '../scan/pages/plain-page.js';
 import type { Budgets } from '../scan/plan/spec.js';
+import type { SparseSlice } from '../scan/sparse-slice.js';
 import type { FilterPolicy, FilterProgress, PageOut } from '../scan/task.js';
+import type { LeftOutFrame, OtherFilters } from '../wire/reply-frames.js';
 
-export type { FilterProgress, PageOut };
+export type { FilterProgress, PageOut, SparseSlice };
 
 export interface ScanBegin {
   readonly requestId: string;
@@ -35,6 +37,9 @@ export interface FilterEnd extends FilterProgress {
 
 export interface ScanEnd {
   readonly filters: readonly FilterEnd[];
+  /** Only in a sparse scan, like `refused`. */
+  readonly others?: OtherFilters;
+  readonly refused?: readonly { readonly id: string; readonly problem: Problem }[];
 }
 
 /** The end of a scan that met damage or lost its worker. */
@@ -47,6 +52,8 @@ export interface ScanFailure {
 interface ScanEvents {
   begin?(begin: ScanBegin): void;
   progress?(status: ScanStatus): void;
+  /** Only in a sparse scan. */
+  leftOut?(records: LeftOutFrame['records']): void;
   end?(end: ScanEnd): void;
   error?(failure: ScanFailure): void;
   /** False while the receiver is behind. It then gets no progress. */

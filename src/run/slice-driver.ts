@@ -12,6 +12,7 @@ import type { FairSemaphore, SemaphoreRefusal } from '../admission/fair-semaphor
 import type { Clock } from '../core/clock.js';
 import { copyBytes } from '../core/copy-bytes.js';
 import { type Problem, Refusal } from '../core/error-codes.js';
+import { onceForEach } from '../core/once-for-each.js';
 import type { PageMemory } from '../core/page-memory.js';
 import type { TaskPool } from '../pool/scan-pool.js';
 import type { ScanSpec } from '../scan/plan/spec.js';
@@ -65,7 +66,7 @@ export interface PlannedScan {
   /** Called for each page before it is sent. */
   readonly onPage?: (page: PageOut) => void;
   /** Called with what each slice has for the receiver, before that is sent. */
-  readonly onSend?: (reply: Pick<SliceReply, 'begin' | 'pages'>) => void;
+  readonly onSend?: (reply: Pick<SliceReply, 'begin' | 'pages' | 'sparse'>) => void;
   /** Called after each slice of a search's scan. */
   readonly onTimes?: (times: ExaminedTimes) => void;
   /** If false, the scan's records and pages stay out of the metrics. */
@@ -130,6 +131,9 @@ const FETCH_OVER = new Error('The fetch is over.');
 
 /** The tasks of a search share one spec. */
 const PACKED_SPECS = new WeakMap<ScanSpec, SharedArrayBuffer>();
+
+/** All scans with a remembered list of filters share its plan. */
+const packedFiltersOf = onceForEach((filters: ScanSpec['filters']) => sharedCopyOf(packedForThread(filters)));
 
 const FLOODED: Problem = {
   code: 'unavailable',
@@ -226,11 +230,14 @@ export function widened({ recordsMax, bytesMax, timeMaxMs }: SliceBounds, factor
 
 /** Builds the task of a scan's first slice. The spec goes into shared memory, so it isn't copied for every slice. */
 export function firstSliceTask({ spec, scanKey, inline, bounds, deadlineAtMs }: Omit<PlannedScan, 'shard'>): SliceTask {
-  if (!PACKED_SPECS.has(spec)) PACKED_SPECS.set(spec, sharedCopyOf(packedForThread(spec)));
+  const isRemembered = spec.filtersKey !== undefined;
+  if (!PACKED_SPECS.has(spec))
+    PACKED_SPECS.set(spec, sharedCopyOf(packedForThread(isRemembered ? { ...spec, filters: [] } : spec)));
   return {
     kind: 'slice',
     scanKey,
     spec: PACKED_SPECS.get(spec)!,
+    ...(isRemembered && { packedFilters: packedFiltersOf(spec.filters) }),
     control: new SharedArrayBuffer(CONTROL_CELLS * Int32Array.BYTES_PER_ELEMENT),
     inline,
     state: null,

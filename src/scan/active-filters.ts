@@ -61,7 +61,7 @@ export class ActiveFilters {
   private readonly context: SliceContext;
   private readonly program: Program;
   private readonly table: ProgressTable;
-  private readonly pages: ReadonlyMap<number, OpenPageState>;
+  private readonly pages: Map<number, OpenPageState>;
   private readonly pagers: (FilterPager | undefined)[];
   private readonly pass = new Float64Array(CELLS);
   /** 1 for each active filter, else 0. */
@@ -88,7 +88,7 @@ export class ActiveFilters {
     this.table = table;
     this.pages = new Map(pages.map((page) => [page.filter, page]));
     const { count } = table;
-    this.pagers = Array.from<undefined>({ length: count });
+    this.pagers = new Array<undefined>(count).fill(undefined);
     this.isActive = new Uint8Array(count);
     this.settledRecords = new Float64Array(count);
     this.settledBytes = new Float64Array(count);
@@ -193,7 +193,8 @@ export class ActiveFilters {
   }
 
   /** Notes that a filter rejects the current record for a reason, such as another codec. `passed` still counts it. */
-  leaveOut(filter: number, reason: Reason): void {
+  leaveOut(filter: number, reason: Reason, offset: number): void {
+    this.context.sparse?.noteLeftOut(filter, offset, reason);
     this.table.leaveOut(filter, reason);
     addTo(this.context.counters.leftOut, REASON_NAMES[reason], 1);
   }
@@ -241,6 +242,7 @@ export class ActiveFilters {
 
   /** Stops every running filter. */
   stopAll(ending: Ending): void {
+    if (ending.stop === 'end_of_visible' && !ending.torn_bytes) this.stopWithoutPages();
     for (let filter = 0; filter < this.table.count; filter++) {
       if (this.table.isRunning(filter)) this.stop(filter, ending);
     }
@@ -282,7 +284,7 @@ export class ActiveFilters {
   /** Closes the pages that should be sent early: those with a first match, and all of them if too much is buffered. */
   flush(bufferedBytesMax: number): void {
     this.settleAll();
-    for (const pager of this.pagers) if (pager?.holdsFirstMatch === true) pager.flush();
+    if (this.holdsFirstMatch) for (const pager of this.pagers) if (pager?.holdsFirstMatch === true) pager.flush();
     if (this.bufferedBytes < bufferedBytesMax) return;
     for (let filter = 0; filter < this.table.count; filter++) {
       if (this.table.isRunning(filter) && this.table.pageDelivered(filter) > 0) this.pager(filter).flush();
@@ -295,9 +297,9 @@ export class ActiveFilters {
     for (const pager of this.pagers) if (pager !== undefined && pager.openRuns >= runsMax) pager.flush();
   }
 
-  /** True if this slice found a filter's first match and its page is still open. */
+  /** True if this slice found a filter's first match and its page is still open. A sparse scan doesn't hurry it. */
   get holdsFirstMatch(): boolean {
-    return this.pagers.some((pager) => pager?.holdsFirstMatch === true);
+    return this.context.sparse === undefined && this.pagers.some((pager) => pager?.holdsFirstMatch === true);
   }
 
   /** The total size of the open pages, in bytes. */
@@ -367,6 +369,27 @@ export class ActiveFilters {
     this.settledUnvalidated[filter] = pass[UNVALIDATED]!;
     table.countUnvalidated(filter, unvalidated);
     counters.unvalidated += unvalidated;
+  }
+
+  /** In a sparse scan, stops the filters that need no page at the end of the records. */
+  private stopWithoutPages(): void {
+    const { table, context } = this;
+    const { sparse, spec, frontier } = context;
+    if (sparse === undefined || context.hasPageWarnings()) return;
+    this.settleAll();
+    let lastOffset = -1;
+    for (let filter = 0; filter < table.count; filter++) {
+      if (table.isRunning(filter)) lastOffset = Math.max(lastOffset, table.pageLast(filter));
+    }
+    for (let filter = 0; filter < table.count; filter++) {
+      if (!table.isRunning(filter) || !sparse.mayJoinOthers(filter, table, lastOffset)) continue;
+      const hasOffsets = spec.reply === 'offsets' && table.pageDelivered(filter) > 0;
+      sparse.joinOthers(filter, table, frontier, hasOffsets ? this.pager(filter).offsets() : undefined);
+      this.pagers[filter] = undefined;
+      this.pages.delete(filter);
+      table.stop(filter);
+      this.leave(filter);
+    }
   }
 
   private stop(filter: number, ending: Ending): void {

@@ -322,6 +322,22 @@ export class ProgressTable {
     this.cells[filter * COLUMNS + PAGE_REPLY_BYTES]! += bytes;
   }
 
+  /** True if the filter has had no page yet, and has met no deleted offset, torn byte or unevaluated record. */
+  hasOnlyVerdicts(filter: number): boolean {
+    const { cells } = this;
+    const row = filter * COLUMNS;
+    const unevaluated = cells[row + COUNTS + UNEVALUATED]!;
+    return cells[row + PAGES]! + cells[row + PAGE_SKIPPED]! + this.pageTorn(filter, true) + unevaluated === 0;
+  }
+
+  /** Adds the filter's counts of records that were left out to `sum.leftOut`, which stays absent if there are none. */
+  addLeftOutTo(sum: { leftOut?: LeftOut }, filter: number): void {
+    for (let reason = 1; reason < REASON_NAMES.length; reason++) {
+      const count = this.cells[filter * COLUMNS + COUNTS + LEFT_OUT + reason]!;
+      if (count > 0) addTo((sum.leftOut ??= {}), REASON_NAMES[reason]!, count);
+    }
+  }
+
   /** Counts of the open page in wire spelling. */
   pageCounts(filter: number): Omit<FilterTotals, 'pages'> {
     return this.counts(filter * COLUMNS + PAGE_COUNTS);

@@ -5,37 +5,73 @@
  * A slice reports only the filters that it changed. The counts are read from the progress table on demand, because a
  * scan may have thousands of filters and most slices produce no frame.
  */
-import { ProgressTable } from './progress-table.js';
+import { MATCHED, ProgressTable } from './progress-table.js';
 import type { FilterProgress, ScanState } from './task.js';
 
 export class ScanProgress {
-  private readonly entries: FilterProgress[];
+  private readonly ids: readonly string[];
+  /** By the index of the filter. In a sparse scan, only the filters that have had a page or a stop get an entry. */
+  private readonly entries = new Map<number, FilterProgress>();
   /** A copy, because the table itself is handed on to the next slice. */
   private cells = new Float64Array(0);
 
   /** `ids` are those of the request's filters, in its order. */
-  constructor(ids: readonly string[]) {
-    this.entries = ids.map((id) => ({ id, totals: NO_TOTALS, continuation: '' }));
+  constructor(ids: readonly string[], isSparse = false) {
+    this.ids = ids;
+    if (!isSparse) for (let filter = 0; filter < ids.length; filter++) this.entryOf(filter);
   }
 
-  /** Applies the state that a slice returned. */
-  apply({ changes, table }: Pick<ScanState, 'changes' | 'table'>): void {
-    if (this.cells.length === table.length) this.cells.set(table);
+  /** Applies the state that a slice returned. The table of the last slice isn't handed on, so it needs no copy. */
+  apply({ changes, table }: Pick<ScanState, 'changes' | 'table'>, isLast = false): void {
+    if (isLast) this.cells = table;
+    else if (this.cells.length === table.length) this.cells.set(table);
     else this.cells = table.slice();
-    for (const { filter, ...change } of changes) Object.assign(this.entries[filter]!, change);
+    for (const { filter, ...change } of changes) Object.assign(this.entryOf(filter), change);
   }
 
-  /** All filters as of the last slice that was applied. */
+  /** The filters that have an entry, in the request's order, as of the last slice that was applied. */
   all(): readonly FilterProgress[] {
-    if (this.cells.length === 0) return this.entries;
-    const table = new ProgressTable(this.cells);
-    for (const [filter, entry] of this.entries.entries()) {
-      entry.totals = table.totals(filter);
-      const reached = table.reached(filter);
-      if (reached >= 0) entry.reached_offset = reached;
-    }
-    return this.entries;
+    return [...this.entries.keys()]
+      .toSorted((a, b) => a - b)
+      .map((filter) => this.withCounts(filter, this.entryOf(filter)));
   }
+
+  /** The filters that have a match so far, with or without an entry. */
+  withMatches(): readonly FilterProgress[] {
+    const table = new ProgressTable(this.cells);
+    return this.ids.flatMap((id, filter) =>
+      table.responseCount(filter, MATCHED) > 0 ? this.withCounts(filter, newEntry(id)) : [],
+    );
+  }
+
+  /** The filters that have not stopped, each with the offset that it has reached. */
+  running(): readonly FilterProgress[] {
+    const table = new ProgressTable(this.cells);
+    return this.ids.flatMap((id, filter) =>
+      table.count === 0 || table.isRunning(filter)
+        ? this.withCounts(filter, this.entries.get(filter) ?? newEntry(id))
+        : [],
+    );
+  }
+
+  private entryOf(filter: number): FilterProgress {
+    let entry = this.entries.get(filter);
+    if (entry === undefined) this.entries.set(filter, (entry = newEntry(this.ids[filter]!)));
+    return entry;
+  }
+
+  private withCounts(filter: number, entry: FilterProgress): FilterProgress {
+    if (this.cells.length === 0) return entry;
+    const table = new ProgressTable(this.cells);
+    entry.totals = table.totals(filter);
+    const reached = table.reached(filter);
+    if (reached >= 0) entry.reached_offset = reached;
+    return entry;
+  }
+}
+
+function newEntry(id: string): FilterProgress {
+  return { id, totals: NO_TOTALS, continuation: '' };
 }
 
 const NO_TOTALS = {

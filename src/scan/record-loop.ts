@@ -157,7 +157,7 @@ export class RecordLoop {
         if (reason === SCHEMA_PENDING) {
           this.awaitSchema(filter);
         } else if (verdictOf(outcome) === REJECTED) {
-          if (reason !== NO_REASON) activeFilters.leaveOut(filter, reason);
+          if (reason !== NO_REASON) activeFilters.leaveOut(filter, reason, frame.offset);
         } else if (activeFilters.take(filter, outcome, bytes, frame, this.place) === 'pending') {
           this.awaitSchema(filter);
         }

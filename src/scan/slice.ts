@@ -45,10 +45,13 @@ import { ActiveFilters } from './active-filters.js';
 import { type RowStart, ProgressTable } from './progress-table.js';
 import { isInChunks, ScanPass } from './scan-loop.js';
 import { SearchProgram } from './search-program.js';
+import { startSpecOf } from './plan/plan-entries.js';
 import { checkTimestamps } from './plan/plan-times.js';
 import { SliceColumns } from './columns/segment-blocks.js';
 import type { ScanSpec, SegmentSpec } from './plan/spec.js';
-import { firstMark, givenFrontier, isBelow, logStartAt, startOf } from './start.js';
+import { SparseReply } from './sparse-reply.js';
+import type { RefusedFilter } from './sparse-slice.js';
+import { findStarts, firstMark, givenFrontier, isBelow, logStartAt } from './start.js';
 import type {
   FilterChange,
   HashSecrets,
@@ -169,7 +172,7 @@ export class SliceRunner {
     try {
       const startedAtMs = this.deps.clock.nowMs();
       const counters = noCounters();
-      const scan = adapt(this.compiler.compiled(task.scanKey, task.spec, counters));
+      const scan = adapt(this.compiler.compiled(task.scanKey, task.spec, counters, task.packedFilters));
       sources = new SliceSources((index, before) =>
         scan.stages.timedSource(this.deps.openSegment(scan.spec.segments[index]!, index, task, before)),
       );
@@ -189,7 +192,7 @@ export class SliceRunner {
   build(task: BlockTask): BlockReply {
     const { columns, cursor, deps } = this;
     if (columns === undefined) return {};
-    const scan = this.compiler.compiled(task.scanKey, task.spec, noCounters());
+    const scan = this.compiler.compiled(task.scanKey, task.spec, noCounters(), task.packedFilters);
     const source = deps.openSegment(scan.spec.segments[task.segment]!, task.segment, { inline: [] }, null);
     try {
       return buildBlock({ columns, cursor, clock: deps.clock }, scan, source, task);
@@ -203,9 +206,12 @@ export class SliceRunner {
     const { clock, continuationKeys } = this.deps;
     const { scan, sources, counters, startedAtMs } = begun;
     scan.stages.reset();
-    const state = task.state ?? this.firstState(sources, scan);
-    const atStart = task.state === null ? new ProgressTable(state.table.slice()) : null;
+    const { state, refused } = task.state === null ? this.firstState(sources, scan) : { state: task.state };
+    const sparse = scan.spec.isSparse && new SparseReply(scan.spec);
+    // An error frame of a sparse reply has no continuation for a filter without a page.
+    const atStart = task.state === null && sparse === undefined ? new ProgressTable(state.table.slice()) : null;
     const table = new ProgressTable(state.table);
+    if (sparse !== undefined && task.state !== null) checkStillCompiles(scan, table);
     const spec = specOfChunk(scan.spec, task);
     const logStart = task.chunk?.logStart ?? logStartAt(spec, state.cursor.phase === 'scan' ? state.cursor.segment : 0);
     table.skipDeleted(logStart);
@@ -235,6 +241,7 @@ export class SliceRunner {
       pages: [],
       buffers: this.buffers,
       counter: this.counter,
+      sparse,
       frontier: Math.max(state.cursor.frontier, (task.chunk?.end ?? 0) - 1),
       heldBack: task.chunk?.heldBack ?? spec.log?.heldBack,
       kept: (bytes) => {
@@ -243,6 +250,7 @@ export class SliceRunner {
       },
       faultFacts: faultFacts(scan.schemas, this.compiler.limits, control),
       warningsOf: (filter) => this.warnings.ofPage(scan, filter, state.cursor.opened),
+      hasPageWarnings: () => state.cursor.opened.some((segment) => segment?.hasWrongChecksum),
       proofOf: this.prover(sources, scan, state.cursor.opened),
       nowMs: () => clock.nowMs(),
     };
@@ -290,13 +298,8 @@ export class SliceRunner {
     countSlice(counters, control, scan, clock.nowMs() - startedAtMs);
     return {
       pages: context.pages,
-      ...(task.state === null && {
-        begin: scan.entries.map(({ policy, lowered }, filter) => ({
-          ...policy,
-          ...this.warnings.atStart(scan, filter),
-          ...(spec.boundsOf && { bounds: boundsOf(lowered, spec.boundsOf === 'rejected') }),
-        })),
-      }),
+      ...(task.state === null && { begin: this.beginOf(scan) }),
+      ...(sparse && { sparse: sparse.result(refused) }),
       ...(searching && { times: searching.timesBelow(table.wantsFrom(0), control.work) }),
       state: {
         changes:
@@ -312,6 +315,15 @@ export class SliceRunner {
       ...(columns === undefined ? {} : { columns: columns.report }),
       counters,
     };
+  }
+
+  private beginOf(scan: CompiledScan): NonNullable<SliceReply['begin']> {
+    const { boundsOf: verdict } = scan.spec;
+    const policies = this.warnings.policiesAtStart(scan);
+    if (verdict === undefined) return policies;
+    return policies.map((policy, filter) =>
+      Object.assign(policy, { bounds: boundsOf(scan.entries[filter]!.lowered, verdict === 'rejected') }),
+    );
   }
 
   private counterOf(scan: CompiledScan, format: FrameFormat, control: SliceControl): Counter | undefined {
@@ -353,10 +365,10 @@ export class SliceRunner {
   }
 
   /** Checks the continuations, opens every segment that may be read, and finds where to start. */
-  private firstState(sources: SliceSources, scan: CompiledScan): ScanState {
-    const { continuationKeys } = this.deps;
-    const starts = scan.entries.map((_, i) => startOf(scan, i, continuationKeys));
+  private firstState(sources: SliceSources, scan: CompiledScan): { state: ScanState; refused?: RefusedFilter[] } {
+    const { starts, refused } = findStarts(scan, this.deps.continuationKeys);
     const table = ProgressTable.startingAt(starts);
+    for (const { filter } of refused) table.stop(filter);
     const seeksLast = starts.some(({ start }) => start.at === 'last');
     const lowest = starts.reduce((low, _, i) => Math.min(low, table.wantsFrom(i)), OFFSET_MAX);
     const opened = scan.spec.segments.map((segment, index) =>
@@ -365,10 +377,11 @@ export class SliceRunner {
         : sources.look(index, null, (source) => identifySegment(source, scan.spec, index)),
     );
     if (scan.spec.isRestricted === true) checkRestricted(scan, opened);
-    checkTimestamps(scan.spec, starts, opened);
+    const inTime = starts.findIndex(({ start }) => start.at === 'timestamp');
+    checkTimestamps(scan.spec, inTime < 0 ? undefined : startSpecOf(scan.spec, inTime).pointer, opened);
     const placed =
       seeksLast || isInChunks(scan.spec) ? undefined : this.placeByHint(sources, scan, starts, lowest, opened);
-    return {
+    const state: ScanState = {
       changes: [],
       cursor: {
         phase: seeksLast ? 'locate' : 'scan',
@@ -380,6 +393,7 @@ export class SliceRunner {
       table: table.cells,
       pages: [],
     };
+    return { state, refused };
   }
 
   /**
@@ -427,6 +441,13 @@ export class SliceRunner {
       return proof;
     };
   }
+}
+
+/** If this worker refuses a filter that the worker of the first slice has started, the filter must not just match nothing. */
+function checkStillCompiles({ entries }: CompiledScan, table: ProgressTable): void {
+  entries.forEach(({ refusal }, filter) => {
+    if (refusal !== undefined && table.isRunning(filter)) throw new Refusal(refusal);
+  });
 }
 
 /** Copies the log's start, end and aborted transactions from a broker's chunk into the spec's segment. */

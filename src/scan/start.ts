@@ -13,11 +13,35 @@ import { bindingOf } from './compile/binding.js';
 import type { CompiledScan } from './compile/compile.js';
 import type { RowStart } from './progress-table.js';
 import { checkContinued, identityAt } from '../core/same-log.js';
+import { isRefusalOfEntry, startSpecOf } from './plan/plan-entries.js';
+import type { RefusedFilter } from './sparse-slice.js';
 import type { ScanSpec, SegmentSpec, StartSpec } from './plan/spec.js';
 
+/** A filter that doesn't run wants no record, so it doesn't make the pass begin earlier. */
+const NO_START: RowStart = { start: { at: 'offset', offset: OFFSET_MAX }, hint: undefined };
+
+/** Returns where each filter starts. In a sparse scan, it also lists the filters that can't run, and doesn't throw for them. */
+export function findStarts(
+  scan: CompiledScan,
+  keys: readonly Uint8Array[],
+): { starts: RowStart[]; refused: RefusedFilter[] } {
+  const refused: RefusedFilter[] = [];
+  const starts = scan.entries.map(({ refusal }, filter) => {
+    try {
+      if (refusal === undefined) return startOf(scan, filter, keys);
+      refused.push({ filter, problem: refusal });
+    } catch (thrown) {
+      if (scan.spec.isSparse !== true || !isRefusalOfEntry(thrown, filter)) throw thrown;
+      refused.push({ filter, problem: thrown.problem });
+    }
+    return NO_START;
+  });
+  return { starts, refused };
+}
+
 /** Returns where a filter starts. Throws `invalid_request`, `conflict` or `source_changed` for a bad continuation. */
-export function startOf(scan: CompiledScan, index: number, keys: readonly Uint8Array[]): RowStart {
-  const spec = scan.spec.filters[index]!.start;
+function startOf(scan: CompiledScan, index: number, keys: readonly Uint8Array[]): RowStart {
+  const spec = startSpecOf(scan.spec, index);
   const { start, hint, logIdentity } = resolved(scan, index, spec, keys);
   const { log } = scan.spec;
   if (log === undefined) return { start, hint };

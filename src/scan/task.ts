@@ -5,13 +5,12 @@
  * with every slice. A worker compiles it on first sight and caches it by `scanKey`. A slice may run on any worker, so
  * all progress travels in `ScanState`. Finished and open pages are shared or transferred, never cloned.
  */
-import type { RegistrySchema, SchemaAnswers, SchemaName, SchemaSetup } from '../codec/schema-source.js';
+import type { RegistrySchema, SchemaAnswers, SchemaName } from '../codec/schema-source.js';
 import type { ChunkWanted, LogChunk } from '../source/remote/log-chunk.js';
 import type { ColumnReport, MadeBlock, WantedBlock } from './columns/exchange.js';
 import type { Problem } from '../core/error-codes.js';
 import type { TimeCounts } from '../core/histogram.js';
 import type { TimeOrder } from '../core/time-order.js';
-import type { StoreRoot } from '../core/store-root.js';
 import type { SegmentFormatName } from '../segment/formats.js';
 import type { CursorMark } from '../source/cursor-place.js';
 import type { StoreGrants } from '../source/files/links.js';
@@ -35,6 +34,7 @@ import type { SchemaSpec, RowField, RowSpec, FilterTextSpec, ScanSpec, SearchSpe
 import type { WatchTask } from './drift/drift-task.js';
 import type { FetchJob } from './fetch/fetch-task.js';
 import type { ViewJob } from './fetch/view-task.js';
+import type { SparseSlice } from './sparse-slice.js';
 import type { TrialFound, TrialTerms } from './trial/trial-task.js';
 
 export type { RegistrySchema, SchemaAnswers, SchemaName };
@@ -167,6 +167,7 @@ export interface OpenPageState {
   readonly batchFirst: number;
   readonly unevaluated: { readonly cells: Float64Array<ArrayBuffer>; readonly count: number } | null;
   readonly runs?: CountedRun[];
+  readonly tooLargeOffsets?: number[];
 }
 
 export interface PageOut {
@@ -257,10 +258,14 @@ export interface ExaminedTimes {
 export interface SliceReply {
   /** Only for the scans of a search. */
   readonly times?: ExaminedTimes;
-  /** The policy of each filter, for the `begin` frame. Set only by the first slice. */
+  /**
+   * The policy of each filter, for the `begin` frame and the audit. Set only by the first slice. A sparse scan of inline
+   * records has only the filters with warnings, because its audit doesn't tell the filters apart.
+   */
   readonly begin?: readonly FilterPolicy[];
   /** Finished pages in the order they closed. */
   readonly pages: readonly PageOut[];
+  readonly sparse?: SparseSlice;
   readonly state: ScanState;
   /** True when every filter has stopped. */
   readonly done: boolean;
@@ -458,7 +463,7 @@ export interface TopicTask {
 }
 
 /** Builds one block of the columns that a scan's filters need, in a stored segment. */
-export interface BlockTask extends Pick<SliceTask, 'scanKey' | 'spec'> {
+export interface BlockTask extends Pick<SliceTask, 'scanKey' | 'spec' | 'packedFilters'> {
   readonly kind: 'block';
   readonly segment: number;
   /** The segment's first block by default. */
@@ -571,30 +576,4 @@ export interface HashSecrets {
   readonly ofViews?: Uint8Array | undefined;
   /** For lists that are only tried. If it were the other, whoever may try a list could have guesses hashed. */
   readonly ofTrials: Uint8Array;
-}
-
-/** Handed to each worker once, at its start. */
-export interface WorkerSetup extends SchemaSetup {
-  /** By store name. */
-  readonly stores: Readonly<Record<string, StoreRoot>>;
-  /** Newest first, at least 16 bytes each. The first key signs, all of them verify. */
-  readonly continuationKeys: readonly Uint8Array[];
-  readonly modules: WorkerModules;
-  /** The shared page buffers (`core/page-memory.ts`); none by default. */
-  readonly pageMemory?: SharedArrayBuffer;
-  /** Most bytes that a compressed batch may unpack to; BATCH_BYTES_MAX by default. */
-  readonly batchBytesMax?: number;
-  /** The largest payload that filters read; PAYLOAD_BYTES_MAX by default. */
-  readonly payloadBytesMax?: number;
-  readonly hashSecrets?: HashSecrets;
-  /** `TURNS_CELLS` Int32 cells, kept up to date by the main thread; without them every slice ends at its bounds. */
-  readonly turns?: SharedArrayBuffer;
-}
-
-/** The WebAssembly that workers run, compiled once per process; compiled modules may cross threads. */
-export interface WorkerModules {
-  /** The Rust regex engine. */
-  readonly regex: WebAssembly.Module;
-  /** `null`: the adapter reads the payloads. */
-  readonly kernel: WebAssembly.Module | null;
 }

@@ -7,6 +7,7 @@
  */
 import * as Type from 'typebox';
 import { PagePolicySchema } from './policy.js';
+import { LEFT_OUT_IDS_MAX } from '../core/limits/page-limits.js';
 import { STOP_NAMES } from '../core/stop-names.js';
 import {
   BudgetsSchema,
@@ -50,9 +51,6 @@ export const ProgressFrameSchema = Type.Object(
   { $id: 'ProgressFrame' },
 );
 export type ProgressFrame = Type.Static<typeof ProgressFrameSchema>;
-
-/** A record in a `left_out` frame has the ids of its filters if there are at most this many. */
-export const LEFT_OUT_IDS_MAX = 8;
 
 export const LeftOutFrameSchema = Type.Object(
   {

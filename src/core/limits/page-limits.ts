@@ -21,3 +21,9 @@ export const PAGE_HEAD_BYTES = 4 * KIB;
 
 /** Room behind them, for the continuation and for 1,000 positions, offsets and timestamps of at most 23 bytes. */
 export const PAGE_TAIL_BYTES = 24 * KIB;
+
+/**
+ * A record in a sparse reply's `left_out` frame has the ids of its filters if there are at most this many. One empty
+ * message is left out by every filter, and listing them all would make the reply grow with the filters again.
+ */
+export const LEFT_OUT_IDS_MAX = 8;

@@ -12,16 +12,17 @@ export class ScanAudit {
   #filters: readonly Pick<Subject, 'group' | 'filter_digest'>[];
   /**
    * True if lines don't tell the filters apart. A request may have a thousand filters and as many files, and must not
-   * become a million lines.
+   * become a million lines. Nor does a sparse scan of the caller's own records need a line for each subscriber.
    */
   readonly #isJoint: boolean;
 
   /** Make it before the grants are checked. It doesn't keep the request. */
-  constructor(audit: RequestAudit, place: PlaceRequest, filters: ScanQuery['filters']) {
+  constructor(audit: RequestAudit, place: PlaceRequest, filters: ScanQuery['filters'], isSparse = false) {
     this.#audit = audit;
     this.#places = placesOf(place);
-    this.#filters = filters.map(({ group }) => ({ group }));
-    this.#isJoint = this.#places.length > 1 && filters.length > 1;
+    this.#isJoint =
+      (this.#places.length > 1 && filters.length > 1) || (isSparse && this.#places.every(({ inline }) => inline));
+    this.#filters = this.#isJoint ? [] : filters.map(({ group }) => ({ group }));
     const groups = this.#isJoint ? [undefined] : [...new Set(filters.map(({ group }) => group))];
     audit.asks(this.#places.flatMap((one) => groups.map((group) => ({ ...one, group }))));
   }
@@ -29,15 +30,18 @@ export class ScanAudit {
   watched(prepared: PreparedScan): PreparedScan {
     const { framed, reply } = prepared.planned.spec;
     const hasRecords = reply === 'records' || reply === 'headers';
-    const onSend: PlannedScan['onSend'] = ({ begin, pages }) => {
+    const onSend: PlannedScan['onSend'] = ({ begin, pages, sparse }) => {
       if (begin !== undefined)
         this.#filters = this.#filters.map((one, at) => ({ ...one, filter_digest: digestOf(begin[at]?.policy) }));
       // A stream tells of matches in its progress, before any page is full.
       const matches = new Map<number, number>(framed ? begin?.map((_, at) => [this.#isJoint ? 0 : at, 0]) : []);
-      for (const page of pages) {
-        const at = this.#isJoint ? 0 : page.filter;
-        matches.set(at, (matches.get(at) ?? 0) + page.delivered);
-      }
+      if (begin?.length === 0) matches.set(0, 0);
+      const add = (filter: number, count: number): void => {
+        const at = this.#isJoint ? 0 : filter;
+        matches.set(at, (matches.get(at) ?? 0) + count);
+      };
+      for (const { filter, delivered } of pages) add(filter, delivered);
+      for (const { filter, matched } of sparse?.others?.matches ?? []) add(filter, matched);
       for (const [at, count] of matches) {
         for (const place of this.#places) {
           const subject = this.#isJoint ? place : { ...place, ...this.#filters[at] };

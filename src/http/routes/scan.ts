@@ -180,10 +180,10 @@ async function prepare(
 ): Promise<{ form: ScanReplyForm; prepared: PreparedScan }> {
   const { request, trace, runner, groupMonitor, config, metrics } = call;
   const summary = (trace.scan = new ScanSummary(body, metrics, trace.shard));
-  const audit = new ScanAudit(trace.audit, body, body.filters);
+  const audit = new ScanAudit(trace.audit, body, body.filters, body.sparse);
   const mayRead = scanAccess(trace, body);
   const accept = new Accept(request.headers.accept);
-  const isSinglePage = body.filters.length === 1 && Number(body.pages ?? PAGES_DEFAULT) === 1;
+  const isSinglePage = body.sparse !== true && body.filters.length === 1 && Number(body.pages ?? PAGES_DEFAULT) === 1;
   const form = formOf(accept, isSinglePage) ?? refuseAccept(accept);
   const { encoding, framed } = form;
   const query = queryOf(body);
@@ -263,7 +263,7 @@ function refuseAccept(accept: Accept): never {
   const detail =
     (accept.names(CBOR_TYPE) ? 'Scans are not sent as CBOR. ' : '') +
     'The Accept header must allow application/x-ndjson or application/vnd.winnow.frames+msgpack. A scan ' +
-    'with one filter and one page can also return application/json or application/msgpack, at /v1/scan. ' +
+    'with one filter and one page, and without `sparse`, can also return application/json or application/msgpack, at /v1/scan. ' +
     `With a generated client, call streamScan. ${CURL_ADVICE}`;
   refuse('invalid_request', detail, { status: 406 });
 }

@@ -26,7 +26,7 @@ import { indexTopics, type KafkaTopics, refuseMissingView } from '../../catalog/
 import { LIST_PAGE_MAX } from '../../core/limits/catalog-limits.js';
 import { SOURCE_NAME_BYTES_MAX } from '../../core/limits/limits.js';
 import type { Clock } from '../../core/clock.js';
-import { Refusal, refuse } from '../../core/error-codes.js';
+import { type Problem, Refusal, refuse } from '../../core/error-codes.js';
 import { JointRequests } from '../../core/joint-requests.js';
 import { identityOfTopic } from '../../core/log-identity.js';
 import { LoopShare } from '../../core/loop-share.js';
@@ -35,7 +35,7 @@ import { rewritesRecords } from '../../core/options/filter-options.js';
 import { commandText } from '../../core/shell-word.js';
 import type { Metrics } from '../../metrics/metrics.js';
 import { type ResolvedEntry, catalogNameOf, startInputOf } from '../../scan/plan/plan-resolved.js';
-import { refuseWithoutCatalog } from '../../scan/plan/plan.js';
+import { isRefusalOfEntry, refuseWithoutCatalog } from '../../scan/plan/plan-entries.js';
 import type { QueryFilter, ScanQuery } from '../../scan/plan/query.js';
 import { checkStoredOffset, identityAt, type LogState } from '../../core/same-log.js';
 import { isViewKey, viewKey } from '../../core/view-key.js';
@@ -74,7 +74,9 @@ export function resolveWithoutCatalog(query: ScanQuery): ResolvedEntries {
 }
 
 function alreadyResolved({ filters }: ScanQuery): Map<number, ResolvedEntry> {
-  return new Map(filters.flatMap(({ resolved }, index) => (resolved ? [[index, resolved]] : [])));
+  const entries = new Map<number, ResolvedEntry>();
+  filters.forEach(({ resolved }, index) => resolved && entries.set(index, resolved));
+  return entries;
 }
 
 export class Policies {
@@ -109,9 +111,13 @@ export class Policies {
   /**
    * Resolves the groups and revisions of a request. A refusal points at the member that caused it: `not_found`,
    * `source_changed`, `revision_disabled`, `conflict` for an archived filter, or `catalog_unavailable` if the catalog
-   * times out or is behind `min_catalog_position`.
+   * times out or is behind `min_catalog_position`. With `refusals`, the refusal of one entry is put there and not thrown.
    */
-  async resolve(query: ScanQuery, checkOwner: CheckOwner = () => undefined): Promise<ResolvedEntries> {
+  async resolve(
+    query: ScanQuery,
+    checkOwner: CheckOwner = () => undefined,
+    refusals?: Map<number, Problem>,
+  ): Promise<ResolvedEntries> {
     const resolved = alreadyResolved(query);
     const confirmed = this.confirmation();
     const { catalogPositionMin: least } = query;
@@ -120,20 +126,31 @@ export class Policies {
     const known = new Map<string, ResolvedEntry>();
     let unfiltered: string | undefined;
     const share = new LoopShare(this.clock);
-    for (const [index, entry] of query.filters.entries()) {
-      const name = catalogNameOf(entry, `/filters/${index}`);
-      if (name === undefined || resolved.has(index)) continue;
+    const lookUp = async (entry: QueryFilter, field: string): Promise<ResolvedEntry> => {
+      const name = catalogNameOf(entry, field)!;
       const needsOffset = needsStoredOffset(query, entry);
       const asked = JSON.stringify([name, needsOffset]);
       let answer = known.get(asked);
-      if (answer === undefined) {
-        await share.yieldIfDue();
-        answer =
-          'revision' in name
-            ? await this.ofRevision(name.revision, `/filters/${index}/revision`, confirmed, checkOwner)
-            : await this.ofGroup(name.group, needsOffset, query, `/filters/${index}/group`, confirmed);
-        if ('revision' in name) checkOwner(answer.owner);
-        known.set(asked, answer);
+      if (answer !== undefined) return answer;
+      await share.yieldIfDue();
+      answer =
+        'revision' in name
+          ? await this.ofRevision(name.revision, `${field}/revision`, confirmed, checkOwner)
+          : await this.ofGroup(name.group, needsOffset, query, `${field}/group`, confirmed);
+      if ('revision' in name) checkOwner(answer.owner);
+      known.set(asked, answer);
+      return answer;
+    };
+    for (let index = 0; index < query.filters.length; index += 1) {
+      const entry = query.filters[index]!;
+      if ((entry.group ?? entry.revision) === undefined || resolved.has(index)) continue;
+      let answer: ResolvedEntry;
+      try {
+        answer = await lookUp(entry, `/filters/${index}`);
+      } catch (thrown) {
+        if (refusals === undefined || !isRefusalOfEntry(thrown, index)) throw thrown;
+        refusals.set(index, thrown.problem);
+        continue;
       }
       resolved.set(index, answer);
       // A continuation is valid only under the policy that it was issued for, so it can't widen.

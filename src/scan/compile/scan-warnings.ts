@@ -28,6 +28,25 @@ export class ScanWarnings {
     this.compiler = compiler;
   }
 
+  /** Returns each filter's policy with its warnings, for `SliceReply.begin`. */
+  policiesAtStart(scan: CompiledScan): FilterPolicy[] {
+    const { spec, entries } = scan;
+    if (spec.isSparse !== true)
+      return entries.map(({ policy }, filter) => ({ ...policy, ...this.atStart(scan, filter) }));
+    const isAuditedByFilter = spec.segments.some(({ place }) => !('inline' in place));
+    const policies = isAuditedByFilter ? entries.map(({ policy }) => policy) : [];
+    const mayWarn = entries.length <= WARNED_FILTERS_MAX || spec.segments.some((one) => one.warning ?? one.doubted);
+    // A warning about a segment concerns every filter, and must not make a sparse reply grow with their number.
+    for (let filter = 0, warned = 0; mayWarn && filter < entries.length && warned < WARNED_FILTERS_MAX; filter++) {
+      const { policy, refusal } = entries[filter]!;
+      const { warnings } = refusal === undefined ? this.atStart(scan, filter) : {};
+      if (warnings === undefined) continue;
+      policies[isAuditedByFilter ? filter : warned] = { ...policy, warnings };
+      warned += 1;
+    }
+    return policies;
+  }
+
   /** Returns the warnings that are known before any record is read. A stream has them in its first frame. */
   atStart(scan: CompiledScan, index: number): Pick<FilterPolicy, 'warnings'> {
     if (scan.spec.warns !== true) return {};

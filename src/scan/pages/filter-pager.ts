@@ -13,7 +13,7 @@
  */
 import { identityMembers, identityOfStamp } from '../../core/log-identity.js';
 import { kafkaIdentityAt } from '../../core/same-log.js';
-import { NO_REASON, type Outcome, REASON_NAMES, SCHEMA_PENDING } from '../../core/record/verdict.js';
+import { NO_REASON, type Outcome, REASON_NAMES, SCHEMA_PENDING, TOO_LARGE } from '../../core/record/verdict.js';
 import type { EvaluationLimits } from '../../filter/ir.js';
 import type { FrameFormat } from '../../segment/formats.js';
 import type { Frame } from '../../segment/frame.js';
@@ -33,6 +33,7 @@ import { writePage } from './page-encode.js';
 import { OpenPage, type PageBatches, replyBytesOf } from './page.js';
 import { type CountColumn, DROPPED, MATCHED, type ProgressTable, UNEVALUATED } from '../progress-table.js';
 import type { ScanSpec } from '../plan/spec.js';
+import type { SparseReply } from '../sparse-reply.js';
 import type { FilterChange, FilterPolicy, OpenPageState, PageOut, SliceCounters } from '../task.js';
 
 /** State shared by all pagers of a slice. */
@@ -49,6 +50,8 @@ export interface SliceContext {
   readonly buffers: PageBuffers;
   /** Set if the scan has `countBy`, and so only one filter. */
   readonly counter: Counter | undefined;
+  /** Set if the reply is sparse. */
+  readonly sparse: SparseReply | undefined;
   readonly faultFacts: FactsOfFault;
   /** Highest offset known so far, −1 if none. */
   frontier: number;
@@ -58,6 +61,8 @@ export interface SliceContext {
   kept(bytes: number): void;
   /** Returns the member `warnings` for a filter's page, if it gets one. */
   warningsOf(filter: number): Pick<FilterPolicy, 'warnings'>;
+  /** True if every page of a stream now gets a warning. */
+  hasPageWarnings(): boolean;
   /** Returns the proof that the hinted frame has `offset`, if its format needs one. */
   proofOf(hint: ContinuationHint, offset: number): number | undefined;
   /** The current time in ms, for timing the encoding of pages. */
@@ -142,6 +147,8 @@ export class FilterPager {
       this.countFault(REASON_NAMES[reason]);
       this.classify(DROPPED, frame, place);
       this.table.leaveOut(this.index, reason);
+      this.context.sparse?.noteLeftOut(this.index, frame.offset, reason);
+      if (reason === TOO_LARGE) (this.page!.tooLargeOffsets ??= []).push(frame.offset);
       this.context.counters.dropped += 1;
       addTo(this.context.counters.leftOut, REASON_NAMES[reason], 1);
     } else if (this.output.isCounted) {
@@ -169,6 +176,11 @@ export class FilterPager {
     const { page, table, index } = this;
     const matched = table.responseCount(index, MATCHED);
     return page !== null && this.matchedBefore === 0 && matched > 0 && table.pageCount(index, MATCHED) === matched;
+  }
+
+  /** The offsets of the records on the open page. */
+  offsets(): number[] {
+    return this.page!.offsets();
   }
 
   get openRuns(): number {

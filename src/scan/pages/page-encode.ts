@@ -81,6 +81,7 @@ export function writePage(
     policy: policy.policy,
     ...counts,
     ...end,
+    ...(page.tooLargeOffsets && { too_large_offsets: page.tooLargeOffsets }),
     unevaluated,
     ...(unevaluated.length > 0 ? { evaluation_limits: evaluationLimits(lowered, limits, page) } : {}),
   };
@@ -128,8 +129,7 @@ function encodedPage(
 
 function deliveredOf(spec: ScanSpec, format: FrameFormat, page: OpenPage): Record<string, unknown> {
   if (page.form === 'count') return {};
-  const offsets: number[] = [];
-  for (let at = 0; at < page.recordCount; at += 1) offsets.push(page.offset(at));
+  const offsets = page.offsets();
   if (page.form === 'offsets') return { offsets };
   const notation: Notation<unknown, unknown> = spec.encoding === 'json' ? JSON_NOTATION : MSGPACK_NOTATION;
   const { bytes } = page;

@@ -69,6 +69,8 @@ export class OpenPage {
   recordCount: number;
   /** The matches that were counted in place of being kept. */
   readonly runs: CountedRun[];
+  /** The records that were dropped as `too_large`, if any. */
+  tooLargeOffsets: number[] | undefined;
   /** Two cells per record: its offset, and where it starts in `bytes`. */
   private places: Float64Array<ArrayBuffer>;
   /** The index of the first record of the last batch. */
@@ -92,6 +94,7 @@ export class OpenPage {
     this.bytesUsed = state?.bytesUsed ?? 0;
     this.recordCount = state?.recordCount ?? 0;
     this.runs = state?.runs ?? [];
+    this.tooLargeOffsets = state?.tooLargeOffsets;
     this.places = state?.places ?? new Float64Array(0);
     this.batchFirst = state?.batchFirst ?? 0;
     this.faults = state?.unevaluated?.cells ?? null;
@@ -121,12 +124,21 @@ export class OpenPage {
 
   /** True if the page has nothing to carry to the next slice. */
   get isEmpty(): boolean {
-    return this.recordCount === 0 && this.faultCount === 0 && this.runs.length === 0;
+    return (
+      this.recordCount === 0 && this.faultCount === 0 && this.runs.length === 0 && this.tooLargeOffsets === undefined
+    );
   }
 
   /** Offset of delivered record `at`. */
   offset(at: number): number {
     return this.places[at * PLACE_CELLS]!;
+  }
+
+  /** The offsets of all delivered records. */
+  offsets(): number[] {
+    const offsets: number[] = [];
+    for (let at = 0; at < this.recordCount; at += 1) offsets.push(this.offset(at));
+    return offsets;
   }
 
   /** Returns where record `at` starts in `bytes`. For `at = recordCount`, returns where the last record ends. */
@@ -136,9 +148,10 @@ export class OpenPage {
 
   /** Returns the state for the next slice. The buffers go with it, so don't use the page afterwards. */
   save(filter: number): OpenPageState {
-    const { bytes, bytesUsed, recordCount, places, batchFirst, faults, runs } = this;
+    const { bytes, bytesUsed, recordCount, places, batchFirst, faults, runs, tooLargeOffsets } = this;
     const unevaluated = faults === null ? null : { cells: faults, count: this.faultCount };
-    return { filter, bytes, bytesUsed, recordCount, places, batchFirst, unevaluated, ...(runs.length > 0 && { runs }) };
+    const rare = { ...(runs.length > 0 && { runs }), ...(tooLargeOffsets && { tooLargeOffsets }) };
+    return { filter, bytes, bytesUsed, recordCount, places, batchFirst, unevaluated, ...rare };
   }
 
   /** Gives the buffer back. The page has been encoded and must not be used any more. */

@@ -1,7 +1,6 @@
 /** Checks the times at which a scan starts and ends. */
 import { refuse } from '../../core/error-codes.js';
 import { SEGMENT_FORMATS, type SegmentFormatName } from '../../segment/formats.js';
-import type { RowStart } from '../progress-table.js';
 import type { ScanSpec } from './spec.js';
 import type { ScanCursorState } from '../task.js';
 
@@ -23,12 +22,18 @@ export function planTime(given: number | string, format: SegmentFormatName | und
   return String(timestamp);
 }
 
-/** Refuses a start or an end in time if a segment turns out to be in a format without timestamps. */
-export function checkTimestamps(spec: ScanSpec, starts: readonly RowStart[], opened: ScanCursorState['opened']): void {
-  const at = starts.findIndex(({ start }) => start.at === 'timestamp');
+/**
+ * Refuses a start or an end in time if a segment turns out to be in a format without timestamps. `startField` points at
+ * the first start that is a time, if there is one.
+ */
+export function checkTimestamps(
+  spec: ScanSpec,
+  startField: string | undefined,
+  opened: ScanCursorState['opened'],
+): void {
   for (const [index, segment] of opened.entries()) {
     const { lacksTimes } = spec.segments[index]!;
-    if (at >= 0) checkHasTimes(segment?.format, spec.filters[at]!.start.pointer, lacksTimes);
+    if (startField !== undefined) checkHasTimes(segment?.format, startField, lacksTimes);
     if (spec.until !== undefined) checkHasTimes(segment?.format, UNTIL_FIELD, lacksTimes);
   }
 }

@@ -62,6 +62,8 @@ export interface ScanQuery {
   readonly countBy?: RowSpec | undefined;
   /** One that is missing has its default, and one above its cap is lowered. */
   readonly budgets?: { readonly [Name in keyof Budgets]?: number | undefined };
+  /** True for a sparse reply. It needs `place.segments`, and a stream. */
+  readonly isSparse?: boolean | undefined;
   /** True if one record may exceed `max_reply_bytes`. */
   readonly largeRecords?: boolean | undefined;
   /** True if the pages can't be acknowledged. */

@@ -148,10 +148,20 @@ tests:
       - { series: 'up{job="winnow", instance="a"}', values: 1x90 }
       - { series: 'winnow_shard_scans_total{instance="a", shard="mqtt", result="ok"}', values: 0+9x90 }
       - { series: 'winnow_scan_records_left_out_total{instance="a", reason="malformed"}', values: 0+7x90 }
-      - { series: 'winnow_shard_records_left_out_total{instance="a", shard="mqtt", reason="malformed"}', values: 0+7x90 }
-      - { series: 'winnow_shard_records_left_out_total{instance="a", shard="log", reason="malformed"}', values: _x50 1x40 }
+      - {
+          series: 'winnow_shard_records_left_out_total{instance="a", shard="mqtt", reason="malformed"}',
+          values: 0+7x90,
+        }
+      - {
+          series: 'winnow_shard_records_left_out_total{instance="a", shard="log", reason="malformed"}',
+          values: _x50 1x40,
+        }
     promql_expr_test:
-      - { expr: &shards 'count by (alertname, shard) (ALERTS{alertstate="firing"})', eval_time: 45m, exp_samples: &mqtt [{ labels: '{alertname="WinnowScansLeaveRecordsOut", shard="mqtt"}', value: 1 }] }
+      - {
+          expr: &shards 'count by (alertname, shard) (ALERTS{alertstate="firing"})',
+          eval_time: 45m,
+          exp_samples: &mqtt [{ labels: '{alertname="WinnowScansLeaveRecordsOut", shard="mqtt"}', value: 1 }],
+        }
       - expr: *shards
         eval_time: 55m
         exp_samples:
