@@ -6,16 +6,16 @@
 const MIB = 1024 * 1024;
 
 /** Single filters, for scans and the Kafka proxy. Most of them also count in the programs that they are part of. */
-export const COMPILED_FILTERS_BYTES_MAX = 96 * MIB;
+export const COMPILED_FILTERS_BYTES_MAX = 80 * MIB;
 
 /** The programs of scans, with their filters. */
 export const SCAN_PROGRAMS_BYTES_MAX = 96 * MIB;
 
 /**
  * The programs of the Kafka proxy, with their filters. A round of fetches uses them all in turn, so a cache that is too
- * small would link each one again in every round.
+ * small would link each one again in every round. This holds a full catalog of short filters that hide fields.
  */
-export const FETCH_PROGRAMS_BYTES_MAX = 192 * MIB;
+export const FETCH_PROGRAMS_BYTES_MAX = 256 * MIB;
 
 /** The decoded specs of running scans. The lists of filters that callers send again may take as much. */
 export const DECODED_SPECS_BYTES_MAX = 16 * MIB;

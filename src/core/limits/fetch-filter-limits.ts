@@ -46,8 +46,8 @@ export const SHARED_FILTERS_MAX = 4096;
 export const SHARED_FILTERS_BYTES_MAX = 4 * MIB;
 
 /**
- * The total text of the listener's programs that a worker caches, with room for one for each topic: a round uses them all
- * in turn, so a smaller cache would compile each one again in every round. A full program must leave room.
+ * `winnow apply` warns if the filters of all views have more text. At 40 bytes of memory for each character, as in a list
+ * of ids, that much fills FETCH_PROGRAMS_BYTES_MAX. A full program must leave room.
  */
 export const FETCH_TEXTS_CACHED_MAX = 1.5 * SHARED_FILTERS_BYTES_MAX;
 

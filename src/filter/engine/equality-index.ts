@@ -22,7 +22,7 @@ import type { FrameTable } from '../../core/kernel.js';
 import { EVALUATIONS_BETWEEN_CHECKS } from '../../core/limits/limits.js';
 import type { Slots } from '../../core/record/slots.js';
 import { NO_REASON } from '../../core/record/verdict.js';
-import type { LoweredFilter } from '../ir.js';
+import { type LoweredFilter, NOTHING } from '../ir.js';
 import type { HeaderReader } from './deps.js';
 import type { ProgramParts } from './expression/expression-test.js';
 import { type Branch, type Gate, type Group, IndexBuilder, type IndexNode } from './index-tree.js';
@@ -69,7 +69,7 @@ export class EqualityIndex {
   private readonly root: IndexNode;
   /** For each filter: whether it is active in the pass, and the groups that contain it. */
   private readonly isActive: Uint8Array;
-  private readonly groupsOf: readonly Group[][];
+  private readonly groupsOf: readonly (readonly Group[])[];
 
   /** If `isOn` is false, every active filter is a candidate for every record. Only `members` are ever candidates. */
   constructor(
@@ -88,8 +88,10 @@ export class EqualityIndex {
     const builder = new IndexBuilder(filters, parts);
     this.root = builder.root;
     for (const index of members) {
+      // As a candidate for every record, a refused entry would keep the scan from skipping any.
+      if (filters[index] === NOTHING) continue;
       if (isOn) builder.place(index);
-      else builder.root.filters.push(index);
+      else builder.root.addFilter(index);
     }
     this.groupsOf = builder.groupsOf;
     this.maySkipRejected = this.root.filters.length === 0;

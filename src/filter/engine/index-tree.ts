@@ -29,25 +29,44 @@ import { hazardTest, quickTest } from './shared-tests.js';
 /** The most second-level index entries for one filter: its header literals times its payload literals. */
 const PLACES_BELOW_MAX = 64;
 
-/** A node of the index: filters that can't be narrowed down further, and groups that narrow down the others. */
+const NONE: readonly never[] = [];
+
+type BranchList = 'headers' | 'sure' | 'guarded';
+
+/**
+ * A node of the index: filters that can't be narrowed down further, and groups that narrow down the others.
+ *
+ * PERF: each literal has a node, most often with one filter and no groups. So all empty lists are the same array.
+ */
 export class IndexNode {
   /** Evaluated whenever this node is reached. */
-  readonly filters: number[] = [];
-  readonly headers: Branch[] = [];
-  readonly sure: Branch[] = [];
-  readonly guarded: Branch[] = [];
-  readonly gates: Gate[] = [];
+  filters: readonly number[] = NONE;
+  headers: readonly Branch[] = NONE;
+  sure: readonly Branch[] = NONE;
+  guarded: readonly Branch[] = NONE;
+  gates: readonly Gate[] = NONE;
   private gatesByKey: Map<string, Gate> | undefined;
 
   get asksHeadersOnly(): boolean {
     return this.sure.length === 0 && this.guarded.length === 0 && this.gates.length === 0;
   }
 
+  addFilter(index: number): void {
+    this.filters = appended(this.filters, index);
+  }
+
   gateOf<One extends Gate>(key: string, make: () => One): One {
     const known = (this.gatesByKey ??= new Map<string, Gate>());
-    if (!known.has(key)) this.gates.push(known.set(key, make()).get(key)!);
+    if (!known.has(key)) this.gates = appended(this.gates, known.set(key, make()).get(key)!);
     return known.get(key) as One;
   }
+}
+
+/** A first `push` would reserve room for 17 items. SAFETY: a list other than NONE was made here, and has one owner. */
+function appended<Item>(list: readonly Item[], item: Item): readonly Item[] {
+  if (list === NONE) return [item];
+  (list as Item[]).push(item);
+  return list;
 }
 
 const NO_FILTERS = new IndexNode();
@@ -161,23 +180,18 @@ type AnyEquality = Equality | ComputedEquality;
 /** Each filter goes under the equality whose literals it shares with the fewest other filters. */
 export class IndexBuilder {
   readonly root = new IndexNode();
-  readonly groupsOf: Group[][];
+  readonly groupsOf: (readonly Group[])[];
   private readonly filters: readonly LoweredFilter[];
   private readonly equalities: readonly FilterEqualities[];
   private readonly parts: ProgramParts;
-  /** How many filters use each pair of value and literal. */
-  private readonly crowds = new Map<string, number>();
+  /** How many filters use each pair of value and literal. They are counted only if some filter has a choice. */
+  private crowds: Map<string, number> | undefined;
 
   constructor(filters: readonly LoweredFilter[], parts: ProgramParts) {
     this.filters = filters;
     this.parts = parts;
-    this.groupsOf = filters.map(() => []);
+    this.groupsOf = filters.map(() => NONE);
     this.equalities = filters.map(equalitiesOf);
-    for (const [index, { onHeaders, computed, onPayload }] of this.equalities.entries()) {
-      for (const equality of [...onHeaders, ...computed, ...onPayload]) {
-        for (const key of this.crowdKeys(index, equality)) this.crowds.set(key, (this.crowds.get(key) ?? 0) + 1);
-      }
-    }
   }
 
   place(index: number): void {
@@ -194,14 +208,14 @@ export class IndexBuilder {
       return;
     }
     const below = fitsBelow && this.crowdOf(index, header) > 1 ? second : undefined;
-    const branch = this.joinBranch(index, this.root.headers, header, facts.headerUndecided);
+    const branch = this.joinBranch(index, this.root, 'headers', header, facts.headerUndecided);
     for (const literal of header.literals)
       this.placeBelow(index, branch.nodeOf(literal), below, facts.headerLeaves === 1);
   }
 
   private placeBelow(index: number, node: IndexNode, equality: AnyEquality | undefined, isSure: boolean): void {
     if (equality === undefined) {
-      node.filters.push(index);
+      node.addFilter(index);
       return;
     }
     let lookup: Lookup;
@@ -210,27 +224,32 @@ export class IndexBuilder {
       lookup = this.join(index, node.gateOf(`${equality.kind} ${equality.subject.text}`, make));
     } else {
       const { earlyHazards, payloadUndecided } = this.equalities[index]!;
-      const { sure, guarded } = this.joinHazards(index, node, earlyHazards);
-      const branches = isSure && earlyHazards.length === 0 ? sure : guarded;
-      lookup = this.joinBranch(index, branches, equality, payloadUndecided);
+      const below = this.joinHazards(index, node, earlyHazards);
+      const list = isSure && earlyHazards.length === 0 ? 'sure' : 'guarded';
+      lookup = this.joinBranch(index, below, list, equality, payloadUndecided);
     }
-    for (const literal of equality.literals) lookup.nodeOf(literal).filters.push(index);
+    for (const literal of equality.literals) lookup.nodeOf(literal).addFilter(index);
   }
 
   /** `hazards` may fault if the equality is undecided. */
-  private joinBranch(index: number, branches: Branch[], equality: Equality, hazards: readonly Hazard[]): Branch {
+  private joinBranch(
+    index: number,
+    parent: IndexNode,
+    list: BranchList,
+    equality: Equality,
+    hazards: readonly Hazard[],
+  ): Branch {
     const filter = this.filters[index]!;
     const { source: from, kind, countsMismatch } = equality;
     const [source, slot] = this.parts.placeOf(filter, from);
-    let branch = branches.find((one) => one.source === source && one.slot === slot && one.kind === kind);
+    let branch = parent[list].find((one) => one.source === source && one.slot === slot && one.kind === kind);
     if (branch === undefined) {
       branch = new Branch(source, slot, kind, this.parts.typedOf(filter, from));
-      branches.push(branch);
+      parent[list] = appended(parent[list], branch);
     }
     // The root is then at best unknown. Without a fault, that is a plain no, unless a mismatch passes or is counted.
     for (const node of [branch.whenEmpty, branch.whenMistyped]) {
-      if (filter.mismatchPolicy === 'pass' || (countsMismatch && node === branch.whenMistyped))
-        node.filters.push(index);
+      if (filter.mismatchPolicy === 'pass' || (countsMismatch && node === branch.whenMistyped)) node.addFilter(index);
       else this.joinHazards(index, node, hazards);
     }
     return this.join(index, branch);
@@ -247,7 +266,7 @@ export class IndexBuilder {
 
   private join<One extends Group>(index: number, group: One): One {
     group.filters.push(index);
-    this.groupsOf[index]!.push(group);
+    this.groupsOf[index] = appended(this.groupsOf[index]!, group);
     return group;
   }
 
@@ -266,7 +285,18 @@ export class IndexBuilder {
   }
 
   private crowdOf(index: number, equality: AnyEquality): number {
-    return Math.max(...this.crowdKeys(index, equality).map((key) => this.crowds.get(key)!));
+    const crowds = (this.crowds ??= this.countCrowds());
+    return Math.max(...this.crowdKeys(index, equality).map((key) => crowds.get(key)!));
+  }
+
+  private countCrowds(): Map<string, number> {
+    const crowds = new Map<string, number>();
+    for (const [index, { onHeaders, computed, onPayload }] of this.equalities.entries()) {
+      for (const equality of [...onHeaders, ...computed, ...onPayload]) {
+        for (const key of this.crowdKeys(index, equality)) crowds.set(key, (crowds.get(key) ?? 0) + 1);
+      }
+    }
+    return crowds;
   }
 
   private crowdKeys(index: number, equality: AnyEquality): string[] {

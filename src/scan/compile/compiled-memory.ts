@@ -4,7 +4,7 @@
  * `test/scan/compile/memory-estimates.long.test.ts` compares the estimates with the heap.
  */
 import type { Problem } from '../../core/error-codes.js';
-import { forEachLeaf } from '../../filter/ir.js';
+import { forEachLeaf, type Leaf, type Literal } from '../../filter/ir.js';
 import { forEachTerm } from '../../filter/term.js';
 import type { OutputRules } from '../output.js';
 import type { FilterSetSpec, FilterSpec } from '../plan/spec.js';
@@ -15,9 +15,9 @@ export interface FilterMemory {
   readonly linkedBytes: number;
 }
 
-const COMPILED = { filter: 1700, leaf: 1200, term: 170, literal: 100, character: 5, rewriter: 10_000 };
-const LINKED = { program: 32_000, filter: 1500, leaf: 1200, term: 350, literal: 800, character: 5 };
-const DECODED = { entry: 400, packedByte: 2 };
+const COMPILED = { filter: 1700, leaf: 1200, term: 170, literal: 100, character: 5, rewriter: 8000 };
+const LINKED = { program: 32_000, filter: 1500, leaf: 1200, term: 350, literal: 450, character: 5, table: 4500 };
+const DECODED = { entry: 500, packedByte: 2 };
 
 /** A compiled schema takes about this many times the size of its source. */
 const SCHEMA_FACTOR = 20;
@@ -26,15 +26,31 @@ export const NO_MEMORY: FilterMemory = { compiledBytes: 0, linkedBytes: LINKED.f
 
 export function filterMemory({ text }: FilterSpec, { lowered, rewriter, table }: OutputRules): FilterMemory {
   let [leaves, terms, literals] = [0, 0, 0];
-  forEachLeaf(lowered.root, (leaf) => {
+  const count = (leaf: Leaf): void => {
     leaves += 1;
     if (leaf.node === 'expression') forEachTerm(leaf.term, () => void (terms += 1));
-    else if ('literals' in leaf) literals += leaf.literals.length;
-  });
+    else if (leaf.node === 'some' && leaf.where !== null) forEachLeaf(leaf.where, count);
+    else if ('literals' in leaf) literals += literalCount(leaf.literals);
+  };
+  forEachLeaf(lowered.root, count);
   const bytesBy = (cost: typeof COMPILED | typeof LINKED): number =>
     cost.filter + leaves * cost.leaf + terms * cost.term + literals * cost.literal + text.length * cost.character;
   const rewriters = (rewriter === undefined ? 0 : 1) + (table === undefined ? 0 : 1);
-  return { compiledBytes: bytesBy(COMPILED) + rewriters * COMPILED.rewriter, linkedBytes: bytesBy(LINKED) };
+  return {
+    compiledBytes: bytesBy(COMPILED) + rewriters * COMPILED.rewriter,
+    linkedBytes: bytesBy(LINKED) + (table === undefined ? 0 : LINKED.table),
+  };
+}
+
+/** Counts the values inside arrays and objects too. */
+function literalCount(literals: Iterable<Literal>): number {
+  let count = 0;
+  for (const literal of literals) {
+    count += 1;
+    if (literal.kind === 'array') count += literalCount(literal.items);
+    else if (literal.kind === 'object') count += literalCount(literal.members.values());
+  }
+  return count;
 }
 
 /** A problem may quote parts of the text, and V8 keeps the whole text for such a substring. */
