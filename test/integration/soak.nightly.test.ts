@@ -17,3 +17,9 @@ it('fails if a client completes no pass', { timeout: 500_000 }, async () => {
     /This result doesn't count: \d+ of 64 clients completed no pass/,
   );
 });
+
+it('memory levels off over 1,000 joins among 4,000 filters', { timeout: 900_000 }, async () => {
+  const { out, error } = await runBuilt(['dist/bench/soak/joins.js'], 880_000);
+  expect(error).toBe('');
+  expect(out).toMatch(/^1000 joins among 4000 filters .* 0 workers lost: flat\.$/m);
+});

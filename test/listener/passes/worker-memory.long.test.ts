@@ -26,9 +26,10 @@ function newWorker() {
   };
   return {
     compile: ({ scanKey, spec }) => runner.compiler.compiledFilters(scanKey, spec),
-    /** Returns a program of new revisions, which a worker parses one by one. */
+    /** Returns a program of new revisions. Their default texts differ, so a worker parses them one by one. */
     async programOf(count: number, more = {}) {
-      const plan = () => new PlannedFilters(undefined).plan(view(more), Infinity, STAYS);
+      const plan = () =>
+        new PlannedFilters(undefined).plan(view({ filter_text: `a != ${revision}`, ...more }), Infinity, STAYS);
       return fetchProgramOf(await Promise.all(Array.from({ length: count }, plan)));
     },
     async deliver(value: object, more: object): Promise<string> {
