@@ -14,7 +14,7 @@ const several = <Item>(most: number, make: (index: number) => Item): Item[] =>
   Array.from({ length: random.below(most + 1) }, (_, index) => make(index));
 
 const CHARACTERS = [...'abc !#[]"\\/\n\t\b\0\x1f\x7f<>&+=é\u07ff\u0800€\u2028\uffff😀\u{10ffff}'];
-const BASE64 = ['', '70410003', 'QUJD', 'QQ==', 'QUI=', '////', 'a+/b', 'deadbeef', '0400'];
+const BASE64 = ['', '70410003', 'QUJD', 'QQ==', 'QUI=', '////', 'a+/b', 'deadbeef', '0400', btoa('?>'.repeat(41))];
 const DAMAGE = [
   ...'-_= \n\0"\\,:{}[]Aé019.eE+',
   ...['', 'null', 'true', '-0', '1e999', '9007199254740992', '\\"', '\\u00', '\\ud800', '\\udc00', '\\u0041', '\\x'],

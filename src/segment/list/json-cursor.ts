@@ -25,6 +25,10 @@ const MINUS = 0x2d;
 const ZERO = 0x30;
 const NINE = 0x39;
 
+/** Names that were read before, by a hash of their length and two letters. Filters repeat a few names. */
+const recentNames: string[] = Array.from({ length: 256 }, () => '');
+const RECENT_NAME = /^\w{1,32}$/;
+
 export class JsonCursor {
   readonly bytes: Buffer;
   /** The position of the next byte. */
@@ -84,7 +88,7 @@ export class JsonCursor {
 
   /** Reads a member's name and its colon. `members` has the earlier members of the same object. */
   newName(members: object): string {
-    const name = this.string();
+    const name = this.#name();
     this.expect(COLON);
     const first = name.charCodeAt(0);
     // The ordinary reader refuses a repeated name, limits names that are numbers, and defines `__proto__` safely.
@@ -159,6 +163,26 @@ export class JsonCursor {
     }
     this.at = at + 1;
     return hasEscape ? parseString(bytes.toString('utf8', start - 1, at + 1)) : bytes.toString('utf8', start, at);
+  }
+
+  /** PERF: a recent name needs no new string, and V8 has already interned it as a property key. */
+  #name(): string {
+    if (this.peek() !== QUOTE) throw GIVE_UP;
+    const { bytes } = this;
+    const start = this.at + 1;
+    let end = start;
+    while (end < bytes.length && bytes[end] !== QUOTE) end += 1;
+    const slot = (31 * (end - start) + 7 * bytes[start]! + bytes[end - 1]!) & 0xff;
+    const recent = recentNames[slot]!;
+    let same = 0;
+    while (same < recent.length && recent.charCodeAt(same) === bytes[start + same]) same += 1;
+    if (same === recent.length && start + same === end && end < bytes.length) {
+      this.at = end + 1;
+      return recent;
+    }
+    const name = this.string();
+    if (RECENT_NAME.test(name)) recentNames[slot] = name;
+    return name;
   }
 
   #skip(depth: number): void {

@@ -26,6 +26,14 @@ const HEX_DIGITS = Int8Array.from({ length: 256 }, (_, code) => {
   return Number.isNaN(digit) ? -1 : digit;
 });
 
+/** By character: its value as a digit of base64, or −1. */
+const BASE64_DIGITS = Int8Array.from({ length: 128 }, (_, code) =>
+  'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/'.indexOf(String.fromCharCode(code)),
+);
+
+/** Longer base64 is cheaper to decode natively. Most keys and header values are shorter. */
+const SHORT_BASE64_LENGTH_MAX = 96;
+
 const LETTER_U = 0x75;
 /** As in `\u00e9`. */
 const UNICODE_ESCAPE_BYTES = 6;
@@ -77,8 +85,22 @@ export class JsonStrings {
   /** Decodes what `base64Text` has just returned. */
   decode(base64: string): Span {
     const start = this.#used;
-    if (decodeBase64(base64, this.#allocate) === undefined) throw GIVE_UP;
+    if (base64.length <= SHORT_BASE64_LENGTH_MAX) this.#decodeShort(base64);
+    else if (decodeBase64(base64, this.#allocate) === undefined) throw GIVE_UP;
     return new Span(this.#view, start, this.#used - start, false);
+  }
+
+  #decodeShort(base64: string): void {
+    if (base64.length % 4 !== 0) throw GIVE_UP;
+    const padding = base64.endsWith('==') ? 2 : Number(base64.endsWith('='));
+    let bits = 0;
+    for (let at = 0; at < base64.length - padding; at += 1) {
+      const digit = BASE64_DIGITS[base64.charCodeAt(at)] ?? -1;
+      if (digit < 0) throw GIVE_UP;
+      bits = (bits << 6) | digit;
+      // The second, third and fourth digit of a group each complete a byte, and leave 4, 2 and 0 bits over.
+      if (at % 4 !== 0) this.#view.setUint8(this.#used++, bits >> (6 - 2 * (at % 4)));
+    }
   }
 
   readonly #allocate = (length: number): Buffer => this.#scratch.subarray(this.#used, (this.#used += length));
