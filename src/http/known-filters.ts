@@ -66,11 +66,11 @@ export class KnownFilters {
   find(body: Buffer, sender: Sender): FoundList | undefined {
     const lists = this.#listsOf(sender).filter(({ bytes }) => bytes.length < body.length);
     if (lists.length === 0) return undefined;
-    const starts = lists.map(({ bytes }) => body.length - bytes.length);
-    const lateFrom = Math.max(MARGIN_BYTES - NAME.length, Math.min(...starts) - MARGIN_BYTES);
+    const lengths = lists.map(({ bytes }) => bytes.length).toSorted((one, other) => one - other);
+    const lateFrom = Math.max(MARGIN_BYTES - NAME.length, body.length - lengths.at(-1)! - MARGIN_BYTES);
     return (
       findBetween(body, 0, MARGIN_BYTES, lists, sender) ??
-      findBetween(body, lateFrom, Math.max(...starts), lists, sender)
+      findBetween(body, lateFrom, body.length - lengths[0]!, lists, sender)
     );
   }
 
@@ -127,7 +127,7 @@ export class KnownFilters {
       const share = 1 / KNOWN_LISTS_MAX + memoryBytes / KNOWN_LISTS_MEMORY_BYTES_MAX;
       shares.set(identity, (shares.get(identity) ?? 0) + share);
     }
-    const largest = Math.max(...shares.values());
+    const largest = [...shares.values()].reduce((most, share) => Math.max(most, share));
     const lists = [...this.#lists].filter(({ identity }) => shares.get(identity) === largest);
     const evicted = lists.find(({ stableUntil }) => stableUntil <= this.#newLists) ?? lists[0]!;
     this.#lists.delete(evicted);

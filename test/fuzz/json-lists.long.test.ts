@@ -17,9 +17,10 @@ const CHARACTERS = [...'abc !#[]"\\/\n\t\b\0\x1f\x7f<>&+=é\u07ff\u0800€\u2028
 const BASE64 = ['', '70410003', 'QUJD', 'QQ==', 'QUI=', '////', 'a+/b', 'deadbeef', '0400', btoa('?>'.repeat(41))];
 const DAMAGE = [
   ...'-_= \n\0"\\,:{}[]Aé019.eE+',
-  ...['', 'null', 'true', '-0', '1e999', '9007199254740992', '\\"', '\\u00', '\\ud800', '\\udc00', '\\u0041', '\\x'],
-  ...['"offset":1,', '"key":null,', '"key_text":"a",', '"payload":"",', '"headers":[],', '"kind":"int",', '"value":1,'],
-  ...['"key_kind":1,', '"__proto__":1,', '"7":1,', '"filter":1,', '"records":[],', '"bytes":"QUJD",'],
+  '',
+  ...String.raw`null true -0 1e999 9007199254740992 \" \u00 \ud800 \udc00 \u0041 \x`.split(' '),
+  ...'"offset":1, "key":null, "key_text":"a", "payload":"", "headers":[], "kind":"int", "value":1,'.split(' '),
+  ...'"key_kind":1, "__proto__":1, "7":1, "filter":1, "records":[], "bytes":"QUJD",'.split(' '),
 ];
 
 const text = (): string => several(12, () => random.pick(CHARACTERS)).join('');
@@ -156,7 +157,10 @@ it.each([
 
 it('both readers have the same limit on values', FUZZ_SUITE, () => {
   const countValues = (value: unknown): number =>
-    Object.values(typeof value === 'object' ? (value ?? {}) : {}).reduce<number>((sum, one) => sum + countValues(one), 1);
+    Object.values(typeof value === 'object' ? (value ?? {}) : {}).reduce<number>(
+      (sum, one) => sum + countValues(one),
+      1,
+    );
   const records = Array.from({ length: 200 }, (_, offset) => randomRecord(offset));
   const start = JSON.stringify({ segments: [{ records }, { bytes: 'QUJD' }], filter: [0] }).slice(0, -2);
   const zeros = JSON_VALUES_MAX - countValues(JSON.parse(`${start}]}`));

@@ -19,7 +19,7 @@ const segmentsOf = (count: number) => [
 describe.each([
   ['JSON', false],
   ['MessagePack', true],
-])('in %s,', (_, isMsgpack) => {
+])('in %s,', (_encoding, isMsgpack) => {
   const encode = (value: unknown): Buffer =>
     isMsgpack ? Buffer.from(encodeMsgpack(value)) : Buffer.from(JSON.stringify(value));
 
@@ -111,12 +111,19 @@ describe.each([
     const { send, filtersOf } = newService();
     const filters = listOf(20);
     await filtersOf(filters);
-    const twice = Buffer.from(encode({ filters, filterz: filters }).toString('latin1').replace('filterz', 'filters'), 'latin1');
+    const twice = Buffer.from(
+      encode({ filters, filterz: filters }).toString('latin1').replace('filterz', 'filters'),
+      'latin1',
+    );
     const tooMany = encode({ filters, filter: Array(JSON_VALUES_MAX - 30).fill(0) });
     for (const body of [twice, encode({ filters, v: 'abc' }).subarray(0, -2), tooMany]) {
       const refusal = await send(body).catch(({ problem }) => problem);
       expect(refusal).toHaveProperty('code');
-      expect(await newService().send(body).catch(({ problem }) => problem)).toEqual(refusal);
+      expect(
+        await newService()
+          .send(body)
+          .catch(({ problem }) => problem),
+      ).toEqual(refusal);
     }
   });
 
@@ -142,10 +149,11 @@ describe.each([
     expect((await filtersOf(large(0))) === oldest).toBe(false);
   });
 
-  if (isMsgpack) it('a list with a bin value, which may be a view of the body, is not remembered', async () => {
-    const filters = await newService().filtersOf([...listOf(20), { id: Buffer.from('a') }]);
-    expect(Object.isFrozen(filters)).toBe(false);
-  });
+  if (isMsgpack)
+    it('a list with a bin value, which may be a view of the body, is not remembered', async () => {
+      const filters = await newService().filtersOf([...listOf(20), { id: Buffer.from('a') }]);
+      expect(Object.isFrozen(filters)).toBe(false);
+    });
 });
 
 it('the entries of a frozen list are checked against their schema only once', () => {
