@@ -30,6 +30,7 @@ from ._scan_page import FilterEnd, ScanFault, ScanPage, ScanPosition
 from ._scan_request import ScanFilter
 from ._search import Search, SearchSummary, TopicSummary
 from ._segment import Segment, SegmentRecord
+from ._sparse_scan import FilterMatches, LeftOutRecord, SparseScanResult
 from ._topic import Topic
 from ._topic_set import TopicSet
 from ._view import View
@@ -40,8 +41,10 @@ __all__ = [
     "Counts",
     "Filter",
     "FilterEnd",
+    "FilterMatches",
     "Finding",
     "Group",
+    "LeftOutRecord",
     "LeftOutRecords",
     "NotJsonError",
     "PartitionLostError",
@@ -64,6 +67,7 @@ __all__ = [
     "SegmentRecord",
     "ServiceError",
     "SkippedOffsets",
+    "SparseScanResult",
     "StaleRecordError",
     "Topic",
     "TopicSet",

@@ -10,8 +10,9 @@ from ._connection import Connection
 from ._errors import WinnowError
 from ._notices import LeftOutRecords, Notices, SkippedOffsets
 from ._scan import Scan
-from ._scan_request import ScanFilters, ScanOptions, scan_request
+from ._scan_request import ScanFilters, ScanOptions, SparseScanOptions, scan_request
 from ._segment import Segment, wire_segments
+from ._sparse_scan import SparseScanResult, scan_sparse
 from ._topic import Topic
 from ._topic_set import TopicSet
 from ._view import View
@@ -116,6 +117,28 @@ class Winnow:
         return Scan(
             self._connection, scan_request(address, partition, wire_segments(segments), filters, options, bound_at)
         )
+
+    def scan_sparse(
+        self,
+        stream: str,
+        topic: str,
+        partition: int,
+        segments: Segment | Iterable[Segment],
+        filters: ScanFilters,
+        *,
+        generation: str = "",
+        isolation: Isolation | None = None,
+        **options: Unpack[SparseScanOptions],
+    ) -> SparseScanResult:
+        """Run many filters over the segments, such as those of all subscribers. The arguments are those of `scan`.
+
+        The reply grows with the matches and not with the filters. A filter that is refused or stops early raises no
+        error, so that the other filters still deliver. Read the result's `refused`, `stopped` and `left_out`.
+        """
+        address = TopicAddress(stream, topic, isolation=isolation, generation=generation)
+        options.setdefault("reply", "offsets")
+        request = scan_request(address, partition, wire_segments(segments), filters, options, self._connection.bound_at)
+        return scan_sparse(self._connection, request)
 
     def view(self, name: str) -> View:
         return View(self._connection, name)

@@ -102,9 +102,16 @@ class Connection:
 
     def frames(self, path: str, body: Json, shard: str | None = None) -> Generator[Json, None, None]:
         """Yield the complete lines of a streamed reply. The request is repeated only before the reply begins."""
-        response = self._retried(
-            lambda: self._open("POST", path, body, "application/x-ndjson", _SILENCE_SECONDS_MAX, shard)
-        )
+        yield from self._frames_of(self._retried(lambda: self._open_stream(path, body, shard)), path)
+
+    def read_frames(self, path: str, body: Json, shard: str | None, read: Callable[[list[Json]], _T]) -> _T:
+        """Return what `read` makes of a whole streamed reply. A retryable error of `read` repeats the request too."""
+        return self._retried(lambda: read(list(self._frames_of(self._open_stream(path, body, shard), path))))
+
+    def _open_stream(self, path: str, body: Json, shard: str | None) -> urllib3.BaseHTTPResponse:
+        return self._open("POST", path, body, "application/x-ndjson", _SILENCE_SECONDS_MAX, shard)
+
+    def _frames_of(self, response: urllib3.BaseHTTPResponse, path: str) -> Generator[Json, None, None]:
         try:
             with self._transport_errors(path):
                 for line in response:

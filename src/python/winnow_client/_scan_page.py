@@ -5,7 +5,7 @@ A page that contradicts itself or its request is discarded whole.
 
 from collections.abc import Iterator
 from contextlib import contextmanager
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from itertools import pairwise
 from typing import Literal, NotRequired, TypeAlias, TypedDict
 
@@ -87,6 +87,8 @@ class ScanPage(_Stretch):
     policy: Json
     #: An acknowledgment repeats it, so that the service notices a log that was cut or replaced.
     log_identity: str | None
+    #: The records that were dropped as `too_large`. They may match.
+    too_large_offsets: list[int] = field(default_factory=list)
 
 
 @dataclass(frozen=True)
@@ -129,6 +131,7 @@ def scan_page_of(wire: Json, partition: int, generation: str, lowest_offset: int
         torn_bytes=wire.get("torn_bytes", 0),
         policy=wire["policy"],
         log_identity=wire.get("log_mark", wire.get("log_identity")),
+        too_large_offsets=wire.get("too_large_offsets", []),
     )
     _check_counts(page, has_offsets=reply != "count")
     _check_offsets(page, lowest_offset)

@@ -31,7 +31,7 @@ class ScanFilter:
 ScanFilters: TypeAlias = Filter | ScanFilter | Mapping[str, Filter | ScanFilter]
 
 
-class ScanOptions(TypedDict, total=False):
+class SparseScanOptions(TypedDict, total=False):
     """The budgets count for each filter. docs/reference/http.md has their defaults."""
 
     #: By default `first`.
@@ -40,10 +40,8 @@ class ScanOptions(TypedDict, total=False):
     continuation: str | None
     #: Stop before the first record of this time or later.
     until: datetime | None
-    #: What a page has of each match. By default `records`.
+    #: What a page has of each match. By default `records`, and in a sparse scan `offsets`.
     reply: ReplyForm
-    #: Raise no error if a budget or a shutdown stops a filter. Read the scan's `is_complete` or `ends` then.
-    partial: bool
     #: In place of the client's.
     shard: str | None
     #: The most matches of a page.
@@ -55,14 +53,21 @@ class ScanOptions(TypedDict, total=False):
     max_examined: int | None
     max_examined_bytes: int | None
     deadline_ms: int | None
-    #: How long to wait at the end of a store's or a broker's partition.
-    wait_ms: int | None
     #: Give pages that can't be acknowledged, as a replica that may lag should.
     diagnostic: bool
     #: Writer schemas, each with its `id` and `source`.
     schemas: Sequence[Json] | None
     #: The broker or store whose schema registry to use.
     registry: str | None
+
+
+class ScanOptions(SparseScanOptions, total=False):
+    """A scan that yields its pages has two more options."""
+
+    #: Raise no error if a budget or a shutdown stops a filter. Read the scan's `is_complete` or `ends` then.
+    partial: bool
+    #: How long to wait at the end of a store's or a broker's partition.
+    wait_ms: int | None
 
 
 @dataclass(frozen=True)
@@ -91,7 +96,7 @@ def scan_request(
     partition: int,
     segments: list[Json] | None,
     filters: ScanFilters,
-    options: ScanOptions,
+    options: SparseScanOptions,
     bound_at: Mapping[str, int],
 ) -> ScanRequest:
     """`bound_at` is the connection's. The service refuses an option that it doesn't know."""
