@@ -159,6 +159,26 @@ impl Connection {
         Box::pin(frames.try_flatten_stream())
     }
 
+    /// Returns what `read` makes of a whole streamed reply. A retryable error of `read` repeats the request too.
+    pub(crate) async fn read_frames<T>(
+        &self,
+        path: &str,
+        body: &Body,
+        shard: Option<&str>,
+        read: impl Fn(&[Vec<u8>]) -> Result<T>,
+    ) -> Result<T> {
+        let attempt = || async {
+            let reply = self.open(Method::POST, path, Some(body), "application/x-ndjson", self.silence, shard).await?;
+            let mut lines = Lines { reply, chunk: Vec::new(), position: 0, line: Vec::new() };
+            let mut frames = Vec::new();
+            while let Some(frame) = lines.next().await? {
+                frames.push(frame);
+            }
+            read(&frames)
+        };
+        self.retried(attempt).await
+    }
+
     async fn retried<T, F: Future<Output = Result<T>>>(&self, mut attempt: impl FnMut() -> F) -> Result<T> {
         for failures in 1..ATTEMPTS_MAX {
             let error = match attempt().await {

@@ -22,6 +22,7 @@
 //! | Search or count | [`Topic::search`], [`Winnow::search_topics`] |
 //! | Consume as a group | [`Group::create`], [`Group::consumer`], [`Group::reader`] |
 //! | Filter a broker's own records | [`Winnow::scan`], [`Segment`] |
+//! | Run the filters of many subscribers | [`Scan::sparse`] |
 //! | Try a filter | [`Topic::test`], [`Topic::preview`] |
 //! | Give Kafka's clients a filtered topic | [`Winnow::view`] |
 //!
@@ -67,7 +68,8 @@ pub use reading::*;
 pub use record::{Header, HeaderValue, Record};
 pub use sample::Sampling;
 pub use scan::{
-    Pages, ReplyForm, Scan, ScanFilter, ScanIncomplete, ScanPage, Segment, SegmentFormat, SegmentRecord, Stop,
+    Pages, ReplyForm, Scan, ScanFilter, ScanIncomplete, ScanPage, Segment, SegmentFormat, SegmentRecord,
+    SparseScanResult, Stop,
 };
 pub use search::{Content, Counting, Incomplete, Match, Matches, Search, SearchProblem};
 pub use topic::Topic;
@@ -80,7 +82,7 @@ pub mod reply {
     pub use crate::error::Trouble;
     pub use crate::revision::Revision;
     pub use crate::sample::{Field, Fields, Funnel, Preview, PreviewRecord, Sample, TopValue, Undecoded};
-    pub use crate::scan::{FilterEnd, ScanCounts, ScanFault, ScanPolicy, ScanPosition};
+    pub use crate::scan::{FilterEnd, FilterMatches, LeftOutRecord, ScanCounts, ScanFault, ScanPolicy, ScanPosition};
     pub use crate::search::{Count, Counts, FieldCounts, Summary, Totals, ValueCount};
     pub use crate::status::{
         Binding, Changed, Fault, GroupStatus, Member, PartitionStatus, ViewGroup, ViewState, ViewStatus,

@@ -4,6 +4,7 @@ mod outcome;
 pub(crate) mod page;
 mod pages;
 mod segment;
+mod sparse;
 
 use std::fmt;
 use std::sync::Arc;
@@ -15,8 +16,10 @@ pub use self::outcome::{FilterEnd, ScanCounts, ScanFault, ScanIncomplete, ScanPo
 pub use self::page::{ScanPage, ScanPolicy};
 pub use self::pages::Pages;
 pub use self::segment::{Segment, SegmentFormat, SegmentRecord};
+pub use self::sparse::{FilterMatches, LeftOutRecord, SparseScanResult};
 use crate::address::Isolation;
 use crate::connection::Connection;
+use crate::error::Result;
 use crate::filter::Filter;
 use crate::reading::Start;
 use crate::wire::{Body, instant_of, path_of};
@@ -85,7 +88,8 @@ impl From<&Filter> for ScanFilter {
     }
 }
 
-/// The options of a scan. Give it a [`filter`](Self::filter), and run it with [`pages`](Self::pages).
+/// The options of a scan. Give it a [`filter`](Self::filter), and run it with [`pages`](Self::pages) or
+/// [`sparse`](Self::sparse).
 ///
 /// The budgets count for each filter, and the service lowers them to its caps.
 #[derive(Clone)]
@@ -98,7 +102,8 @@ pub struct Scan {
     generation: String,
     body: Body,
     filters: Vec<(String, ScanFilter)>,
-    reply: ReplyForm,
+    /// The default depends on how the scan is run.
+    reply: Option<ReplyForm>,
     shard: Option<String>,
     is_partial: bool,
 }
@@ -134,7 +139,7 @@ impl Scan {
 
     /// Chooses what a page has of each match.
     pub fn reply(mut self, reply: ReplyForm) -> Self {
-        self.reply = reply;
+        self.reply = Some(reply);
         self
     }
 
@@ -214,13 +219,28 @@ impl Scan {
         Pages::new(self)
     }
 
+    /// Runs many filters over the caller's segments, such as those of all subscribers, and returns one result.
+    ///
+    /// The reply grows with the matches and not with the filters. It has only [offsets](ReplyForm::Offsets), unless
+    /// [`reply`](Self::reply) asks for another form. A filter that is refused or stops early is no error, so that the
+    /// other filters still deliver. Temporary failures are retried.
+    pub async fn sparse(mut self) -> Result<SparseScanResult> {
+        self.reply.get_or_insert(ReplyForm::Offsets);
+        sparse::run(&self).await
+    }
+
+    /// Logs a fact about a filter, at most once a minute for each reason and topic.
+    fn tell(&self, id: &str, reason: &str, text: &str) {
+        self.connection.notices.scan(&format!("{}/{}", self.stream, self.topic), self.partition, id, reason, text);
+    }
+
     fn request(&self) -> Body {
         let entries = self.filters.iter().map(|(id, filter)| Value::from(filter.0.clone().with("id", id.as_str())));
         (Body::new().with("min_catalog_position", self.bound_at()).and(self.body.clone()))
             .with("source", json!({ "stream": self.stream, "topic": self.topic, "generation": self.generation }))
             .with("partition_id", self.partition)
             .with("filters", Vec::from_iter(entries))
-            .with("reply", self.reply.as_str())
+            .with("reply", self.reply.unwrap_or_default().as_str())
     }
 
     /// Returns the catalog position at which this client last gave one of the scan's groups a filter.

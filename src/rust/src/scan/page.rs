@@ -23,6 +23,8 @@ pub struct ScanPage {
     pub offsets: Vec<u64>,
     /// By offset, why the filter couldn't evaluate a record that a `pass` policy delivered anyway.
     pub unevaluated: BTreeMap<u64, String>,
+    /// The records that were dropped as `too_large`. They may match.
+    pub too_large_offsets: Vec<u64>,
     /// What the filter did with the records of this page.
     pub counts: ScanCounts,
     /// Where the filter goes on.
@@ -85,6 +87,8 @@ pub(crate) struct WirePage {
     #[serde(default)]
     offsets: Vec<u64>,
     unevaluated: Vec<Unevaluated>,
+    #[serde(default)]
+    too_large_offsets: Vec<u64>,
     examined: u64,
     matched: u64,
     unevaluated_count: u64,
@@ -144,6 +148,7 @@ impl WirePage {
             records: records.collect::<Option<_>>()?,
             offsets,
             unevaluated: reasons,
+            too_large_offsets: self.too_large_offsets,
             counts: ScanCounts {
                 examined: self.examined,
                 matched: self.matched,

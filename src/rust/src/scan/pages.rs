@@ -53,34 +53,34 @@ struct Seen {
 }
 
 #[derive(Deserialize)]
-struct Head {
-    frame: String,
-    problem: Option<Problem>,
+pub(super) struct Head {
+    pub frame: String,
+    pub problem: Option<Problem>,
     /// A page has these two.
     #[serde(default)]
-    id: String,
+    pub id: String,
     #[serde(default)]
-    warnings: Vec<Warning>,
+    pub warnings: Vec<Warning>,
 }
 
 /// A `begin`, `end` or `error` frame.
 #[derive(Deserialize)]
-struct Filters<T> {
-    filters: Vec<T>,
+pub(super) struct Filters<T> {
+    pub filters: Vec<T>,
 }
 
 #[derive(Deserialize)]
-struct Begun {
-    id: String,
+pub(super) struct Begun {
+    pub id: String,
     #[serde(default)]
-    warnings: Vec<Warning>,
+    pub warnings: Vec<Warning>,
 }
 
 #[derive(Deserialize)]
-struct Reached {
-    id: String,
+pub(super) struct Reached {
+    pub id: String,
     continuation: String,
-    next_scan_offset: Option<u64>,
+    pub next_scan_offset: Option<u64>,
     safe_ack_offset: Option<u64>,
 }
 
@@ -191,7 +191,7 @@ impl Pages {
     fn warn(&mut self, id: &str, warnings: Vec<Warning>) {
         for warning in warnings {
             if self.warnings.get(id).is_none_or(|known| !known.contains(&warning)) {
-                self.tell(id, &warning.reason, &warning.hint);
+                self.scan.tell(id, &warning.reason, &warning.hint);
                 self.warnings.entry(id.to_owned()).or_default().push(warning);
             }
         }
@@ -201,7 +201,8 @@ impl Pages {
         let Scan { partition, ref generation, reply, .. } = self.scan;
         let invalid = |why| invalid_page(partition, why);
         let seen = self.seen.get_mut(&wire.id).ok_or_else(|| invalid("it belongs to no filter of the scan"))?;
-        let expected = Expected { partition, generation, lowest_offset: seen.lowest_offset, reply };
+        let expected =
+            Expected { partition, generation, lowest_offset: seen.lowest_offset, reply: reply.unwrap_or_default() };
         let page = wire.checked(&expected).map_err(invalid)?;
         seen.delivered += page.counts.delivered();
         seen.lowest_offset = page.offsets.last().map_or(seen.lowest_offset, |last| last + 1);
@@ -250,23 +251,22 @@ impl Pages {
     fn tell_gaps(&self, page: &ScanPage) {
         let ScanPage { filter_id: id, counts, skipped_offsets, held_back, .. } = page;
         if !counts.left_out.is_empty() {
-            self.tell(
+            self.scan.tell(
                 id,
                 "left_out",
                 &format!("It couldn't evaluate some records: {}.", counts_text(&counts.left_out)),
             );
         }
         if *skipped_offsets > 0 {
-            self.tell(id, "skipped_offsets", &format!("{skipped_offsets} offsets were deleted before it read them."));
+            self.scan.tell(
+                id,
+                "skipped_offsets",
+                &format!("{skipped_offsets} offsets were deleted before it read them."),
+            );
         }
         if *held_back > 0 {
-            self.tell(id, "held_back", "An open transaction hides the newest records.");
+            self.scan.tell(id, "held_back", "An open transaction hides the newest records.");
         }
-    }
-
-    fn tell(&self, id: &str, reason: &str, text: &str) {
-        let Scan { connection, stream, topic, partition, .. } = &self.scan;
-        connection.notices.scan(&format!("{stream}/{topic}"), *partition, id, reason, text);
     }
 }
 
@@ -290,6 +290,6 @@ impl fmt::Debug for Pages {
     }
 }
 
-fn invalid_end(what: &str) -> Error {
+pub(super) fn invalid_end(what: &str) -> Error {
     Error::Reply(format!("The scan's last frame doesn't {what}. Check any proxy in between."))
 }

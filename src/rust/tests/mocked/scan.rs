@@ -4,7 +4,7 @@ use std::time::Duration;
 use futures_util::{FutureExt, TryStreamExt};
 use serde_json::{Value, json};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use winnow_client::{Error, Filter, Scan, ScanFilter, Segment, SegmentRecord, Start, Winnow};
+use winnow_client::{Error, Filter, ReplyForm, Scan, ScanFilter, Segment, SegmentRecord, Start, Winnow};
 
 use crate::mock::{Mock, accept, listen, ok, problem, reply};
 
@@ -172,4 +172,52 @@ async fn scans_share_a_connection_until_one_is_dropped_before_its_end() {
     assert!(offsets(scan(&winnow)).await.unwrap().is_empty());
     assert_eq!(scan(&winnow).pages().next().await.unwrap().unwrap().offsets, [1]);
     server.await.unwrap();
+}
+
+/// The end of a sparse scan in which `a` has had one match in a page, and `b` has this entry in `others`.
+fn sparse_end(matches: Value) -> Value {
+    let others = json!({ "count": 1, "next_scan_offset": 9, "matches": [matches] });
+    with(end("end_of_visible", 1), json!({ "others": others, "refused": [] }))
+}
+
+fn sparse_scan(mock: &Mock) -> Scan {
+    scan(&mock.client()).filter("b", &Filter::cel("true")).reply(ReplyForm::Records)
+}
+
+#[tokio::test]
+async fn a_sparse_scan_that_is_cut_off_or_breaks_is_repeated_from_its_start() {
+    let broken = json!({ "frame": "error", "problem": problem("unavailable", true), "filters": [] });
+    let end = sparse_end(json!({ "id": "b", "matched": 2, "offsets": [4, 8] }));
+    let replies = [lines(&[page(1)]), lines(&[page(1), broken]), lines(&[page(1), end])];
+    let mock = Mock::replying(replies.map(ok)).await;
+    // A spawned future must be `Send`.
+    let result = tokio::spawn(sparse_scan(&mock).sparse()).await.unwrap().unwrap();
+    assert_eq!(["a", "b"].map(|id| result.matches[id].offsets.clone()), [vec![1], vec![4, 8]]);
+    assert_eq!((result.matches["a"].records.len(), mock.requests().len()), (1, 3));
+}
+
+#[tokio::test]
+async fn a_sparse_reply_must_account_for_every_filter_and_page() {
+    let good = sparse_end(json!({ "id": "b", "matched": 1, "offsets": [4] }));
+    for frames in [
+        vec![page(1), end("end_of_visible", 1)],
+        vec![good.clone()],
+        vec![page(1), page(1), good.clone()],
+        vec![page(1), with(page(1), json!({ "id": "b" })), good.clone()],
+        vec![page(1), with(good, json!({ "others": { "count": 0, "matches": [] } }))],
+        vec![page(1), sparse_end(json!({ "id": "a", "matched": 1, "offsets": [4] }))],
+        vec![page(1), sparse_end(json!({ "id": "other", "matched": 1, "offsets": [4] }))],
+        vec![page(1), sparse_end(json!({ "id": "b", "matched": 2, "offsets": [4] }))],
+        vec![page(1), sparse_end(json!({ "id": "b", "matched": 1, "offsets": [9] }))],
+    ] {
+        let outcome = sparse_scan(&Mock::replying([ok(lines(&frames))]).await).sparse().await;
+        assert!(matches!(outcome, Err(Error::Reply(_))), "{frames:?}: {outcome:?}");
+    }
+}
+
+#[tokio::test]
+async fn a_sparse_scan_says_that_an_older_service_needs_an_upgrade() {
+    let refusal = with(problem("invalid_request", false), json!({ "field": "/sparse" }));
+    let error = sparse_scan(&Mock::replying([reply(400, "", refusal)]).await).sparse().await.unwrap_err();
+    assert!(error.to_string().contains("Upgrade the service"), "{error}");
 }

@@ -203,3 +203,37 @@ async fn an_error_frame_says_where_each_filter_can_go_on() {
     assert_eq!(Vec::from_iter(damaged.positions().values().map(|at| at.next_scan_offset)), [Some(3), Some(3)]);
     assert!(all(scan_all(torn.sealed(false))).await.last().unwrap().torn_bytes > 0);
 }
+
+#[tokio::test]
+async fn a_sparse_scan_tells_what_became_of_every_filter_and_record() {
+    let dropping = |text: &str| Filter::cel(text).option("fault_policy", "drop");
+    let payloads = [r#"{"n":0}"#, r#"{"n":1}"#, r#"{"n":"#, r#"{"n":3}"#, r#"{"n":4}"#];
+    let segment = Segment::records((0..).zip(payloads).map(|(offset, payload)| SegmentRecord::new(offset, payload)));
+    let result = (scan([segment]).count(2))
+        .filter("one", &dropping("n == 3"))
+        .filter("none", &dropping("n == 9"))
+        .filter("paged", &dropping("n >= 0"))
+        .filter("stops", &Filter::cel("n == 1"))
+        .filter("bad", &Filter::cel("n =="));
+    let result = result.sparse().await.unwrap();
+
+    let matches = Vec::from_iter(result.matches.iter().map(|(id, found)| (id.as_str(), found.offsets.clone())));
+    assert_eq!(matches, [("one", vec![3]), ("paged", vec![0, 1, 3, 4]), ("stops", vec![1])]);
+    let next_offsets = ["one", "none", "paged", "stops", "bad"].map(|id| result.next_scan_offsets.get(id).copied());
+    assert_eq!(next_offsets, [Some(5), Some(5), Some(5), Some(2), None]);
+    assert_eq!((result.stopped.len(), &result.stopped["stops"].stop), (1, &Stop::Fault));
+    assert_eq!((result.refused.len(), &result.refused["bad"].code), (1, &ErrorCode::InvalidRequest));
+    let left_out =
+        Vec::from_iter(result.left_out.iter().map(|one| (one.offset, one.reason.as_str(), one.filter_count)));
+    assert_eq!(left_out, [(2, "malformed", 3)]);
+}
+
+#[tokio::test]
+async fn a_record_that_is_dropped_for_its_size_is_named() {
+    let large = format!(r#"{{"n":1,"text":"{}"}}"#, "x".repeat(1 << 20));
+    let filter = Filter::cel("n == 1").option("fault_policy", "drop");
+    let scan = scan([Segment::records([SegmentRecord::new(7, large)])]).filter("f", &filter);
+    assert_eq!(Vec::from_iter(all(scan.clone()).await.into_iter().flat_map(|page| page.too_large_offsets)), [7]);
+    let left_out = scan.sparse().await.unwrap().left_out;
+    assert_eq!(Vec::from_iter(left_out.iter().map(|one| (one.offset, one.reason.as_str()))), [(7, "too_large")]);
+}
