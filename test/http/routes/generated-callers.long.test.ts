@@ -109,7 +109,7 @@ describe('the document', () => {
       expect(pathsWhere((part) => part !== root && part.properties !== undefined, root)).toEqual([]);
     }
     const frames = Object.entries(ScanFrame.discriminator.mapping);
-    expect(frames.map(([name]) => name)).toEqual(['begin', 'page', 'progress', 'end', 'error']);
+    expect(frames.map(([name]) => name)).toEqual(['begin', 'page', 'progress', 'end', 'error', 'left_out']);
     for (const [name, $ref] of frames) expect(resolved({ $ref }).properties.frame.enum).toEqual([name]);
   });
 
@@ -157,7 +157,7 @@ describe('a client that accepts all types of an operation', () => {
     });
   });
 
-  it.each([{ pages: 0 }, { pages: 2 }, { filters: [FILTER, { ...FILTER, id: 'g' }] }])(
+  it.each([{ pages: 0 }, { pages: 2 }, { sparse: true }, { filters: [FILTER, { ...FILTER, id: 'g' }] }])(
     'is sent to the other operation, and gets no frame for a page: %j',
     async (more) => {
       expect(JSON.parse((await post('/v1/scan', more)).text)).toMatchObject({
@@ -223,6 +223,10 @@ describe.each(['json', 'msgpack'])('members that were never set, in %s,', (encod
       { segments: [{ bytes: null }] },
     ])
       expect(await scan(more), JSON.stringify(more)).toMatchObject({ status: 400 });
+  });
+
+  it('give an ordinary page if `sparse` is false or null', async () => {
+    for (const sparse of [false, null]) expect(await scan({ sparse })).toMatchObject({ offsets: [0, 2] });
   });
 
   it('leave an empty segment and an empty log their meaning', async () => {

@@ -70,6 +70,21 @@ describe.each([...JAVA_LIBRARIES, 'go'])('the client for %s', { timeout: CALL_MS
     ]);
   });
 
+  it('reads what became of each filter and record in a sparse scan', async () => {
+    expect((await call(client, 'sparse')).toSorted()).toEqual([
+      'end stops fault 4294967298',
+      'left_out 4294967298 too_large 2 a,none',
+      'match a 4294967297',
+      'match stops 4294967297',
+      'others 2 4294967299',
+      'refused bad invalid_request',
+    ]);
+  });
+
+  it('reads the offset of a record that was dropped for its size', async () => {
+    expect(await call(client, 'too-large')).toEqual(['too_large [4294967298]']);
+  });
+
   it('gets an error, and no empty page, if it asks for one page of a scan that needs a stream', async () => {
     expect(await call(client, 'stream-as-page')).toEqual(['failed', 'failed']);
   });

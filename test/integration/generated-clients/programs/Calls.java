@@ -32,6 +32,8 @@ public final class Calls {
       case "list" -> list();
       case "bytes" -> bytes();
       case "stream" -> stream();
+      case "sparse" -> sparse();
+      case "too-large" -> say("too_large", scans.scan(request(withLargeRecord()).addFiltersItem(dropping("a", "kind == 'a'")), null, null).getTooLargeOffsets());
       case "stream-as-page" -> streamAsPage();
       case "tombstone" -> show(scans.scan(request(new Segment().store("data").path("tombstone.log")).addFiltersItem(cel("a", "true")), null, null));
       case "refusal" -> refusal();
@@ -71,6 +73,22 @@ public final class Calls {
       if (frame instanceof BeginFrame begin) say("begin", begin.getFilters().size());
       if (frame instanceof PageFrame page) page.getRecords().forEach(one -> say("match", page.getId(), one.getOffset()));
       if (frame instanceof EndFrame end) end.getFilters().forEach(one -> say("end", one.getId(), one.getStop(), one.getNextScanOffset()));
+    }
+  }
+
+  private static void sparse() throws Exception {
+    List<FilterEntry> filters = List.of(dropping("a", "kind == 'a'"), dropping("none", "kind == 'c'"), cel("stops", "kind == 'a'"), cel("bad", "kind =="));
+    ScanRequest request = request(withLargeRecord()).filters(filters).sparse(true).reply(ScanRequest.ReplyEnum.OFFSETS);
+    for (String line : linesOf(scans.streamScan(request, null, null))) {
+      Object frame = Library.read(line, ScanFrame.class).getActualInstance();
+      if (frame instanceof LeftOutFrame leftOut) leftOut.getRecords().forEach(one -> say("left_out", one.getOffset(), one.getReason(), one.getFilterCount(), String.join(",", one.getIds())));
+      if (frame instanceof PageFrame page) page.getOffsets().forEach(offset -> say("match", page.getId(), offset));
+      if (frame instanceof EndFrame end) {
+        end.getOthers().getMatches().forEach(one -> one.getOffsets().forEach(offset -> say("match", one.getId(), offset)));
+        end.getFilters().forEach(one -> say("end", one.getId(), one.getStop(), one.getNextScanOffset()));
+        end.getRefused().forEach(one -> say("refused", one.getId(), one.getProblem().getCode()));
+        say("others", end.getOthers().getCount(), end.getOthers().getNextScanOffset());
+      }
     }
   }
 
@@ -121,6 +139,15 @@ public final class Calls {
 
   private static Segment lines() {
     return new Segment().bytes("{\"kind\":\"a\"}\n{\"kind\":\"b\"}\n{\"kind\":\"a\"}\n".getBytes(UTF_8)).baseOffset(PAST_32);
+  }
+
+  private static Segment withLargeRecord() {
+    String large = "{\"kind\":\"a\",\"text\":\"" + "x".repeat(1 << 20) + "\"}";
+    return new Segment().addRecordsItem(record(PAST_32, "a").payloadText("{\"kind\":\"a\"}")).addRecordsItem(record(PAST_32 + 1, "a").payloadText(large));
+  }
+
+  private static FilterEntry dropping(String id, String text) {
+    return cel(id, text).faultPolicy(FilterEntry.FaultPolicyEnum.DROP);
   }
 
   private static ListedRecord record(long offset, String tenant) {

@@ -23,6 +23,7 @@ func main() {
 	map[string]func(){
 		"list": list, "bytes": scanBytes, "stream": stream, "stream-as-page": streamAsPage, "refusal": refusal,
 		"search": search, "capabilities": capabilities, "unset": unset, "tombstone": tombstone,
+		"sparse": sparse, "too-large": tooLarge,
 	}[os.Args[2]]()
 }
 
@@ -72,6 +73,45 @@ func stream() {
 			}
 		}
 	}
+}
+
+func sparse() {
+	body := request(withLargeRecord(), dropping("a", "kind == 'a'"), dropping("none", "kind == 'c'"), cel("stops", "kind == 'a'"), cel("bad", "kind =="))
+	body.Sparse, body.Reply = new(true), new(winnow.ScanRequestReply("offsets"))
+	reply := must(client.StreamScan(ctx, nil, body))
+	defer reply.Body.Close()
+	for frames := json.NewDecoder(reply.Body); frames.More(); {
+		var frame winnow.ScanFrame
+		check(frames.Decode(&frame))
+		switch frame := must(frame.ValueByDiscriminator()).(type) {
+		case winnow.LeftOutFrame:
+			for _, one := range frame.Records {
+				fmt.Println("left_out", one.Offset, one.Reason, one.FilterCount, strings.Join(*one.Ids, ","))
+			}
+		case winnow.PageFrame:
+			for _, offset := range *frame.Offsets {
+				fmt.Println("match", frame.Id, offset)
+			}
+		case winnow.EndFrame:
+			for _, one := range frame.Others.Matches {
+				for _, offset := range *one.Offsets {
+					fmt.Println("match", one.Id, offset)
+				}
+			}
+			for _, one := range frame.Filters {
+				fmt.Println("end", one.Id, one.Stop, *one.NextScanOffset)
+			}
+			for _, one := range *frame.Refused {
+				fmt.Println("refused", one.Id, one.Problem.Code)
+			}
+			fmt.Println("others", frame.Others.Count, *frame.Others.NextScanOffset)
+		}
+	}
+}
+
+func tooLarge() {
+	page := must(client.ScanWithResponse(ctx, nil, request(withLargeRecord(), dropping("a", "kind == 'a'")))).JSON200
+	fmt.Println("too_large", *page.TooLargeOffsets)
 }
 
 func streamAsPage() {
@@ -132,6 +172,17 @@ func twoFilters() winnow.ScanRequest {
 
 func lines() winnow.Segment {
 	return winnow.Segment{Bytes: new([]byte("{\"kind\":\"a\"}\n{\"kind\":\"b\"}\n{\"kind\":\"a\"}\n")), BaseOffset: new(past32)}
+}
+
+func withLargeRecord() winnow.Segment {
+	large := `{"kind":"a","text":"` + strings.Repeat("x", 1<<20) + `"}`
+	return winnow.Segment{Records: &[]winnow.ListedRecord{record(past32, "a", []byte(`{"kind":"a"}`)), record(past32+1, "a", []byte(large))}}
+}
+
+func dropping(id, text string) winnow.FilterEntry {
+	entry := cel(id, text)
+	entry.FaultPolicy = new(winnow.FilterEntryFaultPolicy("drop"))
+	return entry
 }
 
 func record(offset int64, tenant string, payload []byte) winnow.ListedRecord {
