@@ -103,6 +103,7 @@ const AGAINST_LOSS = [
   'client/abandoned-reads',
   'client/mixed-reads.property',
   'integration/client/scenarios/all-clients.long',
+  'integration/client/sparse-scans.plain',
   'integration/client/under-fire.long',
   'integration/cli/login.long',
 ];
