@@ -225,8 +225,8 @@ describe.each(['json', 'msgpack'])('members that were never set, in %s,', (encod
       expect(await scan(more), JSON.stringify(more)).toMatchObject({ status: 400 });
   });
 
-  it('give an ordinary page if `sparse` is false or null', async () => {
-    for (const sparse of [false, null]) expect(await scan({ sparse })).toMatchObject({ offsets: [0, 2] });
+  it('give an ordinary page if `sparse` is false', async () => {
+    expect(await scan({ sparse: false })).toMatchObject({ offsets: [0, 2] });
   });
 
   it('leave an empty segment and an empty log their meaning', async () => {

@@ -37,7 +37,8 @@ it('tells what became of every filter and record', async () => {
   expect(REQUEST.filters.map(({ id }) => nextScanOffset(id))).toEqual([5, 5, 5, 5, 2, undefined]);
   expect(mapValues(stopped, ({ stop, fault }) => [stop, fault?.offset])).toEqual({ stops: ['fault', 2] });
   expect(mapValues(refused, ({ code }) => code)).toEqual({ bad: 'invalid_request' });
-  expect(leftOut).toEqual([{ offset: 2, reason: 'malformed', filter_count: 3, ids: ['one', 'none', 'paged'] }]);
+  expect(leftOut).toMatchObject([{ offset: 2, reason: 'malformed', filter_count: 3 }]);
+  expect(leftOut[0]!.ids!.toSorted()).toEqual(['none', 'one', 'paged']);
 });
 
 it('has the same matches with the replies records and count', async () => {

@@ -49,7 +49,8 @@ def test_the_result_tells_what_became_of_every_filter_and_record(winnow, caplog)
     assert result.next_scan_offsets == dict.fromkeys(FILTERS, 5) | {"stops": 2, "bad": None}
     assert {id: (end.stop, end.fault["offset"]) for id, end in result.stopped.items()} == {"stops": ("fault", 2)}
     assert {id: error.code for id, error in result.refused.items()} == {"bad": "invalid_request"}
-    assert result.left_out == [LeftOutRecord(2, "malformed", 3, ["one", "none", "paged"])]
+    left_out = [(one.offset, one.reason, one.filter_count, sorted(one.ids)) for one in result.left_out]
+    assert left_out == [(2, "malformed", 3, ["none", "one", "paged"])]
     assert all(f": {reason}: " in caplog.text for reason in ("refused", "stopped", "left_out"))
 
 

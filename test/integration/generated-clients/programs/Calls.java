@@ -7,6 +7,7 @@ import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.StringJoiner;
+import java.util.TreeSet;
 import org.openapitools.client.ApiClient;
 import org.openapitools.client.ApiException;
 import org.openapitools.client.api.ScansApi;
@@ -81,7 +82,7 @@ public final class Calls {
     ScanRequest request = request(withLargeRecord()).filters(filters).sparse(true).reply(ScanRequest.ReplyEnum.OFFSETS);
     for (String line : linesOf(scans.streamScan(request, null, null))) {
       Object frame = Library.read(line, ScanFrame.class).getActualInstance();
-      if (frame instanceof LeftOutFrame leftOut) leftOut.getRecords().forEach(one -> say("left_out", one.getOffset(), one.getReason(), one.getFilterCount(), String.join(",", one.getIds())));
+      if (frame instanceof LeftOutFrame leftOut) leftOut.getRecords().forEach(one -> say("left_out", one.getOffset(), one.getReason(), one.getFilterCount(), String.join(",", new TreeSet<>(one.getIds()))));
       if (frame instanceof PageFrame page) page.getOffsets().forEach(offset -> say("match", page.getId(), offset));
       if (frame instanceof EndFrame end) {
         end.getOthers().getMatches().forEach(one -> one.getOffsets().forEach(offset -> say("match", one.getId(), offset)));

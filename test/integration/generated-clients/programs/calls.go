@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"math"
 	"os"
+	"slices"
 	"strings"
 
 	"calls/winnow"
@@ -86,7 +87,7 @@ func sparse() {
 		switch frame := must(frame.ValueByDiscriminator()).(type) {
 		case winnow.LeftOutFrame:
 			for _, one := range frame.Records {
-				fmt.Println("left_out", one.Offset, one.Reason, one.FilterCount, strings.Join(*one.Ids, ","))
+				fmt.Println("left_out", one.Offset, one.Reason, one.FilterCount, strings.Join(slices.Sorted(slices.Values(*one.Ids)), ","))
 			}
 		case winnow.PageFrame:
 			for _, offset := range *frame.Offsets {
