@@ -216,8 +216,12 @@ function groupBy<Key>(
   filters: readonly LoweredFilter[],
   keyOf: (filter: LoweredFilter) => Key,
 ): ReadonlyMap<Key, readonly LoweredFilter[]> {
-  const groups = new Map(filters.map((filter): [Key, LoweredFilter[]] => [keyOf(filter), []]));
-  for (const filter of filters) groups.get(keyOf(filter))!.push(filter);
+  const groups = new Map<Key, LoweredFilter[]>();
+  for (const filter of filters) {
+    const key = keyOf(filter);
+    if (!groups.has(key)) groups.set(key, []);
+    groups.get(key)!.push(filter);
+  }
   return groups;
 }
 

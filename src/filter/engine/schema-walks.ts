@@ -25,7 +25,8 @@ export class SchemaWalks<Schema extends FamilySchema> {
   /** A walker of listed schemas, if there are any. */
   readonly first: PayloadWalker | undefined;
   private readonly paths: readonly Path[];
-  private readonly reads: readonly ValueRead[];
+  private readonly filters: readonly LoweredFilter[];
+  private knownReads: readonly ValueRead[] | undefined;
   private readonly limits: DecoderLimits;
   private readonly makers: WalkerMakers<Schema>;
   readonly reader: Schema | undefined;
@@ -42,7 +43,7 @@ export class SchemaWalks<Schema extends FamilySchema> {
     finder: SchemaFinder<Schema>,
   ) {
     this.paths = paths;
-    this.reads = filters.flatMap(({ root }) => payloadReadsOf(root));
+    this.filters = filters;
     this.limits = limits;
     this.makers = makers;
     const schemaOf = (id: number): Schema | null => {
@@ -85,6 +86,11 @@ export class SchemaWalks<Schema extends FamilySchema> {
     walk = walker && walkBy(walker, 0);
     this.met.set(writer, walk);
     return walk;
+  }
+
+  /** Found on first use, because a program that only meets JSON never needs them. */
+  private get reads(): readonly ValueRead[] {
+    return (this.knownReads ??= this.filters.flatMap(({ root }) => payloadReadsOf(root)));
   }
 
   private asSeen(writer: Schema): Schema {

@@ -5,7 +5,7 @@
  * Invariant: a cached result depends only on what is in its key (`filterKeysOf`). Whatever else an entry says, such as
  * its place in the request or the digest that it expects, is applied by `checked` on every use.
  */
-import { domainDigest } from '../../core/digest.js';
+import { hash } from 'node:crypto';
 import { type Problem, Refusal } from '../../core/error-codes.js';
 import { COMPILED_FILTERS_BYTES_MAX } from '../../core/limits/compiled-limits.js';
 import { hidesFields, tableFormOf } from '../../core/options/filter-options.js';
@@ -181,12 +181,12 @@ const NOT_IN_KEY = new Set(['id', 'start', 'pointer', 'asText', 'expectDigest', 
 
 /** Returns the cache key of each filter. `schemas.key` covers the schemas, the registry and the caller's limits on both. */
 export function filterKeysOf(entries: readonly FilterSpec[], schemas: SeenSchemas): string[] {
-  const ofSchemas = domainDigest('winnow.seen-schemas', schemas.key);
+  const ofSchemas = hash('sha256', schemas.key, 'base64');
   return entries.map((entry) => {
     if (isUnfiltered(entry)) return 'unfiltered';
     const members: unknown[] = [ofSchemas];
     for (const name in entry) if (!NOT_IN_KEY.has(name)) members.push(name, entry[name as keyof FilterSpec]);
-    return domainDigest('winnow.compiled-filter', JSON.stringify(members));
+    return hash('sha256', JSON.stringify(members), 'base64');
   });
 }
 
