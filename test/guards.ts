@@ -77,6 +77,7 @@ const AGAINST_LOSS = [
   'wire/record-lists.long',
   'http/routes/generated-callers.long',
   'integration/mqtt/aedes.plain',
+  'integration/mqtt/many-subscribers.plain',
   'http/segments-and-stores.long',
   'integration/deploy/reverse-proxies.plain',
   'integration/http/recovery.long',

@@ -1,199 +1,141 @@
 /**
  * A plug-in for the MQTT broker Aedes 1.2: a subscriber gets only the messages that its filter selects
- * (docs/guides/call-from-a-broker.md). Aedes decodes no payload. It hands Winnow a list of records, and gets offsets back.
+ * (docs/guides/call-from-a-broker.md). Aedes decodes no payload. Its hooks give one message at a time, so the plug-in
+ * queues the messages, and hands Winnow all that have arrived since the last scan.
  *
  * Invariants:
- * - A subscriber's messages wait in its queue until a page has passed them, so a failed scan can be repeated.
+ * - One batch is scanned at a time, so each subscriber gets its messages in order.
  * - A message is never dropped in silence. It is rejected by the filter or reported, or its subscriber is disconnected.
  */
-import { setTimeout } from 'node:timers/promises';
 import type { Aedes, Client } from 'aedes';
-import { type ScanPage, ServiceError, type Winnow, WinnowError } from 'winnow/client';
+import type { Winnow, WinnowError } from 'winnow/client';
+import { type Subscriber, Subscribers } from './subscribers.js';
 
-/** One page can then hold all matches, and the body stays below 8 MiB in base64. */
-const SCAN_RECORDS_MAX = 1000;
-const SCAN_BYTES_MAX = 4 * 2 ** 20;
-/** At a second or more each, they outlast a restart of Winnow. */
-const ATTEMPTS_MAX = 30;
-/** Half of what a shard may run by default. */
-const CALLS_AT_ONCE = 8;
+const BATCH_MESSAGES_MAX = 1000;
+/** Set Winnow's `limits.max_payload_bytes` to this, or filters read only payloads of up to 1 MiB. */
+export const BATCH_BYTES_MAX = 4 * 2 ** 20;
 
 /** MQTT's reasons for refusing a connection. */
 const [SERVER_UNAVAILABLE, NOT_AUTHORIZED] = [3, 5] as const;
+
+export interface Message {
+  readonly topic: string;
+  readonly payload: Buffer | string;
+}
 
 export interface ContentFilterOptions {
   readonly winnow: Winnow;
   /** Returns the filter in CEL for a client that has logged in, or undefined if it gets every message. */
   readonly filterOf: (client: Client, username: string | undefined) => string | undefined;
-  /** Gets the number of messages that a filter couldn't evaluate, by reason. They aren't delivered. */
-  readonly onLeftOut: (client: Client, counts: Readonly<Record<string, number>>) => void;
-  /** Waits before a retry. The default is a timer. */
-  readonly wait?: (delayMs: number) => Promise<void>;
-}
-
-interface Message {
-  readonly topic: string;
-  readonly payload: Buffer | string;
+  /** Gets a message that some filters couldn't judge, such as a `too_large` one. Their subscribers don't get it. */
+  readonly onLeftOut: (message: Message, reason: string, filterCount: number) => void;
 }
 
 /** Aedes calls `deliver0` or `deliverQoS` for each message of a subscriber, and slows publishers down until `done`. */
 type Deliver = (message: Message, done: () => void) => void;
-type Subscriber = Client & Record<'deliver0' | 'deliverQoS', Deliver>;
+type DeliveringClient = Client & Record<'deliver0' | 'deliverQoS', Deliver>;
 
-interface Waiting {
-  readonly offset: number;
+/** A message, with the subscribers of its topic. */
+interface Queued {
   readonly message: Message;
-  readonly settle: (isSelected: boolean) => void;
+  readonly deliveries: { readonly subscriber: Subscriber; readonly settle: (isSelected: boolean) => void }[];
 }
 
 /** Call it after you have set `broker.authenticate`, and before clients connect. */
-export function filterByContent(broker: Aedes, options: ContentFilterOptions): void {
+export function filterByContent(broker: Aedes, { winnow, filterOf, onLeftOut }: ContentFilterOptions): void {
+  const subscribers = new Subscribers(winnow);
+  const queue = new MessageQueue(subscribers, onLeftOut);
   const authenticate = broker.authenticate.bind(broker);
-  const turns = new Turns();
   broker.authenticate = (client, username, password, done) =>
     authenticate(client, username, password, (error, isKnown) => {
-      const filter = isKnown ? options.filterOf(client, username) : undefined;
+      const filter = isKnown ? filterOf(client, username) : undefined;
       if (filter === undefined) return done(error, isKnown);
       const refuse = (returnCode: 3 | 5, message: string): void =>
         done(Object.assign(new Error(message), { returnCode }), false);
       // Aedes sends a stored session's messages by another way, on which nothing can wait for a scan.
       if (!client.clean) return refuse(NOT_AUTHORIZED, 'A filter needs a clean session.');
-      new FilteredQueue(client as Subscriber, filter, options, turns).attach();
-      turns
-        .take(() => options.winnow.filters.validate({ dialect: 'cel', filter }))
+      // On an error, Aedes disconnects the client and emits `clientError`.
+      subscribers
+        .add(filter, (failure) => client.closed || client.emit('error', failure))
         .then(
-          () => done(null, true),
+          (subscriber) => {
+            if (client.closed) subscribers.remove(subscriber);
+            else client.conn.once('close', () => subscribers.remove(subscriber));
+            queue.intercept(client as DeliveringClient, subscriber);
+            done(null, true);
+          },
           ({ retryable, message }: WinnowError) => refuse(retryable ? SERVER_UNAVAILABLE : NOT_AUTHORIZED, message),
         );
     });
 }
 
-/** Keeps the broker within its shard's limit, however many subscribers it has. */
-class Turns {
-  readonly #waiting: (() => void)[] = [];
-  #free = CALLS_AT_ONCE;
-
-  async take<T>(call: () => Promise<T>): Promise<T> {
-    if (this.#free > 0) this.#free -= 1;
-    else await new Promise<void>((begin) => this.#waiting.push(begin));
-    try {
-      return await call();
-    } finally {
-      const next = this.#waiting.shift();
-      if (next === undefined) this.#free += 1;
-      else next();
-    }
-  }
-}
-
-class FilteredQueue {
-  readonly #client: Subscriber;
-  readonly #filter: string;
-  readonly #options: ContentFilterOptions;
-  readonly #turns: Turns;
-  readonly #waiting: Waiting[] = [];
-  #nextOffset = 0;
+class MessageQueue {
+  readonly #subscribers: Subscribers;
+  readonly #onLeftOut: ContentFilterOptions['onLeftOut'];
+  readonly #queued: Queued[] = [];
   #isDraining = false;
 
-  constructor(client: Subscriber, filter: string, options: ContentFilterOptions, turns: Turns) {
-    this.#client = client;
-    this.#filter = filter;
-    this.#options = options;
-    this.#turns = turns;
+  constructor(subscribers: Subscribers, onLeftOut: ContentFilterOptions['onLeftOut']) {
+    this.#subscribers = subscribers;
+    this.#onLeftOut = onLeftOut;
   }
 
-  attach(): void {
+  /** Makes the client's messages wait in this queue. */
+  intercept(client: DeliveringClient, subscriber: Subscriber): void {
     // `deliverQoS` passes some messages on to `deliver0`, and they must not queue twice.
     let isDelivering = false;
     for (const name of ['deliver0', 'deliverQoS'] as const) {
-      const deliver = this.#client[name].bind(this.#client);
-      this.#client[name] = (message, done) => {
+      const deliver = client[name].bind(client);
+      client[name] = (message, done) => {
         if (isDelivering) return deliver(message, done);
-        this.#add(message, (isSelected) => {
-          if (!isSelected) return done();
+        const settle = (isSelected: boolean): void => {
+          if (!isSelected || client.closed) return done();
           isDelivering = true;
           deliver(message, done);
           isDelivering = false;
-        });
+        };
+        this.#enqueue(message).deliveries.push({ subscriber, settle });
       };
     }
   }
 
-  #add(message: Message, settle: Waiting['settle']): void {
-    this.#waiting.push({ offset: this.#nextOffset++, message, settle });
-    // Messages that arrive together then share a scan.
+  /** Aedes hands a message to all its subscribers in a row, as copies that share the payload. It is queued once. */
+  #enqueue(message: Message): Queued {
+    const last = this.#queued.at(-1);
+    if (last?.message.payload === message.payload && last.message.topic === message.topic) return last;
     if (!this.#isDraining) setImmediate(() => void this.#drain());
     this.#isDraining = true;
+    this.#queued.push({ message, deliveries: [] });
+    return this.#queued.at(-1)!;
   }
 
   async #drain(): Promise<void> {
-    try {
-      while (this.#waiting.length > 0 && !this.#client.closed)
-        await this.#retried(() => this.#turns.take(() => this.#filterNext()));
-    } catch (error) {
-      // Aedes disconnects the client, and emits `clientError`.
-      this.#client.emit('error', error);
+    while (this.#queued.length > 0) {
+      let bytes = 0;
+      const fitting = this.#queued.slice(0, BATCH_MESSAGES_MAX).filter(({ message }) => {
+        bytes += Buffer.byteLength(JSON.stringify(message.topic)) + Buffer.byteLength(message.payload);
+        return bytes <= BATCH_BYTES_MAX;
+      });
+      // A message that fits into no request goes alone and without its payload, to the filters that test only topics.
+      await this.#deliver(this.#queued.splice(0, Math.max(fitting.length, 1)), fitting.length > 0);
     }
     this.#isDraining = false;
-    for (const { settle } of this.#waiting.splice(0)) settle(false);
   }
 
-  async #filterNext(): Promise<void> {
-    let bytes = 0;
-    const batch = this.#waiting.slice(0, SCAN_RECORDS_MAX).filter(({ message }) => {
-      bytes += Buffer.byteLength(message.topic) + Buffer.byteLength(message.payload);
-      return bytes <= SCAN_BYTES_MAX;
-    });
-    if (batch.length === 0) {
-      this.#options.onLeftOut(this.#client, { too_large: 1 });
-      return this.#settle(this.#waiting[0]!.offset + 1, []);
-    }
-    // Each page moves the queue on. If the scan ends early or breaks, the next one takes the rest.
-    for await (const { leftOut, fault, nextScanOffset = 0, offsets } of this.#scan(batch)) {
-      if (leftOut !== undefined) this.#options.onLeftOut(this.#client, leftOut);
-      this.#settle(nextScanOffset, offsets);
-      if (fault !== undefined) throw new Error(`The filter stopped at a message: ${fault.reason}.`);
-    }
-  }
-
-  #settle(endOffset: number, selected: readonly number[]): void {
-    const matches = new Set(selected);
-    while (this.#waiting.length > 0 && this.#waiting[0]!.offset < endOffset) {
-      const { offset, settle } = this.#waiting.shift()!;
-      settle(matches.has(offset));
-    }
-  }
-
-  #scan(batch: readonly Waiting[]): AsyncIterable<ScanPage> {
-    const records = batch.map(({ offset, message: { topic, payload } }) => ({
+  async #deliver(batch: readonly Queued[], hasPayloads: boolean): Promise<void> {
+    const records = batch.map(({ message: { topic, payload } }, offset) => ({
       offset,
       key_text: topic,
-      payload: Buffer.from(payload),
+      payload: Buffer.from(hasPayloads ? payload : ''),
     }));
-    return this.#options.winnow.scan({
-      v: 1,
-      source: { stream: 'mqtt', topic: 'messages' },
-      partition_id: 0,
-      segments: [{ records }],
-      filters: [{ id: 'subscriber', dialect: 'cel', filter_text: this.#filter, codec: 'json', fault_policy: 'drop' }],
-      reply: 'offsets',
-      count: SCAN_RECORDS_MAX,
-    });
-  }
-
-  /** Repeats a scan after a 429, a lost connection, and whatever else is `retryable`. */
-  async #retried(scan: () => Promise<void>): Promise<void> {
-    const { wait = setTimeout } = this.#options;
-    for (let attempt = 1; ; attempt++) {
-      try {
-        return await scan();
-      } catch (error) {
-        if (!(error instanceof WinnowError && error.retryable) || attempt === ATTEMPTS_MAX) throw error;
-        const delayMs = (error instanceof ServiceError ? error.retryAfterMs : undefined) ?? 1000;
-        // Up to half as long again, so that refused scans don't all come back at once.
-        await wait(delayMs * (1 + Math.random() / 2));
-        if (this.#client.closed) throw error;
-      }
+    const canJudge = ({ needsPayload }: Subscriber): boolean => hasPayloads || !needsPayload;
+    const verdicts = await this.#subscribers.judge(records, canJudge);
+    for (const [offset, { message, deliveries }] of batch.entries()) {
+      const { selectedBy, leftOut } = verdicts[offset]!;
+      const unasked = deliveries.filter(({ subscriber }) => !canJudge(subscriber)).length;
+      if (unasked > 0) this.#onLeftOut(message, 'too_large', unasked);
+      for (const [reason, filterCount] of leftOut) this.#onLeftOut(message, reason, filterCount);
+      for (const { subscriber, settle } of deliveries) settle(selectedBy.has(subscriber));
     }
   }
 }

@@ -11,12 +11,13 @@ import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { Aedes } from 'aedes';
 import { Winnow } from 'winnow/client';
-import { filterByContent } from './content-filter.js';
+import { BATCH_BYTES_MAX, filterByContent } from './content-filter.js';
 
 /** Starts `winnow serve` on a free port, and returns its address. It ends with this process. */
 async function startWinnow(): Promise<string> {
   const command = fileURLToPath(new URL('dist/src/cli/main.js', import.meta.resolve('winnow/package.json')));
-  const env = { WINNOW_LOG_LEVEL: 'error', ...process.env, WINNOW_HTTP_PORT: '0' };
+  const settings = { WINNOW_LOG_LEVEL: 'error', WINNOW_LIMITS_MAX_PAYLOAD_BYTES: `${BATCH_BYTES_MAX / 2 ** 20} MiB` };
+  const env = { ...settings, ...process.env, WINNOW_HTTP_PORT: '0' };
   const child = spawn(process.execPath, [command, 'serve'], { env, stdio: ['ignore', 'pipe', 'inherit'] });
   process.on('exit', () => child.kill());
   for await (const line of createInterface(child.stdout)) return (JSON.parse(line) as { address: string }).address;
@@ -27,11 +28,15 @@ for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => process.exi
 
 const { WINNOW_ADDRESS, WINNOW_TOKEN: token, MQTT_PORT = '1883' } = process.env;
 const address = WINNOW_ADDRESS ?? (await startWinnow());
-const broker = await Aedes.createBroker();
+// Aedes has only this many messages under way, 100 by default, so no scan can get more.
+const broker = await Aedes.createBroker({ concurrency: 1000 });
 filterByContent(broker, {
   winnow: new Winnow({ address, shard: 'aedes', ...(token !== undefined && { token }) }),
   filterOf: (_client, username) => username,
-  onLeftOut: ({ id }, counts) => console.error(JSON.stringify({ client: id, left_out: counts })),
+  onLeftOut: ({ topic, payload }, reason, filters) =>
+    console.error(
+      JSON.stringify({ left_out: reason, topic, bytes: Buffer.byteLength(payload), at: new Date(), filters }),
+    ),
 });
 broker.on('clientError', ({ id }, { message }) => console.error(JSON.stringify({ client: id, error: message })));
 

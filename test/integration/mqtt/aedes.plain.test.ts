@@ -1,42 +1,15 @@
 /** The plug-in of examples/aedes/ in real Aedes, with ordinary MQTT clients and a whole service. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { type AddressInfo, createServer } from 'node:net';
 import { createInterface } from 'node:readline';
-import { Aedes } from 'aedes';
-import { connectAsync, type IClientOptions } from 'mqtt';
-import { afterEach, expect, it, onTestFinished } from 'vitest';
-import { type ContentFilterOptions, filterByContent } from '../../../examples/aedes/content-filter.js';
+import { afterEach, expect, it, onTestFinished, vi } from 'vitest';
+import { Subscribers } from '../../../examples/aedes/subscribers.js';
 import { Winnow } from '../../../src/client/client.js';
 import { eventually, open, serviceWith, stat, stopServices } from '../../support/http-service.js';
 import { TEST_SETTINGS } from '../../support/test-settings.js';
+import { connect, startAedes } from './aedes-broker.js';
 
 afterEach(stopServices);
-
-async function startAedes(address: string, options: Partial<ContentFilterOptions> = {}) {
-  const broker = await Aedes.createBroker();
-  const leftOut: Record<string, number> = {};
-  const errors: string[] = [];
-  broker.on('clientError', (_client, { message }) => errors.push(message));
-  filterByContent(broker, {
-    winnow: new Winnow({ address, shard: 'aedes' }),
-    filterOf: (_client, username) => username,
-    onLeftOut: (_client, counts) => {
-      for (const [reason, count] of Object.entries(counts)) leftOut[reason] = (leftOut[reason] ?? 0) + count;
-    },
-    ...options,
-  });
-  const server = createServer(broker.handle).listen(0, '127.0.0.1');
-  await once(server, 'listening');
-  onTestFinished(() => broker.close(() => server.close()));
-  return { url: `mqtt://127.0.0.1:${(server.address() as AddressInfo).port}`, leftOut, errors };
-}
-
-async function connect(url: string, options: IClientOptions = {}) {
-  const client = await connectAsync(url, { reconnectPeriod: 0, ...options });
-  onTestFinished(() => client.endAsync(true));
-  return client;
-}
 
 async function subscribe(url: string, username: string | undefined, qos: 0 | 1 | 2 = 0) {
   const client = await connect(url, { username });
@@ -55,7 +28,7 @@ it.each([0, 1] as const)(
     const first = await serviceWith(settings);
     // Each scan that failed waits here until the test has ended the trouble.
     const retries: (() => void)[] = [];
-    const aedes = await startAedes(first.address, { wait: () => new Promise((retry) => retries.push(retry)) });
+    const aedes = await startAedes(first.address, () => new Promise((retry) => retries.push(retry)));
     const tenants = await Promise.all(
       Array.from({ length: 10 }, (_, n) => subscribe(aedes.url, `tenant == ${n}`, qos)),
     );
@@ -91,14 +64,14 @@ it.each([0, 1] as const)(
     await eventually(() => control.got.length === 500);
 
     // Scans whose bodies never end take the shard's slot and its whole queue, once the plug-in's have ended.
-    await eventually(async () => (await stat(first, 'winnow_records_scanned_total')) === 10 * 500);
+    await eventually(async () => (await stat(first, 'winnow_records_scanned_total')) === 500);
     await scansRun(0);
     const crowd = Array.from({ length: 11 }, () => open(first, { headers: { 'winnow-shard': 'aedes' } }));
     for (const request of crowd) request.write('{');
     await scansRun(11);
     publish(500, 1000);
-    await eventually(() => retries.length === 10);
-    expect(await stat(first, 'winnow_shard_refused_total', { shard: 'aedes' })).toBe(10);
+    await eventually(() => retries.length === 1);
+    expect(await stat(first, 'winnow_shard_refused_total', { shard: 'aedes' })).toBe(1);
     for (const request of crowd) request.destroy();
     await scansRun(0);
     retryAll();
@@ -111,7 +84,7 @@ it.each([0, 1] as const)(
     publish(1500, 2000);
     await eventually(() => retries.length > 0);
     await serviceWith({ ...settings, WINNOW_HTTP_PORT: String(first.port) });
-    const unreadable = messages.filter(({ tenant }) => tenant === undefined).length;
+    const unreadable = messages.filter(({ tenant }) => tenant === undefined);
     await eventually(() => {
       retryAll();
       return (
@@ -121,29 +94,40 @@ it.each([0, 1] as const)(
 
     expect(tenants.map(({ got }) => got)).toEqual(tenants.map((_, tenant) => wanted(2000, tenant)));
     expect(control.got).toEqual(wanted(2000));
-    expect(aedes).toMatchObject({ leftOut: { malformed: 10 * unreadable }, errors: [] });
+    expect(aedes.errors).toEqual([]);
+    expect(aedes.leftOut).toEqual(
+      unreadable.map(({ topic, payload }) => ({ topic, bytes: payload.length, reason: 'malformed', filterCount: 10 })),
+    );
   },
 );
 
-it('filters retained messages, delivers any bytes by their topic, and reports a message that is too large', async () => {
+it('filters retained messages, delivers any bytes by their topic, and names each message that a filter could not judge', async () => {
   const aedes = await startAedes((await serviceWith()).address);
   const publisher = await connect(aedes.url);
   for (const total of [15, 40])
     await publisher.publishAsync(`orders/${total}`, `{"total":${total}}`, { qos: 2, retain: true });
   const large = await subscribe(aedes.url, 'total > 20');
   const raw = await subscribe(aedes.url, 'record.key == "orders/raw"', 2);
+  const small = await subscribe(aedes.url, 'record.size < 10 && record.key == "orders/raw"', 2);
   await eventually(() => large.got.length === 1);
-  const payloads = [Buffer.alloc(5 * 2 ** 20), Buffer.alloc(0), Buffer.from([0xff, 0])];
+  const payloads = [Buffer.alloc(9 * 2 ** 20), Buffer.alloc(2 * 2 ** 20), Buffer.alloc(0), Buffer.from([0xff, 0])];
   for (const payload of payloads) await publisher.publishAsync('orders/raw', payload, { qos: 2 });
-  await eventually(() => raw.got.length === 2);
+  await eventually(() => raw.got.length === 4 && small.got.length === 2);
   expect(large.got).toEqual([shown('orders/40', '{"total":40}')]);
-  expect(raw.got).toEqual(payloads.slice(1).map((payload) => shown('orders/raw', payload)));
-  expect(aedes.leftOut).toEqual({ too_large: 2, malformed: 2 });
+  // A failed comparison of the texts would print megabytes.
+  expect(payloads.map((payload, at) => raw.got[at] === shown('orders/raw', payload))).toEqual([true, true, true, true]);
+  expect(small.got).toEqual(raw.got.slice(2));
+  expect(aedes.leftOut.map(({ bytes, reason, filterCount }) => [bytes, reason, filterCount])).toEqual([
+    [9 * 2 ** 20, 'too_large', 2],
+    [2 * 2 ** 20, 'too_large', 1],
+    [0, 'malformed', 1],
+    [2, 'malformed', 1],
+  ]);
 });
 
 it('refuses a wrong filter at once, and disconnects a subscriber whose scans stay unanswered', async () => {
   const service = await serviceWith();
-  const aedes = await startAedes(service.address, { wait: async () => undefined });
+  const aedes = await startAedes(service.address, async () => undefined);
   await expect(connect(aedes.url, { username: 'n >' })).rejects.toThrow('Not authorized');
   const [filtered, all] = await Promise.all(['n > 0', undefined].map((one) => subscribe(aedes.url, one)));
   await service.close();
@@ -159,6 +143,30 @@ it('serves more subscribers than its shard has slots, without a 429', async () =
   await subscribers[0].client.publishAsync('orders/a', '{"n":1}');
   await eventually(() => subscribers.every(({ got }) => got.length === 1));
   expect(await stat(service, 'winnow_admission_refused_total')).toBe(0);
+});
+
+it('splits 4,097 filters into two scans, and has no filter refused twice for its pattern', async () => {
+  const service = await serviceWith();
+  const winnow = new Winnow({ address: service.address, shard: 'aedes' });
+  // Thousands of calls of `validate` would only slow the test down.
+  vi.spyOn(winnow.filters, 'validate').mockResolvedValue({ reads_payload: true } as never);
+  const subscribers = new Subscribers(winnow);
+  const failures: string[] = [];
+  const add = (filter: string) => subscribers.add(filter, () => void failures.push(filter));
+  const all = await Promise.all(
+    Array.from({ length: 4097 }, (_, n) => add(n < 65 ? `name.matches("^a+${n}$")` : `n == ${n}`)),
+  );
+  const wanted = [0, 64, 4095, 4096];
+  const records = wanted.map((n, offset) => ({ offset, payload_text: JSON.stringify({ n, name: `a${n}` }) }));
+  for (let round = 1; round <= 2; round++) {
+    const verdicts = await subscribers.judge(records, () => true);
+    expect(verdicts.map(({ selectedBy }) => [...selectedBy])).toEqual(wanted.map((n) => [all[n]]));
+    await eventually(async () => (await stat(service, 'winnow_shard_scans_total', { result: 'ok' })) === 2 * round);
+    expect(await stat(service, 'winnow_shard_filters_refused_total')).toBe(1);
+  }
+  await add('n >');
+  await subscribers.judge(records, () => true);
+  expect(failures).toEqual(['n >']);
 });
 
 it('refuses a stored session with a filter, whose waiting messages would pass unfiltered', async () => {
@@ -179,6 +187,10 @@ it('runs with one command, whose Winnow ends with it', async () => {
   for (const total of [15, 40]) await client.publishAsync('orders/eu', `{"total":${total}}`);
   await eventually(() => got.length > 0);
   expect(got).toEqual([shown('orders/eu', '{"total":40}')]);
+  const large = JSON.stringify({ total: 40, note: 'x'.repeat(3 * 2 ** 20) });
+  await client.publishAsync('orders/eu', large);
+  await eventually(() => got.length > 1);
+  expect(got[1] === shown('orders/eu', large)).toBe(true);
   child.kill();
   // The service shares the pipe, so it closes only when both have ended.
   await once(child.stderr.resume(), 'close');
