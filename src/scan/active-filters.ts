@@ -88,7 +88,7 @@ export class ActiveFilters {
     this.table = table;
     this.pages = new Map(pages.map((page) => [page.filter, page]));
     const { count } = table;
-    this.pagers = new Array<undefined>(count).fill(undefined);
+    this.pagers = entries.map(() => undefined);
     this.isActive = new Uint8Array(count);
     this.settledRecords = new Float64Array(count);
     this.settledBytes = new Float64Array(count);

@@ -36,8 +36,9 @@ export class ScanWarnings {
     const isAuditedByFilter = spec.segments.some(({ place }) => !('inline' in place));
     const policies = isAuditedByFilter ? entries.map(({ policy }) => policy) : [];
     const mayWarn = entries.length <= WARNED_FILTERS_MAX || spec.segments.some((one) => one.warning ?? one.doubted);
+    if (!mayWarn) return policies;
     // A warning about a segment concerns every filter, and must not make a sparse reply grow with their number.
-    for (let filter = 0, warned = 0; mayWarn && filter < entries.length && warned < WARNED_FILTERS_MAX; filter++) {
+    for (let filter = 0, warned = 0; filter < entries.length && warned < WARNED_FILTERS_MAX; filter++) {
       const { policy, refusal } = entries[filter]!;
       const { warnings } = refusal === undefined ? this.atStart(scan, filter) : {};
       if (warnings === undefined) continue;
