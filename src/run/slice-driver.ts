@@ -132,8 +132,12 @@ const FETCH_OVER = new Error('The fetch is over.');
 /** The tasks of a search share one spec. */
 const PACKED_SPECS = new WeakMap<ScanSpec, SharedArrayBuffer>();
 
-/** All scans with a remembered list of filters share its plan. */
+/** All scans with a remembered list of filters share its plan, and so what follows from the plan. */
 const packedFiltersOf = onceForEach((filters: ScanSpec['filters']) => sharedCopyOf(packedForThread(filters)));
+
+const compileMsOfFilters = onceForEach((filters: ScanSpec['filters']) => ({
+  ms: compileMsOf({ filters, schemas: [] }),
+}));
 
 const FLOODED: Problem = {
   code: 'unavailable',
@@ -147,7 +151,7 @@ export async function driveSlices<Result>(
   signals: ScanSignals,
   use: (driver: SliceDriver) => Promise<Result>,
 ): Promise<Result> {
-  const compileMs = compileMsOf(scan.spec);
+  const compileMs = compileMsOfFilters(scan.spec.filters).ms + schemaCompileMs(scan.spec.schemas);
   const { topic, segments, registry, isRestricted = false } = scan.spec;
   const fetched = registries?.of(registry).fetched;
   // In a flood of unknown ids, the policy `pass` delivers records unjudged. A group's reader must not cause one.

@@ -96,10 +96,12 @@ export class ProgressTable {
     this.count = cells.length / COLUMNS;
   }
 
-  /** A table of filters that have seen nothing yet. */
-  static startingAt(starts: readonly RowStart[]): ProgressTable {
-    const table = new ProgressTable(new Float64Array(starts.length * COLUMNS));
-    for (const [filter, start] of starts.entries()) table.begin(filter, start);
+  /** A table of filters that have seen nothing yet. It takes the memory of `spare` if that is large enough. */
+  static startingAt(starts: readonly RowStart[], spare?: ArrayBuffer): ProgressTable {
+    const length = starts.length * COLUMNS;
+    const fits = spare !== undefined && spare.byteLength >= length * Float64Array.BYTES_PER_ELEMENT;
+    const table = new ProgressTable(fits ? new Float64Array(spare, 0, length).fill(0) : new Float64Array(length));
+    for (let filter = 0; filter < starts.length; filter++) table.begin(filter, starts[filter]!);
     return table;
   }
 

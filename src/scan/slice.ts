@@ -140,6 +140,8 @@ export class SliceRunner {
   private readonly warnings: ScanWarnings;
   /** That of the current slice. */
   private counter: Counter | undefined;
+  /** The memory of a progress table that has stayed in this worker. */
+  private spareTable: ArrayBuffer | undefined;
 
   constructor(deps: SliceDeps) {
     this.deps = deps;
@@ -295,6 +297,7 @@ export class SliceRunner {
       if (examined > 0) addTo(counters.examined, lowered.codec, examined);
     });
     const { wanted } = pass;
+    const changes = activeFilters.changes();
     countSlice(counters, control, scan, clock.nowMs() - startedAtMs);
     return {
       pages: context.pages,
@@ -302,10 +305,10 @@ export class SliceRunner {
       ...(sparse && { sparse: sparse.result(refused) }),
       ...(searching && { times: searching.timesBelow(table.wantsFrom(0), control.work) }),
       state: {
-        changes:
-          atStart === null ? activeFilters.changes() : this.withStartTokens(activeFilters.changes(), scan, atStart),
+        ...(sparse !== undefined && task.state === null && !pass.isRunning
+          ? this.withoutTable(changes, table)
+          : { changes: atStart === null ? changes : this.withStartTokens(changes, scan, atStart), table: table.cells }),
         cursor: pass.save(),
-        table: table.cells,
         pages: activeFilters.savePages(),
         ...(search && { work: workBefore + control.work }),
       },
@@ -342,6 +345,16 @@ export class SliceRunner {
     });
   }
 
+  /**
+   * Returns the state after the only slice of a sparse scan, and keeps the table for the next scan. PERF: the table of
+   * 1,000 filters has 400 kB. A new one for each request makes both threads spend half their time collecting garbage.
+   */
+  private withoutTable(changes: FilterChange[], table: ProgressTable): Pick<ScanState, 'changes' | 'table'> {
+    this.spareTable = table.cells.buffer;
+    const withTotals = changes.map((change) => ({ ...change, totals: table.totals(change.filter) }));
+    return { changes: withTotals, table: new Float64Array(0) };
+  }
+
   /** Adds a continuation at its start for each filter that closed no page in the first slice. */
   private withStartTokens(
     changes: FilterChange[],
@@ -367,7 +380,8 @@ export class SliceRunner {
   /** Checks the continuations, opens every segment that may be read, and finds where to start. */
   private firstState(sources: SliceSources, scan: CompiledScan): { state: ScanState; refused?: RefusedFilter[] } {
     const { starts, refused } = findStarts(scan, this.deps.continuationKeys);
-    const table = ProgressTable.startingAt(starts);
+    const table = ProgressTable.startingAt(starts, scan.spec.isSparse && this.spareTable);
+    if (table.cells.buffer === this.spareTable) this.spareTable = undefined;
     for (const { filter } of refused) table.stop(filter);
     const seeksLast = starts.some(({ start }) => start.at === 'last');
     const lowest = starts.reduce((low, _, i) => Math.min(low, table.wantsFrom(i)), OFFSET_MAX);

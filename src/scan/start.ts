@@ -26,8 +26,12 @@ export function findStarts(
   keys: readonly Uint8Array[],
 ): { starts: RowStart[]; refused: RefusedFilter[] } {
   const refused: RefusedFilter[] = [];
+  /** The filters without a start of their own all start at the same place. */
+  let shared: RowStart | undefined;
   const starts = scan.entries.map(({ refusal }, filter) => {
     try {
+      if (refusal === undefined && startSpecOf(scan.spec, filter) === scan.spec.start)
+        return (shared ??= startOf(scan, filter, keys));
       if (refusal === undefined) return startOf(scan, filter, keys);
       refused.push({ filter, problem: refusal });
     } catch (thrown) {

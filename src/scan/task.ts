@@ -116,8 +116,8 @@ export interface FilterProgress {
   continuation: string;
 }
 
-/** What changed about a filter, apart from its counts, when it closed a page or left the pass. */
-export type FilterChange = { readonly filter: number } & Partial<Omit<FilterProgress, 'id' | 'totals'>>;
+/** What changed about a filter when it closed a page or left the pass. It has `totals` only if the state has no table. */
+export type FilterChange = { readonly filter: number } & Partial<Omit<FilterProgress, 'id'>>;
 
 /**
  * Carried from slice to slice. The main thread reads it through `ScanProgress` alone; the rest belongs to the worker.
@@ -126,7 +126,7 @@ export interface ScanState {
   /** The filters that this slice changed; after the first slice, all of them. Workers only write this. */
   readonly changes: readonly FilterChange[];
   readonly cursor: ScanCursorState;
-  /** The progress table (`progress-table.ts`). It is transferred, not copied. */
+  /** The progress table (`progress-table.ts`). It is transferred, not copied. Empty after a sparse scan's only slice. */
   readonly table: Float64Array<ArrayBuffer>;
   /** The open pages that hold something. */
   readonly pages: readonly OpenPageState[];

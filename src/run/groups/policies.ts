@@ -75,7 +75,10 @@ export function resolveWithoutCatalog(query: ScanQuery): ResolvedEntries {
 
 function alreadyResolved({ filters }: ScanQuery): Map<number, ResolvedEntry> {
   const entries = new Map<number, ResolvedEntry>();
-  filters.forEach(({ resolved }, index) => resolved && entries.set(index, resolved));
+  for (let index = 0; index < filters.length; index += 1) {
+    const { resolved } = filters[index]!;
+    if (resolved !== undefined) entries.set(index, resolved);
+  }
   return entries;
 }
 

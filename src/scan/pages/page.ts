@@ -22,8 +22,11 @@ import type { PageBuffers } from './page-buffers.js';
 import type { ReplyForm, ScanSpec } from '../plan/spec.js';
 import type { OpenPageState } from '../task.js';
 
-/** The initial capacity of an open page's record list, at 16 bytes each. It grows fourfold when it is full. */
-const PAGE_RECORDS_FIRST = 16;
+/**
+ * The initial capacity of an open page's record list, at 16 bytes each. It grows fourfold when it is full. PERF: V8 keeps
+ * a typed array of up to 64 bytes on the heap, which is far cheaper when hundreds of filters have one match each.
+ */
+const PAGE_RECORDS_FIRST = 4;
 
 /** Bytes that an `offsets` reply counts for each record. */
 const OFFSET_REPLY_BYTES = 8;

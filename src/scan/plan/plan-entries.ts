@@ -55,20 +55,20 @@ export function planEntries(
   // An entry may start at a time only if the format has times.
   const variant = `${isSparse} ${segments[0]?.format}`;
   let plan = cachedPlans.get(list);
+  const usesRequestStart = plan?.usesRequestStart ?? list.some((entry) => entry.start === undefined);
+  const requestStart = usesRequestStart && { start: planStart(start, REQUEST_START, segments) };
   if (plan?.variant !== variant) {
-    const filters = planAll(query, segments, answers);
-    const usesRequestStart = list.some((entry) => entry.start === undefined);
+    const filters = planAll({ ...query, start: 'first' }, segments, answers);
     plan = { variant, filters, filtersKey: String((cachedPlanCount += 1)), usesRequestStart };
     cachedPlans.set(list, plan);
   }
-  const { filters, filtersKey, usesRequestStart } = plan;
-  return { filters, filtersKey, ...(usesRequestStart && { start: planStart(start, REQUEST_START, segments) }) };
+  return { filters: plan.filters, filtersKey: plan.filtersKey, ...requestStart };
 }
 
-/** Returns where the filter with this index starts. A cached plan has the `start` of an earlier request in its entries. */
+/** Returns where the filter with this index starts. The entries of a cached plan don't have the request's `start`. */
 export function startSpecOf({ filters, start }: Pick<ScanSpec, 'filters' | 'start'>, index: number): StartSpec {
   const own = filters[index]!.start;
-  return start !== undefined && own.pointer.startsWith(REQUEST_START) ? start : own;
+  return start !== undefined && own.pointer === REQUEST_START ? start : own;
 }
 
 /** Returns the start of each filter, with `next` resolved. */
