@@ -134,7 +134,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: Most scans of the shard {{ $labels.shard }} are invalid, or some of its filters keep being refused
-          description: Their readers get no records. The log's lines of this shard with a status of 400 name the "field". A sparse scan tells its caller in "refused". With over 64 regex patterns, the caller should keep the refused filters in a list of their own, so that each is refused only once.
+          description: Their readers get no records. The log's lines of this shard with a status of 400 name the "field". A sparse scan logs "refused_filters", and tells its caller in "refused". With over 64 regex patterns, the caller should keep the refused filters in a list of their own, so that each is refused only once.
 
       # A new group has no commits yet. The wait gives it time for its floors, or without them for its first matches.
       - alert: WinnowGroupMayMissMatches

@@ -39,7 +39,7 @@ export interface Admission {
   readonly uploads: FairSemaphore;
   /** Units: bytes of large request bodies, and of the segments that are decoded from them. */
   readonly inlineBytes: FairSemaphore;
-  /** Units: chunked bodies that grow although `inlineBytes` is used up. One at a time may, so that one always finishes. */
+  /** Units: chunked bodies that grow although `inlineBytes` is used up. One may, and one more of another shard. */
   readonly overdrafts: FairSemaphore;
   /** Units: bytes of scans that wait for records. When it is full, a scan answers without waiting. */
   readonly waitingBytes: FairSemaphore;
@@ -85,7 +85,7 @@ export function createAdmission(caps: AdmissionCaps, turnWatchers?: SemaphoreWat
       ),
       queue: ADMISSION_QUEUE_MAX,
     }),
-    overdrafts: new FairSemaphore({ ...anyShard, units: 1, queue: ADMISSION_QUEUE_MAX }),
+    overdrafts: new FairSemaphore({ ...anyShard, units: 1, reserve: 1, queue: ADMISSION_QUEUE_MAX }),
     waitingBytes: new FairSemaphore({ ...anyShard, ...withReserve(WAITING_BYTES_MAX), queue: 0 }),
     tasks: new FairSemaphore({ ...anyShard, ...tasks, queue: 0 }),
     largeBodies: new FairSemaphore({ ...anyShard, units: Math.max(caps.workers - 1, 1), queue: turnsAwaitedMax }),

@@ -186,7 +186,7 @@ function ownsChunks(body: Readable): boolean {
 function tooLarge(limit: number, given: number): Problem {
   return {
     code: 'too_large',
-    detail: `The body is larger than ${limit} bytes. Send less per request, or put large segments in a store.`,
+    detail: `The body is larger than ${limit} bytes. Send less per request, or put large segments in a store. By default, MessagePack bodies may be larger than JSON bodies.`,
     limit,
     given,
   };

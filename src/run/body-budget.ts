@@ -5,7 +5,8 @@
  * waiting request costs no memory. For example, with the default of 256 MiB, three bodies of 59 MiB are read at once.
  *
  * A chunked body has no announced size, so its share doubles as it arrives. Several such bodies could use up the budget
- * and then wait for each other. To avoid that deadlock, one of them at a time may grow beyond the budget.
+ * and then wait for each other. To avoid that deadlock, one of them at a time may grow beyond the budget, and one
+ * more of another shard.
  */
 import type { FairSemaphore, Permit } from '../admission/fair-semaphore.js';
 import { Refusal, refuse } from '../core/error-codes.js';
