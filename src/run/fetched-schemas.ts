@@ -86,17 +86,26 @@ export class FetchedSchemas {
     return schemas;
   }
 
-  /**
-   * Like {@link complete}, for a scan. If its `schemas` can't be trusted, the registry's take their place. Only those
-   * stay that a filter lists and the registry lacks, because the saved filter has their hashes.
-   */
+  /** Like {@link complete}, for a scan. */
   async completeScan(
     spec: ScanSpec,
     more: readonly FilterTextSpec[],
     patience: WaitLimits,
   ): Promise<readonly SchemaSpec[]> {
     const filters = [...spec.filters, ...more];
-    if (spec.schemas.length === 0 || !distrustsSchemas(spec)) return this.complete(spec.schemas, filters, patience);
+    return this.complete(await this.trustedSchemas(spec, filters, patience), filters, patience);
+  }
+
+  /**
+   * Returns the scan's own `schemas`. If they can't be trusted, the registry's take their place. Only those stay that a
+   * filter lists and the registry lacks, because the saved filter has their hashes.
+   */
+  async trustedSchemas(
+    spec: ScanSpec,
+    filters: readonly FilterTextSpec[],
+    patience: WaitLimits,
+  ): Promise<readonly SchemaSpec[]> {
+    if (spec.schemas.length === 0 || !distrustsSchemas(spec)) return spec.schemas;
     const listed = new Set(filters.flatMap(namedSchemaIds));
     const own: SchemaSpec[] = [];
     for (const schema of spec.schemas.filter(({ id }) => listed.has(id) && !this.inFolder.has(id))) {
@@ -104,7 +113,7 @@ export class FetchedSchemas {
       const registered = await this.inTime(this.registry.lookUp(schema.id), patience);
       if (!isSameSchema(schema, registered)) own.push(schema);
     }
-    return this.complete(own, filters, patience);
+    return own;
   }
 
   /** Starts an empty set of answers for the tasks that read one topic or input, which `asker` names. */

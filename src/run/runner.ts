@@ -50,6 +50,7 @@ import { ScanWaits } from './scan-waits.js';
 import { checkNamedSchemas } from './schema-rights.js';
 import type { PlainSink, ScanSink } from './sink.js';
 import { inSharedMemory, type ScanDeps, type ScanSignals } from './slice-driver.js';
+import { fetchSchemasByEntry, refuseOtherRegistries } from './sparse-schemas.js';
 import { type Explained, runExplain } from './explain-run.js';
 
 /**
@@ -289,11 +290,11 @@ export class Runner {
       ...(refusals && { refusals }),
       isRestricted: rights?.isRestricted(place),
     });
-    const registry = this.registries.choose(
-      { ...(query.meantFor ?? place), registry: query.registry },
-      rights,
-      plan.spec.filters,
-    );
+    const choice = { ...(query.meantFor ?? place), registry: query.registry };
+    const registry = this.registries.choose(choice, rights, query.isSparse ? [] : plan.spec.filters);
+    const ofRegistry = query.isSparse
+      ? refuseOtherRegistries(plan.spec, registry, (entry) => this.registries.choose(choice, rights, [entry]))
+      : plan.spec;
     const fetching = await partition.connect?.(run.fetching);
     const listed = span && { length: span.end, identity: span.identity };
     const part = listed && { startsAt: span.start, listed, numbersLines: span.numbersLines };
@@ -303,7 +304,7 @@ export class Runner {
       ...(search && { search }),
       ...(run.wantsWarnings && { warns: true }),
     };
-    const spec = { ...plan.spec, segments, ...more };
+    const spec = { ...ofRegistry, segments, ...more };
     if (spec.log !== undefined) await policies?.checkLog(query, resolved, spec.log, rights?.consumes);
     const { planned } = await this.place(
       { ...plan, spec },
@@ -454,11 +455,15 @@ export class Runner {
     const { name, fetched } = registry;
     const named = { filters: [...spec.filters, ...more], schemas: spec.schemas, isAllSent: plan.inline.length > 0 };
     const ownSchemas = await checkNamedSchemas(named, rights, registry, patience);
-    const schemas = await fetched?.completeScan(spec, more, patience);
+    const withFetched =
+      fetched &&
+      (spec.isSparse
+        ? await fetchSchemasByEntry(spec, fetched, patience)
+        : { ...spec, schemas: await fetched.completeScan(spec, more, patience) });
     checkInlineSize(plan.inline, this.options.inlineBytesMax);
     this.scans += 1;
     const planned = {
-      spec: schemas === undefined ? spec : { ...spec, schemas, ...(name !== undefined && { registry: name }) },
+      spec: withFetched === undefined ? spec : { ...withFetched, ...(name !== undefined && { registry: name }) },
       scanKey: String(this.scans),
       inline: inSharedMemory(plan.inline),
       bodyMemory,

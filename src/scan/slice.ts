@@ -45,13 +45,11 @@ import { ActiveFilters } from './active-filters.js';
 import { type RowStart, ProgressTable } from './progress-table.js';
 import { isInChunks, ScanPass } from './scan-loop.js';
 import { SearchProgram } from './search-program.js';
-import { startSpecOf } from './plan/plan-entries.js';
-import { checkTimestamps } from './plan/plan-times.js';
 import { SliceColumns } from './columns/segment-blocks.js';
 import type { ScanSpec, SegmentSpec } from './plan/spec.js';
 import { SparseReply } from './sparse-reply.js';
 import type { RefusedFilter } from './sparse-slice.js';
-import { findStarts, firstMark, givenFrontier, isBelow, logStartAt } from './start.js';
+import { checkStartTimes, findStarts, firstMark, givenFrontier, isBelow, logStartAt } from './start.js';
 import type {
   FilterChange,
   HashSecrets,
@@ -382,7 +380,6 @@ export class SliceRunner {
     const { starts, refused } = findStarts(scan, this.deps.continuationKeys);
     const table = ProgressTable.startingAt(starts, scan.spec.isSparse && this.spareTable);
     if (table.cells.buffer === this.spareTable) this.spareTable = undefined;
-    for (const { filter } of refused) table.stop(filter);
     const seeksLast = starts.some(({ start }) => start.at === 'last');
     const lowest = starts.reduce((low, _, i) => Math.min(low, table.wantsFrom(i)), OFFSET_MAX);
     const opened = scan.spec.segments.map((segment, index) =>
@@ -391,8 +388,8 @@ export class SliceRunner {
         : sources.look(index, null, (source) => identifySegment(source, scan.spec, index)),
     );
     if (scan.spec.isRestricted === true) checkRestricted(scan, opened);
-    const inTime = starts.findIndex(({ start }) => start.at === 'timestamp');
-    checkTimestamps(scan.spec, inTime < 0 ? undefined : startSpecOf(scan.spec, inTime).pointer, opened);
+    checkStartTimes(scan.spec, starts, opened, refused);
+    for (const { filter } of refused) table.stop(filter);
     const placed =
       seeksLast || isInChunks(scan.spec) ? undefined : this.placeByHint(sources, scan, starts, lowest, opened);
     const state: ScanState = {

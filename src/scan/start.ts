@@ -15,6 +15,8 @@ import type { RowStart } from './progress-table.js';
 import { checkContinued, identityAt } from '../core/same-log.js';
 import { isRefusalOfEntry, startSpecOf } from './plan/plan-entries.js';
 import type { RefusedFilter } from './sparse-slice.js';
+import { checkTimestamps } from './plan/plan-times.js';
+import type { ScanCursorState } from './task.js';
 import type { ScanSpec, SegmentSpec, StartSpec } from './plan/spec.js';
 
 /** A filter that doesn't run wants no record, so it doesn't make the pass begin earlier. */
@@ -41,6 +43,28 @@ export function findStarts(
     return NO_START;
   });
   return { starts, refused };
+}
+
+/**
+ * Refuses a start or an end in time if the segments turn out to have no timestamps. In a sparse scan, an entry with such
+ * a start of its own is added to `refused` instead.
+ */
+export function checkStartTimes(
+  spec: ScanSpec,
+  starts: readonly RowStart[],
+  opened: ScanCursorState['opened'],
+  refused: RefusedFilter[],
+): void {
+  for (let filter = 0; filter < starts.length; filter++) {
+    if (starts[filter]!.start.at !== 'timestamp') continue;
+    try {
+      checkTimestamps(spec, startSpecOf(spec, filter).pointer, opened);
+    } catch (thrown) {
+      if (spec.isSparse !== true || !isRefusalOfEntry(thrown, filter)) throw thrown;
+      refused.push({ filter, problem: thrown.problem });
+    }
+  }
+  checkTimestamps(spec, undefined, opened);
 }
 
 /** Returns where a filter starts. Throws `invalid_request`, `conflict` or `source_changed` for a bad continuation. */

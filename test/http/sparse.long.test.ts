@@ -194,6 +194,11 @@ it.each([
   ['too long a text', cel('bad', `n == 1${' '.repeat(2 ** 21)}`), 'invalid_request'],
   ['another digest', cel('bad', 'true', { expect_digest: '0'.repeat(64) }), 'conflict'],
   ['an unknown revision', { id: 'bad', revision: { filter_id: 99, revision: 1 } }, 'not_found'],
+  [
+    'a start at a time, while the records have none',
+    cel('bad', 'true', { start: { timestamp: 5 } }),
+    'invalid_request',
+  ],
   ['an unknown group', { id: 'bad', group: 'nobody' }, 'not_found'],
 ])('an entry with %s selects nothing and is listed, while the others run', async (_, entry, code) => {
   const { last, of } = await scan(service, {

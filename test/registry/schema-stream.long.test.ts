@@ -132,3 +132,29 @@ it('leaves a group that was saved without it as it is, and its guard content', a
   await group.filter().configure(filter, { replace: true });
   expect((await group.info()).binding).toMatchObject({ revision: 2, digest: digestOf(filter.filter) });
 });
+
+async function scanSparsely(filters: object[], more = {}) {
+  const body = JSON.stringify({ v: 1, partition_id: 0, reply: 'offsets', sparse: true, filters, ...INLINE, ...more });
+  const { text } = await ask(service, { body, headers: { authorization: 'Bearer all' } });
+  const { refused, others } = JSON.parse(text.trimEnd().split('\n').at(-1)!);
+  return { refused: refused.map(({ id }) => id), matches: others.matches.map(({ id, offsets }) => [id, offsets]) };
+}
+
+it("in a sparse scan, one subscriber's schema_stream doesn't choose the registry for the others", async () => {
+  const filters = [
+    { id: 'dev', filter_text: textOf('dev') },
+    { id: 'prod', filter_text: textOf('prod') },
+  ];
+  expect(await scanSparsely(filters, { registry: 'prod' })).toEqual({ refused: ['dev'], matches: [['prod', [0]]] });
+  expect(await scanSparsely(filters, { registry: 'dev' })).toEqual({ refused: ['prod'], matches: [['dev', [1]]] });
+  expect((await scanSparsely(filters)).refused).toContain('dev');
+});
+
+it('in a sparse scan, a filter that lists a schema of the wrong kind is refused by itself', async () => {
+  prod.add(77, '{"type":"object"}', [], 'JSON');
+  const filters = [
+    { id: 'wrong', filter_text: textOf(undefined, { schema_refs: [77] }) },
+    { id: 'right', filter_text: textOf() },
+  ];
+  expect(await scanSparsely(filters, { registry: 'prod' })).toEqual({ refused: ['wrong'], matches: [['right', [0]]] });
+});

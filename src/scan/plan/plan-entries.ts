@@ -71,6 +71,17 @@ export function startSpecOf({ filters, start }: Pick<ScanSpec, 'filters' | 'star
   return start !== undefined && own.pointer === REQUEST_START ? start : own;
 }
 
+/** Returns the spec with these entries refused, by their index. Its list is then no longer the remembered one. */
+export function withRefusedEntries(spec: ScanSpec, refusals: ReadonlyMap<number, Problem>): ScanSpec {
+  if (refusals.size === 0) return spec;
+  const { filtersKey: _filtersKey, ...rest } = spec;
+  const filters = spec.filters.map((entry, index) => {
+    const refusal = refusals.get(index);
+    return refusal === undefined ? entry : refusedEntry(entry.id, `/filters/${index}`, refusal);
+  });
+  return { ...rest, filters };
+}
+
 /** Returns the start of each filter, with `next` resolved. */
 export function plannedStarts(query: ScanQuery, resolved: CatalogAnswers['resolved']): StartInput[] {
   return query.filters.map((entry, index) => resolvedStart(query, entry, index, resolved.get(index)));

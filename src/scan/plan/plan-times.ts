@@ -24,7 +24,7 @@ export function planTime(given: number | string, format: SegmentFormatName | und
 
 /**
  * Refuses a start or an end in time if a segment turns out to be in a format without timestamps. `startField` points at
- * the first start that is a time, if there is one.
+ * a start that is a time.
  */
 export function checkTimestamps(
   spec: ScanSpec,
