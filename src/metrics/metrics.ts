@@ -39,6 +39,7 @@ export interface SliceFigures {
   readonly unvalidated: number;
   readonly stagesMs: Readonly<Record<'read' | 'decode' | 'evaluate' | 'encode', number>>;
   readonly compileMs: number;
+  readonly programsLinked: number;
   readonly filterCacheHits: number;
   readonly filterCacheMisses: number;
   readonly sliceMs: number;
@@ -134,7 +135,7 @@ export class Metrics {
     }
     this.add('filter_cache_total', { result: 'hit' }, figures.filterCacheHits);
     this.add('filter_cache_total', { result: 'miss' }, figures.filterCacheMisses);
-    if (figures.filterCacheMisses === 0) return;
+    if (figures.filterCacheMisses === 0 && figures.programsLinked === 0) return;
     for (const dialect of dialects) this.observe('filter_compile_seconds', { dialect }, figures.compileMs);
   }
 

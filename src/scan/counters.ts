@@ -28,6 +28,7 @@ export function noCounters(): SliceCounters {
     unvalidated: 0,
     stagesMs: { read: 0, decode: 0, evaluate: 0, encode: 0 },
     compileMs: 0,
+    programsLinked: 0,
     filterCacheHits: 0,
     filterCacheMisses: 0,
     sliceMs: 0,

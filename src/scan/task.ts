@@ -211,6 +211,8 @@ export interface SliceCounters {
   /** Milliseconds by stage. */
   stagesMs: { read: number; decode: number; evaluate: number; encode: number };
   compileMs: number;
+  /** 1 if the slice had to link its filters into a program, even if each of them was cached. */
+  programsLinked: number;
   filterCacheHits: number;
   filterCacheMisses: number;
   sliceMs: number;

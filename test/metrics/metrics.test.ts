@@ -152,6 +152,7 @@ function slice(more: Partial<SliceFigures> = {}): SliceFigures {
     leftOut: {},
     stagesMs: { read: 1, decode: 2, evaluate: 3, encode: 4 },
     compileMs: 5,
+    programsLinked: 0,
     filterCacheHits: 0,
     filterCacheMisses: 1,
     sliceMs: 10,
@@ -306,11 +307,12 @@ describe('the two endpoints', () => {
     expect(compared).toBeGreaterThan(200);
   });
 
-  it('the compile time is noted only by a slice that compiled', async () => {
+  it('the compile time is noted only by a slice that compiled or linked', async () => {
     const sink = metrics();
     sink.recordSlice(slice({ filterCacheHits: 1, filterCacheMisses: 0 }), ['laser']);
     sink.recordSlice(slice(), ['laser']);
+    sink.recordSlice(slice({ filterCacheMisses: 0, programsLinked: 1 }), ['laser']);
     const compiled = (await sink.snapshot())['winnow_filter_compile_seconds']!;
-    expect(compiled.find((one) => one.labels['dialect'] === 'laser')!.count).toBe(1);
+    expect(compiled.find((one) => one.labels['dialect'] === 'laser')!.count).toBe(2);
   });
 });

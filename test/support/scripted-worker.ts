@@ -105,6 +105,7 @@ function slice(spec: ScanSpec, before: number, stop: 'cancelled' | 'deadline' | 
       compileMs: 0,
       filterCacheHits: before === 0 ? 0 : 1,
       filterCacheMisses: before === 0 ? 1 : 0,
+      programsLinked: 0,
       sliceMs: 1,
     },
   };

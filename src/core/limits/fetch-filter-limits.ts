@@ -47,7 +47,7 @@ export const SHARED_FILTERS_BYTES_MAX = 4 * MIB;
 
 /**
  * `winnow apply` warns if the filters of all views have more text. At 40 bytes of memory for each character, as in a list
- * of ids, that much fills FETCH_PROGRAMS_BYTES_MAX. A full program must leave room.
+ * of ids, that fills most of PROGRAMS_BYTES_MAX. A full program must leave room.
  */
 export const FETCH_TEXTS_CACHED_MAX = 1.5 * SHARED_FILTERS_BYTES_MAX;
 

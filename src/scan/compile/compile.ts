@@ -6,7 +6,7 @@
  * filters, compiling each filter (`filter-compiler.ts`), and linking the filters into one program.
  *
  * Invariants: the `field` of a refusal points into the request, not just into the filter. All caches are bounded, and
- * only the caches of programs keep a program alive.
+ * only the cache of programs keeps a program alive.
  */
 import {
   type IdentifiedSchema,
@@ -20,13 +20,7 @@ import type { Clock } from '../../core/clock.js';
 import { domainDigest } from '../../core/digest.js';
 import { type Problem, Refusal } from '../../core/error-codes.js';
 import type { Kernel } from '../../core/kernel.js';
-import {
-  DECODED_SPECS_BYTES_MAX,
-  FETCH_PROGRAMS_BYTES_MAX,
-  PROGRAM_IDLE_MS,
-  SCAN_PROGRAMS_BYTES_MAX,
-  SCANS_CACHED_MAX,
-} from '../../core/limits/compiled-limits.js';
+import { DECODED_SPECS_BYTES_MAX, PROGRAM_IDLE_MS, SCANS_CACHED_MAX } from '../../core/limits/compiled-limits.js';
 import { SHARED_TOPICS_MAX } from '../../core/limits/fetch-filter-limits.js';
 import { FETCHED_PAYLOAD_BYTES, PAYLOAD_BYTES_MAX } from '../../core/limits/limits.js';
 import { RecentlyUsed } from '../../core/recently-used.js';
@@ -55,6 +49,7 @@ import {
 } from './filter-compiler.js';
 import { Hiding } from './hiding.js';
 import { PatternCache } from './pattern-cache.js';
+import { ProgramCache } from './program-cache.js';
 import { outlineOf, programInputs } from './program-inputs.js';
 import { checkPatterns, ScanPatterns } from './scan-patterns.js';
 import { SchemaCache, type SeenSchemas } from './schema-cache.js';
@@ -114,8 +109,7 @@ export class ScanCompiler {
   private readonly filters: FilterCompiler;
   private readonly scans = new RecentlyUsed<DecodedScan>(SCANS_CACHED_MAX, DECODED_SPECS_BYTES_MAX);
   private readonly lists = new RecentlyUsed<FilterList>(SCANS_CACHED_MAX, DECODED_SPECS_BYTES_MAX);
-  private readonly scanPrograms = new RecentlyUsed<ScanProgram>(SCANS_CACHED_MAX, SCAN_PROGRAMS_BYTES_MAX);
-  private readonly fetchPrograms = new RecentlyUsed<CompiledFilterSet>(SHARED_TOPICS_MAX, FETCH_PROGRAMS_BYTES_MAX);
+  private readonly programs = new ProgramCache<ScanProgram, CompiledFilterSet>();
   /** For the Kafka proxy: the key of the last program of each series. */
   private readonly lastFetches = new RecentlyUsed<string>(SHARED_TOPICS_MAX, Infinity);
   private sweptAtMs = -Infinity;
@@ -186,7 +180,7 @@ export class ScanCompiler {
    * Like {@link compiled}, for a `FilterSetSpec`. A fetch has no source, pages or continuations to bind its filters to.
    */
   compiledFilters(key: string, specBytes: SharedArrayBuffer): CompiledFilterSet {
-    const known = this.fetchPrograms.get(key);
+    const known = this.programs.getFetch(key);
     if (known !== undefined) return known;
     const spec = decoded(specBytes) as FilterSetSpec;
     const schemas = this.schemaCache.seenBy(spec.schemas);
@@ -200,12 +194,13 @@ export class ScanCompiler {
     });
     checkPatterns(filters);
     const limits = { maxPayloadBytes: Math.max(this.limits.maxPayloadBytes, FETCHED_PAYLOAD_BYTES) };
-    const compiled = { schemas, ...this.link(key, filters, schemas, limits) };
     const { series = key } = spec;
-    this.fetchPrograms.delete(this.lastFetches.get(series) ?? key);
+    this.programs.deleteFetch(this.lastFetches.get(series) ?? key);
     this.lastFetches.set(series, key, 0);
-    this.fetchPrograms.set(key, compiled, programBytes(spec, results));
-    return compiled;
+    return this.programs.addFetch(key, programBytes(spec, results), () => ({
+      schemas,
+      ...this.link(key, filters, schemas, limits),
+    }));
   }
 
   /**
@@ -234,8 +229,10 @@ export class ScanCompiler {
     return this.patterns;
   }
 
-  private decodedScan(spec: ScanSpec, packedFilters: SharedArrayBuffer | undefined): DecodedScan {
-    const schemas = this.schemaCache.seenBy(spec.schemas);
+  private decodedScan(sent: ScanSpec, packedFilters: SharedArrayBuffer | undefined): DecodedScan {
+    const schemas = this.schemaCache.seenBy(sent.schemas, sent.isSparse);
+    // Warnings and decoders compile the spec's schemas again, and must not fail at an unusable one.
+    const spec = { ...sent, schemas: sent.schemas.filter(({ id }) => !schemas.unusable.has(id)) };
     const { filtersKey, filters, isSparse, countBy } = spec;
     if (filtersKey === undefined) return { spec, schemas, list: { filters, bytes: entriesBytes(filters.length) } };
     // The same filters compile to something else for a caller who sees other schemas.
@@ -252,7 +249,7 @@ export class ScanCompiler {
 
   /** Returns the scan if its list is compiled and its program is still cached. It does no work for each filter. */
   private findCompiled({ spec, schemas, list: { compiled } }: DecodedScan): CompiledScan | undefined {
-    const program = compiled && this.scanPrograms.get(compiled.programKey);
+    const program = compiled && this.programs.getScan(compiled.programKey);
     const entries = program && compiled.entries.get(program);
     return entries && { spec, schemas, entries, ...program!.linked };
   }
@@ -260,18 +257,21 @@ export class ScanCompiler {
   private compileScan({ spec, schemas, list }: DecodedScan, counters: SliceCounters): CompiledScan {
     const keys = filterKeysOf(spec.filters, schemas);
     const programKey = programKeyOf(spec, keys, schemas);
-    let program = this.scanPrograms.get(programKey);
+    let program = this.programs.getScan(programKey);
     const resultOf = this.resultFinder(spec, schemas, counters);
     const results: (CompileResult | undefined)[] = spec.filters.map(() => undefined);
     const filterAt = (entry: FilterEntrySpec, i: number): RunnableFilter =>
       this.filters.checked(entry, (results[i] = resultOf(keys[i]!, entry, program?.results[i])));
     const entries = spec.isSparse === true ? sparseEntries(spec.filters, filterAt) : allEntries(spec.filters, filterAt);
     if (program === undefined) {
+      counters.programsLinked += 1;
       const filters = results.map((result, i) =>
         entries[i]!.refusal === undefined && result !== undefined && 'filter' in result ? result.filter : REFUSED,
       );
-      program = { results, linked: this.link(programKey, filters, schemas, this.limits, spec.countBy) };
-      this.scanPrograms.set(programKey, program, programBytes(spec, results));
+      program = this.programs.addScan(programKey, keys, programBytes(spec, results), () => ({
+        results,
+        linked: this.link(programKey, filters, schemas, this.limits, spec.countBy),
+      }));
     }
     list.compiled = { programKey, entries: new WeakMap([[program, entries]]) };
     return { spec, schemas, entries, ...program.linked };
@@ -289,7 +289,7 @@ export class ScanCompiler {
     const schemaShare = Math.ceil(schemaBytes(spec) / spec.filters.length);
     return (key, entry, linked) => {
       // Looking it up also keeps it cached for the next join.
-      const cached = this.filters.find(key);
+      const cached = this.filters.find(key, schemas);
       const known = linked ?? cached;
       counters[known === undefined ? 'filterCacheMisses' : 'filterCacheHits'] += 1;
       return known ?? this.filters.add(key, entry, schemas, schemaShare);
@@ -338,7 +338,7 @@ export class ScanCompiler {
     const nowMs = this.clock.nowMs();
     if (nowMs - this.sweptAtMs < PROGRAM_IDLE_MS) return;
     this.sweptAtMs = nowMs;
-    for (const cache of [this.scans, this.lists, this.scanPrograms, this.fetchPrograms]) cache.dropUnused();
+    for (const cache of [this.scans, this.lists, this.programs]) cache.dropUnused();
   }
 }
 

@@ -2,10 +2,12 @@
  * Compiles single filters, and caches them for scans and the Kafka proxy. When a subscriber joins a list of thousands,
  * only its own filter is compiled.
  *
- * Invariant: a cached result depends only on what is in its key (`filterKeysOf`). Whatever else an entry says, such as
- * its place in the request or the digest that it expects, is applied by `checked` on every use.
+ * Invariant: a cached result depends only on what is in its key: `filterKeysOf`, and the schemas that `add` appends.
+ * Whatever else an entry says, such as its place in the request or the digest that it expects, is applied by
+ * `checked` on every use.
  */
 import { hash } from 'node:crypto';
+import { needsSchema } from '../../core/codecs.js';
 import { type Problem, Refusal } from '../../core/error-codes.js';
 import { COMPILED_FILTERS_BYTES_MAX } from '../../core/limits/compiled-limits.js';
 import { hidesFields, tableFormOf } from '../../core/options/filter-options.js';
@@ -13,7 +15,7 @@ import { RecentlyUsed } from '../../core/recently-used.js';
 import type { CompiledFilter } from '../../filter/dialect/compiled-filter.js';
 import { compileFilter } from '../../filter/dialect/dialects.js';
 import type { KnownSchemas } from '../../filter/dialect/known-schemas.js';
-import { type EvaluationLimits, EVERYTHING, type LoweredFilter, NOTHING } from '../../filter/ir.js';
+import { type EvaluationLimits, EVERYTHING, type LoweredFilter, NOTHING, schemaIdsOf } from '../../filter/ir.js';
 import { regexesOf } from '../../filter/text/pattern-bound.js';
 import type { RegexEngine } from '../../filter/text/regex.js';
 import { TableRewriter } from '../../rewrite/table/table-rewriter.js';
@@ -43,6 +45,14 @@ export type CompileResult = { readonly memory: FilterMemory } & (
   | { readonly problem: Problem }
 );
 
+/** Cached under the key of a filter that lists schemas. The result is under that key plus the digest of these schemas. */
+interface ListedSchemas {
+  readonly schemaIds: readonly number[];
+}
+
+/** The memory of a `ListedSchemas` in the cache. */
+const LISTED_BYTES = { entry: 300, id: 8 };
+
 /** A group without a filter. */
 const UNFILTERED: RunnableFilter = { lowered: EVERYTHING, digest: NO_DIGEST, options: '', patterns: [] };
 
@@ -50,7 +60,7 @@ const UNFILTERED: RunnableFilter = { lowered: EVERYTHING, digest: NO_DIGEST, opt
 export const REFUSED: RunnableFilter = { ...UNFILTERED, lowered: NOTHING };
 
 export class FilterCompiler {
-  private readonly cache = new RecentlyUsed<CompileResult>(Infinity, COMPILED_FILTERS_BYTES_MAX);
+  private readonly cache = new RecentlyUsed<CompileResult | ListedSchemas>(Infinity, COMPILED_FILTERS_BYTES_MAX);
   private readonly regex: RegexEngine;
   private readonly hiding: Hiding;
   private readonly limits: EvaluationLimits;
@@ -61,16 +71,32 @@ export class FilterCompiler {
     this.limits = limits;
   }
 
-  find(key: string): CompileResult | undefined {
-    return this.cache.get(key);
+  find(key: string, schemas: SeenSchemas): CompileResult | undefined {
+    const cached = this.cache.get(key);
+    if (cached !== undefined && 'memory' in cached) return cached;
+    const result =
+      (cached && this.cache.get(key + schemas.digestOf(cached.schemaIds))) ?? this.cache.get(key + schemas.digestOf());
+    // SAFETY: only results are cached under a key that ends in a digest of schemas.
+    return result as CompileResult | undefined;
   }
 
-  /** Compiles a filter and caches the result. `schemaBytes` is the filter's share of the memory of `schemas`. */
+  /**
+   * Compiles a filter and caches the result for all requests that agree in the schemas that it depends on.
+   * `schemaBytes` is the filter's share of the memory of `schemas`.
+   */
   add(key: string, entry: FilterSpec, schemas: SeenSchemas, schemaBytes: number): CompileResult {
     const result = this.resultOf(entry, schemas);
-    // Only rewriters keep a reference to the schemas.
+    const bytes = result.memory.compiledBytes;
+    // Only rewriters keep a reference to the schemas. Other filters find those of records through their program.
     const keepsSchemas = 'filter' in result && (result.filter.rewriter ?? result.filter.table) !== undefined;
-    this.cache.set(key, result, result.memory.compiledBytes + (keepsSchemas ? schemaBytes : 0));
+    if ('problem' in result || keepsSchemas || needsAnySchema(result.filter.lowered, schemas)) {
+      this.cache.set(key + schemas.digestOf(), result, bytes + (keepsSchemas ? schemaBytes : 0));
+    } else {
+      const schemaIds = schemaIdsOf(entry.filterOptions ?? result.filter.lowered);
+      const listsSchemas = schemaIds.length > 0;
+      if (listsSchemas) this.cache.set(key, { schemaIds }, LISTED_BYTES.entry + schemaIds.length * LISTED_BYTES.id);
+      this.cache.set(listsSchemas ? key + schemas.digestOf(schemaIds) : key, result, bytes);
+    }
     return result;
   }
 
@@ -142,7 +168,11 @@ export class FilterCompiler {
     latest?: KnownSchemas['latest'],
   ): CompiledFilter {
     const known = {
-      find: (id: number) => schemas.find(id),
+      find(id: number) {
+        const problem = schemas.unusable.get(id);
+        if (problem !== undefined) throw new Refusal(problem);
+        return schemas.find(id);
+      },
       mayLack: seeksMistakes,
       latest,
     };
@@ -176,12 +206,17 @@ export class FilterCompiler {
   }
 }
 
+/** True if the filter compiles only because the request or the folder has some schema, whichever that is. */
+function needsAnySchema({ codec, schemaRefs }: LoweredFilter, { options }: SeenSchemas): boolean {
+  return needsSchema(codec) && schemaRefs.length === 0 && !options.hasRegistry;
+}
+
 /** The members of an entry that compiling doesn't read. Any other member, also a future one, is part of the key. */
 const NOT_IN_KEY = new Set(['id', 'start', 'pointer', 'asText', 'expectDigest', 'savedOptions', 'resolved']);
 
-/** Returns the cache key of each filter. `schemas.key` covers the schemas, the registry and the caller's limits on both. */
+/** Returns the cache key of each filter. It covers the registry and the caller's limits on schemas, but no schema. */
 export function filterKeysOf(entries: readonly FilterSpec[], schemas: SeenSchemas): string[] {
-  const ofSchemas = hash('sha256', schemas.key, 'base64');
+  const ofSchemas = schemas.digestOf([]);
   return entries.map((entry) => {
     if (isUnfiltered(entry)) return 'unfiltered';
     const members: unknown[] = [ofSchemas];

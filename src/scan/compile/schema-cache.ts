@@ -77,6 +77,10 @@ export interface SeenSchemas extends SchemaFinder<WriterSchema> {
   readonly localKey: string;
   /** Equal for requests of one worker that see the same schemas, of the same registry. */
   readonly key: string;
+  /** Like `key`, but short, and only for the schemas with these ids. Without `ids`, it covers all schemas. */
+  digestOf(ids?: readonly number[]): string;
+  /** Only in a sparse scan: why fetched schemas don't compile, by id. The other members treat them as not listed. */
+  readonly unusable: ReadonlyMap<number, Problem>;
 }
 
 /** A schema of a request. A registry may also tell its GUID, and that it is a JSON Schema, which has no source. */
@@ -170,17 +174,27 @@ export class SchemaCache {
 
   /**
    * Compiles a request's schemas. Throws `invalid_request` under `/schemas/i/source` if one doesn't compile, and
-   * `conflict` at `/schemas/i/id` if the folder has a different schema with that id.
+   * `conflict` at `/schemas/i/id` if the folder has a different schema with that id. With `isSparse`, a fetched schema
+   * goes into `unusable` instead, so that only the filters that list it are refused.
    */
-  seenBy(specs: readonly BroughtSchema[]): SeenSchemas {
+  seenBy(listed: readonly BroughtSchema[], isSparse = false): SeenSchemas {
+    const unusable = new Map<number, Problem>();
     const own = new Map<number, CachedSchema>();
     const byName = new Map<SchemaName, Found>();
-    specs.forEach(({ source, guid, ...spec }, index) => {
-      const compiled = source && this.compileBrought({ ...spec, source }, `/schemas/${index}`);
+    listed.forEach(({ source, guid, ...spec }, index) => {
+      let compiled: CachedSchema | null;
+      try {
+        compiled = source && this.compileBrought({ ...spec, source }, `/schemas/${index}`);
+      } catch (thrown) {
+        if (!(thrown instanceof Refusal && isSparse && spec.isFetched === true)) throw thrown;
+        unusable.set(spec.id, thrown.problem);
+        return;
+      }
       const found = withRules(compiled ? { id: spec.id, schema: compiled.schema } : ofJson(spec), spec.encryption);
       if (compiled !== null) own.set(spec.id, compiled);
       for (const name of guid === undefined ? [spec.id] : [spec.id, guid]) byName.set(name, found);
     });
+    const specs = listed.filter(({ id }) => !unusable.has(id));
     const fetched = new Set(specs.filter(({ isFetched }) => isFetched).map(({ id }) => id));
     const local = [...own.keys()].filter((id) => !fetched.has(id));
     // Programs keep the schemas that they have found, so callers with different limits must not share one.
@@ -190,8 +204,19 @@ export class SchemaCache {
     const named = (name: SchemaName): Found | Reason => this.named(name);
     const askedAs = (name: SchemaName, kind: IdKind | undefined): SchemaName =>
       kind === undefined || this.options.hasIdKinds !== true || isLocal(name) ? name : this.withKind(name, kind);
+    const identities = new Map(
+      listed.map(({ id, guid, encryption }) => [
+        id,
+        [own.get(id)?.hash, fetched.has(id), guid, encryption, unusable.get(id)],
+      ]),
+    );
+    const scope = this.options.origin + limitKey;
+    const keyOf = (ids: readonly number[]): string => scope + JSON.stringify(ids.map((id) => [id, identities.get(id)]));
+    const key = keyOf([...identities.keys()]);
+    let digestOfAll: string | undefined;
     return {
       options: this.options,
+      unusable,
       fetched,
       brought: local.filter((id) => !this.registered.has(id)),
       find: (id) => own.get(id) ?? this.find(id),
@@ -202,12 +227,11 @@ export class SchemaCache {
       isUnasked: (name, kind) => this.isUnasked(askedAs(name, kind)),
       localIds: () => [...local, ...this.registered.keys()],
       localKey: JSON.stringify([this.folderKey + limitKey, local.map((id) => [id, own.get(id)!.hash])]),
-      key:
-        this.options.origin +
-        limitKey +
-        JSON.stringify(
-          specs.map(({ id, guid, encryption }) => [id, own.get(id)?.hash, fetched.has(id), guid, encryption]),
-        ),
+      key,
+      digestOf: (ids) =>
+        ids === undefined
+          ? (digestOfAll ??= domainDigest('winnow.all-schemas', key))
+          : domainDigest('winnow.schemas', keyOf(ids)),
     };
   }
 

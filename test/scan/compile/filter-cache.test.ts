@@ -4,8 +4,9 @@ import { type Problem, Refusal } from '../../../src/core/error-codes.js';
 import { REJECTED, SELECTED, verdictOf } from '../../../src/core/record/verdict.js';
 import { sharedCopyOf } from '../../../src/run/slice-driver.js';
 import type { CompiledScan } from '../../../src/scan/compile/compile.js';
+import { ScanWarnings } from '../../../src/scan/compile/scan-warnings.js';
 import { noCounters } from '../../../src/scan/counters.js';
-import type { FilterEntrySpec, ScanSpec } from '../../../src/scan/plan/spec.js';
+import type { FilterEntrySpec, ScanSpec, SchemaSpec } from '../../../src/scan/plan/spec.js';
 import { packedForThread } from '../../../src/wire/msgpack.js';
 import { newRunner, planOf } from '../../support/scan/scan-harness.js';
 
@@ -176,5 +177,53 @@ describe('a list with a `filtersKey`', () => {
     const { compile } = newWorker();
     compile(spec, packed(filters));
     expect(() => compile({ ...rest, filters: [], filtersKey: 'list' }, packed(filters))).toThrow(Refusal);
+  });
+});
+
+describe('the schemas of a scan', () => {
+  const fetched = (id: number, type: string): SchemaSpec => {
+    const schema = JSON.stringify({ type: 'record', name: 'R', fields: [{ name: 'a', type }] });
+    return { id, source: { kind: 'avro', schema }, bytes: schema.length, isFetched: true };
+  };
+  const listing = (id: number) => ({ filter_text: 'a == 1', codec: 'avro', schema_refs: [id] });
+
+  it('a join with a new schema compiles only its filter, and a changed schema only the filters that list it', () => {
+    const { compile } = newWorker();
+    const first = compile(specOf(['a == 1', listing(1)], { schemas: [fetched(1, 'int')] }));
+    const entries = ['a == 1', listing(1), listing(2)];
+    expect(compile(specOf(entries, { schemas: [fetched(1, 'int'), fetched(2, 'int')] })).compiled).toBe(1);
+    const changed = compile(specOf(entries, { schemas: [fetched(1, 'long'), fetched(2, 'int')] }));
+    expect(changed.compiled).toBe(1);
+    expect(changed.entries[1]!.options).not.toBe(first.entries[1]!.options);
+  });
+
+  it.each([listing(1), { filter_text: 'a == 1', codec: 'avro' }])(
+    '%o is refused whenever its schema is missing',
+    (entry) => {
+      const { problemOf } = newWorker();
+      const codeWith = (...schemas: SchemaSpec[]) => problemOf(specOf([entry], { schemas }))?.code;
+      const own = { ...fetched(1, 'int'), isFetched: false };
+      expect([codeWith(), codeWith(own), codeWith()]).toEqual(['invalid_request', undefined, 'invalid_request']);
+    },
+  );
+
+  it('a filter that hides fields is not shared with a scan that has other schemas', () => {
+    const { compile } = newWorker();
+    const spec = specOf(['a == 1']);
+    const filters = [{ ...spec.filters[0]!, hide: ['b'] }];
+    compile({ ...spec, filters, schemas: [fetched(1, 'int')] });
+    expect(compile({ ...spec, filters, schemas: [fetched(1, 'long')] }).compiled).toBe(1);
+  });
+
+  it("a fetched schema that doesn't compile refuses only the sparse entries that list it", () => {
+    const { compile, compiler, problemOf } = newWorker();
+    const entries = ['a == 1', listing(1), listing(2), { filter_text: 'a == 1', reader_schema: 2 }];
+    const schemas = [fetched(1, 'int'), fetched(2, 'nope')];
+    const scan = compile(specOf(entries, { ...SPARSE, schemas, warns: true }));
+    expect(() => new ScanWarnings(compiler).policiesAtStart(scan)).not.toThrow();
+    expect(refusedFields(scan)).toEqual([undefined, undefined, '/filters/2/filter_text', '/filters/3/filter_text']);
+    expect(scan.entries[2]!.refusal?.detail).toContain("Schema 2 of the schema registry can't be used");
+    expect(verdictsOf(scan, '{"a":1}')[0]).toBe(SELECTED);
+    expect(problemOf(specOf(entries, { schemas }))).toMatchObject({ code: 'invalid_request', given: 2 });
   });
 });

@@ -84,6 +84,7 @@ export function slice(examined: number, more: Partial<SliceReply> = {}): Answer 
         compileMs: 0,
         filterCacheHits: 0,
         filterCacheMisses: 0,
+        programsLinked: 0,
         sliceMs: 1,
       },
       ...more,
