@@ -35,6 +35,14 @@ export interface RowJudge {
    * a batch does any work. `image` must be the same in every call.
    */
   judgeRows(image: Int32Array): number;
+  /** After `judgeRows`: how many rows after the current one have answers too. */
+  readonly judgedAhead: number;
+  /**
+   * After `judgeRows`: skips up to `most` of those rows, and returns their number. It stops at a payload with more than
+   * `payloadBytesMax` bytes, and at a record that might be read by other rules than the current one
+   * (`workers/kernel/alike-rows.ts`).
+   */
+  skipAlikeRows(most: number, payloadBytesMax: number): number;
 }
 
 /**

@@ -145,6 +145,8 @@ export interface KernelExports {
   printProtobufKey(type: number, key: number): number;
   /** Gives MARK_RULED_OUT to those of the first `count` rows that the prefilter rules out. */
   siftRows(count: number): void;
+  /** Counts the rows after `model`, at most `most`, that are valid JSON objects with its marks and naming headers. */
+  countAlikeRows(model: number, most: number, payloadBytesMax: number): number;
   /** Copies the naming headers of the block at these addresses to NAMES_AT. Returns their length, or −1. */
   readNames(start: number, end: number, isStored: number): number;
   /** Returns 1 if the XxHash3-64 of `length` bytes at memory address `at` is `high` × 2^32 + `low`, otherwise 0. */

@@ -8,25 +8,25 @@ export const MUTANTS: Readonly<Record<string, readonly Mutant[]>> = {
   check: [
     {
       rule: '`all` of unknown and match is unknown',
-      file: 'src/filter/engine/program.ts',
+      file: 'src/filter/engine/logic-tests.ts',
       from: 'return other === MATCH ? truth : other;',
       to: 'return other;',
     },
     {
       rule: '`all` of unknown and no match is no match',
-      file: 'src/filter/engine/program.ts',
+      file: 'src/filter/engine/logic-tests.ts',
       from: 'if (truth !== MATCH && truth !== UNKNOWN) return truth;',
       to: 'if (truth !== MATCH) return truth;',
     },
     {
       rule: '`any` goes on after a child that does not match',
-      file: 'src/filter/engine/program.ts',
+      file: 'src/filter/engine/logic-tests.ts',
       from: 'if (child === NO_MATCH) continue;',
       to: 'if (child === UNKNOWN) continue;',
     },
     {
       rule: '`not` of unknown is unknown',
-      file: 'src/filter/engine/program.ts',
+      file: 'src/filter/engine/logic-tests.ts',
       from: 'child === MATCH ? NO_MATCH : child === NO_MATCH ? MATCH : child',
       to: 'child === MATCH ? NO_MATCH : MATCH',
     },

@@ -83,6 +83,7 @@ export { walkProtobuf } from './protobuf/protobuf';
 export { printProtobufKey } from './protobuf/protobuf-maps';
 export { beginProtobufValue, writeProtobufTape, writeProtobufTapePart } from './protobuf/protobuf-tape';
 export { judgeRows } from './row-filters';
+export { countAlikeRows } from './alike-rows';
 export { readNames, siftRows } from './prefilter/prefilter';
 export { unpackSnappy } from './snappy';
 export { hasXxh3 } from './xxh3';

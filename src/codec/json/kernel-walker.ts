@@ -77,6 +77,16 @@ export class JsonKernelWalker extends KernelWalker implements RowJudge {
     return lastAsked - first;
   }
 
+  get judgedAhead(): number {
+    return this.past - this.lastAsked - 1;
+  }
+
+  skipAlikeRows(most: number, payloadBytesMax: number): number {
+    const count = this.kernel.exports.countAlikeRows(this.lastAsked, most, payloadBytesMax);
+    this.used += count;
+    return count;
+  }
+
   protected walkInKernel(start: number, end: number): Reason {
     if (this.kernel.pathOwner !== this) this.load(this.image);
     const { frames } = this;

@@ -6,10 +6,18 @@
  * may spare them the payload; those that may fault before the payload, as on the key, because the kernel could reject no
  * row; and those that it tells apart by many values, like a thousand times `tenant eq "…"`.
  */
-import type { RowJudge } from '../../codec/walker.js';
+import type { DecoderLimits, RowJudge } from '../../codec/walker.js';
 import { pathKey } from '../../core/record/path.js';
-import { ROW_FILTERS_MAX, ROW_FILTERS_MIN, ROW_IMAGE_BYTES_MAX, ROW_LITERALS_MAX } from './row-limits.js';
-import { forEachLeaf, headerFirst, type Leaf, type LoweredFilter, type Predicate, readsPayload } from '../ir.js';
+import { ROW_FILTERS_MAX, ROW_IMAGE_BYTES_MAX, ROW_LITERALS_MAX } from './row-limits.js';
+import {
+  forEachLeaf,
+  headerFirst,
+  type Leaf,
+  limitsFor,
+  type LoweredFilter,
+  type Predicate,
+  readsPayload,
+} from '../ir.js';
 import { type Equality, equalitiesOf, equalityOf, literalKey } from './equality.js';
 import type { Payload } from './payloads.js';
 import type { SlotSource } from './record.js';
@@ -41,30 +49,39 @@ export interface RowImage {
   readonly judge: RowJudge;
   readonly words: Int32Array;
   readonly filterGroups: readonly FilterGroup[];
+  /** True if the image has only one filter. */
+  readonly isSingle: boolean;
+  /** The size of the largest payload that all its filters read. */
+  readonly payloadBytesMax: number;
 }
 
-/** Only JSON is walked in rows. `json` and `auto` share its walker. Returns null if too few filters would gain. */
+/** Only JSON is walked in rows. `json` and `auto` share its walker. Returns null if no filter would gain. */
 export function rowImage(
   filters: readonly LoweredFilter[],
   payloadOf: (filter: LoweredFilter) => Payload,
+  limits: DecoderLimits,
 ): RowImage | null {
   const readers = [...filters.entries()].filter(([, filter]) => {
     const { judgesHeaders, earlyHazards } = equalitiesOf(filter);
     const readsJson = (filter.codec === 'json' || filter.codec === 'auto') && readsPayload(filter.root);
     return readsJson && !judgesHeaders && earlyHazards.length === 0;
   });
-  const judge = readers.length < ROW_FILTERS_MIN ? undefined : payloadOf(readers[0]![1]).values.rowJudge;
-  // If every filter is just one equality, the index alone finds their matches.
-  if (judge === undefined || readers.every(([, { root }]) => equalityOf(root) !== undefined)) return null;
+  const judge = readers.length === 0 ? undefined : payloadOf(readers[0]![1]).values.rowJudge;
+  if (judge === undefined) return null;
+  // If each of several filters is just one equality, the index finds all their matches with one lookup for each path.
+  if (readers.length > 1 && readers.every(([, { root }]) => equalityOf(root) !== undefined)) return null;
   const isToldApart = toldApart(readers.map(([, filter]) => equalitiesOf(filter).onPayload));
   const writer = new ImageWriter();
   for (const [index, filter] of readers.filter((_, at) => !isToldApart[at]).slice(0, ROW_FILTERS_MAX)) {
     writer.add(index, filter, payloadOf(filter));
   }
   const { filterGroups } = writer;
-  return filterGroups.flatMap((filterGroup) => filterGroup.filters).length < ROW_FILTERS_MIN
-    ? null
-    : { judge, words: writer.words(), filterGroups };
+  const judged = filterGroups.flatMap((filterGroup) => filterGroup.filters);
+  const isSingle = judged.length === 1;
+  // One filter shares no condition. It gains only if whole rows can be skipped, which any other filter would prevent.
+  if (judged.length === 0 || (isSingle && (filters.length > 1 || !writer.hasConditions))) return null;
+  const payloadBytesMax = Math.min(...judged.map((index) => limitsFor(filters[index]!, limits).maxPayloadBytes));
+  return { judge, words: writer.words(), filterGroups, isSingle, payloadBytesMax };
 }
 
 /** For each filter's equalities: whether one is on a path that the filters compare with many values. */
@@ -102,6 +119,11 @@ class ImageWriter {
   private readonly numbers = new Map<string, number>();
   /** The two counts take a word each. */
   private wordsLeft = ROW_IMAGE_BYTES_MAX / 4 - 2;
+
+  /** False if the kernel can test no leaf, as with a lone regex. */
+  get hasConditions(): boolean {
+    return this.conditions.length > 0;
+  }
 
   /** Adds a filter, unless it doesn't fit. */
   add(index: number, { root, heedsHeaders }: LoweredFilter, payload: Payload): void {

@@ -1,8 +1,5 @@
 /** Bounds on the filters that the kernel judges on many rows at once. The equality index serves all others. */
 
-/** One filter shares no condition, and its closures stop at the first that decides. */
-export const ROW_FILTERS_MIN = 2;
-
 /**
  * The most filters, and the size of their image. The kernel tests every condition on every row and can't be
  * interrupted, so these keep a batch within a few milliseconds. `workers/kernel/layout.ts` has room for both.

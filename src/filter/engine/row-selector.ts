@@ -4,11 +4,12 @@
  * For each filter the kernel says that it rejects the row, selects it, or is undecided. Only undecided filters run
  * their closures. The answers are used only if the payload loads just as an evaluation would load it. A record that is
  * broken, foreign, a tombstone, read with a schema or behind a prefix, or not in a batch goes to the equality index,
- * so no policy is applied here.
+ * so no policy is applied here. After one record has loaded, `skipAlike` skips the rejected records that would load in
+ * the same way, so that no JavaScript runs for them.
  */
 import type { RowJudge } from '../../codec/walker.js';
 import type { EqualityIndex } from './equality-index.js';
-import type { ProgramRecord } from './record.js';
+import { COUNT_MASK, type ProgramRecord } from './record.js';
 import type { FilterGroup, RowImage } from './row-image.js';
 
 /** The kernel has no answers for the record. */
@@ -21,6 +22,9 @@ const GROUP_WORDS = 2 * ROWS;
 export class RowSelector {
   /** False if some filter has to be evaluated on every record. */
   readonly maySkipRejected: boolean;
+  /** True if the kernel judges only one filter. */
+  readonly isSingle: boolean;
+  private readonly payloadBytesMax: number;
   private readonly record: ProgramRecord;
   private readonly judge: RowJudge;
   private readonly words: Int32Array;
@@ -33,14 +37,18 @@ export class RowSelector {
   private readonly active: Int32Array;
   private readonly selecting: Int32Array;
   private serial = -1;
+  /** That record's row in the kernel's answers. */
+  private row = 0;
 
   /** The program has `count` filters. `indexOf` builds an index of some of them. */
   constructor(
     record: ProgramRecord,
-    { judge, words, filterGroups }: RowImage,
+    { judge, words, filterGroups, isSingle, payloadBytesMax }: RowImage,
     count: number,
     indexOf: (members: readonly number[]) => EqualityIndex,
   ) {
+    this.isSingle = isSingle;
+    this.payloadBytesMax = payloadBytesMax;
     this.record = record;
     this.judge = judge;
     this.words = words;
@@ -79,10 +87,32 @@ export class RowSelector {
       }
     }
     this.serial = this.record.serial;
+    this.row = row;
     if (others === null) return count;
     const more = others.select();
     for (let at = 0; at < more; at++) candidates[count++] = others.candidates[at]!;
     return count;
+  }
+
+  /**
+   * Call it after `select` has found no candidate. Skips the following rows that have no candidate either, at most `most`,
+   * and returns their number. It may stop early, even at 0.
+   */
+  skipAlike(most: number): number {
+    const { judge, active, record } = this;
+    if (this.others !== null || this.serial !== record.serial) return 0;
+    const { rowAnswers } = judge;
+    let rejected = Math.min(most, judge.judgedAhead);
+    for (let filterGroup = 0; filterGroup < active.length; filterGroup++) {
+      const next = filterGroup * GROUP_WORDS + this.row + 1;
+      const filters = active[filterGroup]!;
+      let count = 0;
+      while (count < rejected && (rowAnswers[next + count]! & filters) === 0) count += 1;
+      rejected = count;
+    }
+    const skipped = rejected === 0 ? 0 : judge.skipAlikeRows(rejected, this.payloadBytesMax);
+    record.payloadReads = (record.payloadReads + skipped) & COUNT_MASK;
+    return skipped;
   }
 
   /** True if `select` has found that the filter selects the current record. */

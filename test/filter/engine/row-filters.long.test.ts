@@ -103,7 +103,8 @@ describe('filters judged in batches', () => {
     const known = laser({ text: { field: 'a', kind: 'regex', pattern: 'x' } });
     const unknown = { ...known, root: { ...known.root, node: 'new', kind: 'equals' } as unknown as Leaf };
     const payload = compileProgram([known], KERNEL_ENGINE.programInputs(DEFAULT_LIMITS)).places.payloadOf(known);
-    expect(rowImage([unknown, unknown], () => payload)!.words).toEqual(rowImage([known, known], () => payload)!.words);
+    const wordsOf = (filter: LoweredFilter) => rowImage([filter, filter], () => payload, DEFAULT_LIMITS)!.words;
+    expect(wordsOf(unknown)).toEqual(wordsOf(known));
   });
 
   it('keep a mismatch open, even if a missing field rules out a match', () => {

@@ -4,7 +4,6 @@
  */
 import { describe, expect, it } from 'vitest';
 import { compileLaser } from '../../../src/filter/dialect/laser/compile.js';
-import { ROW_FILTERS_MIN } from '../../../src/filter/engine/row-limits.js';
 import { NO_REASON, outcome, REJECTED } from '../../../src/core/record/verdict.js';
 import { compileProgram } from '../../../src/filter/engine/program.js';
 import { readsHeaders } from '../../../src/filter/ir.js';
@@ -72,7 +71,7 @@ describe('passing over rows', () => {
       );
       // The kernel rejects for these without an evaluation.
       const readers = filters.filter(({ root }) => !readsHeaders(root));
-      const isBatched = readers.length >= ROW_FILTERS_MIN && readers.some(({ root }) => root.node === 'all');
+      const isBatched = readers.length === 1 ? filters.length === 1 : readers.some(({ root }) => root.node === 'all');
       const wanted = compileProgram(filters, programInputs(cachedRegexEngine, DEFAULT_LIMITS));
       const program = compileProgram(filters, programInputs(cachedRegexEngine, DEFAULT_LIMITS, kernel));
       for (const filter of filters.keys()) {
