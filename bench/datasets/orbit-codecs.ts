@@ -77,9 +77,13 @@ function contentOf(payload: Uint8Array): Content {
 
 const cbor = new Encoder({ useRecords: false, variableMapSize: true });
 
-const ENCODERS: Record<BinaryCodec, (content: Content) => Uint8Array> = {
+export function encodeCbor(value: unknown): Uint8Array {
   // The library hands out views of one buffer that it goes on filling.
-  cbor: (content) => Buffer.from(cbor.encode(content)),
+  return Buffer.from(cbor.encode(value));
+}
+
+const ENCODERS: Record<BinaryCodec, (content: Content) => Uint8Array> = {
+  cbor: encodeCbor,
   avro: (content) => orbitRecord().toBuffer(content),
   protobuf(content) {
     const source = { ...content.source, txid: String(content.source.txid) };

@@ -1,0 +1,28 @@
+/** The SQL with which DuckDB and ClickHouse count JSON lines. Both are told the field's type, which is their best case. */
+
+/** For example `['before.mode', '==', 'safe']`. The text must not contain a quote. */
+export type Condition =
+  | readonly [path: string, operator: '==' | 'contains', text: string]
+  | readonly [path: string, operator: '<', bound: number];
+
+export function duckdbCount(file: string, condition: Condition): string {
+  const [column, type] = describeColumn(condition, 'VARCHAR', 'DOUBLE', 'STRUCT');
+  const options = `format = 'newline_delimited', records = true, columns = {${column}: '${type}'}`;
+  return `SELECT count(*) FROM read_json('${file}', ${options}) WHERE ${formatCondition(condition)}`;
+}
+
+export function clickhouseCount(file: string, condition: Condition): string {
+  const column = describeColumn(condition, 'String', 'Float64', 'Tuple').join(' ');
+  return `SELECT count(*) FROM file('${file}', JSONEachRow, '${column}') WHERE ${formatCondition(condition)}`;
+}
+
+/** Returns the name and the type of the top-level column, such as `before` and `STRUCT(mode VARCHAR)`. */
+function describeColumn([path, operator]: Condition, text: string, number: string, struct: string): [string, string] {
+  const [column, ...members] = path.split('.');
+  return [column!, members.reduceRight((type, name) => `${struct}(${name} ${type})`, operator === '<' ? number : text)];
+}
+
+function formatCondition([path, operator, value]: Condition): string {
+  if (operator === '<') return `${path} < ${value}`;
+  return operator === '==' ? `${path} = '${value}'` : `${path} LIKE '%${value}%'`;
+}
