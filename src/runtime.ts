@@ -7,12 +7,14 @@
  */
 import { randomBytes } from 'node:crypto';
 import { type Admission, createAdmission } from './admission/admission.js';
+import { BusyShards } from './admission/busy-shards.js';
 import { openRegistries, type OpenRegistry, type RegistriesConfig } from './open-registries.js';
 import { openRemoteLog } from './open-remote-log.js';
 import type { RegisteredSchema } from './registry/schema-folder.js';
 import type { IdentifiedSchema } from './codec/schema-source.js';
 import { budgetCaps, type Config } from './config/load.js';
 import type { RegistrySettings } from './config/registry-url.js';
+import { SLICE_BYTES_DEFAULT, SLICE_RECORDS_DEFAULT } from './core/limits/service-limits.js';
 import { PROCESS_CLOCK } from './core/clock.js';
 import { PageMemory } from './core/page-memory.js';
 import type { ColumnSetup } from './column-cache/worker-view.js';
@@ -26,7 +28,7 @@ import type { RunnerOptions } from './run/runner-options.js';
 import { CACHE_RESULTS_SHARE } from './core/limits/fetch-filter-limits.js';
 import { FetchFilter } from './listener/passes/fetch-filter.js';
 import { HASH_SECRET_BYTES_MIN } from './core/limits/rewrite-limits.js';
-import { type HashSecrets, TURNS_AWAITED, TURNS_CELLS, type WorkerTask } from './scan/task.js';
+import { type HashSecrets, TURNS_AWAITED, TURNS_CELLS, TURNS_URGENT, type WorkerTask } from './scan/task.js';
 import type { WorkerModules } from './scan/worker-setup.js';
 
 export interface RuntimeOptions<Pool extends TaskPool = TaskPool> extends Pick<
@@ -84,14 +86,25 @@ export async function startRuntime<Pool extends TaskPool>(options: RuntimeOption
   );
   const registries = openRegistries(config, options.registry, schemas);
   const { fetched, name: listenersRegistry } = registries.of(options.listenersCluster);
-  // Workers see how many tasks wait for a turn. While none does, a scan with nothing to send needn't return to the main
-  // thread between slices. The count is in shared memory, because a busy worker reads no messages.
+  // Workers see how many tasks wait for a turn. While none is urgent, a scan with nothing to send needn't return to the
+  // main thread between slices. The counts are in shared memory, because a busy worker reads no messages.
   const turns = new Int32Array(new SharedArrayBuffer(TURNS_CELLS * Int32Array.BYTES_PER_ELEMENT));
+  const { records_max: recordsMax, bytes_max: bytesMax, time_max: timeMaxMs } = config.slice;
+  // An operator who has lowered a bound wants short waits, so every waiting task is urgent then.
+  const allowsLongSlices = recordsMax >= SLICE_RECORDS_DEFAULT && bytesMax >= SLICE_BYTES_DEFAULT;
+  const busyShards = new BusyShards();
   const admission = createAdmission(
     { ...config.admission, workers },
     {
-      onWaiting: (waiting) => void Atomics.store(turns, TURNS_AWAITED, waiting),
-      onHeld: (shard, heldMs) => options.metrics.recordTurn(shard, heldMs),
+      onWaiting(waiting, urgent) {
+        Atomics.store(turns, TURNS_URGENT, urgent);
+        Atomics.store(turns, TURNS_AWAITED, waiting);
+      },
+      isBusy: (shard) => allowsLongSlices && busyShards.has(shard, PROCESS_CLOCK.nowMs()),
+      onHeld(shard, heldMs) {
+        busyShards.record(shard, heldMs, PROCESS_CLOCK.nowMs());
+        options.metrics.recordTurn(shard, heldMs);
+      },
     },
   );
   const pageMemory = new PageMemory();
@@ -121,7 +134,6 @@ export async function startRuntime<Pool extends TaskPool>(options: RuntimeOption
     await close();
     throw thrown;
   }
-  const { records_max: recordsMax, bytes_max: bytesMax, time_max: timeMaxMs } = config.slice;
   const bounds = { recordsMax, bytesMax, timeMaxMs };
   const deps = { pool, admission, clock: PROCESS_CLOCK, bounds, caps: budgetCaps(config) };
   const runner = new Runner({

@@ -20,7 +20,7 @@ import { fieldsSlice } from '../src/scan/preview/fields.js';
 import { previewSlice } from '../src/scan/preview/preview.js';
 import { trialSlice } from '../src/scan/trial/trial.js';
 import { problemFrom, type SliceDeps, SliceRunner } from '../src/scan/slice.js';
-import { TURNS_AWAITED, type WorkerReply, type WorkerTask } from '../src/scan/task.js';
+import { TURNS_AWAITED, TURNS_URGENT, type WorkerReply, type WorkerTask } from '../src/scan/task.js';
 import type { WorkerSetup } from '../src/scan/worker-setup.js';
 import { runFetchTask, runViewTask } from '../src/scan/fetch/fetch-turn.js';
 import { Stores } from '../src/source/files/store.js';
@@ -47,7 +47,10 @@ export function newTaskRunner(
     payloadBytesMax: setup.payloadBytesMax,
     hashSecrets: setup.hashSecrets,
     openSegment: (...segment) => openPlace(stores, ...segment),
-    ...(turns === undefined ? {} : { isAwaited: () => Atomics.load(turns, TURNS_AWAITED) > 0 }),
+    ...(turns && {
+      isAwaited: () => Atomics.load(turns, TURNS_AWAITED) > 0,
+      isUrgentlyAwaited: () => Atomics.load(turns, TURNS_URGENT) > 0,
+    }),
     cpuMs,
     columns,
     onFault: reportFault,

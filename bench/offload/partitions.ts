@@ -1,7 +1,7 @@
-/** Writes the topic of `bench:offload`: partitions of `orbit` as files of Iggy's frames (`src/segment/plain-frame.ts`). */
+/** Writes the topic of `bench:offload`: partitions of a dataset as files of Iggy's frames (`src/segment/plain-frame.ts`). */
 import { appendFileSync, statfsSync } from 'node:fs';
 import { join } from 'node:path';
-import { orbitDataset } from '../datasets/orbit.js';
+import type { Dataset } from '../datasets/dataset.js';
 import { segmentBytes } from '../datasets/write.js';
 
 export interface Partition {
@@ -18,9 +18,9 @@ const FILE_RECORDS = 5 * DISTINCT_RECORDS;
 const FIRST_TIME_US = Date.UTC(2026, 0, 1) * 1000;
 
 /** Returns when all files are on the disk, so that no side runs beside their writing. */
-export function writePartitions(folder: string, count: number, recordsEach: number): Partition[] {
+export function writePartitions(folder: string, dataset: Dataset, count: number, recordsEach: number): Partition[] {
   const distinct = Math.min(recordsEach, DISTINCT_RECORDS);
-  const frames = Buffer.from(segmentBytes(orbitDataset(), 'iggy', distinct));
+  const frames = Buffer.from(segmentBytes(dataset, 'iggy', distinct));
   checkRoom(folder, (frames.length / distinct) * count * recordsEach);
   return Array.from({ length: count }, (_, id) => {
     const files = new Set<string>();

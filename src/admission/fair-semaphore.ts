@@ -66,6 +66,8 @@ export interface SemaphoreRequest {
   readonly nowMs: number;
   /** Instant at which waiting ends in a refusal. */
   readonly deadlineAtMs: number;
+  /** True if the request isn't urgent while its shard is busy (`SemaphoreWatchers.isBusy`). Its place in the queue is the same. */
+  readonly isDeferrable?: boolean | undefined;
 }
 
 /** Called once when a wait ends, with `null` if the units were granted. */
@@ -92,8 +94,10 @@ export interface Permit {
 
 /** What the owner of a semaphore may want to know. */
 export interface SemaphoreWatchers {
-  /** Called whenever the number of waiters changes. */
-  readonly onWaiting?: (waiting: number) => void;
+  /** Called whenever the number of waiters changes. All are `urgent` but the deferrable requests of busy shards. */
+  readonly onWaiting?: (waiting: number, urgent: number) => void;
+  /** Asked when a deferrable request begins to wait. By default no shard is busy. */
+  readonly isBusy?: (shard: string) => boolean;
   /** Called when a holder gives its units back. */
   readonly onHeld?: (shard: string, heldMs: number) => void;
 }
@@ -104,6 +108,7 @@ interface Entry {
   readonly deadlineAtMs: number;
   readonly settle: Settle;
   state: 'waiting' | 'held' | 'gone';
+  isUrgent: boolean;
   grantedAtMs: number;
 }
 
@@ -130,6 +135,7 @@ export class FairSemaphore {
   /** The shard that was served last. Shards that start waiting before its next turn go ahead of it. */
   private lastServed: string | undefined;
   private waitingCount = 0;
+  private urgentCount = 0;
   private isDraining = false;
 
   constructor(caps: SemaphoreCaps, watchers: SemaphoreWatchers = {}) {
@@ -165,7 +171,7 @@ export class FairSemaphore {
       const refusal = { reason: 'shard_full', retryAfterS: retryAfterS(state, nowMs) } as const;
       return { state: 'refused', refusal };
     }
-    const entry: Entry = { shard, units, deadlineAtMs, settle, state: 'waiting', grantedAtMs: 0 };
+    const entry: Entry = { shard, units, deadlineAtMs, settle, state: 'waiting', isUrgent: true, grantedAtMs: 0 };
     const permit: Permit = {
       release: (atMs) => this.release(entry, atMs),
       resize: (newUnits, atMs) => this.resize(entry, newUnits, atMs),
@@ -178,6 +184,7 @@ export class FairSemaphore {
     if (this.waitingCount >= this.caps.queue) return this.refused('queue_full', nowMs);
     if (deadlineAtMs <= nowMs) return this.refused('queue_deadline', nowMs);
     this.shards.set(shard, state);
+    if (request.isDeferrable === true && this.watchers.isBusy?.(shard) === true) entry.isUrgent = false;
     this.enqueue(entry, state);
     return { state: 'waiting', permit };
   }
@@ -233,8 +240,13 @@ export class FairSemaphore {
     if (state.waiting.length === 0) this.joinRotation(entry.shard);
     const place = state.waiting.findIndex((other) => other.deadlineAtMs > entry.deadlineAtMs);
     state.waiting.splice(place < 0 ? state.waiting.length : place, 0, entry);
-    this.waitingCount += 1;
-    this.watchers.onWaiting?.(this.waitingCount);
+    this.countWaiter(entry, 1);
+  }
+
+  private countWaiter({ isUrgent }: Entry, by: 1 | -1): void {
+    this.waitingCount += by;
+    if (isUrgent) this.urgentCount += by;
+    this.watchers.onWaiting?.(this.waitingCount, this.urgentCount);
   }
 
   /** Adds a shard at the end of the rotation, but ahead of the shard that has just had its turn. */
@@ -268,8 +280,7 @@ export class FairSemaphore {
 
   private dequeue(entry: Entry, state: ShardState): void {
     state.waiting.splice(state.waiting.indexOf(entry), 1);
-    this.waitingCount -= 1;
-    this.watchers.onWaiting?.(this.waitingCount);
+    this.countWaiter(entry, -1);
     if (state.waiting.length === 0) this.rotation.splice(this.rotation.indexOf(entry.shard), 1);
   }
 

@@ -30,6 +30,8 @@ import {
   MSGPACK_BODY_BYTES_MAX,
   REPLY_FLUSH_MS_MAX,
   REQUEST_ARRIVAL_MS_MAX,
+  SLICE_BYTES_DEFAULT,
+  SLICE_RECORDS_DEFAULT,
 } from '../core/limits/service-limits.js';
 import { readAllowedHosts } from './allowed-hosts.js';
 import { anchorBrokerUrl } from './broker-url.js';
@@ -161,15 +163,18 @@ export const SETTINGS = {
     }),
   },
   slice: {
-    records_max: integer(4096, {
+    records_max: integer(SLICE_RECORDS_DEFAULT, {
       min: 1,
       max: 1_000_000,
-      doc: 'Most records in one slice. Scans of a broker get 4 times as many, and searches 16 times.',
+      doc:
+        'Most records in one slice. Scans of a broker get 4 times as many, and searches 16 times. A slice may ' +
+        '[go on](contract/scan-protocol.md#long-slices) while no task waits. Unless you lower this or `bytes_max`, it ' +
+        'may also go on while only long scans of busy shards wait.',
     }),
-    bytes_max: size('1 MiB', {
+    bytes_max: size(`${SLICE_BYTES_DEFAULT / 2 ** 20} MiB`, {
       min: '1 KiB',
       max: '64 MiB',
-      doc: 'Most stored bytes in one slice, with the same factors.',
+      doc: 'Most stored bytes in one slice, with the same factors and exceptions.',
     }),
     time_max: duration('10ms', {
       min: '1ms',

@@ -15,6 +15,8 @@ export interface PermitRequest {
   readonly units: number;
   /** When to give up waiting. Infinite for a scan that is already running. */
   readonly deadlineAtMs: number;
+  /** See `SemaphoreRequest`. */
+  readonly isDeferrable?: boolean;
 }
 
 /**
@@ -29,8 +31,8 @@ export function acquire(
 ): Promise<{ readonly permit: Permit } | { readonly refusal: SemaphoreRefusal } | null> {
   if (signal.aborted) return Promise.resolve(null);
   let settle: (outcome: { readonly permit: Permit } | { readonly refusal: SemaphoreRefusal } | null) => void;
-  const { shard, units, deadlineAtMs } = ask;
-  const decision = semaphore.take({ shard, units, deadlineAtMs, nowMs: clock.nowMs() }, (refusal) =>
+  const { shard, units, deadlineAtMs, isDeferrable } = ask;
+  const decision = semaphore.take({ shard, units, deadlineAtMs, isDeferrable, nowMs: clock.nowMs() }, (refusal) =>
     settle(refusal === null && decision.state !== 'refused' ? { permit: decision.permit } : { refusal: refusal! }),
   );
   // Most slices get a turn at once, and need no timer or listener.

@@ -24,6 +24,7 @@ import {
   CONTROL_CANCEL,
   CONTROL_CELLS,
   type ExaminedTimes,
+  hasLongSlices,
   type PageOut,
   type SchemaName,
   type SliceBounds,
@@ -161,7 +162,9 @@ export async function driveSlices<Result>(
     first: firstSliceTask(scan),
     chunk: scan.chunk,
     async run<T>(task: SliceTask | ChunksTask | ExplainTask | BlockTask, waitEndsAtMs = Infinity) {
-      const ask = { shard: scan.shard, units: 1, deadlineAtMs: waitEndsAtMs };
+      // A first slice is always urgent, because a short scan may share its shard with long ones.
+      const isDeferrable = task.kind === 'slice' && task.state !== null && hasLongSlices(scan.spec);
+      const ask = { shard: scan.shard, units: 1, deadlineAtMs: waitEndsAtMs, isDeferrable };
       const turn = await acquire(turns, ask, clock, signals.gone);
       if (turn === null || 'refusal' in turn) return turn;
       try {

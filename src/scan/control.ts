@@ -46,10 +46,16 @@ export interface ControlOptions {
   /** Defaults to RECORDS_BETWEEN_CHECKS. Tests check more often. */
   readonly recordsBetweenChecks?: number;
   /**
-   * Called when a slice has used up one of its bounds. Returns true if the next slice may follow
-   * at once, because no task waits for the worker and there is nothing to send. Defaults to never.
+   * Called when a slice has used up one of its bounds. Returns true if the next slice may follow at once, because no
+   * task needs the worker yet and there is nothing to send. `isInTime` is true if the time bound isn't used up.
+   * Defaults to never.
    */
-  readonly mayGoOn?: () => boolean;
+  readonly mayGoOn?: (isInTime: boolean) => boolean;
+  /**
+   * Called at every check once a slice has gone past its records or bytes. Returns true to end the slice there, rather
+   * than at the next multiple of those bounds. Defaults to never.
+   */
+  readonly isCutShort?: (() => boolean) | undefined;
   /** Returns true to finish the current batch, which the next slice would read and unpack again. Defaults to never. */
   readonly isInBatch?: (() => boolean) | undefined;
   /** The slice ends once its `work` has reached this. */
@@ -71,13 +77,15 @@ export class SliceControl {
   private recordsMax: number;
   private bytesMax: number;
   private readonly bounds: SliceBounds;
-  private readonly mayGoOn: () => boolean;
+  private readonly mayGoOn: (isInTime: boolean) => boolean;
+  private readonly isCutShort: () => boolean;
   private readonly isInBatch: () => boolean;
   private readonly workMax: number;
   private unpackedBefore = unpackedSoFar();
   private readonly timeMaxMs: number;
   private readonly recordsBetweenChecks: number;
   private hasMoved = false;
+  private isExtended = false;
   private checkAtRecords = 0;
   private checkAtBytes = 0;
   private evaluationsLeft = EVALUATIONS_BETWEEN_CHECKS;
@@ -90,6 +98,7 @@ export class SliceControl {
     this.deadlineAtMs = deadlineAtMs;
     this.bounds = bounds;
     this.mayGoOn = mayGoOn ?? never;
+    this.isCutShort = options.isCutShort ?? never;
     this.isInBatch = isInBatch ?? never;
     this.workMax = workMax ?? Infinity;
     this.recordsMax = bounds.recordsMax;
@@ -204,9 +213,10 @@ export class SliceControl {
     // The index unpacks keys too, without an evaluation.
     if (this.hasMoved) this.addWork(0);
     const elapsedMs = nowMs - this.startedAtMs;
-    const isUsedUp = this.isFull || elapsedMs >= this.timeMaxMs;
+    const isInTime = elapsedMs < this.timeMaxMs;
+    const isUsedUp = this.isFull || !isInTime || (this.isExtended && this.isCutShort());
     const hasTime = isUsedUp && !this.isEnded && elapsedMs < SLICES_IN_A_ROW * this.timeMaxMs;
-    const mayGoOn = hasTime && ((!this.isFull && this.isInBatch()) || this.mayGoOn());
+    const mayGoOn = hasTime && ((!this.isFull && this.isInBatch()) || this.mayGoOn(isInTime));
     if (isUsedUp && !mayGoOn && this.hasMoved) return CHECK_SLICE_OVER;
     const goesOn = mayGoOn && this.isFull;
     if (goesOn) this.goOn();
@@ -219,6 +229,7 @@ export class SliceControl {
 
   /** Extends the record and byte bounds by another slice. The time bound stays. */
   private goOn(): void {
+    this.isExtended = true;
     this.recordsMax = this.records + this.bounds.recordsMax;
     this.bytesMax = this.bytes + this.bounds.bytesMax;
   }

@@ -50,6 +50,7 @@ import type { ScanSpec, SegmentSpec } from './plan/spec.js';
 import { SparseReply } from './sparse-reply.js';
 import type { RefusedFilter } from './sparse-slice.js';
 import { checkStartTimes, findStarts, firstMark, givenFrontier, isBelow, logStartAt } from './start.js';
+import { hasLongSlices } from './task.js';
 import type {
   FilterChange,
   HashSecrets,
@@ -95,10 +96,15 @@ export interface SliceDeps {
   /** Called with any exception other than a `Refusal`. That is a bug of ours, and is answered as `backend`. */
   onFault(fault: unknown): void;
   /**
-   * Returns true while another task waits for a worker. If none does, slices with nothing to send are merged, up to the
-   * time bound of one slice. Without this callback they are never merged.
+   * Returns true while another task waits for a worker. If none does, slices with nothing to send are merged, up to four
+   * times the time bound. Without this callback they are never merged.
    */
   readonly isAwaited?: () => boolean;
+  /**
+   * Returns true while one of the waiting tasks is urgent. If none is, slices are still merged, up to the time bound
+   * (`hasLongSlices`). Without this callback every waiting task is urgent.
+   */
+  readonly isUrgentlyAwaited?: () => boolean;
   /** The CPU time used so far, by this thread or by its whole process. Without it, all time counts as work. */
   readonly cpuMs?: () => number;
   /** Absent if columns are turned off. */
@@ -224,7 +230,11 @@ export class SliceRunner {
       ...(search && { workMax: (search.workMax ?? Infinity) - workBefore }),
       isInBatch: () => this.cursor.isInBatch && (search !== undefined || this.cursor.readsFile),
       ...(explainer === undefined
-        ? { ...checkInterval(this.deps), mayGoOn: () => this.mayGoOn(context, activeFilters) }
+        ? {
+            ...checkInterval(this.deps),
+            mayGoOn: (isInTime) => this.mayGoOn(context, activeFilters, isInTime),
+            isCutShort: hasLongSlices(spec) ? this.deps.isUrgentlyAwaited : undefined,
+          }
         : EVERY_RECORD),
     });
     let bufferedBytes = 0;
@@ -369,9 +379,12 @@ export class SliceRunner {
     return [...starts, ...changes];
   }
 
-  /** True if returning to the main thread would be pointless: no task waits, and there is nothing to send. */
-  private mayGoOn({ spec, pages }: SliceContext, activeFilters: ActiveFilters): boolean {
-    if (this.deps.isAwaited?.() !== false || pages.length > 0) return false;
+  /** True if returning to the main thread would be pointless: no task needs the worker yet, and there is nothing to send. */
+  private mayGoOn({ spec, pages }: SliceContext, activeFilters: ActiveFilters, isInTime: boolean): boolean {
+    const { isAwaited, isUrgentlyAwaited } = this.deps;
+    const mayKeepWorker =
+      isAwaited?.() === false || (isInTime && hasLongSlices(spec) && isUrgentlyAwaited?.() === false);
+    if (!mayKeepWorker || pages.length > 0) return false;
     return !spec.flushes || !activeFilters.holdsFirstMatch;
   }
 

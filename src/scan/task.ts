@@ -46,6 +46,14 @@ export interface SliceBounds {
   readonly timeMaxMs: number;
 }
 
+/**
+ * True if the scan's slices may go past their records and bytes while only such scans of busy shards wait. Searches and
+ * scans of a broker have wider bounds instead.
+ */
+export function hasLongSlices({ search, segments }: Pick<ScanSpec, 'search' | 'segments'>): boolean {
+  return search === undefined && !segments.some(({ place }) => 'broker' in place);
+}
+
 /** Int32 cells of `SliceTask.control`. The main thread sets them atomically; the worker checks every N records. */
 export const CONTROL_CANCEL = 0;
 /** The one cell that the worker sets: the bytes of the slice's largest record, if that is over PAYLOAD_BYTES_MAX. */
@@ -570,7 +578,9 @@ export type WorkerReply<T> =
 
 /** The Int32 cell of `WorkerSetup.turns` that counts the tasks waiting for a worker. */
 export const TURNS_AWAITED = 0;
-export const TURNS_CELLS = 1;
+/** The cell that counts those of them for which a long slice must end (docs/contract/scan-protocol.md §4). */
+export const TURNS_URGENT = 1;
+export const TURNS_CELLS = 2;
 
 /** The secrets of `hash` (docs/contract/hidden-fields.md "Hashes"). */
 export interface HashSecrets {

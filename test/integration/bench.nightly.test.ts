@@ -99,8 +99,15 @@ it('a quiet shard is timed alone and beside a greedy one', { timeout: BENCHMARKS
 
 it('four groups select the same records through Winnow and without it', { timeout: BENCHMARKS_MS_MAX }, async () => {
   const { out } = await runBuilt([join(DIST, 'bench/offload/main.js'), '--records', '8000'], BENCHMARKS_MS_MAX);
-  expect(tablesIn(out).map((rows) => rows.length)).toEqual([12, 5]);
+  expect(tablesIn(out).map((rows) => rows.length)).toEqual([14, 5, 14, 5]);
   expect(out).toMatch(/^\| All groups \| 992 \| 96\.9% \| 96\.\d% \|$/m);
+});
+
+it('four groups select the same records through two builds', { timeout: BENCHMARKS_MS_MAX }, async () => {
+  const options = ['--records', '8000', '--data', 'orders', '--against', ROOT];
+  const { out } = await runBuilt([join(DIST, 'bench/offload/main.js'), ...options], BENCHMARKS_MS_MAX);
+  expect(tablesIn(out).map((rows) => rows.length)).toEqual([17]);
+  expect(out).toMatch(/^\| A quiet shard's p99, ms \| [\d.]+ \| [\d.]+ \| \d/m);
 });
 
 it('the pages of two builds are compared', async () => {

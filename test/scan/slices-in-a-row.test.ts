@@ -72,3 +72,38 @@ describe('slices that nobody waits behind', () => {
     expect(result.filters[0]).toMatchObject({ stop: 'cancelled' });
   });
 });
+
+describe('slices that only the scans of busy shards wait behind', () => {
+  const besideBusy = { isAwaited: () => true, isUrgentlyAwaited: () => false, recordsBetweenChecks: 1 };
+
+  test('run as one, with the same pages, unless a waiting task is urgent', () => {
+    const scan = (isUrgent: boolean) =>
+      scanned([newRunner({ ...besideBusy, isUrgentlyAwaited: () => isUrgent })], request([2, 1, ...NINE]), pairs());
+    expect(recordsOfSlices(scan(false))).toEqual([11]);
+    expect(recordsOfSlices(scan(true))).toEqual([2, 2, 2, 2, 2, 1]);
+    expect(scan(false).pages).toEqual([{ ...scan(true).pages[0], request_id: expect.any(String) }]);
+  });
+
+  test('end at the time bound of one slice, as they do by their time alone', () => {
+    const firstSlice = (deps: object, recordsMax: number) => {
+      const runner = newRunner({ ...besideBusy, ...deps, clock: new SteppingClock(1) });
+      const bounds = { recordsMax, bytesMax: 2 ** 26, timeMaxMs: 12 };
+      return recordsOfSlices(scanned([runner], request([...NINE, ...NINE, ...NINE]), { bounds }))[0];
+    };
+    expect(firstSlice({}, 2)).toBeGreaterThan(4);
+    expect(firstSlice({}, 2)).toBe(firstSlice({ isUrgentlyAwaited: () => true }, 100));
+  });
+
+  test('are cut short at the next check, without using up their bounds again', () => {
+    let looks = 0;
+    const runner = newRunner({ ...besideBusy, isUrgentlyAwaited: () => (looks += 1) > 1 });
+    const bounds = { recordsMax: 5, bytesMax: 2 ** 26, timeMaxMs: 10 };
+    expect(recordsOfSlices(scanned([runner], request([...NINE, ...NINE]), { bounds }))).toEqual([6, 5, 5, 2]);
+  });
+
+  test('end with a slice that filled a page, so that a slow receiver pauses the scan', () => {
+    const numbers = [2, 1, 1, 1, 1, 2, 2, 2, 2];
+    const result = scanned([newRunner(besideBusy)], request(numbers, { count: 2, pages: 9 }), pairs({ framed: true }));
+    expect(recordsOfSlices(result)).toEqual([2, 2, 5]);
+  });
+});

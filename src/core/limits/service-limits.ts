@@ -119,3 +119,7 @@ export const WORKER_HEAP_MIB_MAX = 512;
  * resident, against 276 MiB with this value.
  */
 export const WORKER_YOUNG_MIB_MAX = 12;
+
+/** The defaults of `slice.records_max` and `slice.bytes_max`. Either takes a worker about a millisecond. */
+export const SLICE_RECORDS_DEFAULT = 4096;
+export const SLICE_BYTES_DEFAULT = 2 ** 20;
