@@ -340,7 +340,13 @@ describe('under any sequence of requests, releases and expiries', () => {
 
 describe('the semaphores of a service', () => {
   const DEFAULTS = { ...loadConfig('', {}).admission, workers: 2 };
-  const { callers: _callers, turns: _turns, largeBodies: _largeBodies, ...heldForLong } = createAdmission(DEFAULTS);
+  const { callers: _callers, turns: _turns, largeBodies: _largeBodies, ...others } = createAdmission(DEFAULTS);
+  const { overdrafts, ...heldForLong } = others;
+
+  it('one body may grow beyond the budget, and one more of another shard', () => {
+    const states = ['a', 'a', 'b', 'c'].map((shard) => ask(overdrafts, shard).state);
+    expect(states).toEqual(['held', 'waiting', 'held', 'waiting']);
+  });
 
   it.each(Object.entries(heldForLong))('%s serve a quiet shard while four others take all they can', (_name, one) => {
     const units = Math.max(1, one.units / 256);
