@@ -60,6 +60,7 @@ const AGAINST_LOSS = [
   'integration/progress/return-together.long',
   'integration/tools/differential.long',
   // Searches and scans
+  'codec/json/shapes.long',
   'cli/documents.long',
   'cli/glue-registry.long',
   'cli/grep-lists.long',

@@ -9,6 +9,7 @@
  * Invariant: the memory never grows, so views of it stay valid.
  */
 import { ValueTape } from './record/value-tape.js';
+import { ShapeStates } from './shape-states.js';
 
 /** An exported constant of the module. */
 export interface KernelPlace {
@@ -59,6 +60,10 @@ export interface KernelExports {
   readonly PART_ENDS_BYTES: KernelPlace;
   readonly PREFILTER_AT: KernelPlace;
   readonly PREFILTER_BYTES: KernelPlace;
+  readonly PREFILTER_SHAPES_AT: KernelPlace;
+  readonly PREFILTER_SHAPES_BYTES: KernelPlace;
+  readonly WALKER_SHAPES_AT: KernelPlace;
+  readonly WALKER_SHAPES_BYTES: KernelPlace;
   readonly NAMES_AT: KernelPlace;
   readonly PACKED_AT: KernelPlace;
   readonly PACKED_BYTES: KernelPlace;
@@ -256,7 +261,7 @@ class BatchMemory {
 
 /** Rules out records while their frames are read (`filter/engine/prefilter/`). */
 export interface Prefilter {
-  /** For PREFILTER_AT, or null while the prefilter is off. An image never changes; it is replaced. */
+  /** For PREFILTER_AT, or null while the prefilter is off. An image never changes; it is replaced by one with the same depth limit. */
   readonly image: Uint8Array | null;
   /** The walker whose schemas the image refers to, if it does. */
   readonly validator?: SchemaValidator | undefined;
@@ -282,6 +287,9 @@ export class Kernel {
   readonly frames: FrameTable;
   /** The tape that the kernel writes values to. Its columns move out of the kernel's memory while they don't fit. */
   readonly tape: ValueTape;
+  /** What the JSON shape cache knows for each JSON walker, and for each prefilter. */
+  readonly walkerShapes: ShapeStates;
+  readonly prefilterShapes: ShapeStates;
   /** The object that last loaded each image. Any other user must reload it first. `pathOwner` is for JSON. */
   headerOwner: object | null = null;
   pathOwner: object | null = null;
@@ -306,6 +314,9 @@ export class Kernel {
       at: this.exports.TAPE_AT.value,
       cells: this.exports.TAPE_CELLS.value,
     });
+    const { WALKER_SHAPES_AT, WALKER_SHAPES_BYTES, PREFILTER_SHAPES_AT, PREFILTER_SHAPES_BYTES } = this.exports;
+    this.walkerShapes = new ShapeStates(this.buffer, WALKER_SHAPES_AT.value, WALKER_SHAPES_BYTES.value);
+    this.prefilterShapes = new ShapeStates(this.buffer, PREFILTER_SHAPES_AT.value, PREFILTER_SHAPES_BYTES.value);
   }
 
   /** Call it before the kernel makes frames or sifts rows. */
@@ -315,6 +326,7 @@ export class Kernel {
     if (image === this.#prefilterImage) return;
     new Uint8Array(this.buffer, this.exports.PREFILTER_AT.value, this.exports.PREFILTER_BYTES.value).set(image);
     this.#prefilterImage = image;
+    if (prefilter !== null) this.prefilterShapes.load(prefilter);
   }
 
   /** Made for the first segment that needs it. */

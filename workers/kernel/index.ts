@@ -54,6 +54,10 @@ export {
   ROW_IMAGE_BYTES,
   PREFILTER_AT,
   PREFILTER_BYTES,
+  PREFILTER_SHAPES_AT,
+  PREFILTER_SHAPES_BYTES,
+  SHAPE_CACHE_AT,
+  SHAPE_CACHE_BYTES,
   TAPE_AT,
   TAPE_BYTES,
   TAPE_CELLS,
@@ -61,6 +65,8 @@ export {
   UNPACKED_BYTES,
   READ_BUFFER_AT,
   READ_BUFFER_BYTES,
+  WALKER_SHAPES_AT,
+  WALKER_SHAPES_BYTES,
 } from './layout';
 export { walkAvro } from './avro/avro';
 export { beginAvroValue, writeAvroTape, writeAvroTapePart } from './avro/avro-tape';

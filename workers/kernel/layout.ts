@@ -155,3 +155,12 @@ export const FOLD_BYTES: usize = 16 * KIB;
 /** The progress through a Kafka batch, shared between the host and `kafka-records.ts`. */
 export const BATCH_FIELDS_AT: usize = FOLD_AT + FOLD_BYTES;
 export const BATCH_FIELDS_BYTES: usize = 9 * 8;
+
+/** The states of the JSON shape cache (`json/shapes/shapes.ts`) for the current walker and the current prefilter. */
+export const WALKER_SHAPES_AT: usize = (BATCH_FIELDS_AT + BATCH_FIELDS_BYTES + 63) & ~63;
+export const WALKER_SHAPES_BYTES: usize = 64;
+export const PREFILTER_SHAPES_AT: usize = WALKER_SHAPES_AT + WALKER_SHAPES_BYTES;
+export const PREFILTER_SHAPES_BYTES: usize = WALKER_SHAPES_BYTES;
+/** The shapes that all programs have learnt. A key takes about 90 bytes, so there is room for 45,000 keys. */
+export const SHAPE_CACHE_AT: usize = PREFILTER_SHAPES_AT + PREFILTER_SHAPES_BYTES;
+export const SHAPE_CACHE_BYTES: usize = 4096 * KIB;

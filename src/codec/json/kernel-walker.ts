@@ -166,6 +166,7 @@ export class JsonKernelWalker extends KernelWalker implements RowJudge {
   private load(image: Uint8Array): void {
     const { kernel } = this;
     this.imageRegion.set(image);
+    kernel.walkerShapes.load(this);
     kernel.pathOwner = this;
     this.hasRowImage = false;
     this.forgetRows();

@@ -286,7 +286,7 @@ function bitsPast(at: usize): u64 {
 }
 
 /** True if `from`…`to` contains a backslash. */
-function holdsBackslash(from: usize, to: usize): bool {
+export function holdsBackslash(from: usize, to: usize): bool {
   const backslash = i8x16.splat(0x5c);
   let at = from;
   for (; at + 16 <= to; at += 16) if (v128.any_true(i8x16.eq(v128.load(at), backslash))) return true;

@@ -1,6 +1,7 @@
 /**
  * The entry point of the JSON kernel (docs/contract/codecs.md §2). For each payload in a batch, it validates the
- * bytes (`json-bitmaps.ts`) and fills the slots (`json-values.ts`).
+ * bytes (`json-bitmaps.ts`) and fills the slots (`json-values.ts`). The shape cache (`shapes/shapes.ts`) is asked
+ * first, and does both for most valid payloads.
  *
  * Traps:
  * - A string's backslash can be in the next 64-byte block.
@@ -11,10 +12,12 @@
  * - Node's parser is not a reference on its own. Decoding repairs invalid UTF-8, and `JSON.parse` accepts lone
  *   surrogates and rounds integers above 2^53.
  */
-import { FRAME_ROWS, FRAMES_AT, READ_BUFFER_AT } from '../layout';
+import { FRAME_ROWS, FRAMES_AT, READ_BUFFER_AT, WALKER_SHAPES_AT } from '../layout';
 import { isSpace, mapPayload } from './json-bitmaps';
 import { findValues, hasComma } from './json-values';
 import { allowsNonFinite, depthMax, openPathRow, payloadBytesMax, slotCount } from '../paths';
+import { fillSlotsByShape } from './shapes/fill-slots';
+import { hasKnownShape } from './shapes/shapes';
 
 // Reasons: `src/core/record/verdict.ts`.
 const NO_REASON: u8 = 0;
@@ -46,6 +49,11 @@ function walkOne(start: usize, end: usize, row: usize): u8 {
   while (root < end && isSpace(load<u8>(root))) root++;
   if (root == end) return MALFORMED;
   if ((load<u8>(root) & 0xdf) != 0x5b) return walkScalar(root, end, row) ? NO_REASON : faultOf(root, end);
+  if (hasKnownShape(WALKER_SHAPES_AT, root, end, depthMax(), slotCount() != 0)) {
+    openPathRow(row);
+    fillSlotsByShape();
+    return NO_REASON;
+  }
   if (!mapPayload(root, end, depthMax(), allowsNonFinite())) return faultOf(root, end);
   fillRow(root, row);
   return NO_REASON;

@@ -1,0 +1,247 @@
+/**
+ * The shape cache: a fast path that validates a JSON payload by comparing it with earlier payloads
+ * (docs/internals/architecture.md, "JSON shapes"). `steps.ts` defines its terms.
+ *
+ * It answers "valid" or "can't tell". The caller then asks `json-bitmaps.ts`, so every fault comes from there.
+ *
+ * Each user of the cache, which is a program's walker or prefilter, has a **state**. The host swaps it in before the user
+ * runs (`src/core/shape-states.ts`). A state of zeros has learnt nothing. The wanted paths and the depth limit are built
+ * into the steps, so they must be the same in every call with one state.
+ */
+import { isSpace } from '../json-bitmaps';
+import { nodeAt } from '../../paths';
+import { resetVisits, visit } from './fill-slots';
+import { learnStep } from './learn';
+import {
+  BACKSLASHES,
+  DIGIT_BOUND,
+  DIGIT_SHIFT,
+  digitBytes,
+  pastDecimal,
+  pastDigitsOnly,
+  pastNumber,
+  pastString,
+  pastWord,
+  PLAIN_MIN,
+  resetStrings,
+  specialBytes,
+  stringTurns,
+  TWOS,
+} from './scalars';
+import {
+  AFTER_EMPTY,
+  ALTERNATIVE,
+  BEFORE_DIGITS,
+  BEFORE_NUMBER,
+  BEFORE_STRING,
+  BEFORE_WORD,
+  clearIfFull,
+  createPath,
+  createStep,
+  FIRST_STEP,
+  generation,
+  hasText,
+  KIND,
+  LENGTH,
+  MEMBER,
+  PREDICTED,
+  suitsValue,
+  TARGET,
+} from './steps';
+
+// The fields of a state, as byte offsets.
+
+/** The `generation` of the cache in which START was made. It has 64 bits. */
+const GENERATION: usize = 0;
+/** A step without text, which stands before every payload. */
+const START: usize = 8;
+/** How much more the recent payloads have cost than they would have with the bitmaps. */
+const LOSS: usize = 12;
+/** How many bytes of payloads are still left to the bitmaps. */
+const PAUSE_BYTES: usize = 16;
+/** How many payloads were found valid, modulo 2^32. */
+const HITS: usize = 20;
+
+// Estimated costs. The unit is the time in which the bitmaps validate one byte, which is about 0.6 ns.
+
+const STEP_COST: u32 = 7;
+/** The processor mispredicts a branch, and then each alternative is compared. */
+const WRONG_PREDICTION_COST: u32 = 20;
+const ALTERNATIVE_COST: u32 = 4;
+const UNUSUAL_SCALAR_COST: u32 = 24;
+const STRING_TURN_COST: u32 = 4;
+const LEARNING_COST: u32 = 128;
+/** What the bitmaps cost for a payload, besides its bytes. */
+const BITMAPS_START_COST: u32 = 32;
+
+/** The loss at which a pause begins. It pays for learning 2,000 steps, and is about 0.15 ms. */
+const LOSS_MAX: i32 = 256 * 1024;
+/** A pause is this many times as long as the loss before it, so data without a shape loses about 1/64 of its time. */
+const PAUSE_FACTOR: u64 = 64;
+
+/** A step and its scalar take at least 2 bytes. This keeps the visits within their region, and costs within 31 bits. */
+const PAYLOAD_BYTES_MAX: u32 = 1024 * 1024;
+
+// Why `followSteps` has returned.
+const ROOT_CLOSED: u32 = 0;
+const UNKNOWN_STEP: u32 = 1;
+const UNUSUAL_SCALAR: u32 = 2;
+const PAST_PAYLOAD: u32 = 3;
+
+/** Where `followSteps` has stopped: the last step that matched, and the address of the next byte to look at. */
+let lastStep: usize = 0;
+let stoppedAt: usize = 0;
+/** For UNUSUAL_SCALAR, where the text of `lastStep` is in the payload. */
+let lastText: usize = 0;
+/** The cost of the current payload so far. */
+let cost: u32 = 0;
+
+/**
+ * True if `start`…`end`, which begins with an opening bracket, is certainly valid and no deeper than `depthMax`. If
+ * `wantsSlots`, `fillSlotsByShape` can then fill the slots of the paths in PATH_IMAGE.
+ */
+export function hasKnownShape(state: usize, start: usize, end: usize, depthMax: i32, wantsSlots: bool): bool {
+  const length = <u32>(end - start);
+  const pauseBytes = load<i32>(state, PAUSE_BYTES);
+  if (pauseBytes > 0) {
+    store<i32>(state, pauseBytes - <i32>(length + BITMAPS_START_COST), PAUSE_BYTES);
+    return false;
+  }
+  if (length > PAYLOAD_BYTES_MAX) return false;
+  if (load<u64>(state, GENERATION) != generation) startAfresh(state, wantsSlots);
+  const isValid = inline.always(validate(load<usize>(state, START), start, end, depthMax));
+  // Finding the wanted values in the bitmaps costs about a third as much as making them.
+  const saved = isValid ? BITMAPS_START_COST + length + (wantsSlots ? length / 3 : 0) : 0;
+  let loss = max(load<i32>(state, LOSS) + <i32>(cost + stringTurns * STRING_TURN_COST - saved), 0);
+  if (loss > LOSS_MAX) {
+    store<i32>(state, <i32>min(<u64>loss * PAUSE_FACTOR, <u64>i32.MAX_VALUE), PAUSE_BYTES);
+    loss = 0;
+  }
+  store<i32>(state, loss, LOSS);
+  store<u32>(state, load<u32>(state, HITS) + u32(isValid), HITS);
+  return isValid;
+}
+
+function startAfresh(state: usize, wantsSlots: bool): void {
+  clearIfFull();
+  const root = createPath(0, wantsSlots ? nodeAt(0) : 0, MEMBER, 0);
+  store<u32>(state, createStep(0, 0, AFTER_EMPTY, root, 0), START);
+  store<u64>(state, generation, GENERATION);
+}
+
+/** Lets `followSteps` run, and helps it wherever it stops. */
+function validate(step: usize, at: usize, end: usize, depthMax: i32): bool {
+  const costMax = <u32>LOSS_MAX + 2 * <u32>(end - at);
+  cost = 0;
+  resetStrings();
+  resetVisits();
+  while (true) {
+    const stop = followSteps(step, at, end);
+    step = lastStep;
+    at = stoppedAt;
+    if (stop == ROOT_CLOSED) break;
+    if (stop == PAST_PAYLOAD || cost > costMax) return false;
+    if (stop == UNKNOWN_STEP) {
+      cost += LEARNING_COST;
+      if (clearIfFull()) return false;
+      const learnt = learnStep(load<usize>(step, TARGET), at, end, depthMax);
+      if (learnt == 0) return false;
+      store<u32>(step, learnt, PREDICTED);
+    } else {
+      cost += UNUSUAL_SCALAR_COST;
+      at = pastUnusualScalar(step, at, end);
+      if (at == 0) return false;
+      visit(step, lastText, at);
+    }
+  }
+  while (at < end && isSpace(load<u8>(at))) at++;
+  return at == end;
+}
+
+function pastUnusualScalar(step: usize, at: usize, end: usize): usize {
+  const kind = load<u32>(step, KIND);
+  if (kind == BEFORE_STRING) return pastString(at, end);
+  if (kind == BEFORE_WORD) return 0;
+  store<u32>(step, BEFORE_NUMBER, KIND);
+  return pastNumber(at);
+}
+
+/**
+ * Matches known steps and usual scalars in turn. It starts at `at`, after `previous` and its scalar.
+ *
+ * PERF: nearly all the time is spent here. Everything is inlined, because a call would spill the vector registers.
+ */
+function followSteps(previous: usize, at: usize, end: usize): u32 {
+  const twos = v128.load(TWOS);
+  const plainMin = v128.load(PLAIN_MIN);
+  const backslashes = v128.load(BACKSLASHES);
+  const digitShift = v128.load(DIGIT_SHIFT);
+  const digitBound = v128.load(DIGIT_BOUND);
+  let spent: u32 = 0;
+  let stop = PAST_PAYLOAD;
+  while (at < end) {
+    const step = load<usize>(previous, PREDICTED);
+    spent += STEP_COST;
+    if (inline.always(hasText(step, at))) {
+      const kind = load<u32>(step, KIND);
+      let scalar = at + load<usize>(step, LENGTH);
+      let past: usize = 0;
+      if (kind == BEFORE_STRING) {
+        let special: u32;
+        while (true) {
+          special =
+            inline.always(specialBytes(scalar, twos, plainMin, backslashes)) |
+            (inline.always(specialBytes(scalar + 16, twos, plainMin, backslashes)) << 16);
+          if (special != 0 || scalar >= end) break;
+          scalar += 32;
+        }
+        scalar += <usize>ctz(special);
+        if (load<u8>(scalar) == 0x22) {
+          inline.always(visit(step, at, scalar + 1));
+          previous = step;
+          at = scalar + 1;
+          continue;
+        }
+      } else if (kind == BEFORE_DIGITS) {
+        past = inline.always(pastDigitsOnly(scalar, inline.always(digitBytes(scalar, digitShift, digitBound))));
+      } else if (kind == BEFORE_NUMBER) past = inline.always(pastDecimal(scalar, digitShift, digitBound));
+      else if (kind == BEFORE_WORD) past = inline.always(pastWord(scalar));
+      else if (kind == AFTER_EMPTY) past = scalar;
+      else {
+        inline.always(visit(step, at, scalar));
+        at = scalar;
+        stop = ROOT_CLOSED;
+        break;
+      }
+      if (past != 0) {
+        inline.always(visit(step, at, past));
+        previous = step;
+        at = past;
+        continue;
+      }
+      if (inline.always(suitsValue(kind, load<u8>(scalar)))) {
+        lastText = at;
+        previous = step;
+        at = scalar;
+        stop = UNUSUAL_SCALAR;
+        break;
+      }
+    }
+    spent += WRONG_PREDICTION_COST;
+    let other = load<usize>(load<usize>(previous, TARGET), FIRST_STEP);
+    for (; other != 0; other = load<usize>(other, ALTERNATIVE)) {
+      spent += ALTERNATIVE_COST;
+      if (!inline.always(hasText(other, at))) continue;
+      if (inline.always(suitsValue(load<u32>(other, KIND), load<u8>(at + load<usize>(other, LENGTH))))) break;
+    }
+    if (other == 0) {
+      stop = UNKNOWN_STEP;
+      break;
+    }
+    store<u32>(previous, other, PREDICTED);
+  }
+  cost += spent;
+  lastStep = previous;
+  stoppedAt = at;
+  return stop;
+}
