@@ -1,9 +1,14 @@
-/** The SQL with which DuckDB and ClickHouse count JSON lines. Both are told the field's type, which is their best case. */
+/** Writes one condition for Winnow, and as SQL for DuckDB and ClickHouse. The databases are told the field's type. */
 
 /** For example `['before.mode', '==', 'safe']`. The text must not contain a quote. */
 export type Condition =
   | readonly [path: string, operator: '==' | 'contains', text: string]
   | readonly [path: string, operator: '<', bound: number];
+
+export function formatExpression([path, operator, value]: Condition): string {
+  const literal = JSON.stringify(value);
+  return operator === 'contains' ? `${path}.contains(${literal})` : `${path} ${operator} ${literal}`;
+}
 
 export function duckdbCount(file: string, condition: Condition): string {
   const [column, type] = describeColumn(condition, 'VARCHAR', 'DOUBLE', 'STRUCT');

@@ -1,90 +1,63 @@
 /**
- * `npm run bench:grep`: counts about 5 % of the lines of 600 MB with `winnow grep -c` and with other tools.
- *
- * ClickHouse (`chdb`) and DuckDB take part if `--python` can import them, and ripgrep and jq if they are on the PATH.
- * To add another checkout, pass the path of its `dist/src/cli/main.js`. The sides take turns, and must print the same
- * count. The last table is that of `id-list.ts`, and `--only-ids` prints it alone. `--only-nodes` prints that of
- * `nodes.ts` instead. Needs bash, for its `time`.
+ * `npm run bench:grep`: counts matching lines with `winnow grep -c` and with other tools. The sides take turns, and must
+ * print the same count. bench/README.md describes the cases and options. Needs bash, for its `time`.
  */
 import { spawnSync } from 'node:child_process';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdtempSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
-import type { Dataset } from '../datasets/dataset.js';
-import { orbitDataset } from '../datasets/orbit.js';
-import { webhooksDataset } from '../datasets/webhooks.js';
-import { writeSegmentFile } from '../datasets/write.js';
-import { spreadOf } from '../harness.js';
+import { clickhouseCount, duckdbCount, formatExpression } from '../databases.js';
+import { inTurns } from '../harness.js';
+import { medianOf, printHead, printRow, ratiosOf } from '../listener/table.js';
+import { integer, named } from '../option-values.js';
+import { temporaryFolder } from '../temporary-folder.js';
 import { cell, timeCommand } from '../time-command.js';
+import { GREP_CASES, type GrepCase, prepareInput, prepareOneLine } from './cases.js';
+import { type Build, compareFirstCommands } from './first-command.js';
 import { compareIdList } from './id-list.js';
 import { compareNodes } from './nodes.js';
 
-interface Case {
-  readonly dataset: Dataset;
-  readonly recordsPerMb: number;
-  readonly expression: string;
-  /** The same for the other tools: the path that must have the text, and the types of its column. */
-  readonly peers?: {
-    readonly path: string;
-    readonly text: string;
-    readonly clickhouse: string;
-    readonly duckdb: string;
-  };
-}
-
-const OWN_MAIN = join(import.meta.dirname, '../../src/cli/main.js');
-const ORBIT = { dataset: orbitDataset(), recordsPerMb: 1660 };
-const CASES: readonly Case[] = [
-  {
-    ...ORBIT,
-    expression: 'before.mode == "safe"',
-    peers: {
-      path: 'before.mode',
-      text: 'safe',
-      clickhouse: 'before Tuple(mode String)',
-      duckdb: 'STRUCT(mode VARCHAR)',
-    },
-  },
-  { ...ORBIT, expression: 'source.slot < 500' },
-  {
-    dataset: webhooksDataset(),
-    recordsPerMb: 101,
-    expression: 'action == "edited"',
-    peers: { path: 'action', text: 'edited', clickhouse: 'action String', duckdb: 'VARCHAR' },
-  },
-];
-
 interface Side {
   readonly name: string;
-  readonly commandFor: (file: string) => readonly string[];
+  /** `input` is a path or a glob. */
+  readonly commandFor: (input: string) => readonly string[];
   /** True if it only looks for the text, and so counts more lines. */
   readonly isRough?: boolean;
 }
 
-const { values, positionals } = parseArgs({
+const { values } = parseArgs({
   options: {
     mb: { type: 'string' },
     rounds: { type: 'string', default: '3' },
+    only: { type: 'string', multiple: true, default: [''] },
     'only-ids': { type: 'boolean', default: false },
     'only-nodes': { type: 'boolean', default: false },
     python: { type: 'string', default: 'python3' },
+    against: { type: 'string' },
+    data: { type: 'string' },
   },
-  allowPositionals: true,
 });
+const mb = integer('--mb', values.mb ?? (values['only-nodes'] ? '60' : '600'), 1);
+const rounds = integer('--rounds', values.rounds, 1);
+const folder = temporaryFolder('winnow-grep-');
+const data = resolve(values.data ?? folder);
 
-const comparesPeers = !values['only-ids'] && !values['only-nodes'];
-values.mb ??= values['only-nodes'] ? '60' : '600';
+const OWN: Build = { name: '`winnow grep -c`', main: join(import.meta.dirname, '../../src/cli/main.js') };
+const builds = [OWN];
+if (values.against !== undefined)
+  builds.push({ name: 'The other build', main: resolve(values.against, 'dist/src/cli/main.js') });
 
-function countOf(option: 'mb' | 'rounds'): number {
-  const count = Number(values[option]);
-  if (!Number.isInteger(count) || count < 1) throw new Error(`--${option} must be 1 or more, not "${values[option]}".`);
-  return count;
-}
+const OTHER_TABLES = [
+  { name: 'start-up', print: () => compareFirstCommands(builds, mb, data, folder) },
+  { name: 'ids', print: () => compareIdList(OWN.main, mb, rounds, folder) },
+];
+const NODES_TABLE = { name: 'nodes', print: () => compareNodes(OWN.main, mb, rounds, folder) };
+const only = values['only-ids'] ? ['ids'] : values.only;
+const cases = values['only-nodes'] ? [NODES_TABLE] : named(only, [...GREP_CASES, ...OTHER_TABLES]);
 
 /** Returns the version that the command prints, or undefined if the tool is missing. */
 function versionOf(name: string, program: string, ...words: string[]): string | undefined {
-  if (!comparesPeers) return undefined;
+  if (!cases.some((one) => 'form' in one)) return undefined;
   const { status, stdout } = spawnSync(program, words, { encoding: 'utf8' });
   if (status === 0) return /\d[\d.]*/.exec(stdout)?.[0];
   console.error(`${name} is not installed, so it is left out.`);
@@ -98,30 +71,35 @@ const VERSIONS = {
   clickhouse: versionOf('chdb', ...chdb('SELECT version()')),
   duckdb: versionOf('duckdb', ...duckdb('SELECT version()')),
   rg: versionOf('rg', 'rg', '--version'),
+  zstd: versionOf('zstd', 'zstd', '-qV'),
   jq: versionOf('jq', 'jq', '--version'),
 };
 
-function sidesOf({ expression, peers }: Case): Side[] {
-  const grep = (name: string, main: string, ...options: string[]): Side => ({
-    name,
-    commandFor: (file) => [process.execPath, resolve(main), 'grep', '-c', expression, file, ...options],
-  });
-  const sides = [grep('`winnow grep -c --fast`', OWN_MAIN, '--fast'), grep('`winnow grep -c`', OWN_MAIN)];
-  sides.push(...positionals.map((main) => grep(main, main)));
-  if (peers === undefined) return sides;
-  const { path, text } = peers;
-  const count = (source: string) => `SELECT count(*) FROM ${source} WHERE ${path} = '${text}'`;
-  const columns = `format = 'newline_delimited', records = true, columns = {${path.split('.')[0]}: '${peers.duckdb}'}`;
-  const jq = `reduce (inputs | select(.${path} == "${text}")) as $line (0; . + 1)`;
+function winnowSide({ form, condition }: GrepCase, { name, main }: Build, ...options: string[]): Side {
+  const grep = [process.execPath, main, 'grep', '-c', ...options, formatExpression(condition)];
+  // Without IFS, bash expands a glob but doesn't split a path at its spaces.
+  const script = form === 'pipe' ? 'cat "$0" | "$@"' : 'IFS=; exec "$@" $0';
+  return { name, commandFor: (input) => ['bash', '-c', script, input, ...grep] };
+}
+
+/** This build comes first. */
+function sidesOf(one: GrepCase): Side[] {
+  const { form, condition } = one;
+  const sides = builds.map((build) => winnowSide(one, build));
+  if (form === 'pipe') return sides;
+  if (form === 'plain') sides.push(winnowSide(one, { ...OWN, name: '`winnow grep -c --fast`' }, '--fast'));
   const add = (version: string | undefined, side: Side) => version !== undefined && sides.push(side);
   add(VERSIONS.clickhouse, {
     name: `ClickHouse ${VERSIONS.clickhouse} (chdb), given the field's type`,
-    commandFor: (file) => chdb(count(`file('${file}', JSONEachRow, '${peers.clickhouse}')`)),
+    commandFor: (input) => chdb(clickhouseCount(input, condition)),
   });
   add(VERSIONS.duckdb, {
     name: `DuckDB ${VERSIONS.duckdb}, given the field's type`,
-    commandFor: (file) => duckdb(count(`read_json('${file}', ${columns})`)),
+    commandFor: (input) => duckdb(duckdbCount(input, condition)),
   });
+  const [path, operator, text] = condition;
+  if (form !== 'plain' || operator !== '==') return sides;
+  const jq = `reduce (inputs | select(.${path} == "${text}")) as $line (0; . + 1)`;
   // The second pattern leaves jq less to do, but misses a record with a space after the colon.
   for (const pattern of [text, `"${path.split('.').at(-1)}":"${text}"`]) {
     add(VERSIONS.rg && VERSIONS.jq, {
@@ -137,43 +115,36 @@ function sidesOf({ expression, peers }: Case): Side[] {
   return sides;
 }
 
-/** Each tool also reads a file of one matching line, to show how much of its time is start-up. */
-async function compare(one: Case, file: string, folder: string): Promise<void> {
-  const sides = sidesOf(one).map((side) => ({ ...side, seconds: [] as number[], starts: [] as number[] }));
-  // This run also brings the file into the page cache.
-  const count = (await timeCommand(sides[0]!.commandFor(file), folder)).out.trim();
-  for (let round = 0; round < rounds; round += 1) {
-    for (const { name, commandFor, isRough, seconds, starts } of sides) {
-      const { out, processorMs } = await timeCommand(commandFor(file), folder);
-      if (isRough !== true && out.trim() !== count)
-        throw new Error(`${name} counts ${out.trim()} lines, not ${count}.`);
-      seconds.push(processorMs / 1000);
-      if (round < START_ROUNDS) starts.push((await timeCommand(commandFor('one.ndjson'), folder)).processorMs / 1000);
-    }
-  }
-  console.log(
-    `\n${one.dataset.name}, ${mb} MB, \`${one.expression}\`, ${count} matches, ${rounds} rounds: median (min–max)\n`,
-  );
-  console.log(
-    '| Command | CPU seconds | ÷ with `--fast` | ÷ without | CPU seconds for one line |\n|---|---|---|---|---|',
-  );
-  for (const { name, seconds, starts } of sides) {
-    const ratios = sides.slice(0, 2).map((own) => seconds.map((time, round) => time / own.seconds[round]!));
-    console.log(`| ${name} | ${[seconds, ...ratios].map(cell).join(' | ')} | ${spreadOf(starts).median.toFixed(2)} |`);
+/** For several files, Winnow prints a line such as `1.ndjson.gz:7` for each. */
+function sumCounts(out: string): number {
+  return (out.match(/\d+$/gm) ?? []).reduce((sum, count) => sum + Number(count), 0);
+}
+
+/** Each tool also reads one matching line, to show how much of its time is start-up. */
+async function compare(one: GrepCase): Promise<void> {
+  if (one.form === 'zstd' && VERSIONS.zstd === undefined) return;
+  const [input, oneLine] = [prepareInput(one, mb, data), prepareOneLine(one.form, folder)];
+  const sides = sidesOf(one);
+  // Each case fills a new code cache with short commands, so that the cases before it have no effect.
+  const home = mkdtempSync(join(folder, 'home-'));
+  for (const { commandFor } of sides) await timeCommand(commandFor(oneLine), home);
+  // This run also brings the input into the page cache.
+  const count = sumCounts((await timeCommand(sides[0]!.commandFor(input), home)).out);
+  const runsBySide = await inTurns(sides, rounds, async ({ name, commandFor, isRough }) => {
+    const { out, processorMs, wallMs } = await timeCommand(commandFor(input), home);
+    if (!isRough && sumCounts(out) !== count) throw new Error(`${name} counts ${sumCounts(out)} lines, not ${count}.`);
+    const start = await timeCommand(commandFor(oneLine), home);
+    return { cpu: processorMs / 1000, wall: wallMs / 1000, start: start.processorMs / 1000 };
+  });
+  const title = `${one.name}, ${mb} MB, \`${formatExpression(one.condition)}\``;
+  console.log(`\n${title}, ${count} matches, ${rounds} rounds: median (min–max)\n`);
+  printHead(['Command', 'CPU seconds', '÷ the first', 'Wall seconds', 'CPU seconds for one line']);
+  const own = runsBySide[0]!.map(({ cpu }) => cpu);
+  for (const [at, runs] of runsBySide.entries()) {
+    const seconds = runs.map(({ cpu }) => cpu);
+    const medians = (['wall', 'start'] as const).map((time) => medianOf(runs.map((run) => run[time]), 2));
+    printRow([sides[at]!.name, cell(seconds), ratiosOf(seconds, own), ...medians]);
   }
 }
 
-const START_ROUNDS = 3;
-const [mb, rounds] = [countOf('mb'), countOf('rounds')];
-const folder = mkdtempSync(join(tmpdir(), 'winnow-grep-'));
-try {
-  writeFileSync(join(folder, 'one.ndjson'), '{"before":{"mode":"safe"},"source":{"slot":1},"action":"edited"}\n');
-  for (const [at, one] of comparesPeers ? CASES.entries() : []) {
-    if (one.dataset !== CASES[at - 1]?.dataset)
-      writeSegmentFile(one.dataset, 'ndjson', mb * one.recordsPerMb, join(folder, 'all.ndjson'));
-    await compare(one, 'all.ndjson', folder);
-  }
-  await (values['only-nodes'] ? compareNodes : compareIdList)(OWN_MAIN, mb, rounds, folder);
-} finally {
-  rmSync(folder, { recursive: true });
-}
+for (const one of cases) await ('print' in one ? one.print() : compare(one));

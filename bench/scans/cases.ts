@@ -1,7 +1,7 @@
 /** The files and filters of the warm scans. */
 import { closeSync, openSync, writeFileSync } from 'node:fs';
 import { kafkaBatch } from '../../test/support/kafka/kafka-writer.js';
-import type { Condition } from '../databases.js';
+import { type Condition, formatExpression } from '../databases.js';
 import type { Dataset } from '../datasets/dataset.js';
 import { IRREGULAR } from '../datasets/irregular.js';
 import { encodeCbor } from '../datasets/orbit-codecs.js';
@@ -76,10 +76,7 @@ function scanCase(file: DataFile, title: string, expression: string): ScanCase {
 }
 
 function peerCase(file: DataFile, title: string, ...condition: Condition): ScanCase {
-  const [path, operator, value] = condition;
-  const literal = JSON.stringify(value);
-  const expression = operator === 'contains' ? `${path}.contains(${literal})` : `${path} ${operator} ${literal}`;
-  return { ...scanCase(file, title, expression), condition };
+  return { ...scanCase(file, title, formatExpression(condition)), condition };
 }
 
 const ORBIT_LINES = linesFile(orbitDataset(), 1660);

@@ -6,7 +6,7 @@ import type { Stage } from './stage.js';
 /** The arguments of `winnow grep`, or a request to a warm service. */
 export type Search = { readonly name: string } & (
   | { readonly grep: readonly string[]; readonly countsRoundTrips?: boolean }
-  | { readonly request: object }
+  | { readonly request: ReturnType<typeof requestFor> }
 );
 
 export interface Peer {
@@ -18,7 +18,30 @@ export interface Peer {
 
 const ONE_PERCENT = 'channel == "partner"';
 
-export function searchesOf({ broker, registry, needle, smallFile, largeFile }: Stage): Search[] {
+/** The cases that have one of the texts in their name. Throws if there are none. */
+export function selectCases(stage: Stage, only: readonly string[]) {
+  const isWanted = ({ name }: Search | Peer | Race): boolean =>
+    only.some((text) => name.toLowerCase().includes(text.toLowerCase()));
+  const searches = searchesOf(stage).filter(isWanted);
+  const peers = peersOf(stage).filter(isWanted);
+  const races = racesOf(stage).filter(isWanted);
+  if (searches.length + peers.length + races.length === 0)
+    throw new Error(`No case has "${only.join('" or "')}" in its name.`);
+  return { searches, peers, races };
+}
+
+/** The topics that the selected cases read, as they name them: `orders` or `team-*`, for example. */
+export function listTopics(stage: Stage, only: readonly string[]): Set<string> {
+  const { searches, peers, races } = selectCases(stage, only);
+  const url = `kafka://${stage.broker}/`;
+  const words = [
+    ...[...searches, ...races].flatMap((one) => ('grep' in one ? one.grep : url + one.request.source.topic)),
+    ...peers.flatMap(({ sameAs = [] }) => sameAs),
+  ];
+  return new Set(words.filter((word) => word.startsWith(url)).map((word) => word.slice(url.length)));
+}
+
+function searchesOf({ broker, registry, needle, smallFile, largeFile }: Stage): Search[] {
   const url = (topic: string): string => `kafka://${broker}/${topic}`;
   const oneId = (topic: string): string[] => ['-F', needle, url(topic)];
   const withSchemas = (topic: string): string[] => [ONE_PERCENT, url(topic), '--schema-registry', registry];
@@ -38,6 +61,7 @@ export function searchesOf({ broker, registry, needle, smallFile, largeFile }: S
     { name: '`--count-by` of one field', grep: ['true', url('orders'), '--count-by', 'status'] },
     { name: 'Warm service, one id', request: requestFor('orders', `id == "${needle}"`) },
     { name: 'Warm service, 1 % of Avro', request: requestFor('orders-avro', ONE_PERCENT) },
+    { name: 'Warm service, 1 % of JSON, all validated', request: requestFor('orders', ONE_PERCENT, 'all') },
     { name: '20 lines', grep: ['channel == "web"', smallFile] },
     { name: 'Large file, `-c`', grep: ['-c', ONE_PERCENT, largeFile] },
     { name: 'Large file, `-c --fast`', grep: ['-c', '--fast', ONE_PERCENT, largeFile] },
@@ -51,7 +75,7 @@ export interface Race {
   readonly kcat: readonly string[];
 }
 
-export function racesOf({ broker, needle, records }: Stage): Race[] {
+function racesOf({ broker, needle, records }: Stage): Race[] {
   const race = (shape: string, topics: string, ...reading: string[]): Race => ({
     name: `Against kcat, ${shape}`,
     grep: ['-F', needle, `kafka://${broker}/${topics}`],
@@ -66,12 +90,12 @@ export function racesOf({ broker, needle, records }: Stage): Race[] {
   ];
 }
 
-export function requestFor(topic: string, condition: string): object {
-  const filter = { dialect: 'cel', filter_text: condition, validate: 'candidates' };
+export function requestFor(topic: string, condition: string, validate = 'candidates') {
+  const filter = { dialect: 'cel', filter_text: condition, validate };
   return { broker: 'kafka', source: { stream: 'kafka', topic }, ...filter };
 }
 
-export function peersOf({ broker, partitions }: Stage): Peer[] {
+function peersOf({ broker, partitions }: Stage): Peer[] {
   const url = `kafka://${broker}/orders`;
   const kcat = `kcat -C -b ${broker} -t orders -eq`;
   return [

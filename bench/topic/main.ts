@@ -3,6 +3,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
+import { listTopics } from './cases.js';
 import { measure } from './measure.js';
 import { findOneOrder } from './one-order/main.js';
 import { type Stage, withStage } from './stage.js';
@@ -48,4 +49,8 @@ async function keep(stage: Stage): Promise<void> {
 }
 
 if (values.stage !== undefined) await run(JSON.parse(readFileSync(values.stage, 'utf8')) as Stage);
-else await withStage(Number(values.records), Number(values.partitions), values.keep === undefined ? run : keep);
+else {
+  // A stage that is kept must serve every case.
+  const [only, use] = values.keep === undefined ? [values.only, run] : [[''], keep];
+  await withStage(Number(values.records), Number(values.partitions), (stage) => listTopics(stage, only), use);
+}

@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import { spreadOf } from '../harness.js';
 import type { ServiceProcess } from '../service-process.js';
 import { cell, timeCommand, type TimedCommand } from '../time-command.js';
-import { type Peer, peersOf, type Race, racesOf, type Search, searchesOf } from './cases.js';
+import { type Peer, type Race, selectCases } from './cases.js';
 import { countRoundTrips } from './round-trips.js';
 import type { Stage } from './stage.js';
 import { serviceOn, timeSearch, WARM_UP_SEARCHES } from './warm-service.js';
@@ -26,13 +26,7 @@ type Runs = readonly (readonly TimedCommand[])[];
 const TIMES = ['processorMs', 'wallMs'] as const;
 
 export async function measure(stage: Stage, plan: Plan): Promise<void> {
-  const isWanted = ({ name }: Search | Peer | Race): boolean =>
-    plan.only.some((text) => name.toLowerCase().includes(text.toLowerCase()));
-  const searches = searchesOf(stage).filter(isWanted);
-  const peers = peersOf(stage).filter(isWanted);
-  const races = racesOf(stage).filter(isWanted);
-  if (searches.length + peers.length + races.length === 0)
-    throw new Error(`No case has "${plan.only.join('" or "')}" in its name.`);
+  const { searches, peers, races } = selectCases(stage, plan.only);
   const compares = plan.mains.length > 1;
 
   console.log(`${stage.records} records in ${stage.partitions} partitions, ${plan.rounds} rounds: median (min–max)`);
@@ -70,9 +64,9 @@ function timeGrep(main: string, grep: readonly string[], { folder }: Plan): Prom
   return timeCommand([process.execPath, main, 'grep', ...grep], folder);
 }
 
-/** A first run fills the caches of the broker, the system and this build. */
+/** A first run fills the caches of the broker, the system and each build. */
 async function timeGreps(grep: readonly string[], plan: Plan): Promise<Runs> {
-  await timeGrep(plan.mains[0]!, grep, plan);
+  for (const main of plan.mains) await timeGrep(main, grep, plan);
   return inTurn(plan.mains, plan.rounds, (main) => timeGrep(main, grep, plan));
 }
 

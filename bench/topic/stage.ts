@@ -9,7 +9,7 @@ import { KafkaClient } from '../../test/support/kafka/kafka-broker-client.js';
 import { startKafkaBroker } from '../../test/support/kafka/kafka-broker.js';
 import { MockRegistry } from '../../test/support/mock-registry.js';
 import { type Order, ORDER_SCHEMAS, orderAt } from '../datasets/orders.js';
-import { fillManyTopics } from './many-topics.js';
+import { fillManyTopics, MANY, WIDE } from './many-topics.js';
 import { keyedOrderAt, produceBatches } from './produce-batches.js';
 
 /** It is plain data, so that another process can use the stage. */
@@ -50,10 +50,11 @@ const LINES_PER_RECORD = 1.1;
 const SMALL_FILE_LINES = 20;
 const ORDERS_PER_WRITE = 200;
 
-/** Sets a stage up, and takes it down after `use`. */
+/** Sets a stage up, and takes it down after `use`. It fills only the topics that `listTopics` returns. */
 export async function withStage(
   records: number,
   partitions: number,
+  listTopics: (stage: Stage) => ReadonlySet<string>,
   use: (stage: Stage) => Promise<void>,
 ): Promise<void> {
   const broker = await startKafkaBroker({ settings: ['broker.session.timeout.ms=60000'] });
@@ -71,10 +72,11 @@ export async function withStage(
   try {
     for (const [codec, { id, text, type }] of Object.entries(ORDER_SCHEMAS))
       registry.add(id, text, [], type, { subject: `orders-${codec}-value` });
+    const topics = listTopics(stage);
     await Promise.all([createTopics(stage), writeFiles(stage, folder)]);
-    await fillTopics(stage, folder);
-    await fillPairs(stage);
-    await fillManyTopics(stage.broker, records);
+    await fillTopics(stage, topics, folder);
+    if (topics.has(PAIRS_TOPIC)) await fillPairs(stage);
+    if (topics.has(`${MANY.prefix}*`) || topics.has(WIDE.topic)) await fillManyTopics(stage.broker, records);
     await use(stage);
   } finally {
     await Promise.all([broker.stop(), registry.stop()]);
@@ -124,8 +126,9 @@ export function keyOf(order: Order): string {
   return `${order.customer.id}\t`;
 }
 
-async function fillTopics({ broker }: Stage, folder: string): Promise<void> {
+async function fillTopics({ broker }: Stage, topics: ReadonlySet<string>, folder: string): Promise<void> {
   for (const [name, { codec, setting }] of Object.entries(TOPICS)) {
+    if (!topics.has(name)) continue;
     console.error(`Filling kafka://${broker}/${name}`);
     const settings = PRODUCER.concat(setting ?? []).flatMap((one) => ['-X', one]);
     const input = ['-K', '\t', '-D', RECORD_END, '-l', join(folder, codec)];
