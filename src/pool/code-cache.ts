@@ -3,8 +3,11 @@
  *
  *     [[path, digest, length], …] as a line of JSON │ the first script's code │ the second's │ …
  *
- * Invariant: V8 checks neither the code nor more of its source than the length. So it gets code only if the digest of
- * this Node, the source and the code is right.
+ * Invariants:
+ * - V8 checks neither the code nor more of its source than the length. So it gets code only if the digest of this Node,
+ *   the source and the code is right.
+ * - Nothing is saved once V8 has flushed bytecode, which it does to functions that haven't run for some garbage
+ *   collections. The file would lack the code of the start, and no later start would notice, because no script is missing.
  */
 import { createHash } from 'node:crypto';
 import { existsSync } from 'node:fs';
@@ -13,16 +16,22 @@ import { cachedDataVersionTag } from 'node:v8';
 import { Script } from 'node:vm';
 import { readCodeFile, writeCodeFile } from './code-file.js';
 
+/** Part of every digest. Files without it may have been saved after a flush, and must not be used. */
+const FORMAT = 'unflushed';
+
 interface Entry {
   readonly digest: string;
   readonly code: Buffer;
 }
+
+let flushWatches = 0;
 
 export class CodeCache {
   private readonly node = nodeIdentity();
   private readonly path: string;
   private readonly entries: Map<string, Entry>;
   private readonly compiled = new Map<string, { readonly source: Buffer; readonly script: Script }>();
+  private readonly hasFlushed = watchForFlush();
   private hasMissed = false;
 
   constructor(folder: string, installation: string) {
@@ -39,10 +48,10 @@ export class CodeCache {
     return script;
   }
 
-  /** Writes the file if it lacked a script. Call it last, because V8 compiles a function only when it first runs. */
+  /** Writes the file if it lacked a script. A later call saves more, because V8 compiles a function when it first runs. */
   save(): void {
     // After a change of V8's flags, the code would be of no use to the next start.
-    if (!this.hasMissed || nodeIdentity() !== this.node) return;
+    if (!this.hasMissed || nodeIdentity() !== this.node || this.hasFlushed()) return;
     writeCodeFile(this.path, () => {
       for (const [filename, { source, script }] of this.compiled) {
         const code = script.createCachedData();
@@ -53,10 +62,22 @@ export class CodeCache {
   }
 
   private digestOf(...parts: readonly (Buffer | string)[]): string {
-    const hash = createHash('sha256').update(this.node);
+    const hash = createHash('sha256').update(FORMAT).update(this.node);
     for (const part of parts) hash.update(part);
     return hash.digest('hex');
   }
+}
+
+/**
+ * Runs a function once, before all cached scripts. Its bytecode is then the oldest, so V8 flushes none of theirs earlier.
+ * Returns a test of whether the function has lost its bytecode.
+ */
+function watchForFlush(): () => boolean {
+  // V8 would share the function between scripts of the same name and source.
+  const script = new Script('() => [0]', { filename: `flush-watch-${(flushWatches += 1)}` });
+  script.runInThisContext()();
+  const { length } = script.createCachedData();
+  return () => script.createCachedData().length < length;
 }
 
 /** The tag stands for V8's version, its flags and the processor's features. */

@@ -13,6 +13,9 @@ import { codeFolderOf } from './code-file.js';
 
 const CEL_PARSER = '/@bufbuild/cel/dist/cjs/';
 
+/** A long command can't save at its exit (`code-cache.ts`). After this time it has started, and has seldom lost bytecode. */
+const EARLY_SAVE_MS = 1000;
+
 const HEAD = Buffer.from('(function (exports, require, module, __filename, __dirname) {');
 const TAIL = Buffer.from('\n})');
 
@@ -22,7 +25,10 @@ export function loadCached<Exports>(entry: string, saves: boolean): Exports {
   if (folder === undefined || !entry.endsWith('.cjs')) return createRequire(entry)(entry);
   const bundle = dirname(entry);
   const cache = new CodeCache(folder, bundle);
-  if (saves) process.once('exit', () => cache.save());
+  if (saves) {
+    setTimeout(() => cache.save(), EARLY_SAVE_MS).unref();
+    process.once('exit', () => cache.save());
+  }
   const loadedByNode = createRequire(entry).cache;
   const modules = new Map<string, { exports: unknown } | undefined>(Object.entries(loadedByNode));
 

@@ -22,7 +22,7 @@ afterEach(() => {
 
 const [GENUINE, PLANTED] = ['"genuine"', '"planted"'];
 
-function plant({ source = GENUINE, version = process.version } = {}) {
+function plant({ source = GENUINE, version = process.version, format = 'unflushed' } = {}) {
   const root = newFolder();
   const [folder, script] = [join(root, 'code'), join(root, 'script.cjs')];
   fs.writeFileSync(script, GENUINE);
@@ -37,7 +37,7 @@ function plant({ source = GENUINE, version = process.version } = {}) {
   const file = join(folder, fs.readdirSync(folder)[0]!);
   const code = new Script(PLANTED).createCachedData();
   const node = [process.execPath, version, process.arch, cachedDataVersionTag()].join('\0');
-  const digest = createHash('sha256').update(node).update(source).update(code).digest('hex');
+  const digest = createHash('sha256').update(format).update(node).update(source).update(code).digest('hex');
   fs.writeFileSync(file, `${JSON.stringify([[script, digest, code.length]])}\n`);
   fs.appendFileSync(file, code);
   return { folder, file, start };
@@ -94,6 +94,7 @@ it.each(Object.entries(SPOILED))('ignores a file that %s', (_, spoil) => {
 
 it.each([
   ['build', { source: PLANTED }],
+  ['format, which may lack flushed functions', { format: '' }],
   ['Node', { version: 'v1.0.0' }],
 ])('replaces the code of another %s', (_, origin) => {
   const { file, start } = plant(origin);
