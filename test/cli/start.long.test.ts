@@ -3,6 +3,7 @@ import { execFile } from 'node:child_process';
 import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import { gzipSync } from 'node:zlib';
 import { afterAll, expect, it } from 'vitest';
 import { usableProcessors } from '../../src/pool/processors.js';
 import { MAIN } from '../support/command.js';
@@ -67,6 +68,35 @@ it('prints each match once and in order while a worker joins', async () => {
   const run = await watch(['grep', 'string(a).endsWith("00")', 'many.ndjson'], { XDG_CACHE_HOME: newFolder() });
   expect(run.out).toBe(lines.filter((_, a) => a > 0 && a % 100 === 0).join(''));
   expect(run.workers > 0).toBe(usableProcessors() > 1);
+});
+
+it('prints each line of a compressed file unchanged while workers and the output share its buffers', async () => {
+  const text = Array.from({ length: 200_000 }, (_, a) => `{"a":${a},"b":"${'x'.repeat(180)}"}\n`).join('');
+  writeFileSync(join(cwd, 'many.gz'), gzipSync(text, { level: 1 }));
+  for (const env of [{}, { WINNOW_LIMITS_MAX_PAYLOAD_BYTES: '8 MiB' }])
+    expect((await watch(['grep', 'a >= 0', 'many.gz'], env)).out === text).toBe(true);
+});
+
+it('saves no cache that lacks the bytecode which V8 has flushed during a command', async () => {
+  // V8 flushes bytecode after some full collections, and large buffers cause those. A forced `gc()` doesn't count.
+  writeFileSync(
+    join(cwd, 'collect.cjs'),
+    `if (process.env.COLLECTS) process.on('exit', () => {
+      for (let kept = [], n = 0; n < 200; n++) kept[n % 4] = new ArrayBuffer(2 ** 26);
+    });`,
+  );
+  async function cacheBytesAfter(...runs: readonly NodeJS.ProcessEnv[]): Promise<number> {
+    const XDG_CACHE_HOME = newFolder();
+    for (const env of runs)
+      await promisify(execFile)(process.execPath, ['-r', './collect.cjs', MAIN, ...GREP], {
+        cwd,
+        env: { ...env, XDG_CACHE_HOME },
+      });
+    const folder = join(XDG_CACHE_HOME, 'winnow/code');
+    return statSync(join(folder, readdirSync(folder)[0]!)).size;
+  }
+  const usual = await cacheBytesAfter({});
+  expect(await cacheBytesAfter({ COLLECTS: '1' }, {})).toBeGreaterThan(0.8 * usual);
 });
 
 it('has one whole cache after parallel starts, and mends it after damage', async () => {

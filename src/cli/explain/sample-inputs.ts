@@ -154,6 +154,7 @@ async function readFirst(
           options.each === undefined && left >= share - 1 && (stop === 'fault' || chunk.lines.length === 1);
         document = isDocument ? documentAdvice(chunk.bytes) : undefined;
         if (stop !== 'end_of_visible') return enough.abort();
+        chunk.release();
       }
     },
     async log(place, { file, mayGrow }) {

@@ -105,7 +105,9 @@ export async function* avroChunks(source: ByteChunks, baseOffset: number, isSeal
       for (let lacking = wanted - held.length; lacking > 0; lacking -= parts.at(-1)!.length) {
         const { value } = await source.next();
         hasEnded = value === undefined;
-        parts.push(value ?? refuse('source_corrupt', `The Avro file is cut off after ${count} records.`));
+        const part = value ?? refuse('source_corrupt', `The Avro file is cut off after ${count} records.`);
+        // The source may overwrite a part with the next one. The last part is copied below.
+        parts.push(part.length < lacking ? Buffer.from(part) : part);
       }
       held = Buffer.concat(parts);
     }

@@ -1,13 +1,18 @@
 /** Reads files and pipes as streams of bytes. Whatever arrived before an error is handed on before it is thrown. */
-import { createReadStream, open, statSync } from 'node:fs';
+import { createReadStream, open, readSync, statSync } from 'node:fs';
 import { Socket } from 'node:net';
-import { addAbortSignal, Readable } from 'node:stream';
-import { setTimeout } from 'node:timers/promises';
+import { addAbortSignal, type Readable } from 'node:stream';
+import { setImmediate } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { refuse } from '../../core/error-codes.js';
 import type { SegmentSource } from '../../source/segment-source.js';
-import { CHUNK_BYTES, GATHER_MS, STEP_BYTES } from './limits.js';
+import { STEP_BUFFERS } from './buffer-pool.js';
+import { CHUNK_BYTES, STEP_BYTES } from './limits.js';
 
+/**
+ * The parts of a stream. A part is valid only until its consumer asks for the next part or ends the stream, because the
+ * producer may then overwrite it. A consumer copies the bytes that it needs for longer.
+ */
 export type ByteChunks = AsyncGenerator<Buffer, void, void>;
 
 /** Reads to the end; `-` is standard input. `signal` ends a read that waits. */
@@ -40,6 +45,19 @@ export async function* bytesFrom(file: SegmentSource, start: number): ByteChunks
   }
 }
 
+/** Reads a compressed file from the descriptor's position to the end. The event loop turns after each full step. */
+export async function* stepsOfFile(descriptor: number, signal: AbortSignal): ByteChunks {
+  const buffer = STEP_BUFFERS.take();
+  try {
+    for (let length; (length = readSync(descriptor, buffer)) > 0;) {
+      yield buffer.subarray(0, length);
+      if (length === buffer.length) await setImmediate(undefined, { signal });
+    }
+  } finally {
+    STEP_BUFFERS.giveBack(buffer);
+  }
+}
+
 /** Cuts large parts up. A decompressor works on one for long, and no progress would show meanwhile. */
 export async function* inSteps(source: ByteChunks): ByteChunks {
   for await (const bytes of source)
@@ -56,7 +74,10 @@ export async function* tracked(source: ByteChunks, reach: (position: number) => 
   }
 }
 
-/** Reads until the first bytes are enough or the stream ends. Returns them, and the stream from its start. */
+/**
+ * Reads until the first bytes are enough or the stream ends. Returns them, and the stream from its start.
+ * The first bytes are valid until that stream is read.
+ */
 export async function peek(
   source: ByteChunks,
   isEnough: (head: Buffer) => boolean,
@@ -64,10 +85,14 @@ export async function peek(
   const failures: unknown[] = [];
   let room: Buffer = Buffer.alloc(0);
   let head = room;
+  let isBorrowed = false;
   while (!isEnough(head)) {
+    // The first part is still the source's own, which may overwrite it with the second.
+    if (isBorrowed) head = room = Buffer.from(head);
     const value = (await source.next().catch((thrown: unknown) => void failures.push(thrown)))?.value;
     if (value === undefined) break;
-    if (head.length === 0) {
+    isBorrowed = head.length === 0;
+    if (isBorrowed) {
       head = room = value;
       continue;
     }
@@ -85,26 +110,4 @@ export async function peek(
     }
   }
   return [head, all()];
-}
-
-/** Reads ahead while the consumer is busy, and yields all that has arrived at once. It pauses after a small part. */
-export async function* gathered(source: ByteChunks): ByteChunks {
-  const failures: unknown[] = [];
-  async function* untilFailure(): ByteChunks {
-    try {
-      for await (const bytes of source) if (bytes.length > 0) yield bytes;
-    } catch (thrown) {
-      failures.push(thrown);
-    }
-  }
-  const ahead = Readable.from(untilFailure(), { objectMode: false, highWaterMark: CHUNK_BYTES });
-  for await (const first of ahead) {
-    // One read gives all that is buffered up to Node 24, but only one part in Node 26.
-    const parts: Buffer[] = [first];
-    for (let part = ahead.read(); part !== null; part = ahead.read()) parts.push(part);
-    const bytes: Buffer = parts.length === 1 ? first : Buffer.concat(parts);
-    yield bytes;
-    if (bytes.length < CHUNK_BYTES / 2) await setTimeout(GATHER_MS);
-  }
-  if (failures.length > 0) throw failures[0];
 }

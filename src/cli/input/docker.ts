@@ -43,6 +43,7 @@ export async function* withDockerLines(chunks: LineChunks, isSealed: boolean, is
     const isPlain = !isDocker || (open.size === 0 && !chunk.hasLineOver(PART_BYTES));
     const whole = isPlain ? chunk.movedTo(offset) : chunkOf(finishedIn(chunk, open), offset);
     if (isPlain) whole.next = chunk.next && { ...chunk.next, isDocker };
+    else chunk.release();
     if (whole.lines.length > 0) yield whole;
     offset += whole.lines.length;
     for (const { line, bytes } of open.values()) if (bytes > FRAME_BYTES_MAX) refuse('too_large', tooLongText(line));

@@ -11,11 +11,10 @@ export const GATHER_MS = 10;
 /** Bytes that are read or unpacked in one step, so that a small file that unpacks to terabytes takes no more memory. */
 export const STEP_BYTES = 256 * KIB;
 
-/** Up to this size, a file costs more to open than to search. So it is begun before its turn, and unpacked in one go. */
+/** Up to this size, a file costs more to open than to search. So it is begun before its turn. */
 export const SMALL_FILE_BYTES = 2048 * KIB;
-export const SMALL_UNPACKED_BYTES_MAX = 16_384 * KIB;
 
-/** Node has four threads to read and unpack them. With more workers, each gets one. */
+/** The small files that are begun before their turn. With more workers, each gets one. */
 export const FILES_AHEAD = 4;
 
 /** How often a followed input is looked at. Polling also works on network and container mounts, which send no events. */

@@ -4,10 +4,12 @@
  * Invariant: records, offsets and line numbers don't depend on how the bytes arrive. So a byte order mark is dropped at
  * the start of any line, where `cat` leaves it, and not only where a chunk happens to begin.
  */
+import { copyBytes } from '../../core/copy-bytes.js';
 import { refuse } from '../../core/error-codes.js';
 import { FRAME_BYTES_MAX } from '../../core/limits/limits.js';
 import { placeOfSegments } from '../../scan/plan/query.js';
 import type { SchemaInput } from '../../wire/scan-request.js';
+import { SharedBuffer } from './buffer-pool.js';
 import type { ByteChunks } from './bytes.js';
 import { documentAdvice } from './inner-list.js';
 import { STEP_BYTES } from './limits.js';
@@ -40,6 +42,11 @@ export class LineChunk implements Records {
   next: LinePlace | undefined;
   /** The writer schemas that the input brings itself. */
   schemas: readonly SchemaInput[] | undefined;
+  /**
+   * Lets a later chunk overwrite `bytes`. Call it once the chunk's scans have ended, and nothing refers to its records any
+   * more. Leaving the call out is safe, but makes the reading slower.
+   */
+  release: () => void = () => {};
   protected readonly starts: readonly number[];
 
   constructor(bytes: Buffer, firstOffset: number, lines: readonly number[], starts: readonly number[]) {
@@ -71,7 +78,9 @@ export class LineChunk implements Records {
 
   /** The same records, for a reading whose offsets don't count the input's own lines. */
   movedTo(firstOffset: number): LineChunk {
-    return new LineChunk(this.bytes, firstOffset, this.lines, this.starts);
+    const moved = new LineChunk(this.bytes, firstOffset, this.lines, this.starts);
+    moved.release = this.release;
+    return moved;
   }
 }
 
@@ -106,7 +115,26 @@ export async function* lineChunks(
   let offset = baseOffset;
   let open: Buffer[] = [];
   let openBytes = 0;
-  function* chunksOf(all: Buffer): Generator<LineChunk> {
+  function* chunksOf(parts: readonly Buffer[]): Generator<LineChunk> {
+    const shared = SharedBuffer.take(parts.reduce((sum, { length }) => sum + length, 0));
+    if (shared === undefined) return yield* chunksIn(Buffer.concat(parts));
+    let at = 0;
+    for (const part of parts) {
+      copyBytes(part, shared.bytes, at);
+      at += part.length;
+    }
+    // Byte order marks cut a buffer into several chunks, and the first may be released before the second is made.
+    const release = shared.hold();
+    try {
+      for (const chunk of chunksIn(shared.bytes)) {
+        chunk.release = shared.hold();
+        yield chunk;
+      }
+    } finally {
+      release();
+    }
+  }
+  function* chunksIn(all: Buffer): Generator<LineChunk> {
     position += all.length;
     for (let bytes = all; bytes.length > 0;) {
       if (hasMark(bytes, 0)) bytes = bytes.subarray(MARK_BYTES);
@@ -135,14 +163,14 @@ export async function* lineChunks(
       refuse('too_large', tooLongText(line, Buffer.concat([...open, bytes], STEP_BYTES)));
     const end = bytes.lastIndexOf(LINE_FEED) + 1;
     if (end > 0) {
-      yield* chunksOf(Buffer.concat([...open, bytes.subarray(0, end)]));
+      yield* chunksOf([...open, bytes.subarray(0, end)]);
       open = [];
       openBytes = 0;
     }
-    open.push(bytes.subarray(end));
+    open.push(Buffer.from(bytes.subarray(end)));
     openBytes += bytes.length - end;
   }
-  if (isSealed) yield* chunksOf(Buffer.concat(open));
+  if (isSealed) yield* chunksOf(open);
 }
 
 /** `head` is the start of the record, if that may be a document with records inside. */

@@ -1,4 +1,5 @@
 /** Opens an input as what it turns out to be: records that the command cuts into chunks, or a log that the engine reads. */
+import { closeSync, openSync } from 'node:fs';
 import { basename, dirname } from 'node:path';
 import { refuse } from '../../core/error-codes.js';
 import { placeOfSegments } from '../../scan/plan/query.js';
@@ -7,22 +8,21 @@ import { HEAD_BYTES, type SegmentHead } from '../../segment/head.js';
 import { openFile } from '../../source/files/stored-file.js';
 import type { SegmentSource } from '../../source/segment-source.js';
 import { countOf } from '../command-output.js';
-import { type ByteChunks, bytesFrom, bytesOf, gathered, inSteps, peek, tracked } from './bytes.js';
+import { type ByteChunks, bytesFrom, bytesOf, inSteps, peek, stepsOfFile, tracked } from './bytes.js';
 import { withDockerLines } from './docker.js';
 import { refuseEach } from './each-path.js';
 import { eachChunks } from './each-records.js';
 import { followed } from './follow.js';
+import { gathered, inFullChunks } from './gather.js';
 import { formOf, type FormQuestion } from './json-form.js';
 import { valueChunks, ValueSplitter } from './json-values.js';
-import { SMALL_FILE_BYTES } from './limits.js';
 import { type LineChunk, type LineChunks, lineChunks } from './lines.js';
 import { type Input, type InputPlace, SPOOL_STORE } from './list.js';
 import { withoutPrefixes } from './prefix.js';
 import { type InputArguments, segmentOf } from './segment-argument.js';
 import { headOfFile, MAGIC_BYTES, looksLikeText, refuseUnknown, wrappingOf } from './segment-format.js';
-import { unpackedWhole } from './small-file.js';
 import { withSpooled } from './spool.js';
-import { unpacked } from './unpack.js';
+import { unpacked, unpackedAs } from './unpack.js';
 import { fromUtf16 } from './utf16.js';
 import { pastZeros, pastZerosOfFile, withZeros, zerosText } from './zeros.js';
 
@@ -71,12 +71,13 @@ export async function readInput(
     refuseEach(options);
     return reader.log(input.place, { mayGrow: true });
   }
-  const readChunks = (bytes: ByteChunks, zeros?: number): Promise<void> =>
-    reader.lines(chunksOf(gathered(bytes), options, reader, zeros));
   const reach = (position: number): void => reader.reach?.(position);
   const { path } = input;
-  const stored = input.kind === 'file' ? headOfFile(path) : undefined;
-  if (input.kind === 'file' && stored !== undefined && !['gzip', 'zstd'].includes(wrappingOf(stored) ?? '')) {
+  if (input.kind === 'pipe')
+    return readStream(unpacked(tracked(inSteps(bytesOf(path, signal)), reach)), gathered, options, reader);
+  const stored = headOfFile(path);
+  const wrapping = wrappingOf(stored);
+  if (wrapping !== 'gzip' && wrapping !== 'zstd') {
     const [zeros, afterZeros] = stored.bytes[0] === 0 ? await startOfFile(path, reach, signal) : [0, stored.bytes];
     if (isLog(stored, afterZeros, options, reader)) {
       refuseEach(options);
@@ -85,7 +86,7 @@ export async function readInput(
     }
     if (options.follow !== true) {
       const source = openFile(path);
-      const file = wrappingOf(stored) === undefined ? { source, store: input.store, path: basename(path) } : undefined;
+      const file = wrapping === undefined ? { source, store: input.store, path: basename(path) } : undefined;
       const chunks = chunksOf(tracked(bytesFrom(source, zeros), reach, zeros), options, reader, zeros);
       return reader.lines(chunks, file).finally(() => source.close());
     }
@@ -93,20 +94,29 @@ export async function readInput(
       let isRotated = false;
       // By its name, because that may be a link that rotation moves.
       const grown = followed(input.name, signal, () => (isRotated = true), reader.caughtUp?.bind(reader));
-      await (reader.caughtUp ? reader.lines(chunksOf(grown, options, reader)) : readChunks(grown)).catch(
-        (thrown: unknown) => (isRotated ? reader.passOver?.(thrown) : undefined) ?? Promise.reject(thrown),
-      );
+      await reader
+        .lines(chunksOf(reader.caughtUp ? grown : gathered(grown), options, reader))
+        .catch((thrown: unknown) => (isRotated ? reader.passOver?.(thrown) : undefined) ?? Promise.reject(thrown));
     }
     return;
   }
-  const isSmall = input.kind === 'file' && stored !== undefined && stored.length <= SMALL_FILE_BYTES;
-  const whole = isSmall && wrappingOf(stored) === 'gzip' ? await unpackedWhole(path) : undefined;
-  if (whole !== undefined) reach(stored!.length);
-  const [zeros, rest] = await pastZeros(whole ?? unpacked(tracked(inSteps(bytesOf(path, signal)), reach)));
+  const descriptor = openSync(path, 'r');
+  const bytes = inFullChunks(unpackedAs(wrapping, tracked(stepsOfFile(descriptor, signal), reach)));
+  return readStream(bytes, (full) => full, options, reader).finally(() => closeSync(descriptor));
+}
+
+/** Hands on the unpacked bytes of a pipe or a compressed file. `gather` joins small parts, if the bytes are lines. */
+async function readStream(
+  source: ByteChunks,
+  gather: (parts: ByteChunks) => ByteChunks,
+  options: InputOptions,
+  reader: InputReader,
+): Promise<void> {
+  const [zeros, rest] = await pastZeros(source);
   const [afterZeros, all] = await peek(rest, (bytes) => tellsKind(bytes, zeros));
   const head = headOf(afterZeros, zeros);
   if (!isLog(head, afterZeros.subarray(0, HEAD_BYTES), options, reader))
-    return whole === undefined ? readChunks(all, zeros) : reader.lines(chunksOf(all, options, reader, zeros));
+    return reader.lines(chunksOf(gather(all), options, reader, zeros));
   // A shorter head is all there is, or the stream has failed, which the copying reports.
   if (head.length >= HEAD_BYTES && (options.format ?? recogniseFormat(head)) === undefined) refuseUnknown(head);
   refuseEach(options);

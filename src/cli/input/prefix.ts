@@ -55,7 +55,8 @@ export async function* withoutPrefixes(chunks: LineChunks, isJson: boolean, isSe
       const { stream, tag } = prefix?.groups ?? {};
       const message = open.get(stream) ?? { line: chunk.lines[index]!, parts: [], bytes: 0 };
       const rest = text.subarray(prefix?.[0].length);
-      if (rest.length > 0) message.parts.push(rest);
+      // A part that goes on may outlive its chunk.
+      if (rest.length > 0) message.parts.push(tag === 'P' ? Buffer.from(rest) : rest);
       message.bytes += rest.length;
       open.delete(stream);
       if (message.bytes > FRAME_BYTES_MAX) tooLong = message;
@@ -63,7 +64,9 @@ export async function* withoutPrefixes(chunks: LineChunks, isJson: boolean, isSe
       else if (!message.parts.every(isBlank)) finished.push(message);
     }
     offset ??= chunk.firstOffset;
-    if (finished.length > 0) yield chunkOf(finished, offset);
+    const messages = chunkOf(finished, offset);
+    chunk.release();
+    if (finished.length > 0) yield messages;
     offset += finished.length;
     if (tooLong !== undefined) refuse('too_large', tooLongText(tooLong.line));
   }

@@ -3,9 +3,13 @@
  * no streaming calls. We make this one's calls ourselves, because its wrapper can't wait for input and ignores errors.
  *
  * The library verifies checksums, and bounds its memory by refusing windows over 128 MiB.
+ *
+ * Node's native zstd is faster, but turns some damage into wrong bytes (`segment/kafka/zstd.ts`). A frame's checksum
+ * comes at its end, when records with such bytes would already have been printed.
  */
 import { ZSTDDecoder } from 'zstddec/stream';
 import { refuse } from '../../core/error-codes.js';
+import { STEP_BUFFERS } from './buffer-pool.js';
 import { STEP_BYTES } from './limits.js';
 import type { ByteChunks } from './bytes.js';
 
@@ -38,14 +42,27 @@ class Loader extends ZSTDDecoder {
   }
 }
 
+/** PERF: if there is a `fetch`, the package decodes its own base64 with it, which loads Node's whole HTTP client. */
+function loadLibrary(): Promise<void> {
+  const descriptor = Object.getOwnPropertyDescriptor(globalThis, 'fetch');
+  // The package looks for it at once, so no other code runs while it is missing.
+  Reflect.deleteProperty(globalThis, 'fetch');
+  try {
+    return new Loader().init();
+  } finally {
+    if (descriptor !== undefined) Object.defineProperty(globalThis, 'fetch', descriptor);
+  }
+}
+
 export async function* unzstd(source: ByteChunks): ByteChunks {
-  await new Loader().init();
+  await loadLibrary();
   const context = library.ZSTD_createDCtx();
   const described = library.malloc(2 * (DESCRIPTION_BYTES + STEP_BYTES));
   const input = described + 2 * DESCRIPTION_BYTES;
   const output = input + STEP_BYTES;
   // Any call may grow the memory, which ends all views of it.
   const words = (): Uint32Array => new Uint32Array(library.memory.buffer, described, 6);
+  const buffer = STEP_BUFFERS.take();
   let status = 0;
   function* step(part: Buffer): Generator<Buffer> {
     new Uint8Array(library.memory.buffer).set(part, input);
@@ -57,7 +74,8 @@ export async function* unzstd(source: ByteChunks): ByteChunks {
       if (status < 0) refuse('source_corrupt', `The zstd data ${ERRORS[-status] ?? 'is damaged'}.`);
       read = words()[2]!;
       written = words()[5]!;
-      yield Buffer.from(library.memory.buffer.slice(output, output + written));
+      // The output is copied, because another stream may grow the memory while our consumer reads.
+      yield buffer.subarray(0, Buffer.from(library.memory.buffer, output, written).copy(buffer));
     }
   }
   try {
@@ -67,6 +85,7 @@ export async function* unzstd(source: ByteChunks): ByteChunks {
     }
     if (status > 0) refuse('source_corrupt', 'The zstd data is cut off.');
   } finally {
+    STEP_BUFFERS.giveBack(buffer);
     library.free(described);
     library.ZSTD_freeDCtx(context);
   }

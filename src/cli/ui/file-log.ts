@@ -157,6 +157,7 @@ export class FileLog implements InputReader {
       if (startsAt - (piece.marks.at(-1)?.startsAt ?? -Infinity) >= STEP_BYTES)
         piece.marks.push({ startsAt, baseOffset: firstOffset });
       [piece.length, piece.endsBefore] = [startsAt + bytes.length, firstOffset + lines.length];
+      chunk.release();
       // Files are read without waiting, which would keep the service from answering.
       await setImmediate(undefined, { signal: around.signal });
     }

@@ -3,7 +3,7 @@ import { constants, createGunzip, createGzip, gunzipSync, gzipSync } from 'node:
 import type { FrameFault } from '../frame.js';
 import { readU32 } from '../little-endian.js';
 import { KEPT_BYTES_MAX, type UnpackedBytes } from '../unpacked-bytes.js';
-import { DECLINED, ZlibHandle, type ZlibJob } from './zlib-handle.js';
+import { DECLINED, ZlibHandle, type ZlibJob, type ZlibSteps } from './zlib-handle.js';
 
 /** Deflate's maximum compression ratio. */
 const RATIO_MAX = 1032;
@@ -19,6 +19,11 @@ const packers: ZlibHandle[] = [];
 /** True if the handle for unpacking has passed its self-test. */
 export function isGzipDirect(): boolean {
   return unpacker.isUsable;
+}
+
+/** Returns a context that unpacks one gzip stream, or undefined if the handle has failed its self-test. */
+export function openGunzipSteps(): ZlibSteps | undefined {
+  return unpacker.openSteps();
 }
 
 /** Unpacks all members of `bytes[start, end)`, to `bytesMax` bytes at most. */

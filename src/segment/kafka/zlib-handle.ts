@@ -41,6 +41,32 @@ const KEPT_OUTPUT_BYTES = 1280 * 1024;
 
 let keptOutput: Uint8Array | undefined;
 
+/** A context of its own for one input that arrives in parts. */
+export class ZlibSteps {
+  readonly #stream: PrivateStream;
+
+  constructor(job: ZlibJob) {
+    this.#stream = open(job);
+  }
+
+  /** The error that Node's stream would emit. No write may follow it. */
+  get failure(): Error | undefined {
+    return this.#stream.errored ?? undefined;
+  }
+
+  /** Converts `bytes` until they end or `into` is full. Returns the bytes read and written, which are 0 after a failure. */
+  write(flush: number, bytes: Uint8Array, into: Uint8Array): [read: number, written: number] {
+    const stream = this.#stream;
+    stream['_handle'].writeSync(flush, bytes, 0, bytes.length, into, 0, into.length);
+    if (stream.destroyed) return [0, 0];
+    return [bytes.length - stream['_writeState'][1]!, into.length - stream['_writeState'][0]!];
+  }
+
+  close(): void {
+    this.#stream.destroy();
+  }
+}
+
 export class ZlibHandle {
   readonly #makeJob: () => ZlibJob | undefined;
   /** Undefined before the self-test, and null if that failed. */
@@ -66,6 +92,11 @@ export class ZlibHandle {
     // SAFETY: Node aborts on a range outside the array.
     const isInside = start >= 0 && start < end && end <= bytes.length;
     return isInside && this.isUsable ? this.#write(this.#job!, bytes, start, end, into) : DECLINED;
+  }
+
+  /** Returns undefined if the self-test has failed. */
+  openSteps(): ZlibSteps | undefined {
+    return this.isUsable ? new ZlibSteps(this.#job!) : undefined;
   }
 
   /** Like {@link run}, for a compressor. The result is valid until any handle packs again. */
@@ -109,12 +140,18 @@ export class ZlibHandle {
     const into = new Uint8Array(1024);
     const damaged = Buffer.from(job.sample);
     damaged[damaged.length - 1]! ^= 1;
-    return [job.sample, damaged, job.sample, job.sample].every((input) => {
+    const steps = new ZlibSteps(job);
+    const isSound = [job.sample, damaged, job.sample, job.sample].every((input) => {
       const { isOurCall, output } = watchNode(job, input);
       if (!isOurCall) return false;
       const length = this.#write(job, input, 0, input.length, into.fill(0));
       return length === DECLINED ? output === undefined : output?.equals(into.subarray(0, length)) === true;
     });
+    // Steps must learn of an error at once. A compressor has none, because any input is valid.
+    if (isSound) steps.write(job.finish, damaged, into);
+    const hasFailed = steps.failure !== undefined;
+    steps.close();
+    return isSound && hasFailed === (watchNode(job, damaged).output === undefined);
   }
 }
 

@@ -5,18 +5,18 @@ import { expect, it } from 'vitest';
 import { CHUNK_BYTES } from '../../../src/cli/input/limits.js';
 import { findNode, NEWEST_NODES } from '../../setup/nodes.js';
 
-const BYTES = new URL('../../../dist/src/cli/input/bytes.js', import.meta.url);
+const GATHER = new URL('../../../dist/src/cli/input/gather.js', import.meta.url);
 const PIPE_BYTES = 65_536;
 const PIECES = 256;
 
 /** The source never waits, so all that fits has arrived whenever the consumer comes back from its turn. */
 const SCRIPT = `import { setImmediate } from 'node:timers/promises';
-  import { gathered } from '${BYTES}';
+  import { gathered } from '${GATHER}';
   async function* pipe() {
     for (let at = 0; at < ${PIECES}; at++) yield Buffer.alloc(${PIPE_BYTES}, at);
   }
   const parts = [];
-  for await (const part of gathered(pipe())) await setImmediate(parts.push(part));
+  for await (const part of gathered(pipe())) await setImmediate(parts.push(Buffer.from(part)));
   const pieces = [];
   for await (const piece of pipe()) pieces.push(piece);
   const isWhole = Buffer.concat(parts).equals(Buffer.concat(pieces));

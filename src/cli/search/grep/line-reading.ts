@@ -90,6 +90,8 @@ export class LineReading {
     try {
       await selection.takeLines(await judged);
       if (!selection.isStopped) await this.encoding.check(chunk);
+      // The printer has copied the matches by now. After a failure, it may not have, and a lost worker may still read.
+      chunk.release();
     } catch (thrown) {
       await selection.fail(thrown);
     }

@@ -72,7 +72,10 @@ export async function runGrep(
   let status: GrepStatus | undefined;
   // With a pipe, `winnow grep src/a.ts` is more likely a search for that name.
   const hasNoInput = files.length === 0 && (process.stdin.isTTY || schemeOf(argument) !== undefined);
-  const outlook = hasTopic ? { patienceMs: PATIENCE_MS.measured, shareRead: () => status?.reached?.share } : undefined;
+  // Unpacking keeps this thread busy, which would start a worker even for files that end before that repays itself.
+  const isPaced = workers === 1 && options.follow !== true && given.every(isCompressedFile);
+  const shareRead = (): number | undefined => (hasTopic ? status?.reached?.share : status?.shareRead);
+  const outlook = hasTopic || isPaced ? { patienceMs: PATIENCE_MS.measured, shareRead } : undefined;
   return withLocalEngine({ stores, brokers, ...deps, workers, outlook, hashes }, async (engine) => {
     const payloads = await (
       remote?.payloadsOf(engine) ?? Payloads.of(engine, filter, deps.schemas, given.map(brokerIn))
@@ -130,8 +133,12 @@ export async function runGrep(
 }
 
 /** A guess. Lines of JSON pack to about an eighth. */
-function unpackedBytesOf({ name, bytes }: { readonly name: string; readonly bytes: number }): number {
-  return /\.(gz|zst)$/.test(name) ? 8 * bytes : bytes;
+function unpackedBytesOf(file: { readonly kind: string; readonly name: string; readonly bytes: number }): number {
+  return isCompressedFile(file) ? 8 * file.bytes : file.bytes;
+}
+
+function isCompressedFile({ kind, name }: { readonly kind: string; readonly name: string }): boolean {
+  return kind === 'file' && /\.(gz|zst)$/.test(name);
 }
 
 /** Begins each input while up to `ahead` of those before it haven't ended. */

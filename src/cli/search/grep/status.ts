@@ -69,6 +69,12 @@ export class GrepStatus {
     this.fileShare = undefined;
   }
 
+  /** The share of all inputs that was read, from 0 to 1, if it is known. */
+  get shareRead(): number | undefined {
+    const ofInput = this.reached === undefined ? this.fileShare : this.reached.share;
+    return ofInput === undefined ? undefined : this.runShare.at(this.input!, ofInput);
+  }
+
   /** A search's time is an estimate that can fall back. The furthest one stays. */
   reachInLog(timeUs: number | undefined, share: number | undefined, isBackwards: boolean = false): void {
     const before = this.reached?.timeUs;
@@ -140,8 +146,7 @@ export class GrepStatus {
   }
 
   private outlookAt(nowMs: number): string[] {
-    const ofInput = this.reached === undefined ? this.fileShare : this.reached.share;
-    const share = ofInput === undefined ? undefined : this.runShare.at(this.input!, ofInput);
+    const share = this.shareRead;
     if (share === undefined) return [];
     const leftMs = this.runShare.leftMs(share, nowMs);
     return leftMs === undefined ? [percent(share, 1)] : [percent(share, 1), `${roughTime(leftMs)} left`];

@@ -99,6 +99,7 @@ async function scanInput(
         }
         if (sink.left === 0 || sink.report.trouble !== undefined) return;
         await sink.drained();
+        chunk.release();
       }
     },
     async log(place, { file }) {

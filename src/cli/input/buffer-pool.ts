@@ -1,0 +1,80 @@
+/**
+ * Keeps the large buffers that inputs are read through, to use them again.
+ *
+ * PERF: V8 starts a full garbage collection after every few new buffers of 4 MiB. With new buffers for each chunk,
+ * collecting them and faulting in their pages takes longer than unpacking gzip does.
+ */
+import { SCAN_THREADS_MAX } from '../search/reader/limits.js';
+import { CHUNK_BYTES, FILES_AHEAD, STEP_BYTES } from './limits.js';
+
+/** A buffer has one user at a time. A buffer that isn't given back is left to the garbage collector. */
+class BufferPool {
+  private readonly bytes: number;
+  private readonly free: Buffer[] = [];
+
+  constructor(bytes: number) {
+    this.bytes = bytes;
+  }
+
+  /** The buffer still has the bytes of its last user. */
+  take(): Buffer {
+    return this.free.pop() ?? Buffer.allocUnsafe(this.bytes);
+  }
+
+  giveBack(buffer: Buffer): void {
+    if (this.free.length < FREE_BUFFERS_MAX) this.free.push(buffer);
+  }
+}
+
+/** Two for the input that has its turn, and two for each file that is begun ahead. */
+const FREE_BUFFERS_MAX = 2 * (1 + FILES_AHEAD);
+
+export const STEP_BUFFERS = new BufferPool(STEP_BYTES);
+export const CHUNK_BUFFERS = new BufferPool(CHUNK_BYTES);
+
+/** A chunk of lines also has the start of its first line, which came with the bytes before. */
+const SHARED_BYTES = CHUNK_BYTES + STEP_BYTES;
+
+/**
+ * Each thread may have one chunk that it judges and one that waits to be printed. The number must be limited, because
+ * V8 doesn't count shared memory when it decides to collect, so buffers that are never released would pile up.
+ */
+export const SHARED_BUFFERS_MAX = 2 * SCAN_THREADS_MAX + FILES_AHEAD;
+
+const freeShared: SharedArrayBuffer[] = [];
+let sharedCount = 0;
+
+/** Memory that workers read without a copy. It is used again once everyone who holds it has released it. */
+export class SharedBuffer {
+  readonly bytes: Buffer;
+  private readonly memory: SharedArrayBuffer;
+  private holders = 0;
+
+  private constructor(memory: SharedArrayBuffer, length: number) {
+    this.memory = memory;
+    this.bytes = Buffer.from(memory, 0, length);
+  }
+
+  /** Returns undefined if `length` is too large, or if all buffers are in use. */
+  static take(length: number): SharedBuffer | undefined {
+    if (length > SHARED_BYTES) return undefined;
+    if (freeShared.length === 0 && sharedCount < SHARED_BUFFERS_MAX) {
+      freeShared.push(new SharedArrayBuffer(SHARED_BYTES));
+      sharedCount += 1;
+    }
+    const memory = freeShared.pop();
+    return memory && new SharedBuffer(memory, length);
+  }
+
+  /** Returns the function that releases this hold. Only its first call counts. */
+  hold(): () => void {
+    let isHeld = true;
+    this.holders += 1;
+    return () => {
+      if (!isHeld) return;
+      isHeld = false;
+      this.holders -= 1;
+      if (this.holders === 0) freeShared.push(this.memory);
+    };
+  }
+}
