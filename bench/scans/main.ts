@@ -75,6 +75,9 @@ async function startBuild(build: Build, { file, expression }: ScanCase, path: st
   const body = scanBody({
     segments: [{ store: 'data', path: basename(path), format: file.format, sealed: true }],
     filters: [{ id: 'bench', dialect: 'cel', filter_text: expression, ...file.options }],
+    // One response covers the whole file, however large --mb is.
+    max_examined: 1e9,
+    max_examined_bytes: 2 ** 40,
   });
   return {
     name: build.name,
