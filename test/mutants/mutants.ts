@@ -3,6 +3,7 @@
  * They are grouped by the script in this folder that has to catch them. Add one for a new rule, not for every new line.
  */
 import type { Mutant } from './mutant.js';
+import { ROW_MUTANTS } from './row-mutants.js';
 
 export const MUTANTS: Readonly<Record<string, readonly Mutant[]>> = {
   check: [
@@ -263,6 +264,7 @@ export const MUTANTS: Readonly<Record<string, readonly Mutant[]>> = {
       to: 'place.shape != SINGULAR && place.born > place.parent.born',
     },
   ],
+  'check-rows': ROW_MUTANTS,
   'check-prefilter': [
     {
       rule: 'a compressed payload is never ruled out',

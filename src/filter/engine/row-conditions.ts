@@ -58,8 +58,21 @@ interface Condition {
 /** Returns the words of a leaf that can't fault and has its value in `slot`, or null if the kernel can't help. */
 export function conditionWords(leaf: Leaf, slot: number, texts: Texts): number[] | null {
   const condition = conditionOf(leaf, texts);
-  if (condition === null) return null;
-  const { answers, test, op, literals } = condition;
+  return condition === null ? null : encodeCondition(condition, slot);
+}
+
+/**
+ * Returns the words of a condition that is no match if the slot has a plain string without any of these texts. A string
+ * of over 256 bytes is undecided, so this never hides the fault of a regex whose subject is too long.
+ */
+export function containsWords(texts: readonly string[], slot: number): number[] {
+  const { answers } = byPresence(UNDECIDED, UNDECIDED);
+  answers[SLOT_STRING] = TESTED;
+  const literals = texts.map((text) => new TextEncoder().encode(text));
+  return encodeCondition({ answers, test: TEST_CONTAINS, op: 'eq', literals }, slot);
+}
+
+function encodeCondition({ answers, test, op, literals }: Condition, slot: number): number[] {
   const orders = ([BELOW, EQUAL, ABOVE] as const).reduce<number>(
     (bits, order, bit) => (truthOfOrder(opCode(op), order) === MATCH ? bits | (1 << bit) : bits),
     0,

@@ -17,11 +17,13 @@ import {
   type LoweredFilter,
   type Predicate,
   readsPayload,
+  type TextLeaf,
 } from '../ir.js';
+import { findRequiredLiterals } from '../text/pattern-literals.js';
 import { type Equality, equalitiesOf, equalityOf, literalKey } from './equality.js';
 import type { Payload } from './payloads.js';
 import type { SlotSource } from './record.js';
-import { conditionWords } from './row-conditions.js';
+import { conditionWords, containsWords } from './row-conditions.js';
 import { expressionMayFault } from './expression/term-faults.js';
 
 const NODE_CONDITION = 0;
@@ -120,15 +122,16 @@ class ImageWriter {
   /** The two counts take a word each. */
   private wordsLeft = ROW_IMAGE_BYTES_MAX / 4 - 2;
 
-  /** False if the kernel can test no leaf, as with a lone regex. */
+  /** False if the kernel can test no leaf, as with a lone `exists`. */
   get hasConditions(): boolean {
     return this.conditions.length > 0;
   }
 
   /** Adds a filter, unless it doesn't fit. */
-  add(index: number, { root, heedsHeaders }: LoweredFilter, payload: Payload): void {
+  add(index: number, filter: LoweredFilter, payload: Payload): void {
+    const { root, heedsHeaders } = filter;
     const known = this.conditions.length;
-    const tree = this.nodeWords(root, payload);
+    const tree = this.nodeWords(root, filter, payload);
     // One more word is for the filter group that it may begin.
     const size = 1 + tree.length + this.conditions.slice(known).flat().length;
     if (size > this.wordsLeft) {
@@ -152,29 +155,50 @@ class ImageWriter {
     return Int32Array.from([conditions.length, ...conditions.flat(), filterGroups.length, ...filterGroups.flat()]);
   }
 
-  private nodeWords(node: Predicate, payload: Payload): number[] {
+  private nodeWords(node: Predicate, filter: LoweredFilter, payload: Payload): number[] {
+    const wordsOf = (child: Predicate): number[] => this.nodeWords(child, filter, payload);
     switch (node.node) {
       case 'all':
       case 'any': {
         const head = (node.node === 'all' ? NODE_ALL : NODE_ANY) + 8 * node.children.length;
-        return [head, ...headerFirst(node.children).flatMap((child) => this.nodeWords(child, payload))];
+        return [head, ...headerFirst(node.children).flatMap(wordsOf)];
       }
       case 'not':
-        return [NODE_NOT, ...this.nodeWords(node.child, payload)];
+        return [NODE_NOT, ...wordsOf(node.child)];
       default:
-        return [this.leafWord(node, payload)];
+        // With `candidates`, the prefilter learns from the records that are evaluated, which shows in `unvalidated`.
+        return node.node === 'text' && node.kind === 'regex' && filter.validate !== 'candidates'
+          ? this.regexWords(node, payload)
+          : [this.leafWord(node, payload)];
     }
+  }
+
+  /** Puts the literals that a regex requires in front of it, so that only rows with those literals reach the engine. */
+  private regexWords(leaf: TextLeaf, payload: Payload): number[] {
+    const slot = findSlot(leaf, payload);
+    if (slot === undefined) return [NODE_MAY_FAULT];
+    const choices = findRequiredLiterals(leaf.pattern, leaf.caseInsensitive);
+    const conditions = choices.map((texts) => this.conditionWord(containsWords(texts, slot)));
+    return choices.length === 0
+      ? [NODE_MAY_FAULT]
+      : [NODE_ALL + 8 * (choices.length + 1), ...conditions, NODE_MAY_FAULT];
   }
 
   private leafWord(leaf: Leaf, payload: Payload): number {
     if (mayFault(leaf)) return NODE_MAY_FAULT;
     if (leaf.node === 'expression') return NODE_UNDECIDED;
-    const { source } = leaf;
-    const slot = source.from === 'payload' ? payload.slots.get(pathKey(source.path)) : undefined;
+    const slot = findSlot(leaf, payload);
     const words = slot === undefined ? null : conditionWords(leaf, slot, payload.source.texts);
-    if (words === null) return NODE_UNDECIDED;
+    return words === null ? NODE_UNDECIDED : this.conditionWord(words);
+  }
+
+  private conditionWord(words: readonly number[]): number {
     const key = words.join();
     if (!this.numbers.has(key)) this.numbers.set(key, this.conditions.push(words) - 1);
     return NODE_CONDITION + 8 * this.numbers.get(key)!;
   }
+}
+
+function findSlot({ source }: Exclude<Leaf, { node: 'expression' }>, payload: Payload): number | undefined {
+  return source.from === 'payload' ? payload.slots.get(pathKey(source.path)) : undefined;
 }

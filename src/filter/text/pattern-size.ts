@@ -17,10 +17,10 @@ const { state, alternate } = REGEX_PROGRAM_COSTS;
 
 /** The openings of groups that capture nothing. Flags alone, as in `(?i)`, count as an empty group. */
 const PLAIN_GROUP = /\(\?:/y;
-const FLAGGED_GROUP = /\(\?[imsUu-]*(?::|(?=\)))/y;
+export const FLAGGED_GROUP = /\(\?[imsUu-]*(?::|(?=\)))/y;
 
 /** The size of a part of a pattern. A part that matches only the empty text is built once, however often repeated. */
-interface PartSize {
+export interface PartSize {
   readonly bytes: number;
   /** The most work per byte of text (see `REGEX_STEPS`). */
   readonly steps: number;
@@ -51,12 +51,12 @@ export function regexSteps(pattern: string): number {
   return REGEX_STEPS.search + new PatternWalk(pattern, false, refuseIn(pattern), FLAGGED_GROUP).whole().steps;
 }
 
-class PatternWalk {
-  private readonly pattern: string;
+export class PatternWalk {
+  protected readonly pattern: string;
   private readonly classes: PatternClasses;
   private readonly refuseAt: RefuseAt;
   private readonly plainGroup: RegExp;
-  private at = 0;
+  protected at = 0;
   private depth = 0;
 
   constructor(pattern: string, caseInsensitive: boolean, refuseAt: RefuseAt, plainGroup = PLAIN_GROUP) {
@@ -110,7 +110,7 @@ class PatternWalk {
   }
 
   /** Applies the repetition at the current position to `part`. Returns undefined if there is none. */
-  private repetition(part: PartSize): PartSize | undefined {
+  protected repetition(part: PartSize): PartSize | undefined {
     let least = 0;
     let most = Infinity;
     const mark = this.pattern[this.at];
@@ -129,7 +129,7 @@ class PatternWalk {
     return repeated(part, least, most);
   }
 
-  private atom(): PartSize {
+  protected atom(): PartSize {
     const start = this.at;
     switch (this.pattern[start]) {
       case '(':

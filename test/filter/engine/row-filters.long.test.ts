@@ -99,8 +99,26 @@ describe('filters judged in batches', () => {
     expect(ways({ any: [small, regex] })).toEqual(['selected', 'open', 'open']);
   });
 
+  it('reject a short text that lacks the literals of a regex, and leave every other value to the closures', () => {
+    const regex = { text: { field: 'a', kind: 'regex', pattern: '^(get|put) +/v[12]' } };
+    const values = [
+      '"get /v1"',
+      '"put /v3"',
+      '"post /v1"',
+      '"get /"',
+      '"g\\u0065t /v1"',
+      `"${'-'.repeat(257)}"`,
+      '1',
+      '[]',
+    ];
+    const payloads = values.map((value) => `{"a":${value}}`);
+    const ways = (lacking: Way): Way[] => ['open', 'open', lacking, lacking, 'open', 'open', 'open', 'open'];
+    expect(waysOfOne(laser(regex), ...payloads)).toEqual(ways('rejected'));
+    expect(waysOfOne(laser({ not: regex }), ...payloads)).toEqual(ways('selected'));
+  });
+
   it('treat a new kind of leaf like a regex', () => {
-    const known = laser({ text: { field: 'a', kind: 'regex', pattern: 'x' } });
+    const known = laser({ text: { field: 'a', kind: 'regex', pattern: '.' } });
     const unknown = { ...known, root: { ...known.root, node: 'new', kind: 'equals' } as unknown as Leaf };
     const payload = compileProgram([known], KERNEL_ENGINE.programInputs(DEFAULT_LIMITS)).places.payloadOf(known);
     const wordsOf = (filter: LoweredFilter) => rowImage([filter, filter], () => payload, DEFAULT_LIMITS)!.words;
@@ -123,6 +141,11 @@ describe('filters judged in batches', () => {
     );
     expect(new Set(waysOf(filters, ['{"a":3}'])[0])).toEqual(new Set(['index']));
     expect(waysOf(filters.slice(1), ['{"a":3}'])[0]).not.toContain('index');
+  });
+
+  it('serve a single filter, unless the kernel can test none of its leaves', () => {
+    expect(waysOf([laser(pred('a', 'ne', long(1)))], ['{"a":1}', '{"a":2}'])).toEqual([['rejected'], ['selected']]);
+    expect(waysOf([laser({ text: { field: 'a', kind: 'regex', pattern: '.' } })], ['{"a":""}'])).toEqual([['index']]);
   });
 
   it('leave filters to the index if each is just one equality', () => {

@@ -1,6 +1,6 @@
 /**
- * Records of a batch that headers alone make every filter reject are passed over, up to the first that some filter may
- * not.
+ * Records of a batch that every filter rejects, by their headers or in the kernel, are skipped up to the first that some
+ * filter may not reject.
  */
 import { describe, expect, it } from 'vitest';
 import { compileLaser } from '../../../src/filter/dialect/laser/compile.js';
@@ -14,6 +14,7 @@ import { encodeIggySegment, type IggyRecord } from '../../support/segment/iggy-f
 import { newKernel } from '../../support/kernel.js';
 import { DEFAULT_LIMITS } from '../../support/filter/program.js';
 import { cachedRegexEngine } from '../../support/filter/regex-engine.js';
+import { runSkipDifferential } from '../../support/filter/skip-differential.js';
 import { Seeded } from '../../support/random/seeded.js';
 
 const kernel = newKernel();
@@ -117,6 +118,13 @@ describe('passing over rows', () => {
     expect(passed).toBeGreaterThan(fuzzScale(10_000));
     expect(met).toBeGreaterThan(fuzzScale(2_000));
     expect(evaluated).toBeGreaterThan(fuzzScale(100));
+  });
+
+  it('runs no JavaScript for most rejected rows, and stops at every record that is read by other rules', () => {
+    const { skipped, skippedInKernel, evaluated } = runSkipDifferential(fuzzSeed(23), fuzzScale(4_000));
+    expect(skippedInKernel / skipped).toBeGreaterThan(0.6);
+    expect(skipped).toBeGreaterThan(fuzzScale(200_000));
+    expect(evaluated).toBeGreaterThan(fuzzScale(100_000));
   });
 });
 
