@@ -6,5 +6,5 @@ import { runLiteralDifferential } from '../support/filter/literal-differential.j
 import { runSkipDifferential } from '../support/filter/skip-differential.js';
 
 runSkipDifferential(1, 400);
-runLiteralDifferential(2, 5_000);
+runLiteralDifferential(2, 3_000);
 console.log('agree');

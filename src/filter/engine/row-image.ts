@@ -6,10 +6,11 @@
  * may spare them the payload; those that may fault before the payload, as on the key, because the kernel could reject no
  * row; and those that it tells apart by many values, like a thousand times `tenant eq "…"`.
  */
-import type { DecoderLimits, RowJudge } from '../../codec/walker.js';
+import type { RowJudge } from '../../codec/walker.js';
 import { pathKey } from '../../core/record/path.js';
 import { ROW_FILTERS_MAX, ROW_IMAGE_BYTES_MAX, ROW_LITERALS_MAX } from './row-limits.js';
 import {
+  type EvaluationLimits,
   forEachLeaf,
   headerFirst,
   type Leaf,
@@ -61,7 +62,7 @@ export interface RowImage {
 export function rowImage(
   filters: readonly LoweredFilter[],
   payloadOf: (filter: LoweredFilter) => Payload,
-  limits: DecoderLimits,
+  limits: EvaluationLimits,
 ): RowImage | null {
   const readers = [...filters.entries()].filter(([, filter]) => {
     const { judgesHeaders, earlyHazards } = equalitiesOf(filter);
