@@ -2,6 +2,7 @@
  * The planted mistakes. Each breaks one rule that users rely on, and the comparisons that our tests use must notice.
  * They are grouped by the script in this folder that has to catch them. Add one for a new rule, not for every new line.
  */
+import { JSON_SHAPE_MUTANTS } from './json-shapes.js';
 import type { Mutant } from './mutant.js';
 import { ROW_MUTANTS } from './row-mutants.js';
 
@@ -130,6 +131,7 @@ export const MUTANTS: Readonly<Record<string, readonly Mutant[]>> = {
       to: 'return true;',
     },
   ],
+  'check-json-shapes': JSON_SHAPE_MUTANTS,
   'check-kernel': [
     {
       rule: 'a JSON escape may cross the edge of a block',
@@ -347,7 +349,7 @@ export const MUTANTS: Readonly<Record<string, readonly Mutant[]>> = {
     {
       rule: 'with `all`, the prefilter rules out only valid payloads',
       file: 'workers/kernel/prefilter/prefilter.ts',
-      from: '|| !mapPayload(datum, end, depth, false)',
+      from: 'if (!mapPayload(datum, end, depth, false)) return false;',
       to: '',
     },
   ],

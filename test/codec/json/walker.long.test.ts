@@ -10,13 +10,13 @@ import { ANY_DOCUMENT, breakJson, randomJson } from '../../support/random/random
 import { Seeded } from '../../support/random/seeded.js';
 import { MISSING, slotValue } from '../../support/codec/slot-value.js';
 import { RANDOM_PATHS, wholeValue } from '../../support/codec/walker-comparison.js';
-import { KERNEL_ENGINE, WALKER_ENGINES } from '../../support/codec/walker-engines.js';
+import { BITMAPS_ENGINE, KERNEL_ENGINE, WALKER_ENGINES } from '../../support/codec/walker-engines.js';
 import { WalkerTrial } from '../../support/codec/walker-trial.js';
 
 const LIMITS = { maxPayloadBytes: 1 << 20, maxDepth: 64 };
 const utf8 = new TextEncoder();
 
-describe.each(WALKER_ENGINES)('the $name', (engine) => {
+describe.each([...WALKER_ENGINES, BITMAPS_ENGINE])('the $name', (engine) => {
   const bytes = engine.stage;
 
   /** Puts a payload at the start of the engine's bytes, and returns its length. */

@@ -27,4 +27,21 @@ export const KERNEL_ENGINE: WalkerEngine = {
   },
 };
 
+/** The word of a state in `workers/kernel/json/shapes/shapes.ts` that says for how many bytes the shape cache pauses. */
+const PAUSE_BYTES_WORD = 4;
+
+/** The shape cache answers most valid payloads, and would hide a mistake of the bitmaps. These walkers pause it. */
+export const BITMAPS_ENGINE: WalkerEngine = {
+  ...KERNEL_ENGINE,
+  name: 'kernel without its shape cache',
+  makeWalker(paths, limits) {
+    const walker = KERNEL_ENGINE.makeWalker(paths, limits);
+    kernel.walkerShapes.load(walker);
+    new Int32Array(kernel.buffer, kernel.exports.WALKER_SHAPES_AT.value)[PAUSE_BYTES_WORD] = 2 ** 31 - 1;
+    // The previous walker must load its own state again.
+    kernel.pathOwner = null;
+    return walker;
+  },
+};
+
 export const WALKER_ENGINES: readonly WalkerEngine[] = [ADAPTER_ENGINE, KERNEL_ENGINE];

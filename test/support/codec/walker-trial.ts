@@ -12,7 +12,7 @@ import { NO_REASON, type Reason } from '../../../src/core/record/verdict.js';
 import { placeAmid, SURROUNDINGS } from '../random/surroundings.js';
 import { compareWithDecoded, spellBytes } from './walker-comparison.js';
 import type { WalkerEngine } from './walker-engine.js';
-import { WALKER_ENGINES } from './walker-engines.js';
+import { BITMAPS_ENGINE, KERNEL_ENGINE, WALKER_ENGINES } from './walker-engines.js';
 import { beginWatched, endWatched } from '../watchdog.js';
 
 const BLOCK_BYTES = 64;
@@ -42,11 +42,11 @@ export class WalkerTrial {
   private turn = 0;
   private checks = 0;
 
-  /** `paths` in order, without repeats. */
+  /** `paths` in order, without repeats. The kernel is tried with and without its shape cache. */
   constructor(paths: readonly Path[], limits: DecoderLimits, engines: readonly WalkerEngine[] = WALKER_ENGINES) {
     this.paths = paths;
     this.limits = limits;
-    this.runners = engines.map((engine) => ({
+    this.runners = [...engines, ...(engines.includes(KERNEL_ENGINE) ? [BITMAPS_ENGINE] : [])].map((engine) => ({
       engine,
       walker: engine.makeWalker(paths, limits),
       bytes: engine.stage,
