@@ -45,7 +45,14 @@ const REJECTED_PAYLOAD = '{"a":"x","n":1}';
 const OTHER_PAYLOADS = [
   ...['"y"', '"z"', '"yy"', '"zq"', '"\\u007a"', '7', 'null'].map((value) => `{"a":${value},"n":1}`),
   ...[SMALL_PAYLOAD_BYTES, SMALL_PAYLOAD_BYTES + 1].map((length) => REJECTED_PAYLOAD.padEnd(length)),
-  ...['{"a":"x","n":6}', '{"a":"x","n":"6"}', '{}', '{"a":"x","n":1', ` ${REJECTED_PAYLOAD}`, '[1]', '2', ''],
+  '{"a":"x","n":6}',
+  '{"a":"x","n":"6"}',
+  '{}',
+  '{"a":"x","n":1',
+  ` ${REJECTED_PAYLOAD}`,
+  '[1]',
+  '2',
+  '',
   `{"a":"x","n":1,"deep":${'['.repeat(130)}${']'.repeat(130)}}`,
 ];
 
