@@ -162,7 +162,8 @@ export async function driveSlices<Result>(
     first: firstSliceTask(scan),
     chunk: scan.chunk,
     async run<T>(task: SliceTask | ChunksTask | ExplainTask | BlockTask, waitEndsAtMs = Infinity) {
-      // A first slice is always urgent, because a short scan may share its shard with long ones.
+      // A first slice is always urgent. A short scan may share its shard with long ones, and on an overloaded machine a
+      // quiet shard's turns take so long that it can look busy.
       const isDeferrable = task.kind === 'slice' && task.state !== null && hasLongSlices(scan.spec);
       const ask = { shard: scan.shard, units: 1, deadlineAtMs: waitEndsAtMs, isDeferrable };
       const turn = await acquire(turns, ask, clock, signals.gone);
