@@ -24,7 +24,12 @@ const BACKSLASH = 0x5c;
 const PAYLOAD_AT = 64;
 const PATHS: readonly Path[] = [
   ...RANDOM_PATHS,
-  ...[['Aa'], ['BB', 'a'], ['a', 1], ['b', 0, 'a'], ['b', 2, 'b'], [2, 0]],
+  ['Aa'],
+  ['BB', 'a'],
+  ['a', 1],
+  ['b', 0, 'a'],
+  ['b', 2, 'b'],
+  [2, 0],
   ...LONG_KEYS.map((key) => [key]),
 ];
 
