@@ -142,7 +142,12 @@ async function compare(one: GrepCase): Promise<void> {
   const own = runsBySide[0]!.map(({ cpu }) => cpu);
   for (const [at, runs] of runsBySide.entries()) {
     const seconds = runs.map(({ cpu }) => cpu);
-    const medians = (['wall', 'start'] as const).map((time) => medianOf(runs.map((run) => run[time]), 2));
+    const medians = (['wall', 'start'] as const).map((time) =>
+      medianOf(
+        runs.map((run) => run[time]),
+        2,
+      ),
+    );
     printRow([sides[at]!.name, cell(seconds), ratiosOf(seconds, own), ...medians]);
   }
 }

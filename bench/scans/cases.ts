@@ -11,7 +11,6 @@ import { SMALL } from '../datasets/small.js';
 import { webhooksDataset } from '../datasets/webhooks.js';
 import { writeSegmentFile } from '../datasets/write.js';
 
-
 export interface DataFile {
   readonly name: string;
   readonly format: 'ndjson' | 'kafka';

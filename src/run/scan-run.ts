@@ -135,6 +135,7 @@ class ScanRun {
       if (reply.times !== undefined) this.scan.onTimes?.(reply.times);
       this.send(reply, isFirst);
       state = reply.state;
+      this.driver.hasSentPages = reply.pages.length > 0;
       if (reply.done) return this.finish(reply);
       await this.receiver();
       this.sendProgress();

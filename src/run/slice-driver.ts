@@ -99,6 +99,8 @@ export interface SliceDriver {
   readonly first: SliceTask;
   /** The chunk of a broker's log for the next slice. */
   chunk: LogChunk | undefined;
+  /** True if the last slice has sent a page. */
+  hasSentPages?: boolean;
   /** Set if a slice lost its worker. Resolves when that thread has really stopped. */
   lostWorker?: Promise<void>;
   /**
@@ -164,7 +166,9 @@ export async function driveSlices<Result>(
     async run<T>(task: SliceTask | ChunksTask | ExplainTask | BlockTask, waitEndsAtMs = Infinity) {
       // A first slice is always urgent. A short scan may share its shard with long ones, and on an overloaded machine a
       // quiet shard's turns take so long that it can look busy.
-      const isDeferrable = task.kind === 'slice' && task.state !== null && hasLongSlices(scan.spec);
+      // A scan that sends pages has short slices, and would fall behind if it waited for the long slices of others.
+      const isDeferrable =
+        task.kind === 'slice' && task.state !== null && !driver.hasSentPages && hasLongSlices(scan.spec);
       const ask = { shard: scan.shard, units: 1, deadlineAtMs: waitEndsAtMs, isDeferrable };
       const turn = await acquire(turns, ask, clock, signals.gone);
       if (turn === null || 'refusal' in turn) return turn;

@@ -14,6 +14,7 @@ interface Waiter {
   /** Members that differ from a later slice of a scan of stored segments. */
   readonly task?: object;
   readonly spec?: object;
+  readonly hasSentPages?: boolean;
   readonly env?: Record<string, string>;
 }
 
@@ -58,23 +59,27 @@ it.each<[string, number, Waiter]>([
   ['the same with fewer bytes', 1, { env: { WINNOW_SLICE_BYTES_MAX: '1023 KiB' } }],
   ["a later slice of a quiet shard's scan", 1, { shard: 'quiet' }],
   ["the first slice of a busy shard's scan", 1, { task: { state: null } }],
+  ['the slice after one that has sent a page', 1, { hasSentPages: true }],
   ["a busy shard's preview", 1, { task: { kind: 'preview' } }],
   ["a busy shard's search", 1, { spec: { search: {} } }],
   ["a busy shard's scan of a broker", 1, { spec: { segments: [{ place: { broker: 'b' } }] } }],
-])('%s counts as %i urgent tasks until it has its turn', async (_, urgent, { shard = 'busy', task, spec, env }) => {
-  const { runtime, counts, free } = await startOccupied(env);
-  const planned = plannedScan({ framed: true, progressMs: 1000, deadlineAtMs: Infinity, shard });
-  const deps = { pool: runtime.pool, turns: runtime.admission.turns, metrics: NO_METRICS, clock: PROCESS_CLOCK };
-  const scan = { ...planned, spec: { ...planned.spec, ...spec } };
-  const ran = driveSlices(scan, deps, { gone: NEVER, stop: NEVER }, (driver) =>
-    driver.run({ ...driver.first, state: {} as never, ...task }),
-  );
-  expect(counts()).toEqual({ waiting: 1, urgent });
-  free();
-  await ran;
-  expect(counts()).toEqual({ waiting: 0, urgent: 0 });
-  await runtime.close();
-});
+])(
+  '%s counts as %i urgent tasks until it has its turn',
+  async (_, urgent, { shard = 'busy', task, spec, env, hasSentPages }) => {
+    const { runtime, counts, free } = await startOccupied(env);
+    const planned = plannedScan({ framed: true, progressMs: 1000, deadlineAtMs: Infinity, shard });
+    const deps = { pool: runtime.pool, turns: runtime.admission.turns, metrics: NO_METRICS, clock: PROCESS_CLOCK };
+    const scan = { ...planned, spec: { ...planned.spec, ...spec } };
+    const ran = driveSlices(scan, deps, { gone: NEVER, stop: NEVER }, (driver) =>
+      Object.assign(driver, { hasSentPages }).run({ ...driver.first, state: {} as never, ...task }),
+    );
+    expect(counts()).toEqual({ waiting: 1, urgent });
+    free();
+    await ran;
+    expect(counts()).toEqual({ waiting: 0, urgent: 0 });
+    await runtime.close();
+  },
+);
 
 it('any other task of a busy shard is urgent, until its caller disconnects', async () => {
   const { runtime, counts } = await startOccupied();
