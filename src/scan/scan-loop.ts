@@ -277,6 +277,11 @@ export class ScanPass {
     this.mark = { position: 0, ordinal: INSIDE_A_BATCH, previousOffset };
   }
 
+  /** Returns the segment with this index if the pass has it open. Opening a file again takes a dozen system calls. */
+  openSourceOf(segment: number): SegmentSource | null {
+    return segment === this.segment ? this.source : null;
+  }
+
   private closeSegment(): void {
     if (this.source === null) return;
     this.source.close();

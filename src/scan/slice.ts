@@ -17,6 +17,8 @@ import { INTERNAL_FAULT, type Problem, Refusal } from '../core/error-codes.js';
 import type { Kernel } from '../core/kernel.js';
 import { OFFSET_MAX, OPEN_PAGES_BYTES_MAX, READ_BUFFER_BYTES } from '../core/limits/limits.js';
 import { isMemoryExhausted } from '../core/limits/memory-exhausted.js';
+import { HELD_PAGES_BYTES_MAX } from '../core/limits/page-limits.js';
+import { SLICE_BYTES_DEFAULT, SLICE_RECORDS_DEFAULT } from '../core/limits/service-limits.js';
 import type { PageMemory } from '../core/page-memory.js';
 import { boundsOf } from '../filter/advice/bounds.js';
 import type { Program } from '../filter/engine/program.js';
@@ -56,6 +58,8 @@ import type {
   HashSecrets,
   ScanCursorState,
   ScanState,
+  PageOut,
+  SliceBounds,
   SliceCounters,
   SliceReply,
   SliceTask,
@@ -232,7 +236,7 @@ export class SliceRunner {
       ...(explainer === undefined
         ? {
             ...checkInterval(this.deps),
-            mayGoOn: (isInTime) => this.mayGoOn(context, activeFilters, isInTime),
+            mayGoOn: (isInTime) => this.mayGoOn(context, activeFilters, task.bounds, isInTime),
             isCutShort: hasLongSlices(spec) ? this.deps.isUrgentlyAwaited : undefined,
           }
         : EVERY_RECORD),
@@ -261,7 +265,7 @@ export class SliceRunner {
       faultFacts: faultFacts(scan.schemas, this.compiler.limits, control),
       warningsOf: (filter) => this.warnings.ofPage(scan, filter, state.cursor.opened),
       hasPageWarnings: () => state.cursor.opened.some((segment) => segment?.hasWrongChecksum),
-      proofOf: this.prover(sources, scan, state.cursor.opened),
+      proofOf: this.prover(sources, scan, state.cursor.opened, (segment) => pass.openSourceOf(segment)),
       nowMs: () => clock.nowMs(),
     };
     const inner = explainer?.program(scan, this.cursor) ?? scan.program;
@@ -277,7 +281,7 @@ export class SliceRunner {
     // An explainer has to see the rejected records too, and a search and `until` their times, which columns don't have.
     const mayJump = treatment === undefined && spec.until === undefined;
     const columns = mayJump && this.columns !== undefined ? new SliceColumns(this.columns, scan.columns) : undefined;
-    const pass = new ScanPass(
+    const pass: ScanPass = new ScanPass(
       {
         program,
         activeFilters,
@@ -379,12 +383,18 @@ export class SliceRunner {
     return [...starts, ...changes];
   }
 
-  /** True if returning to the main thread would be pointless: no task needs the worker yet, and there is nothing to send. */
-  private mayGoOn({ spec, pages }: SliceContext, activeFilters: ActiveFilters, isInTime: boolean): boolean {
+  /** True if returning to the main thread would be pointless: no task needs the worker yet, and no page has to leave yet. */
+  private mayGoOn(
+    { spec, pages }: SliceContext,
+    activeFilters: ActiveFilters,
+    bounds: SliceBounds,
+    isInTime: boolean,
+  ): boolean {
     const { isAwaited, isUrgentlyAwaited } = this.deps;
     const mayKeepWorker =
       isAwaited?.() === false || (isInTime && hasLongSlices(spec) && isUrgentlyAwaited?.() === false);
-    if (!mayKeepWorker || pages.length > 0) return false;
+    if (!mayKeepWorker) return false;
+    if (pages.length > 0 && !(isInTime && isAwaited?.() === false && mayHoldPages(spec, pages, bounds))) return false;
     return !spec.flushes || !activeFilters.holdsFirstMatch;
   }
 
@@ -452,19 +462,32 @@ export class SliceRunner {
     sources: SliceSources,
     scan: CompiledScan,
     opened: ScanCursorState['opened'],
+    openSourceOf: (segment: number) => SegmentSource | null,
   ): SliceContext['proofOf'] {
     const proofs = new Map<number, number>();
     return ({ segment, position }, offset) => {
       const before = opened[segment] ?? null;
       if (before === null || !needsProof(before, position)) return undefined;
       if (proofs.has(offset)) return proofs.get(offset);
-      const proof = sources.look(segment, before, (source) =>
-        proofOf(source, scan.spec.segments[segment]!, position, offset),
-      );
+      const prove = (source: SegmentSource): number => proofOf(source, scan.spec.segments[segment]!, position, offset);
+      const open = openSourceOf(segment);
+      const proof = open === null ? sources.look(segment, before, prove) : prove(open);
       proofs.set(offset, proof);
       return proof;
     };
   }
+}
+
+/**
+ * True if a stream's finished pages may wait for the end of the slice's time. With short records, a page fills every few
+ * milliseconds, and a trip to the main thread for each would take a tenth of the scan's CPU time.
+ */
+function mayHoldPages(spec: ScanSpec, pages: readonly PageOut[], { recordsMax, bytesMax }: SliceBounds): boolean {
+  if (spec.encoding === 'plain' || !hasLongSlices(spec)) return false;
+  // An operator who has lowered a bound wants short waits.
+  if (recordsMax < SLICE_RECORDS_DEFAULT || bytesMax < SLICE_BYTES_DEFAULT) return false;
+  const heldBytes = pages.reduce((sum, { bytes }) => sum + bytes.length, 0);
+  return heldBytes < HELD_PAGES_BYTES_MAX && pages.every(({ stop }) => stop === 'filled');
 }
 
 /** If this worker refuses a filter that the worker of the first slice has started, the filter must not just match nothing. */

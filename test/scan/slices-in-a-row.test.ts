@@ -62,6 +62,20 @@ describe('slices that nobody waits behind', () => {
     expect(recordsOfSlices(result)).toEqual([2, 2, 5]);
   });
 
+  test('go on past full pages at the default bounds, unless another task waits', () => {
+    const numbers = Array.from({ length: 9000 }, (_, at) => (at % 500 === 0 ? 1 : 2));
+    const bounds = { recordsMax: 4096, bytesMax: 2 ** 26, timeMaxMs: 60_000 };
+    const scan = (deps) =>
+      scanned([newRunner(deps)], request(numbers, { count: 2, pages: 0 }), {
+        bounds,
+        framed: true,
+        wantsWholePages: true,
+      });
+    const [together, singly] = [scan(alone), scan({ isAwaited: () => true, isUrgentlyAwaited: () => false })];
+    expect([together.slices, singly.slices]).toEqual([1, 3]);
+    expect(together.pages).toEqual(singly.pages);
+  });
+
   test('go on past a first match where the reader asked for whole pages', () => {
     const options = pairs({ framed: true, wantsWholePages: true });
     expect(recordsOfSlices(scanned([newRunner(alone)], request([1, ...NINE]), options))).toEqual([10]);

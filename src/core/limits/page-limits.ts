@@ -27,3 +27,9 @@ export const PAGE_TAIL_BYTES = 24 * KIB;
  * message is left out by every filter, and listing them all would make the reply grow with the filters again.
  */
 export const LEFT_OUT_IDS_MAX = 8;
+
+/**
+ * A slice ends once its finished pages have this many bytes, even if no other task waits for the worker. So a slow
+ * receiver still pauses its scan within about one page of the default size.
+ */
+export const HELD_PAGES_BYTES_MAX = 512 * 1024;
