@@ -142,7 +142,12 @@ it.each(OF_STORES)('grep %s prints the same of a store', async (words, path, nam
 });
 
 it('refuses by name every flag of grep that no test here compares', async () => {
-  const tested = ['--follow', ...[...SEARCHES, ...OF_STORES].flatMap(([words]) => words.split(' '))];
+  // grep-outage.long.test.ts tries --reconnect-timeout with --address.
+  const tested = [
+    '--follow',
+    '--reconnect-timeout',
+    ...[...SEARCHES, ...OF_STORES].flatMap(([words]) => words.split(' ')),
+  ];
   const grep = (await newProgram('grep')).commands.find((one) => one.name() === 'grep')!;
   const others = grep.options.filter(
     ({ short, long, helpGroupHeading }) => helpGroupHeading !== HEADINGS.service && !tested.includes(short ?? long!),

@@ -168,6 +168,7 @@ const SCAN: Makers<ScanRequest> = {
   wait_for: oneOf([]),
   pages: oneOf(0, 2),
   reply: oneOf('records', 'headers', 'offsets', 'count'),
+  sparse: flag,
   progress_ms: budget,
   diagnostic: flag,
   min_catalog_position: oneOf(0),
