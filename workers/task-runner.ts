@@ -50,6 +50,7 @@ export function newTaskRunner(
     ...(turns && {
       isAwaited: () => Atomics.load(turns, TURNS_AWAITED) > 0,
       isUrgentlyAwaited: () => Atomics.load(turns, TURNS_URGENT) > 0,
+      yieldCore,
     }),
     cpuMs,
     columns,
@@ -125,6 +126,13 @@ function replyTo(task: WorkerTask, runner: SliceRunner, stores: Stores): WorkerR
       runner.compiler.schemaCache.check(task.id);
       return { ok: null };
   }
+}
+
+const NEVER_NOTIFIED = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT));
+
+/** Node has no `sched_yield`, so this sleeps for as short a time as the system allows: about 50 µs on Linux. */
+function yieldCore(): void {
+  Atomics.wait(NEVER_NOTIFIED, 0, 0, 0.001);
 }
 
 /** Node tells a thread's own time from 22.19 on. */

@@ -109,6 +109,8 @@ export interface SliceDeps {
    * (`hasLongSlices`). Without this callback every waiting task is urgent.
    */
   readonly isUrgentlyAwaited?: () => boolean;
+  /** Lets the operating system run another thread. A long slice calls it wherever a short slice would have ended. */
+  readonly yieldCore?: () => void;
   /** The CPU time used so far, by this thread or by its whole process. Without it, all time counts as work. */
   readonly cpuMs?: () => number;
   /** Absent if columns are turned off. */
@@ -390,12 +392,15 @@ export class SliceRunner {
     bounds: SliceBounds,
     isInTime: boolean,
   ): boolean {
-    const { isAwaited, isUrgentlyAwaited } = this.deps;
-    const mayKeepWorker =
-      isAwaited?.() === false || (isInTime && hasLongSlices(spec) && isUrgentlyAwaited?.() === false);
+    const { isAwaited, isUrgentlyAwaited, yieldCore } = this.deps;
+    const isAlone = isAwaited?.() === false;
+    const mayKeepWorker = isAlone || (isInTime && hasLongSlices(spec) && isUrgentlyAwaited?.() === false);
     if (!mayKeepWorker) return false;
-    if (pages.length > 0 && !(isInTime && isAwaited?.() === false && mayHoldPages(spec, pages, bounds))) return false;
-    return !spec.flushes || !activeFilters.holdsFirstMatch;
+    if (pages.length > 0 && !(isInTime && isAlone && mayHoldPages(spec, pages, bounds))) return false;
+    if (spec.flushes && activeFilters.holdsFirstMatch) return false;
+    // All workers are busy. Without this, the main thread may wait for a core before it even sees a quiet shard's request.
+    if (!isAlone) yieldCore?.();
+    return true;
   }
 
   /** Checks the continuations, opens every segment that may be read, and finds where to start. */

@@ -98,6 +98,15 @@ describe('slices that only the scans of busy shards wait behind', () => {
     expect(scan(false).pages).toEqual([{ ...scan(true).pages[0], request_id: expect.any(String) }]);
   });
 
+  test('yield the core wherever a short slice would have ended, which a scan that is alone never does', () => {
+    const countYields = (deps: object) => {
+      let yields = 0;
+      scanned([newRunner({ ...deps, yieldCore: () => (yields += 1) })], request(NINE), pairs());
+      return yields;
+    };
+    expect([countYields(besideBusy), countYields(alone)]).toEqual([4, 0]);
+  });
+
   test('end at the time bound of one slice, as they do by their time alone', () => {
     const firstSlice = (deps: object, recordsMax: number) => {
       const runner = newRunner({ ...besideBusy, ...deps, clock: new SteppingClock(1) });
