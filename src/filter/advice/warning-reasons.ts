@@ -40,6 +40,7 @@ export const WARNING_REASONS = {
   schema_of_other_codec: 'a schema that belongs to a different codec than the filter',
   path_not_in_schema: 'a path that is missing from some or all schemas of the filter',
   path_never_there: 'a path that no record has: a negative index, or one that the `document` setting rules out',
+  no_record_fits: "the first records of a scan lack a tested field, or don't fit its test",
   path_not_declared: 'a path that a JSON Schema neither declares nor rules out',
   schema_not_followed: 'a path that is not checked because its JSON Schema uses an unsupported construct',
   type_never_compares:
