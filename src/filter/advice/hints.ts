@@ -60,6 +60,8 @@ export interface Symptom {
   readonly isOfType?: boolean;
   /** True if it is only about the records that weren't added. */
   readonly isGuess?: boolean;
+  /** True if the hint is only a warning: it changes no exit code, and fails no strict check of a view. */
+  readonly isAdvisory?: boolean;
 }
 
 /** How one record stores a value, such as in milliseconds. A fix is offered only if it suits each form that was seen. */
@@ -90,6 +92,8 @@ export interface HintLine {
   readonly text: string;
   readonly kind?: Symptom['kind'];
   readonly fix?: string | undefined;
+  /** See `Symptom.isAdvisory`. */
+  readonly isAdvisory?: boolean | undefined;
 }
 
 /** For each suspect, what the records so far have shown, or null if it is cleared. */
@@ -235,6 +239,11 @@ export class Hints {
     return this.hints('', '').flatMap(({ symptom }, hint) => (symptom.kind === 'mismatch' ? hint : []));
   }
 
+  /** The indexes of the sentences that are only warnings. See `Symptom.isAdvisory`. */
+  advisory(): number[] {
+    return this.hints('', '').flatMap(({ symptom }, hint) => (symptom.isAdvisory ? hint : []));
+  }
+
   /**
    * One line for each hint about a search, of which the records were the first `sampled` ones, or all. A search that
    * has selected something is only told of hidden fields and of types.
@@ -246,13 +255,13 @@ export class Hints {
       .filter(({ suspect, symptom, fixes: [fix] }) =>
         hasSelected ? fix?.isOfHiddenField || symptom.isOfType : !suspect.isOptional,
       )
-      .map(({ fact, fixes: [fix], fails, remedy, symptom: { kind } }) => {
+      .map(({ fact, fixes: [fix], fails, remedy, symptom: { kind, isAdvisory } }) => {
         const end = remedy === undefined ? '' : `; ${remedy}`;
-        if (fix === undefined) return { text: fact + end, kind };
+        if (fix === undefined) return { text: fact + end, kind, isAdvisory };
         // The first records seldom have a rare value, such as one id, so they say nothing against a fix.
         const mayHelp = !fails || hasSelected || first !== undefined;
         const advice = mayHelp ? fix.advice : `with \`${fix.text}\` the test fails too`;
-        return { text: `${fact}; ${advice}${end}`, kind, fix: fix.text };
+        return { text: `${fact}; ${advice}${end}`, kind, fix: fix.text, isAdvisory };
       });
   }
 
