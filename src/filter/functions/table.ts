@@ -2,6 +2,7 @@
 import { CONVERSIONS } from './conversions.js';
 import type { CelFunction } from './declaration.js';
 import { ENCODINGS } from './encodings.js';
+import { IP_FUNCTIONS } from './ip-addresses.js';
 import { LIST_FUNCTIONS } from './lists.js';
 import { RECORD_FUNCTIONS } from './records.js';
 import { STRING_FUNCTIONS } from './strings.js';
@@ -22,6 +23,7 @@ const GROUPS = [
   TEXT_FUNCTIONS,
   LIST_FUNCTIONS,
   STRING_FUNCTIONS,
+  IP_FUNCTIONS,
 ];
 
 export const FUNCTIONS: ReadonlyMap<string, CelFunction> = new Map(GROUPS.flat().map((one) => [one.name, one]));

@@ -111,6 +111,7 @@ describe('the console', () => {
 
   it.each(OFFERED_FUNCTIONS)('offers $name in a form that compiles', ({ call, of }) => {
     const filled = call
+      .replace('cidr("|")', 'cidr("::/0")')
       .replace('"|"', '"1h"')
       .replace(/\|$/, '')
       .replace('|', 'b')

@@ -12,6 +12,8 @@ import type { RefuseAt } from '../../../core/text-place.js';
 import { countBeforeWords, overloadsFor, parametersAt } from '../../functions/call.js';
 import { NEGATE } from '../../functions/conversions.js';
 import type { Callee, Macro, Signature } from '../../functions/declaration.js';
+import { IP_NOTATIONS } from '../../functions/ip-addresses.js';
+import { type IpNotation, parseIpNetwork } from '../../functions/ip-network.js';
 import { FUNCTIONS } from '../../functions/table.js';
 import { TYPE_NAMES } from '../../functions/type-names.js';
 import {
@@ -74,6 +76,7 @@ const ROOT_USES: Readonly<Record<string, string>> = {
 };
 
 const TYPE_USE = `A type is compared with one of ${TYPE_NAMES.join(', ')}.`;
+const RANGE_USE = 'Test a range, as in `cidr("10.0.0.0/8").containsIP(ip)`.';
 const SEARCH_USE =
   '`search` takes a string in quotes, as in `search("42")`, and then "i" to ignore case. For one field, write `name.contains("a")`.';
 
@@ -205,6 +208,7 @@ class Check {
     const [first, second, third] = args as [CelNode, CelNode, CelNode];
     const user = `\`${name}\``;
     this.typeNames(equatedBy(node));
+    this.ipComparison(node);
     if (name in RELATIONS) return this.comparison(node, this.compared(first), this.compared(second));
     if (name in ARITHMETIC) return this.arithmetic(node, this.typesOf(first), this.typesOf(second));
     switch (name) {
@@ -250,6 +254,29 @@ class Check {
       one.kind === 'literal' ? !TYPE_NAMES.includes(textOf(one) ?? '') : pathOf(one) !== undefined,
     );
     if (wrong !== undefined) this.refuseAt(wrong.start, TYPE_USE);
+  }
+
+  /** An IP address or a range is its canonical text. This refuses the comparisons in which that would mislead. */
+  private ipComparison(node: NodeOf<'call'>): void {
+    const { name, args } = node;
+    const isOrdering = /^[<>]/.test(name);
+    const compared = isOrdering ? args : equatedBy(node);
+    const notations = new Set(compared.flatMap((one) => ipNotationOf(one) ?? []));
+    const [notation] = notations;
+    const range = name === 'in' ? args[1] : name === 'contains' ? args[0] : undefined;
+    const isRangeTest = notations.size > 1 || (range !== undefined && ipNotationOf(range) === 'range');
+    if (isRangeTest) this.refuseAt(node.at, `\`${name}\` does not test whether a range has an address. ${RANGE_USE}`);
+    if (notation === undefined) return;
+    if (isOrdering) this.refuseAt(node.at, `IP addresses have no order. ${RANGE_USE}`);
+    for (const one of compared) {
+      const text = textOf(one);
+      if (text === undefined || parseIpNetwork(notation, text)?.format(notation) === text) continue;
+      const advice = `Write a valid one inside \`${notation === 'range' ? 'cidr' : 'ip'}(…)\`.`;
+      this.refuseAt(
+        one.start,
+        `This string is not the canonical text of an IP ${notation}, so it equals none. ${advice}`,
+      );
+    }
   }
 
   private arithmetic(node: NodeOf<'call'>, left: Types, right: Types): Types {
@@ -348,6 +375,10 @@ class Check {
   private refuseRoot(name: string, index: number): never {
     return this.refuseAt(index, `${ROOT_USES[name]} Write \`payload.${name}\` for a field of the payload.`);
   }
+}
+
+function ipNotationOf(node: CelNode): IpNotation | undefined {
+  return node.kind === 'call' ? IP_NOTATIONS.get(node.name) : undefined;
 }
 
 function doesNotTake(name: string, operands: readonly Types[]): string {

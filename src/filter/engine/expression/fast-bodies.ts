@@ -6,7 +6,9 @@
  */
 import type { Call } from '../../functions/call.js';
 import { NEGATE, STRING_OF_ATOM } from '../../functions/conversions.js';
+import { IpNetwork, type IpNotation } from '../../functions/ip-network.js';
 import { jsonText } from './json-text.js';
+import { obviousBody } from './obvious-body.js';
 import {
   booleanOf,
   BYTES,
@@ -81,6 +83,19 @@ export const FAST_BODIES: ReadonlyMap<string, BodyMaker> = new Map(
     startsWith: textTest(hasPrefix),
     endsWith: textTest(hasSuffix),
     lowerAscii: converter((text, out, room) => (text.kind === TEXT ? room.lowerAscii(text, out) : refused(text)), TEXT),
+    containsIP: rangeTest('address'),
+    containsCIDR: rangeTest('range'),
+    isIP: notationTest('address'),
+    isCIDR: notationTest('range'),
+    ip(run, out, call) {
+      const [network, ofOtherValues] = [new IpNetwork(), obviousBody(run, out, call)];
+      return (value) => {
+        // A valid IPv4 address has only one spelling, so it is canonical already.
+        const isV4 = parseInto(network, 'address', value) && network.family === 4;
+        const { bytes, start, end } = byName(value);
+        return isV4 ? out.setBytes(TEXT, bytes, start, end) : ofOtherValues(value);
+      };
+    },
   }),
 );
 
@@ -102,6 +117,28 @@ function textTest(test: (text: Operand, part: Operand) => boolean): BodyMaker {
     const part = byName(second);
     return text.kind === TEXT && part.kind === TEXT ? booleanOf(test(text, part)) : refused(text, part);
   };
+}
+
+function rangeTest(notation: IpNotation): BodyMaker {
+  return () => {
+    const [range, inner] = [new IpNetwork(), new IpNetwork()];
+    return (first, second) =>
+      parseInto(range, 'range', first) && parseInto(inner, notation, second)
+        ? booleanOf(range.contains(inner))
+        : refused(first, second);
+  };
+}
+
+function notationTest(notation: IpNotation): BodyMaker {
+  return () => {
+    const network = new IpNetwork();
+    return (value) => (byName(value).kind === TEXT ? booleanOf(parseInto(network, notation, value)) : refused(value));
+  };
+}
+
+function parseInto(network: IpNetwork, notation: IpNotation, value: Operand): boolean {
+  const { kind, bytes, start, end } = byName(value);
+  return kind === TEXT && network.parse(notation, bytes, start, end);
 }
 
 function sizeOf(of: Operand, out: Operand): Operand {
