@@ -4,14 +4,15 @@
  *
  * Invariants:
  * - A suspect is cleared by the first record in which it works, or that leaves doubt. It then costs nothing.
+ * - A suspect for a mistake that only some records show isn't cleared by a good record, but may have a `recordsMax`.
  * - A hint speaks only of the records that were added. The state is plain data, under 500K characters.
  */
 import { decodeJson } from '../../codec/json/decode.js';
 import { childOf, plainOf, unwrapped, type Value } from '../../codec/value.js';
 import { EXPRESSION_WORK_MAX } from '../../core/limits/expression-limits.js';
-import type { Truth } from '../../core/record/truth.js';
+import { MATCH, negate, NO_MATCH, type Truth, UNKNOWN } from '../../core/record/truth.js';
 import { Fault, TOO_LARGE } from '../../core/record/verdict.js';
-import type { LoweredFilter, Span } from '../ir.js';
+import type { LoweredFilter, Predicate, Span } from '../ir.js';
 import { Evaluator } from '../oracle/evaluate.js';
 import type { RecordValues } from '../oracle/record-values.js';
 import { valueOfTerm } from '../oracle/evaluate-term.js';
@@ -35,20 +36,22 @@ export interface Suspect {
   readonly mayMisread: boolean;
   /** True for a call of `search`. It is right even if some record has the text in another encoding. */
   readonly isSearch?: boolean;
+  /** It is cleared if this many records have given no hint. */
+  readonly recordsMax?: number;
   /** Returns undefined if it works in this record. */
   symptomIn(record: Specimen): { symptom: Symptom; form?: Form | undefined; fixes?: Iterable<Fix> } | undefined;
   /** Compiles the condition of a fix. Returns undefined if that is refused. */
   compile(condition: string): LoweredFilter | undefined;
 }
 
-/** What is wrong in one record. Its sentence is `start`, then none or all of the records, then `end`. */
+/** What is wrong in one record. Its sentence is `start`, then none, some or all of the records, then `end`. */
 export interface Symptom {
   /** How far the record got, such as the steps of a path that it has. A later stage replaces an earlier one. */
   readonly stage: number;
   /** Set for a field of the payload that is missing, and for a value of the wrong type. */
   readonly kind?: 'missing' | 'mismatch';
   readonly start?: string;
-  readonly records?: 'none' | 'all';
+  readonly records?: 'none' | 'some' | 'all';
   readonly end?: string;
   /** For previews: which step is missing, and the fields that are there. */
   readonly detail?: readonly [missing: string, others: string];
@@ -167,6 +170,8 @@ export class Hints {
     for (const [at, suspect] of this.suspects.entries()) {
       try {
         if (this.state.cases[at] !== null) this.examine(at, suspect, record);
+        if (this.state.records === suspect.recordsMax && !isWorthTelling(this.state.cases[at]))
+          this.state.cases[at] = null;
       } catch (thrown) {
         if (!(thrown instanceof Fault)) throw thrown;
         // A record that can't be decoded is reported as such, and has no fields.
@@ -181,7 +186,12 @@ export class Hints {
     const known = cases[at]!;
     const { symptom, form, fixes = [] } = suspect.symptomIn(record) ?? {};
     const isSame = (symptom?.start ?? symptom?.end) === (known.symptom.start ?? known.symptom.end);
-    // A field that is text here and a number there has no plain fault.
+    // Of several wrong types, the first that has a hint is told.
+    if (symptom?.isAdvisory && !isSame) {
+      if (isWorthTelling(known)) return;
+      Object.assign(known, caseOf({ stage: -1 }));
+    }
+    // A field that is text here and a number there is left to an advisory suspect.
     if (symptom === undefined || (!isSame && symptom.stage === known.symptom.stage)) {
       cases[at] = null;
       return;
@@ -270,9 +280,10 @@ export class Hints {
     const told = new Set<Suspect | undefined>();
     for (const [at, suspect] of this.suspects.entries()) {
       const known = this.state.cases[at];
-      if (!known || known.symptom.stage < 0 || told.has(suspect.within)) continue;
+      if (!known || !isWorthTelling(known) || told.has(suspect.within)) continue;
       const { symptom, count, forms } = known;
-      if ((symptom.needsFix === true && known.fixes.length === 0) || !isMisread(forms)) continue;
+      // A hint about all records says more than one about some.
+      if (!isMisread(forms) || (symptom.isAdvisory && [...told].some((one) => one?.span === suspect.span))) continue;
       const suitsAll = forms.every(({ test }) => test !== undefined && test === forms[0]!.test);
       const [fixes, isProven] = suitsAll ? [known.fixes, known.isProven] : [[], false];
       const names = [...new Set(forms.flatMap(({ name }) => name ?? []))];
@@ -282,14 +293,20 @@ export class Hints {
         count === 1 ? `the only ${adjective}record` : `all ${count.toLocaleString('en')} ${adjective}records`;
       const all = (first ?? every) + (count < this.state.records ? ' with a value for it' : '');
       const end = (symptom.end ?? '') + (isMixed && !suitsAll ? NO_TEST_FITS : '');
-      const fact = start + (symptom.records ? { none, all }[symptom.records] : '') + end;
+      const some = `${count.toLocaleString('en')} of ${this.state.records.toLocaleString('en')} ${adjective || 'sampled '}records`;
+      const fact = start + (symptom.records ? { none, some, all }[symptom.records] : '') + end;
       // A fix that follows from a schema is right whatever it selects.
-      const fails = !isProven && !suspect.isOptional && fixes[0]?.condition !== undefined && names.length === 0;
+      const fails =
+        !isProven &&
+        !symptom.isAdvisory &&
+        !suspect.isOptional &&
+        fixes[0]?.condition !== undefined &&
+        names.length === 0;
       const remedy = forms.find((one) => one.remedy)?.remedy;
       // Each test of a column has a fix of its own, as both ends of a range do.
-      const key = fact + (names.length > 0 ? (fixes[0]?.text ?? '') : '');
+      const key = fact + (names.length > 0 || symptom.isAdvisory ? (fixes[0]?.text ?? '') : '');
       if (isProven || !hints.has(key)) hints.set(key, { ...known, fixes, isProven, suspect, fact, fails, remedy });
-      told.add(suspect);
+      if (!symptom.isAdvisory) told.add(suspect);
     }
     return [...hints.values()];
   }
@@ -297,6 +314,10 @@ export class Hints {
 
 function caseOf(symptom: Symptom): Case {
   return { symptom, count: 0, fixes: [], forms: [], isProven: false };
+}
+
+function isWorthTelling(known: Case | null | undefined): boolean {
+  return !!known && known.symptom.stage >= 0 && (known.symptom.needsFix !== true || known.fixes.length > 0);
 }
 
 /** False if the condition suits the forms of the records that it decides. */
@@ -361,9 +382,16 @@ export class Specimen {
     return rounds.map((variables) => this.valueOf(leaf, variables, rounds.length)).filter((one) => one !== undefined);
   }
 
-  /** The filter must have one condition. */
-  truthOf(filter: LoweredFilter): unknown {
-    return new Evaluator(filter, decodeJson, this.regex).truthOfLeaf(filter.root as ExpressionLeaf, this.reading);
+  /** The filter must have one condition, or several that are joined by `!` and `||`. */
+  truthOf(filter: LoweredFilter, predicate: Predicate = filter.root): unknown {
+    if (predicate.node === 'not') {
+      const truth = this.truthOf(filter, predicate.child);
+      return typeof truth === 'number' ? negate(truth as Truth) : truth;
+    }
+    if (predicate.node !== 'any')
+      return new Evaluator(filter, decodeJson, this.regex).truthOfLeaf(predicate as ExpressionLeaf, this.reading);
+    const truths = predicate.children.map((child) => this.truthOf(filter, child));
+    return truths.includes(MATCH) ? MATCH : truths.every((truth) => truth === NO_MATCH) ? NO_MATCH : UNKNOWN;
   }
 
   private valueOf(leaf: ExpressionLeaf, variables: Value[], rounds: number): TermValue | undefined {

@@ -238,7 +238,7 @@ describe('a hint', () => {
 
   it.each<[string, string, ...Given[]]>([
     ['the last record has the field', 'a == 2', '{}', '{"a":1}'],
-    ['the kinds differ', 'a > 5', '{"a":"7"}', '{"a":1}'],
+    ['only some records have text, and it is no number', 'a > 5', '{"a":"x"}', '{"a":1}'],
     ['the conversion works once', 'int(a) > 5', '{"a":"x"}', '{"a":"1"}'],
     ['the field may be missing', '!has(a) && b == 2', '{"b":1}'],
     ['a subtraction is meant', 'a-b > 5', '{"a":2,"b":1,"a-b":9}'],

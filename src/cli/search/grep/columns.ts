@@ -175,6 +175,10 @@ function meantBy({ name, root, path, inner }: Column, payload: string): string |
     ...(near === undefined ? [] : [[...path.slice(0, -1), near]]),
   ];
   const meant = guesses.find((guess) => textAt(payload, guess) !== undefined);
+  // The example is only one record. Others may have the field in their member `payload`, as GitHub's events do.
+  const mayBeHidden = name.startsWith('payload.') && textAt(payload, [root])?.startsWith('{') === true;
+  if (mayBeHidden && meant !== guesses[0])
+    return [guesses[0]!, ...(meant === undefined ? [] : [meant])].map((one) => fieldText(one)).join('` or `');
   if (meant !== undefined) return fieldText(meant);
   if (RECORD_FIELDS.includes(name)) return `record.${name}`;
   return root === 'payload' ? meantInside(path, new PrintedValue(payload)) : undefined;

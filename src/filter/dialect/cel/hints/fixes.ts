@@ -17,7 +17,16 @@ import { isNanos, isNumber } from '../../../term-values.js';
 import { meantOf, type TermValue, textInBytes } from '../../../typed-values.js';
 import { nearestWord } from '../../nearest-word.js';
 import { canonicalText, fieldText, literalText } from '../canonical.js';
-import { type CelNode, childrenOf, type NodeOf, pathOf, type TextSpan, RELATIONS, textOf } from '../tree.js';
+import {
+  type CelNode,
+  childrenOf,
+  isRecordKey,
+  type NodeOf,
+  pathOf,
+  type TextSpan,
+  RELATIONS,
+  textOf,
+} from '../tree.js';
 import { FIX_LENGTH_MAX } from './habits.js';
 import { PART_NAMES, PAYLOAD_NAMES } from './other-names.js';
 
@@ -57,6 +66,9 @@ const JSON_PER_KEY = 64;
 /** A count of days below this is a date from 1740 to 2200. */
 const DAYS_MAX = 84_006n;
 
+/** MongoDB's JSON wraps a value in an object, as in `{"$oid": "65f0…"}`. */
+const MONGO_WRAPPER = /^\$(?:oid|date|number(?:Int|Long|Double|Decimal))$/;
+
 /** Looks for a missing field: under a like name, deeper down, in lists, in JSON texts, and under the other roots. */
 export function* nameFixes(record: Specimen, site: Site, owner: CelNode, path: Path): Generator<Fix> {
   const { text, node, parent, valuesOf, variables } = site;
@@ -65,6 +77,9 @@ export function* nameFixes(record: Specimen, site: Site, owner: CelNode, path: P
   const own = (field: string, rest: Path, from = field): Spot[] =>
     (field === 'headers' ? [record.headers] : valuesOf(record, from)).map((value) => ({ value, field, rest }));
   const [first, ...others] = path;
+  const constant = /^(?:(nil|none|null|undefined)|true|false)$/i.exec(written);
+  if (constant !== null && top === 'payload' && parent?.kind === 'call' && /^[=!]=$/.test(parent.name))
+    yield* constantFixes(site, parent, constant[1] === undefined ? written.toLowerCase() : 'null');
   const queue =
     owner.kind === 'root' ? [] : valuesOf(record, owner).map((value): Spot => ({ value, field: top, rest: path }));
   // A hidden field comes first: `headers.host` may be `payload.headers.host`.
@@ -73,7 +88,8 @@ export function* nameFixes(record: Specimen, site: Site, owner: CelNode, path: P
   if (top === 'payload' || top === 'headers')
     queue.push(...own(top, path), ...own(top === 'payload' ? 'headers' : 'payload', path));
   if (top === 'payload' && PAYLOAD_NAMES.has(first) && others.length > 0) queue.push(...own('payload', others));
-  if (top === 'payload' && PART_NAMES.has(first))
+  // Whoever writes `payload.size` means a field.
+  if (top === 'payload' && PART_NAMES.has(first) && !written.startsWith('payload'))
     queue.push(...own(PART_NAMES.get(first)!, others).filter(({ value }) => value !== null));
   if ((top === 'payload' || top === 'record') && first === 'key') {
     const keys = own('record.key', others, others.length > 0 ? 'decoded(record.key)' : 'record.key');
@@ -95,6 +111,18 @@ export function* nameFixes(record: Specimen, site: Site, owner: CelNode, path: P
     const quoted = JSON.stringify(written);
     yield* fix(quoted, `if it is a string, write ${quoted}`, edited(site, [node, quoted]));
   }
+}
+
+/** Fixes a constant of another language, such as `nil` or `True`. There, a missing field equals `nil` too. */
+function constantFixes(site: Site, test: NodeOf<'call'>, constant: string): Fix[] {
+  const other = test.args.find((one) => one !== site.node)!;
+  const { owner, path } = partsOf(other);
+  if (constant !== 'null' || test.name !== '==' || path.length === 0 || path.some((step) => typeof step === 'number'))
+    return whole(edited(site, [site.node, constant]));
+  const top = canonicalText(owner, site.variables);
+  const fields = path.map((_, at) => fieldText(path.slice(0, at + 1), top, site.variables));
+  const tests = [...fields.map((field) => `!has(${field})`), `${fields.at(-1)} == null`];
+  return whole(edited(site, [test, `(${tests.join(' || ')})`]));
 }
 
 /**
@@ -166,15 +194,63 @@ function spotsIn(spot: Spot, site: Site, record: Specimen): Spot[] {
   return [...alike.toSorted((a, b) => a.rest.length - b.rest.length), ...deeper];
 }
 
-/** Fixes a field whose value is of another kind than the `wanted` one. */
-export function* kindFixes(site: Site, typed: TermValue, wanted: string, literals: readonly CelNode[]): Generator<Fix> {
-  const { text, node, parent } = site;
-  const field = text.slice(node.start, node.end);
+/** The kinds of value that a field must have where it stands, and the literals that it is compared with. */
+export function useOf({ node, parent, condition }: Site): { kinds: string[]; literals: readonly CelNode[] } {
+  if (node === condition) return { kinds: ['a boolean'], literals: [] };
+  const { name = '', args = [] } = parent?.kind === 'call' ? parent : {};
+  // A key is decoded where a list is needed.
+  if ((parent?.kind === 'loop' && parent.of === node) || (name === 'in' && args[1] === node))
+    return { kinds: isRecordKey(node) ? [] : ['a list', 'an object'], literals: [] };
+  const other = args.find((arg) => arg !== node);
+  if (/^[*/%]$/.test(name)) return { kinds: ['a number'], literals: [] };
+  if (other === undefined || !(textTestOf(name) !== undefined || /^(?:[<>]=?|[=!]=|in|matches)$/.test(name)))
+    return { kinds: [], literals: [] };
+  if (other.kind === 'call' && other.name === 'timestamp') return { kinds: ['a time'], literals: [other] };
+  const literals = name === 'in' && other.kind === 'list' ? other.items : [other];
+  const kinds = literals.map((one) => (one.kind === 'literal' ? kindOf(one.value) : ''));
+  return { kinds: kinds.every((kind) => /text|number|boolean/.test(kind)) ? kinds : [], literals };
+}
+
+export function kindOf(value: TermValue): string {
+  if (value === null) return 'null';
+  if (value instanceof Uint8Array) return 'binary';
+  if (isNanos(value)) return `a ${value.kind}`;
+  if (isScaled(value)) return 'a number';
+  if (typeof value === 'object') return Array.isArray(value) ? 'a list' : 'an object';
+  if (typeof value === 'string') return 'text';
+  return typeof value === 'boolean' ? 'a boolean' : 'a number';
+}
+
+/** A double would round a long id. */
+export function numberConversion({ text }: Site, value: string, literals: readonly CelNode[]): 'int' | 'double' {
+  const ids = [value, ...literals.map(({ start, end }) => text.slice(start, end))];
+  return ids.some((one) => /^[+-]?\d{16,}$/.test(one)) ? 'int' : 'double';
+}
+
+/** Fixes a field whose value is of another kind than the `wanted` one. `field` is how that value is written. */
+export function* kindFixes(
+  record: Specimen,
+  site: Site,
+  typed: TermValue,
+  wanted: string,
+  literals: readonly CelNode[],
+  field = site.text.slice(site.node.start, site.node.end),
+): Generator<Fix> {
+  const { node, parent } = site;
   const [literal = node] = literals;
   const quoted = (parent?.kind === 'call' && parent.name in RELATIONS && textOf(literal)) || '';
   const write = (...edits: Edit[]): Fix[] => whole(edited(site, ...edits));
   const value = meantOf(typed) ?? typed;
-  if (value instanceof Uint8Array && wanted === 'text') {
+  const [key, member] = value instanceof Map && value.size === 1 ? [...value][0]! : [];
+  const isCompared = comparedWith(node, parent).length > 0;
+  if (key !== undefined && (MONGO_WRAPPER.test(key) || (isCompared && record.mayQuote && !quoted.startsWith('{')))) {
+    const inner = fieldText([key], field, site.variables);
+    if (inner.length > FIX_LENGTH_MAX) return;
+    const isDate = field.endsWith('["$date"]') || key === '$date';
+    if (isDate && !(member instanceof Map) && areTimes(site, literals)) yield* timeFixes(site, inner, member, literals);
+    else if (kindOf(member!) === wanted) yield* write([node, inner]);
+    else if (!Array.isArray(member)) yield* kindFixes(record, site, member!, wanted, literals, inner);
+  } else if (value instanceof Uint8Array && wanted === 'text') {
     const uuid = uuidBytes(quoted);
     if (uuid !== undefined) yield* write([node, `hex(${field})`], [literal, `"${Buffer.from(uuid).toString('hex')}"`]);
     if (textInBytes(value) !== undefined) yield* write([node, `string(${field})`]);
@@ -187,24 +263,29 @@ export function* kindFixes(site: Site, typed: TermValue, wanted: string, literal
   } else if (wanted === 'a time') {
     for (const form of timeForms(field, value)) yield* whole(edited(site, [node, form]), verbFor(form));
   } else if (typeof value === 'string') {
-    // A double would round a long id.
-    const ids = [value, ...literals.map(({ start, end }) => text.slice(start, end))];
-    const to = ids.some((one) => /^[+-]?\d{16,}$/.test(one)) ? 'int' : 'double';
+    const to = numberConversion(site, value, literals);
     if (wanted === 'a number' && convert(to, value) !== undefined) yield* write([node, `${to}(${field})`]);
     else if (jsonIn(value) !== undefined) yield* write([node, `json(${field})`]);
   } else if (wanted === 'text' && areTimes(site, literals)) {
-    const times = literals.map((one): Edit => [one, typedLiteral(site, one, 'timestamp')!]);
-    for (const form of timeForms(field, value)) yield* whole(edited(site, [node, form], ...times), verbFor(form));
+    yield* timeFixes(site, field, value, literals);
   } else if (wanted === 'text' && value !== null) {
     // As a text, a number would have another order, and would never be "2026-01-31" or "yes".
     const isAtom = typeof value !== 'object' || isScaled(value);
     const spelling = typeof value === 'boolean' ? /^(?:true|false)$/ : /^-?\d+(?:\.\d+)?$/;
     const bare = literals.map((one): Edit => [one, textOf(one) ?? '']);
-    if (isAtom && comparedWith(node, parent).length > 0) {
-      if (bare.every(([, one]) => spelling.test(one))) yield* write(...bare);
+    if (isAtom && isCompared) {
+      if (bare.every(([, one]) => spelling.test(one))) yield* write([node, field], ...bare);
+    } else if (value instanceof Map && isCompared && !quoted.startsWith('{')) {
+      // The JSON of an object equals no other text.
+      return;
     } else if (!/^[<>]/.test((parent as NodeOf<'call'>).name) && !(isAtom && /^\d{4}-/.test(bare[0]![1])))
       yield* write([node, `string(${field})`]);
   }
+}
+
+function timeFixes(site: Site, field: string, value: TermValue | undefined, literals: readonly CelNode[]): Fix[] {
+  const times = literals.map((one): Edit => [one, typedLiteral(site, one, 'timestamp')!]);
+  return timeForms(field, value).flatMap((form) => whole(edited(site, [site.node, form], ...times), verbFor(form)));
 }
 
 /** Fixes the texts that are compared with a `CHAR(n)`, if this value is one of them with spaces after it. */
@@ -331,7 +412,7 @@ export function isNoTime(value: TermValue): boolean {
   return value === 0n || value === -1n;
 }
 
-function convert(to: 'int' | 'double', text: string): TermValue | undefined {
+export function convert(to: 'int' | 'double', text: string): TermValue | undefined {
   return resultOf(callOf(calleeNamed(to)!, 1), [text], () => {});
 }
 
@@ -378,7 +459,7 @@ export function partsOf(field: CelNode): { owner: CelNode; path: Path } {
 }
 
 /** A name for the element of a new loop, which hides nothing in the condition. */
-function freeName({ text }: Site, depth: number): string {
+export function freeName({ text }: Site, depth: number): string {
   const words: readonly string[] = text.match(/\w+/g) ?? [];
   return ['x', 'y', 'z'].filter((name) => !words.includes(name))[depth] ?? `element${depth}`;
 }
@@ -388,7 +469,7 @@ function loosely(name: string): string {
   return name.replaceAll(/[\s._@$-]/g, '').toLowerCase();
 }
 
-function jsonIn(text: string): TermValue | undefined {
+export function jsonIn(text: string): TermValue | undefined {
   const bytes = Buffer.from(text);
   const decoded = decodeJson(bytes, { maxPayloadBytes: bytes.length, maxDepth: EMBEDDED_JSON_DEPTH_MAX });
   return decoded.ok ? decoded.value : undefined;

@@ -42,6 +42,7 @@ import {
   isNoTime,
   isStep,
   kindFixes,
+  kindOf,
   likelyUnitOf,
   nameFixes,
   nearName,
@@ -51,16 +52,28 @@ import {
   type Site,
   sizeFixes,
   timeForms,
+  useOf,
 } from './fixes.js';
 import { FIX_LENGTH_MAX, validTree } from './habits.js';
+import { advisorySuspects } from './some-records.js';
 
 type Sighting = ReturnType<Suspect['symptomIn']>;
+
+/** What all conditions of a filter add to. */
+interface Gathered {
+  /** The fields that the filter treats as optional. */
+  readonly guards: Set<string>;
+  /** Each field with each kind of value that the filter expects in it. See `expectedKinds`. */
+  readonly expected: Set<string>;
+  readonly advisory: Suspect[];
+}
 
 /** The stages of a value that is there come after those of the longest path. */
 const [STAGE_NULL, STAGE_VALUE, STAGE_PADDED, STAGE_HIDING] = [100, 101, 102, 103];
 const NOTHING: Sighting = { symptom: { stage: -1 } };
 /** It is never told, but makes a search look on for a value. */
 const NULL_IN_COLUMN: Sighting = { symptom: { stage: STAGE_NULL, needsFix: true, isOfType: true } };
+const ANY_KIND = 'any';
 const KEYS_SHOWN = 8;
 /** The other conditions are tried on each record beside a column's, so they may cost what two fixes do. */
 const CONTEXT_LENGTH_MAX = 2 * FIX_LENGTH_MAX;
@@ -75,7 +88,7 @@ const known = new WeakMap<LoweredFilter, readonly Suspect[]>();
 export function suspectsOf(filter: LoweredFilter, regex: RegexEngine): readonly Suspect[] {
   if (known.has(filter)) return known.get(filter)!;
   const suspects: Suspect[] = [];
-  const guards = new Set<string>();
+  const gathered: Gathered = { guards: new Set(), expected: new Set(), advisory: [] };
   const written = (one: Predicate): string => {
     if ('children' in one) return `(${one.children.map(written).join(one.node === 'all' ? ' && ' : ' || ')})`;
     return one.node === 'not' ? `!${written(one.child)}` : `(${filter.spans!.get(one)!.text})`;
@@ -96,11 +109,11 @@ export function suspectsOf(filter: LoweredFilter, regex: RegexEngine): readonly 
       });
       const decides = (record: Specimen): boolean => !contextOf(0) || record.truthOf(contextOf(0)!) !== NO_MATCH;
       suspects.push(...searchSuspects(predicate, wanted, filter, regex));
-      suspects.push(...suspectsIn(filter.spans!.get(predicate)!, wanted, filter, regex, guards, decides));
+      suspects.push(...suspectsIn(filter.spans!.get(predicate)!, wanted, filter, regex, gathered, decides));
     }
   };
   visit(filter.root, MATCH, () => []);
-  return known.set(filter, suspects.slice(0, SUSPECTS_MAX)).get(filter)!;
+  return known.set(filter, [...suspects, ...gathered.advisory].slice(0, SUSPECTS_MAX)).get(filter)!;
 }
 
 /** It needs only the lowered condition, so a list of any length has one. */
@@ -119,13 +132,12 @@ function searchSuspects(leaf: Predicate, wanted: Truth, filter: LoweredFilter, r
   return [{ ...plain, span: filter.spans!.get(leaf)!, wanted, isSearch: true, symptomIn, compile }];
 }
 
-/** `guards` is shared by all conditions of the filter, and gets the fields that this one treats as optional. */
 function suspectsIn(
   span: Span,
   wanted: Truth,
   filter: LoweredFilter,
   regex: RegexEngine,
-  guards: Set<string>,
+  { guards, expected, advisory }: Gathered,
   decides: Site['decides'],
 ): Suspect[] {
   if (parseTextList(span.text, refuseIn(span.text)) !== undefined) return [];
@@ -173,11 +185,39 @@ function suspectsIn(
       compile: cached((condition: string) => compiled(condition, filter, regex)),
     };
     if (suspect !== undefined && !(isHyphenated && within !== undefined)) suspects.push(suspect);
+    if (isField && within === undefined) {
+      const { owner, path } = partsOf(node);
+      const keyFor = (kind: string, steps: Path = path): string => `${keyOf(owner, steps)} ${kind}`;
+      for (const kind of expectedKinds(site)) expected.add(keyFor(kind));
+      path.forEach((step, at) =>
+        expected.add(keyFor(typeof step === 'number' ? 'a list' : 'an object', path.slice(0, at))),
+      );
+      const expects = (kind: string): boolean => expected.has(keyFor(kind)) || expected.has(keyFor(ANY_KIND));
+      if (path.length > 0 && advisory.length < SUSPECTS_MAX)
+        advisory.push(...advisorySuspects(suspect!, site, expects));
+    }
     for (const child of childrenOf(node))
       visit(child, [...above, node], within ?? (isHyphenated ? suspect : undefined));
   };
   visit(parsed(text), [], undefined);
   return suspects;
+}
+
+/** The kinds of value that this use of a field can handle. `7 in ids` can handle "a number in a list". */
+function expectedKinds(site: Site): string[] {
+  const { node, parent } = site;
+  // A loop whose variable has fields, as in `items.exists(i, i.sku == "A")`, isn't meant for the keys of an object.
+  if (parent?.kind === 'loop' && parent.of === node)
+    return readsFieldOf(parent.where, parent.level) ? ['a list'] : ['a list', 'an object'];
+  const { name = '', args: [first] = [] } = parent?.kind === 'call' ? parent : {};
+  if (/^(?:type|string|u?int|double|bool)$/.test(name)) return [ANY_KIND];
+  const inList = name === 'in' && first?.kind === 'literal' ? [`${kindOf(first.value)} in a list`] : [];
+  return name === 'json' ? ['text'] : [...useOf(site).kinds, ...inList];
+}
+
+function readsFieldOf(node: CelNode, level: number): boolean {
+  const isField = node.kind === 'member' && node.of.kind === 'variable' && node.of.level === level;
+  return isField || childrenOf(node).some((child) => readsFieldOf(child, level));
 }
 
 /** A misread value never equals a literal, so `a == 1` gives no wrong matches. */
@@ -424,7 +464,7 @@ function ofValues(record: Specimen, values: TermValue[], site: Site, name: strin
     const ofTime = areTimes(site, literals) ? timeFormOf(value) : undefined;
     const form = isBase64 ? ({ remedy, test: undefined, fit: 'wrong', decides: true } as const) : ofTime;
     const ofKey = value instanceof Uint8Array && kinds[0] === 'text' ? keyFixes(record, site, value, literals) : [];
-    return { symptom, form, fixes: chained(kindFixes(site, value, kinds[0]!, literals), ofKey) };
+    return { symptom, form, fixes: chained(kindFixes(record, site, value, kinds[0]!, literals), ofKey) };
   }
   const encoding = typeof value === 'string' && wanted === MATCH ? otherEncodingOf(value, site, literals) : undefined;
   if (encoding !== undefined) {
@@ -446,23 +486,6 @@ function ofValues(record: Specimen, values: TermValue[], site: Site, name: strin
   return { symptom: { stage: STAGE_VALUE, records: 'none', end, needsFix: true }, fixes };
 }
 
-/** The kinds of value that a field must have where it stands, and the literals that it is compared with. */
-function useOf({ node, parent, condition }: Site): { kinds: string[]; literals: readonly CelNode[] } {
-  if (node === condition) return { kinds: ['a boolean'], literals: [] };
-  const { name = '', args = [] } = parent?.kind === 'call' ? parent : {};
-  // A key is decoded where a list is needed.
-  if ((parent?.kind === 'loop' && parent.of === node) || (name === 'in' && args[1] === node))
-    return { kinds: isRecordKey(node) ? [] : ['a list', 'an object'], literals: [] };
-  const other = args.find((arg) => arg !== node);
-  if (/^[*/%]$/.test(name)) return { kinds: ['a number'], literals: [] };
-  if (other === undefined || !(textTestOf(name) !== undefined || /^(?:[<>]=?|[=!]=|in|matches)$/.test(name)))
-    return { kinds: [], literals: [] };
-  if (other.kind === 'call' && other.name === 'timestamp') return { kinds: ['a time'], literals: [other] };
-  const literals = name === 'in' && other.kind === 'list' ? other.items : [other];
-  const kinds = literals.map((one) => (one.kind === 'literal' ? kindOf(one.value) : ''));
-  return { kinds: kinds.every((kind) => /text|number|boolean/.test(kind)) ? kinds : [], literals };
-}
-
 function valueText(value: TermValue): string {
   if (value instanceof Uint8Array) return literalText(value);
   return isNanos(value) || isScaled(value) ? atomText(value) : readableJson(value);
@@ -472,16 +495,6 @@ function valueText(value: TermValue): string {
 function kindsOf(value: TermValue): [string | undefined, string] {
   const meant = value instanceof Typed ? meantOf(value) : value;
   return [meant === undefined ? undefined : kindOf(meant), kindOf(plainOf(value))];
-}
-
-function kindOf(value: TermValue): string {
-  if (value === null) return 'null';
-  if (value instanceof Uint8Array) return 'binary';
-  if (isNanos(value)) return `a ${value.kind}`;
-  if (isScaled(value)) return 'a number';
-  if (typeof value === 'object') return Array.isArray(value) ? 'a list' : 'an object';
-  if (typeof value === 'string') return 'text';
-  return typeof value === 'boolean' ? 'a boolean' : 'a number';
 }
 
 function takesAsCondition(parent: CelNode, child: CelNode): boolean {
@@ -502,7 +515,13 @@ function compiled(text: string, filter: LoweredFilter, regex: RegexEngine): Lowe
   const tree = validTree(text, filter.codec);
   if (tree === undefined) return undefined;
   const { root } = lowerCel(tree, new Patterns(text, regex, refuseIn(text)));
-  return { ...filter, root: root.node === 'expression' ? { ...root, workMax: HINT_WORK_MAX } : root };
+  return { ...filter, root: withHintWork(root) };
+}
+
+function withHintWork(predicate: Predicate): Predicate {
+  if ('children' in predicate) return { ...predicate, children: predicate.children.map(withHintWork) };
+  if (predicate.node === 'not') return { ...predicate, child: withHintWork(predicate.child) };
+  return predicate.node === 'expression' ? { ...predicate, workMax: HINT_WORK_MAX } : predicate;
 }
 
 /** Keeps the results of a function, but no more than the fixes of a few previews need. */
