@@ -33,7 +33,7 @@ export const REASON_CODES = {
   stream_missing: mistake("The stream doesn't exist."),
   topic_is_view: mistake('The source is a view.'),
   topic_compacted: mistake('Readers of a compacted topic would keep stale rows.'),
-  no_record_fits: mistake("The sample lacks a tested field, or doesn't fit its test."),
+  no_record_fits: orNote(mistake("The sample lacks a tested field, or doesn't fit its test.")),
   records_unreadable: mistake("The filter can't evaluate the sample."),
   registry_missing: mistake('The sample needs a schema registry.'),
   topic_not_checked: unchecked('That the topic exists'),

@@ -13,6 +13,8 @@ import { type Caller, mayDo, maySeeView, permit, type PermissionCheck } from '..
 import { storesBehindLinks } from '../core/access/grant.js';
 import { grantOnRegistry } from '../core/access/registry-access.js';
 import { isRestricted } from '../core/access/scan-access.js';
+import { domainDigest } from '../core/digest.js';
+import { onceForEach } from '../core/once-for-each.js';
 import type { Config } from '../config/load.js';
 import type { Clock, WallClock } from '../core/clock.js';
 import type { Problem } from '../core/error-codes.js';
@@ -27,6 +29,8 @@ import { type ListenerTopics, ownSchemasFinder } from './auth/own-schemas.js';
 import type { RequestAtWork } from './client-error.js';
 import type { Logger } from './log.js';
 import type { ScanSummary } from './scan-summary.js';
+
+const grantDigest = onceForEach((grant: Caller['grant']) => domainDigest('winnow.grant', JSON.stringify(grant)));
 
 /** W3C Trace Context: a version, the trace's id, the caller's span and flags. Versions after 00 may add fields. */
 const TRACEPARENT = /^(?!ff|00-.{53})[\da-f]{2}-(?!0{32})([\da-f]{32})-(?!0{16})[\da-f]{16}-[\da-f]{2}(?:-|$)/;
@@ -170,6 +174,8 @@ export class RequestTrace implements RequestAtWork {
       stores: storesBehindLinks(caller.grant),
       consumes: (group) => mayDo(caller, 'offset:store', group),
       isRestricted: (place) => isRestricted({ ...this, caller: now() ?? caller }, place),
+      readsFilterOf: (group) => mayDo(now() ?? caller, 'filter:read', group),
+      callerKey: () => `${grantDigest(caller.grant)} ${caller.identity}`,
       mayUseRegistry: (registry) => grantOnRegistry(caller.grant, registry) !== undefined,
       ownSchemas: ownSchemasFinder(caller.grant, this.deps.kafka, this.deps.schemas),
     };

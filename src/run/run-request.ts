@@ -4,7 +4,7 @@ import type { RegistryUsers } from '../core/access/registry-access.js';
 import type { Problem } from '../core/error-codes.js';
 import type { ReaderPlace } from '../core/same-log.js';
 import type { PartitionPlace, ScanQuery } from '../scan/plan/query.js';
-import type { ReplyEncoding, ScanSpec, SegmentSpec } from '../scan/plan/spec.js';
+import type { HintReader, ReplyEncoding, ScanSpec, SegmentSpec } from '../scan/plan/spec.js';
 import type { StoreGrants } from '../source/files/links.js';
 import type { FetchedLog } from '../source/remote/log-reading.js';
 import type { BodyMemory } from './body-memory.js';
@@ -32,6 +32,10 @@ export interface Rights extends RegistryRights {
   readonly consumes: (group: GroupKey) => boolean;
   /** True if the caller may read the records of this partition only through its groups. */
   readonly isRestricted: (place: PartitionPlace) => boolean;
+  /** True if the caller may see the group's filter. */
+  readonly readsFilterOf: (group: GroupKey) => boolean;
+  /** Equal only for requests of one caller with the same grants. */
+  readonly callerKey: () => string;
   /** Finds the schemas that the caller may name, or undefined if it may name all. */
   readonly ownSchemas: (registry: RegistryUsers) => Promise<OwnSchemas | undefined>;
 }
@@ -50,6 +54,8 @@ export interface RunRequest extends Pick<Asker, 'baseOfView' | 'bodyBudget'> {
   readonly wantsWholePages?: boolean;
   /** If true, the reply has the warnings about the filters that the request sends. */
   readonly wantsWarnings?: true;
+  /** If set, the reply has hints from the first records. Scans with the same `sampleId` may share these records. */
+  readonly wantsHints?: { readonly sampleId: string } | undefined;
   /**
    * Checked before every slice. Once it returns false, the scan ends with `forbidden`
    * (docs/operating/access-control.md).
@@ -102,4 +108,15 @@ export interface PreparedScan {
   readonly planned: PlannedScan;
   /** Called if the scan is refused before its first page. */
   readonly onRefusal?: (problem: Problem) => void;
+}
+
+/** Says whose samples a scan may use, and about which groups it may give hints. */
+export function hintReaderOf({ wantsHints, rights, query }: RunRequest): HintReader | undefined {
+  if (wantsHints === undefined) return undefined;
+  const { stream, topic } = query.place.source;
+  const readableGroups: number[] = [];
+  query.filters.forEach(({ group }, index) => {
+    if (group !== undefined && rights?.readsFilterOf({ stream, topic, group }) !== false) readableGroups.push(index);
+  });
+  return { caller: `${wantsHints.sampleId} ${rights?.callerKey() ?? ''}`, readableGroups };
 }

@@ -40,7 +40,15 @@ import { type FetchedSchemas, metSchemas } from './fetched-schemas.js';
 import type { LogCall } from './logs/log.js';
 import { Logs } from './logs/logs.js';
 import { type PermitRequest, acquire, acquireOrRefuse, refusePermit, refuseClientGone } from './acquire.js';
-import type { ScanSlot, RunRequest, Asker, PreparedScan, ReadRequest, UnadmittedRequest } from './run-request.js';
+import {
+  hintReaderOf,
+  type ScanSlot,
+  type RunRequest,
+  type Asker,
+  type PreparedScan,
+  type ReadRequest,
+  type UnadmittedRequest,
+} from './run-request.js';
 import { resolveWithoutCatalog, storedOffsets } from './groups/policies.js';
 import { type RecordForm, RecordDescriber } from './record-describer.js';
 import type { Registries, Registry, RegistryChoice } from './registries.js';
@@ -303,6 +311,7 @@ export class Runner {
       ...(fetching && { log: fetching.state }),
       ...(search && { search }),
       ...(run.wantsWarnings && { warns: true }),
+      ...(run.wantsHints && { hintsFor: hintReaderOf(run)! }),
     };
     const spec = { ...ofRegistry, segments, ...more };
     if (spec.log !== undefined) await policies?.checkLog(query, resolved, spec.log, rights?.consumes);

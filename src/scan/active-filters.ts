@@ -375,7 +375,7 @@ export class ActiveFilters {
   private stopWithoutPages(): void {
     const { table, context } = this;
     const { sparse, spec, frontier } = context;
-    if (sparse === undefined || context.hasPageWarnings()) return;
+    if (sparse === undefined) return;
     this.settleAll();
     let lastOffset = -1;
     for (let filter = 0; filter < table.count; filter++) {
@@ -383,6 +383,7 @@ export class ActiveFilters {
     }
     for (let filter = 0; filter < table.count; filter++) {
       if (!table.isRunning(filter) || !sparse.mayJoinOthers(filter, table, lastOffset)) continue;
+      if (context.hasPageWarnings(filter)) continue;
       const hasOffsets = spec.reply === 'offsets' && table.pageDelivered(filter) > 0;
       sparse.joinOthers(filter, table, frontier, hasOffsets ? this.pager(filter).offsets() : undefined);
       this.pagers[filter] = undefined;

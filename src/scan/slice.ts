@@ -40,6 +40,7 @@ import { continuationOf, type SliceContext } from './pages/filter-pager.js';
 import { ScanBudgets } from './budgets.js';
 import { checkRestricted } from './compile/restricted-scan.js';
 import { needsProof, proofOf, provenMark } from './hint-proof.js';
+import { dropVoidHints, HintSampler, type SampledSlice } from './hints/sampler.js';
 import { frameFormatOf, identifySegment, openCursor } from './open-segment.js';
 import { PageBuffers } from './pages/page-buffers.js';
 import { pageBatches } from './pages/page.js';
@@ -49,6 +50,8 @@ import { isInChunks, ScanPass } from './scan-loop.js';
 import { SearchProgram } from './search-program.js';
 import { SliceColumns } from './columns/segment-blocks.js';
 import type { ScanSpec, SegmentSpec } from './plan/spec.js';
+import type { FilterHints } from './hints/scan-hint.js';
+import { SliceSources } from './slice-sources.js';
 import { SparseReply } from './sparse-reply.js';
 import type { RefusedFilter } from './sparse-slice.js';
 import { checkStartTimes, findStarts, firstMark, givenFrontier, isBelow, logStartAt } from './start.js';
@@ -145,6 +148,7 @@ export class SliceRunner {
   readonly compiler: ScanCompiler;
   readonly deps: SliceDeps;
   readonly cursor: FrameCursor;
+  readonly sampler: HintSampler = new HintSampler(this);
   private readonly columns: WorkerColumns | undefined;
   private readonly buffers: PageBuffers;
   private readonly warnings: ScanWarnings;
@@ -228,6 +232,11 @@ export class SliceRunner {
     const logStart = task.chunk?.logStart ?? logStartAt(spec, state.cursor.phase === 'scan' ? state.cursor.segment : 0);
     table.skipDeleted(logStart);
     const { search } = scan.spec;
+    const sampled = this.sampleOnce(task, begun, spec, state, table);
+    // A search tells its hints at its end, and a stream in its first frame if it can. The others wait for a page.
+    const beginHints = task.state === null && spec.framed && !search ? sampled : undefined;
+    const pageHints: FilterHints | undefined = sampled && (search || beginHints) ? new Map() : (sampled ?? state.hints);
+    const hasWrongChecksum = (): boolean => state.cursor.opened.some((segment) => segment?.hasWrongChecksum);
     const { work: workBefore = 0 } = state;
     // Explaining a record can cost as much as a thousand checks, so check before each one.
     const control = new SliceControl({
@@ -265,8 +274,8 @@ export class SliceRunner {
         if (bufferedBytes >= OPEN_PAGES_BYTES_MAX) control.endSlice();
       },
       faultFacts: faultFacts(scan.schemas, this.compiler.limits, control),
-      warningsOf: (filter) => this.warnings.ofPage(scan, filter, state.cursor.opened),
-      hasPageWarnings: () => state.cursor.opened.some((segment) => segment?.hasWrongChecksum),
+      warningsOf: (filter) => this.warnings.ofPage(scan, filter, state.cursor.opened, dropVoidHints(pageHints, table)),
+      hasPageWarnings: (filter) => pageHints?.has(filter) === true || hasWrongChecksum(),
       proofOf: this.prover(sources, scan, state.cursor.opened, (segment) => pass.openSourceOf(segment)),
       nowMs: () => clock.nowMs(),
     };
@@ -315,15 +324,21 @@ export class SliceRunner {
     countSlice(counters, control, scan, clock.nowMs() - startedAtMs);
     return {
       pages: context.pages,
-      ...(task.state === null && { begin: this.beginOf(scan) }),
+      ...(task.state === null && { begin: this.beginOf(scan, dropVoidHints(beginHints, table)) }),
       ...(sparse && { sparse: sparse.result(refused) }),
-      ...(searching && { times: searching.timesBelow(table.wantsFrom(0), control.work) }),
+      ...(searching && {
+        times: {
+          ...searching.timesBelow(table.wantsFrom(0), control.work),
+          ...(sampled?.has(0) && { hints: sampled.get(0) }),
+        },
+      }),
       state: {
         ...(sparse !== undefined && task.state === null && !pass.isRunning
           ? this.withoutTable(changes, table)
           : { changes: atStart === null ? changes : this.withStartTokens(changes, scan, atStart), table: table.cells }),
         cursor: pass.save(),
         pages: activeFilters.savePages(),
+        ...(pageHints && pass.isRunning && { hints: pageHints }),
         ...(search && { work: workBefore + control.work }),
       },
       done: !pass.isRunning,
@@ -334,9 +349,22 @@ export class SliceRunner {
     };
   }
 
-  private beginOf(scan: CompiledScan): NonNullable<SliceReply['begin']> {
+  /** Returns undefined unless this is the scan's first slice with records. A broker's records come with a chunk. */
+  private sampleOnce(
+    { chunk, deadlineAtMs }: SliceTask,
+    { scan, sources }: BegunSlice,
+    spec: ScanSpec,
+    { cursor, hints }: ScanState,
+    table: ProgressTable,
+  ): FilterHints | undefined {
+    if (spec.hintsFor === undefined || hints !== undefined || (isInChunks(spec) && !chunk)) return undefined;
+    const look: SampledSlice['look'] = (index, use) => sources.look(index, cursor.opened[index] ?? null, use);
+    return this.sampler.hintsFor({ scan, spec, table, cursor, deadlineAtMs, look });
+  }
+
+  private beginOf(scan: CompiledScan, hints: FilterHints | undefined): NonNullable<SliceReply['begin']> {
     const { boundsOf: verdict } = scan.spec;
-    const policies = this.warnings.policiesAtStart(scan);
+    const policies = this.warnings.policiesAtStart(scan, hints);
     if (verdict === undefined) return policies;
     return policies.map((policy, filter) =>
       Object.assign(policy, { bounds: boundsOf(scan.entries[filter]!.lowered, verdict === 'rejected') }),
@@ -540,43 +568,4 @@ export function problemFrom(thrown: unknown, deps: Pick<SliceDeps, 'onFault'>): 
   if (isMemoryExhausted(thrown)) throw thrown;
   deps.onFault(thrown);
   return INTERNAL_FAULT;
-}
-
-type Open = (index: number, before: OpenedBefore | null) => SegmentSource;
-
-/**
- * Opens the segments of one slice. A first slice identifies a segment, checks a hint in it and then reads it. Opening a
- * file safely takes a dozen system calls, so one stays open between these steps, but never between slices.
- */
-class SliceSources {
-  private readonly open: Open;
-  private kept: { readonly index: number; readonly source: SegmentSource } | undefined;
-
-  constructor(open: Open) {
-    this.open = open;
-  }
-
-  /** Returns a segment that the caller has to close. */
-  take(index: number, before: OpenedBefore | null): SegmentSource {
-    const { kept } = this;
-    if (kept?.index !== index) return this.open(index, before);
-    this.kept = undefined;
-    return kept.source;
-  }
-
-  /** Calls `use` with a segment. The first one stays open, since a pass most often starts there. */
-  look<T>(index: number, before: OpenedBefore | null, use: (source: SegmentSource) => T): T {
-    const source = this.take(index, before);
-    try {
-      return use(source);
-    } finally {
-      if (this.kept === undefined) this.kept = { index, source };
-      else source.close();
-    }
-  }
-
-  close(): void {
-    this.kept?.source.close();
-    this.kept = undefined;
-  }
 }

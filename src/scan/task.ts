@@ -34,6 +34,7 @@ import type { SchemaSpec, RowField, RowSpec, FilterTextSpec, ScanSpec, SearchSpe
 import type { WatchTask } from './drift/drift-task.js';
 import type { FetchJob } from './fetch/fetch-task.js';
 import type { ViewJob } from './fetch/view-task.js';
+import type { FilterHints, ScanHint } from './hints/scan-hint.js';
 import type { SparseSlice } from './sparse-slice.js';
 import type { TrialFound, TrialTerms } from './trial/trial-task.js';
 
@@ -140,6 +141,8 @@ export interface ScanState {
   readonly pages: readonly OpenPageState[];
   /** Only in a search: the work of its slices so far. */
   readonly work?: number;
+  /** The hints that wait for their filter's next page. Absent until the slice that gets the first records. */
+  readonly hints?: FilterHints;
 }
 
 /** A segment as the first slice found it. */
@@ -263,6 +266,7 @@ export interface ExaminedTimes {
   readonly keys?: SliceKeys;
   /** How many of `onlyOffsets` were among them. */
   readonly offsetsMet?: number;
+  readonly hints?: readonly ScanHint[] | undefined;
 }
 
 export interface SliceReply {

@@ -15,7 +15,7 @@ import type { SearchedLog, TimeRange } from './ranges.js';
 type Optional<T> = { readonly [K in keyof T]?: T[K] | undefined };
 
 export type SearchQuery = TimeRange &
-  Pick<RunRequest, 'mayRead' | 'checkOwner'> &
+  Pick<RunRequest, 'mayRead' | 'checkOwner' | 'wantsHints'> &
   Pick<ScanQuery, 'schemas'> & {
     readonly log: SearchedLog;
     /** The fault policy `stop` acts as `pass`: the record becomes a `problem` event. */

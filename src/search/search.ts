@@ -162,7 +162,8 @@ class Search {
         ending = { stop: yield* this.#untilStop() };
       } while (ending.stop === 'end_of_range' && topics.widenWhereKeyIsMissed());
       const misses = await missWarnings(query, topics.all, ending.stop, innerSearch);
-      this.#warnings = [...this.#warnings, ...misses];
+      const hints = this.#parts.scans.hintWarnings(this.#status.totals.matched > 0);
+      this.#warnings = [...this.#warnings, ...misses, ...hints];
     } catch (thrown) {
       if (stop.signal.aborted) ending = { stop: 'cancelled' };
       else if (thrown instanceof Refusal) ending = { stop: 'failed', problem: thrown.problem };

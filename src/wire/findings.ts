@@ -28,6 +28,11 @@ export function warning(reason: WarningCode, hint: string): Warning {
   return { pointer: '', reason, hint };
 }
 
+/** The warning for a hint from the first records of a scan or search. */
+export function hintWarning({ text }: { readonly text: string }): Warning {
+  return warning('no_record_fits', text);
+}
+
 /** Gives a warning that lacks a level its usual one. If it has none, or is of a later release, it counts as a mistake. */
 export function withLevel(given: Warning): Finding {
   const usual = usualLevelOf(given.reason);

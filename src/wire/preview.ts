@@ -229,6 +229,12 @@ export const PreviewReplySchema = Type.Object(
     mismatch_hints: Type.Optional(
       Type.Array(Uint53, { description: 'The indexes of the hints about a field of the wrong type.' }),
     ),
+    advisory_hints: Type.Optional(
+      Type.Array(Uint53, {
+        description:
+          'The indexes of the hints that the check of a view reports as notes, such as a field with two types.',
+      }),
+    ),
     optional_hints: Type.Optional(
       Type.Array(Uint53, {
         description:

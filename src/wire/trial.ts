@@ -4,7 +4,10 @@ import type { PreviewReply, RangeRead } from './preview.js';
 
 /** If the view hides fields, the hints quote no value. */
 export type Trial = RangeRead &
-  Required<Pick<FilterCheck, 'findings' | 'records'> & Pick<PreviewReply, 'policy' | 'hints' | 'optional_hints'>> & {
+  Required<
+    Pick<FilterCheck, 'findings' | 'records'> &
+      Pick<PreviewReply, 'policy' | 'hints' | 'optional_hints' | 'advisory_hints'>
+  > & {
     /** `findings` are about the lists. These are about what the filter lets through, and about readers' tables. */
     readonly ofReaders: FilterCheck['findings'];
     /** What to say if these are the oldest records of a table. */

@@ -41,6 +41,9 @@ export const FindingSchema = Type.Object(
 /** The member of every other reply to a request with a filter. */
 export const WARNINGS_MEMBER = {
   warnings: Type.Optional(
-    Type.Array(WarningsSchema.items, { description: 'The warnings of `validate`. Absent if there are none.' }),
+    Type.Array(WarningsSchema.items, {
+      description:
+        'The warnings of `validate` and, in a scan, the hints from its first records. Absent if there are none.',
+    }),
   ),
 } as const;

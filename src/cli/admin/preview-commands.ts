@@ -152,7 +152,14 @@ function checkShowsNoStored(names: readonly string[], options: PreviewArguments)
 
 /** A preview's hints can quote a value. The findings of the view's check have them without it. */
 const printWithoutHints: typeof printPreview = (sampled, ...rest) => {
-  const { hints: _hints, fixes: _fixes, optional_hints: _optional, mismatch_hints: _types, ...reply } = sampled.reply;
+  const {
+    hints: _hints,
+    fixes: _fixes,
+    optional_hints: _optional,
+    mismatch_hints: _types,
+    advisory_hints: _advisory,
+    ...reply
+  } = sampled.reply;
   return printPreview({ ...sampled, reply }, ...rest);
 };
 

@@ -23,9 +23,5 @@ export const FOLLOW_POLL_MS = 200;
 /** The last bytes read from a followed file are compared, to notice that it was emptied and has grown again. */
 export const FOLLOW_TAIL_BYTES = KIB;
 
-/** The records, and their bytes, that explain why nothing matched. Decoding them takes at most 0.3 s. */
-export const SAMPLE_RECORDS_MAX = 1_000;
-export const SAMPLE_BYTES_MAX = 1024 * KIB;
-
 /** Longer records get no colours. They fill several screens, and the pattern that finds their fields needs a stack. */
 export const COLOURED_CHARACTERS_MAX = 64 * KIB;

@@ -75,14 +75,18 @@ export async function checkRecords(
       view && !trial ? await tryOn({ max_records: 0, max_examined: RECORDS_MIN }).catch(asRefusal) : undefined;
     const older = tableForm && sample?.from_offset === undefined ? await oldestRowNotes(trial!, tryOn) : [];
     const presence = filter.dialect === 'cel' ? undefined : presenceTest(filter, paths);
-    const { hints = [], optional_hints: optional = [] } =
-      presence === undefined ? (trial ?? whole) : await preview(presence);
+    const {
+      hints = [],
+      optional_hints: optional = [],
+      advisory_hints: advisory = [],
+    } = presence === undefined ? (trial ?? whole) : await preview(presence);
     const gap = gapOf(whole) ?? (trial && trialGapOf(trial));
     const findings = [
       ...(gap === undefined ? [] : [notChecked(gap)]),
-      ...hints.map((hint, at) =>
-        optional.includes(at) ? note('optional_field_absent', hint) : mistake('no_record_fits', hint),
-      ),
+      ...hints.map((hint, at) => {
+        if (optional.includes(at)) return note('optional_field_absent', hint);
+        return advisory.includes(at) ? note('no_record_fits', hint) : mistake('no_record_fits', hint);
+      }),
       ...faultFindings(first, whole, view !== undefined),
       // With `upsert`, a partition without matches still has tombstones.
       ...(view && tableForm !== 'upsert' ? whole.counts.idleFindings() : []),

@@ -199,6 +199,7 @@ async function prepare(
     framed,
     mayRead,
     wantsWarnings: true,
+    wantsHints: { sampleId: 'scans' },
     // Running a saved filter on your own records reveals its content, so it requires `filter:read`.
     checkOwner: (owner) => permitUnnamed(trace.permit, ['filter:read'], owner),
   };

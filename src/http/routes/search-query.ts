@@ -49,6 +49,8 @@ export async function queryOf(call: RouteCall, request: SearchRequest, views: Se
     untilUs: request.until?.timestamp,
     readsToEnd: request.read_to_end,
     wantsHistogram: request.histogram,
+    // Among several topics, it is usual that some lack a field.
+    wantsHints: topics === undefined && continuation === undefined ? { sampleId: call.trace.requestId } : undefined,
     checkOwner: (owner) => permitUnnamed(call.trace.permit, ['filter:read'], owner),
   };
 }

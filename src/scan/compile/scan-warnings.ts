@@ -7,14 +7,16 @@
  * The first warning about a segment goes to every filter, since it concerns the records of all.
  */
 import { RecentlyUsed } from '../../core/recently-used.js';
+import { hintWarning } from '../../wire/findings.js';
 import type { Warning } from '../../wire/warnings.js';
+import type { FilterHints } from '../hints/scan-hint.js';
 import type { FilterPolicy, ScanCursorState } from '../task.js';
 import { base64Warnings } from './base64-warnings.js';
 import type { CompiledScan, ScanCompiler } from './compile.js';
 import { validateFilter } from './filter-tasks.js';
 
 /** A scan with more filters gets no warnings. Each filter is compiled once more for them, within the first slice. */
-const WARNED_FILTERS_MAX = 8;
+export const WARNED_FILTERS_MAX = 8;
 
 /** The filters whose warnings a worker keeps, and their total text. A reader that polls by offset sends the same ones. */
 const KEPT_MAX = 1024;
@@ -28,19 +30,20 @@ export class ScanWarnings {
     this.compiler = compiler;
   }
 
-  /** Returns each filter's policy with its warnings, for `SliceReply.begin`. */
-  policiesAtStart(scan: CompiledScan): FilterPolicy[] {
+  /** Returns each filter's policy with its warnings, and these hints, for `SliceReply.begin`. */
+  policiesAtStart(scan: CompiledScan, hints: FilterHints | undefined): FilterPolicy[] {
     const { spec, entries } = scan;
     if (spec.isSparse !== true)
-      return entries.map(({ policy }, filter) => ({ ...policy, ...this.atStart(scan, filter) }));
+      return entries.map(({ policy }, filter) => ({ ...policy, ...this.atStart(scan, filter, hints) }));
     const isAuditedByFilter = spec.segments.some(({ place }) => !('inline' in place));
     const policies = isAuditedByFilter ? entries.map(({ policy }) => policy) : [];
     const mayWarn = entries.length <= WARNED_FILTERS_MAX || spec.segments.some((one) => one.warning ?? one.doubted);
-    if (!mayWarn) return policies;
+    if (!mayWarn && !hints?.size) return policies;
     // A warning about a segment concerns every filter, and must not make a sparse reply grow with their number.
-    for (let filter = 0, warned = 0; filter < entries.length && warned < WARNED_FILTERS_MAX; filter++) {
+    for (let filter = 0, warned = 0; filter < entries.length; filter++) {
       const { policy, refusal } = entries[filter]!;
-      const { warnings } = refusal === undefined ? this.atStart(scan, filter) : {};
+      const isWarned = (mayWarn && warned < WARNED_FILTERS_MAX && refusal === undefined) || hints?.has(filter);
+      const { warnings } = isWarned ? this.atStart(scan, filter, hints) : {};
       if (warnings === undefined) continue;
       policies[isAuditedByFilter ? filter : warned] = { ...policy, warnings };
       warned += 1;
@@ -48,19 +51,31 @@ export class ScanWarnings {
     return policies;
   }
 
-  /** Returns the warnings that are known before any record is read. A stream has them in its first frame. */
-  atStart(scan: CompiledScan, index: number): Pick<FilterPolicy, 'warnings'> {
+  /** Returns the warnings that are known before the pass begins. A stream has them in its first frame. */
+  atStart(scan: CompiledScan, index: number, hints?: FilterHints): Pick<FilterPolicy, 'warnings'> {
     if (scan.spec.warns !== true) return {};
     const ofSegment = scan.spec.segments.find(({ warning }) => warning !== undefined)?.warning;
     // A caller that reads only through its groups must not learn what their filters test.
     const doubted = scan.spec.isRestricted === true ? [] : scan.spec.segments.flatMap((one) => one.doubted ?? []);
     const ofText = base64Warnings(scan.entries[index]!.lowered, doubted);
-    const warnings = this.ofFilter(scan, index).concat(ofSegment ?? [], ofText);
+    const warnings = this.ofFilter(scan, index).concat(
+      ofSegment ?? [],
+      ofText,
+      hints?.get(index)?.map(hintWarning) ?? [],
+    );
     return warnings.length === 0 ? {} : { warnings };
   }
 
-  ofPage(scan: CompiledScan, index: number, opened: ScanCursorState['opened']): Pick<FilterPolicy, 'warnings'> {
-    const known = scan.spec.framed ? {} : this.atStart(scan, index);
+  /** Takes the filter's hints out of `hints`, so that only one page has them. */
+  ofPage(
+    scan: CompiledScan,
+    index: number,
+    opened: ScanCursorState['opened'],
+    hints: FilterHints | undefined,
+  ): Pick<FilterPolicy, 'warnings'> {
+    const ofHints = hints?.has(index) === true ? { warnings: hints.get(index)!.map(hintWarning) } : {};
+    const known = scan.spec.framed ? ofHints : this.atStart(scan, index, hints);
+    hints?.delete(index);
     const segment = opened.findIndex((one) => one?.hasWrongChecksum);
     if (segment < 0) return known;
     const hint =

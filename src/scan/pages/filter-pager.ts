@@ -61,8 +61,8 @@ export interface SliceContext {
   kept(bytes: number): void;
   /** Returns the member `warnings` for a filter's page, if it gets one. */
   warningsOf(filter: number): Pick<FilterPolicy, 'warnings'>;
-  /** True if every page of a stream now gets a warning. */
-  hasPageWarnings(): boolean;
+  /** True if the filter's next page in a stream gets a warning. */
+  hasPageWarnings(filter: number): boolean;
   /** Returns the proof that the hinted frame has `offset`, if its format needs one. */
   proofOf(hint: ContinuationHint, offset: number): number | undefined;
   /** The current time in ms, for timing the encoding of pages. */

@@ -186,6 +186,13 @@ export interface SearchSpec {
   readonly onlyOffsets?: Uint8Array | undefined;
 }
 
+export interface HintReader {
+  /** Scans share their samples only if this is equal. It stands for a caller with its grants, or for one search. */
+  readonly caller: string;
+  /** The indexes of the entries that name a group whose filter the caller may read. */
+  readonly readableGroups: readonly number[];
+}
+
 export interface ScanSpec extends FilterSetSpec {
   readonly requestId: string;
   readonly stream: string;
@@ -222,6 +229,8 @@ export interface ScanSpec extends FilterSetSpec {
   readonly isRestricted?: boolean;
   /** True if the reply has warnings (`scan/compile/scan-warnings.ts`). */
   readonly warns?: boolean;
+  /** Set if the reply has hints from the first records (`scan/hints/sampler.ts`). */
+  readonly hintsFor?: HintReader;
   /** If set, the reply begins with the bounds of the records that have this verdict. */
   readonly boundsOf?: 'selected' | 'rejected' | undefined;
   /** True if one record may exceed `max_reply_bytes`. */

@@ -12,7 +12,7 @@ import { FAULT, type Outcome, reasonOf, SCHEMA_PENDING, SELECTED, verdictOf } fr
 import { Evaluator } from '../../filter/oracle/evaluate.js';
 import { Funnel, type FunnelNode } from '../../filter/advice/funnel.js';
 import { Hints } from '../../filter/advice/hints.js';
-import { dialectNamed } from '../../filter/dialect/dialects.js';
+import { addToHints, suspectsOfFilter } from '../hints/rules.js';
 import type { EvaluationLimits, LoweredFilter } from '../../filter/ir.js';
 import type { Program } from '../../filter/engine/program.js';
 import type { FrameCursor } from '../../source/frame-cursor.js';
@@ -85,12 +85,11 @@ class PreviewExplainer implements Explainer<PreviewFound, PreviewReply> {
 
   program(scan: CompiledScan, cursor: FrameCursor): Program {
     this.scan = scan;
-    const { lowered, policy } = scan.entries[0]!;
+    const { lowered, dialect } = scan.entries[0]!;
     const { regex, limits } = this.runner.compiler;
     const decoders = sharedDecoders(scan.schemas)(lowered);
     const evaluator = new Evaluator(lowered, decoders, regex);
-    const dialect = 'dialect' in policy.policy ? dialectNamed(policy.policy.dialect) : undefined;
-    const hints = new Hints(dialect?.suspectsOf?.(lowered, regex) ?? [], regex, this.task.found?.hints);
+    const hints = new Hints(suspectsOfFilter(dialect, lowered, regex), regex, this.task.found?.hints);
     const { tenantField, found } = this.task;
     const tenants = tenantField === undefined ? undefined : new TenantCounter(tenantField, regex, found?.tenants);
     this.judge = new PreviewProgram(
@@ -127,6 +126,7 @@ class PreviewExplainer implements Explainer<PreviewFound, PreviewReply> {
     const hints = this.judge.hints.sentences();
     const fixes = this.judge.hints.provenFixes();
     const optional_hints = this.judge.hints.optionalFields();
+    const advisory_hints = this.judge.hints.advisory();
     const mismatch_hints = this.judge.hints.mismatches();
     return {
       policy: entries[0]!.policy.policy,
@@ -138,6 +138,7 @@ class PreviewExplainer implements Explainer<PreviewFound, PreviewReply> {
       ...(fixes.length === 0 ? {} : { fixes }),
       ...(optional_hints.length === 0 ? {} : { optional_hints }),
       ...(mismatch_hints.length === 0 ? {} : { mismatch_hints }),
+      ...(advisory_hints.length === 0 ? {} : { advisory_hints }),
       ...(tenants && { tenants: tenants.matches }),
       ...(rejection && { rejection }),
     };
@@ -213,21 +214,13 @@ class PreviewProgram extends ExplainingProgram {
     const { filter } = this.evaluator;
     // A record that stops the pass isn't counted.
     if (!stopsAt(outcome, filter)) this.funnel.count(this.cursor.frame.offset, this.task.origin);
-    if (!this.hints.isCleared) this.addToHints();
+    addToHints(this.hints, this.evaluator, this.record, this.limits);
     const reading = this.tenants && this.evaluator.read(this.record, this.limits);
     if (reading) this.tenants?.add(reading, this.task.origin?.partition ?? 0, verdictOf(outcome) === SELECTED);
     const { record, limits, evaluatorOf, task } = this;
     if (task.why) this.rejection ??= rejectionOf({ filter, record, limits, evaluatorOf }, task.why);
     this.keep(classOf(outcome, filter), outcome);
     return this.evaluator.counted(outcome, this.record, this.limits);
-  }
-
-  /** A fix may name a header that the filter doesn't read. */
-  private addToHints(): void {
-    const { record } = this;
-    const headers: typeof record.headers = (need) => record.headers('all') ?? record.headers(need);
-    const reading = this.evaluator.read({ ...record, headers }, this.limits);
-    if (reading !== undefined) this.hints.add(reading);
   }
 
   /** Keeps the record as a sample if it fits. Earlier classes win over later ones, then earlier records over later. */

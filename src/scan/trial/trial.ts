@@ -13,11 +13,10 @@ import { type ChangeFeed, DEBEZIUM } from '../../core/record/change-feeds.js';
 import { FAULT, NO_REASON, type Outcome, outcome, REASON_NAMES } from '../../core/record/verdict.js';
 import { reasonOf, REJECTED, SCHEMA_PENDING, SELECTED, verdictOf } from '../../core/record/verdict.js';
 import { Hints } from '../../filter/advice/hints.js';
-import { dialectNamed } from '../../filter/dialect/dialects.js';
+import { addToHints, suspectsOfFilter } from '../hints/rules.js';
 import type { Datum } from '../../filter/oracle/decode-by-schema.js';
 import type { LoweredFilter } from '../../filter/ir.js';
 import { Evaluator } from '../../filter/oracle/evaluate.js';
-import type { EvaluatedRecord } from '../../filter/oracle/record-values.js';
 import type { TableJudge } from '../../filter/table/table-judge.js';
 import type { RecordPart, RecordRules } from '../../rewrite/field-rule.js';
 import { stringsEmptied } from '../../rewrite/emptied-strings.js';
@@ -124,10 +123,7 @@ class TrialProgram extends ExplainingProgram {
     const reading =
       codec === 'headers_only' ? {} : { codec, ...(schemaRefs.length > 0 && { schema_refs: [...schemaRefs] }) };
     this.decoder = new RecordDecoder(compiler, planReading(reading), scan.spec.schemas);
-    const suspects =
-      dialectNamed(filter.dialect)
-        .suspectsOf?.(lowered, regex)
-        .filter(({ isSearch }) => !isSearch) ?? [];
+    const suspects = suspectsOfFilter(filter.dialect, lowered, regex).filter(({ isSearch }) => !isSearch);
     this.hints = new Hints(suspects, regex, task.found?.hints, { mayQuote: this.paths.length === 0 });
     this.found = { ...(task.found ?? nothingFound(this.paths, task)), hints: this.hints.state };
     this.comparer = new VersionComparer(this.found.versions, this.paths, this.rules);
@@ -160,8 +156,7 @@ class TrialProgram extends ExplainingProgram {
     if (record.key) found.feed.hasKeys = true;
     else found.feed.keyless += 1;
     noteHashed(found.traps, before, tree.encrypted ?? {});
-    const reading = this.hints.isCleared ? undefined : evaluator.read(withAllHeaders(record), limits);
-    if (reading !== undefined) this.hints.add(reading);
+    addToHints(this.hints, evaluator, record, limits);
     if (fate) {
       const effects = isMatch ? found.ofMatches : found.ofRejected;
       effects.records += 1;
@@ -195,6 +190,7 @@ class TrialProgram extends ExplainingProgram {
       ofOldest: oldestRowNotes(this.found.columns, isPrivate),
       hints,
       optional_hints: this.hints.optionalFields(),
+      advisory_hints: this.hints.advisory(),
       records: this.found.records.map((text) => JSON.parse(text)),
     };
   }
@@ -349,11 +345,6 @@ function nothingFound(paths: readonly RecordPath[], { latest, ofKeys }: TrialTas
     keyLookups: 0,
     records: [],
   };
-}
-
-/** A hint may name a header that the filter doesn't read. */
-function withAllHeaders(record: EvaluatedRecord): EvaluatedRecord {
-  return { ...record, headers: (need) => record.headers('all') ?? record.headers(need) };
 }
 
 function isPending(datum: Datum | null): boolean {

@@ -22,6 +22,8 @@ import type { Asker, PreparedScan, UnadmittedRequest } from '../../run/run-reque
 import type { Runner } from '../../run/runner.js';
 import type { FilterProgress, PlainSink, ScanBegin } from '../../run/sink.js';
 import { nextChunk, type PlannedScan, widened } from '../../run/slice-driver.js';
+import { hintWarning } from '../../wire/findings.js';
+import type { Warning } from '../../wire/warnings.js';
 import type { PlainPage } from '../../scan/pages/plain-page.js';
 import { withSchemas } from '../../scan/plan/plan-schemas.js';
 import type { ScanQuery, TopicPlace } from '../../scan/plan/query.js';
@@ -38,7 +40,7 @@ import type { SearchedTopic } from '../searched-topic.js';
 import type { Window } from './window.js';
 import { LateScan, type Scanned, windowReadOf } from './window-read.js';
 
-type Request = Pick<UnadmittedRequest, 'query' | 'fetching' | 'known' | 'wantsWarnings' | 'isCounted'>;
+type Request = Pick<UnadmittedRequest, 'query' | 'fetching' | 'known' | 'wantsWarnings' | 'wantsHints' | 'isCounted'>;
 
 interface Frames {
   begin?: ScanBegin;
@@ -70,6 +72,9 @@ export class WindowScans {
   /** That of the first task with chunks. Later ones name it too, so a worker finds it compiled. */
   #program: Pick<PlannedScan, 'scanKey' | 'spec'> | undefined;
 
+  /** Those of the first window that had any. */
+  #hints: ExaminedTimes['hints'];
+
   constructor(runner: Runner, log: Log, chunks: WindowChunks, query: SearchQuery, asker: Asker) {
     [this.#runner, this.#log, this.#chunks, this.#query, this.#asker] = [runner, log, chunks, query, asker];
     if (query.limit === undefined) this.#countBy = query.countBy?.rows;
@@ -93,6 +98,12 @@ export class WindowScans {
   /** Where the matches can be. Undefined if the filter doesn't narrow this search. */
   get bounds(): Bounds | undefined {
     return this.#checked.bounds;
+  }
+
+  /** What the first records say about the filter. Matches in later records make some of these hints void. */
+  hintWarnings(hasMatches: boolean): Warning[] {
+    const hasSelected = hasMatches || this.#query.isInverted === true;
+    return (this.#hints ?? []).filter(({ holdsWithMatches }) => holdsWithMatches || !hasSelected).map(hintWarning);
   }
 
   checkedFor(topic: string): Checked {
@@ -133,7 +144,7 @@ export class WindowScans {
     if (wanted.length === 0) return reads;
 
     const fetching = { state: wanted[0]!.log, reading: { next: async () => wanted[0]!.chunk } };
-    const request = { query: this.#queryFor(ready[0]!), fetching };
+    const request = { query: this.#queryFor(ready[0]!), fetching, wantsHints: this.#query.wantsHints };
     const scan = (prepared: PreparedScan) => {
       const planned = this.#planFor(prepared.planned, ready);
       if (this.#program?.spec.countBy !== planned.spec.countBy) this.#program = undefined;
@@ -189,7 +200,7 @@ export class WindowScans {
     const stamp = stampOfIdentity(log_identity);
     const known = stamp && { offset: stamp.offset, log_identity };
     const fetching = await this.#chunks.logOf(window, signal);
-    const request = { query: this.#queryFor(window), fetching, known };
+    const request = { query: this.#queryFor(window), fetching, known, wantsHints: this.#query.wantsHints };
     const times: ExaminedTimes[] = [];
     const { pages, last } = await this.#scan(request, signal, async (planned) => {
       const { spec, log, deadlineAtMs } = planned;
@@ -224,6 +235,7 @@ export class WindowScans {
     const { policy } = this.checkedFor(window.cursor.topic.name);
     if (scanned.pages.some((page) => JSON.stringify(page.policy) !== policy))
       refuse('conflict', "The group's filter changed during the search. Start a new one.");
+    this.#hints ??= scanned.times.find(({ hints }) => hints !== undefined)?.hints;
     return windowReadOf(this.#query, window, scanned);
   }
 

@@ -6,27 +6,28 @@ import { isPlainText } from '../../../core/record/compression.js';
 import { MALFORMED, SELECTED, verdictOf } from '../../../core/record/verdict.js';
 import { shellWord } from '../../../core/shell-word.js';
 import { forTypesOnly, type HintLine, Hints, type Suspect } from '../../../filter/advice/hints.js';
-import { dialectNamed, EXPRESSIONS } from '../../../filter/dialect/dialects.js';
+import {
+  GLANCED_RECORDS,
+  HINTS_MAX,
+  hintsToTell,
+  SAMPLE_BYTES_MAX,
+  SAMPLE_RECORDS_MAX,
+  suspectsOfFilter,
+} from '../../../scan/hints/rules.js';
+import { EXPRESSIONS } from '../../../filter/dialect/dialects.js';
 import { Evaluator } from '../../../filter/oracle/evaluate.js';
 import type { RecordValues } from '../../../filter/oracle/record-values.js';
 import { SoughtText } from '../../../filter/text/sought-text.js';
 import { readableJson } from '../../../filter/typed-values.js';
 import { eachAdvice, innerListOf } from '../../input/inner-list.js';
-import { SAMPLE_BYTES_MAX, SAMPLE_RECORDS_MAX } from '../../input/limits.js';
 import type { GrepMatch } from './search.js';
 import { isTooLarge, type Payloads } from '../payloads.js';
-
-/** More hints would bury the first, which is the likeliest. */
-const HINTS_MAX = 3;
 
 /** For one pass over the sample. Ordinary records take at most a third of it. */
 const HINT_CPU_MS_MAX = 1000;
 
-/** A search with matches decodes only this many records, unless they cast doubt on a type. */
-const GLANCED_RECORDS_MAX = 16;
-
 export function suspectsIn({ dialect, filter, regex }: Payloads): readonly Suspect[] {
-  return dialectNamed(dialect).suspectsOf?.(filter, regex) ?? [];
+  return suspectsOfFilter(dialect, filter, regex);
 }
 
 export class WhySample {
@@ -164,14 +165,14 @@ export class WhySample {
     const hints = new Hints(suspects, payloads.regex);
     const isThorough = suspects.some((one) => all.includes(one));
     const isWanted = (): boolean =>
-      !hints.isCleared && (isThorough || !hints.isQuiet || hints.state.records < GLANCED_RECORDS_MAX);
+      !hints.isCleared && (isThorough || !hints.isQuiet || hints.state.records < GLANCED_RECORDS);
     const testsKey = !hasSelected && payloads.sources.some((one) => one.from === 'record' && one.field === 'key');
     for await (const { found, reading } of this.readings(payloads, isWanted)) {
       // This fetches the key's schema, so that a fix can name its fields.
       if (testsKey) await payloads.decodedKey(found).catch(asRefusal);
       hints.add(reading);
     }
-    const lines = hints.lines(records.length < examined ? records.length : 'all', hasSelected);
+    const lines = hintsToTell(hints, records.length < examined ? records.length : 'all', hasSelected);
     if (name)
       lines.unshift({
         text: `it seems that a key names schema ${name}, which isn't at hand; give --schema-registry URL`,
