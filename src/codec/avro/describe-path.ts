@@ -30,10 +30,13 @@ const BYTE: AvroType = { kind: 'int' };
 /** Returns the types allowed at `path`. Takes time linear in the number of branches visited. */
 export function describePath(schema: AvroSchema, path: Path, isTyped: boolean = false): PathShape {
   let types = branchesOf([schema.root]);
+  let isNeverMissing = true;
   for (const [step, key] of path.entries()) {
     const inner = branchesOf(types.flatMap((type) => at(type, key)));
     if (inner.length === 0)
       return { kind: 'closed-missing', step, candidates: typeof key === 'string' ? keysOf(types) : [] };
+    if (typeof key === 'number') isNeverMissing = true;
+    else isNeverMissing &&= types.every((type) => type.kind === 'record' && at(type, key).length > 0);
     types = inner;
   }
   const meanings = types.flatMap((type) => meaningOf(type) ?? []);
@@ -43,6 +46,7 @@ export function describePath(schema: AvroSchema, path: Path, isTyped: boolean = 
     kind: 'value',
     types: new Set(types.map((type) => SHAPES[type.kind as keyof typeof SHAPES])),
     ...(meanings.length > 0 && { meanings }),
+    ...(isTyped && isNeverMissing && { isNeverMissing }),
     ...(isTyped && isEnum && { symbols }),
     ...(isTyped && types.some(({ kind }) => kind === 'float') && { isFloat32: true }),
   };

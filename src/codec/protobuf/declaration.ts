@@ -55,6 +55,8 @@ export interface FieldDeclaration {
   readonly oneof: number;
   /** The tags in its option `confluent.field_meta`. */
   readonly tags?: readonly string[];
+  /** The value of its option `default`, such as `5` or the name of an enum value. */
+  readonly defaultText?: string;
 }
 
 export interface DeclaredEnum {

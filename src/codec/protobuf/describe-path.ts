@@ -3,8 +3,8 @@
  * fields, while anything under a map key is `open`. Only repeated fields and bytes can be indexed.
  */
 import type { Path } from '../../core/record/path.js';
-import type { PathShape, ShapeType } from '../schema-shape.js';
-import { meaningOfField, meaningOfMessage, spelledOut } from './meanings.js';
+import type { FieldDefault, PathShape, ShapeType } from '../schema-shape.js';
+import { isNullable, meaningOfField, meaningOfMessage, spelledOut } from './meanings.js';
 import type { ProtobufField, ProtobufMessage } from './message.js';
 import type { ProtobufSchema } from './schema.js';
 import { withMaps } from './written-maps.js';
@@ -49,11 +49,13 @@ function describeFrom(root: ProtobufMessage, path: Path, isTyped: boolean): Path
   let field: ProtobufField | null = null;
   /** True if the path has reached a single element of a repeated field. */
   let isElement = false;
+  let isNeverMissing = true;
   for (const [step, key] of path.entries()) {
     if (field?.shape === 'map') return typeof key === 'string' ? { kind: 'open' } : missing(step);
     if (field?.shape === 'repeated' && !isElement) {
       if (typeof key !== 'number') return missing(step);
       isElement = true;
+      isNeverMissing = true;
       message = field.message;
       continue;
     }
@@ -63,6 +65,7 @@ function describeFrom(root: ProtobufMessage, path: Path, isTyped: boolean): Path
       const found: ProtobufField | undefined = message.fields.find(({ name }) => name === key);
       if (found === undefined) return { kind: 'closed-missing', step, candidates: message.fields.map(nameOf) };
       field = found;
+      isNeverMissing &&= found.presence !== 'explicit' || (step === path.length - 1 && isNullable(found));
       isElement = false;
       message = found.shape === 'singular' ? found.message : null;
       continue;
@@ -70,23 +73,41 @@ function describeFrom(root: ProtobufMessage, path: Path, isTyped: boolean): Path
     if (field?.type !== 'bytes' || typeof key !== 'number') return missing(step);
     return step === path.length - 1 ? oneType('integer') : missing(step + 1);
   }
+  const presence = isNeverMissing && { isNeverMissing };
   if (isTyped && message?.anyTypes !== undefined) return { kind: 'open' };
   if (isTyped && message !== null && meaningOfMessage(message)?.kind === 'wrapper') {
-    if (message.fields.length > 1) return { kind: 'open' };
+    if (message.fields.length > 1) return { kind: 'open', ...presence };
     const inner = message.fields[0]!;
-    return { ...oneType(typeOf(inner, false)), ...(inner.type === 'float' && { isFloat32: true }) };
+    return { ...oneType(typeOf(inner, false)), ...presence, ...(inner.type === 'float' && { isFloat32: true }) };
   }
   if (field === null) return oneType('object');
   const types = new Set([typeOf(field, isElement)]);
   if (!isTyped) return { kind: 'value', types };
   const meaning = field.shape === 'singular' || isElement ? meaningOfField(field) : undefined;
+  const unreadDefault = unreadDefaultOf(field);
   return {
     kind: 'value',
     types,
+    ...presence,
+    ...(unreadDefault && { unreadDefault }),
     meanings: meaning ? [meaning] : [],
     isAlwaysThere: field.presence === 'implicit' && !isElement,
     ...(field.type === 'float' && { isFloat32: true }),
   };
+}
+
+/** An unset member of a oneof gets none: it means that another member was chosen. */
+function unreadDefaultOf(field: ProtobufField): FieldDefault | undefined {
+  const { type, defaultText, enumeration } = field;
+  if (field.presence !== 'explicit' || field.oneof >= 0 || type === 'message' || type === 'bytes') return undefined;
+  const isDeclared = defaultText !== undefined;
+  if (type === 'string') return { forms: [defaultText ?? ''], isDeclared };
+  if (type === 'bool') return { forms: [defaultText === 'true'], isDeclared };
+  if (type !== 'enum') return { forms: [Number(defaultText?.replace(/inf$/, 'Infinity') ?? 0)], isDeclared };
+  const symbol = [...(enumeration?.symbols ?? [])].find(([number, { names }]) =>
+    isDeclared ? names.includes(defaultText) : number === field.firstNumber,
+  );
+  return symbol && { forms: [...symbol[1].names, symbol[0]], isDeclared };
 }
 
 function typeOf({ shape, type }: ProtobufField, isElement: boolean): ShapeType {
@@ -102,6 +123,6 @@ function missing(step: number): PathShape {
   return { kind: 'closed-missing', step, candidates: [] };
 }
 
-function oneType(type: ShapeType): PathShape {
+function oneType(type: ShapeType): PathShape & { readonly kind: 'value' } {
   return { kind: 'value', types: new Set([type]) };
 }

@@ -166,6 +166,7 @@ function declaredField(field: FieldDescriptorProto, inherited: Features): FieldD
     // A negative index is invalid. As an unsigned number it is out of range, so the linker refuses it.
     oneof: hasOneof ? field.oneofIndex >>> 0 : -1,
     ...tagsOf(field),
+    ...(field.defaultValue !== '' && { defaultText: field.defaultValue }),
   };
 }
 

@@ -55,6 +55,8 @@ export interface ProtobufField {
   readonly oneof: number;
   /** The tags in its option `confluent.field_meta`. */
   readonly tags?: readonly string[];
+  /** The value of its option `default`, such as `5` or the name of an enum value. */
+  readonly defaultText?: string;
   /** Default of an enum: its first value. 0 for every other type. */
   readonly firstNumber: number;
   /** The names of an enum's numbers. */

@@ -284,6 +284,7 @@ function declaredField(field: protobuf.Field, features: Features, parent: protob
   const isGroup = group instanceof parser().Type && 'group' in group && group.group === true;
   const isOptional = field.options?.['proto3_optional'] === true;
   const oneof = field.partOf !== null && !isOptional ? parent.oneofsArray.indexOf(field.partOf) : -1;
+  const defaultText = String(field.options?.['default'] ?? '');
   const presence = PRESENCES[features.presence] ?? 'explicit';
   return {
     ...single(field.name, field.id, isMap ? entryName(field) : field.type),
@@ -293,6 +294,7 @@ function declaredField(field: protobuf.Field, features: Features, parent: protob
     presence: field.rule === 'required' ? 'required' : oneof >= 0 || isOptional ? 'explicit' : presence,
     oneof,
     ...tagsOf(field),
+    ...(defaultText !== '' && { defaultText }),
   };
 }
 

@@ -271,6 +271,7 @@ class Linker {
       presence: isImplicit ? 'implicit' : field.presence === 'implicit' ? 'explicit' : field.presence,
       oneof: field.oneof,
       ...(field.tags && { tags: field.tags }),
+      ...(field.defaultText !== undefined && { defaultText: field.defaultText }),
       firstNumber: target?.kind === 'enum' ? target.declared.values[0]!.number : 0,
       ...(target?.kind === 'enum' && { enumeration: target.meaning }),
       message: target?.kind === 'message' ? target.linked : null,

@@ -21,6 +21,10 @@ export const WARNING_REASONS = {
   header_key_case: 'a header key that differs only by case from another one or from a reserved one',
   not_over_missing:
     '`not` or `ne` on a field or header that may be missing or null: unknown stays unknown and is not selected',
+  null_not_missing: '`== null` on a field that may be missing, which is not the same as null',
+  time_as_text: 'times that are put in order as strings',
+  default_not_read: "a test that would hold for a Protobuf field's default, although the unset field is missing",
+  control_character: 'an escape such as `\\b` that writes a control character where a backslash seems to be meant',
   exact_division: 'a division that keeps its fraction, where other CEL engines drop that of two integers',
   now_is_a_field: 'the name `now`, which is a field of the payload and not the time',
   duplicate_child: 'a condition that appears twice in one group',

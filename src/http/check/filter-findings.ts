@@ -18,7 +18,7 @@ import { checkAsTenant } from './tenant-findings.js';
 import { type CheckedTopic, compactionFindings, findLog, viewFinding } from './topic-findings.js';
 
 /**
- * The warnings of `validate` that mean a condition can't do what its author wants. The others are about style or cost.
+ * The warnings of `validate` that mean a condition can't do what its author wants.
  */
 const MISTAKES: ReadonlySet<string> = new Set([
   'path_not_in_schema',
@@ -26,6 +26,14 @@ const MISTAKES: ReadonlySet<string> = new Set([
   'type_never_compares',
   'never_true',
   'unknown_member',
+]);
+
+/** The warnings of `validate` about a test that is often a mistake, but can be right. `--strict` accepts them. */
+const NOTES: ReadonlySet<string> = new Set([
+  'null_not_missing',
+  'time_as_text',
+  'default_not_read',
+  'control_character',
 ]);
 
 /** A topic whose records the consumers read. */
@@ -58,7 +66,7 @@ export async function checkFilter(
       ],
     });
   if (filter !== undefined && readings.length === 0)
-    checks.push({ findings: mistakesIn(await validated(call, filter, {})) });
+    checks.push({ findings: findingsIn(await validated(call, filter, {})) });
   for (const reading of readings) checks.push(await checkOn(call, filter, reading));
   const findings = checks.flatMap((one) => one.findings);
   // Only a view has `records`, and it reads one topic.
@@ -76,7 +84,7 @@ async function checkOn(
   if (filter === undefined) return { findings: 'level' in log ? [log] : [] };
   const request = { ...withoutLists(filter), ...('level' in found ? {} : found) };
   const summary = await validated(call, request, { ...source, ...(group !== undefined && { group }) });
-  if ('level' in log) return { findings: [...mistakesIn(summary), log] };
+  if ('level' in log) return { findings: [...findingsIn(summary), log] };
   const tableForm = tableFormOf(filter);
   const mayMissDeletes = tableForm ? tableForm === 'debezium' : summary.reads_payload || summary.reads_headers;
   const ofTopic = mayMissDeletes ? await compactionFindings(call, log, view && { ...view, tableForm }) : [];
@@ -85,9 +93,11 @@ async function checkOn(
   // The records may suggest `debezium`, which compaction rules out.
   const hasOffer = tableForm === undefined && ofTopic.some(({ reason }) => reason === 'topic_compacted');
   const others = ofRecords.findings.filter(({ reason }) => !(hasOffer && reason === 'stale_rows'));
-  return { ...ofRecords, findings: [...mistakesIn(summary), ...ofTopic, ...others] };
+  return { ...ofRecords, findings: [...findingsIn(summary), ...ofTopic, ...others] };
 }
 
-function mistakesIn({ warnings }: ValidateReply): Finding[] {
-  return warnings.filter(({ reason }) => MISTAKES.has(reason)).map((warning) => ({ level: 'mistake', ...warning }));
+function findingsIn({ warnings }: ValidateReply): Finding[] {
+  return warnings
+    .filter(({ reason }) => MISTAKES.has(reason) || NOTES.has(reason))
+    .map((warning) => ({ level: NOTES.has(warning.reason) ? 'note' : 'mistake', ...warning }));
 }

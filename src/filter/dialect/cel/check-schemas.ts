@@ -54,7 +54,21 @@ const NOT_DEFAULT: Partial<Record<ShapeType, string>> = {
 };
 
 /** The path of the first element of each enclosing loop, if it has one. */
-type Elements = readonly (Path | undefined)[];
+export type Elements = readonly (Path | undefined)[];
+
+/** Returns the schemas that the filter is checked against, or undefined if it can't be checked. */
+export function schemasOf(filter: LoweredFilter, known: KnownSchemas): readonly NamedSchema[] | undefined {
+  if (!takesSchemas(filter.codec)) return undefined;
+  const ids = filter.readerSchema === undefined ? filter.schemaRefs : [filter.readerSchema];
+  const named: NamedSchema[] = ids.length === 0 && known.latest !== undefined ? [known.latest] : [];
+  for (const id of ids) {
+    const schema = known.find(id);
+    // An unknown schema might have any field.
+    if (schema === undefined) return undefined;
+    named.push({ id, schema });
+  }
+  return named.filter(({ schema }) => filter.codec === 'auto' || schema.family === filter.codec);
+}
 
 export function checkSchemas(
   text: string,
@@ -63,18 +77,10 @@ export function checkSchemas(
   known: KnownSchemas,
   refuseAt: RefuseAt,
 ): readonly CelWarning[] {
-  if (!takesSchemas(filter.codec)) return [];
-  const ids = filter.readerSchema === undefined ? filter.schemaRefs : [filter.readerSchema];
-  const named: NamedSchema[] = ids.length === 0 && known.latest !== undefined ? [known.latest] : [];
-  for (const id of ids) {
-    const schema = known.find(id);
-    // An unknown schema might have any field.
-    if (schema === undefined) return [];
-    named.push({ id, schema });
-  }
-  const schemas = named.filter(({ schema }) => filter.codec === 'auto' || schema.family === filter.codec);
+  const schemas = schemasOf(filter, known);
+  if (schemas === undefined) return [];
   // Under `auto`, or without a list, records of other shapes may come too.
-  const areAll = ids.length > 0 && filter.codec !== 'auto';
+  const areAll = (filter.readerSchema !== undefined || filter.schemaRefs.length > 0) && filter.codec !== 'auto';
   const check = new SchemaCheck(text, schemas, new Set(soughtFields(tree)), areAll ? refuseAt : null);
   check.visit(tree, []);
   for (const { id } of schemas.filter(({ schema }) => schema.isEncrypted === true)) {
@@ -307,7 +313,7 @@ function operandsOf(node: CelNode, operators: readonly string[]): readonly CelNo
   return isCombined ? node.args.flatMap((arg) => operandsOf(arg, operators)) : [node];
 }
 
-function pathIn(node: CelNode, elements: Elements): Path | undefined {
+export function pathIn(node: CelNode, elements: Elements): Path | undefined {
   if (node.kind === 'variable') return elements[node.level];
   if (node.kind !== 'member') return isRoot(node, 'payload') ? [] : undefined;
   const { key } = node;

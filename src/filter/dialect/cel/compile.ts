@@ -15,7 +15,7 @@ import type { OptionRules, CompiledFilter, CompileOptions } from '../compiled-fi
 import { readsValueAsBytes } from './bytes-reads.js';
 import { canonicalText } from './canonical.js';
 import { checkCel } from './check.js';
-import { checkSchemas } from './check-schemas.js';
+import { checkSchemas, schemasOf } from './check-schemas.js';
 import { entryListsOf } from './entry-lists.js';
 import { withHabitsAdvice } from './hints/habits.js';
 import { lowerCel } from './lower.js';
@@ -24,6 +24,7 @@ import { Patterns } from './patterns.js';
 import { parseTextList } from './text-list.js';
 import { type TextSpan, refuseOver } from './tree.js';
 import { findMistakes, warningsOf } from './warn.js';
+import { findOtherMeanings } from './warn-meaning.js';
 
 /** Hashed with the text, so that the same text in another language gets another digest. */
 const DIGEST_DOMAIN = 'winnow.cel-filter.v1';
@@ -82,6 +83,8 @@ export function compileCel(text: string, options: CompileOptions): CompiledFilte
   const ofSchemas = options.schemas === undefined ? [] : checkSchemas(text, tree, lowered, options.schemas, refuseAt);
   const findings =
     options.seeksMistakes === true ? [...findMistakes(tree, { root, origins }, options.regex), ...ofSchemas] : [];
+  if (options.seeksMistakes === true && list === undefined)
+    findings.push(...findOtherMeanings(text, tree, (options.schemas && schemasOf(lowered, options.schemas)) ?? []));
   return { lowered, canonical, digest, warnings: warningsOf(text, findings), summary: summarize(root) };
 }
 

@@ -36,7 +36,7 @@ import {
  */
 const CONTRADICTION_ITEMS_MAX = 256;
 
-const ROWS: readonly unknown[] = [DEBEZIUM.row, DEBEZIUM.oldRow];
+export const ROWS: readonly unknown[] = [DEBEZIUM.row, DEBEZIUM.oldRow];
 
 /** A warning at a UTF-16 index of the text. */
 export interface CelWarning {
@@ -77,17 +77,17 @@ function quoted(node: CelNode): string {
 }
 
 /** True for a field or header that `has` can ask for. */
-function isNamed(node: CelNode): node is NodeOf<'member'> {
+export function isNamed(node: CelNode): node is NodeOf<'member'> {
   return node.kind === 'member' && textOf(node.key) !== undefined && !isRoot(node.of, 'record');
 }
 
 /** Writes the test that a field is missing. A change event without its row, such as a delete, may be anyone's, so it fails. */
-function absenceOf(field: CelNode): string {
+export function absenceOf(field: CelNode, write: (node: CelNode) => string = quoted): string {
   const tests: string[] = [];
   for (let at = field; isNamed(at); at = at.of) {
     const isRow = at !== field && ROWS.includes(textOf(at.key));
-    if (isRow) return `${quoted(at)} != null && ${tests.length > 1 ? `(${tests.join(' || ')})` : tests[0]}`;
-    tests.unshift(`!has(${quoted(at)})`);
+    if (isRow) return `${write(at)} != null && ${tests.length > 1 ? `(${tests.join(' || ')})` : tests[0]}`;
+    tests.unshift(`!has(${write(at)})`);
   }
   return tests.join(' || ');
 }
@@ -114,25 +114,25 @@ class MistakeWalk {
     this.sought = new Set(soughtFields(tree));
   }
 
-  visit(node: CelNode, isNegated: boolean): void {
+  visit(node: CelNode, isNegated: boolean, followsNot = false): void {
     if (node.kind === 'member' && isRoot(node.of, 'headers') && isNamed(node)) this.header(node.key);
     if (node.kind === 'member') this.negativeIndex(node);
     if (isNow(node)) this.now(node);
-    if (node.kind === 'call') this.call(node, isNegated);
+    if (node.kind === 'call') this.call(node, isNegated, followsNot);
     if (node.kind !== 'call' || (node.name !== 'int' && node.name !== 'uint'))
       childrenOf(node).forEach(this.division, this);
     const negates = node.kind === 'call' && node.name === '!';
-    for (const child of childrenOf(node)) this.visit(child, isNegated !== negates);
+    for (const child of childrenOf(node)) this.visit(child, isNegated !== negates, negates);
   }
 
-  private call({ name, args }: NodeOf<'call'>, isNegated: boolean): void {
+  private call({ name, args }: NodeOf<'call'>, isNegated: boolean, followsNot: boolean): void {
     const [first, second] = args as [CelNode, CelNode];
     if (name === '&&' || name === '||') this.repeats(args, 'duplicate_child');
     if (name === 'in' && second.kind === 'list') this.repeats(second.items, 'in_repeated_item');
     if (name === 'format') this.lackingValues(first, second);
     if (name === 'size') this.sizeOfSum(first);
     if (name in RELATIONS || (name === 'in' && second.kind === 'list')) this.numericKey(args);
-    if (name === 'has' && first.kind === 'member') this.nestedHas(first, isNegated);
+    if (name === 'has' && first.kind === 'member') this.nestedHas(first, isNegated, followsNot);
     const isTextTest = textTestOf(name) !== undefined || name === 'matches';
     const isTest = isTextTest || givesOnly(name, ['a condition']) || name in RELATIONS || name === 'in' || name === '!';
     // Nobody expects `a != null` to select a missing field.
@@ -212,13 +212,14 @@ class MistakeWalk {
   }
 
   /** A plain `has(a.b)` does what people expect, so only a negated or deeper one gets a warning. */
-  private nestedHas(field: NodeOf<'member'>, isNegated: boolean): void {
+  private nestedHas(field: NodeOf<'member'>, isNegated: boolean, followsNot: boolean): void {
     const { of } = field;
     if (!isNamed(of) || this.sought.has(canonicalText(of)) || (!isNegated && of.of.kind !== 'member')) return;
     if (ROWS.includes(textOf(of.key)) && this.isNullTested(of)) return;
-    const hint =
-      `Without \`${quoted(of)}\`, neither this \`has\` nor its negation selects the record. ` +
-      `Write \`has(${quoted(of)}) && has(${quoted(field)})\`.`;
+    const advice = followsNot
+      ? `Write \`(${absenceOf(field)})\` in place of \`!has(${quoted(field)})\`.`
+      : `Write \`has(${quoted(of)}) && has(${quoted(field)})\`.`;
+    const hint = `Without \`${quoted(of)}\`, neither this \`has\` nor its negation selects the record. ${advice}`;
     this.warn(field, 'not_over_missing', hint);
   }
 
