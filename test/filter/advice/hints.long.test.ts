@@ -270,9 +270,9 @@ describe('a refusal', () => {
     ['record.valueAsText.contains("a") && has(record.keyAsText)', 'string(payload).contains("a") && has(record.key)'],
     ['record.timestampMs >= 1769846400000', 'record.time >= timestamp(1769846400000, "ms")'],
     ['.a.b == 1.5', 'a.b == 1.5'],
-    ['select(.a == "x and .y" and (.b[0] > 1 or .c))', 'a == "x and .y" && (b[0] > 1 || c)'],
-    ['.[] | select(.["a-b"].c == ."@t")', 'payload["a-b"].c == payload["@t"]'],
-    ['select((.a | test("^x")) and (.b | length) > 1)', 'a.matches("^x") && size(b) > 1'],
+    ['select(.a == "x and .y" and (.b == 1 or .c))', 'a == "x and .y" && (b == 1 || !(c in [null, false]))'],
+    ['.[] | select(.["a-b"]."@t" == 1)', 'payload["a-b"]["@t"] == 1'],
+    ['select(.a | test("^x")) | select(.b != 1)', 'a.matches("^x") && (!has(b) || b != 1)'],
     ['user-agent.contains("a")', 'payload["user-agent"].contains("a")'],
     ['has(a.x-b3-id)', 'has(a["x-b3-id"])'],
   ])('of %s offers %s', (typed, meant) => {

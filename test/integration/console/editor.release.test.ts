@@ -151,8 +151,8 @@ describe('the editor', () => {
   });
 
   test.each([
-    ['.status == "paid" and .total > 1', 'status == "paid" && total > 1'],
-    ['select(.paid)', 'paid'],
+    ['.status == "paid" and .total == 1', 'status == "paid" && total == 1'],
+    ['select(.paid)', '!(paid in [null, false])'],
     ['total > 1 && siz(items) > 1', 'total > 1 && size(items) > 1'],
     ['"é😀" == "" || stauts == "PAID"', '"é😀" == "" || status == "PAID"'],
     ['payload["stauts"] == "PAID"', 'payload["status"] == "PAID"'],

@@ -1,10 +1,11 @@
 /**
- * Rewrites a refused expression that was written for jq, Kibana or another Kafka UI, or that has a hyphen or a dot in a
- * name. An offer is valid, and selects what the other tool selects. Where that depends on the records, a note says so.
+ * Rewrites a refused expression that was written for jq, SQL, Kibana or another Kafka UI, or that has a hyphen or a dot in
+ * a name. An offer is valid, and selects what the other tool selects. Where that depends on the records, a note says so.
  */
 import type { CodecName } from '../../../../core/codecs.js';
 import { Refusal } from '../../../../core/error-codes.js';
 import { CEL_LIMITS } from '../../../../core/limits/expression-limits.js';
+import { COMPILED_PATTERNS_MAX } from '../../../../core/limits/limits.js';
 import { shellWord } from '../../../../core/shell-word.js';
 import { suggestionSentence } from '../../../../core/suggestion.js';
 import { refuseIn } from '../../../../core/text-place.js';
@@ -14,16 +15,16 @@ import { checkCel } from '../check.js';
 import { parseCel } from '../parse.js';
 import type { CelNode } from '../tree.js';
 import { clockAdvice } from './clock.js';
+import { fromJq, JQ_LIST, looksLikeJq } from './jq.js';
 import { fromKibana, joinsWords, looksLikeKibana, type Mapping } from './kibana.js';
+import { fromSql, looksLikeSql } from './sql.js';
+import { NoTranslation } from './translation.js';
 
 /** A longer fix is no help on one line, and compiling it takes over 3 ms. */
 export const FIX_LENGTH_MAX = 300;
 
 /** A header's name with dots, as in `headers.error.class`. The name of a method is no part of it. */
 const DOTTED_HEADER = /(?<![\w.])(?:record\.headers?|headers)\.(\w+(?:-\w+)*(?:\.\w+(?:-\w+)*\b(?!\s*\())+)/g;
-
-/** The list of `.Records[] | select(…)`. A file's outer list is split without being named. */
-const JQ_LIST = /^\s*(\.\S+\[\])\s*\|\s*select\b/;
 
 type Habit = readonly [RegExp, string];
 
@@ -74,13 +75,9 @@ const HABITS: readonly Habit[] = [
   [/(?<=has\(\s*)record\.timestamp\b/g, 'record.time'],
   [/(?<![\w.])record\.timestamp\b(?=\.|\s*[-+<>=!]=?\s*(?:timestamp|duration|now)\b)/g, 'record.time'],
   [/(?<![\w.])record\.timestamp\b/g, '(int(record.time) * 1000 + record.time.getMilliseconds())'],
-  [/^\s*(?:\.\S*\[\]\s*\|\s*)?select\s*\((.*)\)\s*$/s, '$1'],
-  [/(?<![\w\])"]\s*)\.(?=[A-Za-z_["])|(?<=\b(?:and|or|in)\s+)\./g, 'payload.'],
+  // The name of a field as jq writes it, such as `.a."b-c"`.
+  [/^\s*\.(?=[A-Za-z_["])/, 'payload.'],
   [/\.(?:\[("\d+")\]|("\d+"))/g, '[$1$2]'],
-  [/\s*\|\s*(?:test|match)\(/g, '.matches('],
-  [/\s*\|\s*(starts|ends)with\(/g, '.$1With('],
-  [/\s*\|\s*contains\(/g, '.contains('],
-  [/\s*\|\s*length\b/g, '.size()'],
   [/\.([A-Za-z_]\w*(?:-\w+)+)/g, "['$1']"],
   [/(?<![\w.-])[A-Za-z_]\w*(?:-\w+)+/g, "payload['$&']"],
 ];
@@ -115,11 +112,18 @@ const MAPPINGS: readonly (readonly [Mapping, string])[] = [
 ];
 
 const KIBANA_USE = 'Compare with `==`, as in `level == "ERROR"`, and join tests with `&&` or `||`.';
+const JQ_USE =
+  'This jq has no exact translation. In CEL, write `a.b` for `.a.b`. A missing field is unknown instead of null, so test it with `has(a)`, and `<` compares only values of one type.';
+const SQL_USE =
+  'This SQL has no exact translation. In CEL, write `==`, `&&`, `||` and `a in [1, 2]`. Unlike in SQL, `a != 1` selects a field that is null.';
 const STORED_TEXT =
   '`string(payload)` is compact JSON. For the text as it is stored, use the codec text (--codec text).';
 
 /** An id such as `ORD-1042`, a UUID or an e-mail address. It would be read as a subtraction, or not at all. */
 const BARE_VALUE = /^(?:(?=.*\d)\w+(?:-\w+)+|[\w.+-]+@[\w-]+(?:\.[\w-]+)+)$/;
+
+/** Words that no other language with a translation has. */
+const SQL_ONLY = /<>|(?:^|\s)(?:where|between|like|is)\s/i;
 
 /** The name `now`, or a call such as `Date.now()`. */
 const NOW = /(?<![\w.])now\b|\.now\s*\(/;
@@ -139,7 +143,18 @@ export function withHabitsAdvice(detail: string, text: string, index: number, co
   if (search !== undefined)
     return `A filter needs a condition such as \`mode == "safe"\`, but this is only a value. ${suggestionSentence(search)}`;
   const bare = text.slice(0, CEL_LIMITS.source_bytes_max).replaceAll(QUOTED, '""');
-  const meant = isShort ? offer(withoutHabits(text)) : undefined;
+  const isJq = isShort && looksLikeJq(bare) && !looksLikeKibana(text);
+  const isSql = isShort && !isJq && looksLikeSql(bare) && !looksLikeKibana(text) && !OPENING.test(bare);
+  const translated = isJq || isSql ? translationAdvice(text, isJq ? fromJq : fromSql, offer) : [];
+  if (translated.length > 0 || isJq) {
+    const each = JQ_LIST.exec(text)?.[1] ?? '.[]';
+    if (translated.length === 0) translated.push(JQ_USE);
+    if (each !== '.[]') translated.push(`To test each element in a file, use winnow grep --each ${shellWord(each)}`);
+    if (NOW.test(bare)) translated.push(clockAdvice(text));
+    return [mistake, ...translated].join(' ');
+  }
+  // The habits keep `!=`, which selects a null in CEL but not in SQL.
+  const meant = isShort && !(isSql && bare.includes('!=')) ? offer(withoutHabits(text)) : undefined;
   const isKibana = isShort && meant === undefined && looksLikeKibana(text);
   const names = NAMES.flatMap(([name, advice]) => (name.test(bare) ? advice : []));
   // The checker takes an unknown `record.x` for a field of the payload, which another tool's name is not.
@@ -147,10 +162,29 @@ export function withHabitsAdvice(detail: string, text: string, index: number, co
   const advice = isKibana ? kibanaAdvice(text, offer) : habitsAdvice(bare, meant, fallback, codec);
   const words = isShort && joinsWords(text) ? offer(fromKibana(text)) : undefined;
   if (words !== undefined) advice.push(`To search for the words, write \`${words}\`.`);
-  const each = meant === undefined ? undefined : JQ_LIST.exec(text)?.[1];
-  if (each !== undefined) advice.push(`To test each element in a file, use winnow grep --each ${shellWord(each)}`);
+  if (isSql && meant === undefined && words === undefined && SQL_ONLY.test(bare)) advice.push(SQL_USE);
   if (NOW.test(isKibana ? text : bare)) advice.push(clockAdvice(text));
   return [mistake, ...advice].join(' ');
+}
+
+/** Offers the exact filter, and a shorter one for fields of one type. Returns no advice if the text wasn't understood. */
+function translationAdvice(text: string, translate: typeof fromJq, offer: Offer): string[] {
+  let reason = '';
+  const [exact, short] = [false, true].map((hasOneType) => {
+    try {
+      const filter = translate(text, hasOneType);
+      // `offer` doesn't compile patterns, so it doesn't count them.
+      return filter.split('.matches(').length - 1 > COMPILED_PATTERNS_MAX ? undefined : offer(filter);
+    } catch (thrown) {
+      if (!(thrown instanceof NoTranslation)) throw thrown;
+      reason = thrown.message;
+      return undefined;
+    }
+  });
+  const advice = exact === undefined ? [reason].filter(Boolean) : [suggestionSentence(exact)];
+  if (short !== undefined && short !== exact)
+    advice.push(`If each field has only the expected type, write \`${short}\`.`);
+  return advice;
 }
 
 function kibanaAdvice(text: string, offer: Offer): string[] {
@@ -208,6 +242,5 @@ export function withoutHabits(text: string): string | undefined {
     .replaceAll(/\sand\s/gi, ' && ')
     .replaceAll(/\sor\s/gi, ' || ')
     .replaceAll(/(?<![=!<>])=(?!=)/g, '==')
-    .replaceAll('<>', '!=')
     .replaceAll(/"(\d+)"/g, (_, at) => quoted[Number(at)]!);
 }

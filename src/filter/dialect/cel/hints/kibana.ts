@@ -27,6 +27,8 @@ const FIELD_AND_MARK = new RegExp(String.raw`(${FIELD})\s*(:\s*[<>]=?|:|[<>]=?)`
 const BEGINS_TERM = new RegExp(String.raw`(?:^|[\s(!+-])${FIELD}\s*:(?!//|:)`, 'u');
 const VALUE = /"(?:[^"\\]|\\.)*"|'[^'\\]*'|(?:[^\s"'\\()[\]{}<>=&|~^]|\\.)+/y;
 const NUMBER = /^-?(?:0|[1-9]\d{0,17})(?:\.\d+)?$/;
+/** A range of IPv4 or IPv6 addresses. */
+const CIDR = /^(?:\d+(?:\.\d+){3}|[\da-f]*:[\da-f]*:[\da-f:.]*)\/\d+$/i;
 /** Lucene's patterns, date math, an operator where a value should be, and `?`, which is a wildcard only in Lucene. */
 const OTHER_SYNTAX = /^(?:\/.*\/|now(?:[-+/].*)?|and|or|not|(?!["'])(?:[^\\?]|\\.)*\?.*)$/i;
 
@@ -142,6 +144,8 @@ class Translation {
     const isBare = isConstant && !(this.mapping.quotesNumbers === true && NUMBER.test(written));
     const isProse = /(?:^|\.)(?:message|msg)$/.test(name);
     const seeksWords = isProse || (this.mapping.seeksWords === true && !isConstant && !name.endsWith('.keyword'));
+    if (!seeksWords && pieces.length === 1 && CIDR.test(pieces[0]!))
+      return this.guarded(name, `cidr(${literalText(pieces[0]!)}).containsIP(${field})`);
     const test = isBare ? `${field} == ${written}` : wildcardTest(field, pieces);
     if (!seeksWords) return this.guarded(name, test, pieces.length === 1);
     const lower = pieces.filter(Boolean).map((piece) => piece.replaceAll(/[A-Z]/g, (one) => one.toLowerCase()));
