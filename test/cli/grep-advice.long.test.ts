@@ -21,6 +21,20 @@ it.each([
   expect(error.split('\n').at(-2)).toBe(`winnow grep: ${last}`);
 });
 
+it('offers a path in the member `payload` for --count-by, although the first record lacks that path', async () => {
+  const lines = '{"actor":"a","payload":{}}\n{"actor":"b","payload":{"action":"opened"}}\n';
+  const countBy = (path: string) => winnow(['grep', 'true', '--count-by', path], lines);
+  expect((await countBy('payload.action')).error).toContain('did you mean `payload.payload.action` or `actor`?');
+  expect((await countBy('payload.payload.action')).out).toContain('opened');
+});
+
+it('tells of a field with two types although records matched, and keeps the exit code', async () => {
+  expect(await winnow(['grep', 'status == 500'], '{"status":500}\n{"status":"500"}\n')).toMatchObject({
+    code: 0,
+    error: expect.stringContaining('for both types, write `double(status) == 500`'),
+  });
+});
+
 it('tells of a field that `headers` hides, though records matched', async () => {
   const line = '{"headers":{"host":"a"}}\n';
   expect(await winnow(['grep', '!has(headers.host)'], line)).toEqual({
