@@ -68,8 +68,8 @@ describe('the offered filter selects the intended records', () => {
     ['a == "eu.*.paid"', ['eu.order.paid', 'eu-order-paid'], [0]],
     ['a.matches("/error/i")', ['ok', 'An ERROR'], [1]],
     ['a.matches("/^err/")', ['an error', 'error'], [1]],
-    //CIDR ['a == "10.0.0.0/8"', ['192.0.2.1', '10.0.3.1'], [1]],
-    //CIDR ['a != "2001:db8::/32"', ['2001:db9::1', '2001:db8::1'], [0]],
+    ['a == "10.0.0.0/8"', ['192.0.2.1', '10.0.3.1'], [1]],
+    ['a != "2001:db8::/32"', ['2001:db9::1', '2001:db8::1'], [0]],
   ])('for %s on %j, as a warning', (typed, values, intended) => expectOffer(typed, values, intended, true));
 
   it.each<[string, unknown[], number[]]>([
