@@ -1,6 +1,7 @@
 /** Guesses the codec of a payload that a filter can't read, for the detail of its fault. */
 import { type CodecName, type PlainCodec, takesSchemas } from '../core/codecs.js';
 import { DEPTH_MAX } from '../core/limits/limits.js';
+import { pastByteOrderMark } from '../core/record/byte-order-mark.js';
 import type { Diagnosis } from '../core/record/diagnosis.js';
 import { isGlueFrame } from '../core/record/glue-frame.js';
 import { isUtf8 } from '../core/utf8.js';
@@ -20,6 +21,10 @@ const MSGPACK_LONGER_MAPS: readonly number[] = [0xde, 0xdf];
 
 const JSON_LINES_ADVICE = String.raw`the payload has several lines of JSON: use the codec text (--codec text), as in payload.trim().split("\n").exists(row, json(row).id == 7)`;
 
+const AUTO_ADVICE = 'only strict JSON forbids this: use the codec auto, in a cel filter';
+
+const ZERO_BYTES_ADVICE = String.raw`the payload is JSON that ends like a C string: use the codec text (--codec text), as in json(payload.replace("\x00", "")).id == 7`;
+
 /** How base64 writes `{"` and a letter. */
 const JSON_IN_BASE64 = /^eyJ[\dA-Za-z+/]*={0,2}$/;
 
@@ -36,15 +41,16 @@ export function fittingCodec(payload: Uint8Array, codec: CodecName): Diagnosis |
   const own = codec === 'auto' ? 'json' : codec;
   for (const [other, title] of OBJECT_CODECS) {
     if (other === own) continue;
-    const decoded = plainDecoder(other)(payload, { maxPayloadBytes: payload.length, maxDepth: DEPTH_MAX });
     // With `json`, a topic's Avro or Protobuf records would fail instead.
     const fitting = other === 'json' && takesSchemas(codec) ? 'auto' : other;
     const cause = other === 'json' ? 'auto_codec' : 'other_codec';
-    if (decoded.ok && decoded.value instanceof Map)
+    if (isObject(payload, other, fitting === 'auto'))
       return { detail: `the payload is ${title}: use the codec ${fitting}`, cause };
   }
+  if (codec === 'json' && needsAuto(payload)) return { detail: AUTO_ADVICE, cause: 'auto_codec' };
+  if (endsInZeroBytes(payload)) return { detail: ZERO_BYTES_ADVICE, cause: 'other_codec' };
   if (hasJsonLines(payload)) return { detail: JSON_LINES_ADVICE, cause: 'other_codec' };
-  const start = Buffer.from(payload.subarray(0, 64)).toString('latin1');
+  const start = Buffer.from(payload.subarray(pastByteOrderMark(payload), 64)).toString('latin1');
   if (payload.length === 0 || /^\s*[{[]/.test(start)) return undefined;
   const hasControls = payload.some((byte) => byte < 0x09 || (byte > 0x0d && byte < 0x1b));
   // A quote is also how Avro begins a text of 17 bytes, and Protobuf its field 4.
@@ -73,5 +79,21 @@ export function hasOtherShape(payload: Uint8Array, codec: CodecName): boolean {
 function hasJsonLines(payload: Uint8Array): boolean {
   const end = payload.indexOf(0x0a);
   if (end < 0 || payload[0] !== 0x7b || payload[end + 1] !== 0x7b) return false;
-  return plainDecoder('json')(payload.subarray(0, end), { maxPayloadBytes: end, maxDepth: DEPTH_MAX }).ok;
+  return isObject(payload.subarray(0, end), 'json');
+}
+
+/** True for an object with a byte order mark or an unpaired surrogate. `NaN` is no JSON, so its advice is another. */
+function needsAuto(payload: Uint8Array): boolean {
+  const isSuspect = /^\uFEFF|\\ud[89a-f]/i.test(Buffer.from(payload).toString());
+  return isSuspect && isObject(payload, 'json', true) && !isObject(payload, 'json');
+}
+
+function endsInZeroBytes(payload: Uint8Array): boolean {
+  const end = payload.findLastIndex((byte) => byte !== 0) + 1;
+  return end < payload.length && isObject(payload.subarray(0, end), 'json');
+}
+
+function isObject(payload: Uint8Array, codec: PlainCodec, isLenientJson = false): boolean {
+  const decoded = plainDecoder(codec)(payload, { maxPayloadBytes: payload.length, maxDepth: DEPTH_MAX, isLenientJson });
+  return decoded.ok && decoded.value instanceof Map;
 }

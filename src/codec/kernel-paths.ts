@@ -24,7 +24,7 @@ export function pathImage(trie: PathTrie, limits: DecoderLimits, count: number, 
   const image = new Uint8Array(keysAt + trie.keyBytes.length + PADDING_BYTES);
   const view = new DataView(image.buffer);
   const maxDepth = Math.min(limits.maxDepth, DEPTH_CEILING);
-  const header = [limits.maxPayloadBytes, maxDepth, count, rows, tableAt, keysAt, limits.allowsNonFinite ? 1 : 0];
+  const header = [limits.maxPayloadBytes, maxDepth, count, rows, tableAt, keysAt, limits.isLenientJson ? 1 : 0];
   header.forEach((word, at) => view.setUint32(at * 4, word, true));
   const marks = endMarks(trie);
   for (let node = 0; node < nodes; node++) {

@@ -19,8 +19,11 @@ export interface DecoderLimits {
   readonly maxDepth: number;
   /** If true, payloads are read as encoders write them. Otherwise the stricter rules of `laser` apply. */
   readonly isLenient?: boolean;
-  /** If true, JSON may have `NaN`, `Infinity` and `-Infinity`, as Python writes them. They are doubles. */
-  readonly allowsNonFinite?: boolean;
+  /**
+   * If true, JSON is read as the codec `auto` reads it: `NaN`, `Infinity` and `-Infinity` are doubles, an unpaired
+   * surrogate such as `\ud83d` is U+FFFD, and a leading byte order mark is skipped.
+   */
+  readonly isLenientJson?: boolean;
   /** If true, values mean what their schema or their encoding says, and NaN in Avro and Protobuf is a double. */
   readonly isTyped?: boolean;
   /** The names of Protobuf fields that stay lists of entries even if typed values would make them maps. */

@@ -107,7 +107,7 @@ export interface KernelExports {
   /** Writes its next cells to PART, to be copied to cell `base` of a tape. Returns how many, or 0 after the last. */
   writeJsonTapePart(base: number): number;
   /** These serve the rewriting of JSON: see `workers/kernel/json/json-skips.ts`. The first returns 1 or 0. */
-  mapJson(start: number, end: number, maxDepth: number, allowsNonFinite: boolean): number;
+  mapJson(start: number, end: number, maxDepth: number, isLenientJson: boolean): number;
   skipJsonValue(start: number): number;
   skipJsonMembers(start: number, names: number): number;
   /** Unescapes the valid JSON string at `start`…`end` of the read buffer into JSON_TEXT, and returns its length. */

@@ -328,7 +328,7 @@ export function limitsFor(filter: LoweredFilter, limits: EvaluationLimits): Deco
     maxPayloadBytes: Math.min(limits.maxPayloadBytes, filter.payloadBytesMax),
     maxDepth: limits.maxDepth ?? filter.depthMax,
     ...(readsLeniently(filter) && { isLenient: true }),
-    ...(filter.codec === 'auto' && { allowsNonFinite: true }),
+    ...(filter.codec === 'auto' && { isLenientJson: true }),
     ...(readsTyped(filter) && { isTyped: true }),
     ...(filter.entryLists && { entryLists: filter.entryLists }),
   };

@@ -226,13 +226,13 @@ export class RecordRewriter {
 }
 
 function toolsFor(filter: LoweredFilter, { limits, hasher, kernel }: RewriterSetting): PartTools {
-  const { maxDepth, allowsNonFinite = false } = limitsFor(filter, limits);
+  const { maxDepth, isLenientJson = false } = limitsFor(filter, limits);
   const tools: PartTools = {
     out,
     hasher,
     kernel,
     maxDepth,
-    allowsNonFinite,
+    isLenientJson,
     enterText: (rule, bytes, start, end) => new JsonEdit(tools, bytes, start, end).wholeText(rule, 0),
   };
   return tools;

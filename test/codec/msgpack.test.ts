@@ -8,7 +8,7 @@ import { REASON_NAMES } from '../../src/core/record/verdict.js';
 import { fuzzScale, fuzzSeed } from '../support/fuzz-mode.js';
 import { Seeded } from '../support/random/seeded.js';
 
-const LIMITS = { maxPayloadBytes: 1 << 20, maxDepth: 64, allowsNonFinite: true };
+const LIMITS = { maxPayloadBytes: 1 << 20, maxDepth: 64, isLenientJson: true };
 const SEED = fuzzSeed(41);
 
 const RECORDED = readFileSync(new URL('../fixtures/msgpack/python.tsv', import.meta.url), 'utf8')

@@ -77,8 +77,23 @@ describe('JSON', () => {
     },
   );
 
-  test.each(['', '{"a":1,', '{"a":1}x', '{"z":01}', '{"z":"\\ud800"}', '\uFEFF{}'])('is malformed as %j', (text) => {
+  test.each(['', '{"a":1,', '{"a":1}x', '{"z":01}', '{"z":"\\ud80"}', '\uFEFF'])('is malformed as %j', (text) => {
     expect(payloadOf({ hash: 'a' }, text)).toBe('malformed');
+  });
+
+  test('keeps a byte order mark and unpaired surrogates, and hides what is beside them', () => {
+    expect(payloadOf({ hide: 'a' }, '\uFEFF{"a":"\\ud83d","b":"\\udc4d"}')).toBe('\uFEFF{"b":"\\udc4d"}');
+    const inText = (json: string): string => JSON.stringify({ a: `\uFEFF${json}` });
+    for (const hide of ['a.b', '**.b'])
+      expect(payloadOf({ hide }, inText('{"b":1,"c":"\\ud83d"}'))).toBe(inText('{"c":"\\ud83d"}'));
+    expect(payloadOf({ hide: 'a' }, '\uFEFF{"schema":null,"payload":1,"a":2}')).toBe('\uFEFF{"schema":null,"payload":1}');
+  });
+
+  test('hides and hashes all members whose names read as the same', () => {
+    const payload = '{"\\ud83d":"x\\ud83d","\\udc4d":"x\uFFFD","b":1}';
+    const hash = hashOf('x\uFFFD');
+    expect(payloadOf({ hide: '\uFFFD' }, payload)).toBe('{"b":1}');
+    expect(payloadOf({ hash: '\uFFFD' }, payload)).toBe(`{"\\ud83d":"${hash}","\\udc4d":"${hash}","b":1}`);
   });
 
   test('is too deep also inside a hidden value, and inside texts', () => {

@@ -3,7 +3,7 @@
  * builds it in `src/codec/kernel-paths.ts`.
  *
  * The header has 32-bit words for the payload size limit, the depth limit, the slots per record, the rows of slots, the
- * positions in the image of the key table and the key bytes, and whether NaN is allowed. The nodes follow, and node 0 is
+ * positions in the image of the key table and the key bytes, and whether JSON is lenient. The nodes follow, and node 0 is
  * the root. The paths are sorted, so the slots below a node form one range.
  */
 import { PATH_IMAGE_AT, PATH_SLOTS_AT } from './layout';
@@ -27,7 +27,7 @@ export function depthMax(): i32 {
 export function slotCount(): usize {
   return load<u32>(PATH_IMAGE_AT, 8);
 }
-export function allowsNonFinite(): bool {
+export function isLenientJson(): bool {
   return load<u32>(PATH_IMAGE_AT, 24) != 0;
 }
 function rowCount(): usize {

@@ -56,7 +56,7 @@ function payloadIn(file: string): Buffer {
   const text = /^(efbbbf|fffe|feff)/.test(bytes.toString('hex', 0, 3)) && savedText(bytes);
   if (typeof text !== 'string' || !isJson(text)) return bytes;
   STANDARD_OUTPUT.error(
-    'note: The payload is tested as UTF-8 without its byte order mark. In a log, JSON with such a mark is malformed.',
+    'note: The payload is tested as UTF-8 without its byte order mark. In a log, only the codec auto reads JSON with such a mark, and only in UTF-8.',
   );
   return Buffer.from(text);
 }

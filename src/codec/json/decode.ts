@@ -42,7 +42,7 @@ export function decodeJson(payload: Uint8Array, limits: DecoderLimits): Decoded 
   if (bracketDepth(payload) > limits.maxDepth) return { ok: false, reason: TOO_DEEP };
   const text = utf8.decode(payload);
   if (!isUtf8(payload)) return { ok: false, reason: MALFORMED, ...encodingMistake(payload, text) };
-  const parser = new Parser(text, limits.allowsNonFinite === true);
+  const parser = new Parser(text, limits.isLenientJson === true);
   try {
     return { ok: true, value: parser.parse() };
   } catch (thrown) {
@@ -99,16 +99,17 @@ class Parser {
   /** What was wrong and where, once NOT_JSON is thrown. */
   mistake: Diagnosis | undefined;
   readonly #text: string;
-  readonly #allowsNonFinite: boolean;
+  readonly #isLenientJson: boolean;
   readonly #heap = new HeapBudget();
   #at = 0;
 
-  constructor(text: string, allowsNonFinite: boolean) {
+  constructor(text: string, isLenientJson: boolean) {
     this.#text = text;
-    this.#allowsNonFinite = allowsNonFinite;
+    this.#isLenientJson = isLenientJson;
   }
 
   parse(): Value {
+    if (this.#isLenientJson) this.#take('\uFEFF');
     const value = this.#element();
     if (this.#at !== this.#text.length) this.#fail({ what: 'expected nothing after the value' });
     return value;
@@ -196,12 +197,12 @@ class Parser {
       return meant;
     }
     const unit = this.#fourHex();
-    if (unit >= 0xdc00 && unit <= 0xdfff) this.#fail(HALF_A_PAIR, start);
-    if (unit < 0xd800 || unit > 0xdbff) return String.fromCharCode(unit);
-    if (!this.#take('\\') || !this.#take('u')) this.#fail(HALF_A_PAIR, start);
-    const low = this.#fourHex();
-    if (low < 0xdc00 || low > 0xdfff) this.#fail(HALF_A_PAIR, start);
-    return String.fromCharCode(unit, low);
+    if (unit < 0xd800 || unit > 0xdfff) return String.fromCharCode(unit);
+    const end = this.#at;
+    const low = unit < 0xdc00 && this.#take('\\') && this.#take('u') ? this.#fourHex() : 0;
+    if (low >= 0xdc00 && low <= 0xdfff) return String.fromCharCode(unit, low);
+    this.#at = end;
+    return this.#isLenientJson ? '\uFFFD' : this.#fail(HALF_A_PAIR, start);
   }
 
   #fourHex(): number {
@@ -229,7 +230,7 @@ class Parser {
 
   #nonFinite(): number {
     NON_FINITE.lastIndex = this.#at;
-    const match = this.#allowsNonFinite ? NON_FINITE.exec(this.#text) : null;
+    const match = this.#isLenientJson ? NON_FINITE.exec(this.#text) : null;
     if (match === null) return this.#fail(NO_VALUE);
     this.#at = NON_FINITE.lastIndex;
     return Number(match[0]);
@@ -271,6 +272,7 @@ class Parser {
 /** What people and lax encoders write in place of JSON, by the text at which the parser stopped. */
 const LOOK_ALIKES: readonly (readonly [RegExp, string, Cause?])[] = [
   [/^\uFEFF/, 'found a byte order mark'],
+  [/^\0+$/, 'found zero bytes'],
   [/^(NaN|-?Infinity)\b/, 'JSON has no NaN or Infinity', 'lax_value'],
   [/^(True|False|None)\b/, 'JSON writes true, false and null', 'lax_syntax'],
   [/^'/, 'JSON needs double quotes', 'lax_syntax'],

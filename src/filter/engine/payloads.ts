@@ -191,7 +191,7 @@ function plainReadings<Schema extends FamilySchema>(
   const walkOf = (maxDepth: number, isLenient: boolean): Walk => {
     const key = `${maxDepth} ${isLenient}`;
     // Of the readers of JSON, only `auto` is lenient.
-    const rules = isLenient && { isLenient, ...(codec === 'json' && { allowsNonFinite: true }) };
+    const rules = isLenient && { isLenient, ...(codec === 'json' && { isLenientJson: true }) };
     const limits = { maxPayloadBytes: deps.limits.maxPayloadBytes, maxDepth, ...rules, ...typing };
     if (!walks.has(key)) walks.set(key, walkBy(deps.makeWalker(codec, paths, limits)));
     return walks.get(key)!;

@@ -6,6 +6,7 @@
  */
 import { type EncryptedFields, hasRegistryFor, type SchemaFinder } from '../../codec/schema-source.js';
 import { type NameReader, type NameRules, NO_ID } from '../../codec/walker.js';
+import { pastByteOrderMark } from '../../core/record/byte-order-mark.js';
 import { GLUE_HEAD_BYTES, GLUE_MARK, isLikelyGlueFrame, isPlainGlueFrame } from '../../core/record/glue-frame.js';
 import type { SchemaHeaders } from '../../core/record/schema-headers.js';
 import {
@@ -84,7 +85,7 @@ export class SchemaReading<Schema extends FamilySchema = FamilySchema, Reader = 
     this.encrypted = null;
     if (readJson !== null) {
       if (this.isJsonOnly) return readJson(this.jsonStart(start, end), end);
-      if (firstToken(record.bytes, start, end) === OPEN_OBJECT) {
+      if (this.firstToken(start, end) === OPEN_OBJECT) {
         const result = readJson(start, end);
         if (result === NO_REASON) return this.hasRegistry ? this.askRulesOfJson() : result;
       }
@@ -292,27 +293,28 @@ export class SchemaReading<Schema extends FamilySchema = FamilySchema, Reader = 
     const first = record.bytes[start]!;
     if (first === GLUE_MARK) return this.jsonStartInFrame(start, end);
     if (first > 1 || !names.readPrefix(record.bytes, start, end)) return start;
-    return beginsContainer(record.bytes, names.datumStart, end) ? names.datumStart : start;
+    return this.beginsContainer(names.datumStart, end) ? names.datumStart : start;
   }
 
   /** The same for Glue's plain frame. That needs no name, so it works without Glue too. */
   private jsonStartInFrame(start: number, end: number): number {
     const { bytes } = this.parts.record;
     const isPlain = this.rules.findsSchemas === true && isPlainGlueFrame(bytes, start, end);
-    return isPlain && beginsContainer(bytes, start + GLUE_HEAD_BYTES, end) ? start + GLUE_HEAD_BYTES : start;
+    return isPlain && this.beginsContainer(start + GLUE_HEAD_BYTES, end) ? start + GLUE_HEAD_BYTES : start;
   }
-}
 
-function beginsContainer(bytes: Uint8Array, start: number, end: number): boolean {
-  const token = firstToken(bytes, start, end);
-  return token === OPEN_OBJECT || token === OPEN_ARRAY;
-}
-
-/** Returns the first byte that is not white space in JSON, or −1. */
-function firstToken(bytes: Uint8Array, start: number, end: number): number {
-  for (let at = start; at < end; at++) {
-    const byte = bytes[at]!;
-    if (byte !== 0x20 && byte !== 0x0a && byte !== 0x0d && byte !== 0x09) return byte;
+  private beginsContainer(start: number, end: number): boolean {
+    const token = this.firstToken(start, end);
+    return token === OPEN_OBJECT || token === OPEN_ARRAY;
   }
-  return -1;
+
+  /** Returns the first byte that is not white space in JSON, or −1. `auto` skips a byte order mark too. */
+  private firstToken(start: number, end: number): number {
+    const { bytes } = this.parts.record;
+    for (let at = this.rules.codec === 'auto' ? pastByteOrderMark(bytes, start, end) : start; at < end; at++) {
+      const byte = bytes[at]!;
+      if (byte !== 0x20 && byte !== 0x0a && byte !== 0x0d && byte !== 0x09) return byte;
+    }
+    return -1;
+  }
 }

@@ -12,6 +12,8 @@ export interface Call {
   readonly overloads: readonly Overload[];
   /** The last arguments, if they choose among words, as "ms" does in `timestamp(at, "ms")`. They are never evaluated. */
   readonly words: readonly string[];
+  /** Set on a call of `json` under the codec `auto`. See `LENIENT_JSON`. */
+  readonly isLenientJson?: true;
 }
 
 /** `count` is the number of the arguments that are not words. */

@@ -4,11 +4,23 @@ import { EMBEDDED_JSON_DEPTH_MAX, JSON_BYTE_WORK, OBVIOUS_CALL_WORK } from '../.
 import { binaryIdEnd } from '../../core/record/key-window.js';
 import { Fault, MALFORMED } from '../../core/record/verdict.js';
 import { unitsOf } from '../term-decimals.js';
-import { type CelFunction, type ContainedValue, overload } from './declaration.js';
+import type { Call } from './call.js';
+import { type CelFunction, type ContainedValue, type Overload, overload } from './declaration.js';
 import { AS_BYTES, PLAIN_TEXT, TEXT_IN_BYTES, textFor, written } from './parameters.js';
 import { FIELD_TYPES, TYPED_FIELD_TYPES } from './value-types.js';
 
 const BASE64_TEXT = textFor(fromBase64, 'It takes letters, digits, + and /, and may end in =');
+
+/** A surrogate pair, an unpaired surrogate (the group), or the start of any other escape. */
+const JSON_ESCAPE = /\\u[dD][89abAB]\w\w\\u[dD][c-fC-F]\w\w|(\\u[dD][89a-fA-F][\da-fA-F]{2})|\\./g;
+
+/** Replaces these parts of a call of `json` under the codec `auto`. */
+export const LENIENT_JSON: Pick<Call, 'overloads' | 'isLenientJson'> = {
+  overloads: jsonOverloads((text) =>
+    jsonIn(text.replace(/^\uFEFF/, '').replaceAll(JSON_ESCAPE, (escape, unpaired) => (unpaired ? '\uFFFD' : escape))),
+  ),
+  isLenientJson: true,
+};
 
 export const ENCODINGS: readonly CelFunction[] = [
   {
@@ -17,9 +29,7 @@ export const ENCODINGS: readonly CelFunction[] = [
     description: 'the JSON in a string or in bytes',
     example: { call: 'json(after).status', payload: String.raw`{"after":"{\"status\":\"paid\"}"}`, gives: '"paid"' },
     cost: { work: 256, score: 1000, isHeavy: true },
-    overloads: [PLAIN_TEXT, TEXT_IN_BYTES].map((one) =>
-      overload([one], FIELD_TYPES, jsonIn, (text) => JSON_BYTE_WORK * Buffer.byteLength(text)),
-    ),
+    overloads: jsonOverloads(jsonIn),
   },
   {
     name: 'hex',
@@ -75,6 +85,12 @@ function fromBase64(text: string): Uint8Array | undefined {
   const hasWholeGroups = padding === 0 ? text.length % 4 !== 1 : text.length % 4 === 0;
   const hasOnlyDigits = !/[^A-Za-z\d+/]/.test(text.slice(0, text.length - padding));
   return hasWholeGroups && hasOnlyDigits ? Buffer.from(text, 'base64') : undefined;
+}
+
+function jsonOverloads(read: typeof jsonIn): Overload[] {
+  return [PLAIN_TEXT, TEXT_IN_BYTES].map((one) =>
+    overload([one], FIELD_TYPES, read, (text) => JSON_BYTE_WORK * Buffer.byteLength(text)),
+  );
 }
 
 /** Bad JSON is a mismatch. Nesting over `EMBEDDED_JSON_DEPTH_MAX` is a `too_deep` fault. */

@@ -14,6 +14,7 @@ import {
 import type { Decoded } from '../../codec/value.js';
 import { type DecoderLimits, type NameRules, NO_ID } from '../../codec/walker.js';
 import { SCHEMA_DEPTH_MAX } from '../../core/limits/limits.js';
+import { pastByteOrderMark } from '../../core/record/byte-order-mark.js';
 import { type Cause, NOT_LOOKED_UP } from '../../core/record/diagnosis.js';
 import { type HeaderValue, SCHEMA_ID_KEY, SCHEMA_ID_MAX } from '../../core/record/header-value.js';
 import { KEY_SCHEMA_HEADERS, PAYLOAD_SCHEMA_HEADERS } from '../../core/record/schema-headers.js';
@@ -105,7 +106,7 @@ export class DatumReader {
       const json = this.#asJsonOnly(hasSchemas);
       return json.decoded.ok || !this.namesSchema ? json : { ...json, lacksSchemas: true };
     }
-    const json = codec === 'auto' && firstToken(this.#bytes) === '{' ? this.#asJson(this.#bytes) : undefined;
+    const json = codec === 'auto' && firstToken(this.#bytes, codec) === '{' ? this.#asJson(this.#bytes) : undefined;
     if (json?.decoded.ok === true) return { ...this.#withRules(json), name: this.#nameOfJson() };
     if (this.#setting.headers() === undefined) return failure(MALFORMED);
     const id = this.#idInHeaders();
@@ -160,7 +161,7 @@ export class DatumReader {
   /** Returns the bytes behind a registry's prefix if they begin like an object or array. */
   #jsonBehindPrefix(): Uint8Array | undefined {
     const prefix = this.#prefix ?? namingInFrame(this.#bytes, this.#rules);
-    const token = prefix?.form === 'prefix' || prefix?.form === 'glue' ? firstToken(prefix.rest) : undefined;
+    const token = prefix?.form === 'prefix' || prefix?.form === 'glue' ? firstToken(prefix.rest, this.#rules.codec) : undefined;
     return token === '{' || token === '[' ? prefix?.rest : undefined;
   }
 
@@ -168,7 +169,7 @@ export class DatumReader {
     const behind = this.#jsonBehindPrefix();
     const json = { ...this.#asJson(behind ?? this.#bytes), name: this.#nameOfJson() };
     const { decoded, name } = json;
-    if (decoded.ok || name === undefined || firstToken(behind ?? this.#bytes) === '{') return json;
+    if (decoded.ok || name === undefined || firstToken(behind ?? this.#bytes, this.#rules.codec) === '{') return json;
     const remedies = [
       ...(this.#rules.codec === 'json' ? ['use the codec auto'] : []),
       ...(hasSchemas ? [] : ['give a schema registry or a schema folder']),
@@ -356,8 +357,9 @@ function readVarint(bytes: Uint8Array): { value: number; rest: Uint8Array } | un
   return length === 0 ? undefined : { value, rest: bytes.subarray(length) };
 }
 
-/** Returns the first character that is not white space in JSON. */
-function firstToken(bytes: Uint8Array): string {
+/** Returns the first character that is not white space in JSON. `auto` skips a byte order mark too. */
+function firstToken(json: Uint8Array, codec: NameRules['codec']): string {
+  const bytes = json.subarray(codec === 'auto' ? pastByteOrderMark(json) : 0);
   return String.fromCharCode(bytes.find((byte) => !' \t\r\n'.includes(String.fromCharCode(byte))) ?? 0);
 }
 

@@ -71,10 +71,10 @@ export class JsonEdit {
 
   /** Takes the whole of a text that a path enters. See `RewriteTools.enterText`. */
   wholeText(rule: FieldRule, depth: number): void {
-    const { tokens } = this;
-    const { action } = fittedToText(rule, tokens.bytes, tokens.at, tokens.end, this.tools, true);
+    const { tokens, doneTo: start } = this;
+    const { action } = fittedToText(rule, tokens.bytes, start, tokens.end, this.tools, true);
     if (action === 'keep') return this.cut(tokens.end, tokens.end);
-    if (action === 'hide' || tokens.at === tokens.end) return;
+    if (action === 'hide' || start === tokens.end) return;
     const found = 'a string that is no JSON object or list';
     try {
       if (tokens.peek() !== OPEN_OBJECT && tokens.peek() !== OPEN_LIST) cannotEnter(rule, found);

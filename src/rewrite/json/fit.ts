@@ -10,7 +10,7 @@ import { RewriteFault } from '../fault.js';
 import { type FieldRule, HIDDEN } from '../field-rule.js';
 import { spend } from '../work.js';
 import { spaceEnd } from './grammar.js';
-import { type JsonLimits, JsonTokens, NULL_START, OPEN_LIST, OPEN_OBJECT, QUOTE } from './tokens.js';
+import { type JsonLimits, jsonStart, JsonTokens, NULL_START, OPEN_LIST, OPEN_OBJECT, QUOTE } from './tokens.js';
 
 const COLON = 0x3a;
 const EQUALS = 0x3d;
@@ -56,7 +56,7 @@ export function fittedToText(
 }
 
 function isObjectOrList(rule: FieldRule, bytes: Uint8Array, start: number, end: number, limits: JsonLimits): boolean {
-  const at = spaceEnd(bytes, start, end);
+  const at = spaceEnd(bytes, jsonStart(bytes, start, end, limits), end);
   if (at === end || (bytes[at] !== OPEN_OBJECT && bytes[at] !== OPEN_LIST)) return false;
   const tokens = new JsonTokens(bytes, at, end, limits);
   try {

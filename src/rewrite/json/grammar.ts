@@ -34,19 +34,19 @@ export function valueEnd(
   start: number,
   end: number,
   levels: number,
-  allowsNonFinite: boolean,
+  isLenientJson: boolean,
 ): number {
   const first = bytes[start]!;
-  if (first === 0x22 /* " */) return textEnd(bytes, start, end);
-  if (first !== 0x7b /* { */ && first !== 0x5b /* [ */) return scalarEnd(bytes, start, end, allowsNonFinite);
+  if (first === 0x22 /* " */) return textEnd(bytes, start, end, isLenientJson);
+  if (first !== 0x7b /* { */ && first !== 0x5b /* [ */) return scalarEnd(bytes, start, end, isLenientJson);
   if (levels <= 0) tooDeep();
   // In ASCII, each closing bracket comes two after its opening one.
   const closer = first + 2;
   let at = tokenStart(bytes, start + 1, end);
   if (bytes[at] === closer) return at + 1;
   for (;;) {
-    if (first === 0x7b /* { */) at = memberValueStart(bytes, textEnd(bytes, at, end), end);
-    at = tokenStart(bytes, valueEnd(bytes, at, end, levels - 1, allowsNonFinite), end);
+    if (first === 0x7b /* { */) at = memberValueStart(bytes, textEnd(bytes, at, end, isLenientJson), end);
+    at = tokenStart(bytes, valueEnd(bytes, at, end, levels - 1, isLenientJson), end);
     if (bytes[at] !== 0x2c /* , */) return bytes[at] === closer ? at + 1 : broken();
     at = tokenStart(bytes, at + 1, end);
   }
@@ -59,10 +59,10 @@ export function memberValueStart(bytes: Uint8Array, nameEnd: number, end: number
 }
 
 /** Returns the position after the closing quote. */
-export function textEnd(bytes: Uint8Array, start: number, end: number): number {
+export function textEnd(bytes: Uint8Array, start: number, end: number, isLenientJson: boolean): number {
   if (bytes[start] !== 0x22 /* " */) broken();
   let at = plainEnd(bytes, start + 1, end);
-  while (bytes[at] !== 0x22 /* " */) at = plainEnd(bytes, oddCharacterEnd(bytes, at, end), end);
+  while (bytes[at] !== 0x22 /* " */) at = plainEnd(bytes, oddCharacterEnd(bytes, at, end, isLenientJson), end);
   return at + 1;
 }
 
@@ -72,14 +72,14 @@ export function plainEnd(bytes: Uint8Array, start: number, end: number): number 
   return broken();
 }
 
-function oddCharacterEnd(bytes: Uint8Array, at: number, end: number): number {
+function oddCharacterEnd(bytes: Uint8Array, at: number, end: number, isLenientJson: boolean): number {
   if (bytes[at] !== 0x5c /* \ */) {
     const length = bytes[at]! >= 0x80 ? utf8Length(bytes, at, end) : -1;
     return length < 0 ? broken() : at + length;
   }
   if (at + 1 < end && SHORT_ESCAPES.includes(bytes[at + 1]!)) return at + 2;
   const unit = unitAt(bytes, at, end);
-  if (unit < 0xd800 || unit > 0xdfff) return at + 6;
+  if (unit < 0xd800 || unit > 0xdfff || isLenientJson) return at + 6;
   const next = unitAt(bytes, at + 6, end);
   return unit < 0xdc00 && next >= 0xdc00 && next <= 0xdfff ? at + 12 : broken();
 }
@@ -96,10 +96,10 @@ function unitAt(bytes: Uint8Array, at: number, end: number): number {
   return unit;
 }
 
-function scalarEnd(bytes: Uint8Array, start: number, end: number, allowsNonFinite: boolean): number {
+function scalarEnd(bytes: Uint8Array, start: number, end: number, isLenientJson: boolean): number {
   let at = bytes[start] === 0x2d /* - */ ? start + 1 : start;
   if (at === end || !isDigit(bytes[at]!))
-    return wordEnd(bytes, start, end, allowsNonFinite ? WORDS_WITH_NON_FINITE : WORDS);
+    return wordEnd(bytes, start, end, isLenientJson ? WORDS_WITH_NON_FINITE : WORDS);
   at = bytes[at] === 0x30 /* 0 */ ? at + 1 : digitsEnd(bytes, at, end);
   if (at < end && bytes[at] === 0x2e /* . */) at = digitsEnd(bytes, at + 1, end);
   if (at === end || (bytes[at]! | 0x20) !== 0x65 /* e */) return at;

@@ -6,6 +6,7 @@
  */
 import type { Kernel, KernelExports } from '../../core/kernel.js';
 import { bufferOf } from '../../core/record/buffer-of.js';
+import { pastByteOrderMark } from '../../core/record/byte-order-mark.js';
 import { malformed, tooDeep } from '../fault.js';
 import { broken, memberValueStart, plainEnd, spaceEnd, textEnd, tokenStart, valueEnd } from './grammar.js';
 
@@ -22,12 +23,18 @@ const COMMA = 0x2c;
 
 export interface JsonLimits {
   readonly maxDepth: number;
-  /** If true, `NaN`, `Infinity` and `-Infinity` are numbers. */
-  readonly allowsNonFinite?: boolean;
+  /** If true, `NaN`, `Infinity` and `-Infinity` are numbers, and unpaired surrogates and a byte order mark are valid. */
+  readonly isLenientJson?: boolean;
+}
+
+/** Steps over a byte order mark, if the limits allow one. */
+export function jsonStart(bytes: Uint8Array, start: number, end: number, limits: JsonLimits): number {
+  return limits.isLenientJson === true ? pastByteOrderMark(bytes, start, end) : start;
 }
 
 export class JsonTokens {
   readonly bytes: Uint8Array;
+  /** Where the value begins, or the white space before it. */
   readonly start: number;
   readonly end: number;
   at: number;
@@ -40,8 +47,8 @@ export class JsonTokens {
 
   constructor(bytes: Uint8Array, start: number, end: number, limits: JsonLimits) {
     this.bytes = bytes;
-    this.start = start;
-    this.at = start;
+    this.start = jsonStart(bytes, start, end, limits);
+    this.at = this.start;
     this.end = end;
     this.limits = limits;
   }
@@ -49,14 +56,14 @@ export class JsonTokens {
   /** Lets the kernel help, if the value is valid and lies in its buffer. It must read no other until this one is done. */
   mapWith(kernel: Kernel | undefined): void {
     if (this.bytes !== kernel?.readBuffer) return;
-    const { maxDepth, allowsNonFinite = false } = this.limits;
-    if (kernel.exports.mapJson(this.start, this.end, maxDepth, allowsNonFinite) === 1) this.kernel = kernel.exports;
+    const { maxDepth, isLenientJson = false } = this.limits;
+    if (kernel.exports.mapJson(this.start, this.end, maxDepth, isLenientJson) === 1) this.kernel = kernel.exports;
   }
 
-  /** The last text or name, without its escapes. */
+  /** The last text or name, without its escapes. An unpaired surrogate is U+FFFD, as it is for filters. */
   get text(): string {
     const written = bufferOf(this.bytes).toString('utf8', this.textStart, this.textEnd);
-    return this.hasEscapes ? (JSON.parse(`"${written}"`) as string) : written;
+    return this.hasEscapes ? (JSON.parse(`"${written}"`) as string).replaceAll(/\p{Surrogate}/gu, '\uFFFD') : written;
   }
 
   /** Steps over white space, and returns the next byte. There must be one. */
@@ -94,7 +101,7 @@ export class JsonTokens {
     this.peek();
     const { bytes, at, end, limits, kernel } = this;
     if (kernel !== null && depth > 0) this.at = kernel.skipJsonValue(at);
-    else this.at = valueEnd(bytes, at, end, limits.maxDepth - depth, limits.allowsNonFinite === true);
+    else this.at = valueEnd(bytes, at, end, limits.maxDepth - depth, limits.isLenientJson === true);
   }
 
   /** May take members whose names have none of these bits, with the commas between them. Returns true if it did. */
@@ -110,7 +117,7 @@ export class JsonTokens {
     const { bytes, at, end } = this;
     const afterPlain = plainEnd(bytes, at + 1, end);
     const isPlain = bytes[at] === QUOTE && bytes[afterPlain] === QUOTE;
-    this.at = isPlain ? afterPlain + 1 : textEnd(bytes, at, end);
+    this.at = isPlain ? afterPlain + 1 : textEnd(bytes, at, end, this.limits.isLenientJson === true);
     this.textStart = at + 1;
     this.textEnd = this.at - 1;
     this.hasEscapes = !isPlain && bytes.subarray(afterPlain, this.at).includes(BACKSLASH);

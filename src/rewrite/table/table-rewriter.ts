@@ -4,6 +4,7 @@
  *
  * Invariant: it fails closed. Unless `rewrite` returns NO_REASON, there is no record to deliver.
  */
+import { pastByteOrderMark } from '../../core/record/byte-order-mark.js';
 import { compressionOf } from '../../core/record/compression.js';
 import { KEY_HEADERS } from '../../core/record/key-headers.js';
 import { MARK_NULL_PAYLOAD } from '../../core/record/record-marks.js';
@@ -97,9 +98,10 @@ export class TableRewriter {
   }
 
   /** A filter such as `record.key.id < 7` matches such a delete, which readers would then store as a value. */
-  private isFlattenedDelete(bytes: Uint8Array, { payloadStart: start, payloadEnd: end }: Frame): boolean {
+  private isFlattenedDelete(bytes: Uint8Array, { payloadStart, payloadEnd: end }: Frame): boolean {
     const { asTable, codec } = this.setting.filter;
     if (asTable !== 'upsert' || (codec !== 'auto' && codec !== 'json')) return false;
+    const start = codec === 'auto' ? pastByteOrderMark(bytes, payloadStart, end) : payloadStart;
     if (end - start < ENVELOPE_START.length + NULL_IN_ENVELOPE.length) return NULL.compare(bytes, start, end) === 0;
     return (
       NULL_IN_ENVELOPE.compare(bytes, end - NULL_IN_ENVELOPE.length, end) === 0 &&
@@ -121,13 +123,13 @@ export class TableRewriter {
 function editorOf(op: Operation, { filter, finder, limits }: TableSetting): PartRewriter {
   // Only a filter that reads the row can tell its two versions apart, and such a filter has one path.
   const edits = eventEdit(op, eventPathsOf(filter.root)[0]!);
-  const { maxDepth, allowsNonFinite = false, maxPayloadBytes } = limitsFor(filter, limits);
+  const { maxDepth, isLenientJson = false, maxPayloadBytes } = limitsFor(filter, limits);
   return new PartRewriter({
     isKey: false,
     filter,
     codecs: {
       out,
-      json: () => jsonEventEditor(edits, out, { maxDepth, allowsNonFinite }),
+      json: () => jsonEventEditor(edits, out, { maxDepth, isLenientJson }),
       avro: (schema) => avroEventEditor(schema, edits, out, maxDepth),
       protobuf: (schema) => protobufEventEditor(schema, edits, out, maxDepth),
     },

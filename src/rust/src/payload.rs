@@ -160,13 +160,15 @@ impl std::error::Error for PayloadError {
     }
 }
 
-/// A tombstone reads as `null`.
+/// A tombstone reads as `null`. A leading byte order mark is skipped.
 pub(crate) fn parse<'a, T: Deserialize<'a>>(
     payload: Option<&'a [u8]>,
     partition: u32,
     offset: u64,
 ) -> Result<T, PayloadError> {
-    serde_json::from_slice(payload.unwrap_or(b"null")).map_err(|cause| PayloadError {
+    let json = payload.unwrap_or(b"null");
+    let json = json.strip_prefix(b"\xEF\xBB\xBF").unwrap_or(json);
+    serde_json::from_slice(json).map_err(|cause| PayloadError {
         partition,
         offset,
         kind: PayloadKind::of(payload),

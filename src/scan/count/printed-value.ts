@@ -42,7 +42,7 @@ export class PrintedValue {
   /** Returns the JSON inside a text, as `json(…)` does. */
   embedded(): PrintedValue | undefined {
     if (this.#embedded === undefined && this.json[0] === '"') {
-      const text = stringOf(this.json);
+      const text = stringOf(this.json).replace(/^\uFEFF/, '');
       this.#embedded = isJson(text) ? new PrintedValue(text.replaceAll(/[\t\r\n]/g, '')) : null;
     }
     return this.#embedded ?? undefined;

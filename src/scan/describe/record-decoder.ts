@@ -10,6 +10,7 @@ import type { PayloadDecoders } from '../../codec/schema-decoders.js';
 import type { Value } from '../../codec/value.js';
 import type { DecoderLimits } from '../../codec/walker.js';
 import { bufferOf } from '../../core/record/buffer-of.js';
+import { pastByteOrderMark } from '../../core/record/byte-order-mark.js';
 import { compressionOf, isPlainText } from '../../core/record/compression.js';
 import { isJson } from '../../core/json/is-json.js';
 import { NOT_LOOKED_UP } from '../../core/record/diagnosis.js';
@@ -132,7 +133,7 @@ export class RecordDecoder {
     if (!decoded.ok) return { json: own, isPlain: own !== undefined, names };
     const isReadAsJson = mayBeJson && writer === undefined;
     return {
-      json: (isReadAsJson ? jsonText(bytes) : undefined) ?? printed(decoded.value, padsTimes),
+      json: (isReadAsJson ? jsonText(bytes.subarray(pastByteOrderMark(bytes))) : undefined) ?? printed(decoded.value, padsTimes),
       isPlain: unpacked === undefined && (codec === 'text' || (isReadAsJson && bytes.length === payload.length)),
       names,
     };

@@ -9,7 +9,7 @@ import { fuzzScale, fuzzSeed } from '../../support/fuzz-mode.js';
 import { Seeded } from '../../support/random/seeded.js';
 
 const STRICT = { maxPayloadBytes: 1 << 20, maxDepth: 64 };
-const ALLOWING = { ...STRICT, allowsNonFinite: true };
+const ALLOWING = { ...STRICT, isLenientJson: true };
 const SEED = fuzzSeed(31);
 
 const WORDS = ['NaN', 'Infinity', '-Infinity'];

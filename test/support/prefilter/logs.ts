@@ -211,7 +211,7 @@ class RecordWriter {
     const writer = new PayloadWriter(random, isHostile && random.chance(0.7));
     if (codec === 'text') return writer.text(isHostile ? nearText(random, theme) : dullText(random, 150));
     const document = (isHostile ? hostileDocument : dullDocument)(random, theme);
-    if (codec === 'json') return Buffer.from(writer.json(document));
+    if (codec === 'json') return writer.jsonPayload(document);
     return codec === 'cbor' ? writer.cbor(document, random.chance(0.6)) : writer[codec](document, isCoded);
   }
 }

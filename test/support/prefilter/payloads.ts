@@ -101,10 +101,17 @@ export class PayloadWriter {
     if (item instanceof Spelled) return item.text;
     if (item instanceof Uint8Array) return `[${item.join()}]`;
     if (Array.isArray(item)) return `[${item.map((one) => space() + this.json(one)).join()}]`;
+    if (typeof item === 'string' && item.includes('\uFFFD') && this.takes(0.5))
+      return JSON.stringify(item).replaceAll('\uFFFD', this.random.pick(['\\ud83d', '\\uDC4D']));
     if (typeof item === 'string' && this.takes(0.3)) return spellString(this.random, item);
     if (!(item instanceof Members)) return JSON.stringify(item);
     const members = item.entries.map(([key, value]) => `${this.json(key)}${space()}:${space()}${this.json(value)}`);
     return `${space()}{${members.join()}}`;
+  }
+
+  /** Only `auto` reads a byte order mark. */
+  jsonPayload(item: Item): Buffer {
+    return Buffer.from((this.takes(0.05) ? '\uFEFF' : '') + this.json(item));
   }
 
   /** Bytes that aren't UTF-8 stand for U+FFFD. */

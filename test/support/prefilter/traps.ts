@@ -167,6 +167,26 @@ export const TRAPS: readonly Trap[] = [
     ['a mismatch beside a missing number, under `all`', exact('n > 5 && a > "a"'), '{"a":1}', 'type_mismatch'],
   ]),
   ...trapsIn('auto', [
+    ['an unpaired surrogate', 'a == "safe\uFFFD"', '{"a":"safe\\ud83d"}', SELECTED],
+    ['an unpaired surrogate, under `all`', exact('a == "\uFFFDsafe"'), '{"a":"\\udc4dsafe"}', SELECTED],
+    ['an unpaired surrogate in a key', 'payload["a\uFFFD"] == "safe"', '{"a\\ud83d":"safe"}', SELECTED],
+    ['an unpaired surrogate in a search', 'search("safe\uFFFD")', '{"a":"safe\\ud83d"}', SELECTED],
+    ['an escape after an unpaired surrogate', 'a.endsWith("safe")', '{"a":"\\ud83d\\u0073afe"}', SELECTED],
+    ['a byte order mark', SAFE, '\uFEFF{"a":"safe"}', SELECTED],
+    [
+      'a byte order mark under a header that names Avro',
+      SAFE,
+      '\uFEFF{"a":"safe"}',
+      SELECTED,
+      { headers: IN_HEADER, dullHeaders: IN_HEADER, dull: '\x04zq' },
+    ],
+    [
+      'a byte order mark among bare Avro',
+      { filter_text: SAFE, schema_refs: [1] },
+      '\uFEFF{"a":"safe"}',
+      SELECTED,
+      { dull: '\x04zq' },
+    ],
     ['an infinite number', 'n > 5', '{"n":Infinity}', SELECTED],
     ['Avro that begins with 0', SAFE, '\0', RULED_OUT, { headers: IN_HEADER, dullHeaders: IN_HEADER, dull: '\x04zq' }],
     [

@@ -88,7 +88,7 @@ export function rewritingWith(
 export function isJson(bytes: Uint8Array): boolean {
   const text = Buffer.from(bytes).toString('latin1');
   const smaller = text.replaceAll(/(?<=\de\+?)\d{3,}/gi, (digits) => '0'.repeat(digits.length));
-  return decodeJson(Buffer.from(smaller, 'latin1'), { ...LIMITS, allowsNonFinite: true }).ok;
+  return decodeJson(Buffer.from(smaller, 'latin1'), { ...LIMITS, isLenientJson: true }).ok;
 }
 
 export function encoded({ payload, headers, key }: KafkaRecord): Buffer {

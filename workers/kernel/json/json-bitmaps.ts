@@ -77,7 +77,7 @@ const EVERY_BIT: u64 = u64.MAX_VALUE;
 const ODD_BITS: u64 = (u64.MAX_VALUE / 3) * 2;
 
 /** True if `start`…`end`, which begins with an opening bracket, is valid. Fills the bitmaps. `maxDepth` 0…127. */
-export function mapPayload(start: usize, end: usize, maxDepth: i32, allowsNonFinite: bool): bool {
+export function mapPayload(start: usize, end: usize, maxDepth: i32, isLenientJson: bool): bool {
   let at = start;
   origin = at;
   resetEscapes();
@@ -156,7 +156,7 @@ export function mapPayload(start: usize, end: usize, maxDepth: i32, allowsNonFin
         escapeCarry = (terminals & backslashes) >> 63;
         quotes &= ~escaped;
         const simple = signs(simpleEscapes(a), simpleEscapes(b), simpleEscapes(c), simpleEscapes(d));
-        if (!areUnicodeEscapes(at, escaped & ~simple)) return false;
+        if (!areUnicodeEscapes(at, escaped & ~simple, isLenientJson)) return false;
       }
     }
     before = d;
@@ -321,7 +321,7 @@ export function mapPayload(start: usize, end: usize, maxDepth: i32, allowsNonFin
         at++;
       }
       hasBackslash = backslashSeen != 0;
-      return broken == 0 && explainOdds(odds, allowsNonFinite);
+      return broken == 0 && explainOdds(odds, isLenientJson);
     }
   }
   return false;

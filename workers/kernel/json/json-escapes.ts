@@ -1,5 +1,5 @@
 /**
- * Validates the JSON escapes that bitmaps can't: `\u` must have four hex digits, and surrogates must be paired.
+ * Validates the JSON escapes that bitmaps can't: `\u` must have four hex digits, and strict JSON must pair its surrogates.
  *
  * It doesn't check for the end of the payload. A truncated escape leaves its string open, which is a fault anyway.
  */
@@ -24,14 +24,14 @@ export function simpleEscapes(bytes: v128): v128 {
 }
 
 /** True if every byte marked in `escaped`, in the block at `at`, starts a valid `\u` escape. */
-export function areUnicodeEscapes(at: usize, escaped: u64): bool {
+export function areUnicodeEscapes(at: usize, escaped: u64, isLenientJson: bool): bool {
   while (escaped != 0) {
     const u = at + <usize>ctz(escaped);
     escaped &= escaped - 1;
     if (load<u8>(u) != 0x75) return false;
     const unit = hexUnit(u + 1);
     if (unit < 0) return false;
-    if (unit >> 11 != 0x1b) continue;
+    if (unit >> 11 != 0x1b || isLenientJson) continue;
     if (unit < 0xdc00) {
       const low = load<u16>(u + 5) == 0x755c ? hexUnit(u + 7) : -1;
       if (low >> 10 != 0x37) return false;

@@ -31,7 +31,7 @@ export function noteOdd(note: usize, at: usize, odd: u64, starts: u64, strayDigi
 }
 
 /** True if the blocks of all notes up to `end` are valid. */
-export function explainOdds(end: usize, allowsNonFinite: bool): bool {
+export function explainOdds(end: usize, isLenientJson: bool): bool {
   // Everything before this address has been checked.
   let explained: usize = 0;
   for (let note = ODDS_AT; note < end; note += NOTE_BYTES) {
@@ -50,7 +50,7 @@ export function explainOdds(end: usize, allowsNonFinite: bool): bool {
       const isStart = (starts & (odd & (0 - odd))) != 0;
       explained = isStart ? pastWord(p) : pastExponent(p);
       if (explained != 0) continue;
-      explained = allowsNonFinite ? pastNonFinite(p, isStart) : 0;
+      explained = isLenientJson ? pastNonFinite(p, isStart) : 0;
       if (explained == 0) return false;
     }
   }

@@ -8,10 +8,10 @@ import { BITMAPS_AT, PAYLOAD_BYTES, READ_BUFFER_AT } from '../layout';
 import { BRACKETS, COMMAS, isSpace, mapPayload, OPENS, origin, ROW_BYTES } from './json-bitmaps';
 
 /** True if `start`…`end` is a valid object or array, with no white space before it. */
-export function mapJson(start: usize, end: usize, maxDepth: i32, allowsNonFinite: bool): bool {
+export function mapJson(start: usize, end: usize, maxDepth: i32, isLenientJson: bool): bool {
   const root = READ_BUFFER_AT + start;
   if (end == start || end - start > PAYLOAD_BYTES || (load<u8>(root) & 0xdf) != 0x5b) return false;
-  return mapPayload(root, READ_BUFFER_AT + end, maxDepth, allowsNonFinite);
+  return mapPayload(root, READ_BUFFER_AT + end, maxDepth, isLenientJson);
 }
 
 /** Returns the end of the value at `start`, which isn't the root. */

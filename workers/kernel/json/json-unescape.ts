@@ -1,6 +1,7 @@
 /**
  * Decodes the escapes of valid JSON strings (RFC 8259 §7), which never makes them longer. Keys are compared in decoded
- * form too (docs/contract/codecs.md §2). For example, `"\u0061"` is the key `a`.
+ * form too (docs/contract/codecs.md §2). For example, `"\u0061"` is the key `a`. An unpaired surrogate, which only
+ * lenient JSON has, becomes U+FFFD.
  */
 import { hexUnit } from './json-escapes';
 import { JSON_TEXT_AT, READ_BUFFER_AT } from '../layout';
@@ -42,9 +43,11 @@ function unescapeInto(into: usize, start: usize, end: usize): usize {
     }
     let point = hexUnit(at + 2);
     at += 6;
-    if (point >> 10 == 0x36) {
-      point = 0x10000 + ((point - 0xd800) << 10) + (hexUnit(at + 2) - 0xdc00);
-      at += 6;
+    if (point >> 11 == 0x1b) {
+      const low = point < 0xdc00 && at < end && load<u16>(at) == 0x755c ? hexUnit(at + 2) : -1;
+      const isPair = low >> 10 == 0x37;
+      point = isPair ? 0x10000 + ((point - 0xd800) << 10) + (low - 0xdc00) : 0xfffd;
+      if (isPair) at += 6;
     }
     out = putPoint(out, point);
   }

@@ -15,7 +15,7 @@
 import { FRAME_ROWS, FRAMES_AT, READ_BUFFER_AT, WALKER_SHAPES_AT } from '../layout';
 import { isSpace, mapPayload } from './json-bitmaps';
 import { findValues, hasComma } from './json-values';
-import { allowsNonFinite, depthMax, openPathRow, payloadBytesMax, slotCount } from '../paths';
+import { isLenientJson, depthMax, openPathRow, payloadBytesMax, slotCount } from '../paths';
 import { fillSlotsByShape } from './shapes/fill-slots';
 import { hasKnownShape } from './shapes/shapes';
 
@@ -24,6 +24,9 @@ const NO_REASON: u8 = 0;
 const MALFORMED: u8 = 6;
 const TOO_LARGE: u8 = 7;
 const TOO_DEEP: u8 = 8;
+
+/** The bytes EF BB BF, as a little-endian load sees them. */
+const BYTE_ORDER_MARK: u32 = 0xbfbbef;
 
 // Columns of the frame table: `src/core/kernel.ts`.
 const PAYLOAD_STARTS: usize = FRAMES_AT + <usize>FRAME_ROWS * 20;
@@ -46,6 +49,7 @@ export function walkJson(first: i32, count: i32): void {
 function walkOne(start: usize, end: usize, row: usize): u8 {
   if (end - start > payloadBytesMax()) return TOO_LARGE;
   let root = start;
+  if ((load<u32>(start) & 0xffffff) == BYTE_ORDER_MARK && end - start >= 3 && isLenientJson()) root += 3;
   while (root < end && isSpace(load<u8>(root))) root++;
   if (root == end) return MALFORMED;
   if ((load<u8>(root) & 0xdf) != 0x5b) return walkScalar(root, end, row) ? NO_REASON : faultOf(root, end);
@@ -54,7 +58,7 @@ function walkOne(start: usize, end: usize, row: usize): u8 {
     fillSlotsByShape();
     return NO_REASON;
   }
-  if (!mapPayload(root, end, depthMax(), allowsNonFinite())) return faultOf(root, end);
+  if (!mapPayload(root, end, depthMax(), isLenientJson())) return faultOf(root, end);
   fillRow(root, row);
   return NO_REASON;
 }
@@ -68,7 +72,7 @@ function walkScalar(root: usize, end: usize, row: usize): bool {
   const behind = load<u8>(end);
   store<u8>(root - 1, 0x5b);
   store<u8>(end, 0x5d);
-  const isValid = mapPayload(root - 1, end + 1, 1, allowsNonFinite()) && !hasComma();
+  const isValid = mapPayload(root - 1, end + 1, 1, isLenientJson()) && !hasComma();
   if (isValid) fillRow(root, row);
   store<u8>(root - 1, before);
   store<u8>(end, behind);

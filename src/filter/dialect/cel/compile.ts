@@ -18,6 +18,7 @@ import { checkCel } from './check.js';
 import { checkSchemas, schemasOf } from './check-schemas.js';
 import { entryListsOf } from './entry-lists.js';
 import { withHabitsAdvice } from './hints/habits.js';
+import { makeJsonCallsLenient } from './lenient-json.js';
 import { lowerCel } from './lower.js';
 import { parseCel } from './parse.js';
 import { Patterns } from './patterns.js';
@@ -61,6 +62,7 @@ export function compileCel(text: string, options: CompileOptions): CompiledFilte
     );
   const digest = domainDigest(DIGEST_DOMAIN, canonical);
   const { root, origins } = lowerCel(tree, new Patterns(text, options.regex, refuseAt));
+  if (codec === 'auto') makeJsonCallsLenient(root);
   const entryLists = takesSchemas(codec) ? entryListsOf(tree) : [];
   if (takesSchemas(codec) && readsValueAsBytes(tree)) entryLists.push(ANY_BYTES);
   const lowered: LoweredFilter = {

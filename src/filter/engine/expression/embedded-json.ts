@@ -6,6 +6,7 @@
  * what it stands for. Numbers are checked, but read only when a term needs them.
  */
 import { EMBEDDED_JSON_DEPTH_MAX } from '../../../core/limits/expression-limits.js';
+import { pastByteOrderMark } from '../../../core/record/byte-order-mark.js';
 import { SLOT_ARRAY, SLOT_FALSE, SLOT_NULL, SLOT_OBJECT, SLOT_STRING, SLOT_TRUE } from '../../../core/record/slots.js';
 import type { ValueTape } from '../../../core/record/value-tape.js';
 import { writeUtf8 } from '../../../core/utf8.js';
@@ -44,6 +45,8 @@ export class EmbeddedJson {
   private readonly scratch = new Operand();
   private at = 0;
   private end = 0;
+  /** If true, a leading byte order mark is skipped, and an unpaired surrogate is U+FFFD. */
+  private isLenient = false;
 
   constructor(tape: ValueTape, room: TextRoom) {
     this.tape = tape;
@@ -51,9 +54,11 @@ export class EmbeddedJson {
   }
 
   /** Appends the text's value to the tape and returns null, or returns why it has none. */
-  writeTape(text: Operand): Operand | null {
+  writeTape(text: Operand, isLenient: boolean): Operand | null {
+    this.isLenient = isLenient;
     this.at = this.room.copy(text.bytes, text.start, text.end, this.scratch).start;
     this.end = this.room.used;
+    if (isLenient) this.at = pastByteOrderMark(this.room.bytes, this.at, this.end);
     if (this.element(0) && this.at === this.end) return null;
     return isTooDeep(text) ? IS_TOO_DEEP : IS_MISMATCH;
   }
@@ -62,6 +67,7 @@ export class EmbeddedJson {
   unescape(bytes: Uint8Array, start: number, end: number, out: Operand): Operand {
     this.at = this.room.copy(bytes, start, end, out).start;
     this.end = out.end;
+    this.isLenient = true;
     out.end = this.string();
     return out;
   }
@@ -140,12 +146,15 @@ export class EmbeddedJson {
     return to;
   }
 
-  /** Reads what follows `\u`. The result is negative for bad digits and for half a surrogate pair. */
+  /** Reads what follows `\u`. The result is negative for bad digits, and in strict JSON for an unpaired surrogate. */
   private codePoint(): number {
     const high = this.fourHex();
     if (high < 0xd800 || high > 0xdfff) return high;
+    const end = this.at;
     const low = high < 0xdc00 && this.takeWord('\\u') ? this.fourHex() : -1;
-    return low >= 0xdc00 && low <= 0xdfff ? 0x1_0000 + ((high - 0xd800) << 10) + (low - 0xdc00) : -1;
+    if (low >= 0xdc00 && low <= 0xdfff) return 0x1_0000 + ((high - 0xd800) << 10) + (low - 0xdc00);
+    this.at = end;
+    return this.isLenient ? 0xfffd : -1;
   }
 
   private fourHex(): number {

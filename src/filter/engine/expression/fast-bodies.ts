@@ -71,10 +71,10 @@ export const FAST_BODIES: ReadonlyMap<string, BodyMaker> = new Map(
       return converter(form === undefined ? toTime : TIME_FORMS[form]!, TIME)(run, out, call);
     },
     duration: converter(toDuration, DURATION),
-    json: (run, out) => (given) => {
+    json: (run, out, call) => (given) => {
       const value = asBytes(given);
       const text = value.kind === BYTES ? textInBytes(value, out) : value;
-      return text.kind === TEXT ? run.json(text, out) : refused(text);
+      return text.kind === TEXT ? run.json(text, out, call.isLenientJson === true) : refused(text);
     },
     hex: (run, out) => (bytes) => (bytes.kind === BYTES ? run.room.hex(bytes, out) : refused(bytes)),
     bytes: () => (bytes) => (bytes.kind === BYTES ? bytes : refused(bytes)),

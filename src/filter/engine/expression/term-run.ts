@@ -114,10 +114,10 @@ export class TermRun {
     return container.isEmbedded ? this.embedded : this.taped;
   }
 
-  json(text: Operand, out: Operand): Operand {
+  json(text: Operand, out: Operand, isLenient: boolean): Operand {
     if (!this.spend(JSON_BYTE_WORK * (text.end - text.start))) return IS_TOO_LARGE;
     const cell = this.embedded.tape.count;
-    return this.parser.writeTape(text) ?? this.embedded.value(cell, out);
+    return this.parser.writeTape(text, isLenient) ?? this.embedded.value(cell, out);
   }
 
   /** The term `bytes`. */

@@ -26,10 +26,11 @@ function bytesWhere(pattern: RegExp): boolean[] {
 /* oxlint-disable no-control-regex */
 export const ANY_BYTE = bytesWhere(/./s);
 export const CONTAINER_START = bytesWhere(/[[{]/);
-export const NO_JSON_OBJECT = bytesWhere(/[^{ \t\r\n]/);
+/** JSON may begin with a byte order mark, whose first byte is 0xef. */
+export const NO_JSON_OBJECT = bytesWhere(/[^{ \t\r\n\xef]/);
 export const NO_PREFIX = bytesWhere(/[^\0\x01\x03\xc3]/);
 /** `auto` tries JSON as well. No text can be in a payload that begins like another JSON value. */
-export const NEITHER_PREFIX_NOR_JSON = bytesWhere(/[^\0\x01\x03\xc3[{" \t\r\n]/);
+export const NEITHER_PREFIX_NOR_JSON = bytesWhere(/[^\0\x01\x03\xc3[{" \t\r\n\xef]/);
 
 /**
  * True if the payload that ends at `end` is read in the way of `format`. The kernel sees only `allows`, so it lets all

@@ -141,7 +141,10 @@ function pastMultibyte(at: usize): usize {
   return plane >= 1 && plane <= 16 ? at + 4 : 0;
 }
 
-/** Returns the end of the escape whose backslash is at `at`. A surrogate pair counts as one escape. */
+/**
+ * Returns the end of the escape whose backslash is at `at`. A surrogate pair counts as one escape. An unpaired
+ * surrogate gives 0, so `mapPayload` decides whether the payload may have one.
+ */
 function pastEscape(at: usize): usize {
   hasEscape = true;
   const letter = <u32>load<u8>(at, 1);
