@@ -50,7 +50,10 @@ describe('in one scan with both codecs', () => {
   });
 
   it('only auto reads a byte order mark after a prefix', () => {
-    expect(resultsOf([cel('a == 1'), cel('a == 1', 'json')], `\0\0\0\0\x07${MARK}{"a":1}`)).toEqual([true, 'malformed']);
+    expect(resultsOf([cel('a == 1'), cel('a == 1', 'json')], `\0\0\0\0\x07${MARK}{"a":1}`)).toEqual([
+      true,
+      'malformed',
+    ]);
   });
 
   it.each([MARK, `${MARK}${MARK}{}`, ` ${MARK}{}`, `{}${MARK}`, '{}\0', String.raw`{"a":"\ud83d\u00"}`])(

@@ -3,14 +3,14 @@ import { createHmac } from 'node:crypto';
 import { gzipSync } from 'node:zlib';
 import { describe, expect, test } from 'vitest';
 import { LIMITS } from '../support/rewrite/binary-rewriting.js';
-import { HASH_SECRET } from '../support/rewrite/obvious-rewriter.js';
+import { DEEP, HASH_SECRET } from '../support/rewrite/obvious-rewriter.js';
 import { type KafkaRecord, PREFIX, recordRewriting } from '../support/rewrite/record-rewriting.js';
 
 type Lists = Partial<Record<'keep' | 'hide' | 'hash', string>>;
 
 function rewritten(lists: Lists, record: Partial<KafkaRecord>, schema?: string) {
   const stepsOf = (path: string) => {
-    const [first, ...rest] = path.split('.');
+    const [first, ...rest] = path.split('.').map((step) => (step === '**' ? DEEP : step));
     return first === 'key'
       ? ['record.key', ...rest]
       : first === 'headers'
@@ -86,7 +86,9 @@ describe('JSON', () => {
     const inText = (json: string): string => JSON.stringify({ a: `\uFEFF${json}` });
     for (const hide of ['a.b', '**.b'])
       expect(payloadOf({ hide }, inText('{"b":1,"c":"\\ud83d"}'))).toBe(inText('{"c":"\\ud83d"}'));
-    expect(payloadOf({ hide: 'a' }, '\uFEFF{"schema":null,"payload":1,"a":2}')).toBe('\uFEFF{"schema":null,"payload":1}');
+    expect(payloadOf({ hide: 'a' }, '\uFEFF{"schema":null,"payload":1,"a":2}')).toBe(
+      '\uFEFF{"schema":null,"payload":1}',
+    );
   });
 
   test('hides and hashes all members whose names read as the same', () => {

@@ -18,9 +18,11 @@ import { encoded, isJson, type KafkaRecord, recordRewriting } from '../support/r
 const VIEWS = fuzzScale(1000, 20_000);
 const RECORDS = 6;
 
-/** Damage can put in a `NaN` or `Infinity`, which the codec `auto` reads and `JSON.parse` doesn't. */
+/** Damage can put in a `NaN`, `Infinity` or byte order mark, which the codec `auto` reads and `JSON.parse` doesn't. */
 const parsed = (bytes: Buffer): unknown =>
-  JSON.parse(String(bytes).replaceAll(/("(?:[^"\\]|\\.)*")|NaN|Infinity/g, (_, text) => text ?? '0.5'));
+  JSON.parse(
+    new TextDecoder().decode(bytes).replaceAll(/("(?:[^"\\]|\\.)*")|NaN|Infinity/g, (_, text) => text ?? '0.5'),
+  );
 const isJsonKey = (key: Buffer): boolean => /^[{["]/.test(String(key));
 
 function read({ payload, headers, key }: KafkaRecord) {

@@ -40,7 +40,7 @@ export async function conditionsFor(
       if (found !== undefined) return { is, isNot: escaped(otherThan(field, candidate)) };
     }
   } catch (thrown) {
-    // CEL has no way to write a lone surrogate, or a very long path.
+    // CEL has no way to write a name with a lone surrogate, or a very long path.
     if ((thrown as { code?: string }).code !== 'invalid_request') throw thrown;
   }
   return 'No condition selects the record by this value.';
@@ -56,7 +56,8 @@ export function candidatesOf(field: string, value: Json | BytesValue, hasSchema:
   const type = typeOf(value);
   if (type === 'keyword') return [equals(text)];
   if (type === 'string') {
-    const string = JSON.parse(text) as string;
+    // A filter reads an unpaired surrogate as U+FFFD.
+    const string = (JSON.parse(text) as string).replaceAll(/\p{Surrogate}/gu, '\uFFFD');
     const meanings = [equals(literal(string))];
     if (/^\d{4}-\d\d-\d\dT/.test(string)) meanings.push(equals(`timestamp(${text})`));
     if (/^-?[\d.]+s$/.test(string)) meanings.push(equals(`duration(${text})`));

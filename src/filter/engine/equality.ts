@@ -178,7 +178,10 @@ function subjectText(term: Term, inputs: readonly TermInput[]): string | undefin
   if (term.term !== 'bytes' && (term.term !== 'call' || term.args.length !== 1)) return undefined;
   const inner = subjectText(operandsOf(term)[0]!, inputs);
   return (
-    inner && (term.term === 'bytes' ? `${inner} as bytes` : `${term.callee.name}(${[inner, ...term.words, term.isLenientJson].join()})`)
+    inner &&
+    (term.term === 'bytes'
+      ? `${inner} as bytes`
+      : `${term.callee.name}(${[inner, ...term.words, term.isLenientJson].join()})`)
   );
 }
 

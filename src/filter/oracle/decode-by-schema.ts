@@ -161,7 +161,8 @@ export class DatumReader {
   /** Returns the bytes behind a registry's prefix if they begin like an object or array. */
   #jsonBehindPrefix(): Uint8Array | undefined {
     const prefix = this.#prefix ?? namingInFrame(this.#bytes, this.#rules);
-    const token = prefix?.form === 'prefix' || prefix?.form === 'glue' ? firstToken(prefix.rest, this.#rules.codec) : undefined;
+    const token =
+      prefix?.form === 'prefix' || prefix?.form === 'glue' ? firstToken(prefix.rest, this.#rules.codec) : undefined;
     return token === '{' || token === '[' ? prefix?.rest : undefined;
   }
 

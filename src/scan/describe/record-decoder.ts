@@ -133,7 +133,9 @@ export class RecordDecoder {
     if (!decoded.ok) return { json: own, isPlain: own !== undefined, names };
     const isReadAsJson = mayBeJson && writer === undefined;
     return {
-      json: (isReadAsJson ? jsonText(bytes.subarray(pastByteOrderMark(bytes))) : undefined) ?? printed(decoded.value, padsTimes),
+      json:
+        (isReadAsJson ? jsonText(bytes.subarray(pastByteOrderMark(bytes))) : undefined) ??
+        printed(decoded.value, padsTimes),
       isPlain: unpacked === undefined && (codec === 'text' || (isReadAsJson && bytes.length === payload.length)),
       names,
     };

@@ -179,9 +179,14 @@ test.each<[string, RegExp[]]>([
   for (const form of forms) expect(offered.join('\n')).toMatch(form);
 });
 
+test('a lone surrogate and its neighbour get a condition', async () => {
+  stage.write('lone-surrogate', [{ value: '{"a":1,"b":"\\ud800"}' }]);
+  const { offered, faults } = await clickAll('lone-surrogate');
+  expect(faults).toEqual([]);
+  expect(offered).toEqual(expect.arrayContaining(['a == 1', expect.stringMatching(/^b == /)]));
+});
+
 test.each([
-  ['a lone surrogate', '{"a":"\\ud800"}', /^No condition/],
-  ['a neighbour of a lone surrogate', '{"a":1,"b":"\\ud800"}', /can't evaluate this record/],
   ['a value that a later member replaces', '{"a":1,"a":2}', /^No condition/],
   ['a long text', `{"a":"${'x'.repeat(2000)}"}`, /too long/],
   ['a record beyond the limit of size', `{"a":1,"b":"${'x'.repeat(1_100_000)}"}`, /can't evaluate this record/],

@@ -231,13 +231,18 @@ export function obviousEntries<Value>(
 export function comparable(value: unknown): unknown {
   if (typeof value === 'string') {
     const held = jsonIn(value);
-    return held === undefined ? value : { $json: comparable(JSON.parse(JSON.stringify(held))) };
+    return held === undefined ? wellFormed(value) : { $json: comparable(JSON.parse(JSON.stringify(held))) };
   }
   if (typeof value !== 'object' || value === null) return value;
   if (value instanceof Uint8Array) return { $bytes: Buffer.from(value).toString('hex') };
   if (Array.isArray(value)) return value.map(comparable);
   const entries = value instanceof Map ? [...value] : Object.entries(value);
-  return Object.fromEntries(entries.map(([name, member]) => [name, comparable(member)]));
+  return Object.fromEntries(entries.map(([name, member]) => [wellFormed(name), comparable(member)]));
+}
+
+/** An unpaired surrogate reads as U+FFFD, and is written so in a text that a path enters. */
+function wellFormed(text: string): string {
+  return Buffer.from(text).toString();
 }
 
 function jsonIn(text: string): unknown {
