@@ -49,6 +49,11 @@ const asJson = (value: object): Buffer =>
 
 const CODECS: [name: string, path: string, encode: (value: object) => Buffer, source?: SchemaSource][] = [
   ['JSON', '', asJson],
+  [
+    'JSON with a byte order mark and half an emoji',
+    '',
+    (value) => Buffer.from(`\uFEFF${asJson({ ...value, preview: 'Thanks \ud83d' })}`),
+  ],
   ["Connect's JSON", 'payload.payload.', (payload) => asJson({ schema: { type: 'struct', op: 'u' }, payload })],
   ['Avro', '', (value) => Buffer.concat([PREFIX, avroType.toBuffer(value)]), { kind: 'avro', schema: AVRO }],
   ['Protobuf', '', asProto, PROTO_SOURCE],
