@@ -5,11 +5,14 @@ import { ORDERS } from '../../bench/datasets/orders.js';
 import { webhooksDataset } from '../../bench/datasets/webhooks.js';
 import { segmentBytes } from '../../bench/datasets/write.js';
 import type { Warning } from '../../src/wire/warnings.js';
-import { ask, scanBody, serviceWith, stopServices, type TestService } from '../support/http-service.js';
+import { ask, eventually, scanBody, serviceWith, stopServices, type TestService } from '../support/http-service.js';
 
 const RECORDS = 1000;
 
-/** One filter on each line. A `∅` in front marks a filter that matches nothing. */
+/**
+ * One filter on each line. A `∅` in front marks a filter that matches nothing. Those use only fields that the first 100
+ * records have, because a scan without a match does warn about a rarer field, such as `sponsorship` of the webhooks.
+ */
 const ORBIT_FILTERS = String.raw`
   table == "satellites"
   op in ["c", "d"]
@@ -114,7 +117,7 @@ const WEBHOOK_FILTERS = String.raw`
   ∅ pull_request.labels.exists(label, label.name == "urgent")
   ∅ headers["event.type"] == "push" && ref == "refs/heads/release-9"
   ∅ deployment.environment == "staging-7"
-  ∅ sponsorship.tier.monthly_price_in_dollars > 9000`;
+  ∅ milestone.open_issues > 9000`;
 
 const DATASETS = [
   { dataset: orbitDataset({ isStamped: true }), lines: ORBIT_FILTERS },
@@ -138,7 +141,7 @@ it('tries 100 different filters', () => {
   expect(new Set(DATASETS.flatMap(({ filters }) => filters)).size).toBe(100);
 });
 
-describe.each(DATASETS)('on $name, there is no warning for', ({ dataset, filters }) => {
+describe.each(DATASETS)('on $name', ({ dataset, filters }) => {
   const segments = [
     {
       format: 'iggy',
@@ -146,7 +149,16 @@ describe.each(DATASETS)('on $name, there is no warning for', ({ dataset, filters
     },
   ];
 
-  it.each(filters)('%s', async (line) => {
+  it('a misspelt field gets a warning, which shows that the scan looks at these records', async () => {
+    const entry = { id: 'f', dialect: 'cel', filter_text: 'tabel == "a" || statsu == "a" || actoin == "a"' };
+    // A sample has a time limit. On a busy machine, the next scan goes on with it.
+    await eventually(async () => {
+      const { warnings = [] } = await post('/v1/scan', scanBody({ segments, filters: [entry], reply: 'offsets' }));
+      return warnings.some(({ reason }) => reason === 'no_record_fits');
+    });
+  });
+
+  it.each(filters)('there is no warning for %s', async (line) => {
     const filter = { dialect: 'cel', filter_text: line.replace('∅ ', '') };
     const validated = await post('/v1/filters/validate', JSON.stringify(filter));
     const request = { segments, filters: [{ id: 'f', ...filter }], reply: 'offsets', count: RECORDS };
