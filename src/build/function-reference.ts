@@ -78,7 +78,7 @@ export interface OfferedFunction {
   readonly description: string;
   /** What is typed for it. The caret goes to the \`|\`. */
   readonly call: string;
-  /** For a method, the types of the fields that it is offered for. */
+  /** For a method, the types of the fields that it is offered for. It is empty for a method of optional fields. */
   readonly of?: readonly string[];
 }
 

@@ -209,6 +209,33 @@ describe('a recording of MySQL', () => {
   });
 });
 
+describe('a table with a filter on', () => {
+  const [INSIDE, OUTSIDE] = [{ ip: '10.0.0.1' }, { ip: '11.0.0.1' }];
+  const opOf = (result: TestRecord | string): string =>
+    typeof result === 'string' ? result : JSON.parse(String(result.value)).op;
+
+  it.each([
+    'cidr("10.0.0.0/8").containsIP(after.ip)',
+    'after.?ip.orValue("") != "11.0.0.1"',
+    '!after.?ip.hasValue() || after.ip == "10.0.0.1"',
+  ])('%s inserts a row that enters, and deletes a row that leaves', (where) => {
+    const events = [
+      event(OUTSIDE, INSIDE),
+      event(INSIDE, INSIDE),
+      event(INSIDE, OUTSIDE),
+      event(INSIDE, null),
+      event(OUTSIDE, null),
+      event(null, OUTSIDE),
+    ];
+    const view = debezium(where);
+    expect(events.map((one) => opOf(view(one)))).toEqual(['c', 'u', 'd', 'd', 'rejected', 'rejected']);
+  });
+
+  it('an address says that the column has changed when it holds numbers', () => {
+    expect(debezium('cidr("10.0.0.0/8").containsIP(after.ip)')(event(null, { ip: 167_772_161 }))).toBe(CHANGED);
+  });
+});
+
 describe('a row that lacks a tested column', () => {
   const ROW = { org: 'acme', total: 5 };
 
@@ -219,6 +246,10 @@ describe('a row that lacks a tested column', () => {
     ['has(after.region) ? after.region == "eu" : after.org == "birch"', 'rejected'],
     ['after.org == "acme" || after.region == "eu"', event(null, ROW)],
     ['!has(after.region) || after.region == "eu"', event(null, ROW)],
+    ['after.?region.orValue("eu") == "eu"', event(null, ROW)],
+    ['after.?region.orValue("us") == "eu"', 'rejected'],
+    ['after.?region.value() == "eu"', CHANGED],
+    ['cidr("10.0.0.0/8").containsIP(after.ip)', CHANGED],
     ['after.org == "birch" || after.region == "eu"', CHANGED],
     ['after.region == "eu" || after.area == "eu"', CHANGED],
     ['!(after.region == "us")', CHANGED],

@@ -411,6 +411,14 @@ describe('a view that hides fields', () => {
     expect((await view.post('fields')).fields).toMatchObject([{ path: 'kind' }, { path: 'n' }]);
   });
 
+  it('has no value for an optional field that is hidden', async () => {
+    const view = await published('ba', HIDING);
+    expect((await view.search(where('payload.?card.hasValue() || payload[?"ca" + "rd"].hasValue()'))).offsets).toEqual(
+      [],
+    );
+    expect((await view.search(where('payload.?card.orValue("none") == "none"'))).offsets).toEqual([1]);
+  });
+
   it("has the hashes that a command gets at the listener's address", async () => {
     const view = await published('bab', { hash: ['card'] });
     const { card } = (await view.search()).records[0]!.payload as { card: string };
@@ -429,6 +437,7 @@ describe('a view that hides fields', () => {
       'card.startsWith("plan")',
       'has(payload.card)',
       'size(card) > 9',
+      'payload.?card.orValue("").startsWith("plan")',
       'search("plant")',
       'kind == "B"',
     ];

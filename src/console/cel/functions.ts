@@ -5,7 +5,7 @@ export interface OfferedFunction {
   readonly description: string;
   /** What is typed for it. The caret goes to the `|`. */
   readonly call: string;
-  /** For a method, the types of the fields that it is offered for. */
+  /** For a method, the types of the fields that it is offered for. It is empty for a method of optional fields. */
   readonly of?: readonly string[];
 }
 
@@ -62,6 +62,10 @@ export const OFFERED_FUNCTIONS: readonly OfferedFunction[] = [
   {"name":"reverse","description":"the string backwards","call":"reverse()|","of":["string"]},
   {"name":"format","description":"the string with values in place of %s, %d, %f, %e, %x, %X, %o and %b","call":"format([|])","of":["string"]},
   {"name":"strings.quote","description":"the string in quotes, with escapes","call":"strings.quote(|)"},
+  {"name":"orValue","description":"the value of an optional field, or this default if the field is missing","call":"orValue(|)","of":[]},
+  {"name":"hasValue","description":"whether an optional field is there","call":"hasValue()|","of":[]},
+  {"name":"value","description":"the value of an optional field, which is unknown if the field is missing","call":"value()|","of":[]},
+  {"name":"or","description":"the first of two optional fields that is there","call":"or(|)","of":[]},
   {"name":"cidr","description":"a range of IP addresses, such as \"10.0.0.0/8\"","call":"cidr(\"|\")"},
   {"name":"containsIP","description":"whether the range has this IP address","call":"containsIP(|)","of":["string"]},
   {"name":"containsCIDR","description":"whether the range has every address of another range","call":"containsCIDR(|)","of":["string"]},

@@ -1,6 +1,6 @@
 /** Says what could be typed next in a filter: a field, an operator, a value or a function. */
 import { type KnownField, typesOf } from '../cel/fields.js';
-import { OFFERED_FUNCTIONS } from '../cel/functions.js';
+import { OFFERED_FUNCTIONS, type OfferedFunction } from '../cel/functions.js';
 import {
   awaitsOperand,
   begunPathFrom,
@@ -65,7 +65,7 @@ export function suggestionsAfter(text: string, sampled: readonly KnownField[]): 
   const touched = last?.to === text.length ? last : undefined;
   const word = touched !== undefined && mayGrow(touched) ? touched : undefined;
   const typed: Typed = { text, tokens, touched, word, fields: fieldsIn(text, tokens, sampled) };
-  return [...valuesToCompare(typed), ...waysToGoOn(typed)];
+  return inOptionalPath(typed) ?? [...valuesToCompare(typed), ...waysToGoOn(typed)];
 }
 
 /** The sample's fields, the record's own, and those of each loop's variable: `i.sku` for `items[0].sku`. */
@@ -100,6 +100,28 @@ function valuesToCompare(typed: Typed): Suggestion[] {
   const values = valuesOf(fieldAt(typed, compared), word?.from ?? text.length);
   const inList = (one: Suggestion): Suggestion => ({ ...one, before: `[${one.label}`, after: ']' });
   return matching(compared.needsList ? values.map(inList) : values, text);
+}
+
+/** In a path with a `?`, such as `user.?na`, the rest of the path. After a later dot, also `orValue` and the like. */
+function inOptionalPath({ text, tokens, touched, word, fields }: Typed): Suggestion[] | undefined {
+  const marks = tokens.filter((token, at) => token.text === '?' && ['.', '['].includes(tokens[at - 1]?.text ?? ''));
+  const pathTokens = tokens.filter((token) => !marks.includes(token));
+  const from = touched && begunPathFrom(pathTokens);
+  if (from === undefined || !marks.some((mark) => mark.from > from)) return undefined;
+  const plain = pathTokens
+    .flatMap((token) => (token.from >= from ? token.text : []))
+    .join('')
+    .replace(/^payload\.(?!(?:payload|headers|record)\b)/, '');
+  const paths = Array.from(fields)
+    .filter(([path]) => path.startsWith(plain))
+    .map(([path, field]) => ({
+      label: text.slice(from) + path.slice(plain.length),
+      detail: typesOf(field).join(', '),
+      from,
+    }));
+  const methodFrom = word?.from ?? text.length;
+  const methods = text[methodFrom - 1] === '.' ? OFFERED_FUNCTIONS.filter(({ of }) => of?.length === 0) : [];
+  return [...paths, ...matching(suggestionsOf(methods, methodFrom), text)];
 }
 
 /** The rest of a path, or a new operand, or else an operator. */
@@ -142,6 +164,10 @@ function callsOf(from: number, owner?: KnownField): Suggestion[] {
   const offered = OFFERED_FUNCTIONS.filter(({ of }) =>
     owner === undefined ? of === undefined : typesOf(owner).some((type) => of?.includes(type)),
   );
+  return suggestionsOf(offered, from);
+}
+
+function suggestionsOf(offered: readonly OfferedFunction[], from: number): Suggestion[] {
   return offered.map(({ name, description, call }) => {
     const [before = '', after = ''] = call.split('|');
     return { label: `${name}()`, detail: description, from, before, after };

@@ -4,6 +4,7 @@ import type { CelFunction } from './declaration.js';
 import { ENCODINGS } from './encodings.js';
 import { IP_FUNCTIONS } from './ip-addresses.js';
 import { LIST_FUNCTIONS } from './lists.js';
+import { OPTIONAL_METHODS } from './optionals.js';
 import { RECORD_FUNCTIONS } from './records.js';
 import { STRING_FUNCTIONS } from './strings.js';
 import { TEXT_FUNCTIONS } from './texts.js';
@@ -23,6 +24,7 @@ const GROUPS = [
   TEXT_FUNCTIONS,
   LIST_FUNCTIONS,
   STRING_FUNCTIONS,
+  OPTIONAL_METHODS,
   IP_FUNCTIONS,
 ];
 

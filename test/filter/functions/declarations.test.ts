@@ -116,7 +116,9 @@ describe('the console', () => {
       .replace(/\|$/, '')
       .replace('|', 'b')
       .replaceAll(/, (?=[,)])/g, ', b');
-    expect(() => loweredIn('cel', `dyn(${of === undefined ? '' : 'a.'}${filled}) != ""`)).not.toThrow();
+    const target = of === undefined ? '' : of.length === 0 ? 'a.?b.' : 'a.';
+    const whole = target + filled.replace(/^or\(b\)/, 'or(a.?c).value()');
+    expect(() => loweredIn('cel', `dyn(${whole}) != ""`)).not.toThrow();
   });
 });
 

@@ -26,6 +26,7 @@ export const EDGE_TEXTS = [
   '',
   'a\nb',
   ...words('a b ab Ab aab aaab é 😀 \uffff \ufeffa +5 007 .5 5. 1e999 NaN -inf - true'),
+  ...words('10.0.0.1 10.0.0.0/8 1:0::A ::/0'),
 ];
 
 const FIELDS = ['a', 'b', 'c'];
@@ -68,6 +69,8 @@ function condition(random: Seeded, names: readonly string[], depth: number): str
     () => `${any()}.${random.pick(['startsWith', 'endsWith', 'contains'])}(${other()})`,
     () => random.pick([`${any()}.matches("^a+b")`, `has(${any()}.a)`, 'has(a)', '"h" in headers', any()]),
     () => randomSearch(random, SOUGHT),
+    () => `${optional(random, any)}.hasValue()`,
+    () => random.pick([`cidr("10.0.0.0/8").containsIP(${any()})`, `${any()}.containsCIDR(${any()})`, `isIP(${any()})`]),
     () => randomMadeCondition(random, any),
     () => randomMadeCondition(random, () => random.pick(names)),
     () => `string(${random.pick(['payload', ...names])}).contains(${JSON.stringify(random.pick(IN_JSON_TEXTS))})`,
@@ -96,7 +99,16 @@ function value(random: Seeded, names: readonly string[], depth: number): string 
     () => `(${inner()} ${random.pick(words('+ + - * / %'))} ${random.pick(['2', inner()])})`,
     () => randomMadeValue(random, inner),
     () => randomMadeValue(random, inner),
+    () => `${optional(random, inner)}.${random.pick(['value()', `orValue(${random.pick([...CONSTANTS, inner()])})`])}`,
+    () => `${random.pick(['ip', 'cidr'])}(${inner()})`,
   ])();
+}
+
+function optional(random: Seeded, operand: () => string): string {
+  const step = (mark: string) =>
+    random.pick([`.${mark}${random.pick(FIELDS)}`, `[${mark}${random.pick(['0', '1', operand()])}]`]);
+  const path = operand() + step('?') + (random.chance(0.3) ? step(random.pick(['', '?'])) : '');
+  return random.chance(0.2) ? `${path}.or(${optional(random, operand)})` : path;
 }
 
 /** Returns JSON with repeated and escaped keys, and with JSON inside texts. */

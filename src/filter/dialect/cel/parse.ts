@@ -10,12 +10,15 @@ import { CEL_LIMITS } from '../../../core/limits/expression-limits.js';
 import { lazyModule } from '../../../core/lazy-module.js';
 import type { RefuseAt } from '../../../core/text-place.js';
 import { parametersAt } from '../../functions/call.js';
+import type { CelFunction } from '../../functions/declaration.js';
+import { OPTIONAL_METHODS } from '../../functions/optionals.js';
 import { FUNCTIONS } from '../../functions/table.js';
 import { TYPE_NAMES } from '../../functions/type-names.js';
 import { INT_MIN, UINT_MAX } from '../../term-values.js';
 import { shown } from '../filter-reader.js';
 import { insteadOf } from './hints/other-functions.js';
 import { isBytes, isMade, joining } from './made-values.js';
+import { type Optional, OptionalRewriter } from './optionals.js';
 import { type Token, tokensOf } from './tokens.js';
 import {
   type CelNode,
@@ -35,6 +38,9 @@ type Expr = NonNullable<ReturnType<typeof parse>['expr']>;
 type Part<Case> = (Expr['exprKind'] & { case: Case })['value'];
 
 const LOOPS: readonly NodeOf<'loop'>['quantifier'][] = ['exists', 'all', 'exists_one', 'filter', 'map'];
+
+const NOT_A_VALUE =
+  'An optional field is not a value yet. Add `.orValue(…)` with a default, or test it with `.hasValue()`.';
 
 export function parseCel(text: string, refuseAt: RefuseAt): CelNode {
   refuseOver(refuseAt, 0, Buffer.byteLength(text), CEL_LIMITS.source_bytes_max, 'bytes');
@@ -65,15 +71,25 @@ class TreeBuilder {
   /** Gives the index of the token that starts a name, a literal, a list or a function, or of an operator. */
   private readonly tokenOf: (expr: Expr) => number;
   private readonly refuseAt: RefuseAt;
+  private readonly optionals: OptionalRewriter;
   private readonly variables: { readonly name: string; readonly isMade: boolean }[] = [];
 
   constructor(tokens: readonly Token[], tokenOf: (expr: Expr) => number, refuseAt: RefuseAt) {
     this.tokens = tokens;
     this.tokenOf = tokenOf;
     this.refuseAt = refuseAt;
+    this.optionals = new OptionalRewriter(refuseAt);
   }
 
   node(expr: Expr, depth: number): CelNode {
+    return this.required(this.nodeOrOptional(expr, depth));
+  }
+
+  private required(node: CelNode | Optional): CelNode {
+    return node.kind === 'optional' ? this.refuseAt(node.at, NOT_A_VALUE) : node;
+  }
+
+  private nodeOrOptional(expr: Expr, depth: number): CelNode | Optional {
     const index = this.tokenOf(expr);
     refuseOver(this.refuseAt, this.tokens[index]!.start, depth, CEL_LIMITS.depth_max, 'levels of nesting');
     const { exprKind: part } = expr;
@@ -83,7 +99,7 @@ class TreeBuilder {
       case 'identExpr':
         return this.name(index);
       case 'selectExpr':
-        return this.field(this.node(part.value.operand!, depth + 1), index + 1);
+        return this.step(part.value.operand!, index, depth, (of) => this.field(of, index + 1));
       case 'listExpr':
         return {
           kind: 'list',
@@ -130,34 +146,59 @@ class TreeBuilder {
       : this.field({ kind: 'root', name: 'payload', ...place }, index);
   }
 
-  private field(of: CelNode, index: number): CelNode {
+  /** Reads a field or an index, whose `.` or `[` is the token at `index`. A step from an optional is optional too. */
+  private step(
+    from: Expr,
+    index: number,
+    depth: number,
+    memberOf: (of: CelNode) => NodeOf<'member'>,
+  ): CelNode | Optional {
+    const owner = this.nodeOrOptional(from, depth + 1);
+    const member = memberOf(owner.kind === 'optional' ? owner.value : owner);
+    const isOptional = owner.kind === 'optional' || this.tokens[index]!.isOptional === true;
+    return isOptional ? this.optionals.select(owner, member) : member;
+  }
+
+  private field(of: CelNode, index: number): NodeOf<'member'> {
     const key: CelNode = { kind: 'literal', value: this.tokens[index]!.text, ...this.place(index) };
     return { kind: 'member', of, key, ...this.place(index, [of]) };
   }
 
-  private operator(call: Part<'callExpr'>, index: number, depth: number): CelNode {
+  private operator(call: Part<'callExpr'>, index: number, depth: number): CelNode | Optional {
     const name = call.function === '-_' ? 'negate' : call.function.replaceAll(/[_@]/g, '');
+    if (name === '[]') {
+      return this.step(call.args[0]!, index, depth, (of) => {
+        const key = this.node(call.args[1]!, depth + 1);
+        return { kind: 'member', of: joining(of), key, ...this.place(index, [of, key]) };
+      });
+    }
     const operands = name === '&&' || name === '||' ? chainOf(call) : call.args;
     const args = operands.map((operand) => this.node(operand, depth + 1));
     const place = this.place(index, args);
-    if (name === '[]') return { kind: 'member', of: joining(args[0]!), key: args[1]!, ...place };
     const node: CelNode = { kind: 'call', name, args: operandsOf(name, args), ...place };
     return name === '+' && args.some(isMade) ? joining(node) : node;
   }
 
-  private call({ target, args: given }: Part<'callExpr'>, first: number, depth: number): CelNode {
+  private call({ target, args: given }: Part<'callExpr'>, first: number, depth: number): CelNode | Optional {
     // A method starts at its dot.
     const index = target === undefined ? first : first + 1;
     const qualified = this.qualifiedName(target, index);
     const name = qualified ?? this.tokens[index]!.text;
+    if (this.tokens[first]!.isOptional === true)
+      this.refuseAt(this.tokens[first]!.start, '`.?` takes a field, not a method. Write `a.?b.orValue("").trim()`.');
+    const ofOptional = OPTIONAL_METHODS.find((method) => method.name === name);
+    if (ofOptional !== undefined && target !== undefined)
+      return this.optionalMethod(ofOptional, [target, ...given], index, depth);
+    if (name === 'has' && target === undefined && given.length === 1) return this.has(given[0]!, index, depth);
     // `a.map(x, p, f)` becomes `a.filter(x, p).map(x, f)`, which is one level deeper.
     const below = depth + (name === 'map' && given.length === 3 ? 2 : 1);
-    const args = target === undefined || qualified !== undefined ? [] : [this.node(target, below)];
-    const before = qualified === undefined ? args : [this.place(index - 2)];
+    const targets = target === undefined || qualified !== undefined ? [] : [this.nodeOrOptional(target, below)];
+    const before = qualified === undefined ? targets : [this.place(index - 2)];
     const place = this.place(index, [...before, this.place(index + 1)]);
     const declared =
       FUNCTIONS.get(name) ??
       this.refuseAt(place.at, `A filter has no function \`${shown(name)}\`. ${insteadOf(name)}`.trimEnd());
+    const args = targets.map((one) => this.required(one));
     const isMethod = declared.form === 'method';
     const hasForm = declared.isCalledBothWays === true || isMethod === args.length > 0;
     if (!hasForm || !declared.overloads.some(({ takes }) => takes.length === args.length + given.length)) {
@@ -177,6 +218,31 @@ class TreeBuilder {
     }
     const of = given.length === 3 ? this.loop('filter', args[0]!, variable, given[1]!, below, place) : args[0]!;
     return this.loop(quantifier, of, variable, given.at(-1)!, depth + 1, place);
+  }
+
+  private has(argument: Expr, index: number, depth: number): CelNode {
+    const field = this.nodeOrOptional(argument, depth + 1);
+    const place = this.place(index, [this.place(index + 1)]);
+    if (field.kind === 'optional') return this.optionals.hasValue(field, place, depth);
+    return { kind: 'call', name: 'has', args: [field], isMethod: false, ...place };
+  }
+
+  /** The first of `args` is the method's target. */
+  private optionalMethod(method: CelFunction, args: readonly Expr[], index: number, depth: number): CelNode | Optional {
+    const { name, example, overloads } = method;
+    if (args.length !== overloads[0]!.takes.length)
+      this.refuseAt(this.tokens[index]!.start, `Call \`${name}\` as in \`${example.call}\`.`);
+    const optionalAt = (at: number): Optional => {
+      const node = this.nodeOrOptional(args[at]!, depth + 1);
+      if (node.kind === 'optional') return node;
+      const advice = `Write it with a \`?\`, as in \`${example.call}\`, or \`payload.?name\` at the top level.`;
+      return this.refuseAt(node.start, `\`${name}\` needs an optional field. ${advice}`);
+    };
+    const target = optionalAt(0);
+    const place = this.place(index, [target, this.place(index + 1)]);
+    if (name === 'or') return this.optionals.or(target, optionalAt(1), place, depth);
+    if (name === 'orValue') return this.optionals.orValue(target, this.node(args[1]!, depth + 1), place, depth);
+    return name === 'hasValue' ? this.optionals.hasValue(target, place, depth) : { ...target.value, ...place };
   }
 
   private loop(

@@ -15,6 +15,7 @@ import { parseCel } from './parse.js';
 import { Patterns } from './patterns.js';
 import {
   type CelNode,
+  chainedBy,
   childrenOf,
   isPayload,
   isRecordKey,
@@ -38,13 +39,13 @@ export const TENANCY: Tenancy = {
   filtersOf(fieldText, filter) {
     const field = parseCel(fieldText, () => refuse('invalid_request', FIELD_ADVICE));
     if (!isField(field)) refuse('invalid_request', FIELD_ADVICE);
-    const conditions = filter === undefined ? [] : operandsOf('&&', parsed(filter));
+    const conditions = filter === undefined ? [] : chainedBy('&&', parsed(filter));
     const rest = mentions(field, isPayload) ? conditions.map(afterTenant) : conditions;
     return (value) => joined(field, '==', value, rest);
   },
 
   tenantIn(text) {
-    const [first, ...rest] = operandsOf('&&', parsed(text));
+    const [first, ...rest] = chainedBy('&&', parsed(text));
     const [field, literal] = first?.kind === 'call' && first.name === '==' ? first.args : [];
     if (field === undefined || !isField(field) || literal?.kind !== 'literal') return undefined;
     const { value } = literal;
@@ -54,7 +55,7 @@ export const TENANCY: Tenancy = {
   },
 
   withTenantFirst(text, condition) {
-    const operands = operandsOf('&&', parsed(text));
+    const operands = chainedBy('&&', parsed(text));
     const found = operands.find((one) => spellingsOf(one).includes(condition));
     if (found === undefined && !operands.some((one) => one.kind === 'literal' && one.value === false)) return undefined;
     const args = [parsed(condition), ...operands.filter((one) => one !== found)];
@@ -83,10 +84,6 @@ function isHeaders(node: CelNode): boolean {
   return isRoot(node, 'headers');
 }
 
-function operandsOf(name: '&&' | '||', node: CelNode): readonly CelNode[] {
-  return node.kind === 'call' && node.name === name ? node.args : [node];
-}
-
 function mentions(node: CelNode, isPart: (node: CelNode) => boolean): boolean {
   return isPart(node) || childrenOf(node).some((child) => mentions(child, isPart));
 }
@@ -97,7 +94,7 @@ function mentions(node: CelNode, isPart: (node: CelNode) => boolean): boolean {
  */
 function afterTenant(condition: CelNode): CelNode {
   if (mentions(condition, isPayload) || !mayFaultEarly(condition)) return condition;
-  return { ...NOWHERE, kind: 'call', name: '||', args: [...operandsOf('||', condition), parsed('payload == null')] };
+  return { ...NOWHERE, kind: 'call', name: '||', args: [...chainedBy('||', condition), parsed('payload == null')] };
 }
 
 /** It goes by the syntax, so that a table gives the same filters whatever the engine's limits are. */

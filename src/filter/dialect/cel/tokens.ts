@@ -19,6 +19,8 @@ export interface Token {
   readonly start: number;
   /** For a bracket, the index of the token that opens or closes it. */
   partner?: number;
+  /** True for the `.` of `a.?b` and the `[` of `a[?0]`. The library can't parse that `?`, so it is no token. */
+  isOptional?: boolean;
 }
 
 const SPACE = /(?:[\t\n\f\r ]+|\/\/[^\r\n]*)*/y;
@@ -37,6 +39,7 @@ const HINTS: readonly (readonly [RegExp, string])[] = [
   [/^(?:&(?!&)|and\b)/i, 'Write `&&` for "and".'],
   [/^(?:\|(?!\|)|or\b)/i, 'Write `||` for "or".'],
   [/^not\b/i, 'Write `!(…)` for "not".'],
+  [/^\?\s*\./, 'Write an optional field with the dot first, as in `user.?name.orValue("")`.'],
   [/^\.\d/, 'Write an index in brackets, as in `items[0]`.'],
   [/^\.[a-z_]/i, 'Write a field without a dot in front.'],
   [/^[“”‘’]/, 'Write a string in straight quotes.'],
@@ -125,14 +128,25 @@ class TokenOrder {
     if (token.text === '{' && this.wants === 'operator' && this.tokens.at(-1)!.kind === 'name') {
       this.refuseAt(token.start, 'A filter cannot build a message with `Name{…}`. Compare the fields one by one.');
     }
+    if (token.text === '?' && this.markOptional(token)) return;
     if (this.wants === 'value') this.addValue(token);
     else if (this.wants === 'operator') this.addOperator(token);
     else if (token.kind === 'name') this.wants = 'operator';
     else if (KEYWORDS.has(token.text)) this.refuseReserved(token, '');
-    else if (token.text === '?')
-      this.refuseAt(token.start, 'A filter has no optional fields (`.?`). Test with `has(a.b)`.');
     else this.refuse(token, 'the name of a field');
     this.tokens.push(token);
+  }
+
+  /** Returns true if this `?` makes the field or the index after it optional. */
+  private markOptional({ start }: Token): boolean {
+    const [before, inner] = [this.tokens.at(-1), this.open.at(-1)];
+    if (before === undefined || before.isOptional === true) return false;
+    const startsEntry = inner?.hasItems === true && inner.mark !== '(' && [inner.mark, ','].includes(before.text);
+    if (startsEntry)
+      this.refuseAt(start, 'A list or a map has no optional entries. Write `a.?b.orValue(…)` for a default.');
+    if (before.text !== '.' && before.text !== '[') return false;
+    before.isOptional = true;
+    return true;
   }
 
   private addValue(token: Token): void {
@@ -202,7 +216,8 @@ class TokenOrder {
   private refuse({ kind, text, start }: Token, expected: string): never {
     if (kind === 'end') this.refuseAt(start, `Expected ${expected}, but the expression ends here.`);
     const before = this.tokens.at(-1);
-    const rest = this.text.slice(before?.text.toLowerCase() === 'not' ? before.start : start);
+    const isPair = before !== undefined && (before.text.toLowerCase() === 'not' || before.text + text === '?.');
+    const rest = this.text.slice(isPair ? before.start : start);
     const hint = HINTS.find(([pattern]) => pattern.test(rest))?.[1] ?? '';
     return this.refuseAt(start, `Expected ${expected}, not \`${shown(text)}\`. ${hint}`.trimEnd());
   }

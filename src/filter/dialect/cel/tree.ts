@@ -109,6 +109,11 @@ export function unfiltered(node: CelNode): CelNode {
   return node.kind === 'loop' && node.quantifier === 'filter' ? unfiltered(node.of) : node;
 }
 
+/** Returns `a` and `b` for `a && b`. A node that is not this operator is its own only operand. */
+export function chainedBy(name: '&&' | '||', node: CelNode): readonly CelNode[] {
+  return node.kind === 'call' && node.name === name ? node.args : [node];
+}
+
 export function isTypeCall(node: CelNode): boolean {
   return node.kind === 'call' && node.name === 'type';
 }

@@ -16,6 +16,10 @@ const INSTEAD: readonly (readonly [RegExp, string])[] = [
   [/^(?:greatest|max)$/, 'Write `(a > b ? a : b)`.'],
   [/^(?:least|min)$/, 'Write `(a < b ? a : b)`.'],
   [/^abs$/, 'Write `(a < 0 ? -a : a)`.'],
+  [
+    /^(?:of|ofNonZeroValue|none|optMap|optFlatMap)$/,
+    'Only `.?` and `[?…]` make an optional, as in `a.?b.orValue("")`.',
+  ],
   [/^bind$/, 'Write the value in each place that uses it.'],
   [/^isEmail$/, 'Write a pattern, such as `a.matches("^[^@ ]+@[^@ ]+$")`.'],
   [/^isUuid$/, 'Write `a.matches("(?i)^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$")`.'],
