@@ -8,7 +8,7 @@
  * - A message is never dropped in silence. It is rejected by the filter or reported, or its subscriber is disconnected.
  */
 import type { Aedes, Client } from 'aedes';
-import type { Winnow, WinnowError } from 'winnow/client';
+import type { Warning, Winnow, WinnowError } from 'winnow/client';
 import { type Subscriber, Subscribers } from './subscribers.js';
 
 const BATCH_MESSAGES_MAX = 1000;
@@ -29,6 +29,8 @@ export interface ContentFilterOptions {
   readonly filterOf: (client: Client, username: string | undefined) => string | undefined;
   /** Gets a message that some filters couldn't judge, such as a `too_large` one. Their subscribers don't get it. */
   readonly onLeftOut: (message: Message, reason: string, filterCount: number) => void;
+  /** Gets a likely mistake in a client's filter, such as a field that none of the first messages has. */
+  readonly onWarning?: (client: Client, warning: Warning) => void;
 }
 
 /** Aedes calls `deliver0` or `deliverQoS` for each message of a subscriber, and slows publishers down until `done`. */
@@ -42,7 +44,7 @@ interface Queued {
 }
 
 /** Call it after you have set `broker.authenticate`, and before clients connect. */
-export function filterByContent(broker: Aedes, { winnow, filterOf, onLeftOut }: ContentFilterOptions): void {
+export function filterByContent(broker: Aedes, { winnow, filterOf, onLeftOut, onWarning }: ContentFilterOptions): void {
   const subscribers = new Subscribers(winnow);
   const queue = new MessageQueue(subscribers, onLeftOut);
   const authenticate = broker.authenticate.bind(broker);
@@ -56,7 +58,11 @@ export function filterByContent(broker: Aedes, { winnow, filterOf, onLeftOut }: 
       if (!client.clean) return refuse(NOT_AUTHORIZED, 'A filter needs a clean session.');
       // On an error, Aedes disconnects the client and emits `clientError`.
       subscribers
-        .add(filter, (failure) => client.closed || client.emit('error', failure))
+        .add(
+          filter,
+          (failure) => client.closed || client.emit('error', failure),
+          (warning) => onWarning?.(client, warning),
+        )
         .then(
           (subscriber) => {
             if (client.closed) subscribers.remove(subscriber);

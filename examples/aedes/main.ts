@@ -37,6 +37,7 @@ filterByContent(broker, {
     console.error(
       JSON.stringify({ left_out: reason, topic, bytes: Buffer.byteLength(payload), at: new Date(), filters }),
     ),
+  onWarning: ({ id }, { reason, hint }) => console.error(JSON.stringify({ client: id, warning: reason, hint })),
 });
 broker.on('clientError', ({ id }, { message }) => console.error(JSON.stringify({ client: id, error: message })));
 

@@ -4,7 +4,7 @@
  * Subscribers that don't fit into one scan move to a further list, and stay there. A list keeps its order, so it is
  * sent as the same bytes until somebody joins or leaves, and Winnow doesn't parse it again.
  */
-import type { ListedRecord, SparseScanResult, Winnow } from 'winnow/client';
+import type { ListedRecord, SparseScanResult, Warning, Winnow } from 'winnow/client';
 import { CallLimit, retry } from './calls.js';
 
 const LIST_FILTERS_MAX = 4096;
@@ -18,6 +18,8 @@ export interface Subscriber {
   readonly needsPayload: boolean;
   /** Disconnects the subscriber, so that it never misses a message without noticing. */
   readonly fail: (error: Error) => void;
+  /** Reports the likely mistakes of the filter. */
+  readonly warn: (warnings: readonly Warning[]) => void;
 }
 
 /** What the filters made of one message. */
@@ -38,12 +40,21 @@ export class Subscribers {
     this.#winnow = winnow;
   }
 
-  /** Throws if the filter is wrong. */
-  async add(filter: string, fail: Subscriber['fail']): Promise<Subscriber> {
+  /** Throws if the filter is wrong. `onWarning` gets each warning of `validate`, and later each hint of a scan. */
+  async add(filter: string, fail: Subscriber['fail'], onWarning?: (warning: Warning) => void): Promise<Subscriber> {
     const checked = await this.#validations.run(() => this.#winnow.filters.validate({ dialect: 'cel', filter }));
     // `record.size` doesn't read the payload, but would be wrong without it.
     const needsPayload = checked.reads_payload || filter.includes('size');
-    const subscriber = { id: String(this.#nextId++), filter, needsPayload, fail };
+    // Later scans repeat the warnings, with other counts in their text. So each reason is reported by one call only.
+    const reported = new Set<string>();
+    const warn = (warnings: readonly Warning[]): void => {
+      for (const warning of warnings.filter(({ reason }) => !reported.has(reason))) {
+        reported.add(warning.reason);
+        onWarning?.(warning);
+      }
+    };
+    warn(checked.warnings);
+    const subscriber = { id: String(this.#nextId++), filter, needsPayload, fail, warn };
     this.#lists[0]!.add(subscriber);
     return subscriber;
   }
@@ -88,6 +99,8 @@ export class Subscribers {
     }
     for (const one of list) {
       for (const offset of result.matches.get(one.id)?.offsets ?? []) verdicts[offset]!.selectedBy.add(one);
+      const warnings = result.warnings.get(one.id);
+      if (warnings !== undefined) one.warn(warnings);
       const problem = result.refused.get(one.id);
       // A scan takes only 64 regex patterns, so a filter that is refused beside others gets another chance.
       if (problem !== undefined && result.refused.size < list.length) moveOn(one);

@@ -28,7 +28,7 @@ export interface WinnowOptions {
   readonly shard?: string;
   /** Called for every failed attempt that will be retried. Without it, a reader that keeps failing warns. */
   readonly onRetry?: (error: WinnowError) => void;
-  /** Called for each warning of a change, such as a misspelt topic or field. Without it, they go to `console.warn`. */
+  /** Gets each warning of a change, and each hint about a reader's filter. Without it, they go to `console.warn`. */
   readonly onWarning?: (warning: Warning) => void;
   /** Called when a reader or consumer misses offsets because the broker has already deleted them. */
   readonly onSkipped?: (skipped: SkippedOffsets) => void;

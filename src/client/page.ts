@@ -44,7 +44,7 @@ export interface ScanPage {
   readonly tooLargeOffsets?: readonly number[] | undefined;
   /** With `validate: 'candidates'`: those of `rejected` that weren't validated. Undefined if there are none. */
   readonly unvalidated?: number | undefined;
-  /** The warnings of `validate`, on the first page of a filter that the request brought, and those about segments. */
+  /** Those of `validate` on a filter's first page, hints from the first records, and warnings about segments. */
   readonly warnings?: readonly Warning[] | undefined;
   readonly examinedBytes: number;
   /** Where the scan goes on; undefined if nothing was examined. */

@@ -232,6 +232,7 @@ export class PartitionReading {
     const place = { stream: this.group.stream, topic: this.group.topic, group: await this.name(), partitionId };
     if (page.skippedOffsets !== undefined) this.connection.noteSkipped({ ...place, count: page.skippedOffsets });
     if (page.leftOut !== undefined) this.connection.noteLeftOut({ ...place, counts: page.leftOut });
+    for (const hint of wire.warnings ?? []) if (hint.reason === 'no_record_fits') this.connection.noteWarning(hint);
     this.continuation = page.continuation;
     this.readMark = readMarkOf(wire) ?? this.readMark;
     this.nextOffset = page.nextScanOffset ?? nextOffset;

@@ -69,6 +69,10 @@ class Notices:
                 counts_text(records.counts),
             )
 
+    def hint(self, group: str, text: str) -> None:
+        if self._may_warn_of(f"hints for {group}"):
+            logger.warning("The filter of group %s: no_record_fits: %s", group, text)
+
     def scan(self, topic: str, partition: int, filter_id: str, reason: str, text: str) -> None:
         """A broker scans all the time, and its pages have the same facts. So the log gets each kind once a minute."""
         if self._may_warn_of(f"{reason} in {topic}"):

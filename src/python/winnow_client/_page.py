@@ -24,6 +24,8 @@ class Page:
     is_at_end: bool
     skipped_offsets: int
     left_out: dict[str, int]
+    #: What the first records say about the group's filter, such as a misspelt field.
+    hints: list[str]
     #: What stops the partition after these records.
     blocked_by: WinnowError | None
 
@@ -46,6 +48,7 @@ def page_of(wire: Json, partition: int, generation: str, lowest_offset: int) -> 
             is_at_end=page.stop == "end_of_visible",
             skipped_offsets=page.skipped_offsets,
             left_out=page.left_out,
+            hints=[one["hint"] for one in wire.get("warnings", ()) if one["reason"] == "no_record_fits"],
             blocked_by=_blocker_of(partition, page.stop, wire.get("fault", {})),
         )
 

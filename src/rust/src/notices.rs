@@ -113,6 +113,12 @@ impl Notices {
         }
     }
 
+    pub(crate) fn hint(&self, group: &str, text: &str) {
+        if self.may_warn_of(&format!("hints for {group}")) {
+            warn(format_args!("The filter of group {group}: no_record_fits: {text}"));
+        }
+    }
+
     /// A broker scans all the time, and its pages have the same facts. So the log gets each kind once a minute.
     pub(crate) fn scan(&self, topic: &str, partition: u32, filter_id: &str, reason: &str, text: &str) {
         if self.may_warn_of(&format!("{reason} in {topic}")) {

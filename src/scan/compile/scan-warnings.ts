@@ -40,9 +40,9 @@ export class ScanWarnings {
     const mayWarn = entries.length <= WARNED_FILTERS_MAX || spec.segments.some((one) => one.warning ?? one.doubted);
     if (!mayWarn && !hints?.size) return policies;
     // A warning about a segment concerns every filter, and must not make a sparse reply grow with their number.
-    for (let filter = 0, warned = 0; filter < entries.length; filter++) {
+    for (let filter = 0, warned = 0; filter < entries.length && warned < WARNED_FILTERS_MAX; filter++) {
       const { policy, refusal } = entries[filter]!;
-      const isWarned = (mayWarn && warned < WARNED_FILTERS_MAX && refusal === undefined) || hints?.has(filter);
+      const isWarned = (mayWarn && refusal === undefined) || hints?.has(filter);
       const { warnings } = isWarned ? this.atStart(scan, filter, hints) : {};
       if (warnings === undefined) continue;
       policies[isAuditedByFilter ? filter : warned] = { ...policy, warnings };

@@ -16,8 +16,18 @@ export const HINTS_MAX = 3;
 export const SAMPLE_RECORDS_MAX = 1_000;
 export const SAMPLE_BYTES_MAX = 1024 * 1024;
 
-/** A sample may end after this many records if they cast no doubt on the filter. */
-export const GLANCED_RECORDS = 16;
+/** Fewer records say too little. A scan gives no hint about them, and no sample ends with them unless all is cleared. */
+export const SAMPLE_RECORDS_MIN = 16;
+
+/** A sample that casts no doubt on the filter ends at either bound. A field's second type may need that many records. */
+const QUIET_SAMPLE = { recordsMax: 100, bytesMax: 64 * 1024 };
+
+/** True if the records so far, which had `bytes` bytes, cast no doubt on the filter, and the sample may end. */
+export function looksSound(hints: Hints, bytes: number): boolean {
+  const { records } = hints.state;
+  const isEnough = records >= QUIET_SAMPLE.recordsMax || bytes >= QUIET_SAMPLE.bytesMax;
+  return hints.isCleared || (hints.isQuiet && records >= SAMPLE_RECORDS_MIN && isEnough);
+}
 
 /** `dialect` is empty for a group without a filter. */
 export function hasHints(dialect: string): boolean {

@@ -18,11 +18,12 @@ import { reasonOf, SCHEMA_PENDING, SELECTED, verdictOf } from '../../core/record
 import { type HintLine, Hints, type HintState } from '../../filter/advice/hints.js';
 import {
   addToHints,
-  GLANCED_RECORDS,
   hasHints,
   hintsToTell,
+  looksSound,
   SAMPLE_BYTES_MAX,
   SAMPLE_RECORDS_MAX,
+  SAMPLE_RECORDS_MIN,
   suspectsOfFilter,
 } from './rules.js';
 import { Evaluator } from '../../filter/oracle/evaluate.js';
@@ -115,7 +116,7 @@ interface Runner {
 type TakeRecord = (record: EvaluatedRecord, offset: number) => boolean;
 
 export class HintSampler {
-  /** How many records were tried on a filter, for tests. */
+  /** How many records were tried on a filter so far. */
   recordsSampled = 0;
   readonly #runner: Runner;
   readonly #samples = new RecentlyUsed<Sample>(SAMPLES_MAX, SAMPLES_CHARS_MAX);
@@ -195,7 +196,8 @@ export class HintSampler {
     if (hints.isCleared) return NO_MISTAKE;
     const evaluator = new Evaluator(lowered, sharedDecoders(scan.schemas)(lowered), regex);
     let { records, hasSelected, nextOffset } = before ?? NO_MISTAKE;
-    const isSound = (): boolean => hints.isCleared || (hints.isQuiet && records >= GLANCED_RECORDS);
+    // A long list of filters gets the smallest samples.
+    let bytes = scan.entries.length > WARNED_FILTERS_MAX ? Infinity : 0;
     const from = Math.max(table.wantsFrom(filter), nextOffset);
     const hasReachedRecords = this.#read(slice, from, (record, offset) => {
       const outcome = evaluator.evaluate(record, limits);
@@ -204,14 +206,15 @@ export class HintSampler {
       if (reasonOf(outcome) === SCHEMA_PENDING) return false;
       addToHints(hints, evaluator, record, limits);
       records += 1;
+      bytes += record.payload?.length ?? 0;
       hasSelected ||= verdictOf(outcome) === SELECTED;
       // A broker may number each batch from 0, and a search reads its windows in any order.
       if (!isInline(spec) && spec.search === undefined) nextOffset = offset + 1;
-      return !isSound() && records < SAMPLE_RECORDS_MAX && this.#runner.deps.clock.nowMs() < endsAtMs;
+      return !looksSound(hints, bytes) && records < SAMPLE_RECORDS_MAX && this.#runner.deps.clock.nowMs() < endsAtMs;
     });
-    if (isSound()) return NO_MISTAKE;
+    if (looksSound(hints, bytes)) return NO_MISTAKE;
     const examined = hints.state.records;
-    const lines = examined < GLANCED_RECORDS ? [] : hintsToTell(hints, examined, hasSelected);
+    const lines = examined < SAMPLE_RECORDS_MIN ? [] : hintsToTell(hints, examined, hasSelected);
     const told = examined < RARE_FIELD_RECORDS_MIN ? lines.filter((line) => !mayBeRareField(line)) : lines;
     const isEnough = told.length > 0 || records >= RARE_FIELD_RECORDS_MIN;
     if (isEnough && told.length === 0) return NO_MISTAKE;

@@ -12,6 +12,7 @@ export interface TestAedes {
   readonly url: string;
   readonly leftOut: { topic: string; bytes: number; reason: string; filterCount: number }[];
   readonly errors: string[];
+  readonly hints: string[];
 }
 
 /** `sleep` replaces the waits between the Winnow client's attempts. */
@@ -19,6 +20,7 @@ export async function startAedes(address: string, sleep?: () => Promise<void>): 
   const broker = await Aedes.createBroker();
   const leftOut: TestAedes['leftOut'] = [];
   const errors: string[] = [];
+  const hints: string[] = [];
   broker.on('clientError', (_client, { message }) => errors.push(message));
   // The client also times its connections with `sleep`, and passes a signal then.
   const timer = sleep && {
@@ -30,11 +32,12 @@ export async function startAedes(address: string, sleep?: () => Promise<void>): 
     filterOf: (_client, username) => username,
     onLeftOut: ({ topic, payload }, reason, filterCount) =>
       void leftOut.push({ topic, bytes: payload.length, reason, filterCount }),
+    onWarning: (_client, { hint }) => void hints.push(hint),
   });
   const server = createServer(broker.handle).listen(0, '127.0.0.1');
   await once(server, 'listening');
   onTestFinished(() => broker.close(() => server.close()));
-  return { url: `mqtt://127.0.0.1:${(server.address() as AddressInfo).port}`, leftOut, errors };
+  return { url: `mqtt://127.0.0.1:${(server.address() as AddressInfo).port}`, leftOut, errors, hints };
 }
 
 export async function connect(url: string, options: IClientOptions = {}): Promise<MqttClient> {

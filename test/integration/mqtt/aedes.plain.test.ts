@@ -196,3 +196,15 @@ it('runs with one command, whose Winnow ends with it', async () => {
   await once(child.stderr.resume(), 'close');
   await expect(fetch(`${address}/livez`)).rejects.toThrow();
 });
+
+it('reports a misspelt field once, also if each scan has only one message', async () => {
+  const aedes = await startAedes((await serviceWith({ WINNOW_POOL_WORKERS: '1' })).address);
+  await subscribe(aedes.url, 'totl > 20');
+  const { got } = await subscribe(aedes.url, 'total > 20');
+  const publisher = await connect(aedes.url);
+  for (let sent = 1; sent <= 20; sent++) {
+    await publisher.publishAsync('orders/eu', '{"total": 40}');
+    await eventually(() => got.length === sent);
+  }
+  expect(aedes.hints).toEqual([expect.stringContaining('`total`')]);
+});

@@ -7,9 +7,9 @@ import { MALFORMED, SELECTED, verdictOf } from '../../../core/record/verdict.js'
 import { shellWord } from '../../../core/shell-word.js';
 import { forTypesOnly, type HintLine, Hints, type Suspect } from '../../../filter/advice/hints.js';
 import {
-  GLANCED_RECORDS,
   HINTS_MAX,
   hintsToTell,
+  looksSound,
   SAMPLE_BYTES_MAX,
   SAMPLE_RECORDS_MAX,
   suspectsOfFilter,
@@ -164,13 +164,14 @@ export class WhySample {
     const suspects = all.map((one) => (needsAll(one) ? one : forTypesOnly(one)));
     const hints = new Hints(suspects, payloads.regex);
     const isThorough = suspects.some((one) => all.includes(one));
-    const isWanted = (): boolean =>
-      !hints.isCleared && (isThorough || !hints.isQuiet || hints.state.records < GLANCED_RECORDS);
+    let bytes = 0;
+    const isWanted = (): boolean => !(isThorough ? hints.isCleared : looksSound(hints, bytes));
     const testsKey = !hasSelected && payloads.sources.some((one) => one.from === 'record' && one.field === 'key');
     for await (const { found, reading } of this.readings(payloads, isWanted)) {
       // This fetches the key's schema, so that a fix can name its fields.
       if (testsKey) await payloads.decodedKey(found).catch(asRefusal);
       hints.add(reading);
+      bytes += found.payload?.length ?? 0;
     }
     const lines = hintsToTell(hints, records.length < examined ? records.length : 'all', hasSelected);
     if (name)

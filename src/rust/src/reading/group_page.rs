@@ -24,6 +24,8 @@ pub(super) struct GroupPage {
     pub is_at_end: bool,
     pub skipped_offsets: u64,
     pub left_out: BTreeMap<String, u64>,
+    /// What the first records say about the group's filter, such as a misspelt field.
+    pub hints: Vec<String>,
     /// What stops the partition after these records.
     pub blocked_by: Option<Error>,
 }
@@ -31,11 +33,13 @@ pub(super) struct GroupPage {
 impl GroupPage {
     /// `lowest_offset` is where the scan began, as far as the client knows.
     pub fn checked(wire: WirePage, partition: u32, generation: &str, lowest_offset: u64) -> Result<Self> {
+        let hints = wire.warnings.iter().filter(|one| one.reason == "no_record_fits");
+        let hints = hints.map(|one| one.hint.clone()).collect();
         let page = wire.checked(&Expected { partition, generation, lowest_offset, reply: ReplyForm::Records });
-        page.and_then(|page| Self::of(page, partition)).map_err(|why| invalid_page(partition, why))
+        page.and_then(|page| Self::of(page, partition, hints)).map_err(|why| invalid_page(partition, why))
     }
 
-    fn of(page: ScanPage, partition: u32) -> Result<Self, &'static str> {
+    fn of(page: ScanPage, partition: u32, hints: Vec<String>) -> Result<Self, &'static str> {
         if page.counts.examined > 0 && page.position.safe_ack_offset.is_none() {
             return Err("it has no safe offset");
         }
@@ -50,6 +54,7 @@ impl GroupPage {
             is_at_end: page.stop == Stop::EndOfVisible,
             skipped_offsets: page.skipped_offsets,
             left_out: page.counts.left_out,
+            hints,
             blocked_by: blocker_of(partition, page.stop, page.fault)?,
         })
     }

@@ -174,6 +174,9 @@ impl Partition {
         if !page.left_out.is_empty() {
             link.notices().left_out(&LeftOutRecords { group: group(), partition, counts: page.left_out.clone() });
         }
+        for hint in &page.hints {
+            link.notices().hint(&group(), hint);
+        }
     }
 
     fn note_failure(&mut self, error: &Error, link: &Link) {

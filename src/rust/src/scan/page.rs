@@ -9,6 +9,7 @@ use serde::Deserialize;
 use super::ReplyForm;
 use super::outcome::{ScanCounts, ScanFault, ScanPosition, Stop};
 use crate::error::Error;
+use crate::notices::Warning;
 use crate::record::{Record, WireRecord};
 
 /// Some matches of one filter. It may have none, and still move the filter on.
@@ -78,6 +79,8 @@ pub(crate) struct Expected<'a> {
 pub(crate) struct WirePage {
     #[serde(default)]
     pub id: String,
+    #[serde(default)]
+    pub warnings: Vec<Warning>,
     partition_id: u32,
     generation: String,
     policy: ScanPolicy,
