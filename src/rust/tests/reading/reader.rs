@@ -91,6 +91,21 @@ fn a_reader_that_rejoins_by_itself_takes_no_older_policy_no_other_group_and_no_m
 }
 
 #[test]
+fn a_hint_about_the_filter_is_logged_once_although_pages_repeat_it() {
+    run(async {
+        let service = StandIn::start(&[9]).await;
+        let mut reader = service.group.reader([0]).batch_length(1).build().unwrap();
+        for _ in 0..2 {
+            let hints = json!([{ "pointer": "", "reason": "no_record_fits", "hint": "Did you mean `level`?" }]);
+            service.state().tampering = Some(("warnings".to_owned(), hints));
+            reader.next_page().await.unwrap().ack().await.unwrap();
+        }
+        let [warning] = &service.warnings()[..] else { panic!("{:?}", service.warnings()) };
+        assert!(warning.ends_with("no_record_fits: Did you mean `level`?"), "{warning}");
+    });
+}
+
+#[test]
 fn deleted_offsets_left_out_records_and_a_released_filter_are_logged_without_a_callback() {
     run(async {
         let service = StandIn::start(&[9]).await;
