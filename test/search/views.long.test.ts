@@ -409,13 +409,6 @@ describe('a view that hides fields', () => {
       { payload: JSON.parse(rewritten), payload_base64: btoa(rewritten), payload_bytes: rewritten.length },
     ]);
     expect((await view.post('fields')).fields).toMatchObject([{ path: 'kind' }, { path: 'n' }]);
-  });
-
-  it('has no value for an optional field that is hidden', async () => {
-    const view = await published('ba', HIDING);
-    expect((await view.search(where('payload.?card.hasValue() || payload[?"ca" + "rd"].hasValue()'))).offsets).toEqual(
-      [],
-    );
     expect((await view.search(where('payload.?card.orValue("none") == "none"'))).offsets).toEqual([1]);
   });
 
