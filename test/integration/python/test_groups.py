@@ -236,6 +236,14 @@ def test_dropped_records_are_logged(stuck_group, caplog):
     assert "couldn't evaluate: 1 malformed." in caplog.text
 
 
+def test_a_hint_about_the_filter_is_logged(winnow, name, caplog):
+    group = winnow.topic("kafka", "python-values", broker="kafka").group(name)
+    group.create(cel('id != "7"'))
+    with group.reader([1]) as reader:
+        assert offsets(reader.poll())
+    assert "no_record_fits: `id` is a number" in caplog.text
+
+
 def test_a_large_record_comes_with_the_option_that_its_error_names(shop, name):
     group = shop("large").group(name)
     group.create()
