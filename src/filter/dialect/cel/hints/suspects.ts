@@ -23,6 +23,7 @@ import { byName, isNamed, meantOf, readableJson, shownAs, type TermValue } from 
 import { shown } from '../../filter-reader.js';
 import { canonicalText, fieldText, literalText } from '../canonical.js';
 import { expressionLeaf } from '../lower-term.js';
+import { makeJsonCallsLenient } from '../lenient-json.js';
 import { lowerCel } from '../lower.js';
 import { parseCel } from '../parse.js';
 import { parseTextList } from '../text-list.js';
@@ -515,6 +516,7 @@ function compiled(text: string, filter: LoweredFilter, regex: RegexEngine): Lowe
   const tree = validTree(text, filter.codec);
   if (tree === undefined) return undefined;
   const { root } = lowerCel(tree, new Patterns(text, regex, refuseIn(text)));
+  if (filter.codec === 'auto') makeJsonCallsLenient(root);
   return { ...filter, root: withHintWork(root) };
 }
 
