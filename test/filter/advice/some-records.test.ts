@@ -130,3 +130,27 @@ it("names no key of a record's object if it may not quote", () => {
       .join(),
   ).not.toContain('secret');
 });
+
+it.each<[string, string, unknown]>([
+  ['a.?nmae', '.orValue("") == "x"', { name: 'x' }],
+  ['a.?usre', '.name.orValue("") == "x"', { user: { name: 'x' } }],
+  ['a[?"e-mial"]', '.orValue("") == "x"', { 'e-mail': 'x' }],
+  ['payload.?A', '.orValue("") == "x"', 'x'],
+  ['a.?nmae', '.hasValue()', { name: 'x' }],
+])('the misspelt optional field in %s%s is corrected', (field, rest, value) => {
+  const [line] = hintsOf(field + rest, [value, value]).lines('all', false);
+  expect(line!.text).toContain(`did you mean \`${line!.fix}\`?`);
+  expect(matchesOf(line!.fix + rest, [value, {}])).toEqual([0]);
+});
+
+it.each<[(field: string) => string, number[]]>([
+  [(field) => `cidr("10.0.0.0/8").containsIP(${field})`, [0, 2]],
+  [(field) => `!cidr("10.0.0.0/8").containsIP(${field})`, [1, 3]],
+  [(field) => `ip(${field}) == ip("10.0.0.1")`, [0, 2]],
+])('an IPv4-mapped address gets a warning with a field that works: %#', (filterOn, intended) => {
+  const values = ['10.0.0.1', '8.8.8.8', '::ffff:10.0.0.1', '::ffff:8.8.8.8'];
+  const lines = hintsOf(filterOn('a'), values).lines('all', true);
+  expect(lines).toMatchObject([{ isAdvisory: true, text: expect.stringContaining('IPv4-mapped') }]);
+  expect(matchesOf(filterOn(lines[0]!.fix!), values)).toEqual(intended);
+  expect(hintsOf(filterOn(lines[0]!.fix!), values).sentences()).toEqual([]);
+});

@@ -139,6 +139,6 @@ it.each([
   expect(() => compiled(text)).toThrow(message);
 });
 
-it("corrects JavaScript's `?.`", () => {
-  expect(() => parseCel('a?.b == 1', refuseIn('a?.b == 1'))).toThrow('with the dot first');
+it.each(['a?.b == 1', 'a[0]?.b?.c == "x"'])("corrects JavaScript's `?.` in %s", (text) => {
+  expect(() => compiled(text)).toThrow('with the dot first');
 });

@@ -101,7 +101,8 @@ export function* nameFixes(record: Specimen, site: Site, owner: CelNode, path: P
     else if (value !== undefined && loops.length > 0) yield* inList(site, field, loops);
     else if (value !== undefined) {
       const isOfHiddenField = field.startsWith(`payload.${top}`);
-      yield* fix(field, `did you mean \`${field}\`?`, edited(site, [node, field]), { isOfHiddenField });
+      const meant = /[.[]\?/.test(written) && !written.endsWith(')') ? asOptional(field) : field;
+      yield* fix(meant, `did you mean \`${meant}\`?`, edited(site, [node, meant]), { isOfHiddenField });
     }
   }
   // In `mode == safe`, the missing field is likely text that has lost its quotes, often to the shell.
@@ -111,6 +112,12 @@ export function* nameFixes(record: Specimen, site: Site, owner: CelNode, path: P
     const quoted = JSON.stringify(written);
     yield* fix(quoted, `if it is a string, write ${quoted}`, edited(site, [node, quoted]));
   }
+}
+
+/** Puts a `?` in the last step, so that `orValue` and the like can follow: `a.?b`, `a[?0]` or `payload.?a`. */
+function asOptional(field: string): string {
+  const marked = field.replace(/\.(?=\w+$)|\[(?=(?:\d+|"(?:[^"\\]|\\.)*")\]$)/, '$&?');
+  return marked === field ? `payload.?${field}` : marked;
 }
 
 /** Fixes a constant of another language, such as `nil` or `True`. There, a missing field equals `nil` too. */
@@ -442,7 +449,7 @@ export function whole(condition: string, verb = 'write'): Fix[] {
   return fix(condition, `${verb} \`${condition}\``, condition);
 }
 
-function fix(text: string, advice: string, condition: string, more: Partial<Fix> = {}): Fix[] {
+export function fix(text: string, advice: string, condition: string, more: Partial<Fix> = {}): Fix[] {
   if (text.length > FIX_LENGTH_MAX) return [];
   return [{ text, advice, condition: condition.length > FIX_LENGTH_MAX ? undefined : condition, ...more }];
 }

@@ -53,9 +53,9 @@ const TEXT_TESTS: Readonly<Record<string, string>> = {
 const PLAIN_PATTERN =
   /^(?:[|^(]|(?:[^\\[\]{}()|*+?^$]|\)(?!\{)|\\[d!-/:?@[-^{-}]|\[\^?[\w .-]+\])(?:[*+?]|\{\d\d?(?:,\d?\d?)?\})?)*\$?$/;
 
-/** `bare` is the text with empty strings. True if it has `select(`, or a path that begins with a dot. */
+/** `bare` is the text with empty strings. True if it has `select(`, or a path that begins with a dot, unlike JavaScript's `a?.b`. */
 export function looksLikeJq(bare: string): boolean {
-  return /^\s*select\s*\(|(?:(?<![\w\])}".]\s*)|\b(?:and|or)\s+)\.[A-Za-z_["]/.test(bare);
+  return /^\s*select\s*\(|(?:(?<![\w\])}".]\s*|[\w\])]\?)|\b(?:and|or)\s+)\.[A-Za-z_["]/.test(bare);
 }
 
 /** Throws `NoTranslation`. With `hasOneType`, `<` and `>` leave out values of another type than their literal. */

@@ -1,6 +1,6 @@
 /**
- * Finds mistakes that only some records show: a field that has a second type, such as "500" beside 500, and a pattern
- * that is read as plain text, as in `type == "order.*"`. Their hints are only warnings.
+ * Finds mistakes that only some records show: a field that has a second type, such as "500" beside 500, an IPv4-mapped
+ * address, and a pattern that is read as plain text, as in `type == "order.*"`. Their hints are only warnings.
  */
 import { Typed } from '../../../../codec/value.js';
 import { MATCH, NO_MATCH } from '../../../../core/record/truth.js';
@@ -10,13 +10,14 @@ import { shown } from '../../filter-reader.js';
 import { canonicalText, literalText } from '../canonical.js';
 import { type CelNode, type NodeOf, RELATIONS, textOf } from '../tree.js';
 import { columnOf } from './connect-columns.js';
-import { convert, edited, freeName, jsonIn, kindOf, numberConversion, type Site, useOf, whole } from './fixes.js';
+import { convert, edited, fix, freeName, jsonIn, kindOf, numberConversion, type Site, useOf, whole } from './fixes.js';
 
 type Sighting = ReturnType<Suspect['symptomIn']>;
 
 /** A field is watched for a second type in this many records, so that a correct filter soon costs nothing. */
 const WATCHED_RECORDS_MAX = 100;
 const NOTHING: Sighting = { symptom: { stage: -1 } };
+const TAKES_ADDRESS: ReadonlySet<string> = new Set(['containsIP', 'ip', 'isIP']);
 const TYPE_TESTS: Record<string, string> = {
   text: '== string',
   'a number': 'in [int, double]',
@@ -38,7 +39,25 @@ export function advisorySuspects(suspect: Suspect, site: Site, expects: (kind: s
     const symptomIn = (record: Specimen): Sighting => ofSecondType(record, site, suspect, expects);
     suspects.push({ ...advisory, recordsMax: WATCHED_RECORDS_MAX, symptomIn });
   }
+  if (parent?.kind === 'call' && TAKES_ADDRESS.has(parent.name) && parent.args.at(-1) === site.node) {
+    const symptomIn = (record: Specimen): Sighting => ofMappedAddress(record, site);
+    suspects.push({ ...advisory, recordsMax: WATCHED_RECORDS_MAX, symptomIn });
+  }
   return suspects;
+}
+
+/** Node and other dual-stack servers log an IPv4 client as `::ffff:10.0.0.1`, which Kubernetes' rules refuse. */
+function ofMappedAddress(record: Specimen, site: Site): Sighting {
+  const { node, text } = site;
+  const isMapped = (value: TermValue): boolean => typeof value === 'string' && /^::ffff:\d+\./.test(value);
+  if (!site.valuesOf(record, node).some(isMapped) || !site.decides(record)) return NOTHING;
+  const start = `\`${shown(canonicalText(node, site.variables))}\` is an IPv4-mapped address in `;
+  const field = text.slice(node.start, node.end);
+  const meant = `${field}.replace("::ffff:", "")`;
+  return {
+    symptom: { stage: 0, start, records: 'some', end: ', and so is invalid', isOfType: true, isAdvisory: true },
+    fixes: fix(meant, `to read it as IPv4, write \`${meant}\` in place of \`${field}\``, edited(site, [node, meant])),
+  };
 }
 
 function ofSecondType(record: Specimen, site: Site, suspect: Suspect, expects: (kind: string) => boolean): Sighting {
@@ -60,7 +79,7 @@ function ofSecondType(record: Specimen, site: Site, suspect: Suspect, expects: (
   const offer = (place: CelNode, meant: string | undefined): Fix[] =>
     meant === undefined ? [] : whole(edited(site, [place, meant]), 'for both types, write');
   // A field may hold a list or an object for another reason, so only a changed result shows a mistake.
-  const proven = (fixes: Fix[]): Fix[] => fixes.filter((fix) => changesResult(record, site, suspect, fix));
+  const proven = (fixes: Fix[]): Fix[] => fixes.filter((one) => changesResult(record, site, suspect, one));
 
   for (const value of site.valuesOf(record, node).filter(isPlain)) {
     const kind = kindOf(value);
@@ -164,7 +183,7 @@ function ofPattern(record: Specimen, site: Site, suspect: Suspect, { fact, test,
   const hasMark = (value: TermValue): boolean => typeof value === 'string' && value.includes(mark!);
   if (site.valuesOf(record, parent).includes(!isUnequal)) return undefined;
   if (mark !== undefined && site.valuesOf(record, site.node).some(hasMark)) return undefined;
-  const fixes = whole(edited(site, [parent, test])).filter((fix) => changesResult(record, site, suspect, fix));
+  const fixes = whole(edited(site, [parent, test])).filter((one) => changesResult(record, site, suspect, one));
   if (fixes.length === 0 || !site.decides(record)) return NOTHING;
   // A match of `a == "x*"` shows that the text is meant, but a match of `a != "x*"` shows nothing.
   const isOfType = isUnequal === (suspect.wanted === MATCH);
