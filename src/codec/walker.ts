@@ -24,6 +24,8 @@ export interface DecoderLimits {
    * surrogate such as `\ud83d` is U+FFFD, and a leading byte order mark is skipped.
    */
   readonly isLenientJson?: boolean;
+  /** If true, JSON may have `NaN` and the infinities even without `isLenientJson`. For keys: the kernel ignores it. */
+  readonly allowsNonFinite?: boolean;
   /** If true, values mean what their schema or their encoding says, and NaN in Avro and Protobuf is a double. */
   readonly isTyped?: boolean;
   /** The names of Protobuf fields that stay lists of entries even if typed values would make them maps. */

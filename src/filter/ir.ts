@@ -285,7 +285,7 @@ export function judgesHeaders({ root, codec, schemaRefs }: LoweredFilter): boole
   return needsSchema(codec) || schemaRefs.length > 0 || readsHeaders(root);
 }
 
-/** A key is read like the payload of a filter with these rules, whatever its own filter says. */
+/** A key is read like the payload of a filter with these rules, whatever its own filter says. See also `keyLimitsFor`. */
 export const KEY_RULES: NameRules & Pick<LoweredFilter, 'entryLists'> = {
   codec: 'auto',
   schemaRefs: [],
@@ -332,6 +332,16 @@ export function limitsFor(filter: LoweredFilter, limits: EvaluationLimits): Deco
     ...(readsTyped(filter) && { isTyped: true }),
     ...(filter.entryLists && { entryLists: filter.entryLists }),
   };
+}
+
+/** A key may have `NaN` with every codec, but an unpaired surrogate or a byte order mark only with `auto`. */
+export function readsKeysLeniently({ codec }: LoweredFilter): boolean {
+  return codec === 'auto';
+}
+
+export function keyLimitsFor(filter: LoweredFilter, limits: EvaluationLimits): DecoderLimits {
+  const isLenientJson = readsKeysLeniently(filter);
+  return { ...limitsFor({ ...filter, ...KEY_RULES }, limits), isLenientJson, allowsNonFinite: true };
 }
 
 /** True if the filter sees a 32-bit float in a header as it was written. Only `cel` does, whatever its codec. */

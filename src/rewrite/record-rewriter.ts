@@ -5,6 +5,7 @@
  */
 import type { WriterSchema } from '../codec/codecs.js';
 import type { SchemaFinder } from '../codec/schema-source.js';
+import type { DecoderLimits } from '../codec/walker.js';
 import type { Kernel } from '../core/kernel.js';
 import { compressionOf, isCompressedKey } from '../core/record/compression.js';
 import { isLikelyGlueFrame } from '../core/record/glue-frame.js';
@@ -18,6 +19,7 @@ import {
   type EvaluationLimits,
   isKeyFault,
   KEY_RULES,
+  keyLimitsFor,
   limitsFor,
   type LoweredFilter,
   mayBeBinaryId,
@@ -72,11 +74,11 @@ export class RecordRewriter {
     const ofKeys = { ...filter, ...KEY_RULES };
     this.setting = setting;
     this.record = record;
-    this.tools = toolsFor(ofKeys, setting);
+    this.tools = toolsFor(keyLimitsFor(filter, setting.limits), setting);
     this.payloads = new PartRewriter({
       isKey: false,
       filter,
-      codecs: codecsOf(rules.payload, toolsFor(filter, setting)),
+      codecs: codecsOf(rules.payload, toolsFor(limitsFor(filter, setting.limits), setting)),
       record,
       headers: slotsOfHeaders(PAYLOAD_SCHEMA_HEADERS, HEADER_SLOTS),
       finder,
@@ -225,14 +227,15 @@ export class RecordRewriter {
   }
 }
 
-function toolsFor(filter: LoweredFilter, { limits, hasher, kernel }: RewriterSetting): PartTools {
-  const { maxDepth, isLenientJson = false } = limitsFor(filter, limits);
+function toolsFor(limits: DecoderLimits, { hasher, kernel }: RewriterSetting): PartTools {
+  const { maxDepth, isLenientJson = false, allowsNonFinite = isLenientJson } = limits;
   const tools: PartTools = {
     out,
     hasher,
     kernel,
     maxDepth,
     isLenientJson,
+    allowsNonFinite,
     enterText: (rule, bytes, start, end) => new JsonEdit(tools, bytes, start, end).wholeText(rule, 0),
   };
   return tools;

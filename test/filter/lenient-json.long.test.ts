@@ -9,6 +9,7 @@ import { fuzzScale, fuzzSeed } from '../support/fuzz-mode.js';
 import { newKernel } from '../support/kernel.js';
 import { base64Of, type FilterEntry, segmentOf, TrialWorker } from '../support/prefilter/passes.js';
 import { Seeded } from '../support/random/seeded.js';
+import { rewritingWith } from '../support/rewrite/record-rewriting.js';
 
 const MARK = '\uFEFF';
 const STRICT = { maxPayloadBytes: 1 << 20, maxDepth: 64 };
@@ -60,6 +61,38 @@ describe('in one scan with both codecs', () => {
     '%j stays malformed',
     (payload) => expect(resultsOf([cel('has(a)')], payload)).toEqual(['malformed']),
   );
+});
+
+describe('a key', () => {
+  const keys = [String.raw`{"id":7,"a":"\ud83d"}`, `${MARK}{"id":7}`, '{"id":7,"a":NaN}'];
+  const records = keys.map((key) => ({ key: Buffer.from(key), payload: Buffer.from('{}') }));
+
+  it.each([
+    ['auto', 'json'],
+    ['json', 'auto'],
+  ])('may have NaN with every codec, and is otherwise lenient only under auto: %s, then %s', (...codecs) => {
+    // The equality index shares the reading of a key among many filters.
+    const filters = codecs.flatMap((codec) =>
+      Array.from({ length: 20 }, (_, id) => cel(`record.key.id == ${id}`, codec)),
+    );
+    const wanted = filters.map(({ codec }, at) => (at % 20 !== 7 ? [] : codec === 'auto' ? [0, 1, 2] : [2]));
+    for (const worker of workers) {
+      const results = worker.scan(filters, segmentOf('kafka', records));
+      expect(results.map(({ delivered }) => delivered.map(([offset]) => offset))).toEqual(wanted);
+      expect(results.map(({ leftOut }) => leftOut)).toEqual(
+        filters.map(({ codec }) => (codec === 'auto' ? {} : { type_mismatch: 2 })),
+      );
+    }
+  });
+
+  it.each([
+    ['auto', ['{"id":7}', `${MARK}{"id":7}`, '{"id":7}']],
+    ['json', ['malformed', 'not_rewritable', '{"id":7}']],
+  ] as const)('loses a hidden field or is a fault under %s', (codec, wanted) => {
+    const rewrite = rewritingWith('confluent', { schema: null }, { hide: [['record.key', 'a']] }, codec);
+    const results = records.map((record) => rewrite({ ...record, headers: [] }));
+    expect(results.map((result) => (typeof result === 'string' ? result : String(result.key)))).toEqual(wanted);
+  });
 });
 
 describe('the advice for a fault', () => {

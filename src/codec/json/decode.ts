@@ -42,7 +42,7 @@ export function decodeJson(payload: Uint8Array, limits: DecoderLimits): Decoded 
   if (bracketDepth(payload) > limits.maxDepth) return { ok: false, reason: TOO_DEEP };
   const text = utf8.decode(payload);
   if (!isUtf8(payload)) return { ok: false, reason: MALFORMED, ...encodingMistake(payload, text) };
-  const parser = new Parser(text, limits.isLenientJson === true);
+  const parser = new Parser(text, limits);
   try {
     return { ok: true, value: parser.parse() };
   } catch (thrown) {
@@ -100,12 +100,14 @@ class Parser {
   mistake: Diagnosis | undefined;
   readonly #text: string;
   readonly #isLenientJson: boolean;
+  readonly #allowsNonFinite: boolean;
   readonly #heap = new HeapBudget();
   #at = 0;
 
-  constructor(text: string, isLenientJson: boolean) {
+  constructor(text: string, { isLenientJson = false, allowsNonFinite = isLenientJson }: DecoderLimits) {
     this.#text = text;
     this.#isLenientJson = isLenientJson;
+    this.#allowsNonFinite = allowsNonFinite;
   }
 
   parse(): Value {
@@ -230,7 +232,7 @@ class Parser {
 
   #nonFinite(): number {
     NON_FINITE.lastIndex = this.#at;
-    const match = this.#isLenientJson ? NON_FINITE.exec(this.#text) : null;
+    const match = this.#allowsNonFinite ? NON_FINITE.exec(this.#text) : null;
     if (match === null) return this.#fail(NO_VALUE);
     this.#at = NON_FINITE.lastIndex;
     return Number(match[0]);

@@ -6,7 +6,7 @@
  */
 import { SLOT_NULL, type Slots } from '../../core/record/slots.js';
 import { MATCH } from '../../core/record/truth.js';
-import type { LoweredFilter, Scalar } from '../ir.js';
+import { type LoweredFilter, readsKeysLeniently, type Scalar } from '../ir.js';
 import type { ExpressionLeaf } from '../term.js';
 import {
   type ComputedEquality,
@@ -220,8 +220,10 @@ export class IndexBuilder {
     }
     let lookup: Lookup;
     if ('subject' in equality) {
-      const make = (): SubjectGate => new SubjectGate(this.filters[index]!, equality.subject, this.parts);
-      lookup = this.join(index, node.gateOf(`${equality.kind} ${equality.subject.text}`, make));
+      const filter = this.filters[index]!;
+      const make = (): SubjectGate => new SubjectGate(filter, equality.subject, this.parts);
+      const name = `${equality.kind} ${readsKeysLeniently(filter)} ${equality.subject.text}`;
+      lookup = this.join(index, node.gateOf(name, make));
     } else {
       const { earlyHazards, payloadUndecided } = this.equalities[index]!;
       const below = this.joinHazards(index, node, earlyHazards);

@@ -14,7 +14,15 @@ import { comparePaths, type Path, pathKey } from '../../core/record/path.js';
 import { MARK_KEY_LAST } from '../../core/record/record-marks.js';
 import { KEY_SCHEMA_HEADERS } from '../../core/record/schema-headers.js';
 import { MALFORMED, NO_REASON, type Reason, TOO_LARGE } from '../../core/record/verdict.js';
-import { forEachLeaf, isKeyFault, KEY_RULES, limitsFor, type LoweredFilter, packedKeyFault, sourcesOf } from '../ir.js';
+import {
+  forEachLeaf,
+  isKeyFault,
+  KEY_RULES,
+  keyLimitsFor,
+  type LoweredFilter,
+  packedKeyFault,
+  sourcesOf,
+} from '../ir.js';
 import type { FamilySchema, ProgramDeps } from './deps.js';
 import { PayloadValues, walkBy } from './payload-values.js';
 import { type ReadingSetting, slotsOfHeaders } from './payloads.js';
@@ -60,14 +68,14 @@ export function keyPathsOf(filters: readonly LoweredFilter[]): Path[] {
   return [...paths.values()].toSorted(comparePaths);
 }
 
-/** `filter` is one of those that read keys. They all have the same limits. */
+/** `filter` is one of those that share the result. They all have the same `keyLimitsFor`. */
 export function keyValues<Schema extends FamilySchema>(
   filter: LoweredFilter,
   paths: readonly Path[],
   setting: ReadingSetting<Schema>,
 ): KeyValues {
   const { record, deps, finder, keySlots } = setting;
-  const limits = limitsFor({ ...filter, ...KEY_RULES }, deps.limits);
+  const limits = keyLimitsFor(filter, deps.limits);
   const stored = keyReader(paths, limits, setting);
   let ofUnpacked: typeof stored | undefined;
   let reader = stored;

@@ -34,6 +34,7 @@ import {
   isKeyFault,
   judgesHeaders,
   KEY_RULES,
+  keyLimitsFor,
   limitsFor,
   mayBeCompressed,
   packedKeyFault,
@@ -293,7 +294,7 @@ export class RecordValues {
   }
 
   #keyReaderOf(key: Uint8Array, heedsHeaders = true): DatumReader {
-    return this.#readerOf(key, KEY_RULES, limitsFor({ ...this.filter, ...KEY_RULES }, this.#limits), heedsHeaders);
+    return this.#readerOf(key, KEY_RULES, keyLimitsFor(this.filter, this.#limits), heedsHeaders);
   }
 
   get headerValues(): readonly HeaderValue[] {

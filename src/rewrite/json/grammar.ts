@@ -2,6 +2,7 @@
  * Finds where a part of JSON ends, and validates it on the way (docs/contract/codecs.md). Each function takes the
  * position at which its part begins, and accepts nothing from `end` on.
  */
+import type { DecoderLimits } from '../../codec/walker.js';
 import { MALFORMED } from '../../core/record/verdict.js';
 import { utf8Length } from '../../core/utf8.js';
 import { RewriteFault, tooDeep } from '../fault.js';
@@ -28,17 +29,20 @@ export function tokenStart(bytes: Uint8Array, start: number, end: number): numbe
   return at < end ? at : broken();
 }
 
+export type JsonLeniency = Pick<DecoderLimits, 'isLenientJson' | 'allowsNonFinite'>;
+
 /** `levels` is how deep the value's objects and lists may be nested. */
 export function valueEnd(
   bytes: Uint8Array,
   start: number,
   end: number,
   levels: number,
-  isLenientJson: boolean,
+  leniency: JsonLeniency,
 ): number {
+  const { isLenientJson = false, allowsNonFinite = isLenientJson } = leniency;
   const first = bytes[start]!;
   if (first === 0x22 /* " */) return textEnd(bytes, start, end, isLenientJson);
-  if (first !== 0x7b /* { */ && first !== 0x5b /* [ */) return scalarEnd(bytes, start, end, isLenientJson);
+  if (first !== 0x7b /* { */ && first !== 0x5b /* [ */) return scalarEnd(bytes, start, end, allowsNonFinite);
   if (levels <= 0) tooDeep();
   // In ASCII, each closing bracket comes two after its opening one.
   const closer = first + 2;
@@ -46,7 +50,7 @@ export function valueEnd(
   if (bytes[at] === closer) return at + 1;
   for (;;) {
     if (first === 0x7b /* { */) at = memberValueStart(bytes, textEnd(bytes, at, end, isLenientJson), end);
-    at = tokenStart(bytes, valueEnd(bytes, at, end, levels - 1, isLenientJson), end);
+    at = tokenStart(bytes, valueEnd(bytes, at, end, levels - 1, leniency), end);
     if (bytes[at] !== 0x2c /* , */) return bytes[at] === closer ? at + 1 : broken();
     at = tokenStart(bytes, at + 1, end);
   }
@@ -96,10 +100,10 @@ function unitAt(bytes: Uint8Array, at: number, end: number): number {
   return unit;
 }
 
-function scalarEnd(bytes: Uint8Array, start: number, end: number, isLenientJson: boolean): number {
+function scalarEnd(bytes: Uint8Array, start: number, end: number, allowsNonFinite: boolean): number {
   let at = bytes[start] === 0x2d /* - */ ? start + 1 : start;
   if (at === end || !isDigit(bytes[at]!))
-    return wordEnd(bytes, start, end, isLenientJson ? WORDS_WITH_NON_FINITE : WORDS);
+    return wordEnd(bytes, start, end, allowsNonFinite ? WORDS_WITH_NON_FINITE : WORDS);
   at = bytes[at] === 0x30 /* 0 */ ? at + 1 : digitsEnd(bytes, at, end);
   if (at < end && bytes[at] === 0x2e /* . */) at = digitsEnd(bytes, at + 1, end);
   if (at === end || (bytes[at]! | 0x20) !== 0x65 /* e */) return at;

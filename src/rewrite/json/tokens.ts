@@ -8,7 +8,16 @@ import type { Kernel, KernelExports } from '../../core/kernel.js';
 import { bufferOf } from '../../core/record/buffer-of.js';
 import { pastByteOrderMark } from '../../core/record/byte-order-mark.js';
 import { malformed, tooDeep } from '../fault.js';
-import { broken, memberValueStart, plainEnd, spaceEnd, textEnd, tokenStart, valueEnd } from './grammar.js';
+import {
+  broken,
+  type JsonLeniency,
+  memberValueStart,
+  plainEnd,
+  spaceEnd,
+  textEnd,
+  tokenStart,
+  valueEnd,
+} from './grammar.js';
 
 export const OPEN_OBJECT = 0x7b;
 export const CLOSE_OBJECT = 0x7d;
@@ -21,10 +30,8 @@ export const FALSE_START = 0x66;
 const BACKSLASH = 0x5c;
 const COMMA = 0x2c;
 
-export interface JsonLimits {
+export interface JsonLimits extends JsonLeniency {
   readonly maxDepth: number;
-  /** If true, `NaN`, `Infinity` and `-Infinity` are numbers, and unpaired surrogates and a byte order mark are valid. */
-  readonly isLenientJson?: boolean;
 }
 
 /** Steps over a byte order mark, if the limits allow one. */
@@ -101,7 +108,7 @@ export class JsonTokens {
     this.peek();
     const { bytes, at, end, limits, kernel } = this;
     if (kernel !== null && depth > 0) this.at = kernel.skipJsonValue(at);
-    else this.at = valueEnd(bytes, at, end, limits.maxDepth - depth, limits.isLenientJson === true);
+    else this.at = valueEnd(bytes, at, end, limits.maxDepth - depth, limits);
   }
 
   /** May take members whose names have none of these bits, with the commas between them. Returns true if it did. */

@@ -47,6 +47,7 @@ export function rewritingWith(
   registry: 'confluent' | 'glue',
   schema: AnySchema,
   { keep = [], hide = [], hash = [] }: Lists,
+  codec: 'auto' | 'json' = 'auto',
 ): Rewrite {
   const textOf = ([part, ...steps]: Steps): string =>
     part + steps.map((step) => (step === EVERY ? '.*' : step === DEEP ? '.**' : `[${JSON.stringify(step)}]`)).join('');
@@ -54,7 +55,7 @@ export function rewritingWith(
   const found = { id: isGlue ? undefined : SCHEMA_ID, ...schema };
   const rewriter = new RecordRewriter({
     rules: rulesOf(pathsOf({ keep: keep.map(textOf), hide: hide.map(textOf), hash: hash.map(textOf) })),
-    filter: loweredIn('cel', 'true', { codec: 'auto' }),
+    filter: loweredIn('cel', 'true', { codec }),
     finder: {
       options: { hasRegistry: true, isGlue, idBytes: 4, origin: '' },
       named: (name) => (name === (isGlue ? `glue:${GLUE_ID}` : SCHEMA_ID) ? found : UNKNOWN_SCHEMA),
