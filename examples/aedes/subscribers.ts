@@ -45,11 +45,11 @@ export class Subscribers {
     const checked = await this.#validations.run(() => this.#winnow.filters.validate({ dialect: 'cel', filter }));
     // `record.size` doesn't read the payload, but would be wrong without it.
     const needsPayload = checked.reads_payload || filter.includes('size');
-    // Later scans repeat the warnings, with other counts in their text. So each reason is reported by one call only.
+    // Later scans repeat the warnings, with other counts in their text. Each is reported only once.
     const reported = new Set<string>();
     const warn = (warnings: readonly Warning[]): void => {
-      for (const warning of warnings.filter(({ reason }) => !reported.has(reason))) {
-        reported.add(warning.reason);
+      for (const warning of warnings.filter((one) => !reported.has(subjectOf(one)))) {
+        reported.add(subjectOf(warning));
         onWarning?.(warning);
       }
     };
@@ -130,4 +130,10 @@ export class Subscribers {
       count: 1000,
     });
   }
+}
+
+/** What a warning says, without the counts, example values and advice, which vary with the sampled messages. */
+function subjectOf({ reason, hint }: Warning): string {
+  const [fact] = hint.replaceAll(/\d[\d,]* (?=of |sampled |records)/g, '').split(/; |, (?:as for|such as) /);
+  return `${reason} ${fact}`;
 }

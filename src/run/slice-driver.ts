@@ -67,7 +67,7 @@ export interface PlannedScan {
   /** Called for each page before it is sent. */
   readonly onPage?: (page: PageOut) => void;
   /** Called with what each slice has for the receiver, before that is sent. */
-  readonly onSend?: (reply: Pick<SliceReply, 'begin' | 'pages' | 'sparse'>) => void;
+  readonly onSend?: (reply: Pick<SliceReply, 'begin' | 'pages' | 'sparse' | 'sampledForHints'>) => void;
   /** Called after each slice of a search's scan. */
   readonly onTimes?: (times: ExaminedTimes) => void;
   /** If false, the scan's records and pages stay out of the metrics. */

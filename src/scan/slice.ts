@@ -236,6 +236,7 @@ export class SliceRunner {
     // A search tells its hints at its end, and a stream in its first frame if it can. The others wait for a page.
     const beginHints = task.state === null && spec.framed && !search ? sampled : undefined;
     const pageHints: FilterHints | undefined = sampled && (search || beginHints) ? new Map() : (sampled ?? state.hints);
+    const sampledForHints = new Map<number, number>();
     const hasWrongChecksum = (): boolean => state.cursor.opened.some((segment) => segment?.hasWrongChecksum);
     const { work: workBefore = 0 } = state;
     // Explaining a record can cost as much as a thousand checks, so check before each one.
@@ -274,7 +275,11 @@ export class SliceRunner {
         if (bufferedBytes >= OPEN_PAGES_BYTES_MAX) control.endSlice();
       },
       faultFacts: faultFacts(scan.schemas, this.compiler.limits, control),
-      warningsOf: (filter) => this.warnings.ofPage(scan, filter, state.cursor.opened, dropVoidHints(pageHints, table)),
+      warningsOf: (filter) => {
+        const hint = dropVoidHints(pageHints, table)?.get(filter)?.[0];
+        if (hint !== undefined) sampledForHints.set(filter, hint.records);
+        return this.warnings.ofPage(scan, filter, state.cursor.opened, pageHints);
+      },
       hasPageWarnings: (filter) => pageHints?.has(filter) === true || hasWrongChecksum(),
       proofOf: this.prover(sources, scan, state.cursor.opened, (segment) => pass.openSourceOf(segment)),
       nowMs: () => clock.nowMs(),
@@ -322,9 +327,11 @@ export class SliceRunner {
     const { wanted } = pass;
     const changes = activeFilters.changes();
     countSlice(counters, control, scan, clock.nowMs() - startedAtMs);
+    for (const [filter, [hint]] of dropVoidHints(beginHints, table) ?? []) sampledForHints.set(filter, hint!.records);
     return {
       pages: context.pages,
-      ...(task.state === null && { begin: this.beginOf(scan, dropVoidHints(beginHints, table)) }),
+      ...(sampledForHints.size > 0 && { sampledForHints }),
+      ...(task.state === null && { begin: this.beginOf(scan, beginHints) }),
       ...(sparse && { sparse: sparse.result(refused) }),
       ...(searching && {
         times: {

@@ -280,6 +280,8 @@ export interface SliceReply {
   /** Finished pages in the order they closed. */
   readonly pages: readonly PageOut[];
   readonly sparse?: SparseSlice;
+  /** For the audit: each filter that gets hints in `begin` or `pages`, and the number of records that these rest on. */
+  readonly sampledForHints?: ReadonlyMap<number, number>;
   readonly state: ScanState;
   /** True when every filter has stopped. */
   readonly done: boolean;

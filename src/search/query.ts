@@ -182,6 +182,8 @@ export interface SearchEnd extends SearchStatus {
   readonly stop: 'end_of_range' | 'limit' | 'budget' | 'deadline' | 'cancelled' | 'failed';
   /** Why the whole search `failed`. */
   readonly problem?: Problem;
+  /** If the warnings have hints, the number of records that these rest on. */
+  readonly sampledForHints?: number;
   readonly isComplete: boolean;
   readonly partitions: readonly PartitionReport[];
   readonly continuation: string;

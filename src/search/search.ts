@@ -16,6 +16,7 @@ import { refuseShutdown } from '../run/acquire.js';
 import type { Asker } from '../run/run-request.js';
 import type { Runner } from '../run/runner.js';
 import { REVOKED } from '../run/slice-driver.js';
+import { hintWarning } from '../wire/findings.js';
 import type { Warning } from '../wire/warnings.js';
 import { choiceWarnings } from './by-key/choice-warnings.js';
 import { chooseByKey } from './by-key/key-choice.js';
@@ -153,7 +154,7 @@ class Search {
 
   async *events(): AsyncGenerator<SearchEvent, void, void> {
     const { query, stop, topics, latest, room, innerSearch, continuation } = this.#parts;
-    let ending: Pick<SearchEnd, 'stop' | 'problem'>;
+    let ending: Pick<SearchEnd, 'stop' | 'problem' | 'sampledForHints'>;
     try {
       do {
         if (latest !== undefined) yield* this.#findLatest(latest);
@@ -162,8 +163,9 @@ class Search {
         ending = { stop: yield* this.#untilStop() };
       } while (ending.stop === 'end_of_range' && topics.widenWhereKeyIsMissed());
       const misses = await missWarnings(query, topics.all, ending.stop, innerSearch);
-      const hints = this.#parts.scans.hintWarnings(this.#status.totals.matched > 0);
-      this.#warnings = [...this.#warnings, ...misses, ...hints];
+      const hints = this.#parts.scans.hintsAfter(this.#status.totals, ending.stop === 'end_of_range');
+      this.#warnings = [...this.#warnings, ...misses, ...hints.map(hintWarning)];
+      if (hints.length > 0) ending = { ...ending, sampledForHints: hints[0]!.records };
     } catch (thrown) {
       if (stop.signal.aborted) ending = { stop: 'cancelled' };
       else if (thrown instanceof Refusal) ending = { stop: 'failed', problem: thrown.problem };

@@ -68,7 +68,7 @@ beforeAll(async () => {
     WINNOW_VIEWS_STRICT: 'true',
   });
   const acls = [{ principal: 'User:service', host: '*', operation: 2, permissionType: 3 }];
-  stage.broker.aclReply = { resources: ['large', 'big'].map((name) => ({ name, patternType: 3, acls })) };
+  stage.broker.aclReply = { resources: ['large', 'big', 'part'].map((name) => ({ name, patternType: 3, acls })) };
   digests.large = (await done('/v1/filters/validate', LARGE))['digest']!;
   digests.all = (await done('/v1/filters/validate', ALL))['digest']!;
   await done(GROUP, { operation_id: '1' }, 'PUT');
@@ -121,6 +121,33 @@ describe('each route that reads', () => {
       );
     }
   });
+});
+
+it.each([
+  ['/v1/scan', SCAN],
+  ['/v1/scan/stream', SCAN],
+  ['/v1/search', SEARCH],
+])('%s counts the records that a hint rests on', async (path, body) => {
+  const topic = `hinted${path.replaceAll('/', '-')}`;
+  stage.broker.add(topic, { partitions: 1 });
+  stage.broker.log(topic).append([...RECORDS, ...RECORDS]);
+  const filter = { dialect: 'cel', filter_text: 'note == "TOP-SECRET"' };
+  const request = { ...body, ...onBroker(topic), ...(body === SCAN ? { filters: [{ id: 'f', ...filter }] } : filter) };
+  expect((await stage.send('owner', path, request)).text).toContain(SECRET);
+  expect(lines()).toMatchObject([{ topic, records: 0, counted: 20 }]);
+});
+
+it('a hint about a view rests only on what the view shows', async () => {
+  const shown = { qty: 7, note: 'shown', card: 'hidden' };
+  stage.broker.add('mixed', { partitions: 1 });
+  const rows = Array.from({ length: 60 }, (_, at) => JSON.stringify(at % 2 === 0 ? shown : { qty: 1, rebate: 'x' }));
+  stage.broker.log('mixed').append(rows);
+  const view = { topic: 'mixed', dialect: 'cel', filter_text: 'qty > 6', hide: ['card'], operation_id: '5' };
+  await done('/v1/views/part', { ...view, private: true }, 'PUT');
+  const replyTo = async (filter_text: string): Promise<string> =>
+    (await stage.send('owner', '/v1/search', { ...SEARCH, ...onBroker('part'), filter_text })).text;
+  expect(await replyTo('ntoe == "shown"')).toContain('did you mean `note`');
+  expect(await replyTo('rebat == "x" || crad == "hidden"')).not.toMatch(/rebate|card/);
 });
 
 describe('a search', () => {

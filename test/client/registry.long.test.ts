@@ -102,8 +102,9 @@ it('group configure takes the same filter without its list of ids', async () => 
   await groupNamed('listed').create({ filter: { ...BIG, codec: 'avro', schema_refs: [1] } });
   const { code, error } = await groupCommand('configure', 'listed', '--where', BIG.filter);
   expect(code).toBe(0);
-  // Its one warning is true: the group then stops at the record of schema 9.
+  // Both findings are true: the group leaves out the number that is text, and stops at the record of schema 9.
   expect(error.trim().split('\n')).toEqual([
+    expect.stringMatching(/^note +no_record_fits.* is text in 1 of 5 .*`double\(qty\) > 5`/),
     expect.stringMatching(/records_unreadable.* of 5 .*unknown_schema, schema 9/),
   ]);
   expect(await consume('listed')).toMatchObject({

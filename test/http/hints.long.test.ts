@@ -135,11 +135,13 @@ const ROUTES: Record<string, (filter: string) => Promise<string[]>> = {
     return [...(frames[0].hints ?? []), ...hintsIn(frames)];
   },
   check: async (filter) => (await checkView(filter)).map(({ hint }) => hint),
-  async grep(filter) {
-    const { error } = await winnow(['grep', filter], RECORDS.map((row) => `${JSON.stringify(row)}\n`).join(''));
-    return error.split('\n').filter((line) => line !== '' && !/not_over_missing|heavy/.test(line));
-  },
+  grep: (filter) => grep([filter], RECORDS.map((row) => `${JSON.stringify(row)}\n`).join('')),
 };
+
+async function grep(words: string[], input?: string): Promise<string[]> {
+  const { error } = await winnow(['grep', ...words], input);
+  return error.split('\n').filter((line) => line !== '' && !/not_over_missing|heavy/.test(line));
+}
 
 const offerIn = (hints: string[]): string | undefined => /(?:did you mean|write) `([^`]+)`/i.exec(hints.join(' '))?.[1];
 
@@ -166,6 +168,15 @@ it.each(['payload.payload.action == "merged"', 'n > 5000', 'errorCode == "Other"
   },
 );
 
+it.each(['levle == "error"', 'status != 200', 'code == 500'])(
+  'grep on a topic gives one hint for %s',
+  async (filter) => {
+    const offer = offerIn(await ROUTES['page']!(filter))!;
+    const said = await grep([filter, `kafka://${broker.address}/events`]);
+    expect(said.filter((line) => line.includes(offer))).toHaveLength(1);
+  },
+);
+
 describe('the sample of a scan', () => {
   const MISSPELT = entries('levle == "error"');
   const TOLD = [expect.stringContaining('`level`')];
@@ -182,6 +193,31 @@ describe('the sample of a scan', () => {
     expect(hintsIn(await scan(inline([{ refund: { reason: 'other' } }], 'rare'), rare))).toEqual([]);
     expect(hintsIn(await scan(inline(RECORDS, 'rare'), rare))).toEqual([]);
     expect(hintsIn(await scan(inline(RECORDS), rare))).toEqual([expect.stringContaining('`refund')]);
+  });
+
+  it.each(['refund.reason == "late"', 'headers.refund == "late"', 'level == refund'])(
+    'raises no alarm about %s if it lacks some of the records',
+    async (filter) => {
+      const many = Array.from({ length: 1100 }, (_, n) => RECORDS[n % RECORDS.length]!);
+      expect(hintsIn(await scan(inline(many), entries(filter)))).toEqual([]);
+      const topic = `whole-${topics++}`;
+      expect(hintsIn(await scan(inline(RECORDS, topic), entries(filter)))).toHaveLength(1);
+      expect(hintsIn(await scan(inline([{ refund: { reason: 'other' } }], topic), entries(filter)))).toEqual([]);
+    },
+  );
+
+  it('takes no record from beyond `until`', async () => {
+    broker.add('timed', { partitions: 1 });
+    const values = (code: unknown): string[] => Array.from({ length: 20 }, () => JSON.stringify({ code }));
+    broker.log('timed', 0).append(values(500), { each: { timestamp: 1000 } });
+    broker.log('timed', 0).append(values('500'), { each: { timestamp: 3000 } });
+    const place = { broker: 'main', source: { stream: 'main', topic: 'timed' } };
+    const hintsWith = async (filter: string, more: object) => [
+      hintsIn(await scan({ ...place, partition_id: 0 }, entries(filter), { pages: 0, ...more })).length,
+      hintsIn(await post('/v1/search', { ...place, ...where(filter), ...more }, 'owner', NDJSON)).length,
+    ];
+    expect(await hintsWith('code == 500', { until: { timestamp: 2_000_000 } })).toEqual([0, 0]);
+    expect(await hintsWith('code >= 500', {})).toEqual([1, 1]);
   });
 
   it('is cached for one caller and one topic', async () => {

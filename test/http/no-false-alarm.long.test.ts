@@ -9,10 +9,7 @@ import { ask, eventually, scanBody, serviceWith, stopServices, type TestService 
 
 const RECORDS = 1000;
 
-/**
- * One filter on each line. A `∅` in front marks a filter that matches nothing. Those use only fields that the first 100
- * records have, because a scan without a match does warn about a rarer field, such as `sponsorship` of the webhooks.
- */
+/** One filter on each line. A `∅` in front marks a filter that matches nothing. */
 const ORBIT_FILTERS = String.raw`
   table == "satellites"
   op in ["c", "d"]
@@ -117,7 +114,7 @@ const WEBHOOK_FILTERS = String.raw`
   ∅ pull_request.labels.exists(label, label.name == "urgent")
   ∅ headers["event.type"] == "push" && ref == "refs/heads/release-9"
   ∅ deployment.environment == "staging-7"
-  ∅ milestone.open_issues > 9000`;
+  ∅ sponsorship.tier.monthly_price_in_dollars > 9000`;
 
 const DATASETS = [
   { dataset: orbitDataset({ isStamped: true }), lines: ORBIT_FILTERS },

@@ -97,6 +97,8 @@ export interface HintLine {
   readonly fix?: string | undefined;
   /** See `Symptom.isAdvisory`. */
   readonly isAdvisory?: boolean | undefined;
+  /** True if it is about a field or header that no record has, and nothing suggests a mistake in its name. */
+  readonly mayBeRare?: boolean;
 }
 
 /** For each suspect, what the records so far have shown, or null if it is cleared. */
@@ -265,13 +267,15 @@ export class Hints {
       .filter(({ suspect, symptom, fixes: [fix] }) =>
         hasSelected ? fix?.isOfHiddenField || symptom.isOfType : !suspect.isOptional,
       )
-      .map(({ fact, fixes: [fix], fails, remedy, symptom: { kind, isAdvisory } }) => {
+      .map(({ fact, fixes: [fix], fails, remedy, isProven, symptom: { kind, isAdvisory, records } }) => {
+        // Quotes around the name are offered for any missing field that is compared with text.
+        const mayBeRare = records === 'none' && (fix === undefined || (!isProven && fix.text.startsWith('"')));
         const end = remedy === undefined ? '' : `; ${remedy}`;
-        if (fix === undefined) return { text: fact + end, kind, isAdvisory };
+        if (fix === undefined) return { text: fact + end, kind, isAdvisory, mayBeRare };
         // The first records seldom have a rare value, such as one id, so they say nothing against a fix.
         const mayHelp = !fails || hasSelected || first !== undefined;
         const advice = mayHelp ? fix.advice : `with \`${fix.text}\` the test fails too`;
-        return { text: `${fact}; ${advice}${end}`, kind, fix: fix.text, isAdvisory };
+        return { text: `${fact}; ${advice}${end}`, kind, fix: fix.text, isAdvisory, mayBeRare };
       });
   }
 

@@ -30,7 +30,7 @@ export class ScanAudit {
   watched(prepared: PreparedScan): PreparedScan {
     const { framed, reply } = prepared.planned.spec;
     const hasRecords = reply === 'records' || reply === 'headers';
-    const onSend: PlannedScan['onSend'] = ({ begin, pages, sparse }) => {
+    const onSend: PlannedScan['onSend'] = ({ begin, pages, sparse, sampledForHints = [] }) => {
       if (begin !== undefined)
         this.#filters = this.#filters.map((one, at) => ({ ...one, filter_digest: digestOf(begin[at]?.policy) }));
       // A stream tells of matches in its progress, before any page is full.
@@ -42,14 +42,16 @@ export class ScanAudit {
       };
       for (const { filter, delivered } of pages) add(filter, delivered);
       for (const { filter, matched } of sparse?.others?.matches ?? []) add(filter, matched);
-      for (const [at, count] of matches) {
-        for (const place of this.#places) {
-          const subject = this.#isJoint ? place : { ...place, ...this.#filters[at] };
-          this.#audit.note(subject, hasRecords ? count : 0, hasRecords ? 0 : count);
-        }
-      }
+      for (const [at, count] of matches) this.#note(at, hasRecords ? count : 0, hasRecords ? 0 : count);
+      // A hint can quote any record of its sample, also one that the filter rejects.
+      for (const [at, count] of sampledForHints) this.#note(at, 0, count);
     };
     return { ...prepared, planned: { ...prepared.planned, onSend } };
+  }
+
+  #note(filter: number, records: number, counted: number): void {
+    for (const place of this.#places)
+      this.#audit.note(this.#isJoint ? place : { ...place, ...this.#filters[filter] }, records, counted);
   }
 }
 

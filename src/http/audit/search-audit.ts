@@ -58,6 +58,8 @@ export class SearchAudit {
 
   end(end: SearchEnd): void {
     this.status(end);
+    if (end.sampledForHints !== undefined && !this.#gone.aborted)
+      this.#audit.note(this.#subject, 0, end.sampledForHints);
     // If the broker has refused one topic, the reply ends with that problem, although the others were read.
     if (end.problem === undefined) this.#audit.asks(Array.from(this.#refused, (topic) => this.#of(topic)));
   }

@@ -187,8 +187,8 @@ class Partition:
             self._connection.notices.skipped(SkippedOffsets(str(self._group), self.id, page.skipped_offsets))
         if page.left_out:
             self._connection.notices.left_out(LeftOutRecords(str(self._group), self.id, page.left_out))
-        for hint in page.hints:
-            self._connection.notices.hint(str(self._group), hint)
+        if page.hints:
+            self._connection.notices.hint(str(self._group), " ".join(page.hints))
         if page.safe_ack_offset is not None:
             self._last_read = Mark(page.safe_ack_offset, page.log_identity)
             self.acks.add([record.offset for record in page.records], self._last_read)

@@ -15,7 +15,7 @@ import { isMemoryExhausted } from '../../core/limits/memory-exhausted.js';
 import { hidesFields } from '../../core/options/filter-options.js';
 import { RecentlyUsed } from '../../core/recently-used.js';
 import { reasonOf, SCHEMA_PENDING, SELECTED, verdictOf } from '../../core/record/verdict.js';
-import { type HintLine, Hints, type HintState } from '../../filter/advice/hints.js';
+import { Hints, type HintState } from '../../filter/advice/hints.js';
 import {
   addToHints,
   hasHints,
@@ -40,10 +40,11 @@ import { startSpecOf } from '../plan/plan-entries.js';
 import type { ScanSpec } from '../plan/spec.js';
 import { explainedRecord } from '../preview/explained-record.js';
 import type { ProgressTable } from '../progress-table.js';
+import { isInChunks } from '../scan-loop.js';
 import type { FilterHints, ScanHint } from './scan-hint.js';
 import type { ScanCursorState } from '../task.js';
 
-/** A field that no record has, and that resembles no other field, may just be rare. That hint needs a larger sample. */
+/** A field that no record has, and that resembles no other field, may just be rare. That hint needs a larger sample, and a whole one. */
 const RARE_FIELD_RECORDS_MIN = 100;
 
 /** A hint is checked against new records after this time, because the producer may have been corrected. */
@@ -159,8 +160,9 @@ export class HintSampler {
         const sampledBefore = this.recordsSampled;
         sample = this.#sampleOrGiveUp(slice, filter, sample, endsAtMs);
         if (isLongList) this.#allowance -= START_COST + this.recordsSampled - sampledBefore;
-        const chars = sample === NO_MISTAKE ? 0 : JSON.stringify(sample, withoutBigints).length;
-        this.#samples.set(key, sample, key.length + chars);
+        const kept = withoutRareFields(sample);
+        const chars = kept === NO_MISTAKE ? 0 : JSON.stringify(kept, withoutBigints).length;
+        this.#samples.set(key, kept, key.length + chars);
       }
       if (sample!.hints.length > 0) found.set(filter, sample!.hints);
     }
@@ -199,7 +201,7 @@ export class HintSampler {
     // A long list of filters gets the smallest samples.
     let bytes = scan.entries.length > WARNED_FILTERS_MAX ? Infinity : 0;
     const from = Math.max(table.wantsFrom(filter), nextOffset);
-    const hasReachedRecords = this.#read(slice, from, (record, offset) => {
+    const { hasReachedRecords, isAtEnd } = this.#read(slice, from, (record, offset) => {
       const outcome = evaluator.evaluate(record, limits);
       this.recordsSampled += 1;
       // A later scan will have the schema.
@@ -215,7 +217,9 @@ export class HintSampler {
     if (looksSound(hints, bytes)) return NO_MISTAKE;
     const examined = hints.state.records;
     const lines = examined < SAMPLE_RECORDS_MIN ? [] : hintsToTell(hints, examined, hasSelected);
-    const told = examined < RARE_FIELD_RECORDS_MIN ? lines.filter((line) => !mayBeRareField(line)) : lines;
+    // A broker's chunk may be followed by others. A search compares the sample with its own count at its end.
+    const isWhole = isAtEnd && (spec.search !== undefined || (before === undefined && !isInChunks(spec)));
+    const told = lines.filter(({ mayBeRare }) => !mayBeRare || (isWhole && examined >= RARE_FIELD_RECORDS_MIN));
     const isEnough = told.length > 0 || records >= RARE_FIELD_RECORDS_MIN;
     if (isEnough && told.length === 0) return NO_MISTAKE;
     const despiteMatches = hintsToTell(hints, examined, true).map(({ text }) => text);
@@ -225,27 +229,37 @@ export class HintSampler {
       hasSelected,
       nextOffset,
       expiresAtMs: Infinity,
-      hints: told.map(({ text }) => ({ text: sentenceOf(text), holdsWithMatches: despiteMatches.includes(text) })),
+      hints: told.map(({ text, mayBeRare = false }) => ({
+        text: sentenceOf(text),
+        holdsWithMatches: despiteMatches.includes(text),
+        mayBeRare,
+        records,
+      })),
     };
   }
 
-  /** Hands the visible records from offset `from` on to `take`. Returns false if there are too many before it. */
+  /** Hands the visible records from offset `from` on to `take`. `hasReachedRecords` is false if too many lie before it. */
   #read(
     { spec, cursor: { segment: first, mark, opened }, look }: SampledSlice,
     from: number,
     take: TakeRecord,
-  ): boolean {
+  ): { hasReachedRecords: boolean; isAtEnd: boolean } {
     const { cursor, compiler } = this.#runner;
     const { frame } = cursor;
+    const { sinceUs = 0, untilUs = Infinity } = spec.search ?? {};
+    const stopsAtUs = Number(spec.until ?? Infinity);
     let [skips, bytes] = [0, 0];
     const readToEnd = (): boolean => {
       while (skips < SKIPS_MAX && bytes < SAMPLE_BYTES_MAX) {
         const status = cursor.next();
         if (status !== CURSOR_FRAME && status !== CURSOR_SKIPPED) return status === CURSOR_END;
-        if (status === CURSOR_SKIPPED || frame.offset < from) {
+        const timeUs = frame.timestampHigh * 2 ** 32 + frame.timestampLow;
+        const isOutOfRange = timeUs !== 0 && (timeUs < sinceUs || timeUs >= untilUs);
+        if (status === CURSOR_SKIPPED || frame.offset < from || isOutOfRange) {
           skips += 1;
           continue;
         }
+        if (timeUs >= stopsAtUs) break;
         const { payloadStart, payloadEnd, headersStart, headersEnd, marks } = frame;
         const places = [payloadStart, payloadEnd, headersStart, headersEnd, marks, frame] as const;
         const record = explainedRecord(compiler.limits.maxPayloadBytes, cursor.bytes, ...places);
@@ -263,9 +277,9 @@ export class HintSampler {
         openCursor(cursor, spec, index, source, { ...segment }, index === first ? { ...mark } : startMark(), from);
         return readToEnd();
       });
-      if (!goesOn) break;
+      if (!goesOn) return { hasReachedRecords: skips < SKIPS_MAX, isAtEnd: false };
     }
-    return skips < SKIPS_MAX;
+    return { hasReachedRecords: true, isAtEnd: true };
   }
 }
 
@@ -300,8 +314,10 @@ function scopeOf({ spec, scan }: SampledSlice): string {
   return JSON.stringify([hintsFor!.caller, stream, topic, generation, scan.schemas.key, stored]);
 }
 
-function mayBeRareField({ kind, fix }: HintLine): boolean {
-  return kind === 'missing' && fix === undefined;
+/** The next scan has other records, which may have the rare field. */
+function withoutRareFields(sample: Sample): Sample {
+  const hints = sample.hints.filter(({ mayBeRare }) => !mayBeRare);
+  return hints.length === sample.hints.length ? sample : hints.length === 0 ? NO_MISTAKE : { ...sample, hints };
 }
 
 function sentenceOf(line: string): string {

@@ -22,8 +22,7 @@ import type { Asker, PreparedScan, UnadmittedRequest } from '../../run/run-reque
 import type { Runner } from '../../run/runner.js';
 import type { FilterProgress, PlainSink, ScanBegin } from '../../run/sink.js';
 import { nextChunk, type PlannedScan, widened } from '../../run/slice-driver.js';
-import { hintWarning } from '../../wire/findings.js';
-import type { Warning } from '../../wire/warnings.js';
+import type { ScanHint } from '../../scan/hints/scan-hint.js';
 import type { PlainPage } from '../../scan/pages/plain-page.js';
 import { withSchemas } from '../../scan/plan/plan-schemas.js';
 import type { ScanQuery, TopicPlace } from '../../scan/plan/query.js';
@@ -100,10 +99,12 @@ export class WindowScans {
     return this.#checked.bounds;
   }
 
-  /** What the first records say about the filter. Matches in later records make some of these hints void. */
-  hintWarnings(hasMatches: boolean): Warning[] {
-    const hasSelected = hasMatches || this.#query.isInverted === true;
-    return (this.#hints ?? []).filter(({ holdsWithMatches }) => holdsWithMatches || !hasSelected).map(hintWarning);
+  /** What the first records say about the filter. Later records make some of these hints void. */
+  hintsAfter({ matched, examined }: { matched: number; examined: number }, isAtEnd: boolean): ScanHint[] {
+    const hasSelected = matched > 0 || this.#query.isInverted === true;
+    return (this.#hints ?? [])
+      .filter(({ holdsWithMatches }) => holdsWithMatches || !hasSelected)
+      .filter(({ mayBeRare, records }) => !mayBeRare || (isAtEnd && records >= examined));
   }
 
   checkedFor(topic: string): Checked {

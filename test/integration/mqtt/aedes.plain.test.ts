@@ -208,3 +208,17 @@ it('reports a misspelt field once, also if each scan has only one message', asyn
   }
   expect(aedes.hints).toEqual([expect.stringContaining('`total`')]);
 });
+
+it('reports a different hint of a later scan, but not the same hint with other counts', async () => {
+  const winnow = new Winnow({ address: (await serviceWith({})).address });
+  const hints: string[] = [];
+  const subscriber = await new Subscribers(winnow).add(
+    'a1 > 1 && a2 > 1',
+    () => undefined,
+    ({ hint }) => hints.push(hint),
+  );
+  const text = (field: string, count: number) => `\`${field}\` is text in ${count} of 1,000 sampled records.`;
+  for (const hint of [text('a1', 3), text('a1', 40), text('a2', 3)])
+    subscriber.warn([{ pointer: '', reason: 'no_record_fits', hint }]);
+  expect(hints).toEqual([text('a1', 3), text('a2', 3)]);
+});

@@ -25,7 +25,8 @@ export async function prepareHints(run: GrepRun, reports: InputReports, log: Gre
     for (const caveat of await latestCaveats(search.engine, log, end)) lastNotes.add(caveat);
   // The sample also shows a misspelt path in the lists, which matters most if something was printed.
   const checksPaths = hidesFields(question.filter) && options.quiet !== true;
-  // A sample takes a search of its own, so matches get one only if they may be the wrong ones.
+  // A sample takes a search of its own, so matches get one only if they may be the wrong ones. Otherwise, the hints
+  // of the search itself are told.
   const checksTypes = options.quiet !== true && suspectsIn(run.payloads).some(({ mayMisread }) => mayMisread);
   if ((status.selected > 0 && !checksPaths && !checksTypes) || outcome.isCutShort) return;
   const isEmpty =

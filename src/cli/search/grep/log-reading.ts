@@ -4,6 +4,7 @@
  * For example, `records` go to the selection, `progress` to the status line, and the `problem` of a partition that
  * can't be read to the report of its topic.
  */
+import { randomUUID } from 'node:crypto';
 import { Refusal, refuse } from '../../../core/error-codes.js';
 import type { CountedRun } from '../../../scan/pages/plain-page.js';
 import { Outage } from '../../../search/outage.js';
@@ -65,9 +66,10 @@ export class LogReading {
     const listsTopics = options.filesWithMatches === true && selection.limit === Infinity && !follow;
     try {
       const end = await this.search(log, follow, options.count === true || listsTopics);
-      // Hints take a sample, which a service would audit as records that the user has seen.
+      // These hints take a second search, which a service would audit as records that the user has seen.
       if (!run.remote) await prepareHints(run, this.reports, log, end);
-      for (const { hint } of end.warnings ?? []) if (!this.told.has(hint)) run.lastNotes.add(hint);
+      for (const { reason, hint } of end.warnings ?? [])
+        if (!this.told.has(hint)) (reason === 'no_record_fits' ? run.searchHints : run.lastNotes).add(hint);
     } finally {
       this.found = 0;
       if (lacksExample && selection.count > 0 && columns!.hasUnseen)
@@ -90,8 +92,11 @@ export class LogReading {
     const query = { ...this.scope, follow, latest: options.latest, countsOnly, countBy, limit, outage: this.outage };
     this.shown = NOTHING_SHOWN;
     const { signal } = selection;
+    // Among several topics, it is usual that some lack a field.
+    const wantsHints = this.scope.topics === undefined ? { sampleId: randomUUID() } : undefined;
     const startedAtMs = search.engine.clock.nowMs();
-    for await (const event of remote?.log(this.run, log, query, signal) ?? search.log(log, query, signal)) {
+    for await (const event of remote?.log(this.run, log, query, signal) ??
+      search.log(log, { ...query, wantsHints }, signal)) {
       if ('heldBack' in event) await this.noteTopics(event, follow || event.kind === 'end');
       if (event.kind === 'begin') {
         reports.open();

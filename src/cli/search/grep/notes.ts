@@ -61,6 +61,7 @@ async function exactNotes(run: GrepRun): Promise<Note[]> {
     const hasChecked = status.selected > 0 || readsPayload(payloads.filter.root) || hidesFields(question.filter);
     return hasChecked ? notes : [...notes, NOTHING_READ];
   }
+  if (sample.records.length === 0) notes.push(...run.searchHints);
   const hints = await hintsOf(run, sample, notes);
   if (rewrittenSample === undefined || hints.length === 0) return [...notes, ...hints];
   // The expression sees the stored records. Alone, the rewritten ones would say that a hidden field is missing.

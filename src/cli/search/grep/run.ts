@@ -115,6 +115,7 @@ export async function runGrep(
         hasToldOfRegistry: false,
       },
       lastNotes: new Set(),
+      searchHints: new Set(),
       hasOneInput: inputs.length === 1,
       stopAll: () => greps.forEach((one) => one.stop()),
     };

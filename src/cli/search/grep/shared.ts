@@ -47,6 +47,8 @@ export interface GrepRun extends SpanRun {
   >;
   /** What to say once the result is printed. */
   readonly lastNotes: Set<string>;
+  /** The hints that the searches of logs have given. They are told if `sample` is empty, as it is for a service. */
+  readonly searchHints: Set<string>;
   readonly hasOneInput: boolean;
   stopAll(): void;
 }

@@ -174,8 +174,8 @@ impl Partition {
         if !page.left_out.is_empty() {
             link.notices().left_out(&LeftOutRecords { group: group(), partition, counts: page.left_out.clone() });
         }
-        for hint in &page.hints {
-            link.notices().hint(&group(), hint);
+        if !page.hints.is_empty() {
+            link.notices().hint(&group(), &page.hints.join(" "));
         }
     }
 
