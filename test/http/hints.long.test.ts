@@ -1,12 +1,13 @@
 /** A wrong first filter is told so on every route (docs/contract/scan-protocol.md §2 "Hints"). */
 import { createHash } from 'node:crypto';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { Winnow } from '../../src/client/client.js';
 import type { Warning } from '../../src/wire/warnings.js';
 import { newCatalog } from '../support/catalog/catalog.js';
 import { winnow } from '../support/command.js';
 import { ask, framesOfText, serviceWith, stopServices, type TestService } from '../support/http-service.js';
 import { LogBroker } from '../support/kafka/log-broker.js';
+import { newFolder, removeFolders, writeUnder } from '../support/scan/column-store.js';
 
 const RECORDS = Array.from({ length: 120 }, (_, n) => ({
   n,
@@ -50,6 +51,7 @@ const KEYS = {
   member: 'source:read:*/*/* filter:read:*/*/*',
 };
 
+const schemas = newFolder();
 let broker: LogBroker;
 let service: TestService;
 let removeCatalog: () => Promise<void>;
@@ -59,6 +61,11 @@ beforeAll(async () => {
   broker = await LogBroker.start();
   broker.add('events', { partitions: 1 });
   broker.log('events', 0).append(RECORDS.map((row) => JSON.stringify(row)));
+  writeUnder(
+    schemas,
+    '1.Van.proto',
+    'syntax = "proto2"; message Van { optional int32 seats = 1 [default = 3]; optional int32 id = 2; }',
+  );
   const { catalog, remove } = await newCatalog();
   removeCatalog = remove;
   const keys = Object.entries(KEYS).map(
@@ -70,6 +77,7 @@ beforeAll(async () => {
       WINNOW_BROKERS_MAIN: `kafka://${broker.address}`,
       WINNOW_AUTH_KEYS: keys.join(),
       WINNOW_POOL_WORKERS: '1',
+      WINNOW_SCHEMAS_FOLDER: schemas,
     },
     { catalog },
   );
@@ -78,6 +86,8 @@ afterAll(async () => {
   await stopServices();
   broker.stop();
   await removeCatalog();
+  removeFolders();
+  vi.unstubAllEnvs();
 });
 
 async function post(path: string, body: object, key = 'owner', accept = 'application/json'): Promise<any[]> {
@@ -169,13 +179,49 @@ it.each(['payload.payload.action == "merged"', 'n > 5000', 'errorCode == "Other"
 );
 
 it.each(['levle == "error"', 'status != 200', 'code == 500'])(
-  'grep on a topic gives one hint for %s',
+  'grep on a topic, also through the service, gives one hint for %s',
   async (filter) => {
     const offer = offerIn(await ROUTES['page']!(filter))!;
-    const said = await grep([filter, `kafka://${broker.address}/events`]);
-    expect(said.filter((line) => line.includes(offer))).toHaveLength(1);
+    vi.stubEnv('WINNOW_TOKEN', 'owner');
+    for (const input of [[`kafka://${broker.address}/events`], ['main/events', '--address', service.address]]) {
+      const said = await grep([filter, ...input]);
+      expect(
+        said.filter((line) => line.includes(offer)),
+        said.join('\n'),
+      ).toHaveLength(1);
+    }
   },
 );
+
+it('a proto2 default gets the same offer on every route, and that selects what was meant', async () => {
+  // Three seats, the default of three, and five.
+  const vans = ['\x08\x03', '\x10\x01', '\x08\x05'];
+  broker.add('vans', { partitions: 1 });
+  broker.log('vans', 0).append(vans);
+  const stored = { broker: 'main', source: { stream: 'main', topic: 'vans' } };
+  const sent = {
+    ...inline([]),
+    segments: [{ records: vans.map((payload_text, offset) => ({ offset, payload_text })) }],
+  };
+  const ofVans = (text: string) => ({ ...where(text), codec: 'protobuf', schema_refs: [1] });
+  const filter = ofVans('seats == 3');
+  const filters = [{ id: 'f', ...filter }];
+  const [{ findings }] = await post('/v1/filters/check', { view: 'new', topic: 'vans', ...filter });
+  const flags = ['--codec', 'protobuf', '--schema-ref', '1', '--schemas', schemas];
+  const offers = [
+    hintsIn(await scan(sent, filters)),
+    hintsIn(await scan(sent, filters, { pages: 0 })),
+    hintsIn(await scan(sent, filters, { pages: 0, sparse: true })),
+    hintsIn(await scan({ ...stored, partition_id: 0 }, filters, { pages: 0 })),
+    hintsIn(await post('/v1/search', { ...stored, ...filter }, 'owner', NDJSON)),
+    hintsIn(await post('/v1/filters/preview', { ...sent, ...filter })),
+    hintsIn([{ warnings: findings }]),
+    await grep(['seats == 3', `kafka://${broker.address}/vans`, ...flags]),
+  ].map(offerIn);
+  expect(offers).toEqual(offers.map(() => offers[0]));
+  const offsetsOf = async (text: string) => (await scan(sent, [{ id: 'f', ...ofVans(text) }]))[0].offsets;
+  expect([await offsetsOf('seats == 3'), await offsetsOf(offers[0]!)]).toEqual([[0], [0, 1]]);
+});
 
 describe('the sample of a scan', () => {
   const MISSPELT = entries('levle == "error"');
