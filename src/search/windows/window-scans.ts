@@ -22,7 +22,6 @@ import type { Asker, PreparedScan, UnadmittedRequest } from '../../run/run-reque
 import type { Runner } from '../../run/runner.js';
 import type { FilterProgress, PlainSink, ScanBegin } from '../../run/sink.js';
 import { nextChunk, type PlannedScan, widened } from '../../run/slice-driver.js';
-import type { ScanHint } from '../../scan/hints/scan-hint.js';
 import type { PlainPage } from '../../scan/pages/plain-page.js';
 import { withSchemas } from '../../scan/plan/plan-schemas.js';
 import type { ScanQuery, TopicPlace } from '../../scan/plan/query.js';
@@ -100,7 +99,10 @@ export class WindowScans {
   }
 
   /** What the first records say about the filter. Later records make some of these hints void. */
-  hintsAfter({ matched, examined }: { matched: number; examined: number }, isAtEnd: boolean): ScanHint[] {
+  hintsAfter(
+    { matched, examined }: { matched: number; examined: number },
+    isAtEnd: boolean,
+  ): NonNullable<ExaminedTimes['hints']> {
     const hasSelected = matched > 0 || this.#query.isInverted === true;
     return (this.#hints ?? [])
       .filter(({ holdsWithMatches }) => holdsWithMatches || !hasSelected)
