@@ -75,6 +75,9 @@ export class RecordRewriter {
     this.setting = setting;
     this.record = record;
     this.tools = toolsFor(keyLimitsFor(filter, setting.limits), setting);
+    // A release never changes a hash. A key such as "a\ud83d" has always been hashed as plain text, and not as JSON.
+    const strictLimits = keyLimitsFor({ ...filter, codec: 'json' }, setting.limits);
+    const keyTools = rules.key.action === 'hash' ? toolsFor(strictLimits, setting) : this.tools;
     this.payloads = new PartRewriter({
       isKey: false,
       filter,
@@ -87,7 +90,7 @@ export class RecordRewriter {
     this.keys = new PartRewriter({
       isKey: true,
       filter: ofKeys,
-      codecs: codecsOf(rules.key, this.tools),
+      codecs: codecsOf(rules.key, keyTools),
       record,
       headers: slotsOfHeaders(KEY_SCHEMA_HEADERS, HEADER_SLOTS),
       finder,

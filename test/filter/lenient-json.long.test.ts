@@ -85,6 +85,15 @@ describe('a key', () => {
     }
   });
 
+  it.each([String.raw`"a\ud83d"`, keys[0]!])('keeps the hash of its plain text under auto: %s', (key) => {
+    const [auto, json] = (['auto', 'json'] as const).map((codec) => {
+      const rewrite = rewritingWith('confluent', { schema: null }, { hash: [['record.key']] }, codec);
+      return rewrite({ key: Buffer.from(key), payload: Buffer.from('{}'), headers: [] });
+    });
+    expect(String(auto.key)).toMatch(/^[\da-f-]{36}$/);
+    expect(auto).toEqual(json);
+  });
+
   it.each([
     ['auto', ['{"id":7}', `${MARK}{"id":7}`, '{"id":7}']],
     ['json', ['malformed', 'not_rewritable', '{"id":7}']],

@@ -154,3 +154,11 @@ it.each<[(field: string) => string, number[]]>([
   expect(matchesOf(filterOn(lines[0]!.fix!), values)).toEqual(intended);
   expect(hintsOf(filterOn(lines[0]!.fix!), values).sentences()).toEqual([]);
 });
+
+it('an address with a port gets a warning with a field that works, and leaves IPv6 addresses whole', () => {
+  const filterOn = (field) => `!cidr("10.0.0.0/8").containsIP(${field})`;
+  const values = ['10.0.0.1:443', '8.8.8.8:53', '10.0.0.2', '2001:db8::1'];
+  const lines = hintsOf(filterOn('a'), values).lines('all', true);
+  expect(lines).toMatchObject([{ isAdvisory: true, text: expect.stringContaining('with a port') }]);
+  expect(matchesOf(filterOn(lines[0]!.fix!), values)).toEqual([1, 3]);
+});

@@ -40,20 +40,35 @@ export function advisorySuspects(suspect: Suspect, site: Site, expects: (kind: s
     suspects.push({ ...advisory, recordsMax: WATCHED_RECORDS_MAX, symptomIn });
   }
   if (parent?.kind === 'call' && TAKES_ADDRESS.has(parent.name) && parent.args.at(-1) === site.node) {
-    const symptomIn = (record: Specimen): Sighting => ofMappedAddress(record, site);
+    const symptomIn = (record: Specimen): Sighting => ofInvalidAddress(record, site);
     suspects.push({ ...advisory, recordsMax: WATCHED_RECORDS_MAX, symptomIn });
   }
   return suspects;
 }
 
-/** Node and other dual-stack servers log an IPv4 client as `::ffff:10.0.0.1`, which Kubernetes' rules refuse. */
-function ofMappedAddress(record: Specimen, site: Site): Sighting {
+/** Ways in which servers log an IPv4 client that Kubernetes' rules refuse, such as `::ffff:10.0.0.1` and `10.0.0.1:443`. */
+const INVALID_ADDRESSES = [
+  {
+    pattern: /^::ffff:\d+\./,
+    name: 'an IPv4-mapped address',
+    repair: (field: string) => `${field}.replace("::ffff:", "")`,
+  },
+  {
+    pattern: /^\d+\.\d+\.\d+\.\d+:\d+$/,
+    name: 'an address with a port',
+    // An IPv6 address has colons too, and must stay whole.
+    repair: (field: string) => `(size(${field}.split(":")) == 2 ? ${field}.split(":")[0] : ${field})`,
+  },
+];
+
+function ofInvalidAddress(record: Specimen, site: Site): Sighting {
   const { node, text } = site;
-  const isMapped = (value: TermValue): boolean => typeof value === 'string' && /^::ffff:\d+\./.test(value);
-  if (!site.valuesOf(record, node).some(isMapped) || !site.decides(record)) return NOTHING;
-  const start = `\`${shown(canonicalText(node, site.variables))}\` is an IPv4-mapped address in `;
+  const texts = site.valuesOf(record, node).filter((value) => typeof value === 'string');
+  const form = INVALID_ADDRESSES.find(({ pattern }) => texts.some((value) => pattern.test(value)));
+  if (form === undefined || !site.decides(record)) return NOTHING;
+  const start = `\`${shown(canonicalText(node, site.variables))}\` is ${form.name} in `;
   const field = text.slice(node.start, node.end);
-  const meant = `${field}.replace("::ffff:", "")`;
+  const meant = form.repair(field);
   return {
     symptom: { stage: 0, start, records: 'some', end: ', and so is invalid', isOfType: true, isAdvisory: true },
     fixes: fix(meant, `to read it as IPv4, write \`${meant}\` in place of \`${field}\``, edited(site, [node, meant])),
