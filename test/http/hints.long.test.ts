@@ -266,6 +266,24 @@ describe('the sample of a scan', () => {
     expect(await hintsWith('code >= 500', {})).toEqual([1, 1]);
   });
 
+  it('takes no record of an aborted or open transaction', async () => {
+    broker.add('doubtful', { partitions: 1 });
+    const log = broker.log('doubtful', 0);
+    const values = (code: unknown): string[] => Array.from({ length: 20 }, () => JSON.stringify({ code }));
+    log.append(values('500'), { producer: 7 });
+    log.endTransaction(7, 'abort');
+    log.append(values(500));
+    log.append(values('500'), { producer: 8 });
+    const place = { broker: 'main', source: { stream: 'main', topic: 'doubtful' } };
+    const hintsFor = async (filter: string) => [
+      hintsIn(await scan({ ...place, partition_id: 0 }, entries(filter), { pages: 0 })).length,
+      hintsIn(await post('/v1/search', { ...place, ...where(filter) }, 'owner', NDJSON)).length,
+    ];
+    expect(await hintsFor('code == 500')).toEqual([0, 0]);
+    log.endTransaction(8, 'commit');
+    expect(await hintsFor('code >= 500')).toEqual([1, 1]);
+  });
+
   it('is cached for one caller and one topic', async () => {
     const hintsAfter = async (topic: string, key: string) =>
       hintsIn(await scan(inline([{}], topic), MISSPELT, {}, key));
