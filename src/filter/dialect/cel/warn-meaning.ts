@@ -143,7 +143,7 @@ function timeHint(
   );
   return (
     'This compares text, which goes wrong if the times differ in their zone, their fraction of a second, or the `T`. ' +
-    `To compare times, ${replaceWith(sides.join(` ${test.name} `))} A time without a zone then counts as UTC.`
+    `If the field has ISO 8601 times, ${replaceWith(sides.join(` ${test.name} `))} A time without a zone then counts as UTC.`
   );
 }
 
