@@ -33,7 +33,7 @@ it('samples a sound filter once, and a filter with a hint once a minute', () => 
   expect(texts.map(sampledBy)).toEqual([0, 300]);
 });
 
-it('samples about 100 records a second for a long list whose filters are all new in each scan', () => {
+it('samples about 30 records a second for a long list whose filters are all new in each scan', () => {
   const clock = new SteppingClock(0);
   const runner = newRunner({ clock });
   const scanAt = (round: number): void => {
@@ -46,7 +46,7 @@ it('samples about 100 records a second for a long list whose filters are all new
   scanAt(0);
   const atStart = runner.sampler.recordsSampled;
   for (let round = 1; round <= 20; round++) scanAt(round);
-  expect([atStart, runner.sampler.recordsSampled - atStart]).toEqual([512, 192]);
+  expect([atStart, runner.sampler.recordsSampled - atStart]).toEqual([512, 64]);
 });
 
 it.each([

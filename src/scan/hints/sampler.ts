@@ -59,9 +59,9 @@ const LOOKUPS_MAX = 32;
 
 /**
  * Scans with more than `WARNED_FILTERS_MAX` filters share an allowance of sampled records, so that a list that keeps
- * changing costs about 1 % of a core. Starting on a filter counts as `START_COST` records.
+ * changing costs about 2 % of a core. Starting on a filter counts as `START_COST` records.
  */
-const ALLOWANCE = { max: 1_000, perMs: 0.2 };
+const ALLOWANCE = { max: 1_000, perMs: 0.07 };
 const START_COST = 16;
 
 /** The most time for sampling in one scan. It never takes more than a tenth of the time until the deadline. */
