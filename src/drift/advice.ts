@@ -1,15 +1,9 @@
-/**
- * Says what a drift means for one view or group, and how to get what it has missed.
- *
- * Invariant: a filter that is offered gives each old record its old verdict, and a new one the verdict that it would
- * have had in the old form. If the records don't prove that, none is offered.
- */
+/** Says what a drift means for one view or group. */
 import { tableFormOf } from '../core/options/filter-options.js';
-import { commandText, shellWord } from '../core/shell-word.js';
-import { expressionEntry } from '../scan/plan/expression-entry.js';
 import { covers, pathsOf, touches } from '../scan/plan/field-lists.js';
 import type { SchemaDrift } from '../wire/group-status.js';
 import type { FoundDrift } from './partition-watch.js';
+import { changeSteps, rewindSteps, timeText } from './repair-steps.js';
 import type { WatchedFilter } from './watched-filters.js';
 
 export const WITHHELD: SchemaDrift = {
@@ -19,17 +13,6 @@ export const WITHHELD: SchemaDrift = {
 
 export const WHY_WITHHELD =
   'To see why, you need filter:read here, and a permission on the topic that has the records.';
-
-const REPAIR_TABLE = 'To repair the table, follow "Rename a column" in docs/guides/copy-part-of-a-table.md.';
-const ADAPT_TENANTS =
-  'In the tenants\' file, make filter read both forms, and hide any new name too. Then run "winnow apply".';
-const MOVE_TENANTS =
-  "A tenant's view reads only one form of the tenant's field, so the best remedy is a producer that writes the old form too. " +
-  'Otherwise wait until all producers write the new form, and all consumers are past the old records. ' +
-  'Then change tenant_field, or the type of tenants, in their file, and run "winnow apply". The views then have no old records.';
-
-/** Partitions and producers don't all change at once, so a group goes back this much further. */
-const RESET_MARGIN_MS = 3_600_000;
 
 /** The changes that a status names. An envelope changes every field. */
 const CHANGES_SHOWN = 4;
@@ -80,74 +63,4 @@ export function driftOf(filter: WatchedFilter, all: ReadonlyMap<string, FoundDri
     offset,
     ...(timeMs > 0 && { at_micros: timeMs * 1000 }),
   };
-}
-
-function changeSteps(filter: WatchedFilter, tested: readonly FoundDrift[], hidden: readonly FoundDrift[]): string[] {
-  const { key, view, spec, revision } = filter;
-  const repair = tested.length > 0 && tableFormOf(revision.beside) ? [REPAIR_TABLE] : [];
-  if (view?.tenant) {
-    const { condition } = view.tenant;
-    return [tested.some(({ field }) => condition.startsWith(`${field} ==`)) ? MOVE_TENANTS : ADAPT_TENANTS, ...repair];
-  }
-  const change = (...flags: string[]): string =>
-    view
-      ? commandText('winnow view change', [view.name], ...flags)
-      : commandText('winnow group configure', [key.stream, key.topic, key.group], '--replace', ...flags);
-  const steps: string[] = [];
-  if (hidden.length > 0) {
-    const paths = new Set([...(spec.hide ?? []), ...hidden.flatMap((drift) => newPaths(drift, spec))]);
-    steps.push(`To hide the new name too: ${change(`--hide ${shellWord([...paths].join(','))}`)}`);
-    if (hidden.every(({ isOpenEnded }) => isOpenEnded))
-      steps.push('If the field is just gone, the next change of the view ends this warning.');
-  }
-  if (tested.length === 0 || repair.length > 0) return [...steps, ...repair];
-  const text = filterForBoth(filter, tested);
-  if (text !== undefined) return [...steps, `To read both forms: ${change(`--where ${shellWord(text)}`)}`];
-  const example = 'as in (has(old) ? old : new) == 1, and check all other fields that it tests or hides';
-  return [
-    ...steps,
-    `Ask the producer what has changed. Make the filter read both forms, ${example}: ${change('--where FILTER')}`,
-  ];
-}
-
-/** A change event has a column in two rows, and a sample may show only one of them. So namesakes get the new name too. */
-function newPaths({ field, successor }: FoundDrift, { hide = [], hash = [] }: WatchedFilter['spec']): string[] {
-  if (successor === undefined) return ['NEW_NAME'];
-  const [was, now] = [field, successor.listed].map((path) => `.${path.split('.').at(-1)}`) as [string, string];
-  const namesakes = [...hide, ...hash].filter((path) => path.endsWith(was) && !path.includes('*') && was !== now);
-  return [successor.listed, ...namesakes.map((path) => path.slice(0, -was.length) + now)];
-}
-
-function filterForBoth({ spec, fields }: WatchedFilter, drifts: readonly FoundDrift[]): string | undefined {
-  const all = [...fields.values()];
-  // An optional field may have moved too, unnoticed. `!has(secret)` would then pass what it kept out.
-  const mayLeak =
-    (drifts.some(({ successor }) => successor) && all.some((one) => 'place' in one && one.isOptional)) ||
-    (drifts.some(({ isMoved }) => isMoved) && all.some((one) => 'hidden' in one));
-  if (spec.dialect !== expressionEntry('').dialect || mayLeak || drifts.some(({ either }) => either === undefined))
-    return undefined;
-  const byField = new Map(drifts.map(({ field, either }) => [field, either!]));
-  const names = [...byField.keys()].map((field) => field.replaceAll(/[^\w]/g, '\\$&')).join('|');
-  // The text is canonical, so a field has one spelling. Quoted texts are matched only to pass over them.
-  const pattern = new RegExp(`(?<![\\w.]|has\\()(?:${names})(?![\\w(])|"(?:[^"\\\\]|\\\\.)*"`, 'g');
-  return spec.text.replaceAll(pattern, (found) => byField.get(found) ?? found);
-}
-
-function rewindSteps({ key, view, revision }: WatchedFilter, timeMs: number): string[] {
-  if (tableFormOf(revision.beside)) return [];
-  const start = 'To get what was missed, stop the consumers. Then';
-  if (view === undefined) {
-    const to = timeMs > RESET_MARGIN_MS ? timeText(timeMs - RESET_MARGIN_MS) : 'earliest';
-    const names = [key.stream, key.topic, key.group];
-    return [`${start}: ${commandText('winnow group reset', names, `--partition all --to ${to}`)}`];
-  }
-  const history = commandText('winnow view history', [view.name]);
-  const rewind = commandText('winnow view rewind', [view.name], '--group GROUP --to-change NUMBER');
-  return [
-    `${start} run the rewind that the change prints, or take the last change before the drift from "${history}": ${rewind}`,
-  ];
-}
-
-function timeText(timeMs: number): string {
-  return new Date(timeMs).toISOString().replace(/\.\d+/, '');
 }
