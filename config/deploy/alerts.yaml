@@ -66,13 +66,20 @@ groups:
           summary: "Private views whose records others may be able to read ({{ $labels.code }}): {{ $value }}"
           description: '"winnow view list" names them, and "winnow view show NAME" says how to close them.'
 
-      # No other alert can see this: a filter that has gone silent leaves no match lag.
+      # No other alert can see this: a filter that has gone silent leaves no match lag. Each view and group has its own
+      # alert, so one that keeps firing hides no other. The second part is for replicas up to 0.8.0, which only count them.
       - alert: WinnowSchemaDrift
-        expr: max without (instance, pod, code, state) (winnow_view_conditions{code=~"schema_drift|column_changed|old_row_unsure"} or winnow_groups{state="drifted"}) > 0
+        expr: |
+          max without (instance, pod) (winnow_view_drifted or winnow_group_drifted)
+          or max without (instance, pod, code, state) (
+            (winnow_view_conditions{code=~"schema_drift|column_changed|old_row_unsure"} or winnow_groups{state="drifted"}) > 0
+            unless on (job, instance) (winnow_view_drifted or winnow_group_drifted)
+          )
+        for: 5m
         labels: { severity: warning }
         annotations:
-          summary: The newest records have changed in a field that a view or group tests or hides
-          description: Matches may be missed, or wrong records or hidden fields delivered. "winnow kafka check" names the views and groups, and the field.
+          summary: Records have changed in a field that {{ or $labels.view $labels.group "a view or group" }} tests or hides
+          description: Matches may be missed, or wrong records or hidden fields delivered. "winnow kafka check" names the field, and says what to do.
 
       # A stuck partition has its own alert, and somebody meant to pause a view or a revision. A slow catalog, worker or
       # broker holds a fetch back now and then, but a client that really waits is counted at least every 10 s.

@@ -87,6 +87,11 @@ export class GroupFigures {
   #atRisk: [Labels, number][] = [];
   /** The codes of all views' conditions, by `keyOf` the view and the code, so that each counts once. */
   #conditions = new Map<string, string>();
+  /**
+   * The views and groups that have schema drift, by `keyOf` their names and the code. All of them get a series, because
+   * one that is left out would raise no alert. The catalog bounds them: 16,384 series add about 1.3 MB to a scrape.
+   */
+  #drifted = new Map<string, [Labels, number]>();
 
   get hasGroups(): boolean {
     return this.#groups.size > 0;
@@ -97,6 +102,7 @@ export class GroupFigures {
     const isMeasured = offsets_in_kafka ? isAnswered(status) : lag !== undefined;
     const state = status.schema_drift ? 'drifted' : isMeasured ? 'ok' : 'unmeasured';
     this.#groups.set(keyOf(namesOf(status)), stuck ? 'stuck' : state);
+    if (status.schema_drift) this.#addDrift(namesOf(status), 'schema_drift');
     this.#addSeries(namesOf(status), status, absences?.get(status.group));
     if (offsets_in_kafka && status.binding) this.#addRisks(namesOf(status), status);
   }
@@ -138,16 +144,18 @@ export class GroupFigures {
     copy.#leftOut = this.#leftOut;
     copy.#atRisk = this.#atRisk;
     copy.#conditions = new Map(this.#conditions);
+    copy.#drifted = new Map(this.#drifted);
     return copy;
   }
 
   /**
    * Returns what is left of these figures once they are out of date, for the `views` that there are now. Nothing is `ok`,
-   * and there are no offsets or waits. A fault stays until it is known to be passed, so that its alert doesn't end.
+   * and there are no offsets or waits. A fault or drift stays until it is known to be over, so its alert doesn't end.
    */
   unmeasured(views: readonly KnownView[]): GroupFigures {
     const left = new GroupFigures();
     left.#leftOut = this.#leftOut;
+    left.#drifted = new Map(this.#drifted);
     left.#worst = this.#worst
       .filter(({ stuck, last_fault }) => stuck && last_fault!.reason !== 'stalled')
       .map(({ partition_id, labels, last_fault }) => ({ partition_id, labels, stuck: true, last_fault: last_fault! }));
@@ -165,7 +173,14 @@ export class GroupFigures {
   #addConditions(names: Labels, conditions: readonly Condition[]): void {
     const key = keyOf(names);
     this.#views.set(key, healthStateOf([{ state: this.#views.get(key) ?? 'ok' }, ...conditions]));
-    for (const { code } of conditions) this.#conditions.set(key + code, code);
+    for (const { code, state } of conditions) {
+      this.#conditions.set(key + code, code);
+      if (state === 'drifted') this.#addDrift(names, code);
+    }
+  }
+
+  #addDrift(names: Labels, code: string): void {
+    this.#drifted.set(keyOf(names) + code, [{ ...names, code }, 1]);
   }
 
   #addSeries(names: Labels, { partitions, waiting = [], left_out = {} }: Figures, absence?: Absence): void {
@@ -203,6 +218,7 @@ export class GroupFigures {
       groups: countsOf(GROUP_STATES, this.#groups),
       views: countsOf(VIEW_STATES, this.#views),
       view_conditions: Object.keys(CONDITIONS).map((code) => [{ code }, codes.filter((one) => one === code).length]),
+      group_drifted: [...this.#drifted.values()],
       group_partitions_omitted: [[{}, this.#omitted]],
       group_stored_offset: worst.map((one) => [one.labels, one.stored_offset]),
       group_end_offset: worst.map((one) => [one.labels, one.end_offset]),

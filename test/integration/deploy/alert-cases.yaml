@@ -350,17 +350,53 @@ tests:
         eval_time: 20m
         exp_samples: [{ labels: '{alertname="WinnowViewNotPrivate"}', value: 1 }]
 
-  - name: schema drift of a view or a group fires at once, and ends with it
+  - name: schema drift that ends within five minutes raises nothing
     interval: 1m
     input_series:
       - { series: 'up{job="winnow", instance="a"}', values: 1x30 }
-      - { series: 'winnow_view_conditions{instance="a", code="schema_drift"}', values: 0x4 1000x4 0x20 }
-      - { series: 'winnow_view_conditions{instance="b", code="schema_drift"}', values: 0x5 1000x3 0x20 }
-      - { series: 'winnow_groups{instance="a", state="drifted"}', values: 0x14 1x4 0x10 }
+      - { series: 'winnow_view_drifted{instance="a", view="eu", code="schema_drift"}', values: _x5 1x3 stale }
+      - { series: 'winnow_view_conditions{instance="a", code="schema_drift"}', values: 0x4 1x3 0x20 }
     promql_expr_test:
-      - { expr: *firing, eval_time: 5m, exp_samples: [{ labels: '{alertname="WinnowSchemaDrift"}', value: 1 }] }
+      - { expr: 'count_over_time(ALERTS{alertstate="firing"}[30m])', eval_time: 30m, exp_samples: [] }
+
+  - name: schema drift fires once for each view and group, also while that of another still fires
+    interval: 1m
+    input_series:
+      - { series: 'up{job="winnow", instance="a"}', values: 1x40 }
+      - { series: 'winnow_view_drifted{instance="a", view="eu", code="schema_drift"}', values: 1x24 stale }
+      - { series: 'winnow_view_drifted{instance="b", view="eu", code="schema_drift"}', values: 1x24 stale }
+      - { series: 'winnow_view_drifted{instance="a", view="us", code="schema_drift"}', values: _x10 1x30 }
+      - { series: 'winnow_view_conditions{instance="a", code="schema_drift"}', values: 1x9 2x14 1x15 }
+      - { series: 'winnow_view_conditions{instance="b", code="schema_drift"}', values: 1x24 0x15 }
+      - {
+          series: 'winnow_group_drifted{instance="a", topic="t", group="audit", code="schema_drift"}',
+          values: _x25 1x15,
+        }
+      - { series: 'winnow_groups{instance="a", state="drifted"}', values: 0x24 1x15 }
+    promql_expr_test:
+      - expr: &drifted count by (view, group) (ALERTS{alertstate="firing", alertname="WinnowSchemaDrift"})
+        eval_time: 14m
+        exp_samples: [{ labels: '{view="eu"}', value: 1 }]
+      - expr: *drifted
+        eval_time: 15m
+        exp_samples: [{ labels: '{view="eu"}', value: 1 }, { labels: '{view="us"}', value: 1 }]
+      - expr: *drifted
+        eval_time: 30m
+        exp_samples: [{ labels: '{view="us"}', value: 1 }, { labels: '{group="audit"}', value: 1 }]
+      - { expr: *firing, eval_time: 30m, exp_samples: [{ labels: '{alertname="WinnowSchemaDrift"}', value: 2 }] }
+
+  - name: schema drift on replicas that only count it fires once for all, and ends with it
+    interval: 1m
+    input_series:
+      - { series: 'up{job="winnow", instance="a"}', values: 1x30 }
+      - { series: 'winnow_view_conditions{instance="a", code="schema_drift"}', values: 0x4 1000x6 0x20 }
+      - { series: 'winnow_view_conditions{instance="b", code="schema_drift"}', values: 0x5 1000x5 0x20 }
+      - { series: 'winnow_groups{instance="a", state="drifted"}', values: 0x14 1x6 0x10 }
+    promql_expr_test:
+      - { expr: *firing, eval_time: 9m, exp_samples: [] }
+      - { expr: *firing, eval_time: 10m, exp_samples: [{ labels: '{alertname="WinnowSchemaDrift"}', value: 1 }] }
       - { expr: *firing, eval_time: 12m, exp_samples: [] }
-      - { expr: *firing, eval_time: 15m, exp_samples: [{ labels: '{alertname="WinnowSchemaDrift"}', value: 1 }] }
+      - { expr: *firing, eval_time: 20m, exp_samples: [{ labels: '{alertname="WinnowSchemaDrift"}', value: 1 }] }
 
   - name: a group that may miss matches fires once, but not while it is new
     interval: 1m

@@ -92,7 +92,20 @@ describe('a Prometheus that scrapes a view and a group, each stuck at a broken r
     }
   }, 180_000);
 
+  /** Only a view or group with schema drift has a series of `view_drifted` or `group_drifted`. */
+  async function renameTestedField(): Promise<void> {
+    const topic = await scene.topic();
+    const filter = { dialect: 'cel', filter_text: 'region == "eu"' } as const;
+    await scene.view(topic, filter);
+    await scene.group(topic, 'drifted', filter);
+    const records = Array.from({ length: 200 }, (_, id) => ({
+      value: JSON.stringify({ id, total: id % 7, [id < 100 ? 'region' : 'area']: id % 2 ? 'eu' : 'us' }),
+    }));
+    await scene.official.produce({ topic: topic.name, partition: 0, records });
+  }
+
   it('has every metric and every value of a label that an alert names', async () => {
+    await renameTestedField();
     for (const [, metric, label, values] of rules.matchAll(/(winnow_\w+)(?:{(\w+)[=!~]+"([^"]+)"})?/g)) {
       const queries = values?.split('|').map((value) => `${metric}{${label}="${value}"}`) ?? [metric];
       for (const query of queries) await eventually(() => expectData(query));
