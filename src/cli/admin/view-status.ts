@@ -25,6 +25,8 @@ const FILTER_CHARACTERS_SHOWN = 60;
 
 const NOTE_SENTENCES_SHOWN = 2;
 
+const UNWATCHED_NAMES_SHOWN = 3;
+
 /** The findings that say that the filter can't judge records. */
 const isUnjudged = hasCode('registry_missing', 'records_unreadable', 'some_records_unreadable');
 
@@ -43,6 +45,18 @@ export function viewRow(status: ViewStatus): string[] {
       (revision && hidesFields(revision.beside) ? ', hides fields' : ''),
     cut(shown(faults_of ? `faults of ${faults_of}` : (revision?.filter_text ?? '-')), FILTER_CHARACTERS_SHOWN),
   ];
+}
+
+/** Says which of these views aren't watched for schema drift, in one line for each reason. */
+export function unwatchedNotes(views: readonly Pick<ViewStatus, 'name' | 'drift_not_watched'>[]): string[] {
+  const reasons = new Set(views.flatMap((view) => view.drift_not_watched ?? []));
+  return Array.from(reasons, (reason) => {
+    const names = views.filter((view) => view.drift_not_watched === reason).map(({ name }) => name);
+    const shownNames = names.slice(0, UNWATCHED_NAMES_SHOWN);
+    const more = names.length > shownNames.length ? ` and ${names.length - shownNames.length} more` : '';
+    const subject = `${shownNames.join(', ')}${more} ${names.length === 1 ? "isn't" : "aren't"}`;
+    return `note: ${subject} watched for schema drift, such as a renamed field. ${reason}`;
+  });
 }
 
 /** Where the match lag isn't measured, the plain lag stands in as a bound, unless it is 0. */

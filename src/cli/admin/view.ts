@@ -40,7 +40,7 @@ import { showHistory } from './view-history.js';
 import { recoveryFromDrift } from './view-recovery.js';
 import { rewind, type RewindArguments, rewindOptions } from './view-rewind.js';
 import { refuseBareRevision, rethrowWithViews } from './view-slips.js';
-import { definitionLines, isServed, VIEW_HEADINGS, viewLines, viewRow } from './view-status.js';
+import { definitionLines, isServed, unwatchedNotes, VIEW_HEADINGS, viewLines, viewRow } from './view-status.js';
 import { undo, type UndoArguments, undoOptions } from './view-undo.js';
 import { registerWhy } from './view-why.js';
 
@@ -169,12 +169,15 @@ export function register(program: Command): void {
 
 function list(options: ServiceArguments): Promise<void> {
   return withService('view list', options, async ({ winnow, output }) => {
-    const rows = [VIEW_HEADINGS];
+    const views: ViewStatus[] = [];
     for await (const status of winnow.views({ matchLag: true })) {
       if (options.json === true) output.out(JSON.stringify(status));
-      else rows.push(viewRow(status));
+      else views.push(status);
     }
-    if (options.json !== true) for (const line of aligned(rows, [0, 1, 4, 5])) output.out(line);
+    if (options.json === true) return EXIT_DONE;
+    for (const line of aligned([VIEW_HEADINGS, ...views.map(viewRow)], [0, 1, 4, 5])) output.out(line);
+    // Scripts read each line of standard output as a view.
+    for (const note of unwatchedNotes(views)) output.error(note);
     return EXIT_DONE;
   });
 }
@@ -199,6 +202,7 @@ async function create(call: ViewCall): Promise<Result> {
   return described(call, created, (status) => [
     ...alias,
     ...(status.access && status.access.missing_commands?.length !== 0 ? [...grantLines(status.access), ''] : []),
+    ...unwatchedNotes([status]).flatMap((note) => [note, '']),
     whereToRead(status),
   ]);
 }
@@ -285,7 +289,7 @@ async function described(
   const status: ViewObject & Partial<ViewStatus> = (await unless(call.view.status())) ?? (reply as ViewObject);
   const difference = before && (await differenceMembers(call, before, status, check.findings));
   return [
-    { ...reply, address: status.address, access: status.access },
+    { ...reply, address: status.address, access: status.access, drift_not_watched: status.drift_not_watched },
     [...definitionLines(status, difference, check.findings), '', ...lastLines(status)],
   ];
 }
