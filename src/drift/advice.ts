@@ -2,7 +2,7 @@
 import { tableFormOf } from '../core/options/filter-options.js';
 import { covers, pathsOf, touches } from '../scan/plan/field-lists.js';
 import type { SchemaDrift } from '../wire/group-status.js';
-import type { FoundDrift } from './partition-watch.js';
+import { driftKey, type FoundDrift } from './partition-watch.js';
 import { changeSteps, rewindSteps, timeText } from './repair-steps.js';
 import type { WatchedFilter } from './watched-filters.js';
 
@@ -17,8 +17,9 @@ export const WHY_WITHHELD =
 /** The changes that a status names. An envelope changes every field. */
 const CHANGES_SHOWN = 4;
 
-/** False if the filter doesn't have the field with this `key`, or allows for its new form. */
-export function isConcerned({ fields, spec, binding }: WatchedFilter, key: string, drift: FoundDrift): boolean {
+/** False if the filter doesn't have the field with this `key`, allows for its new form, or isn't the drift's tenant's. */
+export function isConcerned({ fields, spec, binding, view }: WatchedFilter, key: string, drift: FoundDrift): boolean {
+  if (drift.tenant !== undefined && drift.tenant !== view?.tenant?.name) return false;
   const field = fields.get(key);
   if (field === undefined || (drift.isOpenEnded && binding.bound_at_micros / 1000 > drift.arrivedAtMs)) return false;
   const { successor } = drift;
@@ -34,11 +35,11 @@ export function isConcerned({ fields, spec, binding }: WatchedFilter, key: strin
   return kept.length === 0 || kept.some((path) => touches(now!, path) && path.steps.length < now!.steps.length);
 }
 
-/** `all` are the drifts of the filter's topic, by the key of the field. */
+/** `all` are the drifts of the filter's topic, by {@link driftKey}. */
 export function driftOf(filter: WatchedFilter, all: ReadonlyMap<string, FoundDrift>): SchemaDrift | undefined {
   const [tested, hidden]: [FoundDrift[], FoundDrift[]] = [[], []];
   for (const [key, field] of filter.fields) {
-    const drift = all.get(key);
+    const drift = all.get(driftKey(key, filter.view?.tenant?.name)) ?? all.get(key);
     if (drift && isConcerned(filter, key, drift)) ('hidden' in field ? hidden : tested).push(drift);
   }
   const drifts = [...hidden, ...tested];

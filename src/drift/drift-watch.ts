@@ -54,7 +54,7 @@ interface Base {
   /** The number of its last look among all. */
   turn: number;
   partitions: PartitionWatch[];
-  /** By the key of the field: its earliest drift in any partition. */
+  /** By `driftKey`: the field's earliest drift in any partition. */
   drifts: Map<string, FoundDrift>;
   /** The changes that the log has told of, and that last. */
   told: ReadonlySet<string>;
@@ -186,7 +186,8 @@ export class DriftWatch {
     range: Range,
   ): Promise<undefined> {
     const { read, run, stopped, unixMs } = this.#options;
-    const task = { kind: 'drift', filter: filters[0]!.spec, schemas: [] } as const;
+    const kinds = [...fields.values()].flatMap((field) => ('place' in field && field.isKind ? [field.place] : []));
+    const task = { kind: 'drift', filter: filters[0]!.spec, schemas: [], kinds } as const;
     const sampleKey = `${name} ${id} ${watch.partition}`;
     const sample = await watch.look(
       {
@@ -220,9 +221,9 @@ export class DriftWatch {
     const found = base.partitions.flatMap(({ drifts }) => [...drifts]);
     base.drifts = new Map(found.sort(([, a], [, b]) => b.timeMs - a.timeMs || b.partition - a.partition));
     const told = new Set<string>();
-    for (const [key, drift] of base.drifts) {
+    for (const drift of base.drifts.values()) {
       const { field, change, partition, offset } = drift;
-      const concerned = base.filters.filter((filter) => isConcerned(filter, key, drift));
+      const concerned = base.filters.filter((filter) => isConcerned(filter, drift.fieldKey, drift));
       if (concerned.length === 0) continue;
       if (!base.told.has(field) && !told.has(field)) {
         const views = concerned.filter(({ view }) => view).length;

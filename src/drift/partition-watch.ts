@@ -16,9 +16,17 @@ import type { Drift, DriftReply, DriftTask, SampledRecord } from '../scan/drift/
 import type { Range } from '../source/remote/remote-log.js';
 
 export interface FoundDrift extends Drift {
+  readonly fieldKey: string;
+  /** The name of the only tenant whose view it concerns. Absent if it concerns all filters with the field. */
+  readonly tenant?: string | undefined;
   readonly partition: number;
   /** When this replica saw it arrive, or else its first record's time. */
   readonly arrivedAtMs: number;
+}
+
+/** One field can have a drift for all filters, and one for each tenant. */
+export function driftKey(fieldKey: string, tenant?: string): string {
+  return tenant === undefined ? fieldKey : `${fieldKey} ${tenant}`;
 }
 
 /** What one look needs. */
@@ -36,7 +44,7 @@ const EARLIER_SHARES = [1, 1 / 2, 1 / 16];
 
 export class PartitionWatch {
   readonly partition: number;
-  /** By the key of the field. */
+  /** By {@link driftKey}. */
   drifts: ReadonlyMap<string, FoundDrift> = new Map();
   /** The number of its last look among all. */
   turn = 0;
@@ -94,15 +102,19 @@ export class PartitionWatch {
   }
 
   #note({ keys, unixMs }: Look, verdicts: DriftReply['verdicts']): void {
-    const drifts = new Map<string, FoundDrift>();
-    for (const [at, verdict] of verdicts.entries()) {
-      const known = this.drifts.get(keys[at]!);
-      if (typeof verdict === 'object') {
+    const drifts = new Map([...this.drifts].filter(([, { fieldKey }]) => keys.includes(fieldKey)));
+    for (const [at, fieldKey] of keys.entries()) {
+      for (const { tenant, verdict } of verdicts[at]!) {
+        const key = driftKey(fieldKey, tenant);
+        if (verdict === 'fits') drifts.delete(key);
+        if (typeof verdict !== 'object') continue;
+        const known = drifts.get(key);
         // Thinning the sample must not make the change seem later.
         const { offsetBefore, offset, timeMs } = known && known.offset < verdict.offset ? known : verdict;
         const arrivedAtMs = Math.min(known?.arrivedAtMs ?? unixMs, (offset < this.#firstEnd && timeMs) || unixMs);
-        drifts.set(keys[at]!, { ...verdict, offsetBefore, offset, timeMs, partition: this.partition, arrivedAtMs });
-      } else if (verdict === 'unsure' && known !== undefined) drifts.set(keys[at]!, known);
+        const { partition } = this;
+        drifts.set(key, { ...verdict, fieldKey, tenant, offsetBefore, offset, timeMs, partition, arrivedAtMs });
+      }
     }
     this.drifts = drifts;
   }

@@ -21,7 +21,11 @@ const MOVE_TENANTS =
 /** Partitions and producers don't all change at once, so a group goes back this much further. */
 const RESET_MARGIN_MS = 3_600_000;
 
-export function changeSteps(filter: WatchedFilter, tested: readonly FoundDrift[], hidden: readonly FoundDrift[]): string[] {
+export function changeSteps(
+  filter: WatchedFilter,
+  tested: readonly FoundDrift[],
+  hidden: readonly FoundDrift[],
+): string[] {
   const { key, view, spec, revision } = filter;
   const repair = tested.length > 0 && tableFormOf(revision.beside) ? [REPAIR_TABLE] : [];
   if (view?.tenant) {

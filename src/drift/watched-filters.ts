@@ -34,7 +34,7 @@ export class WatchedFilters {
   readonly #catalog: Pick<Catalog, 'progress' | 'revision'>;
   readonly #stream: string;
   readonly #run: RunTask;
-  /** By {@link revisionKey}. */
+  /** By {@link revisionKey} and the tenant's condition. */
   #known = new Map<string, KnownFilter>();
   #last: { readonly topics: KafkaTopics; readonly filters: readonly WatchedFilter[] } | undefined;
 
@@ -52,9 +52,9 @@ export class WatchedFilters {
     const filters: WatchedFilter[] = [];
     let left = DRIFT_NEW_FILTERS_MAX;
     for (const user of users) {
-      const key = revisionKey(user.binding);
+      const key = `${revisionKey(user.binding)} ${user.view?.tenant?.condition}`;
       const kept = known.get(key) ?? this.#known.get(key);
-      const filter = kept ?? (left-- > 0 ? await this.#find(user.binding).catch(asRefusal) : undefined);
+      const filter = kept ?? (left-- > 0 ? await this.#find(user).catch(asRefusal) : undefined);
       if (filter === undefined || filter instanceof Refusal) continue;
       known.set(key, filter);
       filters.push({ ...user, ...filter });
@@ -75,10 +75,11 @@ export class WatchedFilters {
     return users;
   }
 
-  async #find({ filter_id, revision: number }: Binding): Promise<KnownFilter> {
-    const revision = await this.#catalog.revision(filter_id, number);
+  async #find({ binding, view }: FilterUser): Promise<KnownFilter> {
+    const revision = await this.#catalog.revision(binding.filter_id, binding.revision);
     const spec = planSavedFilter(revision, '');
-    const { reading, fields } = await this.#run<FilterFields>({ kind: 'filter_fields', filter: spec, schemas: [] });
+    const task = { filter: spec, schemas: [], tenantCondition: view?.tenant?.condition };
+    const { reading, fields } = await this.#run<FilterFields>({ kind: 'filter_fields', ...task });
     return { revision, spec, reading, fields: new Map(fields.map((field) => [JSON.stringify(field), field])) };
   }
 }

@@ -11,7 +11,7 @@ import { copyOf } from '../preview/explained-record.js';
 import type { SliceRunner } from '../slice.js';
 import { isAt } from '../trial/field-tree.js';
 import { DecodedRecord } from './decoded-record.js';
-import type { DriftReply, DriftTask, Place, SampledRecord, Verdict } from './drift-task.js';
+import type { DriftReply, DriftTask, FieldVerdicts, Place, SampledRecord } from './drift-task.js';
 import { sightsOf, type SoughtField, verdictOf } from './field-drift.js';
 
 /** After this time a task leaves its other fields to the next, so that fetches get their turn. */
@@ -41,7 +41,7 @@ export function compareSample({ compiler, cursor, deps: { clock } }: SliceRunner
       .slice(0, HIDDEN_PLACES_MAX)
       .map((place) => ({ place, isOptional: false, isHidden: true }));
   };
-  const verdicts: Verdict[] = [];
+  const verdicts: FieldVerdicts[] = [];
   let endsAtMs = Infinity;
   for (const field of watched) {
     if (clock.nowMs() > endsAtMs) break;
@@ -50,7 +50,8 @@ export function compareSample({ compiler, cursor, deps: { clock } }: SliceRunner
       const isSteady = task.wasSteady && !sightsOf([...spread, ...added.map(decoded)], one).some(({ fault }) => fault);
       return isSteady ? 'fits' : verdictOf(sample.map(decoded), one);
     });
-    verdicts.push(found.find((one) => typeof one === 'object') ?? (found.includes('fits') ? 'fits' : 'unsure'));
+    const verdict = found.find((one) => typeof one === 'object') ?? (found.includes('fits') ? 'fits' : 'unsure');
+    verdicts.push([{ verdict }]);
     // The first field pays for the decoding, which each task repeats.
     endsAtMs = Math.min(endsAtMs, clock.nowMs() + TASK_MS_MAX);
   }

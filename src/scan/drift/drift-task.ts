@@ -14,10 +14,12 @@ export interface TestedField {
   readonly types?: readonly ValueType[] | undefined;
   /** True if the filter asks whether the field is there. */
   readonly isOptional: boolean;
+  /** True if the filter compares the field with a constant for equality, as in `verb == "update"`. */
+  readonly isKind?: boolean;
 }
 
-/** `hidden` is a path of `hide` or `hash`. */
-export type WatchedField = TestedField | { readonly hidden: string };
+/** `hidden` is a path of `hide` or `hash`. A field of a tenant's view has the place of the tenant's field in `tenantAt`. */
+export type WatchedField = (TestedField | { readonly hidden: string }) & { readonly tenantAt?: Place | undefined };
 
 export interface FilterFields {
   /** Equal for filters that decode records alike. */
@@ -33,6 +35,8 @@ interface OfFilter {
 /** Its reply is {@link FilterFields}. */
 export interface FilterFieldsTask extends OfFilter {
   readonly kind: 'filter_fields';
+  /** For a tenant's view: FIELD == VALUE, as canonical text. */
+  readonly tenantCondition?: string | undefined;
 }
 
 export interface SampledRecord {
@@ -44,6 +48,8 @@ export interface SampledRecord {
 export interface DriftTask extends OfFilter {
   readonly kind: 'drift';
   readonly fields: readonly WatchedField[];
+  /** The fields that tell kinds of events apart: those with `isKind`, of all filters on the base. */
+  readonly kinds: readonly Place[];
   /** By ascending offset. */
   readonly sample: readonly SampledRecord[];
   readonly chunks: readonly (Pick<LogChunk, 'bytes' | 'aborted' | 'nextOffset'> & { readonly from: number })[];
@@ -60,9 +66,15 @@ export interface DriftReply {
   /** True if that chunk had only records that are too large for a sample. */
   readonly isBlind: boolean;
   /** For as many of the fields as there was time for, and at least one. */
-  readonly verdicts: readonly Verdict[];
+  readonly verdicts: readonly FieldVerdicts[];
   readonly spentMs: number;
 }
+
+/**
+ * The first verdict has no tenant, and holds for all filters with the field. A field with `tenantAt` also has a verdict
+ * for each tenant that the sample has records of. For any other tenant, the verdict is `unsure`.
+ */
+export type FieldVerdicts = readonly { readonly tenant?: string; readonly verdict: Verdict }[];
 
 /** `fits` if the newest records have the field as they should. */
 export type Verdict = Drift | 'fits' | 'unsure';

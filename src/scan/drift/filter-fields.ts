@@ -2,10 +2,15 @@
 import { forEachLeaf, type Leaf, type Literal, type ValueSource } from '../../filter/ir.js';
 import { type ExpressionLeaf, operandsOf, type Term, type TermInput } from '../../filter/term.js';
 import type { ScanCompiler } from '../compile/compile.js';
+import { placeText } from './decoded-record.js';
 import type { FilterFields, FilterFieldsTask, Place, TestedField, ValueType } from './drift-task.js';
 
-/** One mention of a field. `has` only asks whether it is there, and `type` which type it has. */
-type Use = readonly [place: Place | undefined, types: readonly ValueType[] | 'has' | 'type' | undefined];
+/** One mention of a field. `has` only asks whether it is there, and `type` which type it has. `isKind`: see {@link TestedField}. */
+type Use = readonly [
+  place: Place | undefined,
+  types: readonly ValueType[] | 'has' | 'type' | undefined,
+  isKind?: boolean,
+];
 
 const LITERAL_TYPES: Readonly<Record<Literal['kind'], readonly ValueType[]>> = {
   null: [],
@@ -17,31 +22,35 @@ const LITERAL_TYPES: Readonly<Record<Literal['kind'], readonly ValueType[]>> = {
   object: ['an object'],
 };
 
+const EQUALITIES: readonly string[] = ['eq', 'ne', 'in'];
 const CONVERSIONS: readonly string[] = ['int', 'uint', 'double', 'decimal', 'string'];
 const CONVERTED: readonly ValueType[] = ['a number', 'text'];
 
-export function filterFields(compiler: ScanCompiler, { filter, schemas }: FilterFieldsTask): FilterFields {
+export function filterFields(compiler: ScanCompiler, task: FilterFieldsTask): FilterFields {
+  const { filter, schemas, tenantCondition } = task;
   const { root, codec, schemaRefs, readerSchema } = compiler.compileText(
     filter,
     compiler.schemaCache.seenBy(schemas),
   ).lowered;
   const uses: Use[] = [];
   forEachLeaf(root, (leaf) => uses.push(...usesIn(leaf)));
-  const byPlace = new Map<string, { place: Place; all: Use[1][] }>();
-  for (const [place = [], use] of uses) {
+  const byPlace = new Map<string, { place: Place; all: Use[1][]; isKind: boolean }>();
+  for (const [place = [], use, isKind = false] of uses) {
     const key = JSON.stringify(place);
-    if (!byPlace.has(key)) byPlace.set(key, { place, all: [] });
+    if (!byPlace.has(key)) byPlace.set(key, { place, all: [], isKind });
+    byPlace.get(key)!.isKind ||= isKind;
     byPlace.get(key)!.all.push(use);
   }
-  const tested = [...byPlace.values()].map(({ place, all }): TestedField => {
+  const tested = [...byPlace.values()].map(({ place, all, isKind }): TestedField => {
     const named = [...new Set(all.flatMap((use) => (typeof use === 'object' ? use : [])))].sort();
     const types = all.includes('type') ? [] : all.includes(undefined) ? undefined : named;
-    return { place, types, isOptional: all.includes('has') };
+    return { place, types, isOptional: all.includes('has'), isKind };
   });
   const hidden = [...(filter.hide ?? []), ...(filter.hash ?? [])].map((path) => ({ hidden: path }));
+  const tenantAt = tested.find(({ place }) => tenantCondition?.startsWith(`${placeText(place)} ==`))?.place;
   return {
     reading: JSON.stringify([filter.dialect, codec, schemaRefs, readerSchema]),
-    fields: [...tested.filter(({ place }) => place.length > 1), ...hidden],
+    fields: [...tested.filter(({ place }) => place.length > 1), ...hidden].map((field) => ({ ...field, tenantAt })),
   };
 }
 
@@ -49,10 +58,10 @@ function usesIn(leaf: Leaf): Use[] {
   if (leaf.node === 'expression') return usesInTerm(leaf, leaf.term, []);
   const place = placeOf(leaf.source);
   if (leaf.node === 'presence') return [[place, 'has']];
-  if (leaf.node === 'text') return [[place, ['text']]];
+  if (leaf.node === 'text') return [[place, ['text'], leaf.kind === 'equals']];
   if (leaf.node === 'coerce' && leaf.coercion.kind === 'number') return [[place, CONVERTED]];
   if (leaf.node !== 'compare' || leaf.op === 'contains') return [[place, undefined]];
-  return [[place, leaf.literals.flatMap(({ kind }) => LITERAL_TYPES[kind])]];
+  return [[place, leaf.literals.flatMap(({ kind }) => LITERAL_TYPES[kind]), EQUALITIES.includes(leaf.op)]];
 }
 
 /** `elements` has the place of each loop's variable, by its level. */
