@@ -4,6 +4,7 @@ import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { cel } from '../../../src/client/client.js';
 import { makeIdentity } from '../../support/certificates.js';
 import { freePorts } from '../../support/free-ports.js';
 import { sharedBroker } from '../../support/kafka/shared-broker.js';
@@ -95,7 +96,7 @@ describe('a Prometheus that scrapes a view and a group, each stuck at a broken r
   /** Only a view or group with schema drift has a series of `view_drifted` or `group_drifted`. */
   async function renameTestedField(): Promise<void> {
     const topic = await scene.topic();
-    const filter = { dialect: 'cel', filter_text: 'region == "eu"' } as const;
+    const filter = cel`region == "eu"`;
     await scene.view(topic, filter);
     await scene.group(topic, 'drifted', filter);
     const records = Array.from({ length: 200 }, (_, id) => ({
