@@ -2,9 +2,11 @@
  * Writes the steps that repair a view or group after a schema drift, and that deliver what it has missed.
  *
  * Invariant: a filter that is offered gives each old record its old verdict, and a new one the verdict that it would
- * have had in the old form. If the records don't prove that, none is offered.
+ * have had in the old form. If the records don't prove that, none is offered. A sample can mislead, so a private
+ * view never gets one: a wrong filter would show its readers records that aren't theirs.
  */
 import { tableFormOf } from '../core/options/filter-options.js';
+import { rewindTimeText } from '../core/rewind-time.js';
 import { commandText, shellWord } from '../core/shell-word.js';
 import { expressionEntry } from '../scan/plan/expression-entry.js';
 import type { FoundDrift } from './partition-watch.js';
@@ -17,9 +19,6 @@ const MOVE_TENANTS =
   "A tenant's view reads only one form of the tenant's field, so the best remedy is a producer that writes the old form too. " +
   'Otherwise wait until all producers write the new form, and all consumers are past the old records. ' +
   'Then change tenant_field, or the type of tenants, in their file, and run "winnow apply". The views then have no old records.';
-
-/** Partitions and producers don't all change at once, so a group goes back this much further. */
-const RESET_MARGIN_MS = 3_600_000;
 
 export function changeSteps(
   filter: WatchedFilter,
@@ -44,12 +43,13 @@ export function changeSteps(
       steps.push('If the field is just gone, the next change of the view ends this warning.');
   }
   if (tested.length === 0 || repair.length > 0) return [...steps, ...repair];
-  const text = filterForBoth(filter, tested);
+  const text = view?.private ? undefined : filterForBoth(filter, tested);
   if (text !== undefined) return [...steps, `To read both forms: ${change(`--where ${shellWord(text)}`)}`];
-  const example = 'as in (has(old) ? old : new) == 1, and check all other fields that it tests or hides';
+  // After a change of type or format, the field has kept its name.
+  const example = tested.every(({ successor }) => successor) ? ' as in (has(old) ? old : new) == 1,' : '';
   return [
     ...steps,
-    `Ask the producer what has changed. Make the filter read both forms, ${example}: ${change('--where FILTER')}`,
+    `Ask the producer what has changed. Make the filter read both forms,${example} and check all other fields that it tests or hides: ${change('--where FILTER')}`,
   ];
 }
 
@@ -79,11 +79,13 @@ function filterForBoth({ spec, fields }: WatchedFilter, drifts: readonly FoundDr
 export function rewindSteps({ key, view, revision }: WatchedFilter, timeMs: number): string[] {
   if (tableFormOf(revision.beside)) return [];
   const start = 'To get what was missed, stop the consumers. Then';
+  const since = rewindTimeText(timeMs);
   if (view === undefined) {
-    const to = timeMs > RESET_MARGIN_MS ? timeText(timeMs - RESET_MARGIN_MS) : 'earliest';
     const names = [key.stream, key.topic, key.group];
-    return [`${start}: ${commandText('winnow group reset', names, `--partition all --to ${to}`)}`];
+    return [`${start}: ${commandText('winnow group reset', names, `--partition all --to ${since ?? 'earliest'}`)}`];
   }
+  if (since !== undefined)
+    return [`${start}: ${commandText('winnow view rewind', [view.name], `--group GROUP --since ${since}`)}`];
   const history = commandText('winnow view history', [view.name]);
   const rewind = commandText('winnow view rewind', [view.name], '--group GROUP --to-change NUMBER');
   return [

@@ -1,6 +1,6 @@
 /**
- * Takes stopped Kafka groups back to where they stood at a change of their view, with Winnow's own login.
- * `plans/rewind-plan.ts` chooses the offsets.
+ * Takes stopped Kafka groups back to where they stood at a change of their view, or to a time, with Winnow's own
+ * login. `plans/rewind-plan.ts` chooses the offsets.
  *
  * Invariants:
  * - All groups are checked before the first one moves.
@@ -19,7 +19,7 @@ import type { Range } from '../source/remote/remote-log.js';
 import type { HistoryEntry } from '../wire/view-history.js';
 import type { RewindRequest } from '../wire/view-rewind.js';
 import { moveGroup, obstaclesToCommit } from './move.js';
-import { changeNumbered, type PlannedRewind, planRewind } from './plans/rewind-plan.js';
+import { changeAt, changeNumbered, type PlannedRewind, planRewind, planRewindToTime } from './plans/rewind-plan.js';
 import { placeOf } from './position.js';
 import { type GroupPositions, readPositions, type Sources } from './read.js';
 import { knowsGroup } from './timeline.js';
@@ -44,11 +44,14 @@ export interface GroupPlan {
 
 export async function rewindGroups(job: Rewinding): Promise<{ plans: GroupPlan[]; obstacles: string[] }> {
   const { admin, view, history, request, warn } = job;
-  const { to_change, dry_run } = request;
-  if (haveSameFilter(changeNumbered(history, to_change), history.at(-1)!))
+  const { since_micros, dry_run } = request;
+  const change = targetChange(job);
+  const suspects = since_micros === undefined ? [change] : history.slice(history.indexOf(change));
+  const remedy = since_micros === undefined ? 'undo' : 'correct';
+  if (suspects.every((entry) => haveSameFilter(entry, history.at(-1)!)))
     warn(
       'not_undone',
-      `The view runs the filter of change ${to_change}. If it is wrong, undo it before consumers start.`,
+      `The view runs the filter of change ${change.number}. If it is wrong, ${remedy} it before consumers start.`,
     );
   if (tableFormOf(history.at(-1)!.definition?.beside ?? {}) === 'debezium')
     warn(
@@ -58,6 +61,12 @@ export async function rewindGroups(job: Rewinding): Promise<{ plans: GroupPlan[]
     );
   const groups = [...new Set(request.groups)];
   const ranges = await rangesOf(job);
+  const cut = ranges.flatMap(({ lostBeforeUs }, partition) => (lostBeforeUs === undefined ? [] : partition));
+  if (cut.length > 0)
+    warn(
+      'below_log_start',
+      `Retention has deleted all records before that time in ${listedPartitions(cut)}, and perhaps later ones. Their matches are gone.`,
+    );
   const obstacles: string[] = [];
   for (const group of groups) {
     const { ofMembers, ofRights } = await obstaclesToCommit(admin, { group, topic: view.name });
@@ -76,8 +85,18 @@ export async function rewindGroups(job: Rewinding): Promise<{ plans: GroupPlan[]
   return { plans, obstacles };
 }
 
-async function rangesOf({ admin, view }: Rewinding): Promise<Range[]> {
-  const { id, partitions } = await admin.offsetLookup().ranges({ topic: view.topic, isCommitted: false }, {});
+/** The change that the request names, or the change that was in effect at the request's time. */
+function targetChange({ history, request: { to_change, since_micros } }: Rewinding): HistoryEntry {
+  return to_change === undefined ? changeAt(history, since_micros!) : changeNumbered(history, to_change);
+}
+
+/**
+ * With `since_micros`, each range starts at its lowest offset with that timestamp or a later one, in whatever order the
+ * timestamps are. The lookup includes open transactions, because a group may read uncommitted records.
+ */
+async function rangesOf({ admin, view, request: { since_micros } }: Rewinding): Promise<Range[]> {
+  const wanted = { sinceUs: since_micros, wantsLoss: since_micros !== undefined };
+  const { id, partitions } = await admin.offsetLookup().ranges({ topic: view.topic, isCommitted: false }, wanted);
   if (id !== view.base_id)
     refuse('conflict', `No group was moved. ${view.topic} was created again, so the history's offsets don't fit it.`);
   return partitions.map((range) => {
@@ -90,11 +109,15 @@ async function planOf(job: Rewinding, group: string, ranges: readonly Range[]): 
   const { view, history, request } = job;
   const onBase = await readPositions(job, { group, topic: view.topic, isPlain: true });
   const from = await readPositions(job, { group, topic: view.name, viewId: view.topic_id });
-  const partitions = ranges.map(({ start: logStart }, partition) => {
+  const partitions = ranges.map(({ start }, partition) => {
     const position = from.at(partition);
     const policy = request.auto_offset_reset ?? position.policy;
-    const facts = { ...position, group, partition, logStart, policy, placeOnBase: placeOf(onBase.at(partition)) };
-    return planRewind(history, request.to_change, facts);
+    const placeOnBase = placeOf(onBase.at(partition));
+    // A rewind to a time ignores all offsets before `start`, so for its plan the log starts there.
+    const facts = { ...position, group, partition, logStart: start, policy, placeOnBase };
+    return request.to_change === undefined
+      ? planRewindToTime(history, start, facts)
+      : planRewind(history, request.to_change, facts);
   });
   const fallen = [...from.stored.keys()].filter((partition) => from.at(partition).trail?.hasFallen);
   if (fallen.length > 0)
@@ -123,11 +146,13 @@ async function write(job: Rewinding, plan: GroupPlan, ranges: readonly Range[]):
 }
 
 async function note(
-  { catalog, view, request, author, log }: Rewinding,
+  job: Rewinding,
   { group, partitions, places }: GroupPlan,
   moved: ReadonlySet<number>,
   ranges: readonly Range[],
 ): Promise<void> {
+  const { catalog, view, request, author, log } = job;
+  const since = request.since_micros !== undefined && { since_micros: request.since_micros };
   const offsets = partitions.map(({ partition_id, offset }) => (moved.has(partition_id) ? offset! : null));
   log({ group, before: places, offsets });
   const floor_partitions = partitions.flatMap(({ basis }, at) => (basis === 'none' && places[at] !== null ? at : []));
@@ -139,7 +164,7 @@ async function note(
   await catalog.history.noteRewind(view, {
     author,
     snapshot,
-    rewind: { group, to_change: request.to_change, offsets },
+    rewind: { group, to_change: targetChange(job).number, ...since, offsets },
   });
 }
 
@@ -151,7 +176,7 @@ function warnOf({ history, request: { to_change, dry_run }, warn }: Rewinding, p
   const { group, partitions, places } = plan;
   const where = (test: (one: PlannedRewind) => boolean): string | false =>
     partitions.some(test) && listedPartitions(partitions.filter(test).map((one) => one.partition_id));
-  if (!knowsGroup(changeNumbered(history, to_change), group))
+  if (to_change !== undefined && !knowsGroup(changeNumbered(history, to_change), group))
     warn(
       'offsets_unknown',
       `The offsets of ${group} at change ${to_change} are unknown, so it goes back to the last known ones, or to the log start.`,

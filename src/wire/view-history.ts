@@ -27,7 +27,8 @@ const OffsetSnapshotSchema = Type.Object(
 
 const RewindNoteSchema = Type.Object({
   group: Type.String(),
-  to_change: Type.Integer({ minimum: 1 }),
+  to_change: Type.Integer({ minimum: 1, description: 'With `since_micros`: the change that ran then, or the oldest.' }),
+  since_micros: Type.Optional({ ...Uint53, description: 'Present if the group went back to this time.' }),
   offsets: ByPartition('the new commit. Null or missing if it was not moved.'),
 });
 

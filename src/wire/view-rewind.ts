@@ -8,9 +8,13 @@ export const RewindRequestSchema = Type.Object(
   {
     // Each takes about ten round trips, and a client waits for 30 s.
     groups: Type.Array(Type.String(), { minItems: 1, maxItems: 500, description: 'Kafka groups without members.' }),
-    to_change: Type.Integer({
-      minimum: 1,
-      description: "The first wrong change, by its number in the view's history.",
+    to_change: Type.Optional(
+      Type.Integer({ minimum: 1, description: "The first wrong change, by its number in the view's history." }),
+    ),
+    since_micros: Type.Optional({
+      ...Uint53,
+      description:
+        "Instead of `to_change`: go back to each partition's first record with this timestamp or a later one.",
     }),
     auto_offset_reset: Type.Optional(
       words(['earliest', 'latest'], "The consumers' setting, for partitions that had no commit at the change."),
@@ -24,7 +28,7 @@ const RewoundPartitionSchema = Type.Object({
   partition_id: PartitionId,
   before: Type.Optional({ ...Uint53, description: "The group's commit. Without one, it gets none." }),
   offset: Type.Optional({ ...Uint53, description: 'The next record to read. Never above `before`.' }),
-  basis: words(['commit', 'floor', 'log_start', 'log_end', 'kept', 'none'], 'Where `offset` comes from.'),
+  basis: words(['commit', 'floor', 'log_start', 'log_end', 'time', 'kept', 'none'], 'Where `offset` comes from.'),
   deleted: Type.Optional({ ...Uint53, description: 'Offsets to read again that retention has taken.' }),
 });
 

@@ -102,3 +102,17 @@ it("the old replica takes a reordered filter for the tenant's, and its apply ref
     error: expect.stringContaining('tenant_condition is not a known member'),
   });
 });
+
+it('the old replica refuses a rewind to a time, and reads the history that such a rewind leaves', async () => {
+  await next!.create('orders', WIDE);
+  broker.log('orders').append(['{}'], { each: { timestamp: Date.now() } });
+  const { end } = broker.log('orders');
+  broker.findsTimes = true;
+  broker.commits.set('pager', name);
+  broker.offsets.set('pager', [end]);
+  const rewind = (at: string) => runHere(['view', 'rewind', name, '--group=pager', '--since=1h', '--address', at]);
+  expect(await rewind(oldService.address)).toMatchObject({ code: 2, error: expect.stringContaining('too old') });
+  expect(broker.offsets.get('pager')).toEqual([end]);
+  expect(await rewind(address)).toMatchObject({ code: 0 });
+  expect((await runOld('view', 'history', name)).out).toContain(`pager back to change 1`);
+});

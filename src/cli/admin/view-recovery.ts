@@ -1,6 +1,7 @@
 /** Says how a view's groups get what they missed under a wrong filter. `undo`, `apply` and `change` ask here. */
 import { REBUILD } from '../../catalog/views/table-form.js';
 import { tableFormOf } from '../../core/options/filter-options.js';
+import { rewindTimeText } from '../../core/rewind-time.js';
 import { shellWord } from '../../core/shell-word.js';
 import { firstWrong, needsRebuild } from '../../core/view-undo.js';
 import type { HistoryEntry } from '../../wire/view-history.js';
@@ -31,35 +32,41 @@ export function recoveryFromDrift(
   options: ServiceArguments,
   before: ViewStatus,
   history: readonly HistoryEntry[],
-): readonly string[] {
+): Recovery {
   const changes = history.filter(({ kind }) => kind !== 'rewind');
-  const beganAt = before.schema_drift?.at_micros ?? 0;
-  const [wrong = changes[0], present] = [changes.findLast(({ at_micros }) => at_micros <= beganAt), changes.at(-1)];
-  if (wrong === undefined || present?.definition?.digest === before.revision?.digest) return [];
+  const present = changes.at(-1);
   // The check has told a table how to rebuild.
-  return tableFormOf(present?.definition?.beside ?? {}) ? [] : rewindTo(wrong, options, before, present!).lines;
+  const isTable = tableFormOf(present?.definition?.beside ?? {}) !== undefined;
+  if (present === undefined || isTable || present.definition?.digest === before.revision?.digest)
+    return { reply: {}, lines: [] };
+  const since = rewindTimeText((before.schema_drift?.at_micros ?? 0) / 1000);
+  return rewindTo(since ?? changes[0]!, options, before, present);
 }
 
+/** `target` is the first wrong change, or a time as `--since` takes it. */
 function rewindTo(
-  wrong: HistoryEntry,
+  target: HistoryEntry | string,
   options: ServiceArguments,
   { name, groups, groups_problem }: ViewStatus,
   present: HistoryEntry,
 ): Recovery {
   if (groups.length === 0 && groups_problem === undefined)
     return { reply: {}, lines: ['No group has offsets on it, so none needs a rewind.'] };
-  const { number } = wrong;
+  const isTime = typeof target === 'string';
+  const [flag, start] = isTime
+    ? [`--since ${target}`, 'the schema drift began']
+    : [`--to-change ${target.number}`, `change ${target.number}`];
   const named = groups.length > 0 ? groups.map(({ group }) => `--group=${shellWord(group)}`) : ['--group=GROUP'];
-  const command = commandFor(options, 'winnow view rewind', [name], ...named, `--to-change ${number}`);
+  const command = commandFor(options, 'winnow view rewind', [name], ...named, flag);
   const reply = groups.length > 0 ? { rewind_command: command } : {};
   if (needsRebuild(present))
     return { reply, lines: [`A rewind can't remove the rows that only a wrong filter selected. ${REBUILD}`] };
   const lines = [
     ...(groups_problem ? [shown(`Groups may be missing below, so name them yourself. ${groups_problem.detail}`)] : []),
-    ...(groups.every(({ group }) => hadCommits(wrong, group))
+    ...(isTime || groups.every(({ group }) => hadCommits(target, group))
       ? []
-      : [`Where change ${number} has no commit of a group, it may go back to the log start.`]),
-    `To get what was missed since change ${number}, stop the consumers and run this. With --dry-run it only counts.`,
+      : [`Where ${start} has no commit of a group, it may go back to the log start.`]),
+    `To get what was missed since ${start}, stop the consumers and run this. With --dry-run it only counts.`,
     `  ${command}`,
   ];
   return { reply, lines };

@@ -1,14 +1,17 @@
-/** `winnow view rewind`: takes stopped Kafka groups back to where a wrong filter began. */
+/** `winnow view rewind`: takes stopped Kafka groups back to where a wrong filter began, or to a time. */
 import { type Command, Option } from 'commander';
+import type { ServiceError } from '../../client/errors.js';
 import { refuse } from '../../core/error-codes.js';
 import type { Rewind, RewindCounts, RewindRequest, RewoundGroup, RewoundPartition } from '../../wire/view-rewind.js';
 import { countOf } from '../command-output.js';
+import { microsOf, timeNotes } from '../search/time-options.js';
 import { aligned, figure, shown } from '../terminal-text.js';
 import { printWarnings } from '../warnings.js';
 import type { ServiceAccess, ServiceArguments } from './service-command.js';
 
 export interface RewindArguments extends ServiceArguments {
-  readonly toChange: string;
+  readonly toChange?: string;
+  readonly since?: string;
   readonly autoOffsetReset?: RewindRequest['auto_offset_reset'];
   readonly dryRun?: true;
 }
@@ -23,18 +26,21 @@ const BASIS_TEXTS: Readonly<Record<RewoundPartition['basis'], string>> = {
   floor: 'where it began',
   log_start: 'the log start',
   log_end: 'the log end then',
+  time: 'the first record since then',
   kept: 'left as it is',
   none: 'no commit to move',
 };
 
 export function rewindOptions(command: Command): Command {
   const reset = "the consumers' setting, for partitions that had no commit; default: as seen, or else earliest";
+  const since = 'instead of a change: a record timestamp, such as 2026-01-31T08:00Z, or 2h for two hours ago';
   return command
     .requiredOption('--group <id>', 'a stopped Kafka group; can be repeated', (id, ids?: string[]) => [
       ...(ids ?? []),
       id,
     ])
-    .requiredOption('--to-change <number>', 'the first wrong change, as "winnow view history" numbers it')
+    .option('--to-change <number>', 'the first wrong change, as "winnow view history" numbers it')
+    .addOption(new Option('--since <time>', since).conflicts(['toChange', 'autoOffsetReset']))
     .addOption(new Option('--auto-offset-reset <policy>', reset).choices(['earliest', 'latest']))
     .option('--dry-run', 'count the missed and the repeated records, and change nothing');
 }
@@ -42,19 +48,31 @@ export function rewindOptions(command: Command): Command {
 /** Returns what `--json` prints, and the lines for a person. A dry run that finds an obstacle fails as the rewind would. */
 export async function rewind(call: RewindCall): Promise<[reply: object, lines: string[]]> {
   const { connection, output, name, options } = call;
+  const { toChange, since } = options;
+  if ((toChange ?? since) === undefined)
+    refuse('invalid_request', 'Say how far to go back, with --to-change NUMBER or --since TIME.');
   const body = {
     groups: options.group,
-    to_change: countOf(options.toChange, '--to-change'),
+    to_change: toChange === undefined ? undefined : countOf(toChange, '--to-change'),
+    since_micros: since === undefined ? undefined : Number(microsOf(since, '--since')),
     auto_offset_reset: options.autoOffsetReset,
     dry_run: options.dryRun,
   };
+  for (const note of timeNotes(options)) output.error(note);
   const path = `/v1/views/${encodeURIComponent(name)}/rewind`;
-  const reply = await connection.askAgain<Rewind>({ method: 'POST', path, body });
+  const reply = await connection.askAgain<Rewind>({ method: 'POST', path, body }).catch(explainOldService);
   printWarnings(output, reply.warnings);
   const lines = [...tableOf(reply), '', ...reply.groups.map((group) => shown(outcomeOf(group)))];
   if (reply.obstacles.length === 0) return [reply, options.dryRun ? [...lines, 'Nothing was changed.'] : lines];
   for (const line of options.json === true ? [JSON.stringify(reply)] : lines) output.out(line);
   refuse('conflict', `The rewind would be refused. ${reply.obstacles.join(' ')}`);
+}
+
+/** Up to 0.8.0, the service requires `to_change` and doesn't know `since_micros`. */
+function explainOldService(thrown: unknown): never {
+  const { problem } = thrown as Partial<ServiceError>;
+  if (!problem?.detail.includes('missing the required member to_change')) throw thrown;
+  refuse('unsupported', 'This service is too old for --since, so no group was moved. Upgrade it, or use --to-change.');
 }
 
 function tableOf({ groups }: Rewind): string[] {

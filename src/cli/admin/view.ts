@@ -136,7 +136,7 @@ export function register(program: Command): void {
     .addOption(new Option('--private').hideHelp())
     .addHelpText('after', LISTS_HELP);
   undoOptions(command('undo', 'give a view the definition that it had before', undo));
-  rewindOptions(command('rewind', 'take stopped groups back to where they stood at a change', rewind));
+  rewindOptions(command('rewind', 'take stopped groups back to a change, or to a time', rewind));
   const about = "try a view's filter on the newest records; with a new filter, show which records would come and go";
   viewPreviewOptions(filterOptions(serviceCommand(parent, 'preview', about).argument('<name>', 'name of the view')))
     .option('--filter <file>', 'file with the new filter, - for standard input')
@@ -275,7 +275,7 @@ async function change(call: ViewCall): Promise<Result> {
   const isRekeyed = filter.hash?.length && status.problems.some(({ code }) => code === 'hash_secret');
   const hashes = isRekeyed ? ["The view now has this service's secret, so its hashes differ from earlier ones."] : [];
   const history = status.schema_drift && (await unless(view.history()));
-  const recovery = history ? recoveryFromDrift(options, status, history.changes) : [];
+  const recovery = history ? recoveryFromDrift(options, status, history.changes).lines : [];
   return described(call, changed, () => [left + APPLIES_FROM_NOW, ...reach, ...hashes, ...recovery], status);
 }
 

@@ -1,7 +1,7 @@
-/** What `winnow apply` says about the groups of a view to which it has given an earlier filter again. */
+/** What `winnow apply` says about the groups of a view that had a schema drift, or that has an earlier filter again. */
 import { haveSameFilter } from '../../core/view-undo.js';
 import { commandFor, type ServiceAccess, type ServiceArguments, unless } from '../admin/service-command.js';
-import { type Recovery, recoveryOf } from '../admin/view-recovery.js';
+import { type Recovery, recoveryFromDrift, recoveryOf } from '../admin/view-recovery.js';
 import type { ApplyStep } from './entry.js';
 import type { HeldCatalog } from './read-catalog.js';
 
@@ -23,5 +23,11 @@ export async function recoveryAfter(
   const last = changes.at(-1);
   if (last === undefined || last.keeps_filter) return undefined;
   const restored = changes.slice(0, -1).findLast((one) => haveSameFilter(one, last));
-  return restored && recoveryOf(options, view, changes, restored);
+  const recoveries = [
+    ...(restored ? [recoveryOf(options, view, changes, restored)] : []),
+    ...(view.schema_drift ? [recoveryFromDrift(options, view, changes)] : []),
+  ];
+  // A rewind never moves a group forwards, so after both commands the group is at the lower offset.
+  const command = recoveries.flatMap(({ reply }) => reply.rewind_command ?? []).join(' && ');
+  return { reply: command ? { rewind_command: command } : {}, lines: recoveries.flatMap(({ lines }) => lines) };
 }

@@ -58,7 +58,11 @@ export function History({ status, place, ask, onEnd }: HistoryProps): VNode {
                     </button>
                   )}
                 </div>
-                {rewind && <Visible text={`${rewind.group} was taken back to change ${rewind.to_change}.`} />}
+                {rewind && (
+                  <Visible
+                    text={`${rewind.group} was taken back to ${rewind.since_micros === undefined ? `change ${rewind.to_change}` : zonedTimeText(rewind.since_micros)}.`}
+                  />
+                )}
                 {after && <TextChange before={before} after={after} />}
                 {propertyTexts(properties, earlier ?? (keeps_filter ? undefined : {})).map((text) => (
                   <p>

@@ -1,7 +1,8 @@
-/** The route that takes groups back to a change. Winnow commits with its own login, so the caller needs `offset:store`. */
+/** The route that takes groups back. Winnow commits with its own login, so the caller needs `offset:store`. */
 import { checkGroupKey } from '../../catalog/naming.js';
 import { MANAGE_VIEW, maySeeView } from '../../core/access/caller.js';
-import { PROCESS_CLOCK } from '../../core/clock.js';
+import { PROCESS_CLOCK, WALL_CLOCK } from '../../core/clock.js';
+import { refuse } from '../../core/error-codes.js';
 import { rewindGroups, type Rewinding } from '../../positions/rewind.js';
 import { warning } from '../../wire/findings.js';
 import * as wire from '../../wire/view-rewind.js';
@@ -19,7 +20,7 @@ export const REWIND_ROUTE = route({
   params: { name: VIEW.name },
   access: MOVE,
   before: (call) => permit(call, MOVE, viewOf(call).name),
-  summary: 'Take stopped Kafka groups back to where they stood at a change of the view',
+  summary: 'Take stopped Kafka groups back to where they stood at a change of the view, or to a time',
   body: wire.RewindRequestSchema,
   examples: [{ groups: ['billing'], to_change: 1, auto_offset_reset: 'earliest', dry_run: true }],
   reply: {
@@ -44,6 +45,10 @@ export const REWIND_ROUTE = route({
 
 async function rewindView(call: RouteCall, request: wire.RewindRequest): Promise<wire.Rewind> {
   const endsAtMs = PROCESS_CLOCK.nowMs() + COUNTING_MS_MAX;
+  if ((request.to_change === undefined) === (request.since_micros === undefined))
+    refuse('invalid_request', 'Give either to_change or since_micros.');
+  if ((request.since_micros ?? 0) > WALL_CLOCK.unixMs() * 1000)
+    refuse('invalid_request', 'The time to go back to is in the future. Check its date and its time zone.');
   const view = await livingView(call);
   const { stream, name } = view;
   // Refusals name the base.

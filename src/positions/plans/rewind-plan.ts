@@ -47,6 +47,27 @@ export function changeNumbered(history: readonly HistoryEntry[], number: number)
   );
 }
 
+/** The change that was in effect at a time. For a time before the history begins, that is its oldest change. */
+export function changeAt(history: readonly HistoryEntry[], timeMicros: number): HistoryEntry {
+  const changes = history.filter(({ kind }) => kind !== 'rewind');
+  return changes.findLast(({ at_micros }) => at_micros <= timeMicros) ?? changes[0]!;
+}
+
+/** `offset` is the partition's first record at or after the wanted time, or the log's end if all records are older. */
+export function planRewindToTime(history: readonly HistoryEntry[], offset: number, facts: RewindFacts): PlannedRewind {
+  const { group, partition: partition_id, commit: before } = facts;
+  const unmoved = { partition_id, ranges: [], isEstimate: false, lacksPolicy: false };
+  if (before === undefined) return { ...unmoved, basis: 'none' };
+  if (offset >= before) return { ...unmoved, before, offset: before, basis: 'kept' };
+  // The history doesn't choose the offset. It only tells a dry run which filter has judged each range.
+  const sightings = sightingsOf(history, group, partition_id, facts.trail?.resets);
+  const { lowest, passed, isEstimate } = retrace(sightings, sightings.find(isEntry)!, facts, before);
+  const beforeHistory = { start: offset, end: lowest.offset, entry: history[0]! };
+  const split = splitByFilter([beforeHistory, ...passed], offset, before, history.at(-1)!);
+  const isUnsure = isEstimate || split.isEstimate || offset < lowest.offset || isGuessed(lowest, facts);
+  return { ...unmoved, before, offset, basis: 'time', ranges: split.ranges, isEstimate: isUnsure };
+}
+
 export function planRewind(history: readonly HistoryEntry[], toChange: number, facts: RewindFacts): PlannedRewind {
   const { group, partition: partition_id, commit: before, logStart, policy } = facts;
   const unmoved = { partition_id, ranges: [], isEstimate: false, lacksPolicy: false };
@@ -60,8 +81,13 @@ export function planRewind(history: readonly HistoryEntry[], toChange: number, f
   if (place.offset >= before) return { ...kept, offset: before, basis: 'kept' };
   const split = splitByFilter(passed, place.offset, before, history.at(-1)!);
   const lacksPolicy = known !== undefined && lowest.basis === 'log_start' && policy === undefined;
-  const isGuess = lowest.basis === 'log_end' || (lowest.basis === 'log_start' && policy !== 'earliest');
+  const isGuess = isGuessed(lowest, facts);
   return { ...kept, ...place, ...split, isEstimate: isEstimate || split.isEstimate || isGuess, lacksPolicy };
+}
+
+/** True if nothing proves that the group began to read at this place. */
+function isGuessed({ basis }: Place, { policy }: RewindFacts): boolean {
+  return basis === 'log_end' || (basis === 'log_start' && policy !== 'earliest');
 }
 
 function isEntry(sighting: Sighting): sighting is EntrySighting {
