@@ -3,6 +3,7 @@
  *
  * A flag that means the same in several commands is printed once, at the end.
  */
+import { groupBy } from '../core/group-by.js';
 import { newProgram } from '../cli/program.js';
 import { code, codeList, table } from './markdown.js';
 
@@ -99,10 +100,4 @@ function flagRow({ flags, description, argChoices, defaultValue, envVar, mandato
 /** Help is no Markdown, where `<` would begin a tag. */
 function plainText(help: string): string {
   return help.replaceAll('<', '&lt;');
-}
-
-function groupBy<Item>(items: readonly Item[], keyOf: (item: Item) => string): Map<string, Item[]> {
-  const groups = new Map<string, Item[]>();
-  for (const item of items) groups.set(keyOf(item), [...(groups.get(keyOf(item)) ?? []), item]);
-  return groups;
 }

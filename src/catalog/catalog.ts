@@ -19,6 +19,7 @@ import type { Assignment, HeartbeatRequest } from '../wire/members.js';
 import type { GroupFault } from '../wire/group-status.js';
 import type { ResolvedGroup, ResolvedRevision } from '../wire/policy.js';
 import type { OffsetSnapshot } from '../wire/view-history.js';
+import type { DriftNotes } from './groups/drift-notes.js';
 import type { GroupStarts } from './groups/start-note.js';
 import type { TopicNotes, ViewHistories, ViewName, StoredView, ViewTopics } from './views/view.js';
 
@@ -428,6 +429,7 @@ export interface Catalog {
   /** Keeps what the broker forgets about the empty topics of views. */
   readonly topicNotes: TopicNotes;
   readonly history: ViewHistories;
+  readonly driftNotes: DriftNotes;
   /** Keeps where Kafka groups start in partitions without a commit. */
   readonly starts: GroupStarts;
   /** Returns a number that grows with every change and epoch. This is cheap, and validates cached policies. */

@@ -37,6 +37,7 @@ import { EpochGuard, epochText, hasLost } from './epochs.js';
 import * as filters from './filter-mutations.js';
 import { withGroups } from './filter-use.js';
 import * as bindings from './groups/group-mutations.js';
+import { type DriftNotes, sqlDriftNotes } from './groups/drift-notes.js';
 import { SqlGroupProgress } from './groups/group-progress.js';
 import { SqlGroupStarts } from './groups/group-starts.js';
 import { createGroup, groupRow, groupWithId } from './groups/groups.js';
@@ -80,6 +81,7 @@ class SqlCatalog implements Catalog {
   readonly progress: SqlGroupProgress;
   readonly topicNotes: TopicNotes;
   readonly history: ViewHistories;
+  readonly driftNotes: DriftNotes;
   readonly starts: SqlGroupStarts;
   readonly #database: Database;
   readonly #epochs: EpochGuard;
@@ -103,6 +105,7 @@ class SqlCatalog implements Catalog {
     this.progress = new SqlGroupProgress(guarded, nowMicros);
     this.topicNotes = sqlTopicNotes(guarded, nowMicros);
     this.history = sqlViewHistories(guarded, nowMicros);
+    this.driftNotes = sqlDriftNotes(guarded);
     this.starts = new SqlGroupStarts(guarded, nowMicros);
     this.#outcomes = new OutcomeCache(settings.outcomes_cached);
   }

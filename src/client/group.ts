@@ -135,6 +135,12 @@ export class ConsumerGroup {
     return (await this.connection.askAgain<{ readonly offset: number }>({ method: 'POST', path, body })).offset;
   }
 
+  /** Ends the warning of a schema drift in these of `schema_drift.fields`. Returns those that had a warning. */
+  async acceptDrift(fields: readonly string[]): Promise<string[]> {
+    const path = `${await groupPath(this.connection, this.address)}/accept-drift`;
+    return (await this.connection.askAgain<{ fields: string[] }>({ method: 'POST', path, body: { fields } })).fields;
+  }
+
   /** The group's filter. */
   filter(): GroupFilter {
     return new GroupFilter(this.connection, this.address);

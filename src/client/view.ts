@@ -132,6 +132,12 @@ export class View {
     return this.connection.askAgain({ path: `${this.path}/history` });
   }
 
+  /** Ends the warning of a schema drift in these of `schema_drift.fields`. Returns those that had a warning. */
+  async acceptDrift(fields: readonly string[]): Promise<string[]> {
+    const path = `${this.path}/accept-drift`;
+    return (await this.connection.askAgain<{ fields: string[] }>({ method: 'POST', path, body: { fields } })).fields;
+  }
+
   /** Consumers then get nothing, and keep their positions. */
   pause(options?: ChangeOptions): Promise<ViewObject> {
     return change(this.connection, { method: 'PATCH', path: this.path, body: { paused: true } }, options);

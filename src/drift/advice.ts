@@ -1,12 +1,12 @@
 /** Says what a drift means for one view or group. */
 import { tableFormOf } from '../core/options/filter-options.js';
-import { covers, pathsOf, touches } from '../scan/plan/field-lists.js';
-import type { SchemaDrift } from '../wire/group-status.js';
-import { driftKey, type FoundDrift } from './partition-watch.js';
+import { commandText, shellWord } from '../core/shell-word.js';
+import type { DriftMembers, PastDrift, SchemaDrift } from '../wire/group-status.js';
 import { changeSteps, rewindSteps, timeText } from './repair-steps.js';
+import { isLeak, isOpen, type StoredDrift } from './stored-drift.js';
 import type { WatchedFilter } from './watched-filters.js';
 
-export const WITHHELD: SchemaDrift = {
+const WITHHELD: SchemaDrift = {
   detail: 'The newest records have changed in a field that is tested or hidden.',
   steps: ['To see which, you need filter:read here, and a permission on the topic that has the records.'],
 };
@@ -17,36 +17,64 @@ export const WHY_WITHHELD =
 /** The changes that a status names. An envelope changes every field. */
 const CHANGES_SHOWN = 4;
 
-/** False if the filter doesn't have the field with this `key`, allows for its new form, or isn't the drift's tenant's. */
-export function isConcerned({ fields, spec, binding, view }: WatchedFilter, key: string, drift: FoundDrift): boolean {
-  if (drift.tenant !== undefined && drift.tenant !== view?.tenant?.name) return false;
-  const field = fields.get(key);
-  if (field === undefined || (drift.isOpenEnded && binding.bound_at_micros / 1000 > drift.arrivedAtMs)) return false;
-  const { successor } = drift;
-  if (!('hidden' in field)) {
-    const place = JSON.stringify(successor?.place);
-    return ![...fields.values()].some((one) => 'place' in one && JSON.stringify(one.place) === place);
-  }
-  const paths = pathsOf(spec);
-  const kept = paths.filter(({ list }) => list === 'keep');
-  const [now] = pathsOf({ hide: [successor?.listed ?? field.hidden] });
-  if (successor && paths.some((path) => path.list !== 'keep' && covers(path, now!))) return false;
-  // `keep` lets a new name through only inside an object that it keeps whole.
-  return kept.length === 0 || kept.some((path) => touches(now!, path) && path.steps.length < now!.steps.length);
+const ENDINGS: Readonly<Record<PastDrift['ended_by'], string>> = {
+  repair: 'a change of the definition',
+  producer: "the producer's return to the old form",
+  acceptance: 'its acceptance',
+};
+
+/** Without `isTold`, the members name no field, place or time. `filter` is undefined if it can't be compiled now. */
+export function driftMembersOf(
+  filter: WatchedFilter | undefined,
+  drifts: readonly StoredDrift[],
+  isTold: boolean,
+): DriftMembers {
+  if (filter === undefined)
+    return drifts.some(({ end }) => !end) ? { schema_drift: { detail: WITHHELD.detail, steps: [] } } : {};
+  const open = drifts.filter((drift) => isOpen(filter, drift));
+  if (!isTold) return open.length > 0 ? { schema_drift: WITHHELD } : {};
+  const past = drifts.filter((drift) => !open.includes(drift)).map((drift) => pastDriftOf(filter, drift));
+  const warning = warningOf(filter, open);
+  return { ...(warning && { schema_drift: warning }), ...(past.length > 0 && { past_drifts: past }) };
 }
 
-/** `all` are the drifts of the filter's topic, by {@link driftKey}. */
-export function driftOf(filter: WatchedFilter, all: ReadonlyMap<string, FoundDrift>): SchemaDrift | undefined {
-  const [tested, hidden]: [FoundDrift[], FoundDrift[]] = [[], []];
-  for (const [key, field] of filter.fields) {
-    const drift = all.get(driftKey(key, filter.view?.tenant?.name)) ?? all.get(key);
-    if (drift && isConcerned(filter, key, drift)) ('hidden' in field ? hidden : tested).push(drift);
-  }
+function pastDriftOf({ topic, binding }: WatchedFilter, drift: StoredDrift): PastDrift {
+  const { field, change, timeMs, ranges, hasMoreRanges } = drift;
+  // Only the next round stores a repair.
+  const { by, atMs } = drift.end ?? { by: 'repair', atMs: binding.bound_at_micros / 1000 };
+  const places = ranges.map(
+    ({ partition_id, offset, end_offset }) =>
+      `${offset} ${end_offset === undefined ? 'and later' : `to ${end_offset - 1}`} of partition ${partition_id}`,
+  );
+  const harm = isLeak(drift) ? 'The hidden field may have been delivered' : 'Matches may have been missed';
+  return {
+    field,
+    detail:
+      `${timeMs > 0 ? `From ${timeText(timeMs)}, records` : 'Records'} of ${topic} were found to ${change.replace(/^can't be/, 'not be')}. ` +
+      `The warning ended at ${timeText(atMs)} with ${ENDINGS[by]}. ` +
+      `${harm} at offsets ${places.join(', ')}${hasMoreRanges ? ', and in more partitions' : ''}.`,
+    ended_by: by,
+    ...(timeMs > 0 && { at_micros: timeMs * 1000 }),
+    ended_at_micros: Math.round(atMs * 1000),
+    ranges,
+  };
+}
+
+function acceptCommand({ key, view }: WatchedFilter, fields: readonly string[]): string {
+  const flags = fields.map((field) => `--field ${shellWord(field)}`);
+  return view
+    ? commandText('winnow view accept-drift', [view.name], ...flags)
+    : commandText('winnow group accept-drift', [key.stream, key.topic, key.group], ...flags);
+}
+
+function warningOf(filter: WatchedFilter, open: readonly StoredDrift[]): SchemaDrift | undefined {
+  const [tested, hidden] = [open.filter((drift) => !isLeak(drift)), open.filter(isLeak)];
   const drifts = [...hidden, ...tested];
   const [first] = drifts.toSorted((a, b) => a.timeMs - b.timeMs);
   if (first === undefined) return undefined;
   const { partition, offset, timeMs } = first;
   const changes = [...new Set(drifts.map(({ change }) => change))].slice(0, CHANGES_SHOWN);
+  const fields = [...new Set(drifts.map(({ field }) => field))];
   const sentences = [
     `The newest records of ${filter.topic} ${changes.join('; and they ')}.`,
     `That began near offset ${offset} of partition ${partition}${timeMs > 0 ? `, at ${timeText(timeMs)}` : ''}.`,
@@ -59,9 +87,10 @@ export function driftOf(filter: WatchedFilter, all: ReadonlyMap<string, FoundDri
   return {
     detail: sentences.filter(Boolean).join(' '),
     steps: [...changeSteps(filter, tested, hidden), ...(tested.length > 0 ? rewindSteps(filter, timeMs) : [])],
-    fields: [...new Set(drifts.map(({ field }) => field))],
+    fields,
     partition_id: partition,
     offset,
     ...(timeMs > 0 && { at_micros: timeMs * 1000 }),
+    accept_command: acceptCommand(filter, fields),
   };
 }

@@ -3,7 +3,7 @@
  * drift"). All filters that read a topic alike share one look at each partition that has new records.
  *
  * Invariants:
- * - It has no part in any fetch, and a status only reads what the last round has found.
+ * - It has no part in any fetch. A round stores what it finds in the catalog, and a status reads only that.
  * - It reads a topic only where the operator has agreed, by `kafka.fetch_once` or `kafka.private_bases`.
  */
 import type { Catalog, GroupKey } from '../catalog/catalog.js';
@@ -11,6 +11,7 @@ import type { KafkaTopics } from '../catalog/views/views.js';
 import type { ListenerSettings } from '../config/listener-settings.js';
 import type { Clock } from '../core/clock.js';
 import { asRefusal, Refusal } from '../core/error-codes.js';
+import { groupBy } from '../core/group-by.js';
 import * as limits from '../core/limits/drift-limits.js';
 import { LOOKUP_ANSWER_MS_MAX } from '../core/limits/status-limits.js';
 import { RecentlyUsed } from '../core/recently-used.js';
@@ -21,13 +22,14 @@ import type { Range, TopicRanges } from '../source/remote/remote-log.js';
 import { repeat } from '../views/repeat.js';
 import type { Binding } from '../wire/catalog.js';
 import type { DriftMembers } from '../wire/group-status.js';
-import { driftOf, isConcerned, WHY_WITHHELD, WITHHELD } from './advice.js';
-import { bytesOf, type FoundDrift, PartitionWatch } from './partition-watch.js';
-import { revisionKey, type RunTask, type WatchedFilter, WatchedFilters } from './watched-filters.js';
+import { driftMembersOf, WHY_WITHHELD } from './advice.js';
+import { DriftStore, nameOf } from './drift-store.js';
+import { bytesOf, driftKey, PartitionWatch } from './partition-watch.js';
+import { ANY_TOPIC, type RunTask, type WatchedFilter, WatchedFilters } from './watched-filters.js';
 
 export interface DriftWatchOptions {
   readonly settings: Pick<ListenerSettings, 'stream' | 'fetch_once' | 'drift_interval'>;
-  readonly catalog: Pick<Catalog, 'progress' | 'revision'>;
+  readonly catalog: Pick<Catalog, 'progress' | 'revision' | 'driftNotes'>;
   readonly clock: Clock;
   readonly stopped: AbortSignal;
   readonly run: RunTask;
@@ -54,14 +56,13 @@ interface Base {
   /** The number of its last look among all. */
   turn: number;
   partitions: PartitionWatch[];
-  /** By `driftKey`: the field's earliest drift in any partition. */
-  drifts: Map<string, FoundDrift>;
-  /** The changes that the log has told of, and that last. */
-  told: ReadonlySet<string>;
+  /** By partition, as of this round. Undefined if the round couldn't find them out. */
+  endOffsets?: readonly (number | undefined)[] | undefined;
   failure?: { readonly detail: string; readonly retryAtMs: number } | undefined;
 }
 
 export class DriftWatch {
+  readonly stored: DriftStore;
   readonly #options: DriftWatchOptions;
   readonly #filters: WatchedFilters;
   readonly #samples = new RecentlyUsed<readonly SampledRecord[]>(
@@ -78,6 +79,7 @@ export class DriftWatch {
   constructor(options: DriftWatchOptions) {
     this.#options = options;
     this.#filters = new WatchedFilters(options.catalog, options.settings.stream, options.run);
+    this.stored = new DriftStore(options, this.#filters);
   }
 
   async run(): Promise<void> {
@@ -85,32 +87,45 @@ export class DriftWatch {
     const overrun = (): number => Math.min(this.#spent.workerMs / limits.DRIFT_ROUND.workerMs, limits.DRIFT_RESTS_MAX);
     const restMs = (): number => settings.drift_interval * Math.max(overrun(), 1);
     if (settings.drift_interval > 0) await repeat(stopped, () => this.round(), restMs, onFault);
+    // The gauges of a replica that doesn't watch still show what the others have found.
+    else
+      await repeat(
+        stopped,
+        () => this.stored.refresh(),
+        () => limits.DRIFT_REFRESH_MS,
+        onFault,
+      );
   }
 
   /** For the status of a view or group on `topic`. Without `isTold`, it names no field, place or time. */
   membersOf(key: GroupKey, { topic, binding }: { topic: string; binding?: Binding }, isTold: boolean): DriftMembers {
-    const { stream, drift_interval } = this.#options.settings;
-    if (binding === undefined || drift_interval === 0) return {};
-    if (key.stream !== stream) return { drift_not_watched: `Winnow watches only the listener's stream, ${stream}.` };
-    if (!this.#mayRead(topic))
-      return {
-        drift_not_watched: `Winnow reads ${topic} for that only with kafka.fetch_once = true, or if kafka.private_bases has it.`,
-      };
-    const [filter, base] = this.#users.get(nameOf(key)) ?? [];
-    if (filter === undefined || base === undefined) return {};
-    const why = whyUnwatched(filter, base);
-    // The next round judges a filter that has just changed.
-    const drift = revisionKey(binding) === revisionKey(filter.binding) ? driftOf(filter, base.drifts) : undefined;
+    if (binding === undefined) return {};
+    const stored = this.stored.of(key);
+    const why = this.#whyUnwatched(key, topic, isTold);
     return {
-      ...(drift && { schema_drift: isTold ? drift : WITHHELD }),
-      ...(why && { drift_not_watched: isTold ? why : WHY_WITHHELD }),
+      ...(stored && driftMembersOf(stored.filter, stored.drifts, isTold)),
+      ...(why && { drift_not_watched: why }),
     };
+  }
+
+  #whyUnwatched(key: GroupKey, topic: string, isTold: boolean): string | undefined {
+    const { stream, drift_interval } = this.#options.settings;
+    if (drift_interval === 0) return undefined;
+    if (key.stream !== stream) return `Winnow watches only the listener's stream, ${stream}.`;
+    if (!this.#mayRead(topic))
+      return `Winnow reads ${topic} for that only with kafka.fetch_once = true, or if kafka.private_bases has it.`;
+    const user = this.#users.get(nameOf(key));
+    const why = user && whyUnwatched(...user);
+    return why && (isTold ? why : WHY_WITHHELD);
   }
 
   /** Returns true if it had to leave partitions to the next round. Calls must not overlap. */
   async round(): Promise<boolean> {
     const { topics, lookup, clock, onWork } = this.#options;
-    this.#regroup(await this.#filters.of(await topics(), (topic) => this.#mayRead(topic)));
+    await this.stored.refresh();
+    // The store needs the filters of all topics, and shares the list.
+    this.#regroup(await this.#filters.of(await topics(), this.stored.isEmpty ? this.#mayRead : ANY_TOPIC));
+    for (const base of this.#bases.values()) base.endOffsets = undefined;
     const offsets = lookup();
     const isTried = ({ keys, failure }: Base): boolean => keys.length > 0 && clock.nowMs() >= (failure?.retryAtMs ?? 0);
     const dueIn = async (base: Base) => {
@@ -118,6 +133,7 @@ export class DriftWatch {
       // The status has a problem of its own for a base that is missing or unreachable.
       if (ranges instanceof Refusal) return [];
       if (ranges.id !== base.id) Object.assign(base, { id: ranges.id, partitions: [] });
+      base.endOffsets = ranges.partitions.map((range) => (range instanceof Refusal ? undefined : range.end));
       const waiting = ranges.partitions.flatMap((range, partition) => {
         const watch = (base.partitions[partition] ??= new PartitionWatch(partition));
         return range instanceof Refusal || !watch.isDue(range, base.keys) ? [] : { base, watch, range };
@@ -141,13 +157,12 @@ export class DriftWatch {
       if (refusal?.problem.retryable) break;
     }
     onWork(spent.bytes, spent.workerMs);
-    for (const base of this.#bases.values()) this.#sumUp(base);
+    for (const base of this.#bases.values()) await this.#save(base);
     return due.some(({ watch }) => watch.turn <= turnsBefore);
   }
 
-  #mayRead(topic: string): boolean {
-    return this.#options.settings.fetch_once || this.#options.isPrivateBase(topic);
-  }
+  readonly #mayRead = (topic: string): boolean =>
+    this.#options.settings.fetch_once || this.#options.isPrivateBase(topic);
 
   #regroup(filters: readonly WatchedFilter[]): void {
     if (filters === this.#listed) return;
@@ -156,16 +171,9 @@ export class DriftWatch {
     this.#users = new Map();
     for (const filter of filters) {
       const { topic, reading } = filter;
+      if (!this.#mayRead(topic)) continue;
       const name = `${topic} ${reading}`;
-      const known = this.#bases.get(name) ?? {
-        name,
-        topic,
-        keys: [],
-        partitions: [],
-        turn: 0,
-        drifts: new Map(),
-        told: new Set(),
-      };
+      const known = this.#bases.get(name) ?? { name, topic, keys: [], partitions: [], turn: 0 };
       const base: Base = bases.get(name) ?? { ...known, filters: [], fields: new Map() };
       bases.set(name, base);
       base.filters.push(filter);
@@ -216,24 +224,26 @@ export class DriftWatch {
     this.#samples.set(sampleKey, sample, bytesOf(sample));
   }
 
-  /** Logs each change once, however many filters and partitions it concerns. */
-  #sumUp(base: Base): void {
-    const found = base.partitions.flatMap(({ drifts }) => [...drifts]);
-    base.drifts = new Map(found.sort(([, a], [, b]) => b.timeMs - a.timeMs || b.partition - a.partition));
-    const told = new Set<string>();
-    for (const drift of base.drifts.values()) {
-      const { field, change, partition, offset } = drift;
-      const concerned = base.filters.filter((filter) => isConcerned(filter, drift.fieldKey, drift));
-      if (concerned.length === 0) continue;
-      if (!base.told.has(field) && !told.has(field)) {
-        const views = concerned.filter(({ view }) => view).length;
-        const facts = { topic: base.topic, field, partition, offset, views, groups: concerned.length - views };
-        const advice = '"winnow kafka check" names the views and groups, and says what to do.';
-        this.#options.warn({ ...facts, detail: `The newest records ${change}.`, advice }, 'schema drift');
-      }
-      told.add(field);
+  /** Stores the findings, and logs each new drift once, however many filters and partitions it concerns. */
+  async #save({ topic, id, filters, partitions, endOffsets }: Base): Promise<void> {
+    if (endOffsets === undefined) return;
+    const { clock, unixMs, warn } = this.#options;
+    const found = partitions.flatMap(({ drifts }) => [...drifts.values()]).sort((a, b) => a.timeMs - b.timeMs);
+    const added = await this.stored.save(filters, {
+      topicId: id,
+      unixMs: unixMs(),
+      drifts: groupBy(found, ({ fieldKey, tenant }) => driftKey(fieldKey, tenant)),
+      endOffsets,
+      returnOffset: (key, range) => partitions[range.partition_id]?.returnOffset(key, range.offset, clock.nowMs()),
+    });
+    for (const [field, concerned] of groupBy(added, ([, drift]) => drift.field)) {
+      const { change, partition, offset } = concerned[0]![1];
+      const users = [...new Set(concerned.map(([filter]) => filter))];
+      const views = users.filter(({ view }) => view).length;
+      const facts = { topic, field, partition, offset, views, groups: users.length - views };
+      const advice = '"winnow kafka check" names the views and groups, and says what to do.';
+      warn({ ...facts, detail: `The newest records ${change}.`, advice }, 'schema drift');
     }
-    base.told = told;
   }
 }
 
@@ -246,8 +256,4 @@ function whyUnwatched(filter: WatchedFilter, { topic, fields, failure, partition
     blind &&
     `The newest records of partition ${blind.partition} have over ${limits.DRIFT_RECORD_BYTES_MAX / 1024} KiB each.`
   );
-}
-
-function nameOf({ topic, group }: GroupKey): string {
-  return `${topic} ${group}`;
 }

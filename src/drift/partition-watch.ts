@@ -7,6 +7,7 @@
 import { asRefusal, Refusal } from '../core/error-codes.js';
 import {
   DRIFT_BISECTIONS_MAX,
+  DRIFT_QUIET_MS,
   DRIFT_SAMPLE_BYTES_MAX,
   DRIFT_SAMPLE_RECORDS,
   DRIFT_WINDOW_BYTES,
@@ -54,6 +55,12 @@ export class PartitionWatch {
   #keys: readonly string[] = [];
   /** Where the log ended at the first look for these keys. */
   #firstEnd = 0;
+  /** The offset of the sample's oldest record. */
+  #oldest = Infinity;
+  /** By {@link driftKey}: the fields that fit at the last look. */
+  #fitting = new Set<string>();
+  /** By {@link driftKey}, for stored drifts only: since when, and from which offset, no look has found the new form. */
+  readonly #quiet = new Map<string, { readonly sinceMs: number; readonly offset: number }>();
 
   constructor(partition: number) {
     this.partition = partition;
@@ -61,6 +68,19 @@ export class PartitionWatch {
 
   isDue({ start, end }: Range, keys: readonly string[]): boolean {
     return start < end && (end !== this.#next || keys !== this.#keys);
+  }
+
+  /**
+   * Returns the offset from which the old form is back, once that has lasted for `DRIFT_QUIET_MS`. Only a sample that
+   * reaches back to before the drift's `firstOffset` knows the old form. Without one, the new form seems to fit too.
+   */
+  returnOffset(key: string, firstOffset: number, nowMs: number): number | undefined {
+    if (!this.#quiet.has(key) && this.#fitting.has(key) && this.#oldest < firstOffset)
+      this.#quiet.set(key, { sinceMs: nowMs, offset: this.#next });
+    const quiet = this.#quiet.get(key);
+    const isOver = quiet !== undefined && quiet.offset > firstOffset && nowMs - quiet.sinceMs >= DRIFT_QUIET_MS;
+    if (quiet !== undefined && quiet.offset <= firstOffset) this.#quiet.delete(key);
+    return isOver ? quiet.offset : undefined;
   }
 
   /** Returns the sample for the next look. */
@@ -98,16 +118,22 @@ export class PartitionWatch {
       tried.add(from);
       await compare([await look.read(from)], false);
     }
+    this.#oldest = sample[0]?.offset ?? Infinity;
     return sample;
   }
 
   #note({ keys, unixMs }: Look, verdicts: DriftReply['verdicts']): void {
     const drifts = new Map([...this.drifts].filter(([, { fieldKey }]) => keys.includes(fieldKey)));
+    this.#fitting = new Set();
     for (const [at, fieldKey] of keys.entries()) {
       for (const { tenant, verdict } of verdicts[at]!) {
         const key = driftKey(fieldKey, tenant);
-        if (verdict === 'fits') drifts.delete(key);
+        if (verdict === 'fits') {
+          drifts.delete(key);
+          this.#fitting.add(key);
+        }
         if (typeof verdict !== 'object') continue;
+        this.#quiet.delete(key);
         const known = drifts.get(key);
         // Thinning the sample must not make the change seem later.
         const { offsetBefore, offset, timeMs } = known && known.offset < verdict.offset ? known : verdict;

@@ -30,13 +30,17 @@ interface KnownFilter {
 
 export type WatchedFilter = FilterUser & KnownFilter;
 
+export const ANY_TOPIC = (): boolean => true;
+
 export class WatchedFilters {
   readonly #catalog: Pick<Catalog, 'progress' | 'revision'>;
   readonly #stream: string;
   readonly #run: RunTask;
   /** By {@link revisionKey} and the tenant's condition. */
   #known = new Map<string, KnownFilter>();
-  #last: { readonly topics: KafkaTopics; readonly filters: readonly WatchedFilter[] } | undefined;
+  #last:
+    | { readonly topics: KafkaTopics; readonly isWanted: unknown; readonly filters: readonly WatchedFilter[] }
+    | undefined;
 
   constructor(catalog: Pick<Catalog, 'progress' | 'revision'>, stream: string, run: RunTask) {
     this.#catalog = catalog;
@@ -46,7 +50,7 @@ export class WatchedFilters {
 
   /** It is the same list until the catalog changes. A filter that can't be compiled now is left for the next call. */
   async of(topics: KafkaTopics, isWanted: (topic: string) => boolean): Promise<readonly WatchedFilter[]> {
-    if (this.#last?.topics === topics) return this.#last.filters;
+    if (this.#last?.topics === topics && this.#last.isWanted === isWanted) return this.#last.filters;
     const users = (await this.#usersIn(topics)).filter(({ topic }) => isWanted(topic));
     const known = new Map<string, KnownFilter>();
     const filters: WatchedFilter[] = [];
@@ -60,7 +64,7 @@ export class WatchedFilters {
       filters.push({ ...user, ...filter });
     }
     this.#known = known;
-    this.#last = filters.length === users.length ? { topics, filters } : undefined;
+    this.#last = filters.length === users.length ? { topics, isWanted, filters } : undefined;
     return filters;
   }
 
@@ -85,6 +89,6 @@ export class WatchedFilters {
 }
 
 /** A restored catalog may give a revision's number to another filter, but not at the same time. */
-export function revisionKey({ filter_id, revision, bound_at_micros }: Binding): string {
+function revisionKey({ filter_id, revision, bound_at_micros }: Binding): string {
   return `${filter_id} ${revision} ${bound_at_micros}`;
 }

@@ -5,16 +5,22 @@
 import type { ViewProgress } from '../catalog/catalog.js';
 import { tableFormOf } from '../core/options/filter-options.js';
 import { faultAdvice } from '../core/record/fault-advice.js';
+import { shown } from '../filter/dialect/filter-reader.js';
 import type { ViewProblem } from '../wire/views.js';
 
 /** The reasons for leaving out a record that are problems too. */
 export const UNJUDGED_REASONS = ['column_changed', 'old_row_unsure'] as const;
 
-export function unjudgedRowProblems(progress: ViewProgress | undefined): ViewProblem[] {
+/** A fetch only counts such rows. `driftedFields` are the columns in which the watch for schema drift found a change. */
+export function unjudgedRowProblems(
+  progress: ViewProgress | undefined,
+  driftedFields: readonly string[] = [],
+): ViewProblem[] {
+  const columns = driftedFields.length > 0 ? ` Changed: ${shown(driftedFields.join(', '))}.` : '';
   const readsOldRows = tableFormOf(progress?.revision?.beside ?? {}) === 'debezium';
   const lasts = (code: string): boolean => code !== 'old_row_unsure' || readsOldRows;
   return UNJUDGED_REASONS.filter((code) => progress?.unjudged.includes(code) && lasts(code)).map((code) => ({
     code,
-    detail: `The view has left out changes that it can't judge, so readers' tables may be wrong. ${faultAdvice({ reason: code })}`,
+    detail: `The view has left out changes that it can't judge, so readers' tables may be wrong.${code === 'column_changed' ? columns : ''} ${faultAdvice({ reason: code })}`,
   }));
 }

@@ -100,6 +100,7 @@ const SchemaDriftSchema = Type.Object(
     partition_id: Figure('With `offset` and `at_micros`: about where it began.'),
     offset: Type.Optional(Uint53),
     at_micros: Type.Optional(Uint53),
+    accept_command: Type.Optional(Type.String({ description: 'Ends the warning, if it is false or harmless.' })),
   },
   {
     description:
@@ -108,8 +109,36 @@ const SchemaDriftSchema = Type.Object(
   },
 );
 
+const PastDriftSchema = Type.Object({
+  field: Type.String({ description: 'As CEL writes it.' }),
+  detail: Type.String({ description: 'What changed, how the warning ended, and which offsets it concerns.' }),
+  ended_by: words(['repair', 'producer', 'acceptance'], '`producer` means that the old form has come back.'),
+  at_micros: Figure('About when it began.'),
+  ended_at_micros: Uint53,
+  ranges: Type.Array(
+    Type.Object({
+      partition_id: Uint53,
+      offset: Uint53,
+      end_offset: Figure('The first offset after the range. An accepted drift has none.'),
+    }),
+    { description: 'The records that may have been missed, or delivered with a hidden field.' },
+  ),
+});
+
+export const PastDriftsSchema = Type.Optional(
+  Type.Array(PastDriftSchema, {
+    description: 'The schema drifts that have ended, oldest first. Only with the rights for the details of a drift.',
+  }),
+);
+
+export const AcceptDriftSchema = Type.Object(
+  { fields: Type.Array(Type.String(), { maxItems: 256, description: 'As in `schema_drift.fields`.' }) },
+  { $id: 'AcceptDriftRequest', additionalProperties: false },
+);
+
 const DriftMembersSchema = Type.Object({
   schema_drift: Type.Optional(SchemaDriftSchema),
+  past_drifts: PastDriftsSchema,
   drift_not_watched: Type.Optional(Type.String({ description: "Why this replica can't look for schema drift." })),
 });
 
@@ -240,6 +269,7 @@ export const GroupListSchema = Type.Object(
 
 export type LagProblem = Type.Static<typeof LagProblemSchema>;
 export type SchemaDrift = Type.Static<typeof SchemaDriftSchema>;
+export type PastDrift = Type.Static<typeof PastDriftSchema>;
 export type DriftMembers = Type.Static<typeof DriftMembersSchema>;
 export type GroupFault = Type.Static<typeof GroupFaultSchema>;
 export type PartitionWait = Type.Static<typeof PartitionWaitSchema>;

@@ -1,6 +1,7 @@
 /** Schemas for the reply of `/v1/views/{name}/history` (docs/contract/views.md, "History"). */
 import * as Type from 'typebox';
 import { BindingSchema, RevisionSchema, VIEW_PROPERTY_MEMBERS } from './catalog.js';
+import { PastDriftsSchema } from './group-status.js';
 import { Uint53, words } from './primitives.js';
 
 const ByPartition = (description: string) =>
@@ -65,7 +66,10 @@ const HistoryEntrySchema = Type.Object({
 });
 
 export const ViewHistorySchema = Type.Object(
-  { changes: Type.Array(HistoryEntrySchema, { description: "Oldest first. The last has today's filter." }) },
+  {
+    changes: Type.Array(HistoryEntrySchema, { description: "Oldest first. The last has today's filter." }),
+    past_drifts: PastDriftsSchema,
+  },
   { $id: 'ViewHistory' },
 );
 

@@ -5,7 +5,7 @@ import { readFileSync } from 'node:fs';
 import { gzipSync } from 'node:zlib';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { type FilterDefinition, Winnow } from '../../src/client/client.js';
-import { DRIFT_RETRY_MS, DRIFT_ROUND } from '../../src/core/limits/drift-limits.js';
+import { DRIFT_QUIET_MS, DRIFT_RETRY_MS, DRIFT_ROUND } from '../../src/core/limits/drift-limits.js';
 import { type Base, LOGIN } from '../listener/view-logs/stage.js';
 import { winnow } from '../support/command.js';
 import { ask, stat } from '../support/http-service.js';
@@ -205,9 +205,11 @@ describe('a drift', () => {
     }
   });
 
-  it('ends when the producer goes back, and begins anew at its next change', async () => {
+  it('ends a while after the producer goes back, and begins anew at its next change', async () => {
     const { base, view } = await drifted(EU, order, renamed);
     write(base, times(100, order));
+    expect(await scene.driftOf(view)).toMatchObject({ offset: 40 });
+    stage.skipTime(DRIFT_QUIET_MS);
     expect(await scene.driftOf(view)).toBeUndefined();
     write(base, times(100, renamed));
     expect(await scene.driftOf(view)).toMatchObject({ offset: 240 });
@@ -280,7 +282,7 @@ describe('a drift', () => {
     expect(await stat(stage.service, 'winnow_groups', { state: 'drifted' })).toBe(1);
     await follow(/To read both forms.*/.exec(shown)![0]);
     await scene.round();
-    expect(await run('group', 'show', ...names)).not.toContain('drift');
+    expect(await run('group', 'show', ...names)).not.toMatch(/^drift/m);
   });
 });
 
@@ -409,7 +411,9 @@ describe('the watch', () => {
   });
 
   it("doesn't read a base without leave, and the view says so but stays ok", async () => {
-    const { base, view } = await drifted(EU, order, renamed);
+    const base = stage.base();
+    const view = await scene.view(base, EU);
+    write(base, [...times(40, order), ...times(100, renamed)]);
     const { service, watch } = await scene.replica({
       WINNOW_KAFKA_FETCH_ONCE: 'false',
       WINNOW_KAFKA_PRIVATE_BASES: 'other',

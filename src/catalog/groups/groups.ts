@@ -15,6 +15,7 @@ import type { Sql } from '../db/database.js';
 import { checkGeneration, checkGroupKey } from '../naming.js';
 import { type GroupRow, groupRowOf, textOf } from '../rows.js';
 import { refuseMissingView } from '../views/views.js';
+import { dropDriftNote } from './drift-notes.js';
 
 export async function createGroup(
   change: Change,
@@ -95,6 +96,7 @@ export async function beginIdentity(
 
 /** Ends the current identity of a group, with its members, its offsets and its binding. */
 export async function endIdentity(change: Change, { identity }: GroupRow): Promise<void> {
+  await dropDriftNote(change.sql, identity);
   await change.sql.run('DELETE FROM group_members WHERE identity = ?', identity);
   await change.sql.run('DELETE FROM group_places WHERE identity = ?', identity);
   await change.sql.run('DELETE FROM group_skips WHERE identity = ?', identity);

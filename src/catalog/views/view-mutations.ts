@@ -34,6 +34,7 @@ import { dropHistory, noteChange } from './history.js';
 import { rememberDelivery } from './last-delivery.js';
 import { checkPrivateFilter, checkSamePrivacy, sealOf } from './privacy.js';
 import { checkSameForm } from './table-form.js';
+import { dropDriftNote } from '../groups/drift-notes.js';
 import { dropTopicNotes } from './topic-notes.js';
 import type { ViewName, StoredView, ViewTopics } from './view.js';
 import { findView, livingOf, readView, refuseMissingView } from './views.js';
@@ -138,6 +139,7 @@ export async function deleteView(change: Change, asked: Asked<'delete_view'>): P
     change.make();
     await rememberDelivery(change.sql, view);
     await dropHistory(change.sql, view);
+    await dropDriftNote(change.sql, (await groupRow(change.sql, group)).identity);
     await deleteGroupFilter(change, { group });
     view = await saveView(change, { ...view, state: 'deleted', byte_rate: null });
   }

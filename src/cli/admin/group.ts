@@ -37,6 +37,7 @@ import {
 } from './service-command.js';
 import { aligned } from '../terminal-text.js';
 import { printTest } from '../explain/test.js';
+import { ACCEPT_DRIFT, type AcceptDriftArguments, acceptDriftOptions, acceptedLines } from './accept-drift.js';
 import { findCommand, findHint, hintAtViews } from './group-find.js';
 import {
   commitsOf,
@@ -127,6 +128,15 @@ export function register(program: Command): void {
         (one) => [...groupLines(one), ...(options.replace === true ? ['', APPLIES_FROM_NOW] : [])],
       ),
     );
+  acceptDriftOptions(command(...ACCEPT_DRIFT)).action(
+    (...[s, t, g, options]: [...Names, ServiceArguments & AcceptDriftArguments]) =>
+      withService('group accept-drift', options, async ({ winnow, output }) => {
+        const fields = await groupOf(winnow, [s, t, g], {}).acceptDrift(options.field);
+        const lines = acceptedLines(options.field, fields);
+        for (const line of options.json === true ? [JSON.stringify({ fields })] : lines) output.out(line);
+        return EXIT_DONE;
+      }),
+  );
   command('release', 'let a group read unfiltered; its filter stays saved').action(
     (...[s, t, g, options]: [...Names, ServiceArguments]) =>
       changeGroup('release', [s, t, g], options, (one) => one.filter().release()),

@@ -16,7 +16,8 @@ const KIND_TEXTS: Readonly<Record<HistoryEntry['kind'], string>> = {
 
 /** Returns what `--json` prints, and the lines for a person. The newest change is last, next to the prompt. */
 export async function showHistory({ view }: { readonly view: View }): Promise<[reply: object, lines: string[]]> {
-  const { changes } = await view.history();
+  const history = await view.history();
+  const { changes, past_drifts = [] } = history;
   const first = changes[0]?.number ?? 1;
   const lines = changes.flatMap((entry, at) => {
     const { number, kind, at_micros, author, after_gap } = entry;
@@ -35,7 +36,8 @@ export async function showHistory({ view }: { readonly view: View }): Promise<[r
     ];
   });
   const removed = first > 1 ? ` The changes before ${first} are no longer kept.` : '';
-  return [{ changes }, [...lines, `Offsets are PARTITION:OFFSET, from just before each change.${removed}`]];
+  const drifts = past_drifts.flatMap(({ detail }) => [...memberLines([['past drift', detail]]), '']);
+  return [history, [...drifts, ...lines, `Offsets are PARTITION:OFFSET, from just before each change.${removed}`]];
 }
 
 function definitionMembers(entry: HistoryEntry, before: HistoryEntry | undefined): PrintedMember[] {

@@ -33,6 +33,7 @@ import {
 } from './service-command.js';
 import { grantLines } from './view-access.js';
 import { type CopyArguments, copyOffsets, copyOptions } from './view-copy.js';
+import { ACCEPT_DRIFT, type AcceptDriftArguments, acceptDriftOptions, acceptedLines } from './accept-drift.js';
 import { type DeleteArguments, deleteOptions, deleteView } from './view-delete.js';
 import { differenceMembers } from './view-difference.js';
 import { chosenFaults, chosenViewFilter, newViewFilter, viewChoiceOptions } from './view-filter.js';
@@ -80,6 +81,7 @@ interface ViewArguments
   readonly partition: string;
   readonly offset: string;
   readonly allViews?: true;
+  readonly field: AcceptDriftArguments['field'];
 }
 
 interface ViewCall extends ServiceAccess {
@@ -163,6 +165,12 @@ export function register(program: Command): void {
     .requiredOption('--partition <id>', 'the partition')
     .requiredOption('--offset <offset>', 'the record to skip')
     .option('--all-views', 'also skip it in every other view of the base that it stops, now or later');
+  acceptDriftOptions(
+    command(...ACCEPT_DRIFT, async ({ view, options }) => {
+      const fields = await view.acceptDrift(options.field);
+      return [{ fields }, acceptedLines(options.field, fields)];
+    }),
+  );
   copyOptions(command('copy-offsets', "copy a group's offsets from the base to a view, or back", copyOffsets));
   deleteOptions(command('delete', 'delete a view; its consumers wait', deleteView));
 }

@@ -35,3 +35,15 @@ export const DRIFT_NEW_FILTERS_MAX = 2048;
 
 /** A base that can't be read is left alone for this long, so a missing right doesn't fill the broker's log. */
 export const DRIFT_RETRY_MS = 60_000;
+
+/** A drift ends once only the old form has been seen for this long, because two producers may take turns. */
+export const DRIFT_QUIET_MS = 600_000;
+
+/**
+ * What the catalog stores for one view or group. A drift takes under 1 KiB, and 50 bytes for each partition. A write
+ * locks the catalog, so a drift of 1,000 tenants' views takes ten short ones.
+ */
+export const DRIFT_STORED = { drifts: 32, partitions: 32, successorLength: 1024, editsPerWrite: 100 } as const;
+
+/** How often a replica whose watch is off reads the stored drifts for its gauges. A status always reads them. */
+export const DRIFT_REFRESH_MS = 10_000;

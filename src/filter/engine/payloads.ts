@@ -7,6 +7,7 @@
  * `SlotSource`. Only another schema, or rules and limits that a walker has to check itself, can cost another walk.
  * `auto` shares the walk and the slots of `json`, and copies the values of Avro and Protobuf into them.
  */
+import { groupBy } from '../../core/group-by.js';
 import { withinSmallHeap } from '../../codec/heap-budget.js';
 import type { PackedParts, SchemaFinder, ValueRead } from '../../codec/schema-source.js';
 import { needsSchema, type PlainCodec } from '../../core/codecs.js';
@@ -210,19 +211,6 @@ function plainReadings<Schema extends FamilySchema>(
     };
   };
   return { values, readingOf };
-}
-
-function groupBy<Key>(
-  filters: readonly LoweredFilter[],
-  keyOf: (filter: LoweredFilter) => Key,
-): ReadonlyMap<Key, readonly LoweredFilter[]> {
-  const groups = new Map<Key, LoweredFilter[]>();
-  for (const filter of filters) {
-    const key = keyOf(filter);
-    if (!groups.has(key)) groups.set(key, []);
-    groups.get(key)!.push(filter);
-  }
-  return groups;
 }
 
 function wantedPaths(filters: readonly LoweredFilter[]): Path[] {

@@ -35,6 +35,7 @@ import { warning } from '../../wire/findings.js';
 import { placesOf } from '../audit/places.js';
 import { missingTopicWarnings } from '../check/missing-topic.js';
 import { route, type RouteCall, type GroupCall, type Query, type RouteGroup } from '../route.js';
+import { ACCEPT_GROUP_DRIFT_ROUTE } from './accept-drift.js';
 import { appliedOutcome, applyChange, change, firstOutcome, ifThere, type WantedChange } from './catalog-change.js';
 import * as example from './catalog-examples.js';
 import { flagOf, GROUP, listQueryOf, numberOf, operationIdOf, topicOf } from './catalog-request.js';
@@ -117,6 +118,7 @@ export const GROUPS: RouteGroup = {
         return unlessCached(call, group, group.changed_at);
       },
     }),
+    ACCEPT_GROUP_DRIFT_ROUTE,
     route({
       id: 'getGroupById',
       method: 'GET',
@@ -325,7 +327,7 @@ async function listGroups(
     isEstimating: flagOf('estimate', query.estimate ?? 'true'),
     checkAccess: (place, group) => scanAccess(trace, { ...place, filters: [{ group }] }),
   });
-  await groupMonitor?.saved();
+  await Promise.all([groupMonitor?.saved(), call.kafka?.drift.stored.refresh()]);
   const isOne = query.stream !== undefined && query.topic !== undefined && query.group !== undefined;
   const membersOf = async (status: GroupStatus): Promise<Membership> =>
     status.offsets_in_kafka

@@ -11,6 +11,7 @@ import type { KafkaSide } from '../app-options.js';
 import { route, type RouteCall } from '../route.js';
 import { VIEW, VIEW_STATUS } from './catalog-examples.js';
 import { kafkaOf, livingView, permit, viewOf } from './view-call.js';
+import { driftMembers } from './view-status.js';
 
 /** Each holds the commits of a whole cluster, and `apply` seldom runs several times at once. */
 const BATCHES_MAX = 4;
@@ -47,7 +48,9 @@ export const VIEW_HISTORY_ROUTE = route({
     const changes = await call.catalog().history.of(viewOf(call));
     const view = await livingView(call);
     if (!maySeeView(call.trace.caller, view)) permit(call, MANAGE_VIEW, view.name);
-    return { changes: changes.map((entry) => visibleEntry(call, view, entry)) };
+    await kafkaOf(call).drift.stored.refresh();
+    const { past_drifts } = driftMembers(call, viewKey(view.stream, view.name), view);
+    return { changes: changes.map((entry) => visibleEntry(call, view, entry)), ...(past_drifts && { past_drifts }) };
   },
 });
 

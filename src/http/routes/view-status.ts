@@ -103,6 +103,7 @@ export async function statusesOf(
     loginFactsOf(admin, settings.fetch_once ? views.map(({ topic }) => topic) : []),
     Promise.all(views.map(accessIfShown)),
     inTurn(),
+    kafka.drift.stored.refresh(),
   ]);
   const byGroup = byTopicAndGroup(known);
   const whole = statuses.map((status, at) => {
@@ -116,13 +117,14 @@ export async function statusesOf(
     });
     const access = accesses[at];
     const warnings = warningsInStatus(status);
+    const drift = status.faults_of === undefined ? driftMembers(call, viewKey(stream, status.name), status) : {};
     return {
       ...withFalls(status, status, byGroup, address()),
-      problems: [...problems[at]!, ...unjudgedRowProblems(byName.get(status.name))],
+      problems: [...problems[at]!, ...unjudgedRowProblems(byName.get(status.name), drift.schema_drift?.fields)],
       ...(warnings.length > 0 && { warnings }),
       ...(state !== 'deleted' && { fetching }),
       ...(access && { access }),
-      ...(status.faults_of === undefined && driftMembers(call, viewKey(stream, status.name), status)),
+      ...drift,
       ...(status.byte_rate !== undefined &&
         call.groupMonitor!.byteRates.isThrottled(status.name) && { throttled: true as const }),
     };
@@ -130,17 +132,20 @@ export async function statusesOf(
   return withSharedStops(call, whole);
 }
 
-/** A drift tells of the filter and of the records that it rejects, so its details take a permission on both. */
+/** Call `drift.stored.refresh` first. */
 export function driftMembers(
-  { kafka, trace: { caller } }: RouteCall,
+  call: RouteCall,
   key: GroupKey,
   user: Pick<StoredView, 'topic' | 'binding'>,
 ): DriftMembers {
-  const base = viewKey(key.stream, user.topic);
-  const isTold =
-    caller === undefined ||
-    (mayDo(caller, 'filter:read', key) && SEE_VIEW.some((action) => mayDo(caller, action, base)));
-  return kafka?.drift.membersOf(key, user, isTold) ?? {};
+  return call.kafka?.drift.membersOf(key, user, maySeeDrift(call, key, user.topic)) ?? {};
+}
+
+/** A drift tells of the filter and of the records that it rejects, so its details take a permission on both. */
+export function maySeeDrift({ trace: { caller } }: RouteCall, key: GroupKey, topic: string): boolean {
+  if (caller === undefined) return true;
+  const base = viewKey(key.stream, topic);
+  return mayDo(caller, 'filter:read', key) && SEE_VIEW.some((action) => mayDo(caller, action, base));
 }
 
 export function warningsInStatus(view: StoredView & Pick<ViewStatus, 'revision'>): Warning[] {

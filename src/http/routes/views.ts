@@ -22,6 +22,7 @@ import { RECOMMIT_ROUTE } from './recommit.js';
 import { SATELLITES } from './openapi-examples.js';
 import { putView } from './put-view.js';
 import { ADMIN, changeView, DELETE, kafkaOf, MOVE, permit, storedView, viewOf } from './view-call.js';
+import { ACCEPT_VIEW_DRIFT_ROUTE } from './accept-drift.js';
 import { snapshotFor, VIEW_HISTORY_ROUTE } from './view-history.js';
 import { listViews } from './view-list.js';
 import { REWIND_ROUTE } from './view-rewind.js';
@@ -125,6 +126,7 @@ export const VIEWS: RouteGroup = {
       handle: ({ body, ...call }) => patchView(call, body),
     }),
     WHY_ROUTE,
+    ACCEPT_VIEW_DRIFT_ROUTE,
     route({
       ...ofView(MOVE),
       id: 'skipViewRecord',

@@ -1,0 +1,88 @@
+/**
+ * Stores the schema drifts of views and filtered groups (docs/contract/catalog.md §9). The catalog doesn't interpret
+ * them: each view or group has one text, which `drift/stored-drift.ts` defines.
+ *
+ * A note is a row of `taken_topics` whose key is no topic's id, like the notes of `../views/topic-notes.ts`. So it needs
+ * no new schema, and earlier releases never read it. Unlike `view_commits`, that table is in every release's backups.
+ *
+ * Invariants:
+ * - A note belongs to an identity, so a later view or group of the same name doesn't inherit it.
+ * - Notes are no changes: they have no operation id, and don't move the catalog's position.
+ */
+import type { GroupKey } from '../catalog.js';
+import { GROUP_COLUMNS } from '../db/columns.js';
+import type { Database, Sql } from '../db/database.js';
+import { groupRowOf, textOf } from '../rows.js';
+
+export interface DriftEdit {
+  readonly key: GroupKey;
+  /** The edit is skipped if the view or group has got another filter since. */
+  readonly boundAtMicros: number;
+  /** Runs in the transaction, so that replicas don't overwrite each other. Undefined means no note. */
+  edit(text: string | undefined): string | undefined;
+}
+
+export interface DriftNotes {
+  /** A text that changes with each edit, or undefined if there has been none. This is cheap. */
+  version(): Promise<string | undefined>;
+  ofStream(stream: string): Promise<{ readonly key: GroupKey; readonly text: string }[]>;
+  /** Applies the edits in one transaction. */
+  edit(edits: readonly DriftEdit[]): Promise<void>;
+}
+
+const VERSION_KEY = 'drift version';
+const NOTE_KEY = `'drift ' || CAST(g.identity AS TEXT)`;
+const WITH_FILTER = 'g.is_current = 1 AND g.filter_id IS NOT NULL';
+const SELECT_NOTES = `SELECT ${GROUP_COLUMNS}, t.former_limit AS note FROM group_identities g
+  LEFT JOIN taken_topics t ON t.topic_id = ${NOTE_KEY} WHERE ${WITH_FILTER} AND g.stream = ?`;
+const SAVE = `INSERT INTO taken_topics (topic_id, former_limit) VALUES (?, ?)
+  ON CONFLICT (topic_id) DO UPDATE SET former_limit = excluded.former_limit`;
+/** A replica of an earlier release deletes a view without its note. */
+const DROP_ORPHANS = `DELETE FROM taken_topics WHERE topic_id LIKE 'drift %' AND topic_id <> '${VERSION_KEY}'
+  AND topic_id NOT IN (SELECT ${NOTE_KEY} FROM group_identities g WHERE g.is_current = 1)`;
+
+export function sqlDriftNotes(database: Pick<Database, 'read' | 'write'>): DriftNotes {
+  return {
+    version: () =>
+      database.read(async (sql) => {
+        const [row] = await sql.rows('SELECT former_limit FROM taken_topics WHERE topic_id = ?', VERSION_KEY);
+        return row && textOf(row, 'former_limit');
+      }),
+    ofStream: (stream) =>
+      database.read(async (sql) =>
+        (await sql.rows(`${SELECT_NOTES} AND t.former_limit IS NOT NULL`, stream)).map((row) => ({
+          key: groupRowOf(row).group,
+          text: textOf(row, 'note'),
+        })),
+      ),
+    edit: (edits) =>
+      database.write(async (sql) => {
+        let hasChanged = false;
+        for (const one of edits) if (await applyEdit(sql, one)) hasChanged = true;
+        if (!hasChanged) return;
+        await sql.run(DROP_ORPHANS);
+        await sql.run(SAVE, VERSION_KEY, crypto.randomUUID());
+      }),
+  };
+}
+
+export async function dropDriftNote(sql: Sql, identity: number): Promise<void> {
+  await sql.run('DELETE FROM taken_topics WHERE topic_id = ?', `drift ${identity}`);
+}
+
+async function applyEdit(sql: Sql, { key, boundAtMicros, edit }: DriftEdit): Promise<boolean> {
+  const [row] = await sql.rows(
+    `${SELECT_NOTES} AND g.topic = ? AND g.group_name = ?`,
+    key.stream,
+    key.topic,
+    key.group,
+  );
+  if (row === undefined) return false;
+  const { identity, group } = groupRowOf(row);
+  if (group.binding?.bound_at_micros !== boundAtMicros) return false;
+  const before = row['note'] === null ? undefined : textOf(row, 'note');
+  const after = edit(before);
+  if (after === before) return false;
+  await (after === undefined ? dropDriftNote(sql, identity) : sql.run(SAVE, `drift ${identity}`, after));
+  return true;
+}
