@@ -6,7 +6,7 @@
  * Invariants:
  * - Except for ages, a lasting note belongs to a topic's id, so it never applies to a later topic of that name.
  * - Notes are no changes: they have no operation id, and don't move the catalog's position.
- * - Backups have only the limit.
+ * - Backups have only the limit. `taken_topics` also has the rows of `../groups/drift-notes.ts`.
  */
 import { readEpoch } from '../change.js';
 import type { Database, Sql, SqlRow } from '../db/database.js';
