@@ -48,7 +48,7 @@ describe('a Prometheus that scrapes a view and a group, each stuck at a broken r
   beforeAll(async () => {
     scene = await Scene.on(sharedBroker());
     const { cert } = makeIdentity(scene.folder, 'authority');
-    await scene.listen({ WINNOW_BROKERS_OTHER: `kafkas://127.0.0.1:1?ca=${cert}` });
+    await scene.listen({ WINNOW_BROKERS_OTHER: `kafkas://127.0.0.1:1?ca=${cert}`, WINNOW_KAFKA_DRIFT_INTERVAL: '1s' });
     address = `127.0.0.1:${await freePorts(1)}`;
     const file = join(scene.folder, 'prometheus.json');
     const job = { job_name: 'winnow', static_configs: [{ targets: [new URL(scene.httpAddress).host] }] };
