@@ -13,6 +13,9 @@ import type { FoundDrift } from './partition-watch.js';
 import type { WatchedFilter } from './watched-filters.js';
 
 const REPAIR_TABLE = 'To repair the table, follow "Rename a column" in docs/guides/copy-part-of-a-table.md.';
+/** `has()` is true for a field whose value is null or empty. */
+const RENAME_EXAMPLE =
+  'as in (has(old) ? old : new) == 1, or old == 1 || new == 1 if the old field stays null or empty';
 const ADAPT_TENANTS =
   'In the tenants\' file, make filter read both forms, and hide any new name too. Then run "winnow apply".';
 const MOVE_TENANTS =
@@ -46,7 +49,7 @@ export function changeSteps(
   const text = view?.private ? undefined : filterForBoth(filter, tested);
   if (text !== undefined) return [...steps, `To read both forms: ${change(`--where ${shellWord(text)}`)}`];
   // After a change of type or format, the field has kept its name.
-  const example = tested.every(({ successor }) => successor) ? ' as in (has(old) ? old : new) == 1,' : '';
+  const example = tested.every(({ successor }) => successor) ? ` ${RENAME_EXAMPLE},` : '';
   return [
     ...steps,
     `Ask the producer what has changed. Make the filter read both forms,${example} and check all other fields that it tests or hides: ${change('--where FILTER')}`,

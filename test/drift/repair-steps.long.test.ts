@@ -123,6 +123,15 @@ describe('the advice for a drift', () => {
     expect(await delivered(view, base)).toEqual(RECOVERED);
   });
 
+  it('has an example that also works where the old field stays null or empty', async () => {
+    const { base, view, steps } = await drifted(undefined, EU, true);
+    write(base, [...orders(10, 'area', 1, { region: null }), ...orders(10, 'area', 1, { region: '' })]);
+    const [example] = /old == 1 \|\| new == 1/.exec(steps[0]!)!;
+    const filter = example.replace('old', 'region').replace('new', 'area').replaceAll('1', '"eu"');
+    await follow(await follow(steps[0]!.replace('FILTER', `'${filter}'`), 'change'), 'rewind');
+    expect(await delivered(view, base)).toEqual([...RECOVERED, 219, 229]);
+  });
+
   it("for another type doesn't show the example for a rename", async () => {
     const quoted = orders(100, 'region', 1, { shop: '7' });
     const { base, view, steps } = await drifted(quoted, where('shop == 7 && region == "eu"'), true);
