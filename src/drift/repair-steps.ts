@@ -42,8 +42,6 @@ export function changeSteps(
   if (hidden.length > 0) {
     const paths = new Set([...(spec.hide ?? []), ...hidden.flatMap((drift) => newPaths(drift, spec))]);
     steps.push(`To hide the new name too: ${change(`--hide ${shellWord([...paths].join(','))}`)}`);
-    if (hidden.every(({ isOpenEnded }) => isOpenEnded))
-      steps.push('If the field is just gone, the next change of the view ends this warning.');
   }
   if (tested.length === 0 || repair.length > 0) return [...steps, ...repair];
   const text = view?.private ? undefined : filterForBoth(filter, tested);
