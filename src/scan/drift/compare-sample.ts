@@ -10,9 +10,10 @@ import { pathsOf, type RecordPath } from '../plan/field-lists.js';
 import { copyOf } from '../preview/explained-record.js';
 import type { SliceRunner } from '../slice.js';
 import { isAt } from '../trial/field-tree.js';
-import { DecodedRecord } from './decoded-record.js';
-import type { DriftReply, DriftTask, FieldVerdicts, Place, SampledRecord } from './drift-task.js';
-import { sightsOf, type SoughtField, verdictOf } from './field-drift.js';
+import { DecodedRecord, textOf } from './decoded-record.js';
+import type { DriftReply, DriftTask, FieldVerdicts, Place, SampledRecord, Verdict } from './drift-task.js';
+import { mayHaveDrifted, sightsOf, type SoughtField, verdictOf } from './field-drift.js';
+import { findTenants, judgeTenants, type TenantOf } from './tenant-verdicts.js';
 
 /** After this time a task leaves its other fields to the next, so that fetches get their turn. */
 const TASK_MS_MAX = 100;
@@ -30,7 +31,11 @@ export function compareSample({ compiler, cursor, deps: { clock } }: SliceRunner
 
   const decoder = decoderOfTask(compiler, task);
   const watched = task.fields.map((field) => ('hidden' in field ? pathsOf({ hide: [field.hidden] })[0]! : field));
-  const readsKey = watched.some((field) => ('part' in field ? field.part : field.place[0]) === 'key');
+  const parts = [
+    ...watched.map((field) => ('part' in field ? field.part : field.place[0])),
+    ...task.kinds.map(([part]) => part),
+  ];
+  const readsKey = parts.includes('key');
   const decoded = onceForEach((record: SampledRecord) => new DecodedRecord(record, decoder, readsKey));
   const spread = sample.filter((_, at) => at % Math.ceil(sample.length / SEARCHED_RECORDS) === 0).map(decoded);
   let places: Place[] | undefined;
@@ -41,22 +46,44 @@ export function compareSample({ compiler, cursor, deps: { clock } }: SliceRunner
       .slice(0, HIDDEN_PLACES_MAX)
       .map((place) => ({ place, isOptional: false, isHidden: true }));
   };
+  const tenantsAt = new Map<string, TenantOf>();
+  const judge = (field: SoughtField, tenantAt: Place | undefined): FieldVerdicts => {
+    // Most looks find that the new records are like the old ones, and need not decode the rest.
+    const fresh = [...spread, ...added.map(decoded)];
+    const isSteady = task.wasSteady && !mayHaveDrifted(fresh, field);
+    if (isSteady) {
+      const tenants = new Set(tenantAt && added.flatMap((record) => textOf(decoded(record).at(tenantAt)) ?? []));
+      return [{ verdict: 'fits' }, ...Array.from(tenants, (tenant) => ({ tenant, verdict: 'fits' as const }))];
+    }
+    const [records, { kinds }] = [sample.map(decoded), task];
+    if (tenantAt === undefined)
+      return [{ verdict: verdictOf(sightsOf(records, field), { ...field, kinds, earlier: records }) }];
+    const key = JSON.stringify(tenantAt);
+    if (!tenantsAt.has(key)) tenantsAt.set(key, findTenants(records, tenantAt));
+    return judgeTenants(records, field, kinds, [tenantAt, tenantsAt.get(key)!]);
+  };
   const verdicts: FieldVerdicts[] = [];
   let endsAtMs = Infinity;
-  for (const field of watched) {
+  for (const [at, field] of watched.entries()) {
     if (clock.nowMs() > endsAtMs) break;
-    const found = ('part' in field ? soughtAt(field) : [field]).map((one) => {
-      // Most looks find that the new records are like the old ones, and need not decode the rest.
-      const isSteady = task.wasSteady && !sightsOf([...spread, ...added.map(decoded)], one).some(({ fault }) => fault);
-      return isSteady ? 'fits' : verdictOf(sample.map(decoded), one);
-    });
-    const verdict = found.find((one) => typeof one === 'object') ?? (found.includes('fits') ? 'fits' : 'unsure');
-    verdicts.push([{ verdict }]);
+    const found = ('part' in field ? soughtAt(field) : [field]).flatMap((one) => judge(one, task.fields[at]!.tenantAt));
+    // A hidden path can stand for several places. The weightiest verdict comes last, and so replaces the others.
+    const byTenant = new Map(
+      found.sort((a, b) => weightOf(a.verdict) - weightOf(b.verdict)).map((one) => [one.tenant, one]),
+    );
+    verdicts.push([
+      byTenant.get(undefined) ?? { verdict: 'unsure' },
+      ...[...byTenant.values()].filter(({ tenant }) => tenant !== undefined),
+    ]);
     // The first field pays for the decoding, which each task repeats.
     endsAtMs = Math.min(endsAtMs, clock.nowMs() + TASK_MS_MAX);
   }
   const { next, isBlind = false } = windows.at(-1) ?? {};
   return { added, next, isBlind, verdicts, spentMs: clock.nowMs() - startedAtMs };
+}
+
+function weightOf(verdict: Verdict): number {
+  return typeof verdict === 'object' ? 2 : Number(verdict === 'fits');
 }
 
 function isHiddenBy(path: RecordPath, [part, ...steps]: Place): boolean {

@@ -1,4 +1,4 @@
-/** A sampled record as a filter reads it: what it has in each place, and what kind of event it says it is. */
+/** A sampled record as a filter reads it: what it has in each place. */
 import { decodeJson } from '../../codec/json/decode.js';
 import { childOf, plainOf, unwrapped, type Value } from '../../codec/value.js';
 import { EMBEDDED_JSON_DEPTH_MAX } from '../../core/limits/expression-limits.js';
@@ -11,10 +11,6 @@ import type { RecordDecoder } from '../describe/record-decoder.js';
 import type { Place, SampledRecord, ValueType } from './drift-task.js';
 
 const IN_TEXT = { maxPayloadBytes: PAYLOAD_BYTES_MAX, maxDepth: EMBEDDED_JSON_DEPTH_MAX };
-
-/** The names of fields and headers that tell kinds of events apart, down to Connect's `payload.source.table`. */
-const KIND_NAME = /(?<!content.?)(type|typeid__|kind|event|event.?name|\baction|table|collection)$/i;
-const KIND_DEPTH = 3;
 
 /** `OrderV2` is the same kind as `Order`. */
 const VERSION = /[._-]?v\d+/gi;
@@ -34,11 +30,11 @@ export class DecodedRecord {
   readonly offset: number;
   readonly timeMs: number;
   readonly isUnreadable: boolean;
+  /** The name of the type in its writer's schema, without a version. Empty without a schema. */
+  readonly typeName: string;
   readonly #root: Value;
-  readonly #schema: string | undefined;
   readonly #texts = new Map<string, Value | undefined>();
   readonly #bareNames = new Map<Value | undefined, ReadonlySet<string>>();
-  #kind: Map<string, string> | undefined;
 
   constructor({ offset, frame }: SampledRecord, decoder: RecordDecoder, readsKey: boolean) {
     const found = foundOf({ partition: 0, offset, format: 'kafka', hasPayload: true, frame });
@@ -48,7 +44,7 @@ export class DecodedRecord {
     this.offset = offset;
     this.timeMs = Math.max(Number(found.record.timestamp / 1000n), 0);
     this.isUnreadable = payload?.ok === false;
-    this.#schema = reading.datum?.writer?.typeName?.split('.').at(-1);
+    this.typeName = withoutVersion(reading.datum?.writer?.typeName?.split('.').at(-1) ?? '');
     this.#root = new Map<string, Value>([
       ['payload', payload?.ok ? payload.value : null],
       ['headers', 'subject' in headers ? (headers.subject as Value) : null],
@@ -90,21 +86,6 @@ export class DecodedRecord {
     return found.slice(1);
   }
 
-  /** The values that name its kind, by their places. */
-  get kind(): ReadonlyMap<string, string> {
-    if (this.#kind !== undefined) return this.#kind;
-    const kind = new Map(this.#schema === undefined ? [] : [['', this.#schema.replace(VERSION, '')]]);
-    const search = (outer: Value | undefined, path: string, depth: number): void => {
-      const members = plainOf(outer);
-      for (const [name, value] of members instanceof Map && depth > 0 ? members : []) {
-        if (typeOf(value) !== 'text') search(value, `${path}.${name}`, depth - 1);
-        else if (KIND_NAME.test(name)) kind.set(`${path}.${name}`, textOf(value)!.replace(VERSION, ''));
-      }
-    };
-    search(this.#root, '', KIND_DEPTH + 1);
-    return (this.#kind = kind);
-  }
-
   #jsonIn(text: Value | undefined): Value | undefined {
     if (typeof text !== 'string' || !/^\s*[{[]/.test(text)) return undefined;
     if (!this.#texts.has(text)) {
@@ -118,6 +99,15 @@ export class DecodedRecord {
 /** `orderId` and `order_id` are one name. */
 export function bareName(step: Place[number] | undefined): string {
   return String(step).toLowerCase().replaceAll(/[._-]/g, '');
+}
+
+export function withoutVersion(name: string): string {
+  return name.replace(VERSION, '');
+}
+
+/** False for a missing value, a null and an empty text. */
+export function isFilled(value: Value | undefined): boolean {
+  return (shownOf(value) ?? '') !== '';
 }
 
 function shownOf(value: Value | undefined): unknown {

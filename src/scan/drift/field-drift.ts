@@ -1,26 +1,39 @@
 /**
  * Decides whether one field has drifted in a partition's sample (docs/operating/monitoring.md "Schema drift").
  *
- * Only records that are alike count (`likeness.ts`). A run of them must have had the field, and later ones must keep
- * lacking it, too often for chance. "Lacking" includes another type or format, and a payload that doesn't decode.
+ * Only records that are alike count (`likeness.ts`), and of one kind (`event-kinds.ts`). A run of them must have had
+ * the field, and later ones must keep lacking it, too often for chance. "Lacking" includes another type or format, and a
+ * payload that doesn't decode. A null, an empty text or the absence of a guarded field counts only beside a successor.
  */
 import { plainOf, unwrapped } from '../../codec/value.js';
 import { shown } from '../../filter/dialect/filter-reader.js';
 import type { RecordPart } from '../../rewrite/field-rule.js';
 import { listedText } from '../plan/field-lists.js';
-import { bareName, type DecodedRecord, formatOf, placeText, textOf, typeOf } from './decoded-record.js';
+import { bareName, type DecodedRecord, formatOf, isFilled, placeText, textOf, typeOf } from './decoded-record.js';
 import type { Drift, Place, TestedField, ValueType, Verdict } from './drift-task.js';
-import { areOfOneKind, envelopesIn, type Successor, successorsIn } from './likeness.js';
+import { keepSharedKinds } from './event-kinds.js';
+import { envelopesIn, type Successor, successorsIn } from './likeness.js';
 
 export interface SoughtField extends TestedField {
   readonly isHidden?: true;
 }
 
+/** What a verdict needs besides the sights. */
+interface Terms extends Pick<SoughtField, 'place' | 'types' | 'isHidden'> {
+  readonly kinds: readonly Place[];
+  /** The records that can show that a name isn't new. */
+  readonly earlier: readonly DecodedRecord[];
+  /** True if the sights are those of one tenant. */
+  readonly isOfTenant?: true;
+}
+
 /** What one record has of the field. `depth` counts the steps of its place that are there. */
-interface Sight {
+export interface Sight {
   readonly record: DecodedRecord;
   readonly fault: 'unreadable' | 'missing' | 'type' | 'format' | undefined;
   readonly depth: number;
+  /** True if the field is null or empty, or is missing where the filter allows for that. */
+  readonly needsSuccessor?: boolean;
 }
 
 /** One or two odd records are a producer's slip. */
@@ -31,6 +44,12 @@ const LACKING_MIN = 3;
  * are enough. With any replacement, 5 after 64 are. A field that is only gone takes 8 after 64, or 17 after 17.
  */
 const CHANCE_MAX = { proven: 0.05, replaced: 1e-6, gone: 1e-9 };
+
+/** A tenant has few records in a sample, so any replacement counts like a proven one. */
+const TENANT_CHANCE_MAX = { ...CHANCE_MAX, replaced: CHANCE_MAX.proven };
+
+/** How likely it may be that an optional field is just unset in all records that have a new field. */
+const UNSET_CHANCE_MAX = 1e-4;
 
 /** A run of so many records that have the field ends a drift. A shorter one does if it is this unlikely. */
 const [RUN_RECORDS, ENDED_CHANCE] = [32, 1e-3];
@@ -46,33 +65,49 @@ export function sightsOf(
   records: readonly DecodedRecord[],
   { place, types, isOptional, isHidden }: SoughtField,
 ): Sight[] {
-  const values = records.map((record) => record.at(place)).filter((value) => typeOf(value) !== undefined);
+  const values = records.map((record) => record.at(place)).filter(isFilled);
   const first = values.find((value) => types?.includes(typeOf(value)!)) ?? values[0];
   const fitting: readonly unknown[] = types?.includes(typeOf(first)!) ? types : [typeOf(first)];
   const format = formatOf(first);
   return records.flatMap((record): Sight | [] => {
     if (record.isUnreadable && place[0] === 'payload') return isHidden ? [] : { record, fault: 'unreadable', depth: 0 };
     const value = record.at(place);
-    if (value !== undefined) {
+    if (isFilled(value)) {
       const sight = { record, fault: undefined, depth: place.length };
-      if (isHidden || types?.length === 0 || typeOf(value) === undefined) return sight;
+      if (isHidden || types?.length === 0) return sight;
       if (!fitting.includes(typeOf(value))) return { ...sight, fault: 'type' };
       return format !== undefined && (formatOf(value) ?? format) !== format ? { ...sight, fault: 'format' } : sight;
     }
-    const depth = place.findIndex((_, at) => record.at(place.slice(0, at + 1)) === undefined);
+    const depth = place.findIndex(
+      (_, at) => at === place.length - 1 || record.at(place.slice(0, at + 1)) === undefined,
+    );
     const [holder, step] = [place.slice(0, depth), place[depth]!];
     const isOtherImage = IMAGES.includes(step) && record.namesAt(holder).some((name) => IMAGES.includes(name));
     const isEmpty = typeof step === 'number' || plainOf(unwrapped(record.at(holder))) === null;
-    return isOptional || isOtherImage || isEmpty ? [] : { record, fault: 'missing', depth };
+    const needsSuccessor = isOptional || value !== undefined;
+    return isOtherImage || isEmpty ? [] : { record, fault: 'missing', depth, needsSuccessor };
   });
 }
 
-export function verdictOf(records: readonly DecodedRecord[], field: SoughtField): Verdict {
+/** False if each record has the field, or leaves it unset without any member that could be a successor. */
+export function mayHaveDrifted(records: readonly DecodedRecord[], field: SoughtField): boolean {
+  const [sights, { place }] = [sightsOf(records, field), field];
+  if (!sights.some(({ fault }) => fault)) return false;
+  const holder = place.slice(0, -1);
+  const usual = new Set(sights.flatMap(({ record, fault }) => (fault ? [] : record.namesAt(holder))));
+  const isOnlyUnset = ({ record, depth, needsSuccessor }: Sight): boolean =>
+    needsSuccessor === true &&
+    depth === holder.length &&
+    record.namesAt(holder).every((name) => usual.has(name)) &&
+    envelopesIn(record, place, depth).length === 0;
+  return sights.some((sight) => sight.fault && !isOnlyUnset(sight));
+}
+
+export function verdictOf(all: readonly Sight[], field: Terms, alike = alikeAmong(all, field)): Verdict {
   const { place } = field;
-  const all = sightsOf(records, field);
-  const oldValues = new Set(all.flatMap(({ record, fault }) => (fault ? [] : (textOf(record.at(place)) ?? []))));
-  const { sights, successors } = alikeAmong(all, place, oldValues);
+  const { sights, successors, oldValues } = alike;
   if (sights.length === 0) return all.length > 0 && all.at(-1)!.fault === undefined ? 'fits' : 'unsure';
+  if (sights.every(({ fault }) => fault)) return 'unsure';
 
   // The change comes after the last long run of records that have the field.
   let run = 0;
@@ -87,6 +122,11 @@ export function verdictOf(records: readonly DecodedRecord[], field: SoughtField)
   if (lacking.length < LACKING_MIN) return 'unsure';
 
   const [old, newest] = [sights[split - Math.min(telling, had)]!.record, lacking.at(-1)!];
+  if (newest.needsSuccessor) {
+    const before = all.slice(0, all.indexOf(lacking[0]!));
+    const unsetShare = before.filter(({ fault }) => fault).length / before.length;
+    if (unsetShare ** lacking.length > (field.isOfTenant ? CHANCE_MAX.proven : UNSET_CHANCE_MAX)) return 'unsure';
+  }
   const recursAt = (to: Place): boolean =>
     2 * lacking.filter(({ record }) => oldValues.has(textOf(record.at(to))!)).length >= lacking.length;
   const was = sights.slice(0, split).findLast(({ record }) => typeOf(record.at(place)))?.record ?? old;
@@ -94,12 +134,16 @@ export function verdictOf(records: readonly DecodedRecord[], field: SoughtField)
     newest.fault === 'missing'
       ? absenceOf(place, newest, successors.get(newest)!, recursAt)
       : otherFormOf(place, was, newest, recursAt);
+  // A field that is only absent from some records has become optional.
+  const isGone = newest.fault === 'missing' && change.successor === undefined;
+  if (isGone && later.slice(-RUN_RECORDS).some(({ fault }) => !fault)) return 'unsure';
   const hasLackedBefore = had < split;
-  const isReplaced = newest.fault !== 'unreadable' && (newest.fault !== 'missing' || change.successor !== undefined);
+  const isReplaced = newest.fault !== 'unreadable' && !isGone;
   const grade = hasLackedBefore || !isReplaced ? 'gone' : isProven ? 'proven' : 'replaced';
   const chance = lacking.reduce((product, _, at) => (product * (later.length - at)) / (had + later.length - at), 1);
   // A filter that tests 7 misses "7", however long both have been mixed.
-  if (chance > CHANCE_MAX[grade] && !(isProven && newest.fault === 'type')) return 'unsure';
+  if (chance > (field.isOfTenant ? TENANT_CHANCE_MAX : CHANCE_MAX)[grade] && !(isProven && newest.fault === 'type'))
+    return 'unsure';
   const isOpenEnded = field.isHidden
     ? !isProven
     : newest.fault === 'format' || (newest.fault === 'type' && !field.types);
@@ -107,30 +151,78 @@ export function verdictOf(records: readonly DecodedRecord[], field: SoughtField)
   return { field: placeText(place), ...change, isOpenEnded, offsetBefore: old.offset, offset, timeMs };
 }
 
-/** Keeps each record that has a like one on the other side. Records of one shape are compared only once. */
-function alikeAmong(all: readonly Sight[], place: Place, oldValues: ReadonlySet<string>) {
+/** Keeps each record that has a like one of its kind on the other side, and finds the field's successors. */
+export function alikeAmong(all: readonly Sight[], { place, kinds, earlier }: Terms) {
+  const oldValues = new Set(all.flatMap(({ record, fault }) => (fault ? [] : (textOf(record.at(place)) ?? []))));
+  const shapes = groupByShape(all, place);
+  const compare = (isTaken: (to: Place) => boolean) => {
+    const successors = compareShapes(shapes, place, oldValues, isTaken);
+    const movedTo = (sight: Sight) => sight.fault && successors.get(sight)!.find(({ isMoved }) => isMoved)?.place;
+    const alike = all.filter((sight) => successors.has(sight));
+    return { sights: keepSharedKinds(alike, place, kinds, movedTo), successors, oldValues, movedTo };
+  };
+  const first = compare(() => false);
+  // A name is taken if a record had it before the change, or has it beside the field.
+  const isTaken = (to: Place): boolean => {
+    const has = (record: DecodedRecord): boolean => record.at(to) !== undefined;
+    const changedAt = first.sights.findIndex(({ record, fault }) => fault && has(record));
+    const lastOld = first.sights.findLast(({ fault }, at) => !fault && at < changedAt)?.record.offset ?? Infinity;
+    return earlier.some((record) => has(record) && (record.offset <= lastOld || isFilled(record.at(place))));
+  };
+  const found = [...new Set(first.sights.map((sight) => first.successors.get(sight)!))].flat();
+  const places = new Map(found.map((one) => [JSON.stringify(one.place), one.place]));
+  const taken = new Set([...places].flatMap(([key, to]) => (isTaken(to) ? key : [])));
+  const alike =
+    taken.size === 0 ? first : compare((to) => taken.has(JSON.stringify(to)) || !places.has(JSON.stringify(to)));
+  // Where some records have a successor, those with neither name only show that the field is optional.
+  const isUnset = (sight: Sight): boolean => sight.fault === 'missing' && alike.successors.get(sight)!.length === 0;
+  if (!alike.sights.some(isUnset) || !alike.sights.some((sight) => sight.fault === 'missing' && !isUnset(sight)))
+    return alike;
+  const rest = alike.sights.filter((sight) => !isUnset(sight));
+  return { ...alike, sights: keepSharedKinds(rest, place, kinds, alike.movedTo) };
+}
+
+/** Groups the records by their members on the way to the field. Empty if none has a fault. */
+function groupByShape(all: readonly Sight[], place: Place): Sight[][] {
+  const levels = place.map((_, at) => place.slice(0, at)).slice(1);
+  if (place[0] !== 'payload') levels.push(['payload']);
   const shapes = new Map<string, Sight[]>();
   for (const sight of all.some(({ fault }) => fault) ? all.toReversed() : []) {
-    const { record, fault } = sight;
-    const names = place.map((_, at) => record.namesAt(at === 0 ? ['payload'] : place.slice(0, at)));
-    const shape = JSON.stringify([fault, [...record.kind], names]);
+    const { record, fault, needsSuccessor } = sight;
+    const names = levels.map((level) => record.namesAt(level).join());
+    const shape = `${fault} ${needsSuccessor} ${record.typeName} ${names.join(' ')}`;
     if (!shapes.has(shape)) shapes.set(shape, []);
     shapes.get(shape)!.push(sight);
   }
-  const having = [...shapes.values()].filter(([one]) => !one!.fault);
+  return [...shapes.values()];
+}
+
+/** Returns the successors for each record that has a like one on the other side. Each shape is compared only once. */
+function compareShapes(
+  shapes: readonly Sight[][],
+  place: Place,
+  oldValues: ReadonlySet<string>,
+  isTaken: (to: Place) => boolean,
+): Map<Sight, Successor[]> {
+  const having = shapes.filter(([one]) => !one!.fault);
   const successors = new Map<Sight, Successor[]>();
-  for (const lacking of shapes.values()) {
-    const { record, fault, depth } = lacking[0]!;
-    const ofKind = fault ? having.filter(([old]) => areOfOneKind(old!.record, record)) : [];
+  for (const lacking of shapes) {
+    const { record, fault, depth, needsSuccessor } = lacking[0]!;
+    const isOfType = ({ typeName }: DecodedRecord): boolean =>
+      !typeName || !record.typeName || typeName === record.typeName;
+    const ofKind = fault ? having.filter(([old]) => isOfType(old!.record)) : [];
     const envelopes = fault === 'missing' && ofKind.length > 0 ? envelopesIn(record, place, depth) : [];
     for (const olds of ofKind.slice(0, SHAPES_MAX)) {
       const found =
-        fault === 'unreadable' ? [] : successorsIn([olds[0]!.record, record], place, depth, envelopes, oldValues);
+        fault === 'unreadable'
+          ? []
+          : successorsIn([olds[0]!.record, record], place, depth, envelopes, oldValues, isTaken);
+      if (needsSuccessor && !found?.length) continue;
       for (const sight of found ? [...olds, ...lacking] : [])
         if (!successors.get(sight)?.length) successors.set(sight, found!);
     }
   }
-  return { sights: all.filter((sight) => successors.has(sight)), successors };
+  return successors;
 }
 
 type Change = Pick<Drift, 'change' | 'successor' | 'either' | 'isMoved'> & { readonly isProven: boolean };
@@ -152,7 +244,9 @@ function absenceOf(
   const change = `lack ${quoted(place)}${to ? `, which may now be ${quoted(to)}` : ''}`;
   if (to === undefined) return { change, isMoved, isProven: false };
   const names = to.slice(1).filter((step) => typeof step === 'string');
-  const isWritable = proven.length === 1 && typeof place[depth] === 'string' && !place.includes(0);
+  // `has()` is true for a field that stays as null.
+  const isWritable =
+    proven.length === 1 && record.at(place) === undefined && typeof place[depth] === 'string' && !place.includes(0);
   const either = `(has(${placeText(place.slice(0, depth + 1))}) ? ${placeText(place)} : ${placeText(to)})`;
   const successor = { place: to, listed: listedText(to[0] as RecordPart, names) };
   return { change, successor, either: isWritable ? either : undefined, isMoved, isProven: proven.length > 0 };

@@ -86,9 +86,14 @@ function usesInTerm(leaf: ExpressionLeaf, term: Term, elements: readonly (Place 
   const argument = term.term === 'call' && term.args[0] && placeOfTerm(term.args[0]);
   if (argument && term.callee.name === 'type') return [[argument, 'type']];
   if (argument && CONVERSIONS.includes(term.callee.name)) return [[argument, CONVERTED]];
+  const operands = operandsOf(term);
+  const isEquality = term.term === 'among' || (term.term === 'relation' && EQUALITIES.includes(term.op));
+  const variables = operands.filter((operand) => operand.term !== 'constant');
+  const compared = isEquality && variables.length === 1 && placeOfTerm(variables[0]!);
+  if (compared) return [[compared, undefined, true]];
   const inner = [...elements];
   if (term.term === 'quantify' || term.term === 'collect') inner[term.level] = below(term.of, 0);
-  return operandsOf(term).flatMap((operand) => usesInTerm(leaf, operand, inner));
+  return operands.flatMap((operand) => usesInTerm(leaf, operand, inner));
 }
 
 function placeOf(source: ValueSource | TermInput): Place | undefined {

@@ -1,7 +1,7 @@
 /**
  * Says whether a record that lacks a field is a new form of one that has it, or just another kind of event.
  *
- * Two records are alike if they name the same kind, and have nearly the same members on the way to the field. The field
+ * Two records are alike if they have nearly the same members on the way to the field. The field
  * may have a new name, or lie in an envelope that has come or gone. A whole object that is gone means another kind.
  */
 import { bareName, type DecodedRecord, textOf, typeOf } from './decoded-record.js';
@@ -20,11 +20,6 @@ const [DIFFERENT_SHARE, DIFFERENT_SHARE_IF_RECURRING] = [1 / 6, 1 / 3];
 /** As in `json(payload).data.order`. */
 const ENVELOPE_DEPTH_MAX = 3;
 
-export function areOfOneKind(old: DecodedRecord, now: DecodedRecord): boolean {
-  for (const [place, value] of old.kind) if ((now.kind.get(place) ?? value) !== value) return false;
-  return true;
-}
-
 /** Returns the places at which a record has the end of `place`, after an envelope. It has only the first `depth` steps. */
 export function envelopesIn(now: DecodedRecord, place: Place, depth: number): Place[] {
   const rest = place.slice(depth);
@@ -36,7 +31,7 @@ export function envelopesIn(now: DecodedRecord, place: Place, depth: number): Pl
 
 /**
  * `now` has only the first `depth` steps of the place. Returns undefined if the records aren't alike, and else the
- * field's successors, if it has any.
+ * field's successors, if it has any. `isTaken` is true for a place that can't be a successor.
  */
 export function successorsIn(
   [old, now]: readonly [DecodedRecord, DecodedRecord],
@@ -44,6 +39,7 @@ export function successorsIn(
   depth: number,
   envelopes: readonly Place[],
   oldValues: ReadonlySet<string | undefined>,
+  isTaken: (to: Place) => boolean,
 ): Successor[] | undefined {
   const [holder, rest] = [place.slice(0, depth), place.slice(depth)];
   const areTwins = (was: Place, is: Place, share = DIFFERENT_SHARE_IF_RECURRING, ...ignored: Place): boolean => {
@@ -64,6 +60,7 @@ export function successorsIn(
   const isNew = (to: Place): boolean =>
     now.at(to) !== undefined &&
     old.at(to) === undefined &&
+    !isTaken(to) &&
     (type === undefined || (typeOf(now.at(to)) ?? type) === type);
 
   if (rest.length === 0) return isAlikeAround() ? [] : undefined;

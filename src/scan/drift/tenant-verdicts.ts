@@ -1,0 +1,66 @@
+/**
+ * Judges a field of tenants' views for each tenant by itself, since each tenant may have a producer of its own.
+ *
+ * Invariant: a tenant's drift has the offsets and the new name of that tenant's records. A drift for all tenants needs a
+ * change in many tenants, or in records whose tenant can't be told.
+ */
+import { onceForEach } from '../../core/once-for-each.js';
+import { type DecodedRecord, isFilled, textOf } from './decoded-record.js';
+import type { FieldVerdicts, Place } from './drift-task.js';
+import { keepSharedKinds } from './event-kinds.js';
+import { alikeAmong, type Sight, sightsOf, type SoughtField, verdictOf } from './field-drift.js';
+
+/** If so many tenants change, they are taken to share a producer with all others, of whom a sample may have too few records. */
+const TENANTS_FOR_ALL = 16;
+
+export type TenantOf = (record: DecodedRecord) => string | undefined;
+
+/** A record in which the tenant's field has been renamed or moved belongs to the tenant that the successor names. */
+export function findTenants(records: readonly DecodedRecord[], place: Place): TenantOf {
+  const nameAt = (record: DecodedRecord, at: Place) => (isFilled(record.at(at)) ? textOf(record.at(at)) : undefined);
+  const sights = sightsOf(records, { place, types: [], isOptional: false });
+  const names = new Set(records.flatMap((record) => nameAt(record, place) ?? []));
+  const moved = new Map<DecodedRecord, string | undefined>();
+  for (const [{ record, fault }, found] of alikeAmong(sights, { place, kinds: [], earlier: records }).successors)
+    if (fault)
+      moved.set(
+        record,
+        found.map((to) => nameAt(record, to.place)).find((name) => names.has(name!)),
+      );
+  return onceForEach((record: DecodedRecord) => nameAt(record, place) ?? moved.get(record));
+}
+
+export function judgeTenants(
+  records: readonly DecodedRecord[],
+  field: SoughtField,
+  kinds: readonly Place[],
+  [tenantAt, tenantOf]: readonly [Place, TenantOf],
+): FieldVerdicts {
+  const all = sightsOf(records, field);
+  const terms = { ...field, kinds: kinds.filter((kind) => String(kind) !== String(tenantAt)), earlier: records };
+  const alike = alikeAmong(all, terms);
+  const common = verdictOf(all, terms, alike);
+  const changed = alike.sights.filter(({ fault }) => fault);
+  if (typeof common === 'object') {
+    const tenants = new Set(changed.flatMap(({ record }) => (record.offset < common.offset ? [] : [tenantOf(record)])));
+    if (tenants.size >= TENANTS_FOR_ALL || [...tenants].every((one) => one === undefined)) return [{ verdict: common }];
+  }
+  // Only the records of all tenants together can show which names are new, and which kinds never have the field.
+  const [isChanged, byTenant] = [new Set(changed), new Map<string, Sight[]>()];
+  for (const sight of all) {
+    const tenant = tenantOf(sight.record);
+    if (tenant !== undefined)
+      byTenant
+        .set(tenant, byTenant.get(tenant) ?? [])
+        .get(tenant)!
+        .push(sight);
+  }
+  const verdicts = Array.from(byTenant, ([tenant, own]) => {
+    const candidates = own.some((sight) => isChanged.has(sight))
+      ? own.filter((sight) => !sight.fault || isChanged.has(sight))
+      : [];
+    const sights = keepSharedKinds(candidates, field.place, terms.kinds, alike.movedTo);
+    return { tenant, verdict: verdictOf(own, { ...terms, isOfTenant: true }, { ...alike, sights }) };
+  });
+  return [{ verdict: common === 'fits' ? common : 'unsure' }, ...verdicts];
+}
