@@ -19,7 +19,6 @@ import type { Assignment, HeartbeatRequest } from '../wire/members.js';
 import type { GroupFault } from '../wire/group-status.js';
 import type { ResolvedGroup, ResolvedRevision } from '../wire/policy.js';
 import type { OffsetSnapshot } from '../wire/view-history.js';
-import type { DriftNotes } from './groups/drift-notes.js';
 import type { GroupStarts } from './groups/start-note.js';
 import type { TopicNotes, ViewHistories, ViewName, StoredView, ViewTopics } from './views/view.js';
 
@@ -417,6 +416,23 @@ export interface GroupProgress {
     authorize: () => void,
     others?: readonly GroupKey[],
   ): Promise<boolean | undefined>;
+}
+
+export interface DriftEdit {
+  readonly key: GroupKey;
+  /** The edit is skipped if the view or group has got another filter since. */
+  readonly boundAtMicros: number;
+  /** Runs in the transaction, so that replicas don't overwrite each other. Undefined means no note. */
+  edit(text: string | undefined): string | undefined;
+}
+
+/** The stored schema drifts of views and groups (`groups/drift-notes.ts`). */
+export interface DriftNotes {
+  /** A text that changes with each edit, or undefined if there has been none. This is cheap. */
+  version(): Promise<string | undefined>;
+  ofStream(stream: string): Promise<{ readonly key: GroupKey; readonly text: string }[]>;
+  /** Applies the edits in one transaction. */
+  edit(edits: readonly DriftEdit[]): Promise<void>;
 }
 
 /**

@@ -37,7 +37,7 @@ import { EpochGuard, epochText, hasLost } from './epochs.js';
 import * as filters from './filter-mutations.js';
 import { withGroups } from './filter-use.js';
 import * as bindings from './groups/group-mutations.js';
-import { type DriftNotes, sqlDriftNotes } from './groups/drift-notes.js';
+import { sqlDriftNotes } from './groups/drift-notes.js';
 import { SqlGroupProgress } from './groups/group-progress.js';
 import { SqlGroupStarts } from './groups/group-starts.js';
 import { createGroup, groupRow, groupWithId } from './groups/groups.js';
@@ -81,7 +81,7 @@ class SqlCatalog implements Catalog {
   readonly progress: SqlGroupProgress;
   readonly topicNotes: TopicNotes;
   readonly history: ViewHistories;
-  readonly driftNotes: DriftNotes;
+  readonly driftNotes: Catalog['driftNotes'];
   readonly starts: SqlGroupStarts;
   readonly #database: Database;
   readonly #epochs: EpochGuard;

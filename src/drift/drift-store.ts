@@ -4,8 +4,7 @@
  *
  * Invariant: without a change in the catalog, a refresh reads one row.
  */
-import type { Catalog, GroupKey } from '../catalog/catalog.js';
-import type { DriftEdit } from '../catalog/groups/drift-notes.js';
+import type { Catalog, DriftEdit, GroupKey } from '../catalog/catalog.js';
 import type { KafkaTopics } from '../catalog/views/views.js';
 import { asRefusal } from '../core/error-codes.js';
 import { DRIFT_STORED } from '../core/limits/drift-limits.js';

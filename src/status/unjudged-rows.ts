@@ -5,7 +5,6 @@
 import type { ViewProgress } from '../catalog/catalog.js';
 import { tableFormOf } from '../core/options/filter-options.js';
 import { faultAdvice } from '../core/record/fault-advice.js';
-import { shown } from '../filter/dialect/filter-reader.js';
 import type { ViewProblem } from '../wire/views.js';
 
 /** The reasons for leaving out a record that are problems too. */
@@ -16,7 +15,7 @@ export function unjudgedRowProblems(
   progress: ViewProgress | undefined,
   driftedFields: readonly string[] = [],
 ): ViewProblem[] {
-  const columns = driftedFields.length > 0 ? ` Changed: ${shown(driftedFields.join(', '))}.` : '';
+  const columns = driftedFields.length > 0 ? ` Changed: ${driftedFields.join(', ')}.` : '';
   const readsOldRows = tableFormOf(progress?.revision?.beside ?? {}) === 'debezium';
   const lasts = (code: string): boolean => code !== 'old_row_unsure' || readsOldRows;
   return UNJUDGED_REASONS.filter((code) => progress?.unjudged.includes(code) && lasts(code)).map((code) => ({

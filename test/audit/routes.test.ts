@@ -6,7 +6,8 @@ import { allRoutes } from '../http/all-routes.js';
 const OTHERS = {
   'only the catalog': `listGroupFilters createGroup deleteGroup getGroupFilter configureGroup removeGroupFilter
     reviseGroupFilter listFilters createFilter getFilter changeFilter dropFilter listRevisions reviseFilter
-    setRevisionState getOperation getOffsets acknowledge leaveGroup changeView skipViewRecord deleteView`,
+    setRevisionState getOperation getOffsets acknowledge leaveGroup changeView skipViewRecord deleteView
+    acceptViewDrift acceptGroupDrift`,
   'only what the request brings, and schemas': 'validateFilter testFilter testGroupFilter listSchemas',
   'names, sizes, offsets and times': `listSources listTopics checkView heartbeat resetOffset getIndex buildIndex
     dropIndex copyViewOffsets recommitKafkaOffsets getKafkaLoad`,

@@ -9,26 +9,10 @@
  * - A note belongs to an identity, so a later view or group of the same name doesn't inherit it.
  * - Notes are no changes: they have no operation id, and don't move the catalog's position.
  */
-import type { GroupKey } from '../catalog.js';
+import type { DriftEdit, DriftNotes } from '../catalog.js';
 import { GROUP_COLUMNS } from '../db/columns.js';
 import type { Database, Sql } from '../db/database.js';
 import { groupRowOf, textOf } from '../rows.js';
-
-export interface DriftEdit {
-  readonly key: GroupKey;
-  /** The edit is skipped if the view or group has got another filter since. */
-  readonly boundAtMicros: number;
-  /** Runs in the transaction, so that replicas don't overwrite each other. Undefined means no note. */
-  edit(text: string | undefined): string | undefined;
-}
-
-export interface DriftNotes {
-  /** A text that changes with each edit, or undefined if there has been none. This is cheap. */
-  version(): Promise<string | undefined>;
-  ofStream(stream: string): Promise<{ readonly key: GroupKey; readonly text: string }[]>;
-  /** Applies the edits in one transaction. */
-  edit(edits: readonly DriftEdit[]): Promise<void>;
-}
 
 const VERSION_KEY = 'drift version';
 const NOTE_KEY = `'drift ' || CAST(g.identity AS TEXT)`;

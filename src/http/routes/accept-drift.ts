@@ -1,6 +1,6 @@
 /** The routes that end the warning of a schema drift (docs/operating/monitoring.md "Schema drift"). */
 import type { GroupKey } from '../../catalog/catalog.js';
-import { refuse } from '../../core/error-codes.js';
+import { SEE_VIEW } from '../../core/access/caller.js';
 import { namesOf, viewKey } from '../../core/view-key.js';
 import { AcceptDriftSchema } from '../../wire/group-status.js';
 import { route, type RouteCall } from '../route.js';
@@ -8,7 +8,6 @@ import { whoOf } from './catalog-change.js';
 import { VIEW } from './catalog-examples.js';
 import { GROUP } from './catalog-request.js';
 import { ADMIN, kafkaOf, livingView, permit, viewOf } from './view-call.js';
-import { maySeeDrift } from './view-status.js';
 
 const ACCEPTANCE = {
   method: 'POST',
@@ -52,11 +51,9 @@ export const ACCEPT_GROUP_DRIFT_ROUTE = route({
 });
 
 async function accept(call: RouteCall, key: GroupKey, topic: string, fields: readonly string[]) {
-  if (!maySeeDrift(call, key, topic))
-    refuse(
-      'forbidden',
-      'To accept a drift, you need filter:read here, and a permission on the topic with the records.',
-    );
+  // The reply tells which fields have drifted.
+  call.trace.permit(['filter:read'], key);
+  call.trace.permit(SEE_VIEW, viewKey(key.stream, topic));
   const accepted = await kafkaOf(call).drift.stored.accept(key, fields);
   const facts = { ...whoOf(call), ...namesOf(key), fields: accepted };
   if (accepted.length > 0) call.log.info(facts, 'schema drift accepted');

@@ -142,7 +142,7 @@ export function driftMembers(
 }
 
 /** A drift tells of the filter and of the records that it rejects, so its details take a permission on both. */
-export function maySeeDrift({ trace: { caller } }: RouteCall, key: GroupKey, topic: string): boolean {
+function maySeeDrift({ trace: { caller } }: RouteCall, key: GroupKey, topic: string): boolean {
   if (caller === undefined) return true;
   const base = viewKey(key.stream, topic);
   return mayDo(caller, 'filter:read', key) && SEE_VIEW.some((action) => mayDo(caller, action, base));

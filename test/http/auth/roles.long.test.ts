@@ -110,7 +110,7 @@ const WATCHING =
   'getOffsets resetOffset acknowledge heartbeat leaveGroup skipViewRecord copyViewOffsets rewindViewGroups';
 const CHANGING =
   'createGroup deleteGroup configureGroup removeGroupFilter reviseGroupFilter previewGroupFilter skipRecord ' +
-  'changeFilter dropFilter reviseFilter setRevisionState putView changeView deleteView';
+  'changeFilter dropFilter reviseFilter setRevisionState putView changeView deleteView acceptViewDrift acceptGroupDrift';
 
 describe.each([
   { role: 'searcher', anywhere: BROWSING, inside: SEARCHING, withAll: '' },

@@ -105,7 +105,7 @@ it('every route answers its first example request with its example reply', async
   await check('listGroupFilters');
   await check('listGroups', 'createGroup', 'configureGroup', 'getGroup', 'getGroupById', 'getGroupFilter');
   await check('testGroupFilter', 'previewGroupFilter', 'acknowledge', 'getOffsets');
-  await check('heartbeat', 'leaveGroup', 'skipRecord');
+  await check('heartbeat', 'leaveGroup', 'skipRecord', 'acceptGroupDrift');
   await check('reviseGroupFilter', 'changeFilter', 'reviseFilter', 'dropFilter');
   await send('PUT', '/v1/groups/orbit/changes/archive', {});
   await send('PUT', '/v1/groups/orbit/changes/archive/filter', SATELLITES);
@@ -122,7 +122,7 @@ it('every route answers its first example request with its example reply', async
   broker.nextId = PAST_VIEW.topic_id;
   await saveView(service, PAST_VIEW);
   broker.commits.set('billing', VIEW.topic);
-  await check('copyViewOffsets', 'recommitKafkaOffsets', 'skipViewRecord', 'deleteView');
+  await check('copyViewOffsets', 'recommitKafkaOffsets', 'skipViewRecord', 'acceptViewDrift', 'deleteView');
   broker.commits.set('billing', VIEW.name);
   await check('rewindViewGroups');
 
