@@ -60,9 +60,7 @@ export function withFindings(stored: readonly StoredDrift[], filter: WatchedFilt
       // Each new name of a hidden field is a leak of its own.
       const open = ofField.find((one) => !one.end && !(isLeak(one) && haveOtherSuccessors(one, found)));
       if (open === undefined && mayBeAllowedFor(filter, watched, found)) continue;
-      // No later definition ends a leak just by being later.
-      const isOpenEnded = found.isOpenEnded && !('hidden' in watched);
-      const fresh = { ...found, isOpenEnded, topicId, watched, ranges: [] };
+      const fresh = { ...found, topicId, watched, ranges: [] };
       const drift = merged(open, { ...fresh, usage: usageOf(filter, watched, fresh) });
       if (open === undefined) drifts.push(drift);
       else drifts[drifts.indexOf(open)] = drift;
