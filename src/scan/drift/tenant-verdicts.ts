@@ -4,7 +4,6 @@
  * Invariant: a tenant's drift has the offsets and the new name of that tenant's records. A drift for all tenants needs a
  * change in many tenants, or in records whose tenant can't be told.
  */
-import { onceForEach } from '../../core/once-for-each.js';
 import { type DecodedRecord, isFilled, textOf } from './decoded-record.js';
 import type { FieldVerdicts, Place } from './drift-task.js';
 import { keepSharedKinds } from './event-kinds.js';
@@ -27,7 +26,7 @@ export function findTenants(records: readonly DecodedRecord[], place: Place): Te
         record,
         found.map((to) => nameAt(record, to.place)).find((name) => names.has(name!)),
       );
-  return onceForEach((record: DecodedRecord) => nameAt(record, place) ?? moved.get(record));
+  return (record) => nameAt(record, place) ?? moved.get(record);
 }
 
 export function judgeTenants(
