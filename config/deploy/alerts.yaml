@@ -67,10 +67,14 @@ groups:
           description: '"winnow view list" names them, and "winnow view show NAME" says how to close them.'
 
       # No other alert can see this: a filter that has gone silent leaves no match lag. Each view and group has its own
-      # alert, so one that keeps firing hides no other. The second part is for replicas up to 0.8.0, which only count them.
+      # alert, so one that keeps firing hides no other. If a further field of the same view or group drifts, the second
+      # part adds an alert for an hour. The last part is for replicas up to 0.8.0, which only count views and groups.
       - alert: WinnowSchemaDrift
         expr: |
           max without (instance, pod) (winnow_view_drifted or winnow_group_drifted)
+          or label_replace(max without (instance, pod) (
+            winnow_view_drifted > min_over_time(winnow_view_drifted[1h]) or winnow_group_drifted > min_over_time(winnow_group_drifted[1h])
+          ), "field", "another", "", "")
           or max without (instance, pod, code, state) (
             (winnow_view_conditions{code=~"schema_drift|column_changed|old_row_unsure"} or winnow_groups{state="drifted"}) > 0
             unless on (job, instance) (winnow_view_drifted or winnow_group_drifted)
@@ -78,7 +82,7 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: Records have changed in a field that {{ or $labels.view $labels.group "a view or group" }} tests or hides
+          summary: Records have changed in {{ or $labels.field "a" }} field that {{ or $labels.view $labels.group "a view or group" }} tests or hides
           description: Matches may be missed, or wrong records or hidden fields delivered. "winnow kafka check" names the field, and says what to do.
 
       # A stuck partition has its own alert, and somebody meant to pause a view or a revision. A slow catalog, worker or

@@ -163,7 +163,7 @@ export class GroupGauges implements GaugeRounds {
       problems: kafka.reconciler.problems.get(view.name) ?? [],
       warnings: warningsInStatus({ ...view, ...running }),
       access: kafka.knownAccess.of(view),
-      ...kafka.drift.membersOf(viewKey(view.stream, view.name), view, false),
+      ...kafka.drift.membersOf(viewKey(view.stream, view.name), view, true),
       fetching: { detail: groupMonitor.baseReads.of(view.topic).fallback },
       ...(view.byte_rate !== undefined && groupMonitor.byteRates.isThrottled(view.name) && { throttled: true }),
     };
@@ -192,7 +192,7 @@ export class GroupGauges implements GaugeRounds {
         if (one === undefined) continue;
         const status = await lags.measure(one);
         const running = status.offsets_in_kafka && (await lags.runningOn(status.stream, status.topic));
-        const drift = kafka?.drift.membersOf(status, status, false);
+        const drift = kafka?.drift.membersOf(status, status, true);
         figures.add({ ...status, ...drift }, running && this.#running.absences(status.topic, [status], running));
         if (status.offsets_in_kafka && one.revision !== null && kafka?.matchLag.whyOff() === undefined) {
           const { stream, topic, identity } = status;

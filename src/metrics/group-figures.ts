@@ -42,13 +42,18 @@ interface Figures extends Pick<PartitionFigures, 'stuck' | 'lag'> {
   }[];
 }
 
+interface Drift {
+  readonly detail: string;
+  readonly fields?: readonly string[];
+}
+
 interface OneGroup extends Figures {
   readonly stream: string;
   readonly topic: string;
   readonly group: string;
   readonly offsets_in_kafka?: true;
   readonly binding?: object;
-  readonly schema_drift?: object;
+  readonly schema_drift?: Drift;
 }
 
 interface OneView extends Figures {
@@ -102,14 +107,14 @@ export class GroupFigures {
     const isMeasured = offsets_in_kafka ? isAnswered(status) : lag !== undefined;
     const state = status.schema_drift ? 'drifted' : isMeasured ? 'ok' : 'unmeasured';
     this.#groups.set(keyOf(namesOf(status)), stuck ? 'stuck' : state);
-    if (status.schema_drift) this.#addDrift(namesOf(status), 'schema_drift');
+    if (status.schema_drift) this.#addDrift(namesOf(status), 'schema_drift', status.schema_drift);
     this.#addSeries(namesOf(status), status, absences?.get(status.group));
     if (offsets_in_kafka && status.binding) this.#addRisks(namesOf(status), status);
   }
 
   addView(known: KnownView, figures: OneView, absences?: Absences): void {
     const { stream, name: view } = known;
-    this.#addConditions({ stream, view }, conditionsOf({ ...known, ...figures }));
+    this.#addConditions({ stream, view }, conditionsOf({ ...known, ...figures }), known.schema_drift);
     this.#addSeries({ stream, view }, figures);
     for (const reader of figures.groups) {
       const names = { stream, view, group: reader.group };
@@ -164,23 +169,25 @@ export class GroupFigures {
     for (const key of this.#groups.keys()) left.#groups.set(key, stateOf(key));
     for (const view of views) {
       const names = namesOf(viewKey(view.stream, view.name));
-      left.#addConditions(names, conditionsOf({ ...view, stuck: stuck.has(keyOf(names)), groups_problem: {} }));
+      const conditions = conditionsOf({ ...view, stuck: stuck.has(keyOf(names)), groups_problem: {} });
+      left.#addConditions(names, conditions, view.schema_drift);
     }
     return left;
   }
 
   /** The view keeps a worse state that it has already. */
-  #addConditions(names: Labels, conditions: readonly Condition[]): void {
+  #addConditions(names: Labels, conditions: readonly Condition[], drift?: Drift): void {
     const key = keyOf(names);
     this.#views.set(key, healthStateOf([{ state: this.#views.get(key) ?? 'ok' }, ...conditions]));
     for (const { code, state } of conditions) {
       this.#conditions.set(key + code, code);
-      if (state === 'drifted') this.#addDrift(names, code);
+      if (state === 'drifted') this.#addDrift(names, code, code === 'schema_drift' ? drift : undefined);
     }
   }
 
-  #addDrift(names: Labels, code: string): void {
-    this.#drifted.set(keyOf(names) + code, [{ ...names, code }, 1]);
+  #addDrift(names: Labels, code: string, drift: Drift | undefined): void {
+    // Only the number of fields is shown, because a key that may scrape needn't have the right to read filters.
+    this.#drifted.set(keyOf(names) + code, [{ ...names, code }, drift?.fields?.length ?? 1]);
   }
 
   #addSeries(names: Labels, { partitions, waiting = [], left_out = {} }: Figures, absence?: Absence): void {

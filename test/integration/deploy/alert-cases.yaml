@@ -385,6 +385,19 @@ tests:
         exp_samples: [{ labels: '{view="us"}', value: 1 }, { labels: '{group="audit"}', value: 1 }]
       - { expr: *firing, eval_time: 30m, exp_samples: [{ labels: '{alertname="WinnowSchemaDrift"}', value: 2 }] }
 
+  - name: schema drift in a further field of a view adds an alert, and the first alert keeps firing
+    interval: 1m
+    input_series:
+      - { series: 'winnow_view_drifted{instance="a", view="eu", code="schema_drift"}', values: 2x9 3x80 }
+    promql_expr_test:
+      - expr: &fields count by (field) (ALERTS{alertstate="firing", alertname="WinnowSchemaDrift"})
+        eval_time: 14m
+        exp_samples: [{ labels: '{}', value: 1 }]
+      - expr: *fields
+        eval_time: 15m
+        exp_samples: [{ labels: '{}', value: 1 }, { labels: '{field="another"}', value: 1 }]
+      - { expr: *fields, eval_time: 75m, exp_samples: [{ labels: '{}', value: 1 }] }
+
   - name: schema drift on replicas that only count it fires once for all, and ends with it
     interval: 1m
     input_series:
