@@ -32,6 +32,7 @@ const AGAINST_LOSS = [
   'positions/rewind-plan',
   'positions/one-answer.long',
   'life/lives.long',
+  'life/situations.long',
   'rewrite/tables.long',
   'rewrite/altered-tables.long',
   'views/properties.long',

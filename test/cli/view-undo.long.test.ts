@@ -96,6 +96,7 @@ it('removes a list only with --widen, and restores lists and options', async () 
 
 it.each([
   [{ hide: ['card'] }, { hide: ['card', 'phone'] }],
+  [{ hash: ['card'] }, { hash: ['card', 'phone'] }],
   [{ keep: ['a', 'phone'] }, { keep: ['a'] }],
   [
     { keep: ['a'], hash: ['email', 'phone'] },

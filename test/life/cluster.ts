@@ -4,7 +4,7 @@ import { OFFSET_FETCH_FULL } from '../../src/kafka/protocol/group-messages.js';
 import { expect } from 'vitest';
 import { Consumer } from '../listener/view-logs/consumer.js';
 import type { Policy } from './model.js';
-import type { Delivery, LogRecord } from './records.js';
+import type { Delivery, LogRecord, TransactionEnd } from './records.js';
 
 export interface Subscription {
   readonly address: string;
@@ -23,7 +23,7 @@ export interface Reading {
   readonly positions: number[];
 }
 
-/** The one member of a consumer group. */
+/** The one member of a consumer group. It reads with `isolation.level=read_committed`. */
 export interface Member {
   /** Reads until `isDone` accepts its positions, and commits. */
   read(habit: Habit, isDone: (positions: number[]) => Promise<boolean>): Promise<Reading>;
@@ -44,8 +44,12 @@ export interface Cluster {
   createTopic(base: string, view: string, partitions: number): Promise<void>;
   /** Tidies up after a life. */
   clear(): void;
-  /** The records are of one partition. */
+  /** The records are of one partition, and in one state. Those that are `open` begin a transaction, or go on with it. */
   append(base: string, records: readonly LogRecord[]): Promise<void>;
+  /** Returns once the markers are written, and the partitions have these `ends`. */
+  endTransaction(base: string, outcome: TransactionEnd, ends: readonly number[]): Promise<void>;
+  /** The commit of the group's previous member arrives just after the listener has read the offsets for an assignment. */
+  commitDuringAssignment(target: Target, offsets: readonly number[]): void;
   deleteRecords(base: string, partition: number, before: number): Promise<void>;
   deleteGroup(group: string): Promise<void>;
   /** Removes or restores the ACLs of a base, on a cluster that is open by default. */

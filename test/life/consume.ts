@@ -18,7 +18,12 @@ export async function start(life: Life, group: Group): Promise<void> {
   const subscription = life.subscriptionOf(group);
   if (group.policy === 'latest') {
     await excuseLatest(life, group);
-    for (const [partition, end] of model.ends.entries()) group.owedFrom[partition] ??= end;
+    for (const [partition, end] of model.ends.entries()) {
+      if (group.owedFrom[partition] !== undefined) continue;
+      group.owedFrom[partition] = end;
+      if (group.side === 'view' && model.hasOpenTransaction(partition))
+        life.note('a latest group starts during a transaction');
+    }
   }
   group.hasStarted = true;
   group.isUnseen = false;
@@ -72,7 +77,9 @@ export async function consume(life: Life, group: Group, habit: Habit): Promise<L
 /** Each partition must be at its end, or at a broken record that the status names. */
 async function hasArrived(life: Life, group: Group, positions: readonly number[]): Promise<boolean> {
   const { model } = life;
-  const short = model.log.flatMap((records, partition) => records[positions[partition]!] ?? []);
+  const short = model.log.flatMap(
+    (records, partition) => records.slice(0, model.ends[partition])[positions[partition]!] ?? [],
+  );
   if (short.length === 0) return true;
   if (group.side === 'base' || short.some((record) => fateOf(model.definition, record) !== 'stops')) return false;
   const { partitions } = await life.status();
@@ -92,13 +99,26 @@ function checkDeliveries(life: Life, group: Group, deliveries: readonly Delivery
     last[partition] = offset;
     if (record === undefined) life.object('a record is invented', text);
     if (record === undefined || group.side === 'base') return record ?? [];
+    if (record.state !== 'committed') life.object(`a record arrives that is ${record.state}`, text);
     if (model.isPaused) life.object('a paused view delivers', text);
     if (offset < (group.movedInAt[partition] ?? 0))
       life.object('a record from before the move to the view arrives', text);
     if (!isDelivered(model.definition, record)) life.object('a foreign record arrives', text);
-    else for (const fault of faultsOfValue(life, record, delivery.value)) life.object(fault, text);
+    else
+      for (const fault of [...faultsOfValue(life, record, delivery.value), ...faultsOfHeader(life, record, delivery)])
+        life.object(fault, text);
     return record;
   });
+}
+
+/** No `keep` of a life lists the header. A table's delete is written anew, and needn't have it. */
+function faultsOfHeader(life: Life, record: LogRecord, { header }: Delivery): string[] {
+  const { definition } = life.model;
+  if (definition.keep.length > 0) {
+    life.note('keep meets a header');
+    return header === undefined ? [] : ['a hidden header arrives'];
+  }
+  return header === record.header || fateOf(definition, record) === 'as_delete' ? [] : ['a header is altered'];
 }
 
 function faultsOfValue({ model }: Life, record: LogRecord, value: string | null): string[] {
@@ -133,6 +153,7 @@ function notePasses(life: Life, group: Group, got: readonly LogRecord[], { posit
     const from = Math.max(group.owedFrom[partition]!, model.logStarts[partition]!);
     const passed = records.slice(from, positions[partition]);
     for (const record of passed) {
+      if (isOnView && record.state === 'aborted') life.note('a group reads past an aborted transaction');
       if (got.includes(record) || model.skipped.has(record) || (isOnView && !isDelivered(definition, record))) continue;
       // A group on the base filters for itself.
       if (isOnView || isDelivered(definition, record))
@@ -170,9 +191,16 @@ async function matchLagOf(life: Life, group: Group): Promise<number | undefined>
 }
 
 function checkMatchLag(life: Life, announced: number, { deliveries, positions }: Reading): void {
-  const lags = life.model.ends.map(
-    (end, partition) => end - (deliveries.find((one) => one.partition === partition)?.offset ?? positions[partition]!),
-  );
+  const { log, ends, definition } = life.model;
+  // A match counts even if an open transaction holds it back. Whether a broken record would stop the view isn't known yet.
+  if (log.some((records, partition) => records.slice(ends[partition]).some(({ isBroken }) => isBroken))) return;
+  const lags = log.map((records, partition) => {
+    const mayWait = (record: LogRecord): boolean =>
+      record.isBroken || isDelivered(definition, record.state === 'open' ? { ...record, state: 'committed' } : record);
+    const first =
+      deliveries.find((one) => one.partition === partition) ?? records.slice(positions[partition]).find(mayWait);
+    return first === undefined ? 0 : records.length - first.offset;
+  });
   const lag = lags.reduce((sum, one) => sum + one, 0);
   if (announced !== lag)
     life.object(

@@ -4,7 +4,7 @@
  */
 import fc from 'fast-check';
 import type { ViewStatus } from '../../src/wire/views.js';
-import type { Change, Row } from './records.js';
+import type { LogRecord, Row } from './records.js';
 
 /** Each returns undefined for a mismatch. */
 const CONDITIONS = {
@@ -235,15 +235,16 @@ export function settingOf(name: PropertyName): fc.Arbitrary<Partial<Definition>>
 /** With `as_delete`, a table's reader gets a delete. With `stops`, the partition waits, unless the record can't match. */
 export type Fate = 'selected' | 'as_delete' | 'rejected' | 'dropped' | 'stops';
 
-export function fateOf(definition: Definition, { before, after, isBroken }: Change): Fate {
+export function fateOf(definition: Definition, { before, after, isBroken, state }: LogRecord): Fate {
+  if (state !== 'committed') return 'rejected';
   if (isBroken) return ({ stop: 'stops', drop: 'dropped', pass: 'selected' } as const)[definition.fault_policy];
   if (matches(definition, after)) return 'selected';
   if (definition.as_table === 'upsert') return 'as_delete';
   return definition.as_table === 'debezium' && matches(definition, before) ? 'as_delete' : 'rejected';
 }
 
-export function isDelivered(definition: Definition, change: Change): boolean {
-  return ['selected', 'as_delete'].includes(fateOf(definition, change));
+export function isDelivered(definition: Definition, record: LogRecord): boolean {
+  return ['selected', 'as_delete'].includes(fateOf(definition, record));
 }
 
 export function matches({ filter, mismatch_policy }: Definition, row: Row | null): boolean {

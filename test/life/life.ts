@@ -5,6 +5,7 @@ import type { ViewStatus } from '../../src/wire/views.js';
 import type { Cluster, Member, Subscription } from './cluster.js';
 import { type Definition, definitionIn, differences, TENANT } from './definition.js';
 import type { Group, Model, Side, Version } from './model.js';
+import type { Situation } from './situations.js';
 import type { Outcome, Site } from './site.js';
 
 export interface Objection {
@@ -26,6 +27,7 @@ export class Life {
   readonly view = `${this.base}-for-${TENANT.name}`;
   readonly members = new Map<Group, Member>();
   readonly objections: Objection[] = [];
+  readonly situations = new Set<Situation>();
   /** The commands that were run, and what the consumers got. */
   readonly diary: string[] = [];
   /** The names of its saved filters. */
@@ -46,6 +48,11 @@ export class Life {
   object(kind: string, detail: string): void {
     this.objections.push({ kind, detail });
     this.diary.push(`!!! ${kind}: ${detail}`);
+  }
+
+  /** Notes that a dangerous situation has come up. */
+  note(situation: Situation): void {
+    this.situations.add(situation);
   }
 
   nameOf({ policy }: Group): string {

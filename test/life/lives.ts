@@ -9,7 +9,7 @@
  * A life goes on after an objection, so a run reports each kind that it has met, with the first seed that showed it.
  */
 import fc from 'fast-check';
-import { afterAll, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { fuzzSeed } from '../support/fuzz-mode.js';
 import type { Cluster } from './cluster.js';
 import { create } from './defining.js';
@@ -18,8 +18,9 @@ import { checkHealth } from './health.js';
 import { Life } from './life.js';
 import { Model, type Side } from './model.js';
 import { givens, mostly } from './operation.js';
-import { flow, OPERATIONS, produce, WRITES } from './operations.js';
+import { endTransaction, flow, OPERATIONS, produce, WRITES } from './operations.js';
 import { Site } from './site.js';
+import { SCRIPTS } from './situations.js';
 import { checkWhy } from './why.js';
 
 /** A mock broker remembers every request, so each test has its own. */
@@ -75,7 +76,7 @@ const BIRTHS = givens({
   by: mostly<'request' | 'command'>(fc.constant('request'), 5, 'command'),
 });
 
-type Birth = typeof BIRTHS extends fc.Arbitrary<infer Value> ? Value : never;
+export type Birth = typeof BIRTHS extends fc.Arbitrary<infer Value> ? Value : never;
 type Steps = Iterable<fc.AsyncCommand<Run, undefined>>;
 
 function stepsOf(): fc.Arbitrary<Steps> {
@@ -119,6 +120,7 @@ async function begin(life: Life, { wishes, partitions, sides, writes, isRead, by
 async function settle(life: Life): Promise<void> {
   const { model } = life;
   life.diary.push('- settle');
+  await endTransaction(life);
   await flow(life, []);
   if ((await life.recentStatus()).groups.some(({ may_miss }) => may_miss)) await checkHealth(life);
   // A record that was read more than once is the hardest to explain.
@@ -161,10 +163,9 @@ async function lifeOf(site: Site, seed: number, sought?: string): Promise<Life |
   return shown;
 }
 
-/** Declares the tests for `usualCount` lives. Returns the commands that succeed in them. */
-export function testLives(startCluster: () => Promise<Cluster>, usualCount: number): ReadonlySet<string> {
+/** Declares the tests for `usualCount` lives. */
+export function testLives(startCluster: () => Promise<Cluster>, usualCount: number): void {
   const [first, count] = [fuzzSeed(1), Number(process.env['TEST_LIVES'] ?? usualCount)];
-  const commandsDone = new Set<string>();
   /** By kind of objection. Only the first seed of each is shrunk. */
   const seedsOf = new Map<string, number[]>();
   for (let from = first; from < first + count; from += LIVES_PER_TEST) {
@@ -179,11 +180,16 @@ export function testLives(startCluster: () => Promise<Cluster>, usualCount: numb
             seedsOf.set(kind, [...(seedsOf.get(kind) ?? []), seed]);
             if (seedsOf.get(kind)!.length > 1) continue;
             const shrunk = SHRINK_MS > 0 ? await lifeOf(site, seed, kind) : life;
-            reports.push(reportOf(kind, seed, shrunk ?? life, shrunk === undefined));
+            reports.push(
+              reportOf(
+                kind,
+                shrunk ?? life,
+                `To repeat it, set TEST_SEED=${seed} TEST_LIVES=1.${shrunk === undefined ? " It didn't come again." : ''}`,
+              ),
+            );
           }
         }
       } finally {
-        for (const command of site.commandsDone) commandsDone.add(command);
         await site.close();
       }
       if (reports.length > 0) expect.fail(reports.join('\n\n'));
@@ -195,12 +201,37 @@ export function testLives(startCluster: () => Promise<Cluster>, usualCount: numb
     );
     if (lines.length > 0) expect.fail(`The kinds of objection:\n${lines.join('\n')}`);
   });
+}
+
+/**
+ * Declares a test for each dangerous situation. It fails if the script's life meets an objection, or never gets there.
+ * Returns the commands that succeed in those lives.
+ */
+export function testSituations(startCluster: () => Promise<Cluster>, isMock: boolean): ReadonlySet<string> {
+  const commandsDone = new Set<string>();
+  describe('agrees with the model when', () => {
+    let site: Site;
+    beforeAll(async () => void (site = new Site(await startCluster())));
+    afterAll(() => site.close());
+    const scripts = Object.entries(SCRIPTS).filter(([, { needsMock }]) => isMock || !needsMock);
+    it.each(scripts)('%s', async (situation, { birth, steps }) => {
+      const life = await live(
+        site,
+        birth,
+        steps.map(([name, given = {}]) => new Step(name, given)),
+      );
+      for (const command of site.commandsDone) commandsDone.add(command);
+      const [objection] = life.objections;
+      if (objection !== undefined) expect.fail(reportOf(objection.kind, life, ''));
+      expect([...life.situations], `The situation never came up in:\n${life.diary.join('\n')}\n`).toContain(situation);
+    });
+  });
   return commandsDone;
 }
 
-function reportOf(kind: string, seed: number, { diary, base, view }: Life, isRare: boolean): string {
+function reportOf(kind: string, { diary, base, view }: Life, advice: string): string {
   const upTo = diary.findIndex((line) => line.startsWith(`!!! ${kind}`)) + 1;
-  const heading = `OBJECTION: ${kind}. To repeat it, set TEST_SEED=${seed} TEST_LIVES=1.${isRare ? " It didn't come again." : ''}`;
+  const heading = `OBJECTION: ${kind}. ${advice}`;
   const lines = diary.slice(0, upTo).map((line) => (line.startsWith('- ') ? line : `    ${line}`));
   return [heading, ...lines].join('\n').replaceAll(view, 'VIEW').replaceAll(`${base}-`, '').replaceAll(base, 'BASE');
 }

@@ -15,9 +15,10 @@ import {
   type Reading,
   type Subscription,
 } from './cluster.js';
-import type { Delivery } from './records.js';
+import { type Delivery, HEADER } from './records.js';
 
 const [LITERAL, READ, ALLOW] = [3, 3, 3];
+const PRODUCER_ID = 7;
 const RESETS_MAX = 10;
 const RESET_TIMES = { earliest: -2n, latest: -1n } as const;
 
@@ -38,9 +39,24 @@ export async function mockCluster(): Promise<Cluster> {
     },
     async append(base, records) {
       const timestamp = WALL_CLOCK.unixMs();
-      broker
-        .log(base, records[0]!.partition)
-        .appendRecords(records.map(({ key, value }) => ({ key, value, timestamp })));
+      const { partition, state } = records[0]!;
+      broker.log(base, partition).appendRecords(
+        records.map(({ key, value, header }) => ({ key, value, timestamp, headers: [[HEADER, header]] })),
+        state === 'open' ? { producer: PRODUCER_ID } : {},
+      );
+    },
+    async endTransaction(base, outcome, ends) {
+      for (const partition of ends.keys()) {
+        const log = broker.log(base, partition);
+        if (log.now.open.length > 0) log.endTransaction(PRODUCER_ID, outcome);
+      }
+    },
+    commitDuringAssignment({ group, topic }, offsets) {
+      broker.afterOffsetFetch = (user) => {
+        if (user !== group) return;
+        broker.afterOffsetFetch = undefined;
+        broker.storeCommits(group, topic, offsets);
+      };
     },
     async deleteRecords(base, partition, before) {
       broker.log(base, partition).start = before;
@@ -79,8 +95,13 @@ class MockMember implements Member {
     const deliveries: Delivery[] = [];
     do {
       await this.#poll(({ place, records }) => {
-        for (const { offset, value } of records)
-          deliveries.push({ partition: place.index, offset, value: value as string | null });
+        for (const { offset, value, headers } of records)
+          deliveries.push({
+            partition: place.index,
+            offset,
+            value: value as string | null,
+            header: headers.find(([name]) => name === HEADER)?.[1] as string | undefined,
+          });
       });
     } while (!(await isDone(this.#positions)));
     const behindLast: number[] = [];
@@ -107,7 +128,12 @@ class MockMember implements Member {
   async #connect(address: string, offsets: readonly number[]): Promise<void> {
     const { topic, group } = this.#subscription;
     const positions = Object.fromEntries(offsets.map((offset, index) => [`${topic}/${index}`, offset]));
-    this.#consumer = await Consumer.open(address, positions, { library: LIBRARIES.librdkafka, user: group, waitMs: 2 });
+    this.#consumer = await Consumer.open(address, positions, {
+      library: LIBRARIES.librdkafka,
+      user: group,
+      waitMs: 2,
+      isCommitted: true,
+    });
   }
 
   /** A partition that is out of range is reset, and fetched again. */
@@ -122,7 +148,8 @@ class MockMember implements Member {
 
   async #resetOffset({ topic, index }: Place): Promise<number> {
     const topics = [{ name: topic, partitions: [{ index, timeMs: RESET_TIMES[this.#subscription.policy] }] }];
-    const { error, offset } = (await this.#consumer.ask(LIST_OFFSETS, 7, { topics })).topics[0]!.partitions[0]!;
+    const { error, offset } = (await this.#consumer.ask(LIST_OFFSETS, 7, { topics, isCommitted: true })).topics[0]!
+      .partitions[0]!;
     expect(error, 'the error of ListOffsets').toBe(0);
     return offset;
   }

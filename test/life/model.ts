@@ -1,6 +1,6 @@
 /** What a user knows of a view's life: what was written, which definitions ran, and what each group has got. */
 import type { Definition } from './definition.js';
-import { encoded, type LogRecord, type Row, rowOf, type Write } from './records.js';
+import { encoded, type LogRecord, type Row, rowOf, type TransactionEnd, type Write } from './records.js';
 
 export const POLICIES = ['earliest', 'latest'] as const;
 export type Policy = (typeof POLICIES)[number];
@@ -71,6 +71,8 @@ export class Model {
   versions: Version[] = [];
   isPaused = false;
   isBaseOpen = false;
+  /** How the open transaction will end. It is undefined while none is open. */
+  transactionEnd: TransactionEnd | undefined;
   readonly skipped = new Set<LogRecord>();
   /** Records that a group may have read under a definition, or after a reset, that the catalog has lost. */
   readonly forgotten = new Set<LogRecord>();
@@ -91,19 +93,25 @@ export class Model {
     return this.version.definition;
   }
 
+  /** By partition: the last stable offset, which is as far as the groups can read. */
   get ends(): number[] {
-    return this.log.map(({ length }) => length);
+    return this.log.map((records) => records.find(({ state }) => state === 'open')?.offset ?? records.length);
+  }
+
+  hasOpenTransaction(partition: number): boolean {
+    return this.log[partition]!.some(({ state }) => state === 'open');
   }
 
   get allGroups(): Group[] {
     return Object.values(this.groups);
   }
 
+  /** From the log's start to the last stable offset. */
   get retained(): LogRecord[] {
-    return this.log.flatMap((records, partition) => records.slice(this.logStarts[partition]));
+    return this.log.flatMap((records, partition) => records.slice(this.logStarts[partition], this.ends[partition]));
   }
 
-  append(write: Write): LogRecord {
+  append(write: Write, state: 'committed' | 'open'): LogRecord {
     const { id, kind } = write;
     const before = this.rows.get(id) ?? null;
     const change = {
@@ -112,12 +120,23 @@ export class Model {
       after: kind === 'delete' && before ? null : rowOf(write),
       isBroken: kind === 'broken',
     };
-    if (change.after === null) this.rows.delete(id);
-    else if (!change.isBroken) this.rows.set(id, change.after);
+    if (!change.isBroken && (state === 'committed' || this.transactionEnd === 'commit')) {
+      if (change.after === null) this.rows.delete(id);
+      else this.rows.set(id, change.after);
+    }
     const partition = id % this.log.length;
-    const record = { ...change, ...encoded(change), partition, offset: this.log[partition]!.length };
+    const record = { ...change, ...encoded(change), state, partition, offset: this.log[partition]!.length };
     this.log[partition]!.push(record);
     return record;
+  }
+
+  endTransaction(): void {
+    for (const records of this.log) {
+      const open = records.filter(({ state }) => state === 'open');
+      for (const record of open) record.state = this.transactionEnd === 'commit' ? 'committed' : 'aborted';
+      if (open.length > 0) records.push({ ...open[0]!, state: 'marker', offset: records.length });
+    }
+    this.transactionEnd = undefined;
   }
 
   /** The catalog no longer knows how the groups got where they are. */

@@ -3,9 +3,9 @@ import fc from 'fast-check';
 import type { Habit } from './cluster.js';
 import { canConsume, consume, start } from './consume.js';
 import type { Life } from './life.js';
-import { givens, mostly, oneIn, operation, type Operations } from './operation.js';
+import { givens, mostly, NOTHING, oneIn, operation, type Operations } from './operation.js';
 import { GROUPS, POSITION_OPERATIONS } from './position-operations.js';
-import type { Write } from './records.js';
+import type { TransactionEnd, Write } from './records.js';
 import { VIEW_OPERATIONS } from './view-operations.js';
 import { checkWhy } from './why.js';
 
@@ -19,9 +19,15 @@ export const WRITES = fc.array(
   { maxLength: 8, size: 'max' },
 );
 
-export async function produce({ model, cluster, base }: Life, writes: readonly Write[]): Promise<void> {
+export async function produce(
+  { model, cluster, base }: Life,
+  writes: readonly Write[],
+  state: 'committed' | 'open' = 'committed',
+): Promise<void> {
   // A real consumer would wait for good at a broken record.
-  const records = writes.filter(({ kind }) => cluster.isMock || kind !== 'broken').map((write) => model.append(write));
+  const records = writes
+    .filter(({ kind }) => cluster.isMock || kind !== 'broken')
+    .map((write) => model.append(write, state));
   for (const partition of model.log.keys()) {
     const batch = records.filter((record) => record.partition === partition);
     if (batch.length > 0) await cluster.append(base, batch);
@@ -38,9 +44,40 @@ export async function flow(life: Life, writes: readonly Write[]): Promise<void> 
   }
 }
 
+export async function endTransaction({ model, cluster, base }: Life): Promise<void> {
+  const outcome = model.transactionEnd;
+  if (outcome === undefined) return;
+  model.endTransaction();
+  await cluster.endTransaction(base, outcome, model.ends);
+}
+
 export const OPERATIONS: Operations = {
   'produce and consume': operation({ weight: 20, commands: [], given: WRITES, run: flow }),
   produce: operation({ weight: 16, isQuiet: true, commands: [], given: WRITES, run: produce }),
+  'begin a transaction': operation({
+    weight: 8,
+    isQuiet: true,
+    commands: [],
+    given: givens({ writes: WRITES, end: fc.constantFrom<TransactionEnd>('commit', 'abort') }),
+    applies: ({ model }, { writes }) =>
+      model.transactionEnd === undefined && writes.some(({ kind }) => kind !== 'broken'),
+    run(life, { writes, end }) {
+      life.model.transactionEnd = end;
+      return produce(
+        life,
+        writes.filter(({ kind }) => kind !== 'broken'),
+        'open',
+      );
+    },
+  }),
+  'end the transaction': operation({
+    weight: 12,
+    isQuiet: true,
+    commands: [],
+    given: NOTHING,
+    applies: ({ model }) => model.transactionEnd !== undefined,
+    run: endTransaction,
+  }),
   consume: operation({
     weight: 16,
     commands: [],

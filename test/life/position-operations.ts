@@ -5,10 +5,11 @@ import type { OffsetCopy } from '../../src/wire/offset-copy.js';
 import type { Recommit } from '../../src/wire/recommit.js';
 import type { Rewind, RewoundGroup } from '../../src/wire/view-rewind.js';
 import { commitAsTool, storedOffsets } from './cluster.js';
-import { canConsume, consume } from './consume.js';
+import { canConsume, consume, start } from './consume.js';
+import { isDelivered } from './definition.js';
 import type { Life } from './life.js';
 import { type Group, POLICIES, type Version } from './model.js';
-import { givens, oneIn, operation, type Operations } from './operation.js';
+import { givens, NOTHING, oneIn, operation, type Operations } from './operation.js';
 import type { Outcome } from './site.js';
 
 export const GROUPS = fc.constantFrom(...POLICIES);
@@ -82,8 +83,11 @@ const copy = operation({
     const { partitions, warnings } = outcome.reply;
     const isWarned = warnings.some(({ reason }) => reason === 'no_commit' || reason === 'at_log_end');
     for (const { partition_id: partition, offset, basis } of partitions) {
+      // The warning excuses no record of an open transaction.
       if (policy === 'latest' && isWarned && (basis === 'none' || basis === 'log_end'))
-        group.owedFrom[partition] = offset;
+        group.owedFrom[partition] = basis === 'none' ? undefined : life.model.ends[partition];
+      if (basis === 'log_end' && life.model.hasOpenTransaction(partition))
+        life.note("a copy goes to the log's end during a transaction");
       if (policy === 'latest' && !isWarned && basis === 'none')
         life.object('a copy leaves a partition out without a warning', outcome.said);
       group.movedInAt[partition] = !group.knowsView && basis === 'commit' ? offset : undefined;
@@ -97,6 +101,49 @@ const copy = operation({
     }
     if (group.knowsView) group.noteMove();
     Object.assign(group, { side: isToBase ? 'base' : 'view', knowsView: true });
+  },
+});
+
+/** A group that is new to the view goes on at its commits on the base. Where it has none, `latest` means the end. */
+const moveWithoutCopy = operation({
+  weight: 8,
+  commands: [],
+  given: givens({ group: GROUPS }),
+  applies: ({ model }, { group }) =>
+    model.groups[group].hasStarted && !model.groups[group].knowsView && !model.isPaused,
+  async run(life, { group: policy }) {
+    const { groups, logStarts, retained, definition } = life.model;
+    const group = groups[policy];
+    await life.stop(group);
+    const commits = await storedOffsets(life.cluster, life.subscriptionOf(group));
+    for (const [partition, commit = -1] of policy === 'latest' ? commits.entries() : [])
+      if (commit < logStarts[partition]!) group.owedFrom[partition] = undefined;
+    const unread = retained.filter(({ partition, offset }) => offset >= (group.owedFrom[partition] ?? Infinity));
+    if (policy === 'latest' && unread.some((record) => isDelivered(definition, record)))
+      life.note('a group with unread matches moves to the view without a copy');
+    group.side = 'view';
+    await consume(life, group, 'last record');
+    await life.stop(group);
+  },
+});
+
+/** The floor that the listener is about to write must not replace that commit. */
+const commitDuringAssignment = operation({
+  weight: 4,
+  commands: [],
+  given: NOTHING,
+  applies: ({ cluster, model: { groups, ends, logStarts } }) =>
+    cluster.isMock &&
+    groups.latest.side === 'view' &&
+    !groups.latest.knowsView &&
+    ends.every((end, partition) => end > logStarts[partition]! + 1),
+  async run(life) {
+    const group = life.model.groups.latest;
+    group.owedFrom = life.model.logStarts.map((logStart) => logStart + 1);
+    life.cluster.commitDuringAssignment(life.subscriptionOf(group), group.owedFrom as number[]);
+    group.noteMove();
+    await start(life, group);
+    life.note('a commit races with an assignment');
   },
 });
 
@@ -172,10 +219,29 @@ const recommit = operation({
     const group = life.model.groups[policy];
     if (!(await hasOffsets(life, group))) return;
     await life.stop(group);
+    if (command === 'commit-floors' && group.had.size === 0) life.note('the floor of a stopped group is committed');
     const flags = command === 'commit-floors' ? ['--auto-offset-reset', policy] : [];
     const words = ['kafka', command, '--group', life.nameOf(group), ...flags];
     const { code, said } = await withDryRun<Recommit>(life, words, ({ groups }) => groups);
     if (code !== 0) life.object(`${command} is refused`, said);
+  },
+});
+
+/** The listener has seen that one of the groups starts at `earliest`, so that group must keep the matches below its floor. */
+const commitAllFloors = operation({
+  weight: 3,
+  commands: [],
+  given: NOTHING,
+  // A real broker also has the groups of other tests.
+  applies: ({ cluster, model: { groups } }) => cluster.isMock && isOnView(groups.earliest) && !groups.earliest.isUnseen,
+  async run(life) {
+    const { groups, allGroups, retained, definition } = life.model;
+    await life.stop(...allGroups);
+    const isAtFloor =
+      life.readerIn(await life.status(), groups.earliest) !== undefined && groups.earliest.had.size === 0;
+    if (isAtFloor && retained.some((record) => isDelivered(definition, record)))
+      life.note('commit-floors is given the wrong policy');
+    await life.run('kafka', 'commit-floors', '--all-groups', '--auto-offset-reset', 'latest');
   },
 });
 
@@ -242,6 +308,9 @@ export const POSITION_OPERATIONS: Operations = {
   'copy offsets': copy,
   rewind: rewindToChange,
   recommit,
+  'commit all floors as latest': commitAllFloors,
+  'move without a copy': moveWithoutCopy,
+  'commit during the assignment': commitDuringAssignment,
   'reset to the start': reset,
   'delete the group': deleteGroup,
   'fall to 0': fall,

@@ -30,11 +30,20 @@ export interface Place {
 export interface LogRecord extends Change, Place {
   readonly key: string;
   readonly value: string;
+  /** The value of its one header, {@link HEADER}. */
+  readonly header: string;
+  /** A record outside of any transaction is `committed`. A `marker` ends a transaction, and only takes an offset. */
+  state: 'committed' | 'open' | 'aborted' | 'marker';
 }
+
+export const HEADER = 'trace';
+
+export type TransactionEnd = 'commit' | 'abort';
 
 /** What a consumer's program has got. */
 export interface Delivery extends Place {
   readonly value: string | null;
+  readonly header: string | undefined;
 }
 
 /** A row never changes hands. */
@@ -42,10 +51,10 @@ export function rowOf({ id, region, total }: Write): Row {
   return { id, org: id % 3 === 2 ? 'birch' : 'acme', region, total, email: `mail-${id}`, phone: `phone-${id}` };
 }
 
-export function encoded({ id, before, after, isBroken }: Change): Pick<LogRecord, 'key' | 'value'> {
+export function encoded({ id, before, after, isBroken }: Change): Pick<LogRecord, 'key' | 'value' | 'header'> {
   const op = before === null ? 'c' : after === null ? 'd' : 'u';
   const value = JSON.stringify({ before, after, source: { db: 'shop', table: 'orders' }, op });
-  return { key: JSON.stringify({ id }), value: isBroken ? value.slice(0, -3) : value };
+  return { key: JSON.stringify({ id }), value: isBroken ? value.slice(0, -3) : value, header: `trace-${id}` };
 }
 
 export function placeText({ partition, offset }: Place): string {

@@ -7,6 +7,7 @@ import {
   type Definition,
   definitionIn,
   differences,
+  formOf,
   isAllowed,
   matches,
   PROPERTY_NAMES,
@@ -64,6 +65,20 @@ const change = operation({
   },
 });
 
+/** `&&` binds more tightly than `||`, so this filter begins with the tenant's condition and selects other tenants' rows. */
+const escapeTenant = operation({
+  weight: 4,
+  commands: [],
+  given: NOTHING,
+  applies: ({ model }) => model.definition.tenant,
+  async run(life) {
+    const filter = `${TENANT.condition} && after.region == "eu" || after.total > 50`;
+    const { code, said } = await life.run('view', 'change', life.view, '--where', filter);
+    if (code === 0) throw new Error(`A tenant's view takes a filter with || for other tenants.\n${said}`);
+    if (/tenant/.test(said)) life.note("a tenant's condition is followed by ||");
+  },
+});
+
 function leavesTenant({ tenant, filter }: Definition): boolean {
   return tenant && !filter.includes(TENANT.condition);
 }
@@ -90,6 +105,10 @@ const undo = operation({
     if (differences(present, wanted.definition).length === 0) return;
     if (steps > 1) await life.must('view', 'history', life.view);
     const words = ['view', 'undo', life.view, ...(steps > 1 ? ['--to', String(wanted.number)] : [])];
+    const { hash } = wanted.definition;
+    // If the whole list ended, another check would ask for --widen too.
+    if (hash.length > 0 && present.hash.some((field) => formOf(wanted.definition, field) === 'plain'))
+      life.note('undo would show a hashed field');
     const outcome = await withAdvisedFlags(life, words, consents);
     if (outcome.code !== 0) {
       if (consents || !CONSENTS.test(outcome.said)) life.object('undo is refused', outcome.said);
@@ -104,6 +123,7 @@ const undo = operation({
     if (bared.length > 0 && !words.includes('--widen')) life.object('undo shows a field without --widen', bared.join());
     const advice = adviceIn(outcome.out, 'view rewind');
     if (advice === undefined || !rewinds) return;
+    if (steps > 1) life.note('two wrong changes are undone and rewound');
     const said = outcome.said + (await rewind(life, advice, undone[0]!));
     if (!/rebuil/i.test(said)) checkTables(life, undone);
   },
@@ -125,7 +145,7 @@ async function withAdvisedFlags(life: Life, words: string[], consents: boolean):
 /** After a rewind, a table must have lost the rows that only the undone filters selected. */
 function checkTables(life: Life, undone: readonly Version[]): void {
   const { definition, rows, allGroups, isPaused } = life.model;
-  if (definition.as_table === 'none' || isPaused) return;
+  if (definition.as_table === 'none' || isPaused || life.model.transactionEnd !== undefined) return;
   for (const { side, policy, table, owedFrom } of allGroups) {
     if (side === 'base' || life.model.ends.some((end, partition) => owedFrom[partition] !== end)) continue;
     for (const [id, version] of table)
@@ -162,6 +182,7 @@ const cure = operation({
     const valueOf = (flag: string): number => Number(advice[advice.indexOf(flag) + 1]);
     if (model.isPaused) model.isPaused = false;
     else {
+      life.note('a broken record stops the view');
       await checkHealth(life);
       const record = model.log[valueOf('--partition')]?.[valueOf('--offset')];
       if (!record?.isBroken) return life.object('view show advises to skip a sound record', said);
@@ -180,6 +201,7 @@ const makeAgain = operation({
     const swapped = { ...model.definition, private: !model.definition.private };
     const definition = swapsPrivate && life.cluster.isMock && isAllowed(swapped) ? swapped : model.definition;
     if (topic !== '') await life.stop(...model.allGroups);
+    if (life.members.size > 0) life.note('the view is made again under a running consumer');
     const { out } = await life.must('view', 'delete', life.view, ...(topic === '' ? [] : [topic]));
     const advice = definition === model.definition ? adviceIn(out, 'view create') : undefined;
     if (advice === undefined) await create(life, definition, 'command');
@@ -238,6 +260,7 @@ const restore = operation({
 
 export const VIEW_OPERATIONS: Operations = {
   change,
+  'escape the tenant': escapeTenant,
   undo,
   pause,
   'follow view show': cure,

@@ -11,6 +11,9 @@ export async function checkWhy(life: Life, record: LogRecord): Promise<void> {
   const reply = JSON.parse((await life.must('view', 'why', life.view, ...place, '--json')).out) as WhyReply;
   const object = (kind: string, detail: string): void =>
     life.object(kind, `${placeText(record)}, ${record.value}: ${detail}`);
+  const expected = { committed: 'stored', open: 'held_back', aborted: 'aborted', marker: 'absent' }[record.state];
+  if (reply.record !== expected) object(`why calls a record ${reply.record} that is ${record.state}`, reply.detail);
+  if (record.state !== 'committed') return;
   if (!isRightVerdict(life, record, reply.now)) object('why has the wrong verdict', reply.now?.detail ?? reply.detail);
   else if (!isRightCondition(model.definition, record, reply.now!))
     object('why blames a true condition', reply.now!.detail);

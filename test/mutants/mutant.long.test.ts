@@ -5,6 +5,7 @@ import { expect, it } from 'vitest';
 import { LEAKS } from './leaks.js';
 import { plant } from './mutant.js';
 import { MUTANTS } from './mutants.js';
+import { POSITION_MUTANTS } from './position-mutants.js';
 
 const MUTANT = { rule: 'the limit is exact', file: 'a.ts', from: 'stop(depth > MAX)', to: 'stop(depth >= MAX)' };
 
@@ -26,7 +27,10 @@ it.each([
   expect(() => plant(source, MUTANT)).toThrow('update the entry "the limit is exact" in test/mutants/');
 });
 
-it.each(Object.values({ ...MUTANTS, ...LEAKS }).flat())('the mistake against $rule has a place in $file', (mutant) => {
-  const source = readFileSync(join(import.meta.dirname, '../..', mutant.file), 'utf8');
-  expect(plant(source, mutant)).not.toBe(source);
-});
+it.each(Object.values({ ...MUTANTS, ...LEAKS, ...POSITION_MUTANTS }).flat())(
+  'the mistake against $rule has a place in $file',
+  (mutant) => {
+    const source = readFileSync(join(import.meta.dirname, '../..', mutant.file), 'utf8');
+    expect(plant(source, mutant)).not.toBe(source);
+  },
+);

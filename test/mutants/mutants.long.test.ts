@@ -14,6 +14,7 @@ import { testSize } from '../support/fuzz-mode.js';
 import { LEAKS } from './leaks.js';
 import { type Mutant, plant } from './mutant.js';
 import { MUTANTS } from './mutants.js';
+import { POSITION_MUTANTS } from './position-mutants.js';
 
 const ROOT = join(import.meta.dirname, '../..');
 const KERNEL = 'workers/kernel';
@@ -36,10 +37,10 @@ const VITEST_CONFIG = String.raw`export default {
 const copy = mkdtempSync(join(tmpdir(), 'winnow-mutants-'));
 
 beforeAll(() => {
-  for (const folder of ['src', 'workers', 'test/support', 'test/mutants']) {
+  for (const folder of ['src', 'workers', 'test/support', 'test/mutants', 'test/cli', 'test/life', 'test/listener']) {
     cpSync(join(ROOT, 'dist', folder), join(copy, folder), { recursive: true });
   }
-  for (const path of ['test/conformance', KERNEL, ...Object.keys(LEAKS)])
+  for (const path of ['test/conformance', KERNEL, ...Object.keys({ ...LEAKS, ...POSITION_MUTANTS })])
     cpSync(join(ROOT, path), join(copy, path), { recursive: true });
   symlinkSync(join(ROOT, 'node_modules'), join(copy, 'node_modules'));
   writeFileSync(join(copy, 'package.json'), '{"type":"module"}');
@@ -106,7 +107,11 @@ async function runTests(file: string): Promise<string> {
 }
 
 const CHECKS = [
-  ...Object.entries(LEAKS).map(([name, mutants]) => ({ name, mutants, run: runTests })),
+  ...Object.entries({ ...LEAKS, ...(testSize !== 'quick' && POSITION_MUTANTS) }).map(([name, mutants]) => ({
+    name,
+    mutants,
+    run: runTests,
+  })),
   ...Object.entries(testSize === 'quick' ? {} : MUTANTS).map(([name, mutants]) => ({ name, mutants, run: runScript })),
 ];
 

@@ -1,10 +1,12 @@
 /** Random lives of a view, with a real broker and kcat. `test/life/lives.ts` says how to run more of them. */
 import { describe } from 'vitest';
-import { testLives } from '../../life/lives.js';
+import { testLives, testSituations } from '../../life/lives.js';
 import { realCluster } from '../../life/real-cluster.js';
 import { fuzzScale } from '../../support/fuzz-mode.js';
 import { sharedBroker } from '../../support/kafka/shared-broker.js';
 
 describe('a view on a real broker', () => {
-  testLives(() => realCluster(sharedBroker().address), fuzzScale(160));
+  const startCluster = () => realCluster(sharedBroker().address);
+  testSituations(startCluster, false);
+  testLives(startCluster, fuzzScale(160));
 });

@@ -25,6 +25,15 @@ type AskedTopics = readonly { name: string; id: string; partitions: readonly num
 export class GroupBroker extends LogBroker {
   readonly groups = new Map<string, Group>();
 
+  /** Runs when the reply to an OffsetFetch has been put together, and before it is sent. */
+  afterOffsetFetch: ((user: string | undefined) => void) | undefined;
+
+  /** Replaces the group's commits on the topic, whoever its member is. `offsets` are by partition. */
+  storeCommits(group: string, topic: string, offsets: readonly number[]): void {
+    const commits = new Map(offsets.map((offset, index) => [index, { offset: BigInt(offset), metadata: '' }]));
+    this.#group(group).commits.set(this.topics.get(topic)!.id, commits);
+  }
+
   leave(group: string): void {
     delete this.#group(group).member;
   }
@@ -48,10 +57,14 @@ export class GroupBroker extends LogBroker {
     this.on(groups.CONSUMER_GROUP_DESCRIBE, (asked) => ({
       groups: asked.groups.map((group) => ({ group, error: GROUP_NOT_FOUND })),
     }));
-    this.on(groups.OFFSET_FETCH_FULL, (asked) => ({
-      topics: this.#committed(asked.group, asked.topics),
-      groups: asked.groups.map(({ group, topics }) => ({ group, topics: this.#committed(group, topics) })),
-    }));
+    this.on(groups.OFFSET_FETCH_FULL, (asked, _, { session }) => {
+      const reply = {
+        topics: this.#committed(asked.group, asked.topics),
+        groups: asked.groups.map(({ group, topics }) => ({ group, topics: this.#committed(group, topics) })),
+      };
+      this.afterOffsetFetch?.(session.user);
+      return reply;
+    });
     this.on(OFFSET_COMMIT, ({ group, member, topics }) => ({
       topics: topics.map(({ name, id, partitions }) => {
         const topic = this.topics.get(name || (this.nameOf(id) ?? ''));

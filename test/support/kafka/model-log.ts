@@ -168,10 +168,14 @@ export class ModelLog {
   }
 
   /** Appends one batch of records with their own keys and headers. `recordsFrom` leaves out its tombstones. */
-  appendRecords(given: readonly KafkaRecordInput[], how: Pick<Appending, 'codec'> = {}): void {
+  appendRecords(
+    given: readonly KafkaRecordInput[],
+    { producer, codec }: Pick<Appending, 'codec' | 'producer'> = {},
+  ): void {
     const first = this.end;
     const records = given.flatMap(({ value }, at) => (value === null ? [] : [{ value, offset: first + at }]));
-    this.#add({ first, next: first + given.length, records }, given, how);
+    const more = { ...(codec && { codec }), attributes: producer === undefined ? 0 : TRANSACTIONAL };
+    this.#add({ first, next: first + given.length, records, producer }, given, more);
     this.#onChange();
   }
 
