@@ -3,9 +3,9 @@
  * tests or in their inputs. CI tries the leaks, and `npm run mutants` all mistakes.
  */
 import { execFile } from 'node:child_process';
-import { cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import ts from 'typescript';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
@@ -19,6 +19,8 @@ import { POSITION_MUTANTS } from './position-mutants.js';
 const ROOT = join(import.meta.dirname, '../..');
 const KERNEL = 'workers/kernel';
 const KERNEL_BINARY = 'workers/kernel.wasm';
+/** A life asks the console for a view's state, and the build has the console only as a bundle. */
+const CONSOLE_SOURCES = ['src/console/groups/standing.ts', 'src/console/parts/format.ts'];
 /** A check takes up to ten seconds on an idle core. */
 const CHECK_TIMEOUT_MS = 120_000;
 
@@ -42,6 +44,11 @@ beforeAll(() => {
   }
   for (const path of ['test/conformance', KERNEL, ...Object.keys({ ...LEAKS, ...POSITION_MUTANTS })])
     cpSync(join(ROOT, path), join(copy, path), { recursive: true });
+  for (const file of CONSOLE_SOURCES) {
+    const path = join(copy, file.replace(/\.ts$/, '.js'));
+    mkdirSync(dirname(path), { recursive: true });
+    writeFileSync(path, transpile(readFileSync(join(ROOT, file), 'utf8')));
+  }
   symlinkSync(join(ROOT, 'node_modules'), join(copy, 'node_modules'));
   writeFileSync(join(copy, 'package.json'), '{"type":"module"}');
   writeFileSync(join(copy, 'vitest.config.js'), VITEST_CONFIG);
@@ -55,6 +62,11 @@ function borrow(file: string): string {
   const original = readFileSync(path);
   onTestFinished(() => writeFileSync(path, original));
   return path;
+}
+
+function transpile(source: string): string {
+  const compilerOptions = { target: ts.ScriptTarget.ES2023, module: ts.ModuleKind.ESNext };
+  return ts.transpileModule(source, { compilerOptions }).outputText;
 }
 
 async function buildWith(mutant: Mutant): Promise<void> {
@@ -71,11 +83,7 @@ async function buildWith(mutant: Mutant): Promise<void> {
     const options = ['--outFile', borrow(KERNEL_BINARY), '--optimizeLevel', '0'];
     await promisify(execFile)(process.execPath, [...compile, ...options], { cwd: copy });
   } else {
-    const compilerOptions = { target: ts.ScriptTarget.ES2023, module: ts.ModuleKind.ESNext };
-    writeFileSync(
-      borrow(mutant.file.replace(/\.ts$/, '.js')),
-      ts.transpileModule(source, { compilerOptions }).outputText,
-    );
+    writeFileSync(borrow(mutant.file.replace(/\.ts$/, '.js')), transpile(source));
   }
 }
 
