@@ -1,4 +1,4 @@
-/** The state of a view's row in the console. It is the only part of the product that a life calls directly. */
+/** The state of a view's row in the console. A life calls the console's code directly, without a browser. */
 import { statesOf } from '../../src/console/groups/standing.js';
 import type { ViewStatus } from '../../src/wire/views.js';
 

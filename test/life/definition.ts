@@ -11,6 +11,7 @@ const CONDITIONS = {
   'after.region == "eu"': ({ region }: Row) => region === 'eu',
   'after.region in ["eu", "uk"]': ({ region }: Row) => region !== 'us',
   'after.region == "us"': ({ region }: Row) => region === 'us',
+  'after.area == "eu"': ({ area }: Row) => area === 'eu',
   'after.total > 50': ({ total }: Row) => (typeof total === 'number' ? total > 50 : undefined),
   'after.org == "acme"': ({ org }: Row) => org === 'acme',
   'record.key != null': () => true,
@@ -21,7 +22,7 @@ export type Condition = keyof typeof CONDITIONS;
 export const TENANT = { name: 'acme', field: 'after.org', condition: 'after.org == "acme"' } as const;
 const ANY_KEY: Condition = 'record.key != null';
 
-export const SECRET_FIELDS = ['email', 'phone'] as const;
+export const SECRET_FIELDS = ['email', 'contact', 'phone'] as const;
 type SecretField = (typeof SECRET_FIELDS)[number];
 
 export interface Definition {

@@ -14,11 +14,13 @@ import { fuzzSeed } from '../support/fuzz-mode.js';
 import type { Cluster } from './cluster.js';
 import { create } from './defining.js';
 import { granted, WISHES } from './definition.js';
+import { checkDrift } from './drift.js';
 import { checkHealth } from './health.js';
 import { Life } from './life.js';
 import { Model, type Side } from './model.js';
 import { givens, mostly } from './operation.js';
-import { endTransaction, flow, OPERATIONS, produce, WRITES } from './operations.js';
+import { flow, OPERATIONS, WRITES } from './operations.js';
+import { endTransaction, produce } from './produce.js';
 import { Site } from './site.js';
 import { SCRIPTS } from './situations.js';
 import { checkWhy } from './why.js';
@@ -58,6 +60,7 @@ class Step implements fc.AsyncCommand<Run, undefined> {
     life.diary.push(`- ${this.toString()}`);
     await OPERATIONS[this.#name]!.run(life, this.#given);
     if (!OPERATIONS[this.#name]!.isQuiet) await life.checkProperties(this.#name);
+    await checkDrift(life, this.#name);
   }
 
   toString(): string {

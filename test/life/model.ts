@@ -1,6 +1,14 @@
 /** What a user knows of a view's life: what was written, which definitions ran, and what each group has got. */
 import type { Definition } from './definition.js';
-import { encoded, type LogRecord, type Row, rowOf, type TransactionEnd, type Write } from './records.js';
+import {
+  encoded,
+  type LogRecord,
+  type RenamedField,
+  type Row,
+  rowOf,
+  type TransactionEnd,
+  type Write,
+} from './records.js';
 
 export const POLICIES = ['earliest', 'latest'] as const;
 export type Policy = (typeof POLICIES)[number];
@@ -71,6 +79,10 @@ export class Model {
   versions: Version[] = [];
   isPaused = false;
   isBaseOpen = false;
+  /** The field that the producer now writes under its new name. */
+  renamed: RenamedField | undefined;
+  /** The rename that the status must warn of while the view has only the old name. `offset` is its first record's. */
+  drift: { readonly field: RenamedField; readonly offset: number; isOver: boolean } | undefined;
   /** How the open transaction will end. It is undefined while none is open. */
   transactionEnd: TransactionEnd | undefined;
   readonly skipped = new Set<LogRecord>();
@@ -117,7 +129,7 @@ export class Model {
     const change = {
       id,
       before,
-      after: kind === 'delete' && before ? null : rowOf(write),
+      after: kind === 'delete' && before ? null : rowOf(write, this.renamed),
       isBroken: kind === 'broken',
     };
     if (!change.isBroken && (state === 'committed' || this.transactionEnd === 'commit')) {

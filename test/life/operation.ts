@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import type { Life } from './life.js';
 
 export interface Operation<Given = never> {
-  /** How often it comes up beside the others. */
+  /** How often it comes up beside the others. With 0, only a script of `situations.ts` runs it. */
   readonly weight: number;
   /** The commands that it runs, such as `view undo`. `coverage.test.ts` compares them with the program's. */
   readonly commands: readonly string[];

@@ -2,9 +2,11 @@
 import fc from 'fast-check';
 import type { Habit } from './cluster.js';
 import { canConsume, consume, start } from './consume.js';
+import { DRIFT_OPERATIONS } from './drift.js';
 import type { Life } from './life.js';
 import { givens, mostly, NOTHING, oneIn, operation, type Operations } from './operation.js';
 import { GROUPS, POSITION_OPERATIONS } from './position-operations.js';
+import { endTransaction, produce } from './produce.js';
 import type { TransactionEnd, Write } from './records.js';
 import { VIEW_OPERATIONS } from './view-operations.js';
 import { checkWhy } from './why.js';
@@ -19,21 +21,6 @@ export const WRITES = fc.array(
   { maxLength: 8, size: 'max' },
 );
 
-export async function produce(
-  { model, cluster, base }: Life,
-  writes: readonly Write[],
-  state: 'committed' | 'open' = 'committed',
-): Promise<void> {
-  // A real consumer would wait for good at a broken record.
-  const records = writes
-    .filter(({ kind }) => cluster.isMock || kind !== 'broken')
-    .map((write) => model.append(write, state));
-  for (const partition of model.log.keys()) {
-    const batch = records.filter((record) => record.partition === partition);
-    if (batch.length > 0) await cluster.append(base, batch);
-  }
-}
-
 /** Makes the deep faults likelier, which need records to flow between each two changes. */
 export async function flow(life: Life, writes: readonly Write[]): Promise<void> {
   await produce(life, writes);
@@ -42,13 +29,6 @@ export async function flow(life: Life, writes: readonly Write[]): Promise<void> 
     if (canConsume(life, group)) await consume(life, group, 'last record');
     if (!wasRunning) await life.stop(group);
   }
-}
-
-export async function endTransaction({ model, cluster, base }: Life): Promise<void> {
-  const outcome = model.transactionEnd;
-  if (outcome === undefined) return;
-  model.endTransaction();
-  await cluster.endTransaction(base, outcome, model.ends);
 }
 
 export const OPERATIONS: Operations = {
@@ -124,4 +104,5 @@ export const OPERATIONS: Operations = {
   }),
   ...VIEW_OPERATIONS,
   ...POSITION_OPERATIONS,
+  ...DRIFT_OPERATIONS,
 };

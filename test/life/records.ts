@@ -3,15 +3,21 @@
 export interface Row {
   readonly id: number;
   readonly org: string;
-  readonly region: string;
+  /** After a rename, a row has `area` in place of `region`, or `contact` in place of `email`. */
+  readonly region?: string;
+  readonly area?: string;
   /** A string is a mismatch for the conditions that test it. */
   readonly total: number | string;
-  readonly email: string;
+  readonly email?: string;
+  readonly contact?: string;
   readonly phone: string;
 }
 
+export const NEW_NAMES = { region: 'area', email: 'contact' } as const;
+export type RenamedField = keyof typeof NEW_NAMES;
+
 /** What a producer does to one row. A `delete` of a row that doesn't exist inserts it. */
-export interface Write extends Pick<Row, 'id' | 'region' | 'total'> {
+export interface Write extends Required<Pick<Row, 'id' | 'region' | 'total'>> {
   readonly kind: 'put' | 'delete' | 'broken';
 }
 
@@ -47,8 +53,16 @@ export interface Delivery extends Place {
 }
 
 /** A row never changes hands. */
-export function rowOf({ id, region, total }: Write): Row {
-  return { id, org: id % 3 === 2 ? 'birch' : 'acme', region, total, email: `mail-${id}`, phone: `phone-${id}` };
+export function rowOf({ id, region, total }: Write, renamed: RenamedField | undefined): Row {
+  const nameOf = (field: RenamedField): string => (field === renamed ? NEW_NAMES[field] : field);
+  return {
+    id,
+    org: id % 3 === 2 ? 'birch' : 'acme',
+    [nameOf('region')]: region,
+    total,
+    [nameOf('email')]: `mail-${id}`,
+    phone: `phone-${id}`,
+  };
 }
 
 export function encoded({ id, before, after, isBroken }: Change): Pick<LogRecord, 'key' | 'value' | 'header'> {

@@ -5,9 +5,11 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { vi } from 'vitest';
 import { STANDARD_OUTPUT } from '../../src/cli/command-output.js';
 import { newProgram } from '../../src/cli/program.js';
 import { PROCESS_CLOCK, WALL_CLOCK } from '../../src/core/clock.js';
+import { DriftWatch } from '../../src/drift/drift-watch.js';
 import { ask, serviceWith, stopServices, type TestService } from '../support/http-service.js';
 import type { Cluster } from './cluster.js';
 
@@ -27,6 +29,8 @@ export class Site {
   fetchesOnce = true;
   readonly #folder = mkdtempSync(join(tmpdir(), 'winnow-life-'));
   readonly #clocks = [{ ...PROCESS_CLOCK }, { ...WALL_CLOCK }] as const;
+  /** The watch for schema drift has no timer here, so that it looks only when a life tells it to. */
+  readonly #watchRuns = vi.spyOn(DriftWatch.prototype, 'run').mockResolvedValue();
   #files = 0;
   #skippedMs = 0;
 
@@ -48,6 +52,7 @@ export class Site {
       WINNOW_KAFKA_BROKER: this.cluster.url,
       WINNOW_KAFKA_FETCH_ONCE: String(this.fetchesOnce),
       WINNOW_KAFKA_SETTLE_TIME: '0ms',
+      WINNOW_KAFKA_DRIFT_INTERVAL: '1h',
       ...(this.cluster.isMock && { WINNOW_KAFKA_PRIVATE_BASES: 'life-*' }),
       WINNOW_VIEWS_HASH_SECRET: 'a-made-up-secret-of-more-than-32-bytes',
     });
@@ -57,8 +62,15 @@ export class Site {
     await stopServices();
     Object.assign(PROCESS_CLOCK, this.#clocks[0]);
     Object.assign(WALL_CLOCK, this.#clocks[1]);
+    this.#watchRuns.mockRestore();
     await this.cluster.stop();
     rmSync(this.#folder, { recursive: true });
+  }
+
+  /** Runs the watch for schema drift until it has looked at each partition that has new records. */
+  async lookForDrift(): Promise<void> {
+    const watch = this.#watchRuns.mock.contexts.at(-1) as DriftWatch;
+    if (await watch.round()) await this.lookForDrift();
   }
 
   newPath(ending: string): string {

@@ -32,6 +32,14 @@ const LATEST_READS = ['consume', { ...LATEST, commits: 'last record', staysOn: f
 /** Afterwards the `latest` group has a commit on the base, but only in the first partition. */
 const LATEST_COMMITS_ON_BASE = [['start without reading', LATEST], ['produce', matching(0)], LATEST_READS] as const;
 
+/** None of these may end the warning of a drift. */
+const UNRELATED_TO_DRIFT = [
+  ['produce and consume', []],
+  ['change', { to: { filter: ['after.region == "eu"', 'after.total > 50'] }, by: 'command' }],
+  ['restart'],
+  ['change', { to: { byte_rate: 2 ** 20 }, by: 'file' }],
+] as const;
+
 const scripts = {
   'a group with unread matches moves to the view without a copy': {
     needsMock: true,
@@ -121,6 +129,24 @@ const scripts = {
       ['produce', matching(0)],
       ['delete and create again', { topic: '', swapsPrivate: false }],
       ['check health'],
+    ],
+  },
+  'a tested field is renamed, and the filter repaired': {
+    birth: birthOf({}, { isRead: true }),
+    steps: [
+      ['rename a field', { field: 'region' }],
+      ...UNRELATED_TO_DRIFT,
+      ['change', { to: { filter: ['after.area == "eu"'] }, by: 'command' }],
+      ['restart'],
+    ],
+  },
+  'a hidden field is renamed, and hidden again': {
+    birth: birthOf({ hide: ['email'] }, { isRead: true }),
+    steps: [
+      ['rename a field', { field: 'email' }],
+      ...UNRELATED_TO_DRIFT,
+      ['change', { to: { hide: ['email', 'contact'] }, by: 'command' }],
+      ['restart'],
     ],
   },
 } satisfies Record<string, Script>;
