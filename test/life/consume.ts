@@ -153,6 +153,8 @@ function notePasses(life: Life, group: Group, got: readonly LogRecord[], { posit
     const from = Math.max(group.owedFrom[partition]!, model.logStarts[partition]!);
     const passed = records.slice(from, positions[partition]);
     for (const record of passed) {
+      if (isOnView && !record.isBroken && fateOf(definition, record) === 'dropped')
+        life.note("a table's column has another type");
       if (isOnView && record.state === 'aborted') life.note('a group reads past an aborted transaction');
       if (got.includes(record) || model.skipped.has(record) || (isOnView && !isDelivered(definition, record))) continue;
       // A group on the base filters for itself.

@@ -240,6 +240,8 @@ export function fateOf(definition: Definition, { before, after, isBroken, state 
   if (state !== 'committed') return 'rejected';
   if (isBroken) return ({ stop: 'stops', drop: 'dropped', pass: 'selected' } as const)[definition.fault_policy];
   if (matches(definition, after)) return 'selected';
+  // A table's view leaves out a row whose tested column has another type.
+  if (definition.as_table !== 'none' && matches({ ...definition, mismatch_policy: 'pass' }, after)) return 'dropped';
   if (definition.as_table === 'upsert') return 'as_delete';
   return definition.as_table === 'debezium' && matches(definition, before) ? 'as_delete' : 'rejected';
 }

@@ -149,6 +149,15 @@ const scripts = {
       ['restart'],
     ],
   },
+  "a table's column has another type": {
+    birth: birthOf({ as_table: 'upsert', filter: ['after.region == "eu"', 'after.total > 50'] }, { isRead: true }),
+    steps: [
+      ['produce and consume', [{ ...matching(0)[0], total: 'many' }]],
+      ['check health'],
+      ['change', { to: { as_table: 'debezium' }, by: 'request' }],
+      ['produce and consume', [{ ...matching(1)[0], total: 'many' }]],
+    ],
+  },
 } satisfies Record<string, Script>;
 
 export type Situation = keyof typeof scripts;

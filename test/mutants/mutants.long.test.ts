@@ -36,7 +36,8 @@ const VITEST_CONFIG = String.raw`export default {
   },
 };`;
 
-const copy = mkdtempSync(join(tmpdir(), 'winnow-mutants-'));
+const checkout = mkdtempSync(join(tmpdir(), 'winnow-mutants-'));
+const copy = join(checkout, 'dist');
 
 beforeAll(() => {
   for (const folder of ['src', 'workers', 'test/support', 'test/mutants', 'test/cli', 'test/life', 'test/listener']) {
@@ -49,12 +50,14 @@ beforeAll(() => {
     mkdirSync(dirname(path), { recursive: true });
     writeFileSync(path, transpile(readFileSync(join(ROOT, file), 'utf8')));
   }
+  // Built tests look for their fixtures beside `dist`.
+  symlinkSync(join(ROOT, 'test'), join(checkout, 'test'));
   symlinkSync(join(ROOT, 'node_modules'), join(copy, 'node_modules'));
   writeFileSync(join(copy, 'package.json'), '{"type":"module"}');
   writeFileSync(join(copy, 'vitest.config.js'), VITEST_CONFIG);
 });
 
-afterAll(() => rmSync(copy, { recursive: true }));
+afterAll(() => rmSync(checkout, { recursive: true }));
 
 /** Returns the path of a file in the copy, and restores the file when the test ends. */
 function borrow(file: string): string {
