@@ -50,7 +50,9 @@ beforeAll(() => {
     mkdirSync(dirname(path), { recursive: true });
     writeFileSync(path, transpile(readFileSync(join(ROOT, file), 'utf8')));
   }
-  // Built tests look for their fixtures beside `dist`.
+  // Built test helpers look for their fixtures beside `dist`, and some for the workers in a `dist` beside `test`.
+  mkdirSync(join(copy, 'dist'));
+  for (const folder of ['src', 'workers']) symlinkSync(join(copy, folder), join(copy, 'dist', folder));
   symlinkSync(join(ROOT, 'test'), join(checkout, 'test'));
   symlinkSync(join(ROOT, 'node_modules'), join(copy, 'node_modules'));
   writeFileSync(join(copy, 'package.json'), '{"type":"module"}');
