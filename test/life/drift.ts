@@ -2,17 +2,23 @@
  * Schema drift in a life: the producer renames a field that the view tests or hides. From then on, the status is checked
  * after every operation. It must warn until the view has the new name, or the drift has ended in another way.
  *
- * The watch needs far more records than a random life has, so only scripts run these operations. They use one partition.
+ * The watch needs far more records than a random life has, so only scripts run these operations. They use one partition of the mock.
  */
 import fc from 'fast-check';
+import { changeByCommand, changeByFile } from './defining.js';
 import { type Definition, formOf } from './definition.js';
 import type { Life } from './life.js';
-import { givens, operation, type Operations } from './operation.js';
+import { givens, NOTHING, operation, type Operations } from './operation.js';
+import { rewindSince } from './position-operations.js';
 import { produce } from './produce.js';
 import type { RenamedField, Write } from './records.js';
+import { adviceIn } from './site.js';
 
 /** It fills the window of 64 records that the watch samples in one look. */
 const BURST_RECORDS = 70;
+
+/** It is longer than the hour by which a printed rewind goes back before a drift. */
+const BEFORE_RENAME_MS = 2 * 3_600_000;
 
 /** Inserts new rows. */
 async function produceBurst(life: Life): Promise<void> {
@@ -37,10 +43,12 @@ export async function checkDrift(life: Life, operationName: string): Promise<voi
   const { drift, definition } = life.model;
   if (drift === undefined) return;
   await life.site.lookForDrift();
-  const { schema_drift: warning } = await life.status();
+  const { schema_drift: warning, past_drifts: past = [] } = await life.status();
   const { field, offset, isOver } = drift;
   if (isOver || !usesOnlyOldName(definition, field)) {
     if (warning !== undefined) return life.object(`a drift's warning outlasts "${operationName}"`, warning.detail);
+    if (!past.some((one) => one.field === `after.${field}` && one.ranges[0]?.offset === offset))
+      life.object('a drift that has ended leaves no note of its offsets', JSON.stringify(past));
     if (!isOver)
       life.note(
         field === 'region'
@@ -64,10 +72,67 @@ const rename = operation({
     await produceBurst(life);
     const { schema_drift: warning } = await life.status();
     if (warning !== undefined) life.object('a drift is reported before any rename', warning.detail);
+    life.site.skipTime(BEFORE_RENAME_MS);
     model.renamed = field;
     model.drift = { field, offset: model.log[0]!.length, isOver: false };
     await produceBurst(life);
   },
 });
 
-export const DRIFT_OPERATIONS: Operations = { 'rename a field': rename };
+/** The groups must get the matches that they have missed, and go back no further than the drift. */
+const repairAndRewind = operation({
+  weight: 0,
+  commands: ['view rewind'],
+  given: givens({ by: fc.constantFrom('command', 'file') }),
+  async run(life, { by }) {
+    const next: Definition = { ...life.model.definition, filter: ['after.area == "eu"'] };
+    const { said } = await (by === 'file' ? changeByFile : changeByCommand)(life, next);
+    await life.noteVersion(`a change by ${by}`, next);
+    const advice = adviceIn(said, 'view rewind');
+    if (!advice?.includes('--since')) return life.object('a repair prints no rewind to a time', said);
+    await rewindSince(life, advice, [life.model.drift!.offset]);
+    life.note(`a drift is repaired by ${by}, and rewound`);
+  },
+});
+
+/** It is longer than the ten minutes for which only the old name must arrive. */
+const AFTER_ROLLBACK_MS = 11 * 60_000;
+
+/** The first records with the old name end no warning, because two producers may be taking turns. */
+const rollBack = operation({
+  weight: 0,
+  commands: [],
+  given: NOTHING,
+  async run(life) {
+    const { model, site } = life;
+    model.renamed = undefined;
+    await produceBurst(life);
+    await checkDrift(life, 'the first records with the old name');
+    site.skipTime(AFTER_ROLLBACK_MS);
+    await produceBurst(life);
+    model.drift!.isOver = true;
+    life.note('the producer takes a rename back');
+  },
+});
+
+const accept = operation({
+  weight: 0,
+  commands: ['view accept-drift'],
+  given: NOTHING,
+  async run(life) {
+    const { said } = await life.run('view', 'show', life.view);
+    const advice = adviceIn(said, 'view accept-drift');
+    if (advice === undefined) return life.object('view show has no advice', said);
+    await life.must(...advice);
+    life.model.drift!.isOver = true;
+    await produceBurst(life);
+    life.note('a leak is accepted');
+  },
+});
+
+export const DRIFT_OPERATIONS: Operations = {
+  'rename a field': rename,
+  'repair the filter and rewind': repairAndRewind,
+  'take the rename back': rollBack,
+  'accept the drift': accept,
+};

@@ -216,7 +216,7 @@ export function testSituations(startCluster: () => Promise<Cluster>, isMock: boo
     let site: Site;
     beforeAll(async () => void (site = new Site(await startCluster())));
     afterAll(() => site.close());
-    const scripts = Object.entries(SCRIPTS).filter(([, { needsMock }]) => isMock || !needsMock);
+    const scripts = Object.entries(SCRIPTS).filter(([, { onlyOnMock }]) => isMock || !onlyOnMock);
     it.each(scripts)('%s', async (situation, { birth, steps }) => {
       const life = await live(
         site,

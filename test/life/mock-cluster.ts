@@ -24,6 +24,7 @@ const RESET_TIMES = { earliest: -2n, latest: -1n } as const;
 
 export async function mockCluster(): Promise<Cluster> {
   const broker = await GroupBroker.start();
+  broker.findsTimes = true;
   return {
     isMock: true,
     address: broker.address,

@@ -171,6 +171,26 @@ export async function rewind(life: Life, words: readonly string[], wrong: Versio
   return said;
 }
 
+/** Runs a `winnow view rewind --since` for all groups. `offsets` are by partition: the first record since that time. */
+export async function rewindSince(life: Life, words: readonly string[], offsets: readonly number[]): Promise<void> {
+  const { allGroups } = life.model;
+  await life.stop(...allGroups);
+  const { reply, said } = await withDryRun<Rewind>(life, words, ({ groups }) =>
+    groups.map(({ partitions }) => partitions),
+  );
+  if (reply === undefined) return life.object('a rewind is refused', said);
+  if (
+    reply.groups.some(({ partitions }) =>
+      partitions.some(({ partition_id: id, offset = Infinity }) => offset < offsets[id]!),
+    )
+  )
+    life.object('a rewind to a time goes too far back', said);
+  for (const group of allGroups) {
+    group.noteMove();
+    group.owedFrom = [...offsets];
+  }
+}
+
 /** After an earlier move, a group may have had a record in a way that its offsets don't show. */
 async function checkCounts(
   life: Life,

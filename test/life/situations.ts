@@ -12,7 +12,8 @@ interface Script {
   readonly birth: Birth;
   /** Each has a name of `OPERATIONS`, and what the operation is given. At the end, all groups read what is left. */
   readonly steps: readonly (readonly [operation: string, given?: unknown])[];
-  readonly needsMock?: true;
+  /** True if it needs the mock's clock, ACLs or members, or if a real broker would add nothing. */
+  readonly onlyOnMock?: true;
 }
 
 /** Rows that the usual filter selects. With two partitions, the odd ids are in the second. */
@@ -37,16 +38,34 @@ const UNRELATED_TO_DRIFT = [
   ['produce and consume', []],
   ['change', { to: { filter: ['after.region == "eu"', 'after.total > 50'] }, by: 'command' }],
   ['restart'],
+  // The log then has no record with the old name.
+  ['retention', { partition: 0, records: 100 }],
+  ['restart'],
+  ['restore'],
   ['change', { to: { byte_rate: 2 ** 20 }, by: 'file' }],
 ] as const;
 
+/** The groups read past the matches that the old filter misses. */
+function rewoundAfterRepair(by: 'command' | 'file'): Script {
+  return {
+    onlyOnMock: true,
+    birth: birthOf({}, { isRead: true }),
+    steps: [
+      ['rename a field', { field: 'region' }],
+      ['produce and consume', []],
+      ['repair the filter and rewind', { by }],
+    ],
+  };
+}
+
 const scripts = {
   'a group with unread matches moves to the view without a copy': {
-    needsMock: true,
+    onlyOnMock: true,
     birth: birthOf({}, LATEST_ON_BASE),
     steps: [...LATEST_COMMITS_ON_BASE, ['produce', matching(1, 3)], ['move without a copy', LATEST]],
   },
   'undo would show a hashed field': {
+    onlyOnMock: true,
     birth: birthOf({ hash: ['email'] }),
     steps: [
       ['change', { to: { hash: ['email', 'phone'] }, by: 'request' }],
@@ -54,17 +73,17 @@ const scripts = {
     ],
   },
   "a tenant's condition is followed by ||": {
-    needsMock: true,
+    onlyOnMock: true,
     birth: birthOf({ private: true, tenant: true }),
     steps: [['escape the tenant']],
   },
   'commit-floors is given the wrong policy': {
-    needsMock: true,
+    onlyOnMock: true,
     birth: birthOf({}),
     steps: [['start without reading', { group: 'earliest' }], ['commit all floors as latest']],
   },
   'a commit races with an assignment': {
-    needsMock: true,
+    onlyOnMock: true,
     birth: birthOf({}),
     steps: [['commit during the assignment']],
   },
@@ -74,7 +93,7 @@ const scripts = {
     steps: [['begin a transaction', { writes: matching(0, 1), end: 'commit' }], LATEST_READS],
   },
   "a copy goes to the log's end during a transaction": {
-    needsMock: true,
+    onlyOnMock: true,
     birth: birthOf({}, { ...LATEST_ON_BASE, partitions: 2 }),
     steps: [
       ...LATEST_COMMITS_ON_BASE,
@@ -90,6 +109,7 @@ const scripts = {
     ],
   },
   'two wrong changes are undone and rewound': {
+    onlyOnMock: true,
     birth: birthOf({}, { isRead: true }),
     steps: [
       ['change', { to: { filter: ['after.region == "us"'] }, by: 'command' }],
@@ -100,7 +120,7 @@ const scripts = {
     ],
   },
   'the floor of a stopped group is committed': {
-    needsMock: true,
+    onlyOnMock: true,
     birth: birthOf({}),
     steps: [
       ['start without reading', LATEST],
@@ -111,7 +131,7 @@ const scripts = {
     ],
   },
   'a broken record stops the view': {
-    needsMock: true,
+    onlyOnMock: true,
     birth: birthOf({}, { isRead: true }),
     steps: [
       ['produce and consume', [{ ...matching(0)[0], kind: 'broken' }, ...matching(1)]],
@@ -122,7 +142,7 @@ const scripts = {
     ],
   },
   'the view is made again under a running consumer': {
-    needsMock: true,
+    onlyOnMock: true,
     birth: birthOf({}),
     steps: [
       ['start without reading', LATEST],
@@ -132,6 +152,7 @@ const scripts = {
     ],
   },
   'a tested field is renamed, and the filter repaired': {
+    onlyOnMock: true,
     birth: birthOf({}, { isRead: true }),
     steps: [
       ['rename a field', { field: 'region' }],
@@ -140,7 +161,20 @@ const scripts = {
       ['restart'],
     ],
   },
+  'a drift is repaired by command, and rewound': rewoundAfterRepair('command'),
+  'a drift is repaired by file, and rewound': rewoundAfterRepair('file'),
+  'the producer takes a rename back': {
+    onlyOnMock: true,
+    birth: birthOf({}),
+    steps: [['rename a field', { field: 'region' }], ['take the rename back'], ['restart']],
+  },
+  'a leak is accepted': {
+    onlyOnMock: true,
+    birth: birthOf({ private: true, hide: ['email'] }),
+    steps: [['rename a field', { field: 'email' }], ['accept the drift'], ['restart']],
+  },
   'a hidden field is renamed, and hidden again': {
+    onlyOnMock: true,
     birth: birthOf({ hide: ['email'] }, { isRead: true }),
     steps: [
       ['rename a field', { field: 'email' }],
@@ -150,6 +184,7 @@ const scripts = {
     ],
   },
   "a table's column has another type": {
+    onlyOnMock: true,
     birth: birthOf({ as_table: 'upsert', filter: ['after.region == "eu"', 'after.total > 50'] }, { isRead: true }),
     steps: [
       ['produce and consume', [{ ...matching(0)[0], total: 'many' }]],
