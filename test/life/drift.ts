@@ -47,7 +47,8 @@ export async function checkDrift(life: Life, operationName: string): Promise<voi
   const { field, offset, isOver } = drift;
   if (isOver || !usesOnlyOldName(definition, field)) {
     if (warning !== undefined) return life.object(`a drift's warning outlasts "${operationName}"`, warning.detail);
-    if (!past.some((one) => one.field === `after.${field}` && one.ranges[0]?.offset === offset))
+    const range = past.find((one) => one.field === `after.${field}`)?.ranges[0];
+    if (range === undefined || range.offset > offset || (range.end_offset ?? Infinity) < offset + BURST_RECORDS)
       life.object('a drift that has ended leaves no note of its offsets', JSON.stringify(past));
     if (!isOver)
       life.note(
