@@ -251,8 +251,8 @@ describe('a drift', () => {
     stage.broker.commits.set('g', view);
     stage.broker.offsets.set('g', [140]);
     onTestFinished(() => void stage.broker.commits.clear());
-    expect(await follow(drift!.steps[0]!)).toMatch(`winnow view rewind ${view} --group=g --to-change 1`);
-    await follow(drift!.steps[1]!.replace('GROUP', 'g').replace('NUMBER', '1'));
+    expect(await follow(drift!.steps[0]!)).toMatch(`winnow view rewind ${view} --group=g --since `);
+    await follow(drift!.steps[1]!.replace('GROUP', 'g'));
     const { offsets } = await delivered(view, base, stage.broker.offsets.get('g')![0]);
     expect(offsets.slice(-10)).toEqual(times(10, (at) => 49 + 10 * at));
   });

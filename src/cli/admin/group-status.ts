@@ -164,7 +164,8 @@ export function statusMembers(
   const { listener, partitions, waiting = [], left_out: leftOut, examined, unvalidated } = status;
   const { schema_drift: drift, drift_not_watched: unwatched } = status;
   const members: PrintedMember[] = [['drift', drift?.detail], ...(drift?.steps ?? []).map(adviceMember)];
-  if (drift?.accept_command) members.push(adviceMember(`To end the warning, if it is false or harmless: ${drift.accept_command}`));
+  if (drift?.accept_command)
+    members.push(adviceMember(`To end the warning, if it is false or harmless: ${drift.accept_command}`));
   for (const { detail } of status.past_drifts ?? []) members.push(['past drift', detail]);
   members.push(['note', unwatched && `It isn't watched for schema drift. ${unwatched}`]);
   if (listener !== undefined) {

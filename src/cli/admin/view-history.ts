@@ -64,7 +64,9 @@ function definitionMembers(entry: HistoryEntry, before: HistoryEntry | undefined
 }
 
 function rewindMembers({ rewind }: HistoryEntry): PrintedMember[] {
-  return [['moved', rewind && `${rewind.group} back to change ${rewind.to_change}: ${offsetsText(rewind.offsets)}`]];
+  if (rewind === undefined) return [];
+  const target = rewind.since_micros === undefined ? `change ${rewind.to_change}` : timeText(rewind.since_micros);
+  return [['moved', `${rewind.group} back to ${target}: ${offsetsText(rewind.offsets)}`]];
 }
 
 function snapshotMembers({ snapshot, inferred, kind }: HistoryEntry): PrintedMember[] {
