@@ -36,7 +36,10 @@ export async function start(life: Life, group: Group): Promise<void> {
 async function excuseLatest(life: Life, group: Group): Promise<void> {
   if (group.side === 'view') {
     for (const { partitions } of life.readerIn(await life.recentStatus(), group)?.may_miss ?? [])
-      for (const partition of partitions) group.owedFrom[partition] = undefined;
+      for (const partition of partitions) {
+        group.owedFrom[partition] = undefined;
+        life.excusedPartitions.push(partition);
+      }
     return;
   }
   for (const [partition, offset = -1] of (await storedOffsets(life.cluster, life.subscriptionOf(group))).entries())

@@ -28,6 +28,8 @@ export class Life {
   readonly members = new Map<Group, Member>();
   readonly objections: Objection[] = [];
   readonly situations = new Set<Situation>();
+  /** The partitions in which a warning has excused a jump to the end. No script gives a reason for that warning. */
+  readonly excusedPartitions: number[] = [];
   /** The commands that were run, and what the consumers got. */
   readonly diary: string[] = [];
   /** The names of its saved filters. */

@@ -224,6 +224,7 @@ export function testSituations(startCluster: () => Promise<Cluster>, isMock: boo
         steps.map(([name, given = {}]) => new Step(name, given)),
       );
       for (const command of site.commandsDone) commandsDone.add(command);
+      if (life.excusedPartitions.length > 0) life.object('a group may miss matches', life.excusedPartitions.join());
       const [objection] = life.objections;
       if (objection !== undefined) expect.fail(reportOf(objection.kind, life, ''));
       expect([...life.situations], `The situation never came up in:\n${life.diary.join('\n')}\n`).toContain(situation);

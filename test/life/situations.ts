@@ -113,7 +113,8 @@ const scripts = {
     birth: birthOf({}, { isRead: true }),
     steps: [
       ['change', { to: { filter: ['after.region == "us"'] }, by: 'command' }],
-      ['produce and consume', matching(0, 1)],
+      ['produce', matching(0, 1)],
+      ['consume', { ...LATEST, commits: 'position', staysOn: false }],
       ['change', { to: { filter: ['after.region == "us"', 'after.total > 50'] }, by: 'request' }],
       ['produce and consume', matching(3)],
       ['undo', { steps: 2, consents: false, rewinds: true }],

@@ -27,8 +27,8 @@ export const POSITION_MUTANTS: Readonly<Record<string, readonly Mutant[]>> = {
     {
       rule: 'a group that is new to a view goes on at its commit on the base',
       file: 'src/listener/floors/assignment.ts',
-      from: 'format.commit(baseCommit ?? end, start)',
-      to: 'format.commit(end, start)',
+      from: 'baseCommit && Math.min(baseCommit, end)',
+      to: 'undefined',
     },
     {
       rule: 'a floor never replaces a commit that arrives during the assignment',
