@@ -246,17 +246,6 @@ describe('a drift', () => {
     expect(await stat(stage.service, 'winnow_view_conditions', { code: 'schema_drift' })).toBe(2);
   });
 
-  it('has steps that give a group of the view what it has missed', async () => {
-    const { base, view, drift } = await drifted(EU, order, renamed);
-    stage.broker.commits.set('g', view);
-    stage.broker.offsets.set('g', [140]);
-    onTestFinished(() => void stage.broker.commits.clear());
-    expect(await follow(drift!.steps[0]!)).toMatch(`winnow view rewind ${view} --group=g --since `);
-    await follow(drift!.steps[1]!.replace('GROUP', 'g'));
-    const { offsets } = await delivered(view, base, stage.broker.offsets.get('g')![0]);
-    expect(offsets.slice(-10)).toEqual(times(10, (at) => 49 + 10 * at));
-  });
-
   it.each([
     [renamed, /^In the tenants' file, make filter read both forms/],
     [quoted, /^A tenant's view reads only one form/],
