@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { gzipSync } from 'node:zlib';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { type FilterDefinition, Winnow } from '../../src/client/client.js';
 import { DRIFT_QUIET_MS, DRIFT_RETRY_MS, DRIFT_ROUND } from '../../src/core/limits/drift-limits.js';
 import { type Base, LOGIN } from '../listener/view-logs/stage.js';
