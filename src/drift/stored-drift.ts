@@ -168,7 +168,10 @@ function merged(open: StoredDrift | undefined, found: StoredDrift): StoredDrift 
 
 function foundFor({ view }: WatchedFilter, key: string, { drifts }: Findings): readonly FoundDrift[] {
   const ofTenant = view?.tenant && drifts.get(driftKey(key, view.tenant.name));
-  return [...(ofTenant ?? []), ...(drifts.get(key) ?? [])];
+  return [...(ofTenant ?? []), ...(drifts.get(key) ?? [])].flatMap(({ otherLeaks = [], ...found }) => [
+    found,
+    ...otherLeaks.map((leak) => ({ ...found, successor: undefined, either: undefined, ...leak })),
+  ]);
 }
 
 /** Finds a tested field in today's filter. It has another key there if the filter tests it in another way. */

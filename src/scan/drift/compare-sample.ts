@@ -68,9 +68,9 @@ export function compareSample({ compiler, cursor, deps: { clock } }: SliceRunner
     if (clock.nowMs() > endsAtMs) break;
     const found = ('part' in field ? soughtAt(field) : [field]).flatMap((one) => judge(one, task.fields[at]!.tenantAt));
     // A hidden path can stand for several places. The weightiest verdict comes last, and so replaces the others.
-    const byTenant = new Map(
-      found.sort((a, b) => weightOf(a.verdict) - weightOf(b.verdict)).map((one) => [one.tenant, one]),
-    );
+    const byTenant = new Map<string | undefined, FieldVerdicts[number]>();
+    for (const one of found.sort((a, b) => weightOf(a.verdict) - weightOf(b.verdict)))
+      byTenant.set(one.tenant, { ...one, verdict: withLeaksOf(byTenant.get(one.tenant)?.verdict, one.verdict) });
     verdicts.push([
       byTenant.get(undefined) ?? { verdict: 'unsure' },
       ...[...byTenant.values()].filter(({ tenant }) => tenant !== undefined),
@@ -80,6 +80,13 @@ export function compareSample({ compiler, cursor, deps: { clock } }: SliceRunner
   }
   const { next, isBlind = false } = windows.at(-1) ?? {};
   return { added, next, isBlind, verdicts, spentMs: clock.nowMs() - startedAtMs };
+}
+
+/** `**.email` can stand for `buyer.email` and `seller.email`, and each of them can leak under a name of its own. */
+function withLeaksOf(replaced: Verdict | undefined, verdict: Verdict): Verdict {
+  if (typeof replaced !== 'object' || typeof verdict !== 'object') return verdict;
+  const { otherLeaks = [], ...leak } = replaced;
+  return { ...verdict, otherLeaks: [...(verdict.otherLeaks ?? []), leak, ...otherLeaks] };
 }
 
 function weightOf(verdict: Verdict): number {

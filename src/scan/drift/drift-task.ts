@@ -96,4 +96,6 @@ export interface Drift {
   readonly offsetBefore: number;
   readonly offset: number;
   readonly timeMs: number;
+  /** Further leaks of a hidden path: other names that the field may have now, and other fields that the path hides. */
+  readonly otherLeaks?: readonly Drift[] | undefined;
 }

@@ -57,6 +57,9 @@ const [RUN_RECORDS, ENDED_CHANCE] = [32, 1e-3];
 /** Each lacking shape is compared with so many that have the field. */
 const SHAPES_MAX = 32;
 
+/** Of the names that a hidden field may have now, so many get a warning besides the likeliest. Each is stored. */
+const OTHER_NAMES_MAX = 7;
+
 /** The rows of a change event. A create has only one of them, and a delete the other. */
 const IMAGES: Place = ['before', 'after'];
 
@@ -148,7 +151,19 @@ export function verdictOf(all: readonly Sight[], field: Terms, alike = alikeAmon
     ? !isProven
     : newest.fault === 'format' || (newest.fault === 'type' && !field.types);
   const { offset, timeMs } = lacking[0]!.record;
-  return { field: placeText(place), ...change, isOpenEnded, offsetBefore: old.offset, offset, timeMs };
+  const drift = { field: placeText(place), ...change, isOpenEnded, offsetBefore: old.offset, offset, timeMs };
+  if (!field.isHidden || isProven || change.successor === undefined) return drift;
+  // If `email` and `phone` become `contact` and `tel` at once, either new name may have the e-mail addresses.
+  const otherLeaks = successors
+    .get(newest)!
+    .slice(1)
+    .filter(({ place: to }) => lacking[0]!.record.at(to) !== undefined)
+    .slice(0, OTHER_NAMES_MAX)
+    .map((other) => {
+      const { change, successor, isMoved } = absenceOf(place, newest, [other], recursAt);
+      return { ...drift, change, successor, isMoved };
+    });
+  return { ...drift, otherLeaks };
 }
 
 /** Keeps each record that has a like one of its kind on the other side, and finds the field's successors. */

@@ -63,7 +63,7 @@ export function successorsIn(
     !isTaken(to) &&
     (type === undefined || (typeOf(now.at(to)) ?? type) === type);
 
-  if (rest.length === 0) return isAlikeAround() ? [] : undefined;
+  if (rest.length === 0) return isAlikeAround(place) ? [] : undefined;
   const found: Successor[] = [];
   const oldNames = new Set(old.namesAt(holder));
   for (const name of now.namesAt(holder).filter((one) => !oldNames.has(one))) {
