@@ -38,7 +38,8 @@ export function driftMembersOf(
   return { ...(warning && { schema_drift: warning }), ...(past.length > 0 && { past_drifts: past }) };
 }
 
-function pastDriftOf({ topic, binding }: WatchedFilter, drift: StoredDrift): PastDrift {
+function pastDriftOf(filter: WatchedFilter, drift: StoredDrift): PastDrift {
+  const { topic, binding } = filter;
   const { field, change, timeMs, ranges, hasMoreRanges } = drift;
   // Only the next round stores a repair.
   const { by, atMs } = drift.end ?? { by: 'repair', atMs: binding.bound_at_micros / 1000 };
@@ -47,12 +48,15 @@ function pastDriftOf({ topic, binding }: WatchedFilter, drift: StoredDrift): Pas
       `${offset} ${end_offset === undefined ? 'and later' : `to ${end_offset - 1}`} of partition ${partition_id}`,
   );
   const harm = isLeak(drift) ? 'The hidden field may have been delivered' : 'Matches may have been missed';
+  // A repair prints its own rewind. The producer's return doesn't, and leaves the changed records in the log.
+  const [rewind] = by === 'producer' ? rewindSteps(filter, timeMs) : [];
+  const recovery = rewind ? ` A filter finds those matches only if it reads both forms. ${rewind}` : '';
   return {
     field,
     detail:
       `${timeMs > 0 ? `From ${timeText(timeMs)}, records` : 'Records'} of ${topic} were found to ${change.replace(/^can't be/, 'not be')}. ` +
       `The warning ended at ${timeText(atMs)} with ${ENDINGS[by]}. ` +
-      `${harm} at offsets ${places.join(', ')}${hasMoreRanges ? ', and in more partitions' : ''}.`,
+      `${harm} at offsets ${places.join(', ')}${hasMoreRanges ? ', and in more partitions' : ''}.${recovery}`,
     ended_by: by,
     ...(timeMs > 0 && { at_micros: timeMs * 1000 }),
     ended_at_micros: Math.round(atMs * 1000),
@@ -88,6 +92,7 @@ function warningOf(filter: WatchedFilter, open: readonly StoredDrift[]): SchemaD
     detail: sentences.filter(Boolean).join(' '),
     steps: [...changeSteps(filter, tested, hidden), ...(tested.length > 0 ? rewindSteps(filter, timeMs) : [])],
     fields,
+    ...(tested.length === 0 && { only_hidden: true }),
     partition_id: partition,
     offset,
     ...(timeMs > 0 && { at_micros: timeMs * 1000 }),

@@ -97,6 +97,9 @@ const SchemaDriftSchema = Type.Object(
     detail: Type.String(),
     steps: Type.Array(Type.String(), { description: 'What to do, in this order.' }),
     fields: Type.Optional(Type.Array(Type.String(), { description: 'As CEL writes them.' })),
+    only_hidden: Type.Optional(
+      Type.Literal(true, { description: 'Only hidden fields have changed, so no match was missed.' }),
+    ),
     partition_id: Figure('With `offset` and `at_micros`: about where it began.'),
     offset: Type.Optional(Uint53),
     at_micros: Type.Optional(Uint53),

@@ -2,6 +2,7 @@
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { afterAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
+import { DRIFT_QUIET_MS } from '../../src/core/limits/drift-limits.js';
 import type { Rewind } from '../../src/wire/view-rewind.js';
 import type { Base } from '../listener/view-logs/stage.js';
 import { winnow } from '../support/command.js';
@@ -105,6 +106,24 @@ describe('the advice for a drift', () => {
     const { steps } = await drift(base, view);
     expect(steps[0]!.includes(BOTH)).toBe(view === 'applied');
     await follow(await apply(BOTH), 'rewind');
+    expect(await delivered(view, base)).toEqual(RECOVERED);
+  });
+
+  it('has no rewind if only a hidden field has changed', async () => {
+    const { view, steps } = await drifted(undefined, where('total == 5', { hide: ['region'] }));
+    expect(await follow(steps[0]!, 'change')).not.toContain('rewind');
+    expect(await scene.driftOf(view)).toBeUndefined();
+  });
+
+  it("has a rewind after the producer's return to the old form", async () => {
+    const { base, view } = await drifted();
+    write(base, orders(60, 'region', 0, { region: 'us' }));
+    await scene.round();
+    stage.skipTime(DRIFT_QUIET_MS);
+    expect(await scene.driftOf(view)).toBeUndefined();
+    await stage.winnow.view(view).change(where(BOTH));
+    const [past] = (await stage.winnow.view(view).status()).past_drifts!;
+    await follow(past!.detail.replace('GROUP', 'g'), 'rewind');
     expect(await delivered(view, base)).toEqual(RECOVERED);
   });
 

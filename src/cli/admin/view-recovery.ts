@@ -33,6 +33,7 @@ export function recoveryFromDrift(
   before: ViewStatus,
   history: readonly HistoryEntry[],
 ): Recovery {
+  if (before.schema_drift?.only_hidden) return { reply: {}, lines: [] };
   const changes = history.filter(({ kind }) => kind !== 'rewind');
   const present = changes.at(-1);
   // The check has told a table how to rebuild.
