@@ -54,6 +54,16 @@ describe("a leak's warning", () => {
     expect(await scene.driftOf(name)).toBeUndefined();
   });
 
+  it('comes if the renamed hidden fields are most of a small record', async () => {
+    const small = (email: string, phone: string) => (id: number) => ({
+      total: id,
+      [email]: `${email}${id}`,
+      [phone]: `${phone}${id}`,
+    });
+    const { driftAfter } = await watched(hiding('email', 'phone'), small('email', 'phone'));
+    expect(await driftAfter(small('contact', 'tel'))).toMatchObject({ fields: ['email', 'phone'], offset: 60 });
+  });
+
   it('comes for each of two hidden fields that are renamed at different times', async () => {
     const { name, view, driftAfter } = await watched(hiding('email', 'phone'), personal('phone', 'email'));
     expect(await driftAfter(personal('phone', 'contact'))).toMatchObject({ fields: ['email'] });

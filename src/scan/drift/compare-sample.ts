@@ -38,13 +38,16 @@ export function compareSample({ compiler, cursor, deps: { clock } }: SliceRunner
   const readsKey = parts.includes('key');
   const decoded = onceForEach((record: SampledRecord) => new DecodedRecord(record, decoder, readsKey));
   const spread = sample.filter((_, at) => at % Math.ceil(sample.length / SEARCHED_RECORDS) === 0).map(decoded);
+  const hiddenNames = watched
+    .flatMap((field) => ('part' in field ? field.steps.slice(-1) : []))
+    .filter((step) => typeof step === 'string');
   let places: Place[] | undefined;
   const soughtAt = (path: RecordPath): SoughtField[] => {
     places ??= spread.flatMap((record) => record.below([], SEARCHED_DEPTH).map(({ place }) => place));
     const found = new Map(places.filter((place) => isHiddenBy(path, place)).map((one) => [JSON.stringify(one), one]));
     return [...found.values()]
       .slice(0, HIDDEN_PLACES_MAX)
-      .map((place) => ({ place, isOptional: false, isHidden: true }));
+      .map((place) => ({ place, isOptional: false, isHidden: true, hiddenNames }));
   };
   const tenantsAt = new Map<string, TenantOf>();
   const judge = (field: SoughtField, tenantAt: Place | undefined): FieldVerdicts => {

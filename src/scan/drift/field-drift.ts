@@ -16,10 +16,12 @@ import { envelopesIn, type Successor, successorsIn } from './likeness.js';
 
 export interface SoughtField extends TestedField {
   readonly isHidden?: true;
+  /** For a hidden field: the names of all hidden fields. A producer may rename `email` and `phone` in one release. */
+  readonly hiddenNames?: Place;
 }
 
 /** What a verdict needs besides the sights. */
-interface Terms extends Pick<SoughtField, 'place' | 'types' | 'isHidden'> {
+interface Terms extends Pick<SoughtField, 'place' | 'types' | 'isHidden' | 'hiddenNames'> {
   readonly kinds: readonly Place[];
   /** The records that can show that a name isn't new. */
   readonly earlier: readonly DecodedRecord[];
@@ -160,18 +162,18 @@ export function verdictOf(all: readonly Sight[], field: Terms, alike = alikeAmon
     .filter(({ place: to }) => lacking[0]!.record.at(to) !== undefined)
     .slice(0, OTHER_NAMES_MAX)
     .map((other) => {
-      const { change, successor, isMoved } = absenceOf(place, newest, [other], recursAt);
-      return { ...drift, change, successor, isMoved };
+      const absence = absenceOf(place, newest, [other], recursAt);
+      return { ...drift, change: absence.change, successor: absence.successor, isMoved: absence.isMoved };
     });
   return { ...drift, otherLeaks };
 }
 
 /** Keeps each record that has a like one of its kind on the other side, and finds the field's successors. */
-export function alikeAmong(all: readonly Sight[], { place, kinds, earlier }: Terms) {
+export function alikeAmong(all: readonly Sight[], { place, kinds, earlier, hiddenNames }: Terms) {
   const oldValues = new Set(all.flatMap(({ record, fault }) => (fault ? [] : (textOf(record.at(place)) ?? []))));
   const shapes = groupByShape(all, place);
   const compare = (isTaken: (to: Place) => boolean) => {
-    const successors = compareShapes(shapes, place, oldValues, isTaken);
+    const successors = compareShapes(shapes, place, oldValues, isTaken, hiddenNames);
     const movedTo = (sight: Sight) => sight.fault && successors.get(sight)!.find(({ isMoved }) => isMoved)?.place;
     const alike = all.filter((sight) => successors.has(sight));
     return { sights: keepSharedKinds(alike, place, kinds, movedTo), successors, oldValues, movedTo };
@@ -218,6 +220,7 @@ function compareShapes(
   place: Place,
   oldValues: ReadonlySet<string>,
   isTaken: (to: Place) => boolean,
+  hiddenNames: Place | undefined,
 ): Map<Sight, Successor[]> {
   const having = shapes.filter(([one]) => !one!.fault);
   const successors = new Map<Sight, Successor[]>();
@@ -231,7 +234,7 @@ function compareShapes(
       const found =
         fault === 'unreadable'
           ? []
-          : successorsIn([olds[0]!.record, record], place, depth, envelopes, oldValues, isTaken);
+          : successorsIn([olds[0]!.record, record], place, depth, envelopes, oldValues, isTaken, hiddenNames);
       if (needsSuccessor && !found?.length) continue;
       for (const sight of found ? [...olds, ...lacking] : [])
         if (!successors.get(sight)?.length) successors.set(sight, found!);

@@ -32,6 +32,7 @@ export function envelopesIn(now: DecodedRecord, place: Place, depth: number): Pl
 /**
  * `now` has only the first `depth` steps of the place. Returns undefined if the records aren't alike, and else the
  * field's successors, if it has any. `isTaken` is true for a place that can't be a successor.
+ * The members in `renamable` may have been renamed too, without making the records less alike.
  */
 export function successorsIn(
   [old, now]: readonly [DecodedRecord, DecodedRecord],
@@ -40,14 +41,20 @@ export function successorsIn(
   envelopes: readonly Place[],
   oldValues: ReadonlySet<string | undefined>,
   isTaken: (to: Place) => boolean,
+  renamable: Place = [],
 ): Successor[] | undefined {
   const [holder, rest] = [place.slice(0, depth), place.slice(depth)];
   const areTwins = (was: Place, is: Place, share = DIFFERENT_SHARE_IF_RECURRING, ...ignored: Place): boolean => {
     const [before, after] = [old.bareNamesAt(was), now.bareNamesAt(is)];
     const passed = ignored.map(bareName);
-    const lacking = (some: ReadonlySet<string>, other: ReadonlySet<string>): number =>
-      [...some].filter((name) => !other.has(name) && !passed.includes(name)).length;
-    return Math.max(lacking(before, after), lacking(after, before)) <= share * Math.max(before.size, after.size);
+    const lacking = (some: ReadonlySet<string>, other: ReadonlySet<string>): string[] =>
+      [...some].filter((name) => !other.has(name) && !passed.includes(name));
+    const [gone, added] = [lacking(before, after), lacking(after, before)];
+    const renamed = Math.min(
+      gone.filter((name) => renamable.some((one) => bareName(one) === name)).length,
+      added.length,
+    );
+    return Math.max(gone.length, added.length) - renamed <= share * Math.max(before.size, after.size);
   };
   const isAlikeAround = (to?: Place): boolean => {
     const recurs = to !== undefined && oldValues.has(textOf(now.at(to)));
