@@ -126,7 +126,7 @@ const ENTRY_URLS: Plugin = {
     filter: { code: 'import.meta.url' },
     handler: (code, id) =>
       code
-        .replace("'../../bundle/", "'./")
+        .replace(/'(?:\.\.\/)+bundle\//, "'./")
         .replaceAll(/(?<=new URL\(')[^']+\.js(?=', import\.meta\.url\))/g, (path) => {
           const part = PARTS.find(({ entries }) =>
             entries.some((entry) => join(COMPILED, entry) === join(id, '..', path)),
