@@ -9,8 +9,8 @@ import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { parseArgs } from 'node:util';
 import type { FieldLists } from '../src/core/options/filter-options.js';
-import type { JsonTools } from '../src/rewrite/json/edit.js';
-import type { RewriteTools } from '../src/rewrite/value-rewriter.js';
+import type { JsonTools } from '../src/engine/rewrite/json/edit.js';
+import type { RewriteTools } from '../src/engine/rewrite/value-rewriter.js';
 import { orbitInCodec } from './datasets/orbit-codecs.js';
 import { ORBIT_AVRO, ORBIT_MESSAGE, ORBIT_PROTO } from './datasets/orbit-schemas.js';
 import { type CaseResult, Checksum, measure, type Side, type Sides, toMarkdown } from './harness.js';
@@ -83,29 +83,29 @@ function labelled(separator: string): Payloads {
 
 type Codec = (typeof CODECS)[number];
 
-type Build = typeof import('../src/codec/avro/schema.js') &
-  typeof import('../src/codec/protobuf/proto-text.js') &
-  typeof import('../src/rewrite/avro/rewriter.js') &
-  typeof import('../src/rewrite/hash.js') &
-  typeof import('../src/rewrite/json/edit.js') &
-  typeof import('../src/rewrite/json/rewriter.js') &
-  typeof import('../src/rewrite/protobuf/rewriter.js') &
-  typeof import('../src/rewrite/splice.js') &
-  typeof import('../src/scan/plan/field-lists.js') &
+type Build = typeof import('../src/engine/codec/avro/schema.js') &
+  typeof import('../src/engine/codec/protobuf/proto-text.js') &
+  typeof import('../src/engine/rewrite/avro/rewriter.js') &
+  typeof import('../src/engine/rewrite/hash.js') &
+  typeof import('../src/engine/rewrite/json/edit.js') &
+  typeof import('../src/engine/rewrite/json/rewriter.js') &
+  typeof import('../src/engine/rewrite/protobuf/rewriter.js') &
+  typeof import('../src/engine/rewrite/splice.js') &
+  typeof import('../src/engine/scan/plan/field-lists.js') &
   typeof import('./programs.js') &
   typeof import('./stretches.js');
 
 async function buildIn(dist: string): Promise<Build> {
   const files = [
-    'src/codec/avro/schema.js',
-    'src/codec/protobuf/proto-text.js',
-    'src/rewrite/avro/rewriter.js',
-    'src/rewrite/hash.js',
-    'src/rewrite/json/edit.js',
-    'src/rewrite/json/rewriter.js',
-    'src/rewrite/protobuf/rewriter.js',
-    'src/rewrite/splice.js',
-    'src/scan/plan/field-lists.js',
+    'src/engine/codec/avro/schema.js',
+    'src/engine/codec/protobuf/proto-text.js',
+    'src/engine/rewrite/avro/rewriter.js',
+    'src/engine/rewrite/hash.js',
+    'src/engine/rewrite/json/edit.js',
+    'src/engine/rewrite/json/rewriter.js',
+    'src/engine/rewrite/protobuf/rewriter.js',
+    'src/engine/rewrite/splice.js',
+    'src/engine/scan/plan/field-lists.js',
     'bench/programs.js',
     'bench/stretches.js',
   ];

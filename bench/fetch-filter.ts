@@ -4,13 +4,13 @@
  */
 import { compressFrameSync } from 'lz4-napi';
 import { loadConfig } from '../src/config/load.js';
-import type { Compression } from '../src/scan/fetch/fetch-task.js';
+import type { Compression } from '../src/views/tasks/fetch/fetch-task.js';
 import { PROCESS_CLOCK } from '../src/core/clock.js';
-import { ScanPool } from '../src/pool/scan-pool.js';
-import { NO_METRICS } from '../src/run/run-metrics.js';
-import { sharedCopyOf } from '../src/run/slice-driver.js';
-import { type Runtime, startRuntime } from '../src/runtime.js';
-import type { ResolvedEntry } from '../src/scan/plan/plan-resolved.js';
+import { ScanPool } from '../src/server/pool/scan-pool.js';
+import { NO_METRICS } from '../src/server/run/run-metrics.js';
+import { sharedCopyOf } from '../src/server/run/slice-driver.js';
+import { type Runtime, startRuntime } from '../src/app/runtime.js';
+import type { ResolvedEntry } from '../src/engine/scan/plan/plan-resolved.js';
 import { kafkaBatch } from '../test/support/kafka/kafka-writer.js';
 import { workerModules } from '../test/support/kernel.js';
 import { selectivityFilter } from './datasets/orbit-filters.js';

@@ -2,18 +2,18 @@
  * In-process passes over stored frames: cursor and program, no pages, no threads, no network. End-to-end figures are
  * measured against them.
  */
-import { CURSOR_FRAME } from '../src/source/cursor-status.js';
+import { CURSOR_FRAME } from '../src/engine/source/cursor-status.js';
 import type { AnyFilter } from './datasets/other-languages.js';
 import { Checksum, type Engine, type Side } from './harness.js';
 import { kernelOf, programOf } from './programs.js';
 import { bringerOf, type Stretches, stretchesOf } from './stretches.js';
 import { READ_BUFFER_BYTES } from '../src/core/limits/limits.js';
 import { SELECTED, verdictOf } from '../src/core/record/verdict.js';
-import { createReader } from '../src/segment/formats.js';
-import { startMark, WHOLE_SEGMENT } from '../src/source/cursor-place.js';
-import { FrameCursor } from '../src/source/frame-cursor.js';
-import { inlineSource } from '../src/source/inline.js';
-import { ReadBuffer } from '../src/source/read-buffer.js';
+import { createReader } from '../src/engine/segment/formats.js';
+import { startMark, WHOLE_SEGMENT } from '../src/engine/source/cursor-place.js';
+import { FrameCursor } from '../src/engine/source/frame-cursor.js';
+import { inlineSource } from '../src/engine/source/inline.js';
+import { ReadBuffer } from '../src/engine/source/read-buffer.js';
 import { NO_HEAD } from '../test/support/segment/no-head.js';
 
 const READER = { verifyChecksums: false, partitionId: 0, baseOffset: 0, sealed: true };

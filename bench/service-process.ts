@@ -7,7 +7,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
-import { cpuMsOf } from '../src/pool/cpu-time.js';
+import { cpuMsOf } from '../src/server/pool/cpu-time.js';
 import { endingWithUs } from '../test/support/installed.js';
 
 export interface ServiceProcess {

@@ -2,15 +2,15 @@
  * A side that scans a segment with any number of filters through the worker's own code, slice by slice, on this thread:
  * compiled filters, scan loop, pages, state. Only the threads and the socket are left out.
  */
-import type { SchemaAnswers } from '../src/codec/schema-source.js';
+import type { SchemaAnswers } from '../src/engine/codec/schema-source.js';
 import { GLUE_NAME_START } from '../src/core/record/glue-frame.js';
-import { planSegments } from '../src/scan/plan/plan-segments.js';
-import { planScan } from '../src/scan/plan/plan.js';
-import { SliceRunner } from '../src/scan/slice.js';
-import { CONTROL_CELLS, type ScanState, type SliceReply } from '../src/scan/task.js';
-import { inlineSource } from '../src/source/inline.js';
-import { openFile } from '../src/source/files/stored-file.js';
-import { packedForThread } from '../src/wire/msgpack.js';
+import { planSegments } from '../src/engine/scan/plan/plan-segments.js';
+import { planScan } from '../src/engine/scan/plan/plan.js';
+import { SliceRunner } from '../src/engine/scan/slice.js';
+import { CONTROL_CELLS, type ScanState, type SliceReply } from '../src/engine/scan/task.js';
+import { inlineSource } from '../src/engine/source/inline.js';
+import { openFile } from '../src/engine/source/files/stored-file.js';
+import { packedForThread } from '../src/api/msgpack.js';
 import type { AnyFilter } from './datasets/other-languages.js';
 import { Checksum, type Engine, type Side } from './harness.js';
 import { kernelOf, regex } from './programs.js';

@@ -1,10 +1,10 @@
 /**
  * Chooses and compiles the WebAssembly that worker threads start with.
  *
- * It runs once per process on the main thread, which loads this file by its URL (`src/pool/modules.ts`).
+ * It runs once per process on the main thread, which loads this file by its URL (`src/server/pool/modules.ts`).
  */
 import type { EngineChoice } from '../src/core/engine.js';
-import type { WorkerModules } from '../src/scan/worker-setup.js';
+import type { WorkerModules } from '../src/engine/scan/worker-setup.js';
 import { hasWasmSimd, loadKernelModule } from './kernel-module.js';
 import { loadRegexModule } from './regex-module.js';
 

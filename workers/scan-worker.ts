@@ -1,12 +1,12 @@
 /**
  * The entry point of a worker. The pool's thread calls the default export with each task, and gets back a value or a
- * problem (docs/internals/architecture.md). The pool then transfers the page bytes (`src/pool/carried.ts`).
+ * problem (docs/internals/architecture.md). The pool then transfers the page bytes (`src/server/pool/carried.ts`).
  *
  * User input is compiled here, so a worker refuses to start if code can be generated from strings.
  */
 import { workerData } from 'node:worker_threads';
-import { columnDepsOf, type ColumnSetup } from '../src/column-cache/worker-view.js';
-import type { WorkerSetup } from '../src/scan/worker-setup.js';
+import { columnDepsOf, type ColumnSetup } from '../src/server/column-cache/worker-view.js';
+import type { WorkerSetup } from '../src/engine/scan/worker-setup.js';
 import { newTaskRunner } from './task-runner.js';
 
 refuseCodeGeneration();

@@ -6,7 +6,7 @@
  */
 import { Encoder } from 'cbor-x';
 import { CONTENT_TYPE_KEY, CONTENT_TYPE_NAMES, SCHEMA_ID_KEY } from '../../src/core/record/header-value.js';
-import type { HeaderInput } from '../../src/segment/header-encode.js';
+import type { HeaderInput } from '../../src/engine/segment/header-encode.js';
 import type { Dataset } from './dataset.js';
 import type { FilterDocument } from './orbit-filters.js';
 import { ORBIT_SCHEMA_IDS, orbitMessage, orbitRecord } from './orbit-schemas.js';

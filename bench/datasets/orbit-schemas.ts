@@ -8,7 +8,7 @@
 import avsc from 'avsc';
 import protobuf from 'protobufjs';
 import descriptor, { type IDescriptorProto } from 'protobufjs/ext/descriptor.js';
-import type { SchemaSource } from '../../src/codec/schema-source.js';
+import type { SchemaSource } from '../../src/engine/codec/schema-source.js';
 import { once } from '../harness.js';
 
 /** What `agdx.sid` of the records names. */

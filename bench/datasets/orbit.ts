@@ -7,7 +7,7 @@
  *
  * `source.slot` takes each of 0…9,999 once in every 10,000 records: the selectivity variants filter on it.
  */
-import { encodeHeaders, type HeaderInput } from '../../src/segment/header-encode.js';
+import { encodeHeaders, type HeaderInput } from '../../src/engine/segment/header-encode.js';
 import type { Dataset, DatasetRecord } from './dataset.js';
 import { Random } from './random.js';
 

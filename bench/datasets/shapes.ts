@@ -5,7 +5,7 @@
  * Every record holds `id`, its own number, so that a filter can select some; payloads are valid JSON and within the
  * default limits of depth and size.
  */
-import { encodeHeaders } from '../../src/segment/header-encode.js';
+import { encodeHeaders } from '../../src/engine/segment/header-encode.js';
 import type { Dataset } from './dataset.js';
 import { Random } from './random.js';
 

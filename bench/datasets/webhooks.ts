@@ -6,7 +6,7 @@
  */
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
-import { encodeHeaders, type HeaderInput } from '../../src/segment/header-encode.js';
+import { encodeHeaders, type HeaderInput } from '../../src/engine/segment/header-encode.js';
 import type { Dataset, DatasetRecord } from './dataset.js';
 
 interface WebhookDefinition {

@@ -2,7 +2,7 @@
 import { type IncomingMessage, request } from 'node:http';
 import { createInterface } from 'node:readline';
 import { text } from 'node:stream/consumers';
-import type { EndFrame } from '../../src/wire/reply-frames.js';
+import type { EndFrame } from '../../src/api/reply-frames.js';
 import { FILTER, TOPIC, type TopicRecord } from './topic.js';
 
 export const STREAM_TYPE = 'application/x-ndjson';

@@ -5,8 +5,8 @@
  */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { POLLED_PREFIX_BYTES } from '../../src/segment/iggy/polled.js';
-import { fileNameOf } from '../../src/source/files/segment-name.js';
+import { POLLED_PREFIX_BYTES } from '../../src/engine/segment/iggy/polled.js';
+import { fileNameOf } from '../../src/engine/source/files/segment-name.js';
 import { IggyStandIn } from '../../test/support/iggy/stand-in.js';
 import type { IggyVersion } from '../../test/support/iggy/stored-partition.js';
 import { orbitDataset } from '../datasets/orbit.js';

@@ -7,9 +7,9 @@
 import { availableParallelism } from 'node:os';
 import { isMainThread } from 'node:worker_threads';
 import { move, Piscina } from 'piscina';
-import { RECORDS_AT } from '../../src/segment/kafka/layout.js';
-import { UnpackedBytes } from '../../src/segment/unpacked-bytes.js';
-import { unpackZstd } from '../../src/segment/kafka/zstd.js';
+import { RECORDS_AT } from '../../src/engine/segment/kafka/layout.js';
+import { UnpackedBytes } from '../../src/engine/segment/unpacked-bytes.js';
+import { unpackZstd } from '../../src/engine/segment/kafka/zstd.js';
 
 const ZSTD_MAGIC = Buffer.of(0x28, 0xb5, 0x2f, 0xfd);
 /** A batch's length stands after its offset, and counts from the byte after itself. */

@@ -2,7 +2,7 @@
  * Scans of one inline segment. Each returns one page with the 5 % of the orders that match, unless it has the messages
  * and filters of subscribers.ts.
  */
-import { encodeMsgpack } from '../../src/wire/msgpack.js';
+import { encodeMsgpack } from '../../src/api/msgpack.js';
 import { kafkaBatch } from '../../test/support/kafka/kafka-writer.js';
 import { CODECS } from '../../test/support/kafka/producer-codecs.js';
 import { celOf, expectOrders, selectShare, shareOf } from '../costs/selection.js';

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { request } from 'node:http';
 import { text } from 'node:stream/consumers';
-import { encodeMsgpack } from '../../src/wire/msgpack.js';
+import { encodeMsgpack } from '../../src/api/msgpack.js';
 import { printHead, printRow, rangeOf } from '../listener/table.js';
 import type { Server } from './measure.js';
 

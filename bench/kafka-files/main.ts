@@ -11,7 +11,7 @@ import { parseArgs } from 'node:util';
 import { gzipSync } from 'node:zlib';
 import { compressFrameSync } from 'lz4-napi';
 import { compressSync } from 'snappy';
-import { packZstd } from '../../src/segment/kafka/zstd.js';
+import { packZstd } from '../../src/engine/segment/kafka/zstd.js';
 import { kafkaBatch, type KafkaBatchInput } from '../../test/support/kafka/kafka-writer.js';
 import { type FilterDocument, selectivityFilter } from '../datasets/orbit-filters.js';
 import { orbitDataset } from '../datasets/orbit.js';

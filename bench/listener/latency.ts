@@ -2,10 +2,10 @@
  * The time that the listener adds to a fetch of one batch, which is what a consumer at the end of a log gets. Each batch
  * is fetched from the broker and through the listener, in alternating order, one request at a time.
  */
-import { BrokerConnection } from '../../src/kafka/client/connection.js';
-import { batchesFrom } from '../../src/kafka/client/questions.js';
-import { APIS } from '../../src/kafka/protocol/apis.js';
-import { OFFSET_FETCH } from '../../src/kafka/protocol/group-messages.js';
+import { BrokerConnection } from '../../src/connectors/kafka/client/connection.js';
+import { batchesFrom } from '../../src/connectors/kafka/client/questions.js';
+import { APIS } from '../../src/connectors/kafka/protocol/apis.js';
+import { OFFSET_FETCH } from '../../src/connectors/kafka/protocol/group-messages.js';
 import { readAddress } from '../../src/config/broker-url.js';
 import { BATCH_RECORDS, type Stage } from './stage.js';
 

@@ -5,9 +5,9 @@
 import { crc32 } from 'node:zlib';
 import { figure } from '../../src/cli/terminal-text.js';
 import { readAddress } from '../../src/config/broker-url.js';
-import { BrokerConnection } from '../../src/kafka/client/connection.js';
-import { batchesFrom, topicsNamed } from '../../src/kafka/client/questions.js';
-import { BATCH_ATTRIBUTES_AT, CONTROL_BIT, readLong } from '../../src/segment/kafka/layout.js';
+import { BrokerConnection } from '../../src/connectors/kafka/client/connection.js';
+import { batchesFrom, topicsNamed } from '../../src/connectors/kafka/client/questions.js';
+import { BATCH_ATTRIBUTES_AT, CONTROL_BIT, readLong } from '../../src/engine/segment/kafka/layout.js';
 import { spreadOf } from '../harness.js';
 import { processNanoseconds } from '../macro/process-usage.js';
 import { BATCH_RECORDS, type Stage } from './stage.js';

@@ -5,11 +5,11 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { Acknowledgment, Catalog, GroupKey, GroupObject, Mutation } from '../../src/catalog/catalog.js';
-import { type CatalogPlace, openCatalog } from '../../src/catalog/open-catalog.js';
-import { DEFAULT_SETTINGS } from '../../src/catalog/settings.js';
-import { Policies } from '../../src/run/groups/policies.js';
-import type { ScanQuery } from '../../src/scan/plan/query.js';
+import type { Acknowledgment, Catalog, GroupKey, GroupObject, Mutation } from '../../src/server/catalog/catalog.js';
+import { type CatalogPlace, openCatalog } from '../../src/server/catalog/open-catalog.js';
+import { DEFAULT_SETTINGS } from '../../src/server/catalog/settings.js';
+import { Policies } from '../../src/server/run/groups/policies.js';
+import type { ScanQuery } from '../../src/engine/scan/plan/query.js';
 import { findPostgres } from '../../test/support/installed.js';
 import { startPostgres } from '../../test/support/catalog/postgres.js';
 import { type Figure, figure } from '../figures.js';

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
-import { FILE_SETTLED_MS } from '../../src/scan/columns/limits.js';
+import { FILE_SETTLED_MS } from '../../src/engine/scan/columns/limits.js';
 import { type FilterDocument, ORBIT_GROUPS, selectivityFilter } from '../datasets/orbit-filters.js';
 import { ORBIT_SLOTS, orbitDataset } from '../datasets/orbit.js';
 import { writeSegmentFile } from '../datasets/write.js';

@@ -2,7 +2,7 @@
 import { type FilterDocument, selectivityFilter } from '../datasets/orbit-filters.js';
 import { orbitDataset } from '../datasets/orbit.js';
 import { segmentBytes } from '../datasets/write.js';
-import { decodeMsgpack } from '../../src/wire/msgpack.js';
+import { decodeMsgpack } from '../../src/api/msgpack.js';
 import { type ReplyFrame, type ScanClient, scanBody } from './scan-client.js';
 import { LOG } from './services.js';
 

@@ -2,7 +2,7 @@
  * A bare client for timing: MessagePack bodies over one kept connection, the reply handed over as it came.
  */
 import { Agent, request } from 'node:http';
-import { encodeMsgpack } from '../../src/wire/msgpack.js';
+import { encodeMsgpack } from '../../src/api/msgpack.js';
 import { Checksum } from '../harness.js';
 import { decodeMsgpackFrames } from '../../test/support/msgpack-frames.js';
 

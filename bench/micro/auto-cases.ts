@@ -3,7 +3,7 @@
  * with the same expression, through the worker's own scan loop on one thread. What Glue's frame costs against
  * Confluent's prefix is measured in the same way.
  */
-import type { SchemaAnswers, SchemaName, SchemaSource } from '../../src/codec/schema-source.js';
+import type { SchemaAnswers, SchemaName, SchemaSource } from '../../src/engine/codec/schema-source.js';
 import { glueFrame } from '../../test/support/glue-frames.js';
 import { kafkaBatch } from '../../test/support/kafka/kafka-writer.js';
 import type { Dataset } from '../datasets/dataset.js';

@@ -21,7 +21,7 @@ import { PEERS } from '../peers.js';
 import { ENGINES, programOf } from '../programs.js';
 import { bringerOf, stretchesOf } from '../stretches.js';
 import { SELECTED, verdictOf } from '../../src/core/record/verdict.js';
-import { encodeHeaders } from '../../src/segment/header-encode.js';
+import { encodeHeaders } from '../../src/engine/segment/header-encode.js';
 
 const TITLES: Record<BinaryCodec, string> = { cbor: 'CBOR', avro: 'Avro', protobuf: 'Protobuf' };
 

@@ -5,7 +5,7 @@
  * Filters run in turn within a round, in passes short enough to fit between two interruptions; the time of a filter is
  * the median of its rounds. The engine is the default one.
  */
-import { CURSOR_FRAME } from '../../src/source/cursor-status.js';
+import { CURSOR_FRAME } from '../../src/engine/source/cursor-status.js';
 import { COST_FILTERS } from '../datasets/cost-filters.js';
 import type { FilterDocument } from '../datasets/orbit-filters.js';
 import { ORBIT_BLOCK, orbitDataset } from '../datasets/orbit.js';
@@ -16,12 +16,12 @@ import { costOf, ENGINES, kernelOf, programOf } from '../programs.js';
 import { rankCorrelation } from './rank-correlation.js';
 import type { FrameTable, Kernel } from '../../src/core/kernel.js';
 import { SELECTED, verdictOf } from '../../src/core/record/verdict.js';
-import type { Program } from '../../src/filter/engine/program.js';
-import { createReader } from '../../src/segment/formats.js';
-import { startMark, WHOLE_SEGMENT } from '../../src/source/cursor-place.js';
-import { FrameCursor } from '../../src/source/frame-cursor.js';
-import { inlineSource } from '../../src/source/inline.js';
-import { ReadBuffer } from '../../src/source/read-buffer.js';
+import type { Program } from '../../src/engine/filter/engine/program.js';
+import { createReader } from '../../src/engine/segment/formats.js';
+import { startMark, WHOLE_SEGMENT } from '../../src/engine/source/cursor-place.js';
+import { FrameCursor } from '../../src/engine/source/frame-cursor.js';
+import { inlineSource } from '../../src/engine/source/inline.js';
+import { ReadBuffer } from '../../src/engine/source/read-buffer.js';
 import { NO_HEAD } from '../../test/support/segment/no-head.js';
 
 const READER = { verifyChecksums: false, partitionId: 0, baseOffset: 0, sealed: true };

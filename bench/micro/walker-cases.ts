@@ -8,8 +8,8 @@ import { ENGINES, kernelOf, LIMITS, regex, theKernel } from '../programs.js';
 import { bringerOf } from '../stretches.js';
 import { orbitDataset } from '../datasets/orbit.js';
 import { comparePaths, type Path } from '../../src/core/record/path.js';
-import { parsePath } from '../../src/filter/paths.js';
-import { programInputs } from '../../src/scan/compile/program-inputs.js';
+import { parsePath } from '../../src/engine/filter/paths.js';
+import { programInputs } from '../../src/engine/scan/compile/program-inputs.js';
 
 /** Those that the sixteen filters of the many-filter case read. */
 const EIGHT_PATHS = [

@@ -6,7 +6,7 @@
 import { Agent } from 'node:http';
 import type { Socket } from 'node:net';
 import { crc32 } from '@node-rs/crc32';
-import { decodeMsgpack } from '../../src/wire/msgpack.js';
+import { decodeMsgpack } from '../../src/api/msgpack.js';
 import { decodeMsgpackFrames } from '../../test/support/msgpack-frames.js';
 import { Checksum } from '../harness.js';
 import { filterEntry } from '../macro/loads.js';

@@ -1,4 +1,4 @@
-/** Writes the topic of `bench:offload`: partitions of a dataset as files of Iggy's frames (`src/segment/plain-frame.ts`). */
+/** Writes the topic of `bench:offload`: partitions of a dataset as files of Iggy's frames (`src/engine/segment/plain-frame.ts`). */
 import { appendFileSync, statfsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Dataset } from '../datasets/dataset.js';

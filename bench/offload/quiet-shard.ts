@@ -1,6 +1,6 @@
 /** One caller in a shard of its own, which sends a short scan 10 ms after each reply while the groups read. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { decodeMsgpack } from '../../src/wire/msgpack.js';
+import { decodeMsgpack } from '../../src/api/msgpack.js';
 import { filterEntry } from '../macro/loads.js';
 import { PageClient } from '../macro/page-client.js';
 import { type ReplyFrame, scanBody } from '../macro/scan-client.js';

@@ -1,5 +1,5 @@
 /** Times `POST /v1/search` on a service that has answered it before. It needs Linux. */
-import type { SearchFrame } from '../../src/wire/browse/search.js';
+import type { SearchFrame } from '../../src/api/browse/search.js';
 import { usageOf } from '../macro/process-usage.js';
 import { PATIENT_SETTINGS, type ServiceProcess, startService } from '../service-process.js';
 import type { TimedCommand } from '../time-command.js';

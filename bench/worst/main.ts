@@ -6,13 +6,13 @@
  * also pay for fresh memory and for code that isn't optimised yet. Every round must give the same outcomes.
  */
 import { parseArgs } from 'node:util';
-import { compileSchema } from '../../src/codec/codecs.js';
+import { compileSchema } from '../../src/engine/codec/codecs.js';
 import { DEPTH_MAX } from '../../src/core/limits/limits.js';
 import { FAULT, type Outcome, REASON_NAMES, reasonOf, SELECTED, verdictOf } from '../../src/core/record/verdict.js';
-import { compileFilter } from '../../src/filter/dialect/dialects.js';
-import { compileProgram } from '../../src/filter/engine/program.js';
-import { programInputs } from '../../src/scan/compile/program-inputs.js';
-import { encodeHeaders } from '../../src/segment/header-encode.js';
+import { compileFilter } from '../../src/engine/filter/dialect/dialects.js';
+import { compileProgram } from '../../src/engine/filter/engine/program.js';
+import { programInputs } from '../../src/engine/scan/compile/program-inputs.js';
+import { encodeHeaders } from '../../src/engine/segment/header-encode.js';
 import { regex, theKernel } from '../programs.js';
 import { AVRO_CASES } from './avro.js';
 import { CBOR_CASES } from './cbor.js';

@@ -1,5 +1,5 @@
 /** A payload that is built to keep a worker as long as possible, with filters that make the most of it. */
-import type { SchemaSource } from '../../src/codec/schema-source.js';
+import type { SchemaSource } from '../../src/engine/codec/schema-source.js';
 
 export interface WorstCase {
   readonly name: string;

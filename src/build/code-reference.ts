@@ -1,6 +1,6 @@
 /** Derives the docs' tables of warning codes and of a view's conditions from their declarations. */
-import { type ConditionRow, CONDITIONS } from '../core/view-health.js';
-import { CHECK_CODES, type CodeRow, REASON_CODES, type UsualLevel } from '../core/warning-codes.js';
+import { type ConditionRow, CONDITIONS } from '../api/view-health.js';
+import { CHECK_CODES, type CodeRow, REASON_CODES, type UsualLevel } from '../api/warning-codes.js';
 import { code, table } from './markdown.js';
 
 type Headings = Partial<Record<UsualLevel, readonly [string, string]>>;

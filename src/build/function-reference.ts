@@ -1,8 +1,8 @@
 /** Derives the table of CEL functions in the docs, and the console's list of them, from their declarations. */
-import { parametersAt } from '../filter/functions/call.js';
-import type { CelFunction, Example, Parameter, Signature } from '../filter/functions/declaration.js';
-import { FUNCTIONS } from '../filter/functions/table.js';
-import type { ValueType } from '../filter/functions/value-types.js';
+import { parametersAt } from '../engine/filter/functions/call.js';
+import type { CelFunction, Example, Parameter, Signature } from '../engine/filter/functions/declaration.js';
+import { FUNCTIONS } from '../engine/filter/functions/table.js';
+import type { ValueType } from '../engine/filter/functions/value-types.js';
 import { code, codeList, table } from './markdown.js';
 
 export const CONSOLE_FUNCTIONS_FILE = 'src/console/cel/functions.ts';
@@ -71,7 +71,7 @@ export function consoleFunctions(): string {
     };
     return `  ${JSON.stringify(row)},\n`;
   });
-  return `/** The functions that the editor offers. \`npm run generate\` writes this file from \`src/filter/functions/\`. */
+  return `/** The functions that the editor offers. \`npm run generate\` writes this file from \`src/engine/filter/functions/\`. */
 
 export interface OfferedFunction {
   readonly name: string;

@@ -1,5 +1,5 @@
 /** Derives the table of metrics in the docs from their declarations. */
-import { type MetricRow, METRICS, viewMetric } from '../metrics/table.js';
+import { type MetricRow, METRICS, viewMetric } from '../server/metrics/table.js';
 import { code, codeList, table } from './markdown.js';
 
 /** Longer lists of a label's values, such as all error codes, have tables of their own in the docs. */

@@ -9,12 +9,12 @@ import { COMPILED } from './paths.js';
 
 /** Our own files, by their names in the bundle. */
 export const ON_DEMAND_FILES: Readonly<Record<string, string>> = {
-  brokers: 'src/open-remote-log.js',
+  brokers: 'src/connectors/open-remote-log.js',
   'client-file': 'src/config/client-file/client-file.js',
-  'fetch-filter': 'src/listener/passes/fetch-filter.js',
-  rewriter: 'src/rewrite/record-rewriter.js',
-  'saved-members': 'src/wire/saved-members.js',
-  'table-rewriter': 'src/rewrite/table/table-rewriter.js',
+  'fetch-filter': 'src/views/proxy/passes/fetch-filter.js',
+  rewriter: 'src/engine/rewrite/record-rewriter.js',
+  'saved-members': 'src/api/saved-members.js',
+  'table-rewriter': 'src/engine/rewrite/table/table-rewriter.js',
 };
 
 const BUILT_INS = ['node:child_process', 'node:fs/promises', 'node:net', 'node:tls', 'node:zlib'];

@@ -1,7 +1,7 @@
 /** Derives the tables of HTTP routes in the docs from the routes' declarations. */
-import { askedBy } from '../http/auth/access.js';
-import type { Route } from '../http/route.js';
-import { RESOURCES } from '../http/routes/resources.js';
+import { askedBy } from '../server/http/auth/access.js';
+import type { Route } from '../server/http/route.js';
+import { RESOURCES } from '../app/resources.js';
 import { code, codeList, table } from './markdown.js';
 
 export function routeTables(): string {

@@ -14,8 +14,8 @@ import {
   UNPACK_ADVICE,
 } from '../core/record/fault-advice.js';
 import { NO_KEY } from '../core/record/verdict.js';
-import type { LeftOut, PageFault } from '../wire/page.js';
-import type { PreviewReply } from '../wire/preview.js';
+import type { LeftOut, PageFault } from '../api/page.js';
+import type { PreviewReply } from '../api/preview.js';
 import { EXPRESSION_DIALECT, type GivenFilter } from './filter-options.js';
 import type { LocalDeps } from './local-engine.js';
 import { figure, withDetail } from './terminal-text.js';

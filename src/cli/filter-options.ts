@@ -7,9 +7,9 @@ import { type Command, Option } from 'commander';
 import { refuse } from '../core/error-codes.js';
 import { FILTER_OPTION_LIST, type GivenOptions } from '../core/options/filter-options.js';
 import { refuseIn } from '../core/text-place.js';
-import type { CelNode } from '../filter/dialect/cel/tree.js';
-import type { FilterTextSpec } from '../scan/plan/spec.js';
-import type { FilterEntryInput } from '../wire/scan-request.js';
+import type { CelNode } from '../engine/filter/dialect/cel/tree.js';
+import type { FilterTextSpec } from '../engine/scan/plan/spec.js';
+import type { FilterEntryInput } from '../api/scan-request.js';
 import { readText } from './command-output.js';
 import { addOptions } from './help.js';
 import { hasOptionFlags, type OptionFlags, optionFlags, optionsFrom } from './option-flags.js';
@@ -109,8 +109,8 @@ export function filterOf(
 export async function patternsOf(expression: string): Promise<{ pattern: string; start: number }[]> {
   // The parser is slow to load.
   if (!expression.includes('matches')) return [];
-  const { parseCel } = await import('../filter/dialect/cel/parse.js');
-  const { childrenOf, textOf } = await import('../filter/dialect/cel/tree.js');
+  const { parseCel } = await import('../engine/filter/dialect/cel/parse.js');
+  const { childrenOf, textOf } = await import('../engine/filter/dialect/cel/tree.js');
   const below = (node: CelNode): CelNode[] => [
     ...childrenOf(node).flatMap(below),
     ...(node.kind === 'call' && node.name === 'matches' && textOf(node.args[1]!) !== undefined ? [node.args[1]!] : []),
@@ -158,8 +158,8 @@ export async function filterPairOf(
     ...(withWhere === undefined ? {} : { where: withWhere }),
     ...(dialect === undefined ? {} : { dialect }),
   });
-  const { optionMembers } = await import('../scan/plan/plan-options.js');
-  const { DEFAULT_DIALECT, dialectNamed } = await import('../filter/dialect/dialects.js');
+  const { optionMembers } = await import('../engine/scan/plan/plan-options.js');
+  const { DEFAULT_DIALECT, dialectNamed } = await import('../engine/filter/dialect/dialects.js');
   const known = (given: GivenFilter): readonly string[] =>
     optionMembers(dialectNamed(given.dialect ?? DEFAULT_DIALECT));
   return { a: without(a, known(b), known(a)), b: without(b, known(a), known(b)) };

@@ -12,15 +12,15 @@ import { slowEngineWarning } from '../core/engine.js';
 import { refuse } from '../core/error-codes.js';
 import { PAYLOAD_BYTES_MAX } from '../core/limits/limits.js';
 import type { StoreRoot } from '../core/store-root.js';
-import { loadModules } from '../pool/modules.js';
-import { usableProcessors } from '../pool/processors.js';
-import { startOnOwnThread } from '../pool/start-pool.js';
-import { type Outlook, PATIENCE_MS } from '../pool/worker-demand.js';
-import { NO_METRICS } from '../run/run-metrics.js';
-import type { Asker } from '../run/run-request.js';
-import type { Runner } from '../run/runner.js';
-import { type Runtime, type RuntimeOptions, startRuntime } from '../runtime.js';
-import type { SocketThreads } from '../source/remote/socket-threads.js';
+import { loadModules } from '../server/pool/modules.js';
+import { usableProcessors } from '../server/pool/processors.js';
+import { startOnOwnThread } from '../server/pool/start-pool.js';
+import { type Outlook, PATIENCE_MS } from '../server/pool/worker-demand.js';
+import { NO_METRICS } from '../server/run/run-metrics.js';
+import type { Asker } from '../server/run/run-request.js';
+import type { Runner } from '../server/run/runner.js';
+import { type Runtime, type RuntimeOptions, startRuntime } from '../app/runtime.js';
+import type { SocketThreads } from '../connectors/remote/socket-threads.js';
 import { STANDARD_OUTPUT } from './command-output.js';
 import { QuickTasks } from './quick-tasks.js';
 import { SPAN_BUDGETS } from './search/reader/limits.js';
@@ -137,7 +137,7 @@ export async function withLocalEngine<T>(deps: LocalDeps, use: (engine: Compilin
       startPool: async (given, warmUp) => {
         const options = { ...given, onRestart, onFault };
         if (!isIsolated) return startOnOwnThread(options, outlook, new QuickTasks(given.setup));
-        const { ScanPool } = await import('../pool/scan-pool.js');
+        const { ScanPool } = await import('../server/pool/scan-pool.js');
         return ScanPool.start(options, warmUp);
       },
     });
@@ -163,7 +163,7 @@ export async function withLocalEngine<T>(deps: LocalDeps, use: (engine: Compilin
 async function socketThreadsFor(workers: number, faults: string[]): Promise<SocketThreads | undefined> {
   const { delayMs, processorsMin } = SOCKET_THREADS;
   if (usableProcessors() < processorsMin) return undefined;
-  const threads = await import('../source/remote/socket-threads.js');
+  const threads = await import('../connectors/remote/socket-threads.js');
   const onLost = ({ message }: Error): void => void faults.push(`A socket thread was lost (${message}).`);
   return new threads.SocketThreads({ workers, delayMs, onLost });
 }

@@ -9,11 +9,11 @@
  * Invariant: a task that isn't known to be quick counts as slow. That only costs it the time limit.
  */
 import { hidesFields } from '../core/options/filter-options.js';
-import { EXPRESSIONS } from '../filter/dialect/dialects.js';
-import type { FilterSpec, ScanSpec } from '../scan/plan/spec.js';
-import type { WorkerTask } from '../scan/task.js';
-import type { WorkerSetup } from '../scan/worker-setup.js';
-import { decodeFromThread } from '../wire/msgpack.js';
+import { EXPRESSIONS } from '../engine/filter/dialect/dialects.js';
+import type { FilterSpec, ScanSpec } from '../engine/scan/plan/spec.js';
+import type { WorkerTask } from '../engine/scan/task.js';
+import type { WorkerSetup } from '../engine/scan/worker-setup.js';
+import { decodeFromThread } from '../api/msgpack.js';
 
 /** A parenthesis, unless it belongs to one of the functions that only read. It also finds those in quoted texts. */
 const OTHER_CALL = /(?<!\b(?:search|has|contains|startsWith|endsWith|size))\(/;

@@ -2,7 +2,7 @@
  * The options that say where writer schemas are, for commands that read records or compile filters.
  */
 import { type Command, Option } from 'commander';
-import { readSchemaFolder, type RegisteredSchema } from '../registry/schema-folder.js';
+import { readSchemaFolder, type RegisteredSchema } from '../connectors/registry/schema-folder.js';
 import { anchorBrokerUrl } from '../config/broker-url.js';
 import { readSchemaVariables } from '../config/schema-variables.js';
 import { addOptions } from './help.js';

@@ -1,7 +1,7 @@
 /** The bundle's entry point. It loads the program through the code cache. */
 import { createRequire } from 'node:module';
 import { fileURLToPath } from 'node:url';
-import { loadCached } from '../pool/load-cached.js';
+import { loadCached } from '../server/pool/load-cached.js';
 import type * as Program from './program.js';
 
 export function runProgram(): Promise<void> {

@@ -1,7 +1,7 @@
 /** Shows the warnings of `validate` and the findings of the checks. They never change an exit code. */
 import { Refusal } from '../core/error-codes.js';
 import { caretLines } from '../core/text-place.js';
-import type { Warning } from '../wire/warnings.js';
+import type { Warning } from '../api/warnings.js';
 import type { CommandOutput } from './command-output.js';
 import type { GivenFilter } from './filter-options.js';
 import type { LocalEngine } from './local-engine.js';

@@ -3,9 +3,9 @@
  * applies it once however often it arrives.
  */
 import { refuse } from '../core/error-codes.js';
-import type { OutcomeReply } from '../wire/catalog.js';
-import type { FilterEntryInput, SchemaInput } from '../wire/scan-request.js';
-import type { Warning } from '../wire/warnings.js';
+import type { OutcomeReply } from '../api/catalog.js';
+import type { FilterEntryInput, SchemaInput } from '../api/scan-request.js';
+import type { Warning } from '../api/warnings.js';
 import type { Ask, Connection } from './connection.js';
 import { documentText } from './document-text.js';
 import { pathNamed } from './group-address.js';

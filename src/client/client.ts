@@ -96,9 +96,9 @@ export type {
   PartitionStatus,
   PartitionWait,
   ViewReader,
-} from '../wire/group-status.js';
-export type { GroupSnapshot, HistoryEntry, OffsetSnapshot, ViewHistory } from '../wire/view-history.js';
-export type { FilterCheck, Finding } from '../wire/filter-request.js';
+} from '../api/group-status.js';
+export type { GroupSnapshot, HistoryEntry, OffsetSnapshot, ViewHistory } from '../api/view-history.js';
+export type { FilterCheck, Finding } from '../api/filter-request.js';
 export type {
   OffsetFall,
   ViewAccess,
@@ -108,17 +108,17 @@ export type {
   ViewObject,
   ViewProblem,
   ViewStatus,
-} from '../wire/views.js';
-export type { WhyGroup, WhyReply, WhyRequest, WhyVerdict } from '../wire/view-why.js';
-export type { KafkaLoad, LoadRow } from '../wire/kafka-load.js';
-export type { DeclaredField, Field, FieldsReply, FieldsRequest, TopValue } from '../wire/browse/fields.js';
-export type { Source, TopicEntry, TopicPartition } from '../wire/browse/topics.js';
-export type { LeftOut } from '../wire/page.js';
-export type { Warning } from '../wire/warnings.js';
+} from '../api/views.js';
+export type { WhyGroup, WhyReply, WhyRequest, WhyVerdict } from '../api/view-why.js';
+export type { KafkaLoad, LoadRow } from '../api/kafka-load.js';
+export type { DeclaredField, Field, FieldsReply, FieldsRequest, TopValue } from '../api/browse/fields.js';
+export type { Source, TopicEntry, TopicPartition } from '../api/browse/topics.js';
+export type { LeftOut } from '../api/page.js';
+export type { Warning } from '../api/warnings.js';
 export type { PayloadCodec } from '../core/codecs.js';
 export type { ErrorCode } from '../core/error-codes.js';
 export { faultAdvice, faultText, maySkip } from '../core/record/fault-advice.js';
-export { cel, celField, type Expression, type ExpressionValue } from '../filter/dialect/cel/build.js';
-export * as iii from '../filter/dialect/iii/build.js';
-export * as laser from '../filter/dialect/laser/build.js';
-export * as net from '../filter/dialect/net/build.js';
+export { cel, celField, type Expression, type ExpressionValue } from '../engine/filter/dialect/cel/build.js';
+export * as iii from '../engine/filter/dialect/iii/build.js';
+export * as laser from '../engine/filter/dialect/laser/build.js';
+export * as net from '../engine/filter/dialect/net/build.js';

@@ -8,9 +8,9 @@
 import { masked } from '../core/safe-text.js';
 import { ERROR_CATALOGUE } from '../core/error-codes.js';
 import type { TlsAdvice } from '../core/tls/diagnosis.js';
-import type { LeftOut } from '../wire/page.js';
-import type { ProblemDocument } from '../wire/problem.js';
-import type { Warning } from '../wire/warnings.js';
+import type { LeftOut } from '../api/page.js';
+import type { ProblemDocument } from '../api/problem.js';
+import type { Warning } from '../api/warnings.js';
 import { ConnectionError, ReplyError, ServiceError, WinnowError } from './errors.js';
 import { mayHaveArrived, networkFaultText } from './network/fault.js';
 import { LIVE_CHECK_MS, type Patience } from './network/patience.js';

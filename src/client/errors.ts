@@ -6,8 +6,8 @@
  */
 import type { ErrorCode } from '../core/error-codes.js';
 import { faultAdvice, faultText, type NamedFault } from '../core/record/fault-advice.js';
-import type { Finding } from '../wire/filter-request.js';
-import type { ProblemDocument } from '../wire/problem.js';
+import type { Finding } from '../api/filter-request.js';
+import type { ProblemDocument } from '../api/problem.js';
 import { isLasting } from './network/fault.js';
 
 /** The base class of the client's errors. */

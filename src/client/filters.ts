@@ -1,7 +1,7 @@
 /**
  * Manages saved filters (docs/contract/catalog.md §2), and tries filters out before they are saved.
  */
-import type { CodeOf } from '../core/warning-codes.js';
+import type { CodeOf } from '../api/warning-codes.js';
 import { saysUnknownRoute } from '../core/older-services.js';
 import type {
   CheckSample,
@@ -11,9 +11,9 @@ import type {
   TestRequest,
   ValidateReply,
   ValidateRequest,
-} from '../wire/filter-request.js';
-import { unchecked, withLevel } from '../wire/findings.js';
-import type { DiffReply, PreviewReply, PreviewRequest, RangeRequest } from '../wire/preview.js';
+} from '../api/filter-request.js';
+import { unchecked, withLevel } from '../api/findings.js';
+import type { DiffReply, PreviewReply, PreviewRequest, RangeRequest } from '../api/preview.js';
 import {
   change,
   type ChangeOptions,

@@ -2,7 +2,7 @@
  * Addresses a consumer group by its source, its name or id, and the store or broker that has its partitions
  * (docs/contract/catalog.md §1, §3).
  */
-import type { SourceList } from '../wire/browse/topics.js';
+import type { SourceList } from '../api/browse/topics.js';
 import type { Connection } from './connection.js';
 import { WinnowError } from './errors.js';
 

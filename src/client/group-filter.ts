@@ -4,9 +4,9 @@
  * A group that has used a filter takes a different one only with `replace`, so that no stored offset comes to cover two
  * selections of records by accident.
  */
-import { type LaserDocument, laserText } from '../filter/dialect/laser/build.js';
-import type { PreviewReply } from '../wire/preview.js';
-import type { TestReply, TestRequest } from '../wire/filter-request.js';
+import { type LaserDocument, laserText } from '../engine/filter/dialect/laser/build.js';
+import type { PreviewReply } from '../api/preview.js';
+import type { TestReply, TestRequest } from '../api/filter-request.js';
 import {
   change,
   type ChangeOptions,

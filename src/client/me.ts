@@ -9,7 +9,7 @@ import type { Action, Resource } from '../core/access/permission.js';
 import { topicAccess, type WantedLog } from '../core/access/scan-access.js';
 import { isAllowed } from '../core/error-codes.js';
 import { viewKey } from '../core/view-key.js';
-import type { MeReply } from '../wire/capabilities.js';
+import type { MeReply } from '../api/capabilities.js';
 
 /** `change` gives a group any filter, and creates the group if needed. `pause` also stands for resume. */
 export type GroupRights = Record<'see' | 'readFilter' | 'change' | 'release' | 'pause' | 'skip' | 'reset', boolean>;

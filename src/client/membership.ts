@@ -10,7 +10,7 @@
  * - The stay ends when the program hasn't read for the poll limit. A record in hand is not stored.
  */
 import { HEARTBEATS_PER_LEASE } from '../core/limits/catalog-limits.js';
-import type { Assignment } from '../wire/members.js';
+import type { Assignment } from '../api/members.js';
 import { newOperationId } from './change.js';
 import { backOffMs, type Connection, isRetryable } from './connection.js';
 import { PartitionLostError, type WinnowError } from './errors.js';

@@ -6,8 +6,8 @@
  * examined range. Otherwise the service or a proxy is at fault, and the whole page is discarded.
  */
 import type { StopName } from '../core/stop-names.js';
-import type { LeftOut, Page, PageFault, PageFrame } from '../wire/page.js';
-import type { Warning } from '../wire/warnings.js';
+import type { LeftOut, Page, PageFault, PageFrame } from '../api/page.js';
+import type { Warning } from '../api/warnings.js';
 import { ReplyError } from './errors.js';
 import { WinnowRecord } from './record.js';
 

@@ -5,8 +5,8 @@
  * Invariants: the stored offset never exceeds `AckTracker.done`. A page is returned only if it has the policy that
  * the reader joined. A blocked partition throws only after its earlier records were delivered.
  */
-import type { Page } from '../wire/page.js';
-import type { StartInput } from '../wire/scan-request.js';
+import type { Page } from '../api/page.js';
+import type { StartInput } from '../api/scan-request.js';
 import { AckTracker } from './ack-tracker.js';
 import type { AutoRejoin } from './auto-rejoin.js';
 import { backOffMs, type Connection, isRetryable } from './connection.js';

@@ -5,7 +5,7 @@
  * neither covers the records that were read but not yet stored. So the reader looks at the last of them again.
  */
 import { areOfTwoLogs, identityOfPage, markOfIdentity } from '../core/log-identity.js';
-import type { Page } from '../wire/page.js';
+import type { Page } from '../api/page.js';
 import { WinnowError } from './errors.js';
 
 /** The last offset that a page examined, and the log's identity there. */

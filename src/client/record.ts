@@ -2,7 +2,7 @@
  * A delivered record (docs/contract/scan-protocol.md §1 "A page"). All 64-bit numbers stay exact.
  */
 import { type HeaderValue, headerValueOf, TEXT_KEY_KIND } from '../core/record/header-value.js';
-import type { PageRecord } from '../wire/page.js';
+import type { PageRecord } from '../api/page.js';
 import { notJsonError } from './not-json.js';
 import { bytesOf } from './wire-text.js';
 

@@ -4,9 +4,9 @@
  * Invariant: the pages end only when the service says so. A reply without its last frame was cut off and is an error,
  * however many pages arrived.
  */
-import type { BeginFrame, EndFrame, ErrorFrame, ProgressFrame } from '../wire/reply-frames.js';
-import type { PageFrame } from '../wire/page.js';
-import type { FilterEntryInput, ScanRequest, SegmentInput } from '../wire/scan-request.js';
+import type { BeginFrame, EndFrame, ErrorFrame, ProgressFrame } from '../api/reply-frames.js';
+import type { PageFrame } from '../api/page.js';
+import type { FilterEntryInput, ScanRequest, SegmentInput } from '../api/scan-request.js';
 import type { Connection, Exchange } from './connection.js';
 import { documentText } from './document-text.js';
 import { ConnectionError, ReplyError, ServiceError, WinnowError } from './errors.js';

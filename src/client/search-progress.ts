@@ -1,5 +1,5 @@
 /** Adds up what the replies of one search have counted (docs/contract/search.md §3). It changes none of its inputs. */
-import type { SearchFrame } from '../wire/browse/search.js';
+import type { SearchFrame } from '../api/browse/search.js';
 
 /** Its totals and counts cover all requests of the search, and its `histogram` only the current one. */
 export type SearchProgress = Omit<SearchFrame<'progress'>, 'frame'>;

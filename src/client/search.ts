@@ -9,9 +9,9 @@
  *   first frame.
  */
 import type { ErrorCode } from '../core/error-codes.js';
-import { SEARCH_CUT_OFF } from '../core/search-cut-off.js';
-import type { SearchFrame, SearchRequest } from '../wire/browse/search.js';
-import type { Warning } from '../wire/warnings.js';
+import { SEARCH_CUT_OFF } from '../api/search-cut-off.js';
+import type { SearchFrame, SearchRequest } from '../api/browse/search.js';
+import type { Warning } from '../api/warnings.js';
 import { definitionBody, type FilterDefinition } from './change.js';
 import type { Connection } from './connection.js';
 import { ConnectionError, WinnowError } from './errors.js';

@@ -4,10 +4,10 @@
  * Invariant: there is a result only if the reply has its `end` frame, and that frame accounts for every filter and for
  * every page. In a sparse reply, "no match" is the absence of a filter, so a part of a reply must never be used.
  */
-import type { PageFrame } from '../wire/page.js';
-import type { ProblemDocument } from '../wire/problem.js';
-import type { BeginFrame, EndFrame, ErrorFrame, LeftOutFrame, ProgressFrame } from '../wire/reply-frames.js';
-import type { Warning } from '../wire/warnings.js';
+import type { PageFrame } from '../api/page.js';
+import type { ProblemDocument } from '../api/problem.js';
+import type { BeginFrame, EndFrame, ErrorFrame, LeftOutFrame, ProgressFrame } from '../api/reply-frames.js';
+import type { Warning } from '../api/warnings.js';
 import type { Connection } from './connection.js';
 import { ConnectionError, ReplyError, ServiceError, WinnowError } from './errors.js';
 import { pageOf, type ScanPage } from './page.js';

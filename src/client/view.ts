@@ -4,9 +4,9 @@
  */
 import type { FieldLists, GivenOptions } from '../core/options/filter-options.js';
 import type { DeliveryOptions } from '../core/options/view-options.js';
-import type { WhyReply, WhyRequest } from '../wire/view-why.js';
-import type { ViewHistory } from '../wire/view-history.js';
-import type { ViewCheck, ViewObject, ViewStatus } from '../wire/views.js';
+import type { WhyReply, WhyRequest } from '../api/view-why.js';
+import type { ViewHistory } from '../api/view-history.js';
+import type { ViewCheck, ViewObject, ViewStatus } from '../api/views.js';
 import { change, type ChangeOptions, definitionBody, type CheckedDefinition, type Warned } from './change.js';
 import type { Connection } from './connection.js';
 import { type OptionNames, warnOfUnknownOptions } from './unknown-options.js';

@@ -3,15 +3,15 @@
  * asynchronous methods call the service.
  */
 import { LIST_PAGE_MAX } from '../core/limits/catalog-limits.js';
-import type { LoadList, LoadSort } from '../core/load-orders.js';
-import type { FieldsReply, FieldsRequest } from '../wire/browse/fields.js';
-import type { Source, SourceList, TopicEntry, TopicList } from '../wire/browse/topics.js';
-import type { Capabilities } from '../wire/capabilities.js';
-import type { OutcomeReply } from '../wire/catalog.js';
-import type { GroupList, GroupStatus } from '../wire/group-status.js';
-import type { KafkaLoad } from '../wire/kafka-load.js';
-import type { SignInReply } from '../wire/sign-in.js';
-import type { ViewList, ViewStatus } from '../wire/views.js';
+import type { LoadList, LoadSort } from '../api/load-orders.js';
+import type { FieldsReply, FieldsRequest } from '../api/browse/fields.js';
+import type { Source, SourceList, TopicEntry, TopicList } from '../api/browse/topics.js';
+import type { Capabilities } from '../api/capabilities.js';
+import type { OutcomeReply } from '../api/catalog.js';
+import type { GroupList, GroupStatus } from '../api/group-status.js';
+import type { KafkaLoad } from '../api/kafka-load.js';
+import type { SignInReply } from '../api/sign-in.js';
+import type { ViewList, ViewStatus } from '../api/views.js';
 import { Connection, type WinnowOptions } from './connection.js';
 import { queryText, SavedFilters } from './filters.js';
 import type { TopicAddress } from './group-address.js';

@@ -1,7 +1,7 @@
 /**
  * The names of the payload codecs. Request schemas, capabilities, metric labels, the command line and the filter
- * languages all take their lists from here. A new codec needs a line here, a folder in `src/codec/` and a row in
- * `src/codec/codecs.ts`.
+ * languages all take their lists from here. A new codec needs a line here, a folder in `src/engine/codec/` and a row in
+ * `src/engine/codec/codecs.ts`.
  */
 export const CODECS = {
   json: { needsSchema: false },

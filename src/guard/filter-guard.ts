@@ -3,19 +3,19 @@
  * in, or else the revision that the group is bound to. Either way, its digest must match the digest on the pages.
  */
 import { documentText } from '../client/document-text.js';
-import { compileSchema, type WriterSchema } from '../codec/codecs.js';
-import type { SchemaFinder, SchemaSource } from '../codec/schema-source.js';
+import { compileSchema, type WriterSchema } from '../engine/codec/codecs.js';
+import type { SchemaFinder, SchemaSource } from '../engine/codec/schema-source.js';
 import { refuse } from '../core/error-codes.js';
 import { withoutSchemaStream } from '../core/schema-stream.js';
 import type { Kernel } from '../core/kernel.js';
-import { withDefaults } from '../filter/dialect/filter-options.js';
-import type { FilterOptions, Dialect } from '../filter/dialect/compiled-filter.js';
-import { DEFAULT_DIALECT, dialectNamed } from '../filter/dialect/dialects.js';
-import { EVERYTHING, type LoweredFilter, schemaIdsOf } from '../filter/ir.js';
-import { finderOf } from '../filter/listed-schemas.js';
-import type { RegexEngine } from '../filter/text/regex.js';
-import { optionMembers } from '../scan/plan/plan-options.js';
-import type { FilterEntryInput, SchemaInput } from '../wire/scan-request.js';
+import { withDefaults } from '../engine/filter/dialect/filter-options.js';
+import type { FilterOptions, Dialect } from '../engine/filter/dialect/compiled-filter.js';
+import { DEFAULT_DIALECT, dialectNamed } from '../engine/filter/dialect/dialects.js';
+import { EVERYTHING, type LoweredFilter, schemaIdsOf } from '../engine/filter/ir.js';
+import { finderOf } from '../engine/filter/listed-schemas.js';
+import type { RegexEngine } from '../engine/filter/text/regex.js';
+import { optionMembers } from '../engine/scan/plan/plan-options.js';
+import type { FilterEntryInput, SchemaInput } from '../api/scan-request.js';
 import { RecordJudge } from './record-judge.js';
 
 /** The settings that accompany a filter in a scan request (docs/contract/scan-protocol.md §1). */

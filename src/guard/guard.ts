@@ -8,8 +8,8 @@
  * `compileFilter` evaluates a filter on a test's own records.
  */
 import { Kernel } from '../core/kernel.js';
-import type { RegexEngine } from '../filter/text/regex.js';
-import { rustRegexEngine } from '../filter/text/rust-regex.js';
+import type { RegexEngine } from '../engine/filter/text/regex.js';
+import { rustRegexEngine } from '../engine/filter/text/rust-regex.js';
 import { FilterGuard, type GuardOptions } from './filter-guard.js';
 import { type LocalDefinition, type LocalFilter, localFilterOf, type ServiceSetup } from './local-filter.js';
 

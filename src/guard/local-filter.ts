@@ -3,7 +3,7 @@
  * and evaluates with the code of `POST /v1/filters/test`, so refusals and verdicts are the service's.
  */
 import { documentText } from '../client/document-text.js';
-import { NO_REGISTRY } from '../codec/schema-source.js';
+import { NO_REGISTRY } from '../engine/codec/schema-source.js';
 import { PROCESS_CLOCK } from '../core/clock.js';
 import { refuse } from '../core/error-codes.js';
 import { exactText } from '../core/json/exact-text.js';
@@ -18,25 +18,25 @@ import {
   UNKNOWN_SCHEMA,
   verdictOf,
 } from '../core/record/verdict.js';
-import type { EvaluationLimits, LoweredFilter } from '../filter/ir.js';
-import { Evaluator } from '../filter/oracle/evaluate.js';
-import type { RegexEngine } from '../filter/text/regex.js';
-import { ScanCompiler } from '../scan/compile/compile.js';
-import { explanationOf, validateFilter } from '../scan/compile/filter-tasks.js';
-import { sharedDecoders } from '../scan/compile/payload-decoders.js';
-import type { SeenSchemas } from '../scan/compile/schema-cache.js';
-import { policyFor } from '../scan/fault-policy.js';
-import { planValidate } from '../scan/plan/plan-filter.js';
-import type { SchemaSpec } from '../scan/plan/spec.js';
-import { checked } from '../wire/check.js';
+import type { EvaluationLimits, LoweredFilter } from '../engine/filter/ir.js';
+import { Evaluator } from '../engine/filter/oracle/evaluate.js';
+import type { RegexEngine } from '../engine/filter/text/regex.js';
+import { ScanCompiler } from '../engine/scan/compile/compile.js';
+import { explanationOf, validateFilter } from '../engine/scan/compile/filter-tasks.js';
+import { sharedDecoders } from '../engine/scan/compile/payload-decoders.js';
+import type { SeenSchemas } from '../engine/scan/compile/schema-cache.js';
+import { policyFor } from '../engine/scan/fault-policy.js';
+import { planValidate } from '../engine/scan/plan/plan-filter.js';
+import type { SchemaSpec } from '../engine/scan/plan/spec.js';
+import { checked } from '../api/check.js';
 import {
   type ExplanationReply,
   type TestRequest,
   TestRequestSchema,
   type ValidateReply,
   ValidateRequestSchema,
-} from '../wire/filter-request.js';
-import type { SchemaInput } from '../wire/scan-request.js';
+} from '../api/filter-request.js';
+import type { SchemaInput } from '../api/scan-request.js';
 import { type GuardedFilter, type GuardedSchema, sourceOf } from './filter-guard.js';
 import { readSampleRecord, type SampleRecord } from './sample-record.js';
 

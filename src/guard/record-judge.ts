@@ -6,8 +6,8 @@
  * The judge runs the same program as the service, with the same kernel. That program reads records in their stored
  * form, so decoded headers are first encoded into a block again.
  */
-import type { WriterSchema } from '../codec/codecs.js';
-import type { SchemaFinder, SchemaName } from '../codec/schema-source.js';
+import type { WriterSchema } from '../engine/codec/codecs.js';
+import type { SchemaFinder, SchemaName } from '../engine/codec/schema-source.js';
 import type { HeaderValue } from '../core/record/header-value.js';
 import type { Kernel } from '../core/kernel.js';
 import { DEPTH_CEILING, REGEX_SUBJECT_BYTES_FLOOR, PAYLOAD_BYTES_CEILING } from '../core/limits/limits.js';
@@ -22,15 +22,15 @@ import {
   SELECTED,
   verdictOf,
 } from '../core/record/verdict.js';
-import { type EvaluationLimits, type LoweredFilter, limitsFor } from '../filter/ir.js';
-import { compileProgram, type Program } from '../filter/engine/program.js';
-import type { LogEntry } from '../filter/engine/record.js';
-import { shortestOf } from '../filter/term-floats.js';
-import type { RegexEngine } from '../filter/text/regex.js';
-import { commonSubjectBytesMax } from '../filter/text/pattern-bound.js';
-import { programInputs } from '../scan/compile/program-inputs.js';
-import { encodeHeaders, type HeaderInput, type HeaderValueInput } from '../segment/header-encode.js';
-import type { Page } from '../wire/page.js';
+import { type EvaluationLimits, type LoweredFilter, limitsFor } from '../engine/filter/ir.js';
+import { compileProgram, type Program } from '../engine/filter/engine/program.js';
+import type { LogEntry } from '../engine/filter/engine/record.js';
+import { shortestOf } from '../engine/filter/term-floats.js';
+import type { RegexEngine } from '../engine/filter/text/regex.js';
+import { commonSubjectBytesMax } from '../engine/filter/text/pattern-bound.js';
+import { programInputs } from '../engine/scan/compile/program-inputs.js';
+import { encodeHeaders, type HeaderInput, type HeaderValueInput } from '../engine/segment/header-encode.js';
+import type { Page } from '../api/page.js';
 
 export interface GuardedRecord {
   readonly offset: number;

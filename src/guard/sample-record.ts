@@ -3,9 +3,9 @@ import { isDate, isUint8Array } from 'node:util/types';
 import type { CodecName } from '../core/codecs.js';
 import { refuse } from '../core/error-codes.js';
 import { exactText, membersOf, typeNameOf } from '../core/json/exact-text.js';
-import { writableInteger } from '../filter/dialect/writable.js';
-import type { EvaluatedRecord } from '../filter/oracle/record-values.js';
-import { readTestRecord } from '../scan/compile/test-record.js';
+import { writableInteger } from '../engine/filter/dialect/writable.js';
+import type { EvaluatedRecord } from '../engine/filter/oracle/record-values.js';
+import { readTestRecord } from '../engine/scan/compile/test-record.js';
 
 export interface SampleRecord {
   /** Text and bytes are taken as they are, and an object or array is written as JSON. Null is a tombstone. */

@@ -9,13 +9,13 @@
 import { deflateRawSync, inflateRawSync } from 'node:zlib';
 import { domainDigest } from '../core/digest.js';
 import { refuse } from '../core/error-codes.js';
-import { readSearchToken, writeSearchToken } from '../wire/continuation.js';
+import { readSearchToken, writeSearchToken } from '../api/continuation.js';
 import { Cursor, type SavedCursor } from './cursor/cursor.js';
 import type { KeySpread } from './latest/seen-keys.js';
 import { isLossTold } from './miss-warnings.js';
 import type { Partitions } from './partitions.js';
 import { replyOf, type SearchQuery } from './query.js';
-import type { TimeRange } from './ranges.js';
+import type { TimeRange } from '../server/samples/ranges.js';
 import type { KeyChoice, Loss, SearchedTopic } from './searched-topic.js';
 
 export const CONTINUATION_FIELD = '/continuation';

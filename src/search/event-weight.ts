@@ -1,6 +1,6 @@
 /** Tells how much of a `records` event a finding fills. The deadline is checked only between two events. */
 import { compressionOf, isCompressedKey } from '../core/record/compression.js';
-import { partsOf } from '../scan/pages/plain-page.js';
+import { partsOf } from '../engine/scan/pages/plain-page.js';
 import type { Finding } from './cursor/findings.js';
 import { EVENT_BYTES } from './limits.js';
 

@@ -4,9 +4,9 @@
  * Invariant: of a view's base, a warning tells only what the offsets of its ranges do.
  */
 import { asRefusal } from '../core/error-codes.js';
-import { timestampOf } from '../scan/pages/plain-page.js';
-import { expressionEntry } from '../scan/plan/expression-entry.js';
-import type { Warning } from '../wire/warnings.js';
+import { timestampOf } from '../engine/scan/pages/plain-page.js';
+import { expressionEntry } from '../engine/scan/plan/expression-entry.js';
+import type { Warning } from '../api/warnings.js';
 import { keyMissWarnings } from './by-key/choice-warnings.js';
 import type { Cursor } from './cursor/cursor.js';
 import { namesOf } from './latest/key-warnings.js';

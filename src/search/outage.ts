@@ -9,10 +9,10 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { PROCESS_CLOCK } from '../core/clock.js';
 import { type Problem, Refusal } from '../core/error-codes.js';
 import { LEADER_WAIT_MS_MAX } from '../core/limits/broker-limits.js';
-import type { Log, LogCall } from '../run/logs/log.js';
+import type { Log, LogCall } from '../server/run/logs/log.js';
 import { OUTAGE_PAUSE_MS } from './limits.js';
 import { isTemporary } from './problems.js';
-import type { SearchedLog } from './ranges.js';
+import type { SearchedLog } from '../server/samples/ranges.js';
 
 type Topic = { readonly log: Log; readonly place: SearchedLog };
 

@@ -9,15 +9,15 @@ import { asRefusal, type Problem, Refusal } from '../core/error-codes.js';
 import { LOOKUP_ANSWER_MS_MAX } from '../core/limits/status-limits.js';
 import { areOfTwoLogs } from '../core/log-identity.js';
 import { changeOf, kafkaIdentityAt, type LogState, type ReaderPlace } from '../core/same-log.js';
-import type { FindEnds, LogCall } from '../run/logs/log.js';
-import type { Logs } from '../run/logs/logs.js';
-import { ifTold } from '../source/remote/retries.js';
+import type { FindEnds, LogCall } from '../server/run/logs/log.js';
+import type { Logs } from '../server/run/logs/logs.js';
+import { ifTold } from '../connectors/remote/retries.js';
 import { LeaderWait } from './chunks/leader-wait.js';
 import { Cursor } from './cursor/cursor.js';
 import type { End } from './cursor/end.js';
 import { changeProblem, isOfPartition, isTemporary } from './problems.js';
 import type { SearchQuery } from './query.js';
-import type { FindRanges, LogRanges, PartitionRange, SearchedLog } from './ranges.js';
+import type { FindRanges, LogRanges, PartitionRange, SearchedLog } from '../server/samples/ranges.js';
 import type { SearchedTopic } from './searched-topic.js';
 
 interface PartitionsDeps {

@@ -3,7 +3,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { PROCESS_CLOCK } from '../core/clock.js';
 import { type Problem, Refusal } from '../core/error-codes.js';
 import { changeOf, type LogState, type ReaderPlace } from '../core/same-log.js';
-import { refuseClientGone } from '../run/acquire.js';
+import { refuseClientGone } from '../server/run/acquire.js';
 import { RETRY_MS } from './limits.js';
 
 /** Marks the problems that come from fetching a chunk. */

@@ -1,16 +1,16 @@
 /** What a search is asked, and the events that it answers with. Offset ranges are half-open. */
 import type { Problem } from '../core/error-codes.js';
 import type { TimeCounts } from '../core/histogram.js';
-import type { RunRequest } from '../run/run-request.js';
-import type { CountedRun } from '../scan/pages/plain-page.js';
-import type { QueryFilter, ScanQuery } from '../scan/plan/query.js';
-import type { RowSpec, ScanSpec } from '../scan/plan/spec.js';
-import type { FilterPolicy, FoundRecord, SliceKeys } from '../scan/task.js';
-import type { RemoteView } from '../source/remote/remote-log.js';
-import type { LeftOut } from '../wire/page.js';
-import type { Warning } from '../wire/warnings.js';
+import type { RunRequest } from '../server/run/run-request.js';
+import type { CountedRun } from '../engine/scan/pages/plain-page.js';
+import type { QueryFilter, ScanQuery } from '../engine/scan/plan/query.js';
+import type { RowSpec, ScanSpec } from '../engine/scan/plan/spec.js';
+import type { FilterPolicy, FoundRecord, SliceKeys } from '../engine/scan/task.js';
+import type { RemoteView } from '../connectors/remote/remote-log.js';
+import type { LeftOut } from '../api/page.js';
+import type { Warning } from '../api/warnings.js';
 import type { Outage } from './outage.js';
-import type { SearchedLog, TimeRange } from './ranges.js';
+import type { SearchedLog, TimeRange } from '../server/samples/ranges.js';
 
 type Optional<T> = { readonly [K in keyof T]?: T[K] | undefined };
 

@@ -1,10 +1,10 @@
 /** One topic of a search: what all its partitions have in common. */
 import type { Problem } from '../core/error-codes.js';
-import type { Log } from '../run/logs/log.js';
+import type { Log } from '../server/run/logs/log.js';
 import type { KeyEncoding } from '../core/record/key-encoding.js';
 import type { KeySpread } from './latest/seen-keys.js';
 import type { OfTopic, SearchTotals } from './query.js';
-import type { SearchedLog } from './ranges.js';
+import type { SearchedLog } from '../server/samples/ranges.js';
 import { noTotals } from './totals.js';
 
 /** The partitions whose range begins where deleted records end. */

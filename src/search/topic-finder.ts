@@ -5,14 +5,14 @@
  */
 import { matchesParts } from '../core/access/grant-pattern.js';
 import { asRefusal, isAllowed, Refusal, refuse } from '../core/error-codes.js';
-import { nearestWord } from '../filter/dialect/nearest-word.js';
-import type { Log, LogCall } from '../run/logs/log.js';
-import { isInternal, type Logs } from '../run/logs/logs.js';
+import { nearestWord } from '../engine/filter/dialect/nearest-word.js';
+import type { Log, LogCall } from '../server/run/logs/log.js';
+import { isInternal, type Logs } from '../server/run/logs/logs.js';
 import { CONTINUATION_FIELD } from './continuation.js';
 import type { TopicChoice } from './query.js';
-import type { SearchedLog } from './ranges.js';
+import type { SearchedLog } from '../server/samples/ranges.js';
 import { SearchedTopic } from './searched-topic.js';
-import { nameHint, regexHint } from './topic-hint.js';
+import { nameHint, regexHint } from '../server/samples/topic-hint.js';
 
 const ANY_TEXT = '*';
 

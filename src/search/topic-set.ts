@@ -7,10 +7,10 @@
 import { PROCESS_CLOCK, WALL_CLOCK } from '../core/clock.js';
 import { asRefusal, type Problem, Refusal, refuse } from '../core/error-codes.js';
 import { JOINT_TOPICS_MAX } from '../core/limits/broker-limits.js';
-import { EmptyViewTopic } from '../run/logs/empty-topics.js';
-import type { FindEnds, Log, LogCall } from '../run/logs/log.js';
-import type { Runner } from '../run/runner.js';
-import type { RemoteView } from '../source/remote/remote-log.js';
+import { EmptyViewTopic } from '../server/run/logs/empty-topics.js';
+import type { FindEnds, Log, LogCall } from '../server/run/logs/log.js';
+import type { Runner } from '../server/run/runner.js';
+import type { RemoteView } from '../connectors/remote/remote-log.js';
 import { cursorsOf, type SavedTopic } from './continuation.js';
 import { type Cursor, heldBackOf } from './cursor/cursor.js';
 import { HELD_BACK_POLL_MS, MARKS_AT_ONCE, NEW_TOPICS_POLL_MS, PARTITIONS_MAX } from './limits.js';
@@ -18,7 +18,7 @@ import { POLL_MS, POLL_MS_PER_SCANNED_PARTITION, POLL_MS_PER_TOPIC, TIME_LOOKUPS
 import { Partitions, RECREATED } from './partitions.js';
 import { whenFree } from './problems.js';
 import type { SearchProblem, SearchQuery, SearchStatus, TopicReport } from './query.js';
-import { type FindRanges, rangesOf, sharedRanges } from './ranges.js';
+import { type FindRanges, rangesOf, sharedRanges } from '../server/samples/ranges.js';
 import { compareTopics, SearchedTopic } from './searched-topic.js';
 import { TopicFinder } from './topic-finder.js';
 import { addTotals, noTotals } from './totals.js';

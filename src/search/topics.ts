@@ -5,16 +5,16 @@
  */
 import { setMaxListeners } from 'node:events';
 import { asRefusal, Refusal } from '../core/error-codes.js';
-import { problemFor } from '../status/kafka-lag.js';
-import { OtherViewTopic } from '../run/logs/empty-topics.js';
-import type { Log, MeasuredTopic } from '../run/logs/log.js';
-import type { Asker } from '../run/run-request.js';
-import type { Runner } from '../run/runner.js';
-import type { LogName } from '../scan/plan/query.js';
-import type { FoundTopic } from '../source/files/listed-partition.js';
-import type { Range, RemoteView } from '../source/remote/remote-log.js';
-import type { Storage } from '../source/remote/storage.js';
-import type { TopicEntry, TopicPartition } from '../wire/browse/topics.js';
+import { problemFor } from '../views/status/kafka-lag.js';
+import { OtherViewTopic } from '../server/run/logs/empty-topics.js';
+import type { Log, MeasuredTopic } from '../server/run/logs/log.js';
+import type { Asker } from '../server/run/run-request.js';
+import type { Runner } from '../server/run/runner.js';
+import type { LogName } from '../engine/scan/plan/query.js';
+import type { FoundTopic } from '../engine/source/files/listed-partition.js';
+import type { Range, RemoteView } from '../connectors/remote/remote-log.js';
+import type { Storage } from '../connectors/remote/storage.js';
+import type { TopicEntry, TopicPartition } from '../api/browse/topics.js';
 
 /** The topics that are asked of a broker at once. It hides the round trips without queueing much in front of scans. */
 const TOPICS_AT_ONCE = 16;

@@ -4,14 +4,14 @@
  * Invariant: values stay the JSON text that workers wrote, so no number is rounded.
  */
 import { refuse } from '../core/error-codes.js';
-import type { RecordForm } from '../run/record-describer.js';
-import { Counts } from '../scan/count/counts.js';
-import { rowFieldOf } from '../scan/count/fields.js';
-import { EVERY_MS_MAX } from '../scan/count/limits.js';
-import { valuesMember } from '../scan/count/row-text.js';
+import type { RecordForm } from '../server/run/record-describer.js';
+import { Counts } from '../engine/scan/count/counts.js';
+import { rowFieldOf } from '../engine/scan/count/fields.js';
+import { EVERY_MS_MAX } from '../engine/scan/count/limits.js';
+import { valuesMember } from '../engine/scan/count/row-text.js';
 import { objectText } from '../core/json/object-text.js';
-import type { RowField, RowSpec } from '../scan/plan/spec.js';
-import type { SearchRequest } from '../wire/browse/search.js';
+import type { RowField, RowSpec } from '../engine/scan/plan/spec.js';
+import type { SearchRequest } from '../api/browse/search.js';
 
 type CountedRow = ReturnType<Counts['rows']>[number];
 

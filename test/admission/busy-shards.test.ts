@@ -1,6 +1,6 @@
 /** Which shards count as busy, so that their scans wait for long slices. */
 import { expect, it } from 'vitest';
-import { BusyShards } from '../../src/admission/busy-shards.js';
+import { BusyShards } from '../../src/server/admission/busy-shards.js';
 
 it('a shard is busy from the time of two long slices on, even if it is the only one', () => {
   const busy = new BusyShards();

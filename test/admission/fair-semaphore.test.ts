@@ -1,9 +1,14 @@
 /** The semaphore of admission: caps, fairness, deadlines, and that everything is released exactly once. */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { createAdmission } from '../../src/admission/admission.js';
-import { FairSemaphore } from '../../src/admission/fair-semaphore.js';
-import type { SemaphoreCaps, SemaphoreDecision, SemaphoreRefusal, Permit } from '../../src/admission/fair-semaphore.js';
+import { createAdmission } from '../../src/server/admission/admission.js';
+import { FairSemaphore } from '../../src/server/admission/fair-semaphore.js';
+import type {
+  SemaphoreCaps,
+  SemaphoreDecision,
+  SemaphoreRefusal,
+  Permit,
+} from '../../src/server/admission/fair-semaphore.js';
 import { loadConfig } from '../../src/config/load.js';
 import { ADMISSION_QUEUE_MAX } from '../../src/core/limits/service-limits.js';
 import { fuzzScale, fuzzSeed } from '../support/fuzz-mode.js';

@@ -1,6 +1,6 @@
 /** Load shedding: what counts as an overloaded event loop, and for how long. */
 import { expect, it } from 'vitest';
-import { LOOP_DELAY_PERIOD_MS, LoopDelayGuard, type LoopDelays } from '../../src/admission/loop-delay.js';
+import { LOOP_DELAY_PERIOD_MS, LoopDelayGuard, type LoopDelays } from '../../src/server/admission/loop-delay.js';
 
 const PERIOD_MS = 20;
 

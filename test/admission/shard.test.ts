@@ -1,6 +1,6 @@
 /** The Winnow-Shard header. */
 import { expect, it } from 'vitest';
-import { shardOf } from '../../src/admission/shard.js';
+import { shardOf } from '../../src/server/admission/shard.js';
 
 it('an absent header is the default shard', () => {
   expect(shardOf(undefined)).toBe('default');

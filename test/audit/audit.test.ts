@@ -1,8 +1,8 @@
 /** How reads are added up into lines, and which names those have. */
 import { expect, it, onTestFinished } from 'vitest';
-import { Audit, type AuditLine, NAME_LENGTH_MAX, TALLIED_LENGTH_MAX } from '../../src/audit/audit.js';
-import type { Read } from '../../src/audit/read.js';
-import { placesOf } from '../../src/http/audit/places.js';
+import { Audit, type AuditLine, NAME_LENGTH_MAX, TALLIED_LENGTH_MAX } from '../../src/server/audit/audit.js';
+import type { Read } from '../../src/server/audit/read.js';
+import { placesOf } from '../../src/server/http/audit/places.js';
 
 const PERIOD_MS = 60_000;
 const READ: Read = { caller: 'billing', login: 'key', address: '::1', via: 'scan', topic: 'orders', outcome: 'ok' };

@@ -5,7 +5,7 @@ import type { IncomingMessage } from 'node:http';
 import { join } from 'node:path';
 import { SignJWT } from 'jose';
 import { expect, it, onTestFinished } from 'vitest';
-import { openLog } from '../../src/http/log.js';
+import { openLog } from '../../src/server/http/log.js';
 import { winnow } from '../support/command.js';
 import { open } from '../support/http-service.js';
 import { ALL, AuditStage, fileOf, inStore, keyOf, LARGE, onBroker, OWNER, reading, SECRET, START } from './stage.js';

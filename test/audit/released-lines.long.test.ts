@@ -2,8 +2,8 @@
 import { copyFileSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import type { AuditLine } from '../../src/audit/audit.js';
-import { openLog } from '../../src/http/log.js';
+import type { AuditLine } from '../../src/server/audit/audit.js';
+import { openLog } from '../../src/server/http/log.js';
 import { winnow } from '../support/command.js';
 import { newFolder, removeFolders } from '../support/scan/column-store.js';
 import { ALL, AuditStage, inStore, LARGE, onBroker, reading, START } from './stage.js';

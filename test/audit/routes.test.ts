@@ -1,6 +1,6 @@
 /** Every route is known either to read records or not to, so that no new one escapes the audit. */
 import { expect, it } from 'vitest';
-import { READING_ROUTES } from '../../src/http/audit/reading-routes.js';
+import { READING_ROUTES } from '../../src/server/http/audit/reading-routes.js';
 import { allRoutes } from '../http/all-routes.js';
 
 const OTHERS = {

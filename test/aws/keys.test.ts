@@ -7,8 +7,8 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { afterAll, afterEach, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
-import { LOOKUP_MS_MAX } from '../../src/aws/key-chain.js';
-import { awsKeys } from '../../src/aws/keys.js';
+import { LOOKUP_MS_MAX } from '../../src/connectors/aws/key-chain.js';
+import { awsKeys } from '../../src/connectors/aws/keys.js';
 import { winnow } from '../support/command.js';
 import { newFolder, removeFolders, writeUnder } from '../support/scan/column-store.js';
 

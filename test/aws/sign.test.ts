@@ -1,7 +1,7 @@
 /** MSK's tokens, compared with those of AWS's own signer. */
 import { generateAuthTokenFromCredentialsProvider } from 'aws-msk-iam-sasl-signer-js';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { mskToken } from '../../src/aws/sign.js';
+import { mskToken } from '../../src/connectors/aws/sign.js';
 
 const NOW = new Date('2026-03-01T23:59:59Z');
 const KEYS = { accessKeyId: 'AKIDMADEUP', secretAccessKey: 'made/up+secret' };

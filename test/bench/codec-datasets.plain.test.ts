@@ -11,7 +11,7 @@ import { BINARY_CODECS, ORBIT_CODECS, orbitInCodec } from '../../bench/datasets/
 import { ORBIT_MESSAGE, ORBIT_SCHEMA_IDS, orbitDescriptorSet } from '../../bench/datasets/orbit-schemas.js';
 import { orbitDataset } from '../../bench/datasets/orbit.js';
 import { PEERS } from '../../bench/peers.js';
-import { decodeHeaderBlock, textHeaders } from '../../src/segment/header-block.js';
+import { decodeHeaderBlock, textHeaders } from '../../src/engine/segment/header-block.js';
 
 const COUNT = 2000;
 const orbit = orbitDataset();

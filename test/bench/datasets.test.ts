@@ -12,7 +12,7 @@ import { DEEP_LEVELS, shapeDataset, TINY_BYTES, WIDE_KEYS, type ShapeName } from
 import { webhooksDataset } from '../../bench/datasets/webhooks.js';
 import { segmentBytes, sharedSegmentBytes, writeSegmentFile } from '../../bench/datasets/write.js';
 import { compileNaive, type NaiveNode } from '../../bench/naive.js';
-import { decodeHeaderBlock, textHeaders } from '../../src/segment/header-block.js';
+import { decodeHeaderBlock, textHeaders } from '../../src/engine/segment/header-block.js';
 import { drain } from '../support/segment/segment-drain.js';
 
 const ORBIT_COUNT = 10_000;

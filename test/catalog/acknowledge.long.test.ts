@@ -1,6 +1,6 @@
 /** Stored offsets, their fences and the identity of their log (docs/contract/catalog.md §4, docs/contract/logs.md §3). */
 import { describe, expect, it } from 'vitest';
-import type { Acknowledgment, ResetGroup, ResetTarget } from '../../src/catalog/catalog.js';
+import type { Acknowledgment, ResetGroup, ResetTarget } from '../../src/server/catalog/catalog.js';
 import { type CatalogScene, GROUP, OPEN, openScene, PAID, refusalOf } from '../support/catalog/catalog-scene.js';
 
 async function boundScene(): Promise<{ readonly scene: CatalogScene; readonly page: Acknowledgment }> {

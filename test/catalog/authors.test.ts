@@ -1,9 +1,9 @@
 /** A revision keeps the name of whoever saved it. */
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { restoreCatalog } from '../../src/catalog/backup.js';
-import { openCatalog } from '../../src/catalog/open-catalog.js';
-import { DEFAULT_SETTINGS } from '../../src/catalog/settings.js';
+import { restoreCatalog } from '../../src/server/catalog/backup.js';
+import { openCatalog } from '../../src/server/catalog/open-catalog.js';
+import { DEFAULT_SETTINGS } from '../../src/server/catalog/settings.js';
 import { PAID } from '../support/catalog/catalog-scene.js';
 import { testDatabases } from '../support/catalog/databases.js';
 

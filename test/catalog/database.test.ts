@@ -6,10 +6,10 @@ import { existsSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { Database, Sql } from '../../src/catalog/db/database.js';
-import { migrate } from '../../src/catalog/db/migrations.js';
-import { sqlCatalog } from '../../src/catalog/sql-catalog.js';
-import { openSqlite } from '../../src/catalog/db/sqlite.js';
+import type { Database, Sql } from '../../src/server/catalog/db/database.js';
+import { migrate } from '../../src/server/catalog/db/migrations.js';
+import { sqlCatalog } from '../../src/server/catalog/sql-catalog.js';
+import { openSqlite } from '../../src/server/catalog/db/sqlite.js';
 import type { Refusal } from '../../src/core/error-codes.js';
 import { testDatabases } from '../support/catalog/databases.js';
 

@@ -1,6 +1,6 @@
 /** The warning of a new epoch asks for changes to be made again only if some are known to be lost. */
 import { expect, it } from 'vitest';
-import { epochText } from '../../src/catalog/epochs.js';
+import { epochText } from '../../src/server/catalog/epochs.js';
 
 it.each([
   [9, 'gone back from position 9 to 7, so epoch 100 begins: make the changes after position 7 again'],

@@ -3,10 +3,10 @@ import { copyFileSync, cpSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterAll, expect, it, onTestFinished } from 'vitest';
-import { backupCatalog, beginCatalogEpoch, checkCatalog, restoreCatalog } from '../../src/catalog/backup.js';
-import { beginEpoch } from '../../src/catalog/epochs.js';
-import { type CatalogPlace, openCatalog, openDatabase } from '../../src/catalog/open-catalog.js';
-import { DEFAULT_SETTINGS } from '../../src/catalog/settings.js';
+import { backupCatalog, beginCatalogEpoch, checkCatalog, restoreCatalog } from '../../src/server/catalog/backup.js';
+import { beginEpoch } from '../../src/server/catalog/epochs.js';
+import { type CatalogPlace, openCatalog, openDatabase } from '../../src/server/catalog/open-catalog.js';
+import { DEFAULT_SETTINGS } from '../../src/server/catalog/settings.js';
 import { CatalogScene, GROUP, OPEN, OTHER, PAID, refusalOf } from '../support/catalog/catalog-scene.js';
 
 const folder = mkdtempSync(join(tmpdir(), 'winnow-epochs-'));

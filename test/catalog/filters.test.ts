@@ -1,6 +1,6 @@
 /** The life of saved filters (docs/contract/catalog.md §1, §2). */
 import { expect, it } from 'vitest';
-import { DEFAULT_SETTINGS } from '../../src/catalog/settings.js';
+import { DEFAULT_SETTINGS } from '../../src/server/catalog/settings.js';
 import { GROUP, OPEN, openScene, OTHER, PAID, refusalOf } from '../support/catalog/catalog-scene.js';
 
 it('a dropped filter reserves its name until its tombstone goes, and its id for ever', async () => {

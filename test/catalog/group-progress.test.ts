@@ -1,7 +1,7 @@
 /** The faults of groups in both databases (docs/contract/catalog.md §8). */
 import { expect, it, onTestFinished } from 'vitest';
-import { migrate } from '../../src/catalog/db/migrations.js';
-import { sqlCatalog } from '../../src/catalog/sql-catalog.js';
+import { migrate } from '../../src/server/catalog/db/migrations.js';
+import { sqlCatalog } from '../../src/server/catalog/sql-catalog.js';
 import { CatalogScene, GROUP, PAID } from '../support/catalog/catalog-scene.js';
 import { testDatabases } from '../support/catalog/databases.js';
 

@@ -1,9 +1,9 @@
 /** The notes of where Kafka groups start, on both databases. `test/listener/floors/` tests what clients are told. */
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { migrate, MIGRATIONS } from '../../src/catalog/db/migrations.js';
-import { findDamage } from '../../src/catalog/check.js';
-import { SqlGroupProgress } from '../../src/catalog/groups/group-progress.js';
-import { SqlGroupStarts } from '../../src/catalog/groups/group-starts.js';
+import { migrate, MIGRATIONS } from '../../src/server/catalog/db/migrations.js';
+import { findDamage } from '../../src/server/catalog/check.js';
+import { SqlGroupProgress } from '../../src/server/catalog/groups/group-progress.js';
+import { SqlGroupStarts } from '../../src/server/catalog/groups/group-starts.js';
 import {
   EARLIER_REPLICAS_PROBE_MS,
   EARLIER_REPLICAS_QUIET_MS,

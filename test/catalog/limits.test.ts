@@ -1,7 +1,7 @@
 /** What a catalog holds at most (docs/contract/catalog.md §2 "Limits"). */
 import { expect, it } from 'vitest';
-import type { Mutation } from '../../src/catalog/catalog.js';
-import { type CatalogLimits, DEFAULT_SETTINGS } from '../../src/catalog/settings.js';
+import type { Mutation } from '../../src/server/catalog/catalog.js';
+import { type CatalogLimits, DEFAULT_SETTINGS } from '../../src/server/catalog/settings.js';
 import { GROUP, OPEN, openScene, OTHER, PAID } from '../support/catalog/catalog-scene.js';
 import { bytesOf } from '../support/catalog/catalog-model.js';
 

@@ -1,8 +1,8 @@
 /** Assignment, leases and fencing in both databases (docs/contract/catalog.md §4). */
 import { describe, expect, it, onTestFinished } from 'vitest';
-import type { Heartbeat } from '../../src/catalog/catalog.js';
-import { migrate } from '../../src/catalog/db/migrations.js';
-import { sqlCatalog } from '../../src/catalog/sql-catalog.js';
+import type { Heartbeat } from '../../src/server/catalog/catalog.js';
+import { migrate } from '../../src/server/catalog/db/migrations.js';
+import { sqlCatalog } from '../../src/server/catalog/sql-catalog.js';
 import { MEMBERS_MAX } from '../../src/core/limits/catalog-limits.js';
 import { CatalogScene, GROUP, refusalOf } from '../support/catalog/catalog-scene.js';
 import { testDatabases } from '../support/catalog/databases.js';

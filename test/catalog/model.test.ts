@@ -3,10 +3,10 @@
  * several callers at once; then the same while the process is killed again and again.
  */
 import { describe, expect, it } from 'vitest';
-import type { Catalog } from '../../src/catalog/catalog.js';
-import { findDamage } from '../../src/catalog/check.js';
-import { migrate } from '../../src/catalog/db/migrations.js';
-import { sqlCatalog } from '../../src/catalog/sql-catalog.js';
+import type { Catalog } from '../../src/server/catalog/catalog.js';
+import { findDamage } from '../../src/server/catalog/check.js';
+import { migrate } from '../../src/server/catalog/db/migrations.js';
+import { sqlCatalog } from '../../src/server/catalog/sql-catalog.js';
 import { CatalogProcess } from '../support/catalog/catalog-process.js';
 import { CatalogTrial, TIGHT_LIMITS } from '../support/catalog/catalog-trial.js';
 import { testDatabases } from '../support/catalog/databases.js';

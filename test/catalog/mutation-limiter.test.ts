@@ -1,7 +1,7 @@
 /** Mutations beyond those that may run wait for their turn, but not for ever (docs/contract/catalog.md §2). */
 import { setImmediate } from 'node:timers/promises';
 import { expect, it } from 'vitest';
-import { MutationLimiter } from '../../src/catalog/mutation-limiter.js';
+import { MutationLimiter } from '../../src/server/catalog/mutation-limiter.js';
 import { refusalOf } from '../support/catalog/catalog-scene.js';
 
 /** One caller's eight mutations, which hang until `end` is called. */

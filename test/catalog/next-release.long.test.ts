@@ -2,12 +2,12 @@
 import { copyFileSync, existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, afterEach, describe, expect, it, onTestFinished } from 'vitest';
-import { backupCatalog, beginCatalogEpoch, checkCatalog } from '../../src/catalog/backup.js';
-import type { Database } from '../../src/catalog/db/database.js';
-import { migrate, type Migration, MIGRATIONS, schemaVersion } from '../../src/catalog/db/migrations.js';
-import { openSqlite } from '../../src/catalog/db/sqlite.js';
-import { type CatalogPlace, openDatabase } from '../../src/catalog/open-catalog.js';
-import { sqlCatalog } from '../../src/catalog/sql-catalog.js';
+import { backupCatalog, beginCatalogEpoch, checkCatalog } from '../../src/server/catalog/backup.js';
+import type { Database } from '../../src/server/catalog/db/database.js';
+import { migrate, type Migration, MIGRATIONS, schemaVersion } from '../../src/server/catalog/db/migrations.js';
+import { openSqlite } from '../../src/server/catalog/db/sqlite.js';
+import { type CatalogPlace, openDatabase } from '../../src/server/catalog/open-catalog.js';
+import { sqlCatalog } from '../../src/server/catalog/sql-catalog.js';
 import { definitionIn } from '../../src/cli/apply/entry.js';
 import { cel, Winnow } from '../../src/client/client.js';
 import { CatalogTrial, TIGHT_LIMITS } from '../support/catalog/catalog-trial.js';
@@ -179,10 +179,10 @@ describe('the rules for migrations', () => {
   });
 
   it('every statement names its columns, except in migrations and backups', () => {
-    const files = readdirSync('src/catalog', { recursive: true, encoding: 'utf8' }).filter(
+    const files = readdirSync('src/server/catalog', { recursive: true, encoding: 'utf8' }).filter(
       (file) => file.endsWith('.ts') && !/^(backup|db.migrations|db.tables)\.ts$/.test(file),
     );
     const unnamed = /(SELECT|RETURNING|,)\s+(\w+\.)?\*(,|\s+(FROM|\$)|['`])|INSERT INTO \w+\s+(VALUES|SELECT)/;
-    expect(files.filter((file) => unnamed.test(readFileSync(join('src/catalog', file), 'utf8')))).toEqual([]);
+    expect(files.filter((file) => unnamed.test(readFileSync(join('src/server/catalog', file), 'utf8')))).toEqual([]);
   });
 });

@@ -8,13 +8,13 @@
 import { copyFileSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { backupCatalog, checkCatalog, restoreCatalog } from '../../src/catalog/backup.js';
-import type { SqlValue } from '../../src/catalog/db/database.js';
-import { migrate, MIGRATIONS } from '../../src/catalog/db/migrations.js';
-import { noteDigest } from '../../src/catalog/groups/start-note.js';
-import { type CatalogPlace, openCatalog, openDatabase } from '../../src/catalog/open-catalog.js';
-import { DEFAULT_SETTINGS } from '../../src/catalog/settings.js';
-import { commitOf, floorOf, isReset, metadataOf } from '../../src/kafka/floor.js';
+import { backupCatalog, checkCatalog, restoreCatalog } from '../../src/server/catalog/backup.js';
+import type { SqlValue } from '../../src/server/catalog/db/database.js';
+import { migrate, MIGRATIONS } from '../../src/server/catalog/db/migrations.js';
+import { noteDigest } from '../../src/server/catalog/groups/start-note.js';
+import { type CatalogPlace, openCatalog, openDatabase } from '../../src/server/catalog/open-catalog.js';
+import { DEFAULT_SETTINGS } from '../../src/server/catalog/settings.js';
+import { commitOf, floorOf, isReset, metadataOf } from '../../src/connectors/kafka/floor.js';
 import { CatalogScene, PAID } from '../support/catalog/catalog-scene.js';
 import { sqliteDatabases, testDatabases } from '../support/catalog/databases.js';
 

@@ -1,7 +1,7 @@
 /** Replacing a group's filter, and creating a group with one (docs/contract/catalog.md §2). Each is one change. */
 import { describe, expect, it } from 'vitest';
-import type { Definition } from '../../src/catalog/catalog.js';
-import { DEFAULT_SETTINGS } from '../../src/catalog/settings.js';
+import type { Definition } from '../../src/server/catalog/catalog.js';
+import { DEFAULT_SETTINGS } from '../../src/server/catalog/settings.js';
 import { GROUP, OPEN, openScene, OTHER, PAID, refusalOf } from '../support/catalog/catalog-scene.js';
 
 const CONFIGURE = { kind: 'configure_group', group: GROUP, use: { definition: PAID } } as const;

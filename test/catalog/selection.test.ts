@@ -1,7 +1,7 @@
 /** Which changes to a filter's schemas keep a group's offsets valid (docs/contract/catalog.md §2). */
 import { expect, it } from 'vitest';
-import type { Definition } from '../../src/catalog/catalog.js';
-import { allowsMoreSchemas } from '../../src/catalog/selection.js';
+import type { Definition } from '../../src/server/catalog/catalog.js';
+import { allowsMoreSchemas } from '../../src/server/catalog/selection.js';
 
 /** A letter stands for the id that is its code, and its case for the schema: `a` and `A` differ in the hash only. */
 function filter(codec: string, schemas: string, { fault = 'stop', reader = '', digest = 'd' } = {}): Definition {

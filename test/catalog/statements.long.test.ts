@@ -3,10 +3,10 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import type { Database, Sql, SqlValue } from '../../src/catalog/db/database.js';
-import { migrate } from '../../src/catalog/db/migrations.js';
-import { sqlCatalog } from '../../src/catalog/sql-catalog.js';
-import { openSqlite } from '../../src/catalog/db/sqlite.js';
+import type { Database, Sql, SqlValue } from '../../src/server/catalog/db/database.js';
+import { migrate } from '../../src/server/catalog/db/migrations.js';
+import { sqlCatalog } from '../../src/server/catalog/sql-catalog.js';
+import { openSqlite } from '../../src/server/catalog/db/sqlite.js';
 import { CatalogTrial, TIGHT_LIMITS } from '../support/catalog/catalog-trial.js';
 import { Seeded } from '../support/random/seeded.js';
 

@@ -1,15 +1,15 @@
 /** A change of one view, made through another replica, costs the other views nothing (docs/contract/catalog.md §9). */
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import type { Mutation } from '../../src/catalog/catalog.js';
-import type { Database, Sql } from '../../src/catalog/db/database.js';
-import { beginEpoch } from '../../src/catalog/epochs.js';
-import { openCatalog, openDatabase } from '../../src/catalog/open-catalog.js';
-import { DEFAULT_SETTINGS } from '../../src/catalog/settings.js';
-import { sqlCatalog } from '../../src/catalog/sql-catalog.js';
+import type { Mutation } from '../../src/server/catalog/catalog.js';
+import type { Database, Sql } from '../../src/server/catalog/db/database.js';
+import { beginEpoch } from '../../src/server/catalog/epochs.js';
+import { openCatalog, openDatabase } from '../../src/server/catalog/open-catalog.js';
+import { DEFAULT_SETTINGS } from '../../src/server/catalog/settings.js';
+import { sqlCatalog } from '../../src/server/catalog/sql-catalog.js';
 import { PROCESS_CLOCK } from '../../src/core/clock.js';
 import { viewKey } from '../../src/core/view-key.js';
-import { CatalogGrace } from '../../src/run/groups/catalog-grace.js';
-import { Policies } from '../../src/run/groups/policies.js';
+import { CatalogGrace } from '../../src/server/run/groups/catalog-grace.js';
+import { Policies } from '../../src/server/run/groups/policies.js';
 import { CatalogScene, GROUP, OPEN, PAID, refusalOf } from '../support/catalog/catalog-scene.js';
 import { testDatabases } from '../support/catalog/databases.js';
 

@@ -1,10 +1,10 @@
 /** What the catalog keeps of a view's changes (docs/contract/views.md, "History"). */
 import { join } from 'node:path';
 import { afterAll, describe, expect, it, onTestFinished } from 'vitest';
-import { backupCatalog, restoreCatalog } from '../../src/catalog/backup.js';
-import { migrate } from '../../src/catalog/db/migrations.js';
-import { type CatalogPlace, openDatabase } from '../../src/catalog/open-catalog.js';
-import { sqlCatalog } from '../../src/catalog/sql-catalog.js';
+import { backupCatalog, restoreCatalog } from '../../src/server/catalog/backup.js';
+import { migrate } from '../../src/server/catalog/db/migrations.js';
+import { type CatalogPlace, openDatabase } from '../../src/server/catalog/open-catalog.js';
+import { sqlCatalog } from '../../src/server/catalog/sql-catalog.js';
 import { HISTORY_ENTRIES_MAX, HISTORY_REWINDS_MAX, SNAPSHOT_BYTES_MAX } from '../../src/core/limits/catalog-limits.js';
 import { CatalogScene, OPEN, PAID } from '../support/catalog/catalog-scene.js';
 import { testDatabases } from '../support/catalog/databases.js';

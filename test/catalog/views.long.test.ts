@@ -1,12 +1,12 @@
 /** Views in the catalog (docs/contract/catalog.md §9), and what the Kafka listener learns of them. */
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { backupCatalog, checkCatalog, restoreCatalog } from '../../src/catalog/backup.js';
-import type { Catalog } from '../../src/catalog/catalog.js';
-import { openCatalog, openDatabase } from '../../src/catalog/open-catalog.js';
-import { DEFAULT_SETTINGS } from '../../src/catalog/settings.js';
+import { backupCatalog, checkCatalog, restoreCatalog } from '../../src/server/catalog/backup.js';
+import type { Catalog } from '../../src/server/catalog/catalog.js';
+import { openCatalog, openDatabase } from '../../src/server/catalog/open-catalog.js';
+import { DEFAULT_SETTINGS } from '../../src/server/catalog/settings.js';
 import { PROCESS_CLOCK } from '../../src/core/clock.js';
 import { viewKey } from '../../src/core/view-key.js';
-import { Policies } from '../../src/run/groups/policies.js';
+import { Policies } from '../../src/server/run/groups/policies.js';
 import { CatalogScene, GROUP, OPEN, openScene, PAID, refusalOf } from '../support/catalog/catalog-scene.js';
 import { sqliteDatabases, testDatabases } from '../support/catalog/databases.js';
 import { refusal } from '../support/catalog/fake-catalog.js';

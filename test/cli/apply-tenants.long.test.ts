@@ -1,15 +1,15 @@
 /** `winnow apply` of tables with `tenants`, against a mock cluster with ACLs and a service with `views.strict`. */
 import { createHash } from 'node:crypto';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
-import type { Catalog } from '../../src/catalog/catalog.js';
+import type { Catalog } from '../../src/server/catalog/catalog.js';
 import { cel, ServiceError, Winnow } from '../../src/client/client.js';
 import { Connection } from '../../src/client/connection.js';
 import { SavedFilters } from '../../src/client/filters.js';
 import { View } from '../../src/client/view.js';
 import { tomlValue } from '../../src/config/toml.js';
 import { PROCESS_CLOCK } from '../../src/core/clock.js';
-import type { ProblemDocument } from '../../src/wire/problem.js';
-import { SAMPLE_HEADER } from '../../src/wire/tenant-sample.js';
+import type { ProblemDocument } from '../../src/api/problem.js';
+import { SAMPLE_HEADER } from '../../src/api/tenant-sample.js';
 import { AclBroker } from '../integration/console/acl-broker.js';
 import { newCatalog } from '../support/catalog/catalog.js';
 import type { Ended } from '../support/command.js';

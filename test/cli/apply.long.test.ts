@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
-import type { Catalog } from '../../src/catalog/catalog.js';
+import type { Catalog } from '../../src/server/catalog/catalog.js';
 import { SavedFilters } from '../../src/client/filters.js';
 import { Winnow } from '../../src/client/winnow.js';
 import { ACTIONS } from '../../src/core/access/permission.js';

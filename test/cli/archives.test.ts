@@ -6,7 +6,7 @@ import { gunzip } from '../../src/cli/input/gunzip.js';
 import { InputList } from '../../src/cli/input/list.js';
 import { type InputReader, readInput } from '../../src/cli/input/open.js';
 import { troubleText } from '../../src/cli/input/trouble.js';
-import { isGzipDirect } from '../../src/segment/kafka/gzip.js';
+import { isGzipDirect } from '../../src/engine/segment/kafka/gzip.js';
 import { GZIP_ARCHIVES, ZSTD_ARCHIVES } from '../support/archives.js';
 import { newFolder, removeFolders, writeUnder } from '../support/scan/column-store.js';
 

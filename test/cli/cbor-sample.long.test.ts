@@ -1,7 +1,7 @@
 /** `winnow test` converts a JSON sample for a CBOR filter, and leaves real CBOR as it is. */
 import { afterAll, expect, it } from 'vitest';
 import { cborSample } from '../../src/cli/explain/cbor-sample.js';
-import { decodeCbor } from '../../src/codec/cbor/decode.js';
+import { decodeCbor } from '../../src/engine/codec/cbor/decode.js';
 import { winnow } from '../support/command.js';
 import { newFolder, removeFolders, writeUnder } from '../support/scan/column-store.js';
 

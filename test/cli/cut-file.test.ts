@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterAll, expect, it, onTestFinished } from 'vitest';
 import { bytesFrom } from '../../src/cli/input/bytes.js';
 import { STEP_BYTES } from '../../src/cli/input/limits.js';
-import { openFile } from '../../src/source/files/stored-file.js';
+import { openFile } from '../../src/engine/source/files/stored-file.js';
 import { newFolder, removeFolders, writeUnder } from '../support/scan/column-store.js';
 
 afterAll(removeFolders);

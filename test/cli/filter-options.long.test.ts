@@ -3,8 +3,8 @@ import { afterAll, describe, expect, test } from 'vitest';
 import { definitionOf } from '../../src/cli/apply/entry.js';
 import { newProgram } from '../../src/cli/program.js';
 import { FILTER_OPTION_LIST } from '../../src/core/options/filter-options.js';
-import { ValidateRequestSchema } from '../../src/wire/filter-request.js';
-import { PutViewRequestSchema } from '../../src/wire/views.js';
+import { ValidateRequestSchema } from '../../src/api/filter-request.js';
+import { PutViewRequestSchema } from '../../src/api/views.js';
 import { winnow } from '../support/command.js';
 import { newFolder, removeFolders, writeUnder } from '../support/scan/column-store.js';
 

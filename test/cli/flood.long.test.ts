@@ -1,6 +1,6 @@
 /** What the commands say when so many records name unknown schemas that some are not looked up. */
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { fileNameOf } from '../../src/source/files/segment-name.js';
+import { fileNameOf } from '../../src/engine/source/files/segment-name.js';
 import { winnow } from '../support/command.js';
 import { kafkaBatch } from '../support/kafka/kafka-writer.js';
 import { MockRegistry } from '../support/mock-registry.js';

@@ -1,6 +1,6 @@
 /** `winnow grep` on Glue's records, and on records that only begin like them. */
 import { afterAll, afterEach, beforeAll, beforeEach, expect, it, vi } from 'vitest';
-import { fileNameOf } from '../../src/source/files/segment-name.js';
+import { fileNameOf } from '../../src/engine/source/files/segment-name.js';
 import { type Ended, winnow } from '../support/command.js';
 import { glueFrame } from '../support/glue-frames.js';
 import { kafkaBatch } from '../support/kafka/kafka-writer.js';

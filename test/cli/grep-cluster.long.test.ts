@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
-import { fileNameOf } from '../../src/source/files/segment-name.js';
+import { fileNameOf } from '../../src/engine/source/files/segment-name.js';
 import { type Ended, MAIN, winnow } from '../support/command.js';
 import { IggyStandIn } from '../support/iggy/stand-in.js';
 import { kafkaBatch } from '../support/kafka/kafka-writer.js';

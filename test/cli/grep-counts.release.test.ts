@@ -1,6 +1,6 @@
 /** `--count-by` in the workers. With `-m` the command reads each match itself, and must print the same. */
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
-import { fileNameOf } from '../../src/source/files/segment-name.js';
+import { fileNameOf } from '../../src/engine/source/files/segment-name.js';
 import { type Ended, winnow } from '../support/command.js';
 import { kafkaBatch } from '../support/kafka/kafka-writer.js';
 import { MockRegistry } from '../support/mock-registry.js';

@@ -1,7 +1,7 @@
 /** `winnow grep` finds an id in each encoding that it knows, or offers a command that does. */
 import { gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { fileNameOf } from '../../src/source/files/segment-name.js';
+import { fileNameOf } from '../../src/engine/source/files/segment-name.js';
 import { type Ended, winnow } from '../support/command.js';
 import { kafkaBatch, type KafkaRecordInput, snappyInBlocks } from '../support/kafka/kafka-writer.js';
 import { MockRegistry } from '../support/mock-registry.js';

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { gzipSync } from 'node:zlib';
 import { afterAll, afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { fileNameOf } from '../../src/source/files/segment-name.js';
+import { fileNameOf } from '../../src/engine/source/files/segment-name.js';
 import { MAIN, winnow } from '../support/command.js';
 import { kafkaBatch } from '../support/kafka/kafka-writer.js';
 import { newFolder, removeFolders, writeUnder } from '../support/scan/column-store.js';

@@ -7,7 +7,7 @@ import { createInterface } from 'node:readline';
 import { gzipSync } from 'node:zlib';
 import { afterAll, expect, it, onTestFinished } from 'vitest';
 import { encodeIggySegment } from '../support/segment/iggy-frames.js';
-import { fileNameOf } from '../../src/source/files/segment-name.js';
+import { fileNameOf } from '../../src/engine/source/files/segment-name.js';
 import { removeFolders, writeUnder } from '../support/scan/column-store.js';
 import { MAIN, winnow } from '../support/command.js';
 import { fuzzSample } from '../support/fuzz-mode.js';

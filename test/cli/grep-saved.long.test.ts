@@ -1,7 +1,7 @@
 /** `winnow grep` on text that isn't UTF-8, and its CSV for programs. */
 import { afterAll, expect, it } from 'vitest';
 import { isUtf8Between } from '../../src/cli/search/grep/encoding.js';
-import { inlineSource } from '../../src/source/inline.js';
+import { inlineSource } from '../../src/engine/source/inline.js';
 import { winnow } from '../support/command.js';
 import { newFolder, removeFolders, writeUnder } from '../support/scan/column-store.js';
 

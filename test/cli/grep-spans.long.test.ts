@@ -8,7 +8,7 @@ import { questionOf } from '../../src/cli/search/grep/question.js';
 import { type GrepResult, GrepSearch } from '../../src/cli/search/grep/search.js';
 import { grepSpans } from '../../src/cli/search/grep/spans.js';
 import { GrepStatus } from '../../src/cli/search/grep/status.js';
-import { openFile } from '../../src/source/files/stored-file.js';
+import { openFile } from '../../src/engine/source/files/stored-file.js';
 import { FUZZ_SUITE, fuzzScale, fuzzSeed } from '../support/fuzz-mode.js';
 import { startLocalEngine } from '../support/local-engine.js';
 import { randomLines } from '../support/random/random-lines.js';

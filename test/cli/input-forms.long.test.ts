@@ -6,8 +6,8 @@ import type { ByteChunks } from '../../src/cli/input/bytes.js';
 import { chunksOf } from '../../src/cli/input/open.js';
 import { bounded } from '../../src/cli/input/spool.js';
 import { otherTextKind, textKindForScan } from '../../src/cli/input/text-kind.js';
-import { datumEnds } from '../../src/codec/avro/datum-ends.js';
-import { compileAvro } from '../../src/codec/avro/schema.js';
+import { datumEnds } from '../../src/engine/codec/avro/datum-ends.js';
+import { compileAvro } from '../../src/engine/codec/avro/schema.js';
 import { fuzzSample } from '../support/fuzz-mode.js';
 import { type Reading, recordsIn } from '../support/read-chunks.js';
 

@@ -12,7 +12,7 @@ import { webhooksDataset } from '../../bench/datasets/webhooks.js';
 import { segmentBytes } from '../../bench/datasets/write.js';
 import { register, runInspect, type InspectArguments } from '../../src/cli/inspect/inspect.js';
 import { REPORT_KEYS_MAX } from '../../src/cli/inspect/segment-report.js';
-import { encodeHeaders } from '../../src/segment/header-encode.js';
+import { encodeHeaders } from '../../src/engine/segment/header-encode.js';
 import { encodeIggySegment, encodePolledBody, type IggyRecord } from '../support/segment/iggy-frames.js';
 
 let folder = '';

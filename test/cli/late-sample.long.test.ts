@@ -1,7 +1,7 @@
 /** The commands that sample, on a machine that is slow or was paused. */
 import { join } from 'node:path';
 import { afterAll, afterEach, expect, it, vi } from 'vitest';
-import { Runner } from '../../src/run/runner.js';
+import { Runner } from '../../src/server/run/runner.js';
 import { newFolder, removeFolders, writeUnder } from '../support/scan/column-store.js';
 import { runHere } from './run-here.js';
 

@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import { deflateRawSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { fileNameOf } from '../../src/source/files/segment-name.js';
+import { fileNameOf } from '../../src/engine/source/files/segment-name.js';
 import { winnow } from '../support/command.js';
 import { COMPRESSORS, XZ } from '../support/compressors.js';
 import { bytesOf } from '../support/filter/mixed-topic.js';

@@ -3,7 +3,7 @@ import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { re2Warnings } from '../../src/cli/explain/re2-warnings.js';
-import { compileCel } from '../../src/filter/dialect/cel/compile.js';
+import { compileCel } from '../../src/engine/filter/dialect/cel/compile.js';
 import { MAIN, winnow } from '../support/command.js';
 import { cachedRegexEngine } from '../support/filter/regex-engine.js';
 

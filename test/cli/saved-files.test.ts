@@ -2,12 +2,12 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
-import { restoreCatalog } from '../../src/catalog/backup.js';
+import { restoreCatalog } from '../../src/server/catalog/backup.js';
 import { readText } from '../../src/cli/command-output.js';
 import { readLoginFile } from '../../src/config/tls-files.js';
 import { savedText } from '../../src/core/saved-text.js';
-import { tokenFor } from '../../src/kafka/client/tokens.js';
-import { sourceOf } from '../../src/registry/schema-folder.js';
+import { tokenFor } from '../../src/connectors/kafka/client/tokens.js';
+import { sourceOf } from '../../src/connectors/registry/schema-folder.js';
 import { newFolder, removeFolders, writeUnder } from '../support/scan/column-store.js';
 import { runHere } from './run-here.js';
 

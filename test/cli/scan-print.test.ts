@@ -6,7 +6,7 @@ import {
   type RecordPrinter,
   TablePrinter,
 } from '../../src/cli/search/scan/print.js';
-import { NULL_HEADER_KIND } from '../../src/segment/plain-frame.js';
+import { NULL_HEADER_KIND } from '../../src/engine/segment/plain-frame.js';
 
 const NOT_UTF8 = Buffer.from([0xff]);
 const [RAW, TEXT, UINT64] = [1, 2, 12];

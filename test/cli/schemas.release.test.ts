@@ -1,7 +1,7 @@
 /** The commands on a topic whose records name their schemas: what they print, count, warn of and advise. */
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { fileNameOf } from '../../src/source/files/segment-name.js';
+import { fileNameOf } from '../../src/engine/source/files/segment-name.js';
 import { winnow } from '../support/command.js';
 import { kafkaBatch, type KafkaRecordInput } from '../support/kafka/kafka-writer.js';
 import { MockRegistry } from '../support/mock-registry.js';

@@ -5,11 +5,11 @@ import { afterAll, expect, it, onTestFinished, vi } from 'vitest';
 import { type Input, InputList, logOf } from '../../src/cli/input/list.js';
 import { cliAsker, withLocalEngine } from '../../src/cli/local-engine.js';
 import { PROCESS_CLOCK } from '../../src/core/clock.js';
-import { rangesOf } from '../../src/search/ranges.js';
-import { FileFolder } from '../../src/source/files/file-folder.js';
-import { listLog, type LogListing } from '../../src/source/files/kafka/list-log.js';
-import { fileNameOf } from '../../src/source/files/segment-name.js';
-import { fileSeen } from '../../src/source/files/stored-file.js';
+import { rangesOf } from '../../src/server/samples/ranges.js';
+import { FileFolder } from '../../src/engine/source/files/file-folder.js';
+import { listLog, type LogListing } from '../../src/engine/source/files/kafka/list-log.js';
+import { fileNameOf } from '../../src/engine/source/files/segment-name.js';
+import { fileSeen } from '../../src/engine/source/files/stored-file.js';
 import { kafkaBatch } from '../support/kafka/kafka-writer.js';
 import { newFolder, removeFolders, writeUnder } from '../support/scan/column-store.js';
 

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { gzipSync } from 'node:zlib';
 import { afterAll, expect, it } from 'vitest';
-import { usableProcessors } from '../../src/pool/processors.js';
+import { usableProcessors } from '../../src/server/pool/processors.js';
 import { MAIN } from '../support/command.js';
 import { newFolder, removeFolders } from '../support/scan/column-store.js';
 

@@ -6,7 +6,7 @@ import { afterAll, beforeAll, beforeEach, expect, it, onTestFinished, vi } from 
 import { cel, Winnow } from '../../src/client/client.js';
 import { SavedFilters } from '../../src/client/filters.js';
 import { View } from '../../src/client/view.js';
-import { TENANT_HEADER } from '../../src/wire/tenant-sample.js';
+import { TENANT_HEADER } from '../../src/api/tenant-sample.js';
 import { serviceWith, stopServices, type TestService } from '../support/http-service.js';
 import { AdminBroker } from '../support/kafka/admin-broker.js';
 import { newFolder, removeFolders } from '../support/scan/column-store.js';

@@ -1,9 +1,9 @@
 /** `winnow view …` against a whole service with a mock broker. Each test has a view of its own. */
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
-import type { Catalog } from '../../src/catalog/catalog.js';
+import type { Catalog } from '../../src/server/catalog/catalog.js';
 import { viewLines, viewRow } from '../../src/cli/admin/view-status.js';
 import { Connection } from '../../src/client/connection.js';
-import type { ViewFetching, ViewStatus } from '../../src/wire/views.js';
+import type { ViewFetching, ViewStatus } from '../../src/api/views.js';
 import { newCatalog } from '../support/catalog/catalog.js';
 import type { Ended } from '../support/command.js';
 import { serviceWith, stopServices, type TestService } from '../support/http-service.js';

@@ -1,6 +1,6 @@
 /** What `winnow grep` finds and prints of UUIDs in 16 bytes and of typed times. */
 import { afterAll, expect, it } from 'vitest';
-import { fileNameOf } from '../../src/source/files/segment-name.js';
+import { fileNameOf } from '../../src/engine/source/files/segment-name.js';
 import { winnow } from '../support/command.js';
 import { kafkaBatch } from '../support/kafka/kafka-writer.js';
 import { join, long, recordType, timeType } from '../support/random/random-typed.js';

@@ -6,7 +6,7 @@ import { type Input, InputList } from '../../src/cli/input/list.js';
 import { type InputOptions, type InputReader, readInput } from '../../src/cli/input/open.js';
 import { looksLikeText } from '../../src/cli/input/segment-format.js';
 import { FileLog } from '../../src/cli/ui/file-log.js';
-import { recogniseFormat } from '../../src/segment/formats.js';
+import { recogniseFormat } from '../../src/engine/segment/formats.js';
 import { kafkaBatch } from '../support/kafka/kafka-writer.js';
 import { recordsIn } from '../support/read-chunks.js';
 import { newFolder, removeFolders, writeUnder } from '../support/scan/column-store.js';

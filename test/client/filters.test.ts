@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, it } from 'vitest';
-import { compileFilter } from '../../src/filter/dialect/dialects.js';
+import { compileFilter } from '../../src/engine/filter/dialect/dialects.js';
 import { cachedRegexEngine } from '../support/filter/regex-engine.js';
 import { entries } from '../../examples/build-filters.js';
 

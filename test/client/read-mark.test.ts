@@ -1,7 +1,7 @@
 /** How a reader tells a cut log from a sound one, when it looks again at offset 9. */
 import { expect, it } from 'vitest';
 import { checkReadMark } from '../../src/client/read-mark.js';
-import type { Page } from '../../src/wire/page.js';
+import type { Page } from '../../src/api/page.js';
 
 const KAFKA = 'kafka=one/7@0-9';
 const IGGY = 'iggy@9=0000000a-17/640';

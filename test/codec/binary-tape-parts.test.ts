@@ -1,7 +1,7 @@
 /** CBOR and Avro values that don't fit the kernel's tape are written in parts, which may end at any cell. */
 import { describe, expect, it } from 'vitest';
-import { compileAvro } from '../../src/codec/avro/schema.js';
-import type { Value } from '../../src/codec/value.js';
+import { compileAvro } from '../../src/engine/codec/avro/schema.js';
+import type { Value } from '../../src/engine/codec/value.js';
 import { ValueTape } from '../../src/core/record/value-tape.js';
 import { NO_REASON } from '../../src/core/record/verdict.js';
 import { avroOnKernel, cborOnKernel, kernel } from '../support/codec/binary-engines.js';

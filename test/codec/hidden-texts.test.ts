@@ -1,8 +1,8 @@
 /** Which texts a filter can see in Avro and Protobuf although the payload doesn't hold them. */
 import { describe, expect, it } from 'vitest';
-import { type AvroSchema, compileAvro } from '../../src/codec/avro/schema.js';
-import { mayHideText } from '../../src/codec/hidden-texts.js';
-import { compileProtoText } from '../../src/codec/protobuf/proto-text.js';
+import { type AvroSchema, compileAvro } from '../../src/engine/codec/avro/schema.js';
+import { mayHideText } from '../../src/engine/codec/hidden-texts.js';
+import { compileProtoText } from '../../src/engine/codec/protobuf/proto-text.js';
 import type { Path } from '../../src/core/record/path.js';
 
 const avro = (type: unknown): AvroSchema => compileAvro(JSON.stringify(type));

@@ -1,9 +1,9 @@
 /** The codec `msgpack`: payloads that Python wrote, and bytes that no encoder would write. */
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { decodeJson } from '../../src/codec/json/decode.js';
-import { decodeMsgpackPayload } from '../../src/codec/msgpack/decode.js';
-import type { Value } from '../../src/codec/value.js';
+import { decodeJson } from '../../src/engine/codec/json/decode.js';
+import { decodeMsgpackPayload } from '../../src/engine/codec/msgpack/decode.js';
+import type { Value } from '../../src/engine/codec/value.js';
 import { REASON_NAMES } from '../../src/core/record/verdict.js';
 import { fuzzScale, fuzzSeed } from '../support/fuzz-mode.js';
 import { Seeded } from '../support/random/seeded.js';

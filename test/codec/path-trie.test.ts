@@ -1,6 +1,6 @@
 /** The trie of wanted paths: order of slots, keys as bytes, what lies below a node. */
 import { expect, test } from 'vitest';
-import { NONE, PathTrie } from '../../src/codec/path-trie.js';
+import { NONE, PathTrie } from '../../src/engine/codec/path-trie.js';
 import { comparePaths, type Path } from '../../src/core/record/path.js';
 
 const utf8 = new TextEncoder();

@@ -1,9 +1,9 @@
 /** The shortcuts with which texts are read from a binary payload and printed change no character. */
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { PayloadTexts } from '../../src/codec/payload-texts.js';
+import { PayloadTexts } from '../../src/engine/codec/payload-texts.js';
 import { Fault } from '../../src/core/record/verdict.js';
-import { readableJson } from '../../src/filter/typed-values.js';
+import { readableJson } from '../../src/engine/filter/typed-values.js';
 
 it('texts of any length come back from any place of a payload, in any order', () => {
   const text = fc.oneof(fc.string({ maxLength: 150, size: 'max' }), fc.string({ unit: 'binary' }));

@@ -1,6 +1,6 @@
 /** The identity of a writer schema: what changes it and what does not. */
 import { expect, it } from 'vitest';
-import { schemaHash } from '../../src/codec/schema-source.js';
+import { schemaHash } from '../../src/engine/codec/schema-source.js';
 
 const BYTES = Uint8Array.of(1, 2, 3);
 const DESCRIPTORS = { kind: 'protobuf', descriptorSet: BYTES, messageType: 'a.B' } as const;

@@ -1,7 +1,7 @@
 /** The codec `text`: the payload is one string, and the walker reads it as the obvious decoder does. */
 import { describe, expect, it } from 'vitest';
-import { decodeText } from '../../src/codec/text/decode.js';
-import { TextWalker } from '../../src/codec/text/walker.js';
+import { decodeText } from '../../src/engine/codec/text/decode.js';
+import { TextWalker } from '../../src/engine/codec/text/walker.js';
 import { SLOT_MISSING, SLOT_STRING } from '../../src/core/record/slots.js';
 import { NO_REASON, TOO_LARGE } from '../../src/core/record/verdict.js';
 import { heapGrowth } from '../support/allocation.js';

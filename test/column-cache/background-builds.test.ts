@@ -1,11 +1,16 @@
 /** When blocks are built in the background, with made-up workers and made-up time. */
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { FairSemaphore } from '../../src/admission/fair-semaphore.js';
-import { BUILD_IDLE_MS, BUILD_PLANS_BYTES_MAX, BUILD_SHARE, BUILDS_QUEUED_MAX } from '../../src/column-cache/limits.js';
-import { BackgroundBuilds } from '../../src/column-cache/background-builds.js';
-import { acquire } from '../../src/run/acquire.js';
-import type { BlockTask, WorkerReply, WorkerTask } from '../../src/scan/task.js';
-import { startMark } from '../../src/source/cursor-place.js';
+import { FairSemaphore } from '../../src/server/admission/fair-semaphore.js';
+import {
+  BUILD_IDLE_MS,
+  BUILD_PLANS_BYTES_MAX,
+  BUILD_SHARE,
+  BUILDS_QUEUED_MAX,
+} from '../../src/server/column-cache/limits.js';
+import { BackgroundBuilds } from '../../src/server/column-cache/background-builds.js';
+import { acquire } from '../../src/server/run/acquire.js';
+import type { BlockTask, WorkerReply, WorkerTask } from '../../src/engine/scan/task.js';
+import { startMark } from '../../src/engine/source/cursor-place.js';
 import { blockName, removeFolders } from '../support/scan/column-store.js';
 import { cacheWith, metrics, specOf } from '../support/scan/column-cache-stage.js';
 

@@ -12,9 +12,9 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { BLOCKS_KEPT_MAX, SWEEP_PERIOD_MS } from '../../src/column-cache/limits.js';
-import { blockFileName } from '../../src/column-cache/block-file.js';
-import { LruList } from '../../src/column-cache/lru-list.js';
+import { BLOCKS_KEPT_MAX, SWEEP_PERIOD_MS } from '../../src/server/column-cache/limits.js';
+import { blockFileName } from '../../src/server/column-cache/block-file.js';
+import { LruList } from '../../src/server/column-cache/lru-list.js';
 import { blockName, newFolder, removeFolders, writeUnder } from '../support/scan/column-store.js';
 import { eventually } from '../support/http-service.js';
 import { cacheWith, specOf } from '../support/scan/column-cache-stage.js';

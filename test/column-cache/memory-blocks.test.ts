@@ -2,7 +2,7 @@
 import { setImmediate as turn } from 'node:timers/promises';
 import { Worker } from 'node:worker_threads';
 import { expect, it } from 'vitest';
-import { MemoryBlocks, MemoryReader } from '../../src/column-cache/memory-blocks.js';
+import { MemoryBlocks, MemoryReader } from '../../src/server/column-cache/memory-blocks.js';
 import { blockName } from '../support/scan/column-store.js';
 import { Seeded } from '../support/random/seeded.js';
 

@@ -1,8 +1,8 @@
 /** Measures the memory that columns take, against the bounds in docs/operating/performance.md "Memory". */
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { BUILD_PLANS_BYTES_MAX, BUILDS_QUEUED_MAX, COLD_BLOCKS_MAX } from '../../src/column-cache/limits.js';
-import { BuildQueue } from '../../src/column-cache/build-queue.js';
-import { startMark } from '../../src/source/cursor-place.js';
+import { BUILD_PLANS_BYTES_MAX, BUILDS_QUEUED_MAX, COLD_BLOCKS_MAX } from '../../src/server/column-cache/limits.js';
+import { BuildQueue } from '../../src/server/column-cache/build-queue.js';
+import { startMark } from '../../src/engine/source/cursor-place.js';
 import { blockName, newFolder, ordersWith, removeFolders, writeOrders } from '../support/scan/column-store.js';
 import { ask, LATER_WORKER, serviceWith, stat, stopServices } from '../support/http-service.js';
 import { cacheWith } from '../support/scan/column-cache-stage.js';

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterAll, afterEach, expect, it, vi } from 'vitest';
 import { InputList } from '../../src/cli/input/list.js';
 import { loadConfig } from '../../src/config/load.js';
-import { readSchemaFolder } from '../../src/registry/schema-folder.js';
+import { readSchemaFolder } from '../../src/connectors/registry/schema-folder.js';
 import { winnow } from '../support/command.js';
 import { newFolder, removeFolders, writeUnder } from '../support/scan/column-store.js';
 import { runHere } from '../cli/run-here.js';

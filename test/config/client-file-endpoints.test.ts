@@ -8,8 +8,8 @@ import { join } from 'node:path';
 import { afterAll, expect, it, onTestFinished } from 'vitest';
 import type { TokenLogin } from '../../src/config/broker-url.js';
 import { type ClientFile, readClientFile } from '../../src/config/client-file/client-file.js';
-import { tokenFor } from '../../src/kafka/client/tokens.js';
-import { getText } from '../../src/registry/request.js';
+import { tokenFor } from '../../src/connectors/kafka/client/tokens.js';
+import { getText } from '../../src/connectors/registry/request.js';
 
 const folder = mkdtempSync(join(tmpdir(), 'winnow-endpoints-'));
 afterAll(() => rmSync(folder, { recursive: true }));

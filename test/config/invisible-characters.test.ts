@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { loadConfig } from '../../src/config/load.js';
 import { parseToml } from '../../src/config/toml.js';
 import { refuseIn } from '../../src/core/text-place.js';
-import { tokensOf } from '../../src/filter/dialect/cel/tokens.js';
+import { tokensOf } from '../../src/engine/filter/dialect/cel/tokens.js';
 
 const tokens = (text: string) => tokensOf(text, refuseIn(text));
 

@@ -11,8 +11,8 @@ import { Renewals } from '../../src/config/renewals.js';
 import { findServerFaults } from '../../src/config/server-certificate.js';
 import type { ServerTls } from '../../src/config/tls-settings.js';
 import { WALL_CLOCK } from '../../src/core/clock.js';
-import { TlsPort } from '../../src/http/tls-port.js';
-import { greeterOf } from '../../src/listener/transport.js';
+import { TlsPort } from '../../src/server/http/tls-port.js';
+import { greeterOf } from '../../src/views/proxy/transport.js';
 import { type Identity, issueIdentity } from '../support/certificates.js';
 import { newFolder, removeFolders, writeUnder } from '../support/scan/column-store.js';
 

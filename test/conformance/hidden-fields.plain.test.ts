@@ -3,10 +3,10 @@ import { afterAll, expect, it } from 'vitest';
 import { logOf } from '../../src/cli/input/list.js';
 import { questionOf } from '../../src/cli/search/grep/question.js';
 import { GrepSearch } from '../../src/cli/search/grep/search.js';
-import { partsOf } from '../../src/scan/pages/plain-page.js';
-import { placeOfSegments } from '../../src/scan/plan/query.js';
+import { partsOf } from '../../src/engine/scan/pages/plain-page.js';
+import { placeOfSegments } from '../../src/engine/scan/plan/query.js';
 import type { FoundRecord } from '../../src/search/query.js';
-import { headersOf } from '../../src/segment/record-parts.js';
+import { headersOf } from '../../src/engine/segment/record-parts.js';
 import {
   type BytesRecord,
   expectDelivered,

@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import type { FieldsReply } from '../../src/client/client.js';
 import { withOptionsOf, withoutLists } from '../../src/console/deliver/definition.js';
 import { flagsOf, isFoundBy, listsOfChoice, offeredPaths } from '../../src/console/deliver/field-choice.js';
-import { pathsOf } from '../../src/scan/plan/field-lists.js';
+import { pathsOf } from '../../src/engine/scan/plan/field-lists.js';
 
 it('offers only paths that the lists take, and a hash only for texts', () => {
   const types = {

@@ -1,19 +1,19 @@
 /** The service's real advice, as the console shows it. */
 import { expect, it } from 'vitest';
-import { checkSamePrivacy } from '../../src/catalog/views/privacy.js';
-import { checkSameTopics } from '../../src/catalog/views/view-mutations.js';
-import type { StoredView } from '../../src/catalog/views/view.js';
+import { checkSamePrivacy } from '../../src/server/catalog/views/privacy.js';
+import { checkSameTopics } from '../../src/server/catalog/views/view-mutations.js';
+import type { StoredView } from '../../src/server/catalog/views/view.js';
 import { ServiceError } from '../../src/client/errors.js';
 import { hintOf, inOwnWords, messageOf, splitCommand, withoutFlags } from '../../src/console/parts/own-words.js';
 import { problemOf } from '../../src/core/error-codes.js';
-import { plainGain } from '../../src/core/view-gain.js';
-import { showsMoreFindings } from '../../src/http/check/shows-more.js';
-import type { ViewChange } from '../../src/http/check/view-change.js';
-import { listsAdvice } from '../../src/scan/trial/list-advice.js';
-import type { TopicAdmin } from '../../src/views/topic-admin.js';
-import { mismatchesOf, recordsProblem, type Sighting } from '../../src/views/view-problems.js';
-import { problemDocument } from '../../src/wire/problem.js';
-import type { ViewProblem } from '../../src/wire/views.js';
+import { plainGain } from '../../src/api/view-gain.js';
+import { showsMoreFindings } from '../../src/views/http/check/shows-more.js';
+import type { ViewChange } from '../../src/views/http/check/view-change.js';
+import { listsAdvice } from '../../src/views/tasks/trial/list-advice.js';
+import type { TopicAdmin } from '../../src/views/topics/topic-admin.js';
+import { mismatchesOf, recordsProblem, type Sighting } from '../../src/views/topics/view-problems.js';
+import { problemDocument } from '../../src/api/problem.js';
+import type { ViewProblem } from '../../src/api/views.js';
 
 const VIEW = { name: 'eu.orders', topic: 'orders', base_id: 'a', topic_id: 'b', private: true } as StoredView;
 const ADMIN = {} as TopicAdmin;

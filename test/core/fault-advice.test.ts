@@ -1,7 +1,7 @@
 /** The advice on a record fits what is wrong with it. */
 import { expect, it } from 'vitest';
-import { fittingCodec } from '../../src/codec/fitting-codec.js';
-import { decodeJson } from '../../src/codec/json/decode.js';
+import { fittingCodec } from '../../src/engine/codec/fitting-codec.js';
+import { decodeJson } from '../../src/engine/codec/json/decode.js';
 import { causeInDetail } from '../../src/core/older-services.js';
 import { faultAdvice, groupAdvice, maySkip, type NamedFault } from '../../src/core/record/fault-advice.js';
 

@@ -4,7 +4,7 @@ import { expect, it } from 'vitest';
 import { type GrepQuestion, textOffer } from '../../src/cli/search/grep/question.js';
 import { masked, safeJson } from '../../src/core/safe-text.js';
 import { shellWord } from '../../src/core/shell-word.js';
-import { problemDocument } from '../../src/wire/problem.js';
+import { problemDocument } from '../../src/api/problem.js';
 
 it.each([
   ["open 'postgres://u:secret@db/w'", "open 'postgres://u:***@db/w'"],

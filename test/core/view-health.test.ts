@@ -4,9 +4,9 @@ import { addViewConditions } from '../../src/cli/admin/kafka-conditions.js';
 import { KafkaFindings } from '../../src/cli/admin/kafka-report.js';
 import { isServed, viewRow } from '../../src/cli/admin/view-status.js';
 import { statesOf } from '../../src/console/groups/standing.js';
-import { CONDITIONS, PROBLEM_CODES } from '../../src/core/view-health.js';
-import { GroupFigures } from '../../src/metrics/group-figures.js';
-import type { ViewStatus } from '../../src/wire/views.js';
+import { CONDITIONS, PROBLEM_CODES } from '../../src/api/view-health.js';
+import { GroupFigures } from '../../src/server/metrics/group-figures.js';
+import type { ViewStatus } from '../../src/api/views.js';
 
 const SOUND = {
   stream: 's',

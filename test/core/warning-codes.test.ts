@@ -1,24 +1,24 @@
 /** The table of warning codes has every code that Winnow makes, and no other. The compiler checks the rest. */
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
-import { CHECK_CODES, REASON_CODES } from '../../src/core/warning-codes.js';
-import { warning, withLevel } from '../../src/wire/findings.js';
+import { CHECK_CODES, REASON_CODES } from '../../src/api/warning-codes.js';
+import { warning, withLevel } from '../../src/api/findings.js';
 import { filesIn } from '../suites.js';
 
 const SOURCES = filesIn('src')
-  .filter((path) => /\.tsx?$/.test(path) && path !== 'src/core/warning-codes.ts')
+  .filter((path) => /\.tsx?$/.test(path) && path !== 'src/api/warning-codes.ts')
   .map((path) => ({ path, text: readFileSync(path, 'utf8') }));
 
 /** The makers themselves, and the warnings of `validate`, scans and searches, which the table doesn't cover. */
 const OWN_MAKERS = [
-  'src/wire/findings.ts',
-  'src/core/running-groups.ts',
-  'src/wire/not-checked.ts',
-  'src/filter/',
-  'src/scan/plan/',
-  'src/scan/compile/',
+  'src/api/findings.ts',
+  'src/api/running-groups.ts',
+  'src/api/not-checked.ts',
+  'src/engine/filter/',
+  'src/engine/scan/plan/',
+  'src/engine/scan/compile/',
   'src/search/',
-  'src/http/routes/search-reply.ts',
+  'src/search/http/search-reply.ts',
 ];
 
 it('no warning goes round the makers, whose codes the compiler checks', () => {

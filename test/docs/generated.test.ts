@@ -4,7 +4,7 @@ import { expect, it } from 'vitest';
 import { GENERATED_FILES } from '../../src/build/generated-files.js';
 import { table, withGenerated } from '../../src/build/markdown.js';
 import { newProgram } from '../../src/cli/program.js';
-import { METRICS } from '../../src/metrics/table.js';
+import { METRICS } from '../../src/server/metrics/table.js';
 import { filesIn } from '../suites.js';
 import { read } from './pages.js';
 

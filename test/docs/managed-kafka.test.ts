@@ -1,8 +1,8 @@
 /** The section on managed Kafka has URLs that Winnow accepts and recognises, and the policies that it prints. */
 import { expect, it } from 'vitest';
 import { type BrokerSettings, readBrokerUrl } from '../../src/config/broker-url.js';
-import { rightsKindOf } from '../../src/kafka/rights-kind.js';
-import { loginPolicy, readingPolicy } from '../../src/views/iam-policy.js';
+import { rightsKindOf } from '../../src/connectors/kafka/rights-kind.js';
+import { loginPolicy, readingPolicy } from '../../src/views/topics/iam-policy.js';
 import { blocksOf } from './pages.js';
 
 const blocks = blocksOf('docs/reference/supported-systems.md');

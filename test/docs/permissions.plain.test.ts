@@ -2,7 +2,7 @@
 import { SignJWT } from 'jose';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { LIST_PAGE_MAX } from '../../src/core/limits/catalog-limits.js';
-import { LIST_PAGE_DEFAULT } from '../../src/http/routes/catalog-request.js';
+import { LIST_PAGE_DEFAULT } from '../../src/server/http/routes/catalog-request.js';
 import { ask, serviceWith, stopServices, type TestService } from '../support/http-service.js';
 import { blocksOf, read, sectionOf } from './pages.js';
 

@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import type { DatasetRecord } from '../../bench/datasets/dataset.js';
 import { orbitDataset } from '../../bench/datasets/orbit.js';
 import { webhooksDataset } from '../../bench/datasets/webhooks.js';
-import { decodeHeaderBlock } from '../../src/segment/header-block.js';
+import { decodeHeaderBlock } from '../../src/engine/segment/header-block.js';
 import type { Base } from '../listener/view-logs/stage.js';
 import { fuzzSample, fuzzScale, testSize } from '../support/fuzz-mode.js';
 import { stat } from '../support/http-service.js';

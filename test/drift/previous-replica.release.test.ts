@@ -3,7 +3,7 @@ import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { beforeAll, expect, it, onTestFinished } from 'vitest';
 import { startService } from '../../bench/service-process.js';
-import { backupCatalog } from '../../src/catalog/backup.js';
+import { backupCatalog } from '../../src/server/catalog/backup.js';
 import { Winnow } from '../../src/client/client.js';
 import { Consumer } from '../listener/view-logs/consumer.js';
 import { cachedRelease } from '../support/build-release.js';

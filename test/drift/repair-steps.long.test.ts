@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { afterAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { DRIFT_QUIET_MS } from '../../src/core/limits/drift-limits.js';
-import type { Rewind } from '../../src/wire/view-rewind.js';
+import type { Rewind } from '../../src/api/view-rewind.js';
 import type { Base } from '../listener/view-logs/stage.js';
 import { winnow } from '../support/command.js';
 import { ask } from '../support/http-service.js';

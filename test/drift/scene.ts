@@ -1,7 +1,7 @@
 /** A service in front of a mock cluster, whose watch for schema drift looks only when a test tells it to. */
 import { afterAll, beforeAll, onTestFinished, vi } from 'vitest';
 import { type FilterDefinition, type ViewStatus, Winnow } from '../../src/client/client.js';
-import { DriftWatch } from '../../src/drift/drift-watch.js';
+import { DriftWatch } from '../../src/views/drift/drift-watch.js';
 import { type Base, Stage } from '../listener/view-logs/stage.js';
 import { serviceWith, type TestService } from '../support/http-service.js';
 import type { KafkaRecordInput } from '../support/kafka/kafka-writer.js';

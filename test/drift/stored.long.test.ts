@@ -2,8 +2,8 @@
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
-import { backupCatalog, restoreCatalog } from '../../src/catalog/backup.js';
-import { openDatabase } from '../../src/catalog/open-catalog.js';
+import { backupCatalog, restoreCatalog } from '../../src/server/catalog/backup.js';
+import { openDatabase } from '../../src/server/catalog/open-catalog.js';
 import { type FilterDefinition, Winnow } from '../../src/client/client.js';
 import { DRIFT_QUIET_MS, DRIFT_STORED } from '../../src/core/limits/drift-limits.js';
 import { winnow } from '../support/command.js';

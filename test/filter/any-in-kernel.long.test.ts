@@ -3,15 +3,15 @@
  * (docs/contract/typed-values.md "Protobuf's Any").
  */
 import { describe, expect, it, vi } from 'vitest';
-import { Adapter } from '../../src/codec/adapter.js';
-import { decodeUnpacked } from '../../src/codec/protobuf/any.js';
-import { compileProtoText } from '../../src/codec/protobuf/proto-text.js';
+import { Adapter } from '../../src/engine/codec/adapter.js';
+import { decodeUnpacked } from '../../src/engine/codec/protobuf/any.js';
+import { compileProtoText } from '../../src/engine/codec/protobuf/proto-text.js';
 import {
   PAYLOAD_BYTES_CEILING,
   UNPACKED_CONTAINERS_MAX,
   UNPACKED_PAYLOAD_BYTES_MAX,
 } from '../../src/core/limits/limits.js';
-import { compileProgram } from '../../src/filter/engine/program.js';
+import { compileProgram } from '../../src/engine/filter/engine/program.js';
 import { beginStaged, gapsFor, stageBatch } from '../support/codec/staged-batch.js';
 import { KERNEL_ENGINE } from '../support/codec/walker-engines.js';
 import { loweredIn } from '../support/filter/languages.js';

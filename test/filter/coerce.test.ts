@@ -8,16 +8,16 @@ import {
   decimalOfWideInteger,
   orderDecimals,
   parseDecimal,
-} from '../../src/filter/coerce-decimal.js';
+} from '../../src/engine/filter/coerce-decimal.js';
 import {
   Instant,
   instantOfInteger,
   instantOfWideInteger,
   orderInstants,
   parseInstant,
-} from '../../src/filter/coerce-instant.js';
-import { decimalLiteral, instantLiteral, literalCoerces } from '../../src/filter/coerce.js';
-import type { TimestampFormat } from '../../src/filter/ir.js';
+} from '../../src/engine/filter/coerce-instant.js';
+import { decimalLiteral, instantLiteral, literalCoerces } from '../../src/engine/filter/coerce.js';
+import type { TimestampFormat } from '../../src/engine/filter/ir.js';
 import { heapGrowth } from '../support/allocation.js';
 import { fuzzScale } from '../support/fuzz-mode.js';
 import { releaseTest } from '../support/release-test.js';

@@ -31,9 +31,9 @@ import {
   PAIR_UNEQUAL,
   truthOfOrder,
   UNORDERED,
-} from '../../src/filter/compare.js';
-import type { Order } from '../../src/filter/compare.js';
-import type { CompareOp, Scalar } from '../../src/filter/ir.js';
+} from '../../src/engine/filter/compare.js';
+import type { Order } from '../../src/engine/filter/compare.js';
+import type { CompareOp, Scalar } from '../../src/engine/filter/ir.js';
 import { fuzzSample, fuzzScale } from '../support/fuzz-mode.js';
 
 const OPS = ['eq', 'ne', 'lt', 'lte', 'gt', 'gte', 'in', 'contains', 'prefix'] as const;

@@ -1,6 +1,6 @@
 /** Which languages can be written as which. */
 import { expect, it } from 'vitest';
-import { conversionBetween } from '../../src/filter/dialect/convert.js';
+import { conversionBetween } from '../../src/engine/filter/dialect/convert.js';
 import { problemFrom } from '../support/refused.js';
 import { cachedRegexEngine as regex } from '../support/filter/regex-engine.js';
 

@@ -1,6 +1,6 @@
 /** The table of filter languages: which names compile, what a refusal of others says, and that a line is all it takes. */
 import { describe, expect, it } from 'vitest';
-import { compileFilter, DEFAULT_DIALECT, DIALECTS, dialectTable } from '../../src/filter/dialect/dialects.js';
+import { compileFilter, DEFAULT_DIALECT, DIALECTS, dialectTable } from '../../src/engine/filter/dialect/dialects.js';
 import { problemFrom } from '../support/refused.js';
 import { cachedRegexEngine } from '../support/filter/regex-engine.js';
 

@@ -4,10 +4,10 @@ import type { HeaderValue } from '../../src/core/record/header-value.js';
 import { MATCH, NO_MATCH, UNKNOWN } from '../../src/core/record/truth.js';
 import type { Truth } from '../../src/core/record/truth.js';
 import { REASON_NAMES, reasonOf, VERDICT_NAMES, verdictOf } from '../../src/core/record/verdict.js';
-import { decodeJson } from '../../src/codec/json/decode.js';
-import { Evaluator } from '../../src/filter/oracle/evaluate.js';
-import { headerNeed, type EvaluatedRecord } from '../../src/filter/oracle/record-values.js';
-import type { LoweredFilter, Predicate } from '../../src/filter/ir.js';
+import { decodeJson } from '../../src/engine/codec/json/decode.js';
+import { Evaluator } from '../../src/engine/filter/oracle/evaluate.js';
+import { headerNeed, type EvaluatedRecord } from '../../src/engine/filter/oracle/record-values.js';
+import type { LoweredFilter, Predicate } from '../../src/engine/filter/ir.js';
 import { givenRecord, oracleOf, regexEngine } from '../support/filter/oracle.js';
 
 const LIMITS = { maxPayloadBytes: 200, maxDepth: 3 };

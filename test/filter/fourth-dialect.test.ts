@@ -2,16 +2,16 @@
  * A fourth filter language, as docs/internals/architecture.md shows it: with one line in the list it runs everywhere.
  */
 import { expect, test, vi } from 'vitest';
-import { DIALECTS, dialectTable } from '../../src/filter/dialect/dialects.js';
-import { testFilter, validateFilter } from '../../src/scan/compile/filter-tasks.js';
-import { planTest, planValidate } from '../../src/scan/plan/plan-filter.js';
+import { DIALECTS, dialectTable } from '../../src/engine/filter/dialect/dialects.js';
+import { testFilter, validateFilter } from '../../src/engine/scan/compile/filter-tasks.js';
+import { planTest, planValidate } from '../../src/engine/scan/plan/plan-filter.js';
 import { problemFrom } from '../support/refused.js';
 import { newRunner, scanned } from '../support/scan/scan-harness.js';
 import { filterText, requestOf, segmentOf } from '../support/scan/scan-requests.js';
 import { has } from './dialect/has/dialect.js';
 
 // The one line outside its folder.
-vi.mock('../../src/filter/dialect/dialect-list.js', async (actual) => ({
+vi.mock('../../src/engine/filter/dialect/dialect-list.js', async (actual) => ({
   ...(await actual<object>()),
   has: (await import('./dialect/has/dialect.js')).has,
 }));

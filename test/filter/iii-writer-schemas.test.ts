@@ -3,19 +3,19 @@
  * payloads is answered as the oracle answers it, defaults that no payload writes included.
  */
 import { describe, expect, it } from 'vitest';
-import { avroDecoder } from '../../src/codec/avro/decode.js';
-import { compileAvro } from '../../src/codec/avro/schema.js';
-import { protobufDecoder } from '../../src/codec/protobuf/decode.js';
-import { compileProtoText } from '../../src/codec/protobuf/proto-text.js';
-import { compileProtobuf } from '../../src/codec/protobuf/schema.js';
-import type { PayloadDecoder, Value } from '../../src/codec/value.js';
-import type { WriterSchema } from '../../src/codec/codecs.js';
+import { avroDecoder } from '../../src/engine/codec/avro/decode.js';
+import { compileAvro } from '../../src/engine/codec/avro/schema.js';
+import { protobufDecoder } from '../../src/engine/codec/protobuf/decode.js';
+import { compileProtoText } from '../../src/engine/codec/protobuf/proto-text.js';
+import { compileProtobuf } from '../../src/engine/codec/protobuf/schema.js';
+import type { PayloadDecoder, Value } from '../../src/engine/codec/value.js';
+import type { WriterSchema } from '../../src/engine/codec/codecs.js';
 import { SELECTED, verdictOf } from '../../src/core/record/verdict.js';
-import { Evaluator } from '../../src/filter/oracle/evaluate.js';
-import { compileProgram } from '../../src/filter/engine/program.js';
-import { recordDecodersOf } from '../../src/filter/oracle/record-values.js';
-import { unpackPayload } from '../../src/segment/compressed-payload.js';
-import { encodeHeaders } from '../../src/segment/header-encode.js';
+import { Evaluator } from '../../src/engine/filter/oracle/evaluate.js';
+import { compileProgram } from '../../src/engine/filter/engine/program.js';
+import { recordDecodersOf } from '../../src/engine/filter/oracle/record-values.js';
+import { unpackPayload } from '../../src/engine/segment/compressed-payload.js';
+import { encodeHeaders } from '../../src/engine/segment/header-encode.js';
 import { fuzzScale, fuzzSeed } from '../support/fuzz-mode.js';
 import { iiiAbout } from '../support/filter/iii-about-value.js';
 import { loweredIn } from '../support/filter/languages.js';

@@ -1,7 +1,7 @@
 /** Unpaired surrogates and a byte order mark in JSON: the codec `auto` reads them, and strict JSON doesn't. */
 import { describe, expect, it } from 'vitest';
-import { fittingCodec } from '../../src/codec/fitting-codec.js';
-import { decodeJson } from '../../src/codec/json/decode.js';
+import { fittingCodec } from '../../src/engine/codec/fitting-codec.js';
+import { decodeJson } from '../../src/engine/codec/json/decode.js';
 import { MALFORMED, NO_REASON, SELECTED, verdictOf } from '../../src/core/record/verdict.js';
 import { RANDOM_PATHS } from '../support/codec/walker-comparison.js';
 import { WalkerTrial } from '../support/codec/walker-trial.js';

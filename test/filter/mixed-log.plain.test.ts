@@ -9,12 +9,12 @@ import type { FilterDocument } from '../../bench/datasets/orbit-filters.js';
 import { ORBIT_SCHEMA_IDS } from '../../bench/datasets/orbit-schemas.js';
 import { ORBIT_CARGO } from '../../bench/datasets/orbit.js';
 import { orbitSchemasOf } from '../../bench/programs.js';
-import type { PayloadWalker } from '../../src/codec/walker.js';
+import type { PayloadWalker } from '../../src/engine/codec/walker.js';
 import { SELECTED, verdictOf } from '../../src/core/record/verdict.js';
-import { compileLaser } from '../../src/filter/dialect/laser/compile.js';
-import { compileProgram } from '../../src/filter/engine/program.js';
-import { programInputs } from '../../src/scan/compile/program-inputs.js';
-import { decodeHeaderBlock, textHeaders } from '../../src/segment/header-block.js';
+import { compileLaser } from '../../src/engine/filter/dialect/laser/compile.js';
+import { compileProgram } from '../../src/engine/filter/engine/program.js';
+import { programInputs } from '../../src/engine/scan/compile/program-inputs.js';
+import { decodeHeaderBlock, textHeaders } from '../../src/engine/segment/header-block.js';
 import { beginRecord, DEFAULT_LIMITS } from '../support/filter/program.js';
 import { cachedRegexEngine } from '../support/filter/regex-engine.js';
 

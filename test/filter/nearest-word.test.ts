@@ -1,6 +1,6 @@
 /** "Did you mean": what counts as near, and that it stays cheap. */
 import { expect, it } from 'vitest';
-import { nearestWord } from '../../src/filter/dialect/nearest-word.js';
+import { nearestWord } from '../../src/engine/filter/dialect/nearest-word.js';
 
 it.each([
   ['moed', ['table', 'mode'], 'mode'],

@@ -1,9 +1,9 @@
 /** Compressed values, `google.protobuf.Any` and windowed keys (docs/contract/typed-values.md), in every engine. */
 import { describe, expect, it } from 'vitest';
-import type { SchemaSource } from '../../src/codec/schema-source.js';
-import type { FilterOptions } from '../../src/filter/dialect/compiled-filter.js';
-import { faultCauseOf } from '../../src/filter/oracle/fault-cause.js';
-import { readableJson } from '../../src/filter/typed-values.js';
+import type { SchemaSource } from '../../src/engine/codec/schema-source.js';
+import type { FilterOptions } from '../../src/engine/filter/dialect/compiled-filter.js';
+import { faultCauseOf } from '../../src/engine/filter/oracle/fault-cause.js';
+import { readableJson } from '../../src/engine/filter/typed-values.js';
 import { COMPRESSORS, XZ } from '../support/compressors.js';
 import { loweredIn } from '../support/filter/languages.js';
 import { agreedIn, avroRecord, bytesOf, hexId, readingIn, SHOP } from '../support/filter/mixed-topic.js';

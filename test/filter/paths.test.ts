@@ -2,7 +2,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { PATH_BYTES_MAX, PATH_SEGMENTS_MAX } from '../../src/core/limits/limits.js';
-import { parsePath, pathText } from '../../src/filter/paths.js';
+import { parsePath, pathText } from '../../src/engine/filter/paths.js';
 import { fuzzScale } from '../support/fuzz-mode.js';
 import { problemFrom } from '../support/refused.js';
 import { Seeded } from '../support/random/seeded.js';

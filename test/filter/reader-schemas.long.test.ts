@@ -1,9 +1,9 @@
 /** What a filter sees of Avro records through a reader schema (docs/contract/schema-payloads.md §3). */
 import { describe, expect, it } from 'vitest';
-import { avroDecoder } from '../../src/codec/avro/decode.js';
-import { resolveAvro } from '../../src/codec/avro/resolve.js';
-import { compileAvro } from '../../src/codec/avro/schema.js';
-import { planColumns } from '../../src/scan/columns/plan.js';
+import { avroDecoder } from '../../src/engine/codec/avro/decode.js';
+import { resolveAvro } from '../../src/engine/codec/avro/resolve.js';
+import { compileAvro } from '../../src/engine/codec/avro/schema.js';
+import { planColumns } from '../../src/engine/scan/columns/plan.js';
 import { FUZZ_SUITE, fuzzScale, fuzzSeed } from '../support/fuzz-mode.js';
 import { iiiAbout } from '../support/filter/iii-about-value.js';
 import { loweredIn } from '../support/filter/languages.js';

@@ -1,7 +1,7 @@
 /** Payloads that name their schema in a prefix (docs/contract/schema-payloads.md §1, docs/contract/schema-payloads.md §2). */
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import type { SchemaSource } from '../../src/codec/schema-source.js';
+import type { SchemaSource } from '../../src/engine/codec/schema-source.js';
 import { SCHEMA_WALKERS_MAX } from '../../src/core/limits/schema-limits.js';
 import { FUZZ_SUITE, fuzzScale, fuzzSeed } from '../support/fuzz-mode.js';
 import { agreedIn } from '../support/filter/mixed-topic.js';

@@ -1,8 +1,8 @@
 /** Where a path of keys goes on as steps, and that nothing of it is lost. */
 import { describe, expect, it } from 'vitest';
-import { stepsOf } from '../../src/filter/dialect/net/lower.js';
-import type { Step } from '../../src/filter/ir.js';
-import { payloadSource } from '../../src/filter/dialect/steps.js';
+import { stepsOf } from '../../src/engine/filter/dialect/net/lower.js';
+import type { Step } from '../../src/engine/filter/ir.js';
+import { payloadSource } from '../../src/engine/filter/dialect/steps.js';
 
 const key = (name: string): Step => ({ key: name, index: -1 });
 

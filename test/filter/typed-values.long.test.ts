@@ -1,12 +1,12 @@
 /** What decimals, times, enums, wrappers and NaN mean to `cel` (docs/contract/typed-values.md), in every evaluator. */
 import { describe, expect, it } from 'vitest';
-import { avroDecoder } from '../../src/codec/avro/decode.js';
-import { compileSchema } from '../../src/codec/codecs.js';
-import { protobufDecoder } from '../../src/codec/protobuf/decode.js';
-import type { SchemaSource } from '../../src/codec/schema-source.js';
+import { avroDecoder } from '../../src/engine/codec/avro/decode.js';
+import { compileSchema } from '../../src/engine/codec/codecs.js';
+import { protobufDecoder } from '../../src/engine/codec/protobuf/decode.js';
+import type { SchemaSource } from '../../src/engine/codec/schema-source.js';
 import { Refusal } from '../../src/core/error-codes.js';
-import type { LoweredFilter } from '../../src/filter/ir.js';
-import { readableJson } from '../../src/filter/typed-values.js';
+import type { LoweredFilter } from '../../src/engine/filter/ir.js';
+import { readableJson } from '../../src/engine/filter/typed-values.js';
 import { keptMatches } from '../support/filter/kept-matches.js';
 import { loweredIn } from '../support/filter/languages.js';
 import { DEFAULT_LIMITS } from '../support/filter/program.js';

@@ -4,16 +4,16 @@
  * and 0xff is malformed.
  */
 import { describe, expect, it } from 'vitest';
-import type { SchemaDecoder } from '../../src/codec/schema-decoders.js';
-import type { SchemaWalker } from '../../src/codec/walker.js';
+import type { SchemaDecoder } from '../../src/engine/codec/schema-decoders.js';
+import type { SchemaWalker } from '../../src/engine/codec/walker.js';
 import type { HeaderValue } from '../../src/core/record/header-value.js';
 import { Slots, SLOT_INTEGER } from '../../src/core/record/slots.js';
 import { MALFORMED, NO_REASON, TOO_LARGE } from '../../src/core/record/verdict.js';
-import { compileLaser } from '../../src/filter/dialect/laser/compile.js';
-import { Evaluator } from '../../src/filter/oracle/evaluate.js';
-import { compileProgram } from '../../src/filter/engine/program.js';
-import type { FamilySchema, ProgramDeps } from '../../src/filter/engine/deps.js';
-import { programInputs } from '../../src/scan/compile/program-inputs.js';
+import { compileLaser } from '../../src/engine/filter/dialect/laser/compile.js';
+import { Evaluator } from '../../src/engine/filter/oracle/evaluate.js';
+import { compileProgram } from '../../src/engine/filter/engine/program.js';
+import type { FamilySchema, ProgramDeps } from '../../src/engine/filter/engine/deps.js';
+import { programInputs } from '../../src/engine/scan/compile/program-inputs.js';
 import { headerBlock, type HeaderEntry } from '../support/filter/cases.js';
 import { givenRecord } from '../support/filter/oracle.js';
 import { beginRecord, shown } from '../support/filter/program.js';

@@ -1,12 +1,12 @@
 /** What bytes, floats, UUIDs and Debezium's types mean to `cel` (docs/contract/typed-values.md), in every evaluator. */
 import { describe, expect, it } from 'vitest';
-import { compileSchema, decodersOfSchema, plainDecoder } from '../../src/codec/codecs.js';
-import type { SchemaSource } from '../../src/codec/schema-source.js';
-import type { Value } from '../../src/codec/value.js';
-import type { LoweredFilter } from '../../src/filter/ir.js';
-import { shortestOf } from '../../src/filter/term-floats.js';
-import { readableJson } from '../../src/filter/typed-values.js';
-import { withPaddedTimes } from '../../src/scan/describe/padded-times.js';
+import { compileSchema, decodersOfSchema, plainDecoder } from '../../src/engine/codec/codecs.js';
+import type { SchemaSource } from '../../src/engine/codec/schema-source.js';
+import type { Value } from '../../src/engine/codec/value.js';
+import type { LoweredFilter } from '../../src/engine/filter/ir.js';
+import { shortestOf } from '../../src/engine/filter/term-floats.js';
+import { readableJson } from '../../src/engine/filter/typed-values.js';
+import { withPaddedTimes } from '../../src/engine/scan/describe/padded-times.js';
 import { loweredIn } from '../support/filter/languages.js';
 import { DEFAULT_LIMITS } from '../support/filter/program.js';
 import { agreedVerdicts, avroSource } from '../support/filter/schema-verdicts.js';

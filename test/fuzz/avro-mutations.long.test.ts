@@ -3,8 +3,8 @@
  * buffer holds. It says what the decoder says of each, and allocates nothing ahead of the bytes.
  */
 import { describe, expect, it } from 'vitest';
-import { avroDecoder } from '../../src/codec/avro/decode.js';
-import { compileAvro } from '../../src/codec/avro/schema.js';
+import { avroDecoder } from '../../src/engine/codec/avro/decode.js';
+import { compileAvro } from '../../src/engine/codec/avro/schema.js';
 import { MALFORMED, NO_REASON, type Reason, TOO_DEEP, TOO_LARGE } from '../../src/core/record/verdict.js';
 import { avroOnKernel } from '../support/codec/binary-engines.js';
 import { FUZZ_SUITE, fuzzScale, fuzzSeed } from '../support/fuzz-mode.js';

@@ -4,8 +4,8 @@
  */
 import { describe, expect, it } from 'vitest';
 import { orbitDataset } from '../../bench/datasets/orbit.js';
-import { decodeJson } from '../../src/codec/json/decode.js';
-import type { Value } from '../../src/codec/value.js';
+import { decodeJson } from '../../src/engine/codec/json/decode.js';
+import type { Value } from '../../src/engine/codec/value.js';
 import { MALFORMED, NO_REASON, type Reason, TOO_DEEP } from '../../src/core/record/verdict.js';
 import { AROUND_ITEM, fromHex, WELL_FORMED_ITEMS } from '../support/codec/cbor-bytes.js';
 import { FUZZ_SUITE, fuzzSample, fuzzScale, fuzzSeed, testSize } from '../support/fuzz-mode.js';

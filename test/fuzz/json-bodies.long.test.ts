@@ -2,9 +2,9 @@
 import { isDeepStrictEqual } from 'node:util';
 import { expect, it } from 'vitest';
 import { Refusal } from '../../src/core/error-codes.js';
-import { readJsonBody, runBodyTask } from '../../src/wire/body.js';
-import { readJsonFast } from '../../src/wire/json-body.js';
-import { SegmentRoom } from '../../src/wire/segment-room.js';
+import { readJsonBody, runBodyTask } from '../../src/engine/body/body.js';
+import { readJsonFast } from '../../src/engine/body/json-body.js';
+import { SegmentRoom } from '../../src/engine/body/segment-room.js';
 import { FUZZ_SUITE, fuzzScale, fuzzSeed } from '../support/fuzz-mode.js';
 import { Seeded } from '../support/random/seeded.js';
 

@@ -3,9 +3,9 @@ import { isDeepStrictEqual } from 'node:util';
 import { expect, it } from 'vitest';
 import { Refusal } from '../../src/core/error-codes.js';
 import { JSON_DEPTH_MAX, JSON_VALUES_MAX } from '../../src/core/limits/limits.js';
-import { readJsonBody } from '../../src/wire/body.js';
-import { readJsonFast } from '../../src/wire/json-body.js';
-import { SegmentRoom } from '../../src/wire/segment-room.js';
+import { readJsonBody } from '../../src/engine/body/body.js';
+import { readJsonFast } from '../../src/engine/body/json-body.js';
+import { SegmentRoom } from '../../src/engine/body/segment-room.js';
 import { FUZZ_SUITE, fuzzScale, fuzzSeed } from '../support/fuzz-mode.js';
 import { Seeded } from '../support/random/seeded.js';
 

@@ -3,8 +3,8 @@
  * whatever stands around the payload.
  */
 import { describe, expect, it } from 'vitest';
-import { compileProtoText } from '../../src/codec/protobuf/proto-text.js';
-import { compileProtobuf } from '../../src/codec/protobuf/schema.js';
+import { compileProtoText } from '../../src/engine/codec/protobuf/proto-text.js';
+import { compileProtobuf } from '../../src/engine/codec/protobuf/schema.js';
 import { MALFORMED, NO_REASON, type Reason, TOO_DEEP } from '../../src/core/record/verdict.js';
 import { FUZZ_SUITE, fuzzScale, fuzzSeed, testSize } from '../support/fuzz-mode.js';
 import { fittingProtobufPaths, randomDescriptorSet, randomPayload } from '../support/random/random-protobuf.js';

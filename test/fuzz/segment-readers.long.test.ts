@@ -7,13 +7,13 @@
  */
 import { describe, expect, it } from 'vitest';
 import { READ_BUFFER_BYTES } from '../../src/core/limits/limits.js';
-import { createReader } from '../../src/segment/formats.js';
-import { Frame, type FrameReader, FRAME_NEEDS_BYTES, FRAME_OK, FRAME_SKIPPED } from '../../src/segment/frame.js';
-import { encodeHeaders } from '../../src/segment/header-encode.js';
+import { createReader } from '../../src/engine/segment/formats.js';
+import { Frame, type FrameReader, FRAME_NEEDS_BYTES, FRAME_OK, FRAME_SKIPPED } from '../../src/engine/segment/frame.js';
+import { encodeHeaders } from '../../src/engine/segment/header-encode.js';
 import { encodeIggySegment, encodePolledBody, type IggyRecord } from '../support/segment/iggy-frames.js';
 import { fuzzSample, fuzzScale } from '../support/fuzz-mode.js';
 import { newKernel } from '../support/kernel.js';
-import { inlineSource } from '../../src/source/inline.js';
+import { inlineSource } from '../../src/engine/source/inline.js';
 import { Seeded } from '../support/random/seeded.js';
 import { drain, type DrainOptions } from '../support/segment/segment-drain.js';
 import {

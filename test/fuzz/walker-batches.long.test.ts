@@ -3,8 +3,8 @@
  * beside it, on how many are skipped, or on who else walks in between.
  */
 import { describe, expect, it } from 'vitest';
-import { decodeJson } from '../../src/codec/json/decode.js';
-import type { DecoderLimits, PayloadWalker } from '../../src/codec/walker.js';
+import { decodeJson } from '../../src/engine/codec/json/decode.js';
+import type { DecoderLimits, PayloadWalker } from '../../src/engine/codec/walker.js';
 import type { Path } from '../../src/core/record/path.js';
 import { MALFORMED, NO_REASON, TOO_DEEP, TOO_LARGE } from '../../src/core/record/verdict.js';
 import { FUZZ_SUITE, fuzzScale, fuzzSeed } from '../support/fuzz-mode.js';

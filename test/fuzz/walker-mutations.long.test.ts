@@ -2,7 +2,7 @@
  * The kernel against the plain decoder on damaged payloads: cut at every byte, and with every byte changed.
  */
 import { describe, expect, it } from 'vitest';
-import { decodeJson } from '../../src/codec/json/decode.js';
+import { decodeJson } from '../../src/engine/codec/json/decode.js';
 import { MALFORMED, NO_REASON, TOO_DEEP } from '../../src/core/record/verdict.js';
 import { FUZZ_SUITE, fuzzSample, fuzzScale, fuzzSeed, testSize } from '../support/fuzz-mode.js';
 import { corpusPayloads, datasetPayloads, pathsWithin, shortPayloads } from '../support/codec/payload-corpus.js';

@@ -3,10 +3,10 @@
  */
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { xxh3Of } from '../../src/segment/checksum.js';
-import { encodeHeaders } from '../../src/segment/header-encode.js';
+import { xxh3Of } from '../../src/engine/segment/checksum.js';
+import { encodeHeaders } from '../../src/engine/segment/header-encode.js';
 import { encodeIggySegment, encodePolledBody, type IggyRecord } from '../support/segment/iggy-frames.js';
-import { readIggyIdentity } from '../../src/segment/iggy/frames.js';
+import { readIggyIdentity } from '../../src/engine/segment/iggy/frames.js';
 import { drain } from '../support/segment/segment-drain.js';
 
 function golden(name: string): Uint8Array {

@@ -5,9 +5,9 @@
 import { describe, expect, it } from 'vitest';
 import { pageOf, type ScanPage } from '../../src/client/page.js';
 import { FilterGuard, type GuardedFilter, type GuardOptions } from '../../src/guard/filter-guard.js';
-import { encodeHeaders, type HeaderInput } from '../../src/segment/header-encode.js';
+import { encodeHeaders, type HeaderInput } from '../../src/engine/segment/header-encode.js';
 import { encodeIggySegment } from '../support/segment/iggy-frames.js';
-import type { SchemaInput } from '../../src/wire/scan-request.js';
+import type { SchemaInput } from '../../src/api/scan-request.js';
 import { kafkaBatch } from '../support/kafka/kafka-writer.js';
 import { engineKernel } from '../support/kernel.js';
 import { cachedRegexEngine } from '../support/filter/regex-engine.js';

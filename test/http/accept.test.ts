@@ -11,7 +11,7 @@ import {
   NDJSON_TYPE,
   objectReplyType,
   scanReplyForm,
-} from '../../src/http/accept.js';
+} from '../../src/server/http/accept.js';
 
 describe('quality', () => {
   it.each([

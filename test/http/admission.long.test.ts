@@ -2,8 +2,8 @@
 import { once } from 'node:events';
 import type { ClientRequest } from 'node:http';
 import { afterEach, expect, it, onTestFinished, vi } from 'vitest';
-import { ScanPool } from '../../src/pool/scan-pool.js';
-import { Runner } from '../../src/run/runner.js';
+import { ScanPool } from '../../src/server/pool/scan-pool.js';
+import { Runner } from '../../src/server/run/runner.js';
 import {
   ask,
   eventually,

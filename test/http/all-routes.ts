@@ -1,6 +1,6 @@
 /** Every declared route as a request, so that a test of all routes covers a new one too. */
-import { PATH_EXAMPLES } from '../../src/http/routes/openapi-examples.js';
-import { RESOURCES } from '../../src/http/routes/resources.js';
+import { PATH_EXAMPLES } from '../../src/server/http/routes/openapi-examples.js';
+import { RESOURCES } from '../../src/app/resources.js';
 
 /** `names` replaces the examples of the paths' parameters. `members` are the names that a body may have. */
 export function allRoutes(names: Readonly<Record<string, string>> = {}) {

@@ -1,7 +1,7 @@
 /** `admission.inline_bytes_max` decides which request bodies are read, on every route. */
 import { once } from 'node:events';
 import { afterEach, expect, it } from 'vitest';
-import { encodeMsgpack } from '../../src/wire/msgpack.js';
+import { encodeMsgpack } from '../../src/api/msgpack.js';
 import { ask, eventually, open, replyTo, scanBody, serviceWith, stat, stopServices } from '../support/http-service.js';
 
 const KIB = 1024;

@@ -1,9 +1,9 @@
 /** Shared memory doesn't make V8 collect garbage. Bodies that don't go back to the pool must not pile up all the same. */
 import { afterAll, afterEach, beforeAll, expect, it, vi } from 'vitest';
 import { POOLED_BODY_BYTES_MAX, WORKER_BODY_BYTES_MIN } from '../../src/core/limits/service-limits.js';
-import { ScanPool } from '../../src/pool/scan-pool.js';
-import { BodyMemory } from '../../src/run/body-memory.js';
-import { encodeMsgpack } from '../../src/wire/msgpack.js';
+import { ScanPool } from '../../src/server/pool/scan-pool.js';
+import { BodyMemory } from '../../src/server/run/body-memory.js';
+import { encodeMsgpack } from '../../src/api/msgpack.js';
 import { ask, scanBody, serviceWith, stopServices, type TestService } from '../support/http-service.js';
 
 const MIB = 1024 * 1024;

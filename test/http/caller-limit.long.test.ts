@@ -5,7 +5,7 @@ import type { ClientRequest, IncomingMessage } from 'node:http';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { cel, Winnow } from '../../src/client/client.js';
 import { SMALL_BODY_BYTES_MAX } from '../../src/core/limits/service-limits.js';
-import { Runner } from '../../src/run/runner.js';
+import { Runner } from '../../src/server/run/runner.js';
 import { Stage } from '../listener/view-logs/stage.js';
 import { ask, eventually, open, replyTo, scanBody, serviceWith, stopServices } from '../support/http-service.js';
 import { allRoutes } from './all-routes.js';

@@ -5,7 +5,7 @@
 import { PassThrough } from 'node:stream';
 import type { Socket } from 'node:net';
 import { describe, expect, it } from 'vitest';
-import { answerClientError, type RequestAtWork } from '../../src/http/client-error.js';
+import { answerClientError, type RequestAtWork } from '../../src/server/http/client-error.js';
 
 const answered: string[] = [];
 const atWork = (replyState: RequestAtWork['replyState'], requestId = 'r'): RequestAtWork => ({

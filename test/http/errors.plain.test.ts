@@ -5,8 +5,8 @@
 import { connect } from 'node:net';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { ERROR_CATALOGUE, Refusal, type ErrorCode } from '../../src/core/error-codes.js';
-import { problemOfError } from '../../src/http/problem-reply.js';
-import { problemDocument, statusOf } from '../../src/wire/problem.js';
+import { problemOfError } from '../../src/server/http/problem-reply.js';
+import { problemDocument, statusOf } from '../../src/api/problem.js';
 import {
   ask,
   open,

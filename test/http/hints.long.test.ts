@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { Winnow } from '../../src/client/client.js';
-import type { Warning } from '../../src/wire/warnings.js';
+import type { Warning } from '../../src/api/warnings.js';
 import { newCatalog } from '../support/catalog/catalog.js';
 import { winnow } from '../support/command.js';
 import { ask, framesOfText, serviceWith, stopServices, type TestService } from '../support/http-service.js';

@@ -3,9 +3,9 @@
  * piece by piece selects, wherever they stand in the body and whatever stands beside them.
  */
 import { afterAll, describe, expect, it } from 'vitest';
-import { REUSED_BYTES_MIN } from '../../src/source/remote/reply-memory.js';
+import { REUSED_BYTES_MIN } from '../../src/connectors/remote/reply-memory.js';
 import { encodeIggySegment } from '../support/segment/iggy-frames.js';
-import { encodeMsgpack } from '../../src/wire/msgpack.js';
+import { encodeMsgpack } from '../../src/api/msgpack.js';
 import { framesOfText, open, replyTo, scanBody, serviceWith, stopServices } from '../support/http-service.js';
 
 const FILTER = { v: 1, evaluator_version: 1, expr: { present: 'a' }, codec: 'json' };

@@ -2,13 +2,13 @@
 import { describe, expect, it } from 'vitest';
 import { JSON_VALUES_MAX } from '../../src/core/limits/limits.js';
 import { KNOWN_LIST_FILTERS_MIN, KNOWN_LISTS_MAX } from '../../src/core/limits/service-limits.js';
-import { decodeBody } from '../../src/http/decode-body.js';
-import { KnownFilters } from '../../src/http/known-filters.js';
-import { BodyMemory } from '../../src/run/body-memory.js';
-import { type BodyTask, runBodyTask } from '../../src/wire/body.js';
-import { encodeMsgpack } from '../../src/wire/msgpack.js';
-import { quickCheckOf } from '../../src/wire/quick-check.js';
-import { bytesIn } from '../../src/wire/segment-room.js';
+import { decodeBody } from '../../src/server/http/decode-body.js';
+import { KnownFilters } from '../../src/server/http/known-filters.js';
+import { BodyMemory } from '../../src/server/run/body-memory.js';
+import { type BodyTask, runBodyTask } from '../../src/engine/body/body.js';
+import { encodeMsgpack } from '../../src/api/msgpack.js';
+import { quickCheckOf } from '../../src/api/quick-check.js';
+import { bytesIn } from '../../src/engine/body/segment-room.js';
 
 const listOf = (count: number, tag = 't', length = 0) =>
   Array.from({ length: count }, (_, at) => ({ id: `f${at}`, filter_text: `tenant == "${tag}${at}"`.padEnd(length) }));

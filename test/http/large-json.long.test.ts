@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { pack } from 'msgpackr';
-import { readMsgpackBody } from '../../src/wire/msgpack-body.js';
+import { readMsgpackBody } from '../../src/engine/body/msgpack-body.js';
 import { JSON_VALUES_MAX } from '../../src/core/limits/limits.js';
 import {
   JSON_BODY_BYTES_MAX,
@@ -10,7 +10,7 @@ import {
   WORKER_BODY_BYTES_MIN,
   WORKER_SEGMENTS_BYTES_MIN,
 } from '../../src/core/limits/service-limits.js';
-import { Runner } from '../../src/run/runner.js';
+import { Runner } from '../../src/server/run/runner.js';
 import {
   ask,
   eventually,

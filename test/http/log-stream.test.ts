@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, expect, it } from 'vitest';
 import { LOG_BYTES_MAX } from '../../src/core/limits/service-limits.js';
-import { LogStream } from '../../src/http/log-stream.js';
+import { LogStream } from '../../src/server/http/log-stream.js';
 
 const FLUSH_MS_MAX = 60_000;
 const folder = mkdtempSync(join(tmpdir(), 'winnow-log-'));

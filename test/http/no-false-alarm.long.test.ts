@@ -4,7 +4,7 @@ import { orbitDataset } from '../../bench/datasets/orbit.js';
 import { ORDERS } from '../../bench/datasets/orders.js';
 import { webhooksDataset } from '../../bench/datasets/webhooks.js';
 import { segmentBytes } from '../../bench/datasets/write.js';
-import type { Warning } from '../../src/wire/warnings.js';
+import type { Warning } from '../../src/api/warnings.js';
 import { ask, eventually, scanBody, serviceWith, stopServices, type TestService } from '../support/http-service.js';
 
 const RECORDS = 1000;

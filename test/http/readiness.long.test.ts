@@ -2,8 +2,8 @@
 import { afterEach, expect, it, onTestFinished } from 'vitest';
 import { loadConfig } from '../../src/config/load.js';
 import { Refusal } from '../../src/core/error-codes.js';
-import { readinessOf } from '../../src/http/readiness.js';
-import { Cluster } from '../../src/kafka/client/cluster.js';
+import { readinessOf } from '../../src/server/http/readiness.js';
+import { Cluster } from '../../src/connectors/kafka/client/cluster.js';
 import { newCatalog } from '../support/catalog/catalog.js';
 import { ask, serviceWith, stopServices } from '../support/http-service.js';
 import { AdminBroker } from '../support/kafka/admin-broker.js';

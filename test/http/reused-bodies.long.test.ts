@@ -20,11 +20,11 @@ import {
   vi,
 } from 'vitest';
 import { SMALL_BODY_BYTES_MAX } from '../../src/core/limits/service-limits.js';
-import { ScanPool } from '../../src/pool/scan-pool.js';
-import { BodyMemory } from '../../src/run/body-memory.js';
-import { planSchemas } from '../../src/scan/plan/plan-schemas.js';
-import { replyMemory, reuseReplyMemory } from '../../src/source/remote/reply-memory.js';
-import { encodeMsgpack } from '../../src/wire/msgpack.js';
+import { ScanPool } from '../../src/server/pool/scan-pool.js';
+import { BodyMemory } from '../../src/server/run/body-memory.js';
+import { planSchemas } from '../../src/engine/scan/plan/plan-schemas.js';
+import { replyMemory, reuseReplyMemory } from '../../src/connectors/remote/reply-memory.js';
+import { encodeMsgpack } from '../../src/api/msgpack.js';
 import { makeIdentity } from '../support/certificates.js';
 import {
   ask,

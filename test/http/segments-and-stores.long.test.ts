@@ -1,6 +1,6 @@
 /** A random Kafka log gives the same pages as a request's segments and as a store. A list of its records agrees too. */
 import { afterAll, expect, it } from 'vitest';
-import { fileNameOf } from '../../src/source/files/segment-name.js';
+import { fileNameOf } from '../../src/engine/source/files/segment-name.js';
 import { FUZZ_SUITE, fuzzScale, fuzzSeed } from '../support/fuzz-mode.js';
 import { ask, scanBody, serviceWith, stopServices } from '../support/http-service.js';
 import { type ModelBatch, ModelLog } from '../support/kafka/model-log.js';

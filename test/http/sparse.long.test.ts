@@ -6,7 +6,7 @@ import { Unpackr } from 'msgpackr';
 import * as Value from 'typebox/value';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { Seeded } from '../support/random/seeded.js';
-import { ScanFrameSchema } from '../../src/wire/reply-frames.js';
+import { ScanFrameSchema } from '../../src/api/reply-frames.js';
 import { fuzzScale, fuzzSeed } from '../support/fuzz-mode.js';
 import { ask, framesOfText, serviceWith, stat, stopServices } from '../support/http-service.js';
 

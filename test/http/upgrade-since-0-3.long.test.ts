@@ -3,7 +3,7 @@ import { cpSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { usualPartitions } from '../../src/search/by-key/partitioners.js';
-import { fileNameOf } from '../../src/source/files/segment-name.js';
+import { fileNameOf } from '../../src/engine/source/files/segment-name.js';
 import { runHere } from '../cli/run-here.js';
 import { ask, serviceWith, stopServices, type TestService } from '../support/http-service.js';
 import { newFolder, ordersWith, removeFolders, writeOrders, writeUnder } from '../support/scan/column-store.js';

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { encodeIggySegment } from '../support/segment/iggy-frames.js';
-import { fileNameOf } from '../../src/source/files/segment-name.js';
+import { fileNameOf } from '../../src/engine/source/files/segment-name.js';
 import { ask, serviceWith, stopServices, type TestService } from '../support/http-service.js';
 
 const root = mkdtempSync(join(tmpdir(), 'winnow-upgrade-'));

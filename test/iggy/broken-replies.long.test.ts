@@ -1,7 +1,7 @@
 /** Cut and changed replies give an error that names the place, or the right records. */
 import { describe, expect, it } from 'vitest';
-import { BodyReader } from '../../src/iggy/messages.js';
-import { poll } from '../../src/iggy/poll.js';
+import { BodyReader } from '../../src/connectors/iggy/messages.js';
+import { poll } from '../../src/connectors/iggy/poll.js';
 import { FUZZ_SUITE, fuzzSample, fuzzScale, fuzzSeed } from '../support/fuzz-mode.js';
 import {
   chunksOf,

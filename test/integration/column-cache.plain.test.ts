@@ -3,8 +3,8 @@ import { createHash } from 'node:crypto';
 import { readdirSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, expect, it, onTestFinished } from 'vitest';
-import { fileNameOf } from '../../src/source/files/segment-name.js';
-import type { IndexBuilt, IndexStatus } from '../../src/wire/column-index.js';
+import { fileNameOf } from '../../src/engine/source/files/segment-name.js';
+import type { IndexBuilt, IndexStatus } from '../../src/api/column-index.js';
 import {
   newFolder,
   ordersWith,

@@ -3,9 +3,9 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { afterEach, expect, it, onTestFinished, vi } from 'vitest';
 import { startService, whenStarted } from '../../bench/service-process.js';
-import { cpuMsOf } from '../../src/pool/cpu-time.js';
+import { cpuMsOf } from '../../src/server/pool/cpu-time.js';
 
-vi.mock('../../src/pool/cpu-time.js', () => ({ cpuMsOf: vi.fn<typeof cpuMsOf>() }));
+vi.mock('../../src/server/pool/cpu-time.js', () => ({ cpuMsOf: vi.fn<typeof cpuMsOf>() }));
 
 afterEach(() => void vi.useRealTimers());
 

@@ -8,7 +8,7 @@ import { SignJWT } from 'jose';
 import Provider from 'oidc-provider';
 import { afterAll, expect, it, onTestFinished } from 'vitest';
 import { type BrokerSettings, readBrokerUrl, type TokenLogin } from '../../src/config/broker-url.js';
-import { tokenFor } from '../../src/kafka/client/tokens.js';
+import { tokenFor } from '../../src/connectors/kafka/client/tokens.js';
 import { newFolder, removeFolders, writeUnder } from '../support/scan/column-store.js';
 
 afterAll(removeFolders);

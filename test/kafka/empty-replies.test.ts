@@ -1,10 +1,10 @@
 /** A broker may answer "nothing" although it has records, or just before it gets one. A reader skips none of them. */
 import { describe, expect, it, vi } from 'vitest';
-import { Cluster } from '../../src/kafka/client/cluster.js';
-import { PartitionLog } from '../../src/kafka/client/partition-log.js';
-import { NO_UUID } from '../../src/kafka/protocol/fields.js';
+import { Cluster } from '../../src/connectors/kafka/client/cluster.js';
+import { PartitionLog } from '../../src/connectors/kafka/client/partition-log.js';
+import { NO_UUID } from '../../src/connectors/kafka/protocol/fields.js';
 import { type BrokerSettings, readBrokerUrl } from '../../src/config/broker-url.js';
-import { LogReading } from '../../src/source/remote/log-reading.js';
+import { LogReading } from '../../src/connectors/remote/log-reading.js';
 import { kafkaBatch } from '../support/kafka/kafka-writer.js';
 
 const { signal } = new AbortController();

@@ -1,8 +1,8 @@
 /** A search opens further connections to a distant broker only while they help. */
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { PROCESS_CLOCK } from '../../src/core/clock.js';
-import { FetchLines } from '../../src/kafka/client/fetch-lines.js';
-import { BrokerFault } from '../../src/source/remote/retries.js';
+import { FetchLines } from '../../src/connectors/kafka/client/fetch-lines.js';
+import { BrokerFault } from '../../src/connectors/remote/retries.js';
 
 const FETCH_BYTES = 1e6;
 

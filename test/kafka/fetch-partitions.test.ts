@@ -1,8 +1,8 @@
 /** The shortcuts for a Fetch's partitions do what their declarations say. */
 import { expect, it } from 'vitest';
-import * as partitions from '../../src/kafka/protocol/fetch-partitions.js';
-import { list, Message, type MessageField } from '../../src/kafka/protocol/fields.js';
-import { BrokenMessage } from '../../src/kafka/protocol/message-reader.js';
+import * as partitions from '../../src/connectors/kafka/protocol/fetch-partitions.js';
+import { list, Message, type MessageField } from '../../src/connectors/kafka/protocol/fields.js';
+import { BrokenMessage } from '../../src/connectors/kafka/protocol/message-reader.js';
 import { fuzzSeed } from '../support/fuzz-mode.js';
 import { Seeded } from '../support/random/seeded.js';
 

@@ -13,7 +13,7 @@ import {
   string,
   struct,
   tagged,
-} from '../../src/kafka/protocol/fields.js';
+} from '../../src/connectors/kafka/protocol/fields.js';
 
 const FLEXIBLE = 2;
 const ITEMS_MAX = 4;

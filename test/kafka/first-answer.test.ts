@@ -2,8 +2,8 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { addressText } from '../../src/config/broker-url.js';
 import { BROKER_TURN_MS } from '../../src/core/limits/broker-limits.js';
-import { firstAnswer } from '../../src/source/remote/first-answer.js';
-import { BrokerFault } from '../../src/source/remote/retries.js';
+import { firstAnswer } from '../../src/connectors/remote/first-answer.js';
+import { BrokerFault } from '../../src/connectors/remote/retries.js';
 
 beforeEach(() => void vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] }));
 afterEach(() => void vi.useRealTimers());

@@ -2,20 +2,20 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { type BrokerSettings, readBrokerUrl } from '../../src/config/broker-url.js';
 import { PROCESS_CLOCK } from '../../src/core/clock.js';
-import { Cluster } from '../../src/kafka/client/cluster.js';
-import { PartitionLog } from '../../src/kafka/client/partition-log.js';
-import { LOG_START } from '../../src/kafka/client/questions.js';
-import { KafkaOffsetLookup } from '../../src/kafka/client/offset-lookup.js';
+import { Cluster } from '../../src/connectors/kafka/client/cluster.js';
+import { PartitionLog } from '../../src/connectors/kafka/client/partition-log.js';
+import { LOG_START } from '../../src/connectors/kafka/client/questions.js';
+import { KafkaOffsetLookup } from '../../src/connectors/kafka/client/offset-lookup.js';
 import {
   OFFSET_FETCH_FULL,
   CONSUMER_GROUP_DESCRIBE,
   DESCRIBE_GROUPS,
   FIND_COORDINATOR,
   LIST_GROUPS,
-} from '../../src/kafka/protocol/group-messages.js';
-import { LIST_OFFSETS, METADATA } from '../../src/kafka/protocol/messages.js';
-import { knownRanges } from '../../src/status/known-ranges.js';
-import { BrokerFault } from '../../src/source/remote/retries.js';
+} from '../../src/connectors/kafka/protocol/group-messages.js';
+import { LIST_OFFSETS, METADATA } from '../../src/connectors/kafka/protocol/messages.js';
+import { knownRanges } from '../../src/server/status/known-ranges.js';
+import { BrokerFault } from '../../src/connectors/remote/retries.js';
 
 const { signal } = new AbortController();
 const NONE = new Map<number, number>();

@@ -3,14 +3,14 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import type { Login } from '../../src/config/broker-url.js';
-import { Cluster } from '../../src/kafka/client/cluster.js';
-import { BrokerConnection } from '../../src/kafka/client/connection.js';
-import { prepareLogin } from '../../src/kafka/client/login.js';
-import { KafkaOffsetLookup } from '../../src/kafka/client/offset-lookup.js';
-import type { AskBroker } from '../../src/kafka/client/questions.js';
-import { withoutLogin } from '../../src/kafka/client/refusal-reason.js';
-import { SASL_AUTHENTICATE, SASL_HANDSHAKE } from '../../src/kafka/protocol/messages.js';
-import type { BrokerFault } from '../../src/source/remote/retries.js';
+import { Cluster } from '../../src/connectors/kafka/client/cluster.js';
+import { BrokerConnection } from '../../src/connectors/kafka/client/connection.js';
+import { prepareLogin } from '../../src/connectors/kafka/client/login.js';
+import { KafkaOffsetLookup } from '../../src/connectors/kafka/client/offset-lookup.js';
+import type { AskBroker } from '../../src/connectors/kafka/client/questions.js';
+import { withoutLogin } from '../../src/connectors/kafka/client/refusal-reason.js';
+import { SASL_AUTHENTICATE, SASL_HANDSHAKE } from '../../src/connectors/kafka/protocol/messages.js';
+import type { BrokerFault } from '../../src/connectors/remote/retries.js';
 
 vi.mock('node:net', async (original) => ({
   ...(await original<object>()),

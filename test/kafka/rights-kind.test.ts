@@ -1,8 +1,8 @@
 /** Which kind of rights a broker's URL stands for, and the policies that follow from it. */
 import { expect, it } from 'vitest';
 import { type BrokerSettings, readBrokerUrl } from '../../src/config/broker-url.js';
-import { principalOf, rightsKindOf } from '../../src/kafka/rights-kind.js';
-import { readingPolicy } from '../../src/views/iam-policy.js';
+import { principalOf, rightsKindOf } from '../../src/connectors/kafka/rights-kind.js';
+import { readingPolicy } from '../../src/views/topics/iam-policy.js';
 
 const TOKEN = 'sasl=oauthbearer&token_file=/token';
 const brokerAt = (rest: string) => readBrokerUrl(`kafkas://${rest}`) as BrokerSettings;

@@ -1,6 +1,6 @@
 /** Logins by SCRAM, against the published example and against brokers that can't be trusted. */
 import { describe, expect, it } from 'vitest';
-import { scramLogin } from '../../src/kafka/client/scram.js';
+import { scramLogin } from '../../src/connectors/kafka/client/scram.js';
 
 /** The example of RFC 7677, section 3. */
 const EXAMPLE = {

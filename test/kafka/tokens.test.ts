@@ -2,7 +2,7 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { type BrokerSettings, readBrokerUrl, type TokenLogin } from '../../src/config/broker-url.js';
 import { PROCESS_CLOCK } from '../../src/core/clock.js';
-import { tokenFor } from '../../src/kafka/client/tokens.js';
+import { tokenFor } from '../../src/connectors/kafka/client/tokens.js';
 import { TokenServer } from '../support/kafka/token-server.js';
 
 describe('a token from an endpoint', () => {

@@ -1,8 +1,8 @@
 /** Tells the empty topics of views from other topics, against a mock cluster of two nodes. */
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { type BrokerSettings, readBrokerUrl } from '../../src/config/broker-url.js';
-import { Cluster } from '../../src/kafka/client/cluster.js';
-import { areViewTopics } from '../../src/kafka/client/view-topics.js';
+import { Cluster } from '../../src/connectors/kafka/client/cluster.js';
+import { areViewTopics } from '../../src/connectors/kafka/client/view-topics.js';
 import { AdminBroker } from '../support/kafka/admin-broker.js';
 
 let broker: AdminBroker;

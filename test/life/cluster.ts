@@ -1,6 +1,6 @@
 /** The Kafka cluster of a life, which is a mock or a real broker, and the requests that a tool sends to either. */
-import { OFFSET_COMMIT } from '../../src/kafka/protocol/commit-messages.js';
-import { OFFSET_FETCH_FULL } from '../../src/kafka/protocol/group-messages.js';
+import { OFFSET_COMMIT } from '../../src/connectors/kafka/protocol/commit-messages.js';
+import { OFFSET_FETCH_FULL } from '../../src/connectors/kafka/protocol/group-messages.js';
 import { expect } from 'vitest';
 import { Consumer } from '../listener/view-logs/consumer.js';
 import type { Policy } from './model.js';

@@ -1,6 +1,6 @@
 /** Lets a group read, and checks what it gets against the model and against the match lag that Winnow showed before. */
 import { setTimeout as pause } from 'node:timers/promises';
-import type { ViewStatus } from '../../src/wire/views.js';
+import type { ViewStatus } from '../../src/api/views.js';
 import { type Habit, type Reading, storedOffsets } from './cluster.js';
 import { fateOf, formOf, isDelivered, matches, rewrites } from './definition.js';
 import type { Life } from './life.js';

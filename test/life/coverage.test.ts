@@ -2,7 +2,7 @@
 import type { Command } from 'commander';
 import { describe, expect, it } from 'vitest';
 import { newProgram } from '../../src/cli/program.js';
-import { ChangeViewRequestSchema, PutViewRequestSchema } from '../../src/wire/views.js';
+import { ChangeViewRequestSchema, PutViewRequestSchema } from '../../src/api/views.js';
 import { PROPERTIES } from './definition.js';
 import { OPERATIONS } from './operations.js';
 

@@ -3,7 +3,7 @@
  * `coverage.test.ts` compares `PROPERTIES` with the schema of the request and with the flags of the commands.
  */
 import fc from 'fast-check';
-import type { ViewStatus } from '../../src/wire/views.js';
+import type { ViewStatus } from '../../src/api/views.js';
 import type { LogRecord, Row } from './records.js';
 
 /** Each returns undefined for a mismatch. */

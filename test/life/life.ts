@@ -1,7 +1,7 @@
 /** One life of a view: the real thing beside its model, and the objections that the checks have raised. */
 import { randomBytes } from 'node:crypto';
-import type { ViewHistory } from '../../src/wire/view-history.js';
-import type { ViewStatus } from '../../src/wire/views.js';
+import type { ViewHistory } from '../../src/api/view-history.js';
+import type { ViewStatus } from '../../src/api/views.js';
 import type { Cluster, Member, Subscription } from './cluster.js';
 import { type Definition, definitionIn, differences, TENANT } from './definition.js';
 import type { Group, Model, Side, Version } from './model.js';

@@ -1,9 +1,9 @@
 /** A life's cluster as a mock, with members that speak the classic group protocol as librdkafka does. */
 import { expect } from 'vitest';
 import { WALL_CLOCK } from '../../src/core/clock.js';
-import { KAFKA_ERRORS } from '../../src/kafka/protocol/error-codes.js';
-import { JOIN_GROUP, OWNING_SUBSCRIPTION, SYNC_GROUP } from '../../src/kafka/protocol/member-messages.js';
-import { LIST_OFFSETS } from '../../src/kafka/protocol/messages.js';
+import { KAFKA_ERRORS } from '../../src/connectors/kafka/protocol/error-codes.js';
+import { JOIN_GROUP, OWNING_SUBSCRIPTION, SYNC_GROUP } from '../../src/connectors/kafka/protocol/member-messages.js';
+import { LIST_OFFSETS } from '../../src/connectors/kafka/protocol/messages.js';
 import { type Answer, Consumer, LIBRARIES, type Place } from '../listener/view-logs/consumer.js';
 import { GroupBroker, MEMBER } from '../support/kafka/group-broker.js';
 import {

@@ -1,9 +1,9 @@
 /** The operations that move a group: Winnow's commands, each after its dry run, and Kafka's own tools. */
 import { isDeepStrictEqual } from 'node:util';
 import fc from 'fast-check';
-import type { OffsetCopy } from '../../src/wire/offset-copy.js';
-import type { Recommit } from '../../src/wire/recommit.js';
-import type { Rewind, RewoundGroup } from '../../src/wire/view-rewind.js';
+import type { OffsetCopy } from '../../src/api/offset-copy.js';
+import type { Recommit } from '../../src/api/recommit.js';
+import type { Rewind, RewoundGroup } from '../../src/api/view-rewind.js';
 import { commitAsTool, storedOffsets } from './cluster.js';
 import { canConsume, consume, start } from './consume.js';
 import { isDelivered } from './definition.js';

@@ -9,7 +9,7 @@ import { vi } from 'vitest';
 import { STANDARD_OUTPUT } from '../../src/cli/command-output.js';
 import { newProgram } from '../../src/cli/program.js';
 import { PROCESS_CLOCK, WALL_CLOCK } from '../../src/core/clock.js';
-import { DriftWatch } from '../../src/drift/drift-watch.js';
+import { DriftWatch } from '../../src/views/drift/drift-watch.js';
 import { ask, serviceWith, stopServices, type TestService } from '../support/http-service.js';
 import type { Cluster } from './cluster.js';
 

@@ -1,5 +1,5 @@
 /** Checks the answers of `winnow view why` against what the groups have got. */
-import type { WhyGroup, WhyReply, WhyVerdict } from '../../src/wire/view-why.js';
+import type { WhyGroup, WhyReply, WhyVerdict } from '../../src/api/view-why.js';
 import { type Definition, failedConditions, fateOf } from './definition.js';
 import type { Life } from './life.js';
 import type { Group } from './model.js';

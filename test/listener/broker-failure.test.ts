@@ -1,6 +1,6 @@
 /** When the listener's log advises replacing a broker's advertised address. */
 import { expect, it } from 'vitest';
-import { addressAdvice } from '../../src/listener/broker-failure.js';
+import { addressAdvice } from '../../src/views/proxy/broker-failure.js';
 
 const reached = { host: 'localhost', port: 19092 };
 const advertised = { host: 'kafka-0', port: 9092 };

@@ -1,8 +1,8 @@
 /** A connection's repeated reads share one object, which must never stand for another read. */
 import { expect, it } from 'vitest';
-import type { Read } from '../../src/audit/read.js';
-import { ClientIdentity } from '../../src/listener/client-identity.js';
-import { ConnectionAudit } from '../../src/listener/connection-audit.js';
+import type { Read } from '../../src/server/audit/read.js';
+import { ClientIdentity } from '../../src/views/proxy/client-identity.js';
+import { ConnectionAudit } from '../../src/views/proxy/connection-audit.js';
 
 const FIRST = { topic: 'orders', view: 'eu', filter_digest: 'a' };
 

@@ -1,8 +1,8 @@
 /** When each connection moves, at a stop and at another replica's return. */
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { readBalancerCheck } from '../../src/core/balancer-check.js';
-import { Handover } from '../../src/listener/handover.js';
-import { Link, Readers } from '../../src/listener/readers.js';
+import { Handover } from '../../src/views/proxy/handover.js';
+import { Link, Readers } from '../../src/views/proxy/readers.js';
 
 const [BALANCER, OTHER] = ['192.0.2.1', '192.0.2.2'];
 const BOTH_READY = { replica: 0, replicas: 2, ready: 2, isChosen: true };

@@ -5,9 +5,9 @@ import { checkReaders } from '../../src/cli/admin/kafka-readers.js';
 import { KafkaFindings } from '../../src/cli/admin/kafka-report.js';
 import type { ServiceAccess } from '../../src/cli/admin/service-command.js';
 import type { Revision } from '../../src/client/change.js';
-import type { KafkaSummary } from '../../src/wire/capabilities.js';
-import type { GroupStatus } from '../../src/wire/group-status.js';
-import type { ViewStatus } from '../../src/wire/views.js';
+import type { KafkaSummary } from '../../src/api/capabilities.js';
+import type { GroupStatus } from '../../src/api/group-status.js';
+import type { ViewStatus } from '../../src/api/views.js';
 
 function problemsOf(status: Partial<GroupStatus>): readonly string[] {
   const whole = { stream: 's', topic: 't', group: 'g', partitions: [], ...status } as GroupStatus;

@@ -4,9 +4,9 @@
  */
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import type { ApiName } from '../../src/kafka/protocol/apis.js';
-import { rewriteReply } from '../../src/listener/handling.js';
-import type { ClusterView } from '../../src/listener/replies.js';
+import type { ApiName } from '../../src/connectors/kafka/protocol/apis.js';
+import { rewriteReply } from '../../src/views/proxy/handling.js';
+import type { ClusterView } from '../../src/views/proxy/replies.js';
 import { fuzzScale, fuzzSeed } from '../support/fuzz-mode.js';
 import { Seeded } from '../support/random/seeded.js';
 import { REWRITES } from './fetch/rewrites.js';

@@ -1,9 +1,9 @@
 /** How long one connection trusts the broker's word on what it may read, and what counts as a yes. */
 import { expect, test } from 'vitest';
-import { KAFKA_ERRORS } from '../../src/kafka/protocol/error-codes.js';
-import { OPERATIONS } from '../../src/kafka/protocol/operations.js';
-import { Rights } from '../../src/listener/rights.js';
-import type { AskTopics, TopicMetadata } from '../../src/listener/topic-ids.js';
+import { KAFKA_ERRORS } from '../../src/connectors/kafka/protocol/error-codes.js';
+import { OPERATIONS } from '../../src/connectors/kafka/protocol/operations.js';
+import { Rights } from '../../src/views/proxy/rights.js';
+import type { AskTopics, TopicMetadata } from '../../src/views/proxy/topic-ids.js';
 
 /** The manual promises that a revocation holds after a second. */
 const TRUSTED_MS = 1000;

@@ -2,9 +2,9 @@
 import { PassThrough } from 'node:stream';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { BROKER_CONNECT_MS_MAX } from '../../src/core/limits/broker-limits.js';
-import { Openings, OPENINGS_MAX } from '../../src/listener/openings.js';
-import type { Request } from '../../src/listener/request.js';
-import { Upstream, type UpstreamContext, type UpstreamOptions } from '../../src/listener/upstream.js';
+import { Openings, OPENINGS_MAX } from '../../src/views/proxy/openings.js';
+import type { Request } from '../../src/views/proxy/request.js';
+import { Upstream, type UpstreamContext, type UpstreamOptions } from '../../src/views/proxy/upstream.js';
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());

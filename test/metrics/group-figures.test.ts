@@ -2,9 +2,9 @@
 import { expect, it } from 'vitest';
 import { PARTITION_LABELS_MAX } from '../../src/core/limits/status-limits.js';
 import { viewKey } from '../../src/core/view-key.js';
-import { GroupFigures } from '../../src/metrics/group-figures.js';
-import { Metrics } from '../../src/metrics/metrics.js';
-import { RunningGroups } from '../../src/status/running-groups.js';
+import { GroupFigures } from '../../src/server/metrics/group-figures.js';
+import { Metrics } from '../../src/server/metrics/metrics.js';
+import { RunningGroups } from '../../src/views/status/running-groups.js';
 
 it('too many partitions leave out those with the least lag, but not a stuck one', () => {
   const figures = new GroupFigures();

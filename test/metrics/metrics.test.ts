@@ -2,11 +2,11 @@
 import { describe, expect, it } from 'vitest';
 import { ERROR_CATALOGUE } from '../../src/core/error-codes.js';
 import { STOP_NAMES } from '../../src/core/stop-names.js';
-import { ROUTE_LABELS } from '../../src/http/routes/resources.js';
-import { METRICS, SHARD_LABELS_MAX } from '../../src/metrics/table.js';
-import { Metrics } from '../../src/metrics/metrics.js';
-import type { SliceFigures, StatSeries } from '../../src/metrics/metrics.js';
-import { REFUSAL_REASONS } from '../../src/admission/fair-semaphore.js';
+import { ROUTE_LABELS } from '../../src/app/resources.js';
+import { METRICS, SHARD_LABELS_MAX } from '../../src/server/metrics/table.js';
+import { Metrics } from '../../src/server/metrics/metrics.js';
+import type { SliceFigures, StatSeries } from '../../src/server/metrics/metrics.js';
+import { REFUSAL_REASONS } from '../../src/server/admission/fair-semaphore.js';
 
 /** Names that programs rely on (docs/reference/metrics.md). */
 const CONTRACT_NAMES = [

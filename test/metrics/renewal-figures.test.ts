@@ -1,7 +1,7 @@
 /** Which certificates get a series. */
 import type { X509Certificate } from 'node:crypto';
 import { expect, it } from 'vitest';
-import { type CertificateFile, renewalSeries } from '../../src/metrics/renewal-figures.js';
+import { type CertificateFile, renewalSeries } from '../../src/server/metrics/renewal-figures.js';
 
 const DAY_MS = 86_400_000;
 const TODAY = 1000;

@@ -1,7 +1,7 @@
 /** A scrape sees a shard's refusals, however many other shards are active. */
 import { expect, it } from 'vitest';
-import { REFUSALS_KEPT_MS, ShardFigures } from '../../src/metrics/shard-figures.js';
-import { SHARD_LABELS_MAX } from '../../src/metrics/table.js';
+import { REFUSALS_KEPT_MS, ShardFigures } from '../../src/server/metrics/shard-figures.js';
+import { SHARD_LABELS_MAX } from '../../src/server/metrics/table.js';
 
 const MANY = Array.from({ length: 2 * SHARD_LABELS_MAX }, (_, index) => `tenant-${index}`);
 

@@ -3,7 +3,7 @@
  * whole, cut and changed, against the decoder; texts around the words that they are read by; integers at the edges of
  * their kinds; and a payload between bytes that mean something. Prints `agree` or fails.
  */
-import { compileAvro } from '../../src/codec/avro/schema.js';
+import { compileAvro } from '../../src/engine/codec/avro/schema.js';
 import { problemOf } from '../../src/core/error-codes.js';
 import { SLOT_INTEGER, SLOT_INTEGER_WIDE, SLOT_NEGATIVE_WIDE } from '../../src/core/record/slots.js';
 import { NO_REASON } from '../../src/core/record/verdict.js';

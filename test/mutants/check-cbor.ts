@@ -3,8 +3,8 @@
  * with repeated keys, and seeded random payloads, whole and damaged, against the decoder. Prints `agree` or fails.
  */
 import { SLOT_INTEGER, SLOT_INTEGER_WIDE, SLOT_NEGATIVE_WIDE } from '../../src/core/record/slots.js';
-import type { Value } from '../../src/codec/value.js';
-import type { PayloadWalker } from '../../src/codec/walker.js';
+import type { Value } from '../../src/engine/codec/value.js';
+import type { PayloadWalker } from '../../src/engine/codec/walker.js';
 import { comparePaths, type Path } from '../../src/core/record/path.js';
 import { NO_REASON } from '../../src/core/record/verdict.js';
 import { AROUND_ITEM, fromHex, MALFORMED_ITEMS, WELL_FORMED_ITEMS } from '../support/codec/cbor-bytes.js';

@@ -3,8 +3,8 @@
  * of random schemas, whole, cut and changed, against the decoder; scattered elements; varints, texts and
  * nesting at their limits. Prints `agree` or fails.
  */
-import { compileProtoText } from '../../src/codec/protobuf/proto-text.js';
-import { compileProtobuf } from '../../src/codec/protobuf/schema.js';
+import { compileProtoText } from '../../src/engine/codec/protobuf/proto-text.js';
+import { compileProtobuf } from '../../src/engine/codec/protobuf/schema.js';
 import { NO_REASON } from '../../src/core/record/verdict.js';
 import {
   fittingProtobufPaths,

@@ -3,7 +3,7 @@
  * against the decoder, texts with something at every place, lengths and numbers at the edges of their spellings, maps whose
  * entries replace each other, and the kinds of wide integers. Prints `agree` or fails.
  */
-import { compileProtoText } from '../../src/codec/protobuf/proto-text.js';
+import { compileProtoText } from '../../src/engine/codec/protobuf/proto-text.js';
 import { SLOT_INTEGER, SLOT_INTEGER_WIDE, SLOT_NEGATIVE_WIDE } from '../../src/core/record/slots.js';
 import { ProtobufBytes } from '../support/random/random-protobuf-bytes.js';
 import { CopyingWalker, ProtobufTrial, runProtobufTrials } from '../support/random/random-protobuf-trial.js';

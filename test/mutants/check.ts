@@ -3,7 +3,7 @@
  * seeded random comparisons with decoders and oracle, over every engine. Prints `agree` if nothing differs; otherwise the first difference
  * is thrown and the process fails.
  */
-import { HeaderWalker } from '../../src/segment/header-walker.js';
+import { HeaderWalker } from '../../src/engine/segment/header-walker.js';
 import {
   BEHIND_FILLER,
   BLOCK_MEMBERS,

@@ -108,7 +108,7 @@ export const JSON_SHAPE_MUTANTS: readonly Mutant[] = [
   },
   {
     rule: 'each walker has its own shapes',
-    file: 'src/codec/json/kernel-walker.ts',
+    file: 'src/engine/codec/json/kernel-walker.ts',
     from: 'kernel.walkerShapes.load(this);',
     to: '',
   },

@@ -8,43 +8,43 @@ export const POSITION_MUTANTS: Readonly<Record<string, readonly Mutant[]>> = {
   'test/life/situations.long.test.ts': [
     {
       rule: "a copy to the log's end skips no record of an open transaction",
-      file: 'src/positions/copy.ts',
+      file: 'src/views/positions/copy.ts',
       from: 'isCommitted: true',
       to: 'isCommitted: false',
     },
     {
       rule: '`commit-floors --all-groups` skips no match of a group that starts at `earliest`',
-      file: 'src/positions/recommit.ts',
+      file: 'src/views/positions/recommit.ts',
       from: "position.policy === 'earliest'",
       to: 'false',
     },
     {
       rule: 'a new floor skips no record of an open transaction',
-      file: 'src/listener/floors/assignment.ts',
+      file: 'src/views/proxy/floors/assignment.ts',
       from: 'isCommitted: true',
       to: 'isCommitted: false',
     },
     {
       rule: 'a group that is new to a view goes on at its commit on the base',
-      file: 'src/listener/floors/assignment.ts',
+      file: 'src/views/proxy/floors/assignment.ts',
       from: 'baseCommit && Math.min(baseCommit, end)',
       to: 'undefined',
     },
     {
       rule: 'a floor never replaces a commit that arrives during the assignment',
-      file: 'src/listener/floors/member-commits.ts',
+      file: 'src/views/proxy/floors/member-commits.ts',
       from: 'unchanged.has(index)',
       to: 'true',
     },
     {
       rule: '`undo` shows no value in place of its hash without `--widen`',
-      file: 'src/core/view-undo.ts',
+      file: 'src/api/view-undo.ts',
       from: "kind !== 'records'",
       to: "kind === 'fields'",
     },
     {
       rule: 'the rewind after `undo` goes back to the first wrong change',
-      file: 'src/core/view-undo.ts',
+      file: 'src/api/view-undo.ts',
       from: 'one.number > restored.number',
       to: 'one.number > restored.number + 1',
     },
@@ -52,19 +52,19 @@ export const POSITION_MUTANTS: Readonly<Record<string, readonly Mutant[]>> = {
   'test/positions/offset-plan.test.ts': [
     {
       rule: "a copy never puts a group below the log's start",
-      file: 'src/positions/plans/copy-plan.ts',
+      file: 'src/views/positions/plans/copy-plan.ts',
       from: 'place.offset < start',
       to: 'false',
     },
     {
       rule: "the log's end never replaces the destination's floor",
-      file: 'src/positions/plans/copy-plan.ts',
+      file: 'src/views/positions/plans/copy-plan.ts',
       from: 'return floor === undefined ?',
       to: 'return true ?',
     },
     {
       rule: 'a floor holds only a `latest` group',
-      file: 'src/positions/position.ts',
+      file: 'src/views/positions/position.ts',
       from: "policy === 'latest' ? position.floor : undefined",
       to: 'position.floor',
     },
@@ -72,7 +72,7 @@ export const POSITION_MUTANTS: Readonly<Record<string, readonly Mutant[]>> = {
   'test/cli/view-undo.long.test.ts': [
     {
       rule: '`undo` takes only the same lists if the check has failed',
-      file: 'src/core/view-undo.ts',
+      file: 'src/api/view-undo.ts',
       from: "isUntold ? ['unknown'] : []",
       to: '[]',
     },

@@ -1,6 +1,6 @@
 /** What the console and `winnow login` make of a provider's tokens. */
 import { afterEach, expect, it, vi } from 'vitest';
-import { refreshTokens, type Tokens } from '../../src/oidc/public-client.js';
+import { refreshTokens, type Tokens } from '../../src/client/oidc/public-client.js';
 
 const ISSUER = 'https://id.example';
 const NOW_S = 1_000_000;

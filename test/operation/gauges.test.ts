@@ -2,9 +2,9 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { Refusal } from '../../src/core/error-codes.js';
 import { ROUND_LATE_MS, SCRAPE_OVERDUE_MS, SCRAPE_WAIT_MS } from '../../src/core/limits/status-limits.js';
-import type { AppOptions } from '../../src/http/app-options.js';
-import { GroupGauges } from '../../src/http/group-gauges.js';
-import { Metrics } from '../../src/metrics/metrics.js';
+import type { AppOptions } from '../../src/server/http/app-options.js';
+import { GroupGauges } from '../../src/app/group-gauges.js';
+import { Metrics } from '../../src/server/metrics/metrics.js';
 
 const FIGURES = ['ok', 'stuck', 'drifted', 'unmeasured'].map((state) => `groups{state="${state}"} 0`);
 

@@ -4,10 +4,10 @@ import * as nativeCrc from '@node-rs/crc32';
 import { xxh3 } from '@node-rs/xxhash';
 import * as nativeSnappy from 'snappy';
 import { expect, it } from 'vitest';
-import { nativeLibrary } from '../../src/segment/native-library.js';
-import { crc32, crc32c } from '../../src/segment/portable/crc.js';
-import { uncompressSync } from '../../src/segment/portable/snappy.js';
-import { xxh64 } from '../../src/segment/portable/xxh3.js';
+import { nativeLibrary } from '../../src/engine/segment/native-library.js';
+import { crc32, crc32c } from '../../src/engine/segment/portable/crc.js';
+import { uncompressSync } from '../../src/engine/segment/portable/snappy.js';
+import { xxh64 } from '../../src/engine/segment/portable/xxh3.js';
 
 const NOISE = createHash('shake128', { outputLength: 70_000 }).digest();
 

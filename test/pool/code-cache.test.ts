@@ -10,8 +10,8 @@ import { join } from 'node:path';
 import { cachedDataVersionTag } from 'node:v8';
 import { Script } from 'node:vm';
 import { afterAll, afterEach, expect, it, vi } from 'vitest';
-import { CodeCache } from '../../src/pool/code-cache.js';
-import { CODE_FILE_BYTES_MAX, CODE_FILES_MAX, codeFolderOf, writeCodeFile } from '../../src/pool/code-file.js';
+import { CodeCache } from '../../src/server/pool/code-cache.js';
+import { CODE_FILE_BYTES_MAX, CODE_FILES_MAX, codeFolderOf, writeCodeFile } from '../../src/server/pool/code-file.js';
 import { newFolder, removeFolders } from '../support/scan/column-store.js';
 
 afterAll(removeFolders);

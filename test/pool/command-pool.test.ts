@@ -1,9 +1,9 @@
 /** How a command shares tasks between its own thread and workers. */
 import { once } from 'node:events';
 import { expect, it, vi } from 'vitest';
-import { CommandPool, type CommandPoolOptions } from '../../src/pool/command-pool.js';
-import { LOST_WORKER } from '../../src/pool/lost-worker.js';
-import type { TaskPool } from '../../src/pool/scan-pool.js';
+import { CommandPool, type CommandPoolOptions } from '../../src/server/pool/command-pool.js';
+import { LOST_WORKER } from '../../src/server/pool/lost-worker.js';
+import type { TaskPool } from '../../src/server/pool/scan-pool.js';
 
 const TASK = { kind: 'schema', id: 1 } as const;
 const [HERE, THERE, LOST] = [{ ok: 'here' }, { ok: 'there' }, { problem: LOST_WORKER }];

@@ -1,9 +1,9 @@
 /** How long a slice may take, by the records that it has read. */
 import { afterEach, expect, it, vi } from 'vitest';
 import { PROCESS_CLOCK } from '../../src/core/clock.js';
-import { KillTimer } from '../../src/pool/kill-timer.js';
-import { SliceControl } from '../../src/scan/control.js';
-import { CONTROL_CELLS, type SliceTask, type WorkerTask } from '../../src/scan/task.js';
+import { KillTimer } from '../../src/server/pool/kill-timer.js';
+import { SliceControl } from '../../src/engine/scan/control.js';
+import { CONTROL_CELLS, type SliceTask, type WorkerTask } from '../../src/engine/scan/task.js';
 
 const MIB = 2 ** 20;
 

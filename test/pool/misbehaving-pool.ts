@@ -1,13 +1,13 @@
 /** A pool whose worker does what a task's record says. The worker is the compiled one, as in the service. */
 import { onTestFinished } from 'vitest';
-import { type PoolOptions, ScanPool } from '../../src/pool/scan-pool.js';
-import type { TestTask, WorkerReply } from '../../src/scan/task.js';
+import { type PoolOptions, ScanPool } from '../../src/server/pool/scan-pool.js';
+import type { TestTask, WorkerReply } from '../../src/engine/scan/task.js';
 import { workerModules } from '../support/kernel.js';
 
 export const WORKER = new URL('../../dist/test/support/misbehaving-worker.js', import.meta.url);
 /** Extra time for a task that must not be killed, however busy the machine is. */
 const PATIENCE_MS = 60_000;
-const THREAD = new URL('../../dist/src/pool/thread.js', import.meta.url);
+const THREAD = new URL('../../dist/src/server/pool/thread.js', import.meta.url);
 
 export function taskOf(record: string): TestTask {
   const filter = { dialect: 'laser', text: '', pointer: '/filter', asText: false, strict: false } as const;

@@ -3,11 +3,11 @@ import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
 import { QuickTasks } from '../../src/cli/quick-tasks.js';
-import { HeapBudget, withinSmallHeap } from '../../src/codec/heap-budget.js';
+import { HeapBudget, withinSmallHeap } from '../../src/engine/codec/heap-budget.js';
 import { UNPACKED_CONTAINERS_MAX } from '../../src/core/limits/limits.js';
-import { withTimeLimit } from '../../src/pool/own-thread.js';
-import type { ChunksTask, ScanState, SliceTask, WorkerTask } from '../../src/scan/task.js';
-import { packedForThread } from '../../src/wire/msgpack.js';
+import { withTimeLimit } from '../../src/server/pool/own-thread.js';
+import type { ChunksTask, ScanState, SliceTask, WorkerTask } from '../../src/engine/scan/task.js';
+import { packedForThread } from '../../src/api/msgpack.js';
 import { newFolder, removeFolders, writeUnder } from '../support/scan/column-store.js';
 
 afterAll(removeFolders);

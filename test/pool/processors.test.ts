@@ -1,6 +1,6 @@
 /** The default number of workers follows the CPU limit of the container. */
 import { expect, it } from 'vitest';
-import { usableCores, usableProcessors } from '../../src/pool/processors.js';
+import { usableCores, usableProcessors } from '../../src/server/pool/processors.js';
 
 const VERSION_1 = '5:cpuset:/other\n4:cpu,cpuacct:/docker/a\n0::/';
 const PERIOD = { 'cpu/cpu.cfs_period_us': '100000' };

@@ -3,7 +3,7 @@
  * is rejected into the void. test/integration/cli/stuck-workers.test.ts has the cases that take real time.
  */
 import { expect, it } from 'vitest';
-import type { OpenPageState, ScanCursorState, SliceTask } from '../../src/scan/task.js';
+import type { OpenPageState, ScanCursorState, SliceTask } from '../../src/engine/scan/task.js';
 import { answering, problemOfReply, SETUP, start, taskOf, WORKER } from './misbehaving-pool.js';
 
 it('a worker gets its setup, and a refusal arrives as the problem it is', async () => {

@@ -1,13 +1,13 @@
 /** When a group's place counts as about to expire, with a real catalog and a clock that the test moves. */
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import type { Catalog } from '../../src/catalog/catalog.js';
-import { openCatalog } from '../../src/catalog/open-catalog.js';
-import { DEFAULT_SETTINGS } from '../../src/catalog/settings.js';
-import type { StoredView } from '../../src/catalog/views/view.js';
-import type { KafkaGroup } from '../../src/kafka/client/group-members.js';
-import { OffsetAges } from '../../src/positions/ages.js';
-import type { TopicAdmin } from '../../src/views/topic-admin.js';
-import type { PlaceRisks } from '../../src/wire/group-status.js';
+import type { Catalog } from '../../src/server/catalog/catalog.js';
+import { openCatalog } from '../../src/server/catalog/open-catalog.js';
+import { DEFAULT_SETTINGS } from '../../src/server/catalog/settings.js';
+import type { StoredView } from '../../src/server/catalog/views/view.js';
+import type { KafkaGroup } from '../../src/connectors/kafka/client/group-members.js';
+import { OffsetAges } from '../../src/views/positions/ages.js';
+import type { TopicAdmin } from '../../src/views/topics/topic-admin.js';
+import type { PlaceRisks } from '../../src/api/group-status.js';
 import { testDatabases } from '../support/catalog/databases.js';
 
 const [[, databases]] = testDatabases();

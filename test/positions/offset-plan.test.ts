@@ -1,6 +1,6 @@
 /** Where a group goes on in one partition, after it has moved between a base and its view. */
 import { expect, it } from 'vitest';
-import { planOffset } from '../../src/positions/plans/copy-plan.js';
+import { planOffset } from '../../src/views/positions/plans/copy-plan.js';
 
 const range = { start: 10, end: 100 };
 const commit = (offset: number) => ({ commit: offset });

@@ -1,14 +1,14 @@
 /** The match lag, `why`, and the commands that move a group agree on where it stands, against a mock cluster. */
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { beginCatalogEpoch } from '../../src/catalog/backup.js';
-import type { Catalog } from '../../src/catalog/catalog.js';
-import { noteDigest } from '../../src/catalog/groups/start-note.js';
-import { openCatalog } from '../../src/catalog/open-catalog.js';
-import { DEFAULT_SETTINGS } from '../../src/catalog/settings.js';
+import { beginCatalogEpoch } from '../../src/server/catalog/backup.js';
+import type { Catalog } from '../../src/server/catalog/catalog.js';
+import { noteDigest } from '../../src/server/catalog/groups/start-note.js';
+import { openCatalog } from '../../src/server/catalog/open-catalog.js';
+import { DEFAULT_SETTINGS } from '../../src/server/catalog/settings.js';
 import { cel } from '../../src/client/client.js';
-import { OFFSET_COMMIT } from '../../src/kafka/protocol/commit-messages.js';
-import { KAFKA_ERRORS } from '../../src/kafka/protocol/error-codes.js';
-import { LIST_GROUPS, OFFSET_FETCH_FULL } from '../../src/kafka/protocol/group-messages.js';
+import { OFFSET_COMMIT } from '../../src/connectors/kafka/protocol/commit-messages.js';
+import { KAFKA_ERRORS } from '../../src/connectors/kafka/protocol/error-codes.js';
+import { LIST_GROUPS, OFFSET_FETCH_FULL } from '../../src/connectors/kafka/protocol/group-messages.js';
 import { runHere } from '../cli/run-here.js';
 import { until } from '../listener/relay/stage.js';
 import { type Base, only, Stage } from '../listener/view-logs/stage.js';

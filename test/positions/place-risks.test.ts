@@ -1,8 +1,8 @@
 /** Where a Kafka group could miss matches, and what its floors mean for its lag (docs/operating/monitoring.md). */
 import { describe, expect, it } from 'vitest';
 import { Refusal } from '../../src/core/error-codes.js';
-import { committedFigures, placeFactsOf, unreadRange } from '../../src/status/kafka-lag.js';
-import { risksOf } from '../../src/positions/risks.js';
+import { committedFigures, placeFactsOf, unreadRange } from '../../src/views/status/kafka-lag.js';
+import { risksOf } from '../../src/views/positions/risks.js';
 
 const LOG = { start: 5, end: 20 };
 const NAMES = { group: 'my group', topic: 'eu' };

@@ -1,7 +1,7 @@
 /** Where a rewind takes one partition, for histories that are hard to make with a broker. */
 import { expect, it } from 'vitest';
-import { planRewind, type RewindFacts } from '../../src/positions/plans/rewind-plan.js';
-import type { GroupSnapshot, HistoryEntry } from '../../src/wire/view-history.js';
+import { planRewind, type RewindFacts } from '../../src/views/positions/plans/rewind-plan.js';
+import type { GroupSnapshot, HistoryEntry } from '../../src/api/view-history.js';
 
 type Step = Partial<HistoryEntry>;
 

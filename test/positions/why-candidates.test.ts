@@ -1,7 +1,7 @@
 /** Which revisions can have evaluated the record at offset 50, for the group `g`. */
 import { expect, it } from 'vitest';
-import { candidatesOf, type GroupPlace } from '../../src/positions/candidates.js';
-import type { GroupSnapshot, HistoryEntry } from '../../src/wire/view-history.js';
+import { candidatesOf, type GroupPlace } from '../../src/views/positions/candidates.js';
+import type { GroupSnapshot, HistoryEntry } from '../../src/api/view-history.js';
 
 const MINUTE = 60_000_000;
 

@@ -5,7 +5,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { PROCESS_CLOCK } from '../../src/core/clock.js';
-import { SchemaRegistry } from '../../src/registry/schema-registry.js';
+import { SchemaRegistry } from '../../src/connectors/registry/schema-registry.js';
 import { ask, scanBody, serviceWith, stopServices, type TestService } from '../support/http-service.js';
 import { kafkaBatch } from '../support/kafka/kafka-writer.js';
 

@@ -3,7 +3,7 @@ import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { readGlueUrl } from '../../src/config/glue-url.js';
 import { loadConfig } from '../../src/config/load.js';
 import { readSchemaVariables } from '../../src/config/schema-variables.js';
-import { SchemaRegistry } from '../../src/registry/schema-registry.js';
+import { SchemaRegistry } from '../../src/connectors/registry/schema-registry.js';
 import { GLUE_RECORDED, glueError, MockGlue } from '../support/mock-glue.js';
 import { MockRegistry } from '../support/mock-registry.js';
 

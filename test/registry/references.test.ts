@@ -1,7 +1,7 @@
 /** Schemas as registries hand them out: with types that two texts define, and imports that only the registry has. */
 import { describe, expect, it } from 'vitest';
-import { compileAvro } from '../../src/codec/avro/schema.js';
-import { compileProtoText } from '../../src/codec/protobuf/proto-text.js';
+import { compileAvro } from '../../src/engine/codec/avro/schema.js';
+import { compileProtoText } from '../../src/engine/codec/protobuf/proto-text.js';
 
 const record = (name: string, ...types: unknown[]) => ({
   type: 'record',

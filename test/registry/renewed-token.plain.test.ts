@@ -6,7 +6,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { loadConfig } from '../../src/config/load.js';
 import { readSchemaVariables } from '../../src/config/schema-variables.js';
 import { PROCESS_CLOCK } from '../../src/core/clock.js';
-import { SchemaRegistry } from '../../src/registry/schema-registry.js';
+import { SchemaRegistry } from '../../src/connectors/registry/schema-registry.js';
 import { MockRegistry } from '../support/mock-registry.js';
 
 const folder = mkdtempSync(join(tmpdir(), 'winnow-token-'));

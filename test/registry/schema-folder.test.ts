@@ -3,8 +3,8 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, truncateSync
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { addSchema, readSchemaFolder } from '../../src/registry/schema-folder.js';
-import { schemaHash, type SchemaSource } from '../../src/codec/schema-source.js';
+import { addSchema, readSchemaFolder } from '../../src/connectors/registry/schema-folder.js';
+import { schemaHash, type SchemaSource } from '../../src/engine/codec/schema-source.js';
 import { problemOf, type Problem, refuse } from '../../src/core/error-codes.js';
 import { SCHEMA_BYTES_MAX, SCHEMA_REGISTRY_BYTES_MAX } from '../../src/core/limits/limits.js';
 

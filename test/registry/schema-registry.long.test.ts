@@ -1,7 +1,7 @@
 /** Fetching from a schema registry: the cache, retries, credentials and bounds. */
 import type { ServerResponse } from 'node:http';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { schemaHash } from '../../src/codec/schema-source.js';
+import { schemaHash } from '../../src/engine/codec/schema-source.js';
 import { loadConfig } from '../../src/config/load.js';
 import { readRegistry } from '../../src/config/registry-url.js';
 import { SCHEMA_BYTES_MAX } from '../../src/core/limits/limits.js';
@@ -16,7 +16,7 @@ import {
   REGISTRY_REFERENCES_MAX,
   REGISTRY_REPLY_BYTES_MAX,
 } from '../../src/core/limits/registry-limits.js';
-import { SchemaRegistry } from '../../src/registry/schema-registry.js';
+import { SchemaRegistry } from '../../src/connectors/registry/schema-registry.js';
 import { MockRegistry } from '../support/mock-registry.js';
 
 let mock: MockRegistry;

@@ -8,7 +8,7 @@ import { basename, join } from 'node:path';
 import type { TLSSocket } from 'node:tls';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { readRegistry, type RegistrySettings } from '../../src/config/registry-url.js';
-import { getJson, type RegistryConnection } from '../../src/registry/request.js';
+import { getJson, type RegistryConnection } from '../../src/connectors/registry/request.js';
 import { issueIdentity } from '../support/certificates.js';
 import { winnow } from '../support/command.js';
 import { TokenServer } from '../support/kafka/token-server.js';

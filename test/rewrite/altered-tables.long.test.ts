@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import avro from 'avsc';
 import protobuf from 'protobufjs';
 import { describe, expect, it } from 'vitest';
-import type { SchemaSource } from '../../src/codec/schema-source.js';
+import type { SchemaSource } from '../../src/engine/codec/schema-source.js';
 import { CONNECTORS } from '../../src/core/record/change-feeds.js';
 import { faultAdvice } from '../../src/core/record/fault-advice.js';
 import { PLACEHOLDER } from '../../src/core/record/placeholder.js';

@@ -1,11 +1,11 @@
 /** `**` in `hide` and `hash` (docs/contract/hidden-fields.md "A name at any depth"). */
 import avsc from 'avsc';
 import { describe, expect, it } from 'vitest';
-import { compileAvro } from '../../src/codec/avro/schema.js';
-import { compileProtoText } from '../../src/codec/protobuf/proto-text.js';
-import { shapeOf } from '../../src/rewrite/json/json-schema.js';
-import { ANY_DEPTH } from '../../src/rewrite/listed-path.js';
-import { covers, listedText, pathsOf } from '../../src/scan/plan/field-lists.js';
+import { compileAvro } from '../../src/engine/codec/avro/schema.js';
+import { compileProtoText } from '../../src/engine/codec/protobuf/proto-text.js';
+import { shapeOf } from '../../src/engine/rewrite/json/json-schema.js';
+import { ANY_DEPTH } from '../../src/engine/rewrite/listed-path.js';
+import { covers, listedText, pathsOf } from '../../src/engine/scan/plan/field-lists.js';
 import { ProtobufBytes } from '../support/random/random-protobuf-bytes.js';
 import { binaryRewriting, dotted, type DottedLists } from '../support/rewrite/binary-rewriting.js';
 import { hashOfText } from '../support/rewrite/obvious-rewriter.js';

@@ -1,8 +1,8 @@
 /** What `keep`, `hide` and `hash` do with Avro (docs/contract/hidden-fields.md). `avsc` writes and reads the datums. */
 import avsc from 'avsc';
 import { describe, expect, it } from 'vitest';
-import { compileAvro } from '../../src/codec/avro/schema.js';
-import { asConfluentWrites } from '../../src/codec/schema-roots.js';
+import { compileAvro } from '../../src/engine/codec/avro/schema.js';
+import { asConfluentWrites } from '../../src/engine/codec/schema-roots.js';
 import { binaryRewriting, detailOf, dotted, type DottedLists, hex } from '../support/rewrite/binary-rewriting.js';
 import { hashOfBytes, hashOfText } from '../support/rewrite/obvious-rewriter.js';
 

@@ -1,7 +1,7 @@
 /** Odd records within the limits are rewritten or are a fault, and the next record is rewritten as usual. */
 import { expect, it } from 'vitest';
-import { pathsOf, rulesOf } from '../../src/scan/plan/field-lists.js';
-import { fieldsOf } from '../../src/scan/trial/field-tree.js';
+import { pathsOf, rulesOf } from '../../src/engine/scan/plan/field-lists.js';
+import { fieldsOf } from '../../src/views/tasks/trial/field-tree.js';
 import { Seeded } from '../support/random/seeded.js';
 import { dotted } from '../support/rewrite/binary-rewriting.js';
 import { recordRewriting } from '../support/rewrite/record-rewriting.js';

@@ -2,8 +2,8 @@
 import avsc from 'avsc';
 import protobuf from 'protobufjs';
 import { expect, it } from 'vitest';
-import { compileAvro } from '../../src/codec/avro/schema.js';
-import { compileProtoText } from '../../src/codec/protobuf/proto-text.js';
+import { compileAvro } from '../../src/engine/codec/avro/schema.js';
+import { compileProtoText } from '../../src/engine/codec/protobuf/proto-text.js';
 import { binaryRewriting, hex } from '../support/rewrite/binary-rewriting.js';
 import { hashOfText } from '../support/rewrite/obvious-rewriter.js';
 

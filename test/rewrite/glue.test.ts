@@ -1,7 +1,7 @@
 /** Hiding fields in what AWS's serializer for Glue has written (docs/contract/hidden-fields.md "Glue's frames"). */
 import { gzipSync, inflateSync } from 'node:zlib';
 import { describe, expect, it } from 'vitest';
-import { compileSchema } from '../../src/codec/codecs.js';
+import { compileSchema } from '../../src/engine/codec/codecs.js';
 import { UNPACKED_PAYLOAD_BYTES_MAX } from '../../src/core/limits/limits.js';
 import { GLUE_RECORDED, type GlueFormat } from '../support/mock-glue.js';
 import { GLUE_HEAD_BYTES, glueFrame } from '../support/rewrite/glue-frames.js';

@@ -1,7 +1,7 @@
 /** What stays in place of a hash, and which keys are plain texts (docs/contract/hidden-fields.md "Hashes"). */
 import { describe, expect, it } from 'vitest';
-import { compileAvro } from '../../src/codec/avro/schema.js';
-import { compileProtoText } from '../../src/codec/protobuf/proto-text.js';
+import { compileAvro } from '../../src/engine/codec/avro/schema.js';
+import { compileProtoText } from '../../src/engine/codec/protobuf/proto-text.js';
 import { binaryRewriting, dotted } from '../support/rewrite/binary-rewriting.js';
 import { hashOfText, type Lists } from '../support/rewrite/obvious-rewriter.js';
 import { type KafkaRecord, PREFIX, recordRewriting } from '../support/rewrite/record-rewriting.js';

@@ -1,10 +1,10 @@
 /** Flattened names and `*` in `keep`, `hide` and `hash` (docs/contract/hidden-fields.md "Paths"). */
 import avsc from 'avsc';
 import { describe, expect, it } from 'vitest';
-import { compileAvro } from '../../src/codec/avro/schema.js';
-import { compileProtoText } from '../../src/codec/protobuf/proto-text.js';
-import type { FieldRule } from '../../src/rewrite/field-rule.js';
-import { listedText, LISTED_WILDCARDS_MAX, pathsOf, rulesOf } from '../../src/scan/plan/field-lists.js';
+import { compileAvro } from '../../src/engine/codec/avro/schema.js';
+import { compileProtoText } from '../../src/engine/codec/protobuf/proto-text.js';
+import type { FieldRule } from '../../src/engine/rewrite/field-rule.js';
+import { listedText, LISTED_WILDCARDS_MAX, pathsOf, rulesOf } from '../../src/engine/scan/plan/field-lists.js';
 import { ProtobufBytes } from '../support/random/random-protobuf-bytes.js';
 import { releaseTest } from '../support/release-test.js';
 import { binaryRewriting, dotted, type DottedLists } from '../support/rewrite/binary-rewriting.js';

@@ -1,7 +1,7 @@
 /** What `keep`, `hide` and `hash` do with Protobuf, byte for byte (docs/contract/hidden-fields.md). */
 import { describe, expect, it } from 'vitest';
-import { compileProtoText } from '../../src/codec/protobuf/proto-text.js';
-import type { ProtobufSchema } from '../../src/codec/protobuf/schema.js';
+import { compileProtoText } from '../../src/engine/codec/protobuf/proto-text.js';
+import type { ProtobufSchema } from '../../src/engine/codec/protobuf/schema.js';
 import { ProtobufBytes } from '../support/random/random-protobuf-bytes.js';
 import { binaryRewriting, detailOf, dotted, type DottedLists, hex } from '../support/rewrite/binary-rewriting.js';
 import { hashOfBytes, hashOfText } from '../support/rewrite/obvious-rewriter.js';

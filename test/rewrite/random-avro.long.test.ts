@@ -2,8 +2,8 @@
 import avsc from 'avsc';
 import { expect, it } from 'vitest';
 import { bigintLong } from '../../bench/datasets/orbit-schemas.js';
-import { avroDecoder } from '../../src/codec/avro/decode.js';
-import { type AvroSchema, type AvroType, compileAvro } from '../../src/codec/avro/schema.js';
+import { avroDecoder } from '../../src/engine/codec/avro/decode.js';
+import { type AvroSchema, type AvroType, compileAvro } from '../../src/engine/codec/avro/schema.js';
 import { FUZZ_SUITE, fuzzScale, fuzzSeed } from '../support/fuzz-mode.js';
 import { randomAvroDatum, randomAvroSchema } from '../support/random/random-avro.js';
 import { Seeded } from '../support/random/seeded.js';

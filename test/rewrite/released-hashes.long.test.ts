@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import { fileNameOf } from '../../src/source/files/segment-name.js';
+import { fileNameOf } from '../../src/engine/source/files/segment-name.js';
 import { winnow } from '../support/command.js';
 import { kafkaBatch, type KafkaRecordInput } from '../support/kafka/kafka-writer.js';
 import { MockRegistry } from '../support/mock-registry.js';

@@ -6,7 +6,7 @@ import { gzipSync } from 'node:zlib';
 import avro from 'avsc';
 import protobuf from 'protobufjs';
 import { describe, expect, it } from 'vitest';
-import type { SchemaSource } from '../../src/codec/schema-source.js';
+import type { SchemaSource } from '../../src/engine/codec/schema-source.js';
 import { hashOfText } from '../support/rewrite/obvious-rewriter.js';
 import { PREFIX } from '../support/rewrite/record-rewriting.js';
 import { recordOf, type TestView, viewOutput, viewOutputs } from '../support/rewrite/view-outputs.js';

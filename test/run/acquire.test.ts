@@ -1,8 +1,8 @@
 /** Waiting at a semaphore with real timers: granted, refused at the deadline, given up; and what a refusal turns into. */
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { FairSemaphore } from '../../src/admission/fair-semaphore.js';
+import { FairSemaphore } from '../../src/server/admission/fair-semaphore.js';
 import { problemOf } from '../../src/core/error-codes.js';
-import { acquire, refusePermit } from '../../src/run/acquire.js';
+import { acquire, refusePermit } from '../../src/server/run/acquire.js';
 
 afterEach(() => {
   vi.useRealTimers();

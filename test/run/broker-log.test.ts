@@ -3,7 +3,7 @@ import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
 import { cliAsker } from '../../src/cli/local-engine.js';
 import { PROCESS_CLOCK } from '../../src/core/clock.js';
 import type { SearchQuery } from '../../src/search/query.js';
-import type { StartInput } from '../../src/wire/scan-request.js';
+import type { StartInput } from '../../src/api/scan-request.js';
 import { IggyStandIn } from '../support/iggy/stand-in.js';
 import { cel, SearchStage } from '../support/search/search-stage.js';
 

@@ -1,7 +1,7 @@
 /** What a registry's schema that cannot be compiled, or not in its time, is refused with. */
 import { describe, expect, it } from 'vitest';
 import type { Problem } from '../../src/core/error-codes.js';
-import { checkSchemas } from '../../src/run/check-schemas.js';
+import { checkSchemas } from '../../src/server/run/check-schemas.js';
 
 const SCHEMAS = [{ id: 1, file: '1.shop.Order.proto', bytes: 400_000 }];
 

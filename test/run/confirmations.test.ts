@@ -1,8 +1,8 @@
 /** However many requests confirm the catalog's position, it gets few questions, and none answers a later request. */
 import { expect, it, vi } from 'vitest';
-import type { Catalog } from '../../src/catalog/catalog.js';
+import type { Catalog } from '../../src/server/catalog/catalog.js';
 import { PROCESS_CLOCK } from '../../src/core/clock.js';
-import { Policies } from '../../src/run/groups/policies.js';
+import { Policies } from '../../src/server/run/groups/policies.js';
 
 function onSilentCatalog() {
   const questions: { resolve(position: number): void; reject(fault: Error): void }[] = [];

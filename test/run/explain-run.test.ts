@@ -3,12 +3,12 @@
  * slice, and that its turn is given back however it ends. Slices are answered by the test.
  */
 import { describe, expect, it } from 'vitest';
-import { createAdmission } from '../../src/admission/admission.js';
-import { Metrics } from '../../src/metrics/metrics.js';
-import type { PlannedScan } from '../../src/run/slice-driver.js';
-import { runExplain } from '../../src/run/explain-run.js';
-import { noCounters } from '../../src/scan/counters.js';
-import { CONTROL_CANCEL, type PreviewTask, type ExplainReply, type WorkerReply } from '../../src/scan/task.js';
+import { createAdmission } from '../../src/server/admission/admission.js';
+import { Metrics } from '../../src/server/metrics/metrics.js';
+import type { PlannedScan } from '../../src/server/run/slice-driver.js';
+import { runExplain } from '../../src/server/run/explain-run.js';
+import { noCounters } from '../../src/engine/scan/counters.js';
+import { CONTROL_CANCEL, type PreviewTask, type ExplainReply, type WorkerReply } from '../../src/engine/scan/task.js';
 import type { Problem } from '../../src/core/error-codes.js';
 
 type Answer = WorkerReply<ExplainReply<string, string>>;

@@ -3,9 +3,9 @@
  * scans and the real semaphores; the worker is the test, which lets one slice end at a time and so sees the order.
  */
 import { expect, it } from 'vitest';
-import { createAdmission } from '../../src/admission/admission.js';
-import { runScan } from '../../src/run/scan-run.js';
-import type { WorkerReply } from '../../src/scan/task.js';
+import { createAdmission } from '../../src/server/admission/admission.js';
+import { runScan } from '../../src/server/run/scan-run.js';
+import type { WorkerReply } from '../../src/engine/scan/task.js';
 import { plannedScan, quietMetrics, Receiver, slice, type Answer } from '../support/scan/scan-stage.js';
 
 const WIDE_SCANS = 16;

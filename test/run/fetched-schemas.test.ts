@@ -1,7 +1,7 @@
 /** The answers that go with a series of tasks stay bounded, and "unknown" doesn't last. */
 import { expect, it } from 'vitest';
-import type { SchemaName } from '../../src/codec/schema-source.js';
-import { MetSchemas } from '../../src/run/fetched-schemas.js';
+import type { SchemaName } from '../../src/engine/codec/schema-source.js';
+import { MetSchemas } from '../../src/server/run/fetched-schemas.js';
 
 const PATIENCE = { deadlineAtMs: Infinity, signals: [] };
 

@@ -1,11 +1,11 @@
 /** A killed thread may go on writing for a moment after its scan has failed. */
 import { expect, it } from 'vitest';
-import { createAdmission } from '../../src/admission/admission.js';
+import { createAdmission } from '../../src/server/admission/admission.js';
 import { INTERNAL_FAULT } from '../../src/core/error-codes.js';
 import { PageMemory } from '../../src/core/page-memory.js';
-import { runScan } from '../../src/run/scan-run.js';
-import type { ScanDeps } from '../../src/run/slice-driver.js';
-import type { SliceTask } from '../../src/scan/task.js';
+import { runScan } from '../../src/server/run/scan-run.js';
+import type { ScanDeps } from '../../src/server/run/slice-driver.js';
+import type { SliceTask } from '../../src/engine/scan/task.js';
 import { plannedScan, quietMetrics, Receiver } from '../support/scan/scan-stage.js';
 
 it("a lost worker's page buffers stay held until its thread has stopped", async () => {

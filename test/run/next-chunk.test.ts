@@ -2,9 +2,9 @@
 import { getEventListeners } from 'node:events';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect, it } from 'vitest';
-import { nextChunk } from '../../src/run/slice-driver.js';
-import { LogReading } from '../../src/source/remote/log-reading.js';
-import { unlessAborted } from '../../src/source/remote/retries.js';
+import { nextChunk } from '../../src/server/run/slice-driver.js';
+import { LogReading } from '../../src/connectors/remote/log-reading.js';
+import { unlessAborted } from '../../src/connectors/remote/retries.js';
 
 const WANTED = { offset: 0, bytesMax: 1 };
 const silent = () => new LogReading({ read: (_from, _bytes, signal) => unlessAborted(signal, new Promise(() => {})) });

@@ -2,10 +2,10 @@
 import { afterAll, expect, it } from 'vitest';
 import { cliAsker } from '../../src/cli/local-engine.js';
 import { PROCESS_CLOCK } from '../../src/core/clock.js';
-import type { Log } from '../../src/run/logs/log.js';
-import { planSegments } from '../../src/scan/plan/plan-segments.js';
-import { EVERY_RECORD } from '../../src/scan/plan/query.js';
-import { rangesOf } from '../../src/search/ranges.js';
+import type { Log } from '../../src/server/run/logs/log.js';
+import { planSegments } from '../../src/engine/scan/plan/plan-segments.js';
+import { EVERY_RECORD } from '../../src/engine/scan/plan/query.js';
+import { rangesOf } from '../../src/server/samples/ranges.js';
 import { measureTopics } from '../../src/search/topics.js';
 import { kafkaBatch } from '../support/kafka/kafka-writer.js';
 import { cel, placeOf, SearchStage } from '../support/search/search-stage.js';

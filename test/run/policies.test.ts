@@ -7,7 +7,7 @@ import { refuse } from '../../src/core/error-codes.js';
 import { refusal, revisionOf } from '../support/catalog/fake-catalog.js';
 import { GroupReads } from '../support/group-reads.js';
 import { filterText } from '../support/scan/scan-requests.js';
-import type { Revision } from '../../src/catalog/catalog.js';
+import type { Revision } from '../../src/server/catalog/catalog.js';
 
 const REVISION = revisionOf({}, { filter_text: filterText({ fault_policy: 'drop' }) });
 const HELD = { dialect: 'laser', digest: REVISION.digest, filter_id: 7, revision: 3 };

@@ -1,8 +1,8 @@
 /** Every record of a search gets a frame, whatever happens to the tasks that write them. */
 import { expect, it } from 'vitest';
 import { refuse } from '../../src/core/error-codes.js';
-import { type RecordForm, RecordDescriber, type Described } from '../../src/run/record-describer.js';
-import type { FoundRecord } from '../../src/scan/task.js';
+import { type RecordForm, RecordDescriber, type Described } from '../../src/server/run/record-describer.js';
+import type { FoundRecord } from '../../src/engine/scan/task.js';
 
 /** `describe` returns how many of a task's records its worker gets to. */
 async function written(payloads: readonly string[], describe: (records: readonly FoundRecord[]) => number) {

@@ -4,9 +4,9 @@
 import { expect, test, vi } from 'vitest';
 import { loadConfig } from '../../src/config/load.js';
 import { PROCESS_CLOCK } from '../../src/core/clock.js';
-import type { TaskPool } from '../../src/pool/scan-pool.js';
-import { NO_METRICS } from '../../src/run/run-metrics.js';
-import { type RuntimeOptions, startRuntime } from '../../src/runtime.js';
+import type { TaskPool } from '../../src/server/pool/scan-pool.js';
+import { NO_METRICS } from '../../src/server/run/run-metrics.js';
+import { type RuntimeOptions, startRuntime } from '../../src/app/runtime.js';
 
 const { loaded, noteLoad } = vi.hoisted(() => {
   const names: string[] = [];
@@ -16,7 +16,7 @@ vi.mock('prom-client', () => noteLoad('prom-client'));
 vi.mock('fastify', () => noteLoad('fastify'));
 vi.mock('pino', () => noteLoad('pino'));
 vi.mock('piscina', () => noteLoad('piscina'));
-vi.mock('../../src/catalog/open-catalog.js', () => noteLoad('catalog'));
+vi.mock('../../src/server/catalog/open-catalog.js', () => noteLoad('catalog'));
 
 const EMPTY_MODULE = new WebAssembly.Module(Buffer.from('0061736d01000000', 'hex'));
 

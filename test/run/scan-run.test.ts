@@ -4,7 +4,7 @@
  */
 import { describe, expect, it } from 'vitest';
 import { problemOf, type Problem } from '../../src/core/error-codes.js';
-import { CONTROL_CANCEL } from '../../src/scan/task.js';
+import { CONTROL_CANCEL } from '../../src/engine/scan/task.js';
 import { page, slice, stage, type Answer } from '../support/scan/scan-stage.js';
 
 const LOST: Problem = { code: 'backend', retryable: true, detail: 'lost.' };

@@ -2,11 +2,11 @@
 import { expect, it } from 'vitest';
 import { loadConfig } from '../../src/config/load.js';
 import { PROCESS_CLOCK } from '../../src/core/clock.js';
-import { acquire } from '../../src/run/acquire.js';
-import { NO_METRICS } from '../../src/run/run-metrics.js';
-import { driveSlices } from '../../src/run/slice-driver.js';
-import { startRuntime } from '../../src/runtime.js';
-import { TURNS_AWAITED, TURNS_URGENT } from '../../src/scan/task.js';
+import { acquire } from '../../src/server/run/acquire.js';
+import { NO_METRICS } from '../../src/server/run/run-metrics.js';
+import { driveSlices } from '../../src/server/run/slice-driver.js';
+import { startRuntime } from '../../src/app/runtime.js';
+import { TURNS_AWAITED, TURNS_URGENT } from '../../src/engine/scan/task.js';
 import { plannedScan } from '../support/scan/scan-stage.js';
 
 interface Waiter {

@@ -3,11 +3,11 @@
  * leaves no more on the heap than its own few objects. One object each would be over 600 KiB.
  */
 import { expect, test } from 'vitest';
-import { NO_REGISTRY } from '../../src/codec/schema-source.js';
-import type { SliceTask } from '../../src/scan/task.js';
-import { encodeHeaders } from '../../src/segment/header-encode.js';
+import { NO_REGISTRY } from '../../src/engine/codec/schema-source.js';
+import type { SliceTask } from '../../src/engine/scan/task.js';
+import { encodeHeaders } from '../../src/engine/segment/header-encode.js';
 import { encodeIggySegment } from '../support/segment/iggy-frames.js';
-import { packedForThread } from '../../src/wire/msgpack.js';
+import { packedForThread } from '../../src/api/msgpack.js';
 import { bytesOf, guidOf, SHOP } from '../support/filter/mixed-topic.js';
 import { glueFrame } from '../support/glue-frames.js';
 import { engineKernel } from '../support/kernel.js';

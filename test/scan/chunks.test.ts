@@ -4,12 +4,12 @@
  */
 import { describe, expect, it } from 'vitest';
 import { BROKER_FIRST_CHUNK_BYTES } from '../../src/core/limits/broker-limits.js';
-import { ScanProgress } from '../../src/scan/progress.js';
-import { CONTROL_CELLS, type ScanState } from '../../src/scan/task.js';
-import { inlineSource } from '../../src/source/inline.js';
-import type { LogChunk } from '../../src/source/remote/log-chunk.js';
-import { LogReading } from '../../src/source/remote/log-reading.js';
-import { packedForThread } from '../../src/wire/msgpack.js';
+import { ScanProgress } from '../../src/engine/scan/progress.js';
+import { CONTROL_CELLS, type ScanState } from '../../src/engine/scan/task.js';
+import { inlineSource } from '../../src/engine/source/inline.js';
+import type { LogChunk } from '../../src/engine/source/log-chunk.js';
+import { LogReading } from '../../src/connectors/remote/log-reading.js';
+import { packedForThread } from '../../src/api/msgpack.js';
 import { FakeLog } from '../support/scan/fake-log.js';
 import { newRunner, planOf, WIDE_BOUNDS } from '../support/scan/scan-harness.js';
 import { Seeded } from '../support/random/seeded.js';

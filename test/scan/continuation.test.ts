@@ -1,9 +1,9 @@
 /** Following continuations: what they are bound to, what may change, and that a hint is no more than a hint. */
 import { describe, expect, test } from 'vitest';
-import { HEAD_BYTES } from '../../src/segment/head.js';
-import type { SegmentSource } from '../../src/source/segment-source.js';
+import { HEAD_BYTES } from '../../src/engine/segment/head.js';
+import type { SegmentSource } from '../../src/engine/source/segment-source.js';
 import { encodeIggySegment } from '../support/segment/iggy-frames.js';
-import type { Page } from '../../src/wire/page.js';
+import type { Page } from '../../src/api/page.js';
 import { KEYS, newRunner, scan, scanned, type ScanResult } from '../support/scan/scan-harness.js';
 import { filterText, requestOf, segmentOf } from '../support/scan/scan-requests.js';
 

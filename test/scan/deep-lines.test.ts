@@ -3,7 +3,7 @@ import { appendFileSync, mkdtempSync, renameSync, rmSync, writeFileSync } from '
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeEach, describe, expect, it } from 'vitest';
-import { openFile } from '../../src/source/files/stored-file.js';
+import { openFile } from '../../src/engine/source/files/stored-file.js';
 import { newRunner, scanned } from '../support/scan/scan-harness.js';
 
 const folder = mkdtempSync(join(tmpdir(), 'winnow-lines-'));

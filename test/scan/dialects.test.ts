@@ -3,12 +3,12 @@
  * preview and diff, with what stands beside the filters (docs/contract/scan-protocol.md §1 "A filter entry", "Continuation").
  */
 import { describe, expect, test } from 'vitest';
-import { testFilter, validateFilter } from '../../src/scan/compile/filter-tasks.js';
-import { planTest, planValidate } from '../../src/scan/plan/plan-filter.js';
-import { encodeHeaders } from '../../src/segment/header-encode.js';
+import { testFilter, validateFilter } from '../../src/engine/scan/compile/filter-tasks.js';
+import { planTest, planValidate } from '../../src/engine/scan/plan/plan-filter.js';
+import { encodeHeaders } from '../../src/engine/segment/header-encode.js';
 import { encodeIggySegment } from '../support/segment/iggy-frames.js';
-import type { TestRequest, ValidateRequest } from '../../src/wire/filter-request.js';
-import type { Page } from '../../src/wire/page.js';
+import type { TestRequest, ValidateRequest } from '../../src/api/filter-request.js';
+import type { Page } from '../../src/api/page.js';
 import { problemFrom } from '../support/refused.js';
 import { newRunner, scan, scanned } from '../support/scan/scan-harness.js';
 import { filterText, requestOf, segmentOf } from '../support/scan/scan-requests.js';

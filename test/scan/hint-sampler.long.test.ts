@@ -1,6 +1,6 @@
 /** What the hints of a scan cost, counted in sampled records, and that they change nothing else. */
 import { expect, it } from 'vitest';
-import type { SliceRunner } from '../../src/scan/slice.js';
+import type { SliceRunner } from '../../src/engine/scan/slice.js';
 import { newRunner, planOf, runPlan, type ScanResult, SteppingClock } from '../support/scan/scan-harness.js';
 import { requestOf, segmentOf } from '../support/scan/scan-requests.js';
 

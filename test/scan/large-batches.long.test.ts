@@ -2,8 +2,8 @@
 import { createHash } from 'node:crypto';
 import { afterEach, expect, it, vi } from 'vitest';
 import { SELECTED, verdictOf } from '../../src/core/record/verdict.js';
-import { BatchRecords } from '../../src/segment/kafka/batch-records.js';
-import { RECORDS_AT } from '../../src/segment/kafka/layout.js';
+import { BatchRecords } from '../../src/engine/segment/kafka/batch-records.js';
+import { RECORDS_AT } from '../../src/engine/segment/kafka/layout.js';
 import { COMPRESSORS } from '../support/compressors.js';
 import { oracleOf, storedRecord } from '../support/filter/oracle.js';
 import { kafkaBatch } from '../support/kafka/kafka-writer.js';

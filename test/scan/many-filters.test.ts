@@ -4,10 +4,10 @@
  */
 import { expect, test } from 'vitest';
 import { EVALUATIONS_BETWEEN_CHECKS } from '../../src/core/limits/limits.js';
-import type { SliceRunner } from '../../src/scan/slice.js';
+import type { SliceRunner } from '../../src/engine/scan/slice.js';
 import { releaseTest } from '../support/release-test.js';
 import { encodeIggySegment } from '../support/segment/iggy-frames.js';
-import type { Page } from '../../src/wire/page.js';
+import type { Page } from '../../src/api/page.js';
 import { fuzzScale, fuzzSeed, testSize } from '../support/fuzz-mode.js';
 import {
   newRunner,

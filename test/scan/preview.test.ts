@@ -3,19 +3,19 @@
  * find is what the oracle says of each record, and nothing depends on where slices end or which worker runs them.
  */
 import { describe, expect, it } from 'vitest';
-import { decodeJson } from '../../src/codec/json/decode.js';
+import { decodeJson } from '../../src/engine/codec/json/decode.js';
 import { PREVIEW_EXAMINED_MAX, PREVIEW_TEXT_BYTES } from '../../src/core/limits/service-limits.js';
-import { decodingOnce } from '../../src/scan/compile/payload-decoders.js';
-import { planPreview } from '../../src/scan/plan/plan-preview.js';
+import { decodingOnce } from '../../src/engine/scan/compile/payload-decoders.js';
+import { planPreview } from '../../src/engine/scan/plan/plan-preview.js';
 import { encodeIggySegment } from '../support/segment/iggy-frames.js';
-import { checked } from '../../src/wire/check.js';
+import { checked } from '../../src/api/check.js';
 import {
   DiffReplySchema,
   type PreviewReply,
   PreviewReplySchema,
   type PreviewRequest,
   PreviewRequestSchema,
-} from '../../src/wire/preview.js';
+} from '../../src/api/preview.js';
 import { recountFunnel } from '../support/filter/funnel-model.js';
 import { fuzzScale, fuzzSeed, testSize } from '../support/fuzz-mode.js';
 import { oracleOf, storedRecord } from '../support/filter/oracle.js';

@@ -1,7 +1,7 @@
 /** The table of numbers, and what the main thread makes of it. */
 import { expect, test } from 'vitest';
-import { ScanProgress } from '../../src/scan/progress.js';
-import { DROPPED, MATCHED, REJECTED_COUNT, ProgressTable, UNEVALUATED } from '../../src/scan/progress-table.js';
+import { ScanProgress } from '../../src/engine/scan/progress.js';
+import { DROPPED, MATCHED, REJECTED_COUNT, ProgressTable, UNEVALUATED } from '../../src/engine/scan/progress-table.js';
 
 const STARTS = [
   { at: 'first' },

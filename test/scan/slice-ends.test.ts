@@ -1,10 +1,10 @@
 /** The reply from a broker's folder doesn't depend on where a slice happens to end. */
 import { realpathSync } from 'node:fs';
 import { afterAll, expect, it } from 'vitest';
-import { openPlace } from '../../src/scan/segment-place.js';
+import { openPlace } from '../../src/engine/scan/segment-place.js';
 import { encodeIggySegment, type IggyRecord } from '../support/segment/iggy-frames.js';
-import { fileNameOf } from '../../src/source/files/segment-name.js';
-import { Stores } from '../../src/source/files/store.js';
+import { fileNameOf } from '../../src/engine/source/files/segment-name.js';
+import { Stores } from '../../src/engine/source/files/store.js';
 import { replyOf } from '../support/scan/column-stage.js';
 import { newFolder, removeFolders, writeUnder } from '../support/scan/column-store.js';
 import { encodeBatch } from '../support/segment/iggy-writer.js';

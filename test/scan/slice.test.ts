@@ -1,7 +1,7 @@
 /** What a scan answers, one fact of docs/contract/scan-protocol.md §1 at a time. */
 import { describe, expect, test } from 'vitest';
 import { encodeIggySegment, encodePolledBody } from '../support/segment/iggy-frames.js';
-import type { Page } from '../../src/wire/page.js';
+import type { Page } from '../../src/api/page.js';
 import { newRunner, scan, scanned, SteppingClock, WIDE_BOUNDS } from '../support/scan/scan-harness.js';
 import { filterText, recordsOf, requestOf, segmentOf } from '../support/scan/scan-requests.js';
 

@@ -1,7 +1,7 @@
 /** The tasks of a search share a decoder, but only while all that it was made from is the same. */
 import { expect, it } from 'vitest';
-import { decoderOfTask } from '../../src/scan/describe/task-decoder.js';
-import { planReading } from '../../src/scan/plan/plan-filter.js';
+import { decoderOfTask } from '../../src/engine/scan/describe/task-decoder.js';
+import { planReading } from '../../src/engine/scan/plan/plan-filter.js';
 import { newRunner } from '../support/scan/scan-harness.js';
 
 it('a decoder is reused for an equal task, and not for another codec, other schemas or other rights', () => {

@@ -4,9 +4,9 @@
  */
 import { realpathSync } from 'node:fs';
 import { afterAll, describe, expect, it } from 'vitest';
-import { openPlace } from '../../src/scan/segment-place.js';
-import { fileNameOf } from '../../src/source/files/segment-name.js';
-import { Stores } from '../../src/source/files/store.js';
+import { openPlace } from '../../src/engine/scan/segment-place.js';
+import { fileNameOf } from '../../src/engine/source/files/segment-name.js';
+import { Stores } from '../../src/engine/source/files/store.js';
 import { winnow } from '../support/command.js';
 import { newKernel } from '../support/kernel.js';
 import { fuzzSample } from '../support/fuzz-mode.js';

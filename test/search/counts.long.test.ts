@@ -1,6 +1,6 @@
 /** Searches that count by values. Each record has a value of its own, so one that is lost or counted twice shows. */
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { type CountedRun, forEachRow } from '../../src/scan/pages/plain-page.js';
+import { type CountedRun, forEachRow } from '../../src/engine/scan/pages/plain-page.js';
 import type { SearchQuery } from '../../src/search/query.js';
 import { ModelPartition } from '../support/search/model-partition.js';
 import { cel, SearchStage } from '../support/search/search-stage.js';

@@ -4,8 +4,8 @@ import { PROCESS_CLOCK } from '../../src/core/clock.js';
 import { areOfTwoLogs } from '../../src/core/log-identity.js';
 import { checkStoredOffset, identityAt } from '../../src/core/same-log.js';
 import type { SearchQuery } from '../../src/search/query.js';
-import { SentIdentities } from '../../src/status/sent-identities.js';
-import type { StartInput } from '../../src/wire/scan-request.js';
+import { SentIdentities } from '../../src/server/status/sent-identities.js';
+import type { StartInput } from '../../src/api/scan-request.js';
 import { ModelPartition } from '../support/search/model-partition.js';
 import { cel, SearchStage } from '../support/search/search-stage.js';
 

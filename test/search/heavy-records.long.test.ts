@@ -1,6 +1,6 @@
 /** Small records that take much work can't carry a search far past its deadline (docs/contract/search.md §4). */
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
-import type { ScannedChunk } from '../../src/run/chunks-run.js';
+import type { ScannedChunk } from '../../src/server/run/chunks-run.js';
 import type { SearchQuery } from '../../src/search/query.js';
 import { sumOf } from '../../src/search/totals.js';
 import { COMPRESSORS } from '../support/compressors.js';

@@ -1,6 +1,6 @@
 /** A search for each key's latest record gives what a plain read gives, or says that it can't. */
 import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { forEachRow } from '../../src/scan/pages/plain-page.js';
+import { forEachRow } from '../../src/engine/scan/pages/plain-page.js';
 import { KeyTable } from '../../src/search/latest/key-table.js';
 import { KEPT_OFFSETS } from '../../src/search/latest/latest.js';
 import { KeyAccount, PROCESS_KEY_MEMORY } from '../../src/search/latest/memory.js';

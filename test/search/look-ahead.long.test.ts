@@ -5,7 +5,7 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vites
 import { cel as celFilter, Winnow } from '../../src/client/client.js';
 import { DISORDER_BYTES, JITTER_US, STRETCH_RECORDS } from '../../src/search/limits.js';
 import type { SearchQuery } from '../../src/search/query.js';
-import { fileNameOf } from '../../src/source/files/segment-name.js';
+import { fileNameOf } from '../../src/engine/source/files/segment-name.js';
 import { winnow } from '../support/command.js';
 import { FUZZ_SUITE, fuzzScale, fuzzSeed } from '../support/fuzz-mode.js';
 import { serviceWith, stopServices } from '../support/http-service.js';

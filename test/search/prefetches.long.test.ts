@@ -3,7 +3,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { BROKER_ANSWER_MS_MAX } from '../../src/core/limits/broker-limits.js';
 import { FetchSizes } from '../../src/search/chunks/fetch-sizes.js';
 import { FETCH_BYTES_MAX, FETCH_BYTES_MIN, QUICK_FETCH_MS, TASKS_AT_ONCE } from '../../src/search/limits.js';
-import { replyMemory, reuseReplyMemory } from '../../src/source/remote/reply-memory.js';
+import { replyMemory, reuseReplyMemory } from '../../src/connectors/remote/reply-memory.js';
 import { ModelPartition } from '../support/search/model-partition.js';
 import { cel, placeOf, SearchStage } from '../support/search/search-stage.js';
 

@@ -1,8 +1,8 @@
 /** A search of several random topics, in random steps, gives the merge of each topic's own search. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { Counts } from '../../src/scan/count/counts.js';
-import { rowFieldOf } from '../../src/scan/count/fields.js';
-import { timestampOf } from '../../src/scan/pages/plain-page.js';
+import { Counts } from '../../src/engine/scan/count/counts.js';
+import { rowFieldOf } from '../../src/engine/scan/count/fields.js';
+import { timestampOf } from '../../src/engine/scan/pages/plain-page.js';
 import type { SearchQuery, SearchTotals } from '../../src/search/query.js';
 import { addTotals, noTotals } from '../../src/search/totals.js';
 import { FUZZ_SUITE, fuzzScale } from '../support/fuzz-mode.js';

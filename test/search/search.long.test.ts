@@ -1,17 +1,17 @@
 /** What a search reads, how it ends, and what it says about the parts that it couldn't read. */
-import { partsOf } from '../../src/scan/pages/plain-page.js';
+import { partsOf } from '../../src/engine/scan/pages/plain-page.js';
 import { readFileSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { DEADLINE_MS_MAX } from '../../src/core/limits/limits.js';
-import { fileNameOf } from '../../src/source/files/segment-name.js';
+import { fileNameOf } from '../../src/engine/source/files/segment-name.js';
 import { writePlace } from '../../src/search/continuation.js';
 import { Cursor, type SavedCursor } from '../../src/search/cursor/cursor.js';
 import type { SavedLookAhead } from '../../src/search/cursor/look-ahead.js';
 import { DISORDER_BYTES, DISORDER_RECORDS, PARTITIONS_MAX, TOPICS_MAX } from '../../src/search/limits.js';
 import type { SearchQuery } from '../../src/search/query.js';
 import { SearchedTopic } from '../../src/search/searched-topic.js';
-import { readSearchToken, SEARCH_CONTINUATION_CHARACTERS_MAX, writeSearchToken } from '../../src/wire/continuation.js';
+import { readSearchToken, SEARCH_CONTINUATION_CHARACTERS_MAX, writeSearchToken } from '../../src/api/continuation.js';
 import { releaseTest, releaseTests } from '../support/release-test.js';
 import { Seeded } from '../support/random/seeded.js';
 import { ModelPartition } from '../support/search/model-partition.js';

@@ -1,7 +1,7 @@
 /** Which topics a search reads, what it does about those that fail, and what each of them costs. */
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { refuse } from '../../src/core/error-codes.js';
-import { KAFKA_ERRORS } from '../../src/kafka/protocol/error-codes.js';
+import { KAFKA_ERRORS } from '../../src/connectors/kafka/protocol/error-codes.js';
 import { TOPICS_MAX } from '../../src/search/limits.js';
 import type { SearchQuery } from '../../src/search/query.js';
 import { ModelPartition } from '../support/search/model-partition.js';

@@ -1,6 +1,6 @@
 /** Many small windows share a task. That saves work, and must change nothing else. */
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { timestampOf } from '../../src/scan/pages/plain-page.js';
+import { timestampOf } from '../../src/engine/scan/pages/plain-page.js';
 import { STRETCH_RECORDS } from '../../src/search/limits.js';
 import { ModelPartition } from '../support/search/model-partition.js';
 import { cel, placeOf, SearchStage } from '../support/search/search-stage.js';

@@ -1,6 +1,6 @@
 /** What `winnow topics` says about compaction, retention and size, also if the broker tells only a part. */
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import type { TopicEntry } from '../../src/wire/browse/topics.js';
+import type { TopicEntry } from '../../src/api/browse/topics.js';
 import { runHere } from '../cli/run-here.js';
 import { AdminBroker } from '../support/kafka/admin-broker.js';
 

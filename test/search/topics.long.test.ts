@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { withLocalEngine, cliAsker } from '../../src/cli/local-engine.js';
 import { cel, Winnow } from '../../src/client/client.js';
-import { rangesOf } from '../../src/search/ranges.js';
+import { rangesOf } from '../../src/server/samples/ranges.js';
 import { runHere } from '../cli/run-here.js';
 import { newCatalog } from '../support/catalog/catalog.js';
 import { ask, serviceWith, stopServices, type TestService } from '../support/http-service.js';

@@ -1,6 +1,6 @@
 /** When a search reads a chunk again that it has kept. */
 import { expect, it } from 'vitest';
-import type { Log } from '../../src/run/logs/log.js';
+import type { Log } from '../../src/server/run/logs/log.js';
 import { WindowChunks } from '../../src/search/chunks/window-chunks.js';
 import { Cursor } from '../../src/search/cursor/cursor.js';
 import { SearchedTopic } from '../../src/search/searched-topic.js';

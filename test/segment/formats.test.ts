@@ -3,11 +3,11 @@
  */
 import { gzipSync } from 'node:zlib';
 import { describe, expect, it } from 'vitest';
-import { checkSegmentFormat, recogniseFormat, SEGMENT_FORMAT_NAMES } from '../../src/segment/formats.js';
-import { describeUnknown } from '../../src/segment/unknown-file.js';
+import { checkSegmentFormat, recogniseFormat, SEGMENT_FORMAT_NAMES } from '../../src/engine/segment/formats.js';
+import { describeUnknown } from '../../src/engine/segment/unknown-file.js';
 import { encodeIggySegment } from '../support/segment/iggy-frames.js';
-import { inlineSource } from '../../src/source/inline.js';
-import { headOf } from '../../src/source/segment-head.js';
+import { inlineSource } from '../../src/engine/source/inline.js';
+import { headOf } from '../../src/engine/source/segment-head.js';
 import { recordedPartitions, recordedReplies } from '../support/segment/iggy-fixtures.js';
 import { KAFKA_PARTITIONS } from '../support/kafka/kafka-fixtures.js';
 import { problemFrom } from '../support/refused.js';

@@ -1,8 +1,8 @@
 /** Header blocks as values: every block case of the corpus, widths, repeats, and the content-type-only reading. */
 import { expect, test } from 'vitest';
 import type { HeaderValue } from '../../src/core/record/header-value.js';
-import { decodeContentType, decodeHeaderBlock, textHeaders } from '../../src/segment/header-block.js';
-import { encodeHeaders } from '../../src/segment/header-encode.js';
+import { decodeContentType, decodeHeaderBlock, textHeaders } from '../../src/engine/segment/header-block.js';
+import { encodeHeaders } from '../../src/engine/segment/header-encode.js';
 import { blockCases, headerBlock } from '../support/filter/cases.js';
 import { fuzzScale } from '../support/fuzz-mode.js';
 import { Seeded } from '../support/random/seeded.js';

@@ -3,9 +3,9 @@
  */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { decodeHeaderBlock } from '../../src/segment/header-block.js';
-import { encodeHeaders, HEADER_KIND_CODES, type HeaderInput } from '../../src/segment/header-encode.js';
-import { replyHeaders } from '../../src/segment/header-reply.js';
+import { decodeHeaderBlock } from '../../src/engine/segment/header-block.js';
+import { encodeHeaders, HEADER_KIND_CODES, type HeaderInput } from '../../src/engine/segment/header-encode.js';
+import { replyHeaders } from '../../src/engine/segment/header-reply.js';
 import { fuzzScale } from '../support/fuzz-mode.js';
 
 const text = fc.string({ unit: 'binary', minLength: 1, maxLength: 60 });

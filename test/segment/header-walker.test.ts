@@ -1,7 +1,7 @@
 /** The header walker without allocation, against the decoder of whole blocks and the corpus. */
 import { describe, expect, it } from 'vitest';
-import { encodeHeaders } from '../../src/segment/header-encode.js';
-import { HeaderWalker } from '../../src/segment/header-walker.js';
+import { encodeHeaders } from '../../src/engine/segment/header-encode.js';
+import { HeaderWalker } from '../../src/engine/segment/header-walker.js';
 import { blockCases } from '../support/filter/cases.js';
 import { fuzzScale, fuzzSeed } from '../support/fuzz-mode.js';
 import {

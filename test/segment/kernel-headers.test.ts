@@ -2,11 +2,11 @@
 import { describe, expect, it } from 'vitest';
 import { READ_BUFFER_BYTES } from '../../src/core/limits/limits.js';
 import type { Kernel } from '../../src/core/kernel.js';
-import { encodeHeaders, type HeaderInput } from '../../src/segment/header-encode.js';
-import { HeaderWalker } from '../../src/segment/header-walker.js';
+import { encodeHeaders, type HeaderInput } from '../../src/engine/segment/header-encode.js';
+import { HeaderWalker } from '../../src/engine/segment/header-walker.js';
 import { fuzzScale, fuzzSeed } from '../support/fuzz-mode.js';
 import { encodeIggySegment } from '../support/segment/iggy-frames.js';
-import { headerReader, KernelHeaders } from '../../src/segment/kernel-headers.js';
+import { headerReader, KernelHeaders } from '../../src/engine/segment/kernel-headers.js';
 import { blockCases } from '../support/filter/cases.js';
 import { compareRows } from '../support/segment/header-batch.js';
 import { newKernel } from '../support/kernel.js';

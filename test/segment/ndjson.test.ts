@@ -3,12 +3,12 @@
  */
 import { describe, expect, it } from 'vitest';
 import { FRAME_BYTES_MAX, OFFSET_MAX } from '../../src/core/limits/limits.js';
-import { createReader } from '../../src/segment/formats.js';
-import { startMark, WHOLE_SEGMENT } from '../../src/source/cursor-place.js';
-import { CURSOR_END, CURSOR_FRAME, CURSOR_SKIPPED } from '../../src/source/cursor-status.js';
-import { FrameCursor } from '../../src/source/frame-cursor.js';
-import { inlineSource } from '../../src/source/inline.js';
-import { ReadBuffer } from '../../src/source/read-buffer.js';
+import { createReader } from '../../src/engine/segment/formats.js';
+import { startMark, WHOLE_SEGMENT } from '../../src/engine/source/cursor-place.js';
+import { CURSOR_END, CURSOR_FRAME, CURSOR_SKIPPED } from '../../src/engine/source/cursor-status.js';
+import { FrameCursor } from '../../src/engine/source/frame-cursor.js';
+import { inlineSource } from '../../src/engine/source/inline.js';
+import { ReadBuffer } from '../../src/engine/source/read-buffer.js';
 import { releaseTest } from '../support/release-test.js';
 import { drain } from '../support/segment/segment-drain.js';
 import { NO_HEAD } from '../support/segment/no-head.js';

@@ -1,6 +1,6 @@
 /**
  * Fails a test file that shares its process and leaves part of `processState` replaced, such as a clock. Otherwise a
- * later file would fail, and only in some orders. The environment isn't compared, because `src/aws/key-chain.ts` sets
+ * later file would fail, and only in some orders. The environment isn't compared, because `src/connectors/aws/key-chain.ts` sets
  * two variables for the life of the process.
  */
 import { afterAll, expect, vi } from 'vitest';

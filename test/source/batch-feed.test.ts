@@ -4,11 +4,11 @@
  */
 import { describe, expect, it } from 'vitest';
 import { MARK_NULL_PAYLOAD } from '../../src/core/record/record-marks.js';
-import { type CursorOptions, startMark, WHOLE_SEGMENT } from '../../src/source/cursor-place.js';
-import { CURSOR_DAMAGED, CURSOR_FRAME, CURSOR_SKIPPED, CURSOR_TORN } from '../../src/source/cursor-status.js';
-import { FrameCursor } from '../../src/source/frame-cursor.js';
-import { inlineSource } from '../../src/source/inline.js';
-import { ReadBuffer } from '../../src/source/read-buffer.js';
+import { type CursorOptions, startMark, WHOLE_SEGMENT } from '../../src/engine/source/cursor-place.js';
+import { CURSOR_DAMAGED, CURSOR_FRAME, CURSOR_SKIPPED, CURSOR_TORN } from '../../src/engine/source/cursor-status.js';
+import { FrameCursor } from '../../src/engine/source/frame-cursor.js';
+import { inlineSource } from '../../src/engine/source/inline.js';
+import { ReadBuffer } from '../../src/engine/source/read-buffer.js';
 import { encodeBatches, TestBatchReader } from '../support/segment/batch-format.js';
 import { newKernel } from '../support/kernel.js';
 import { piecewiseSource } from '../support/segment/segment-drain.js';

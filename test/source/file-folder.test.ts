@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { refuse } from '../../src/core/error-codes.js';
-import { FileFolder } from '../../src/source/files/file-folder.js';
+import { FileFolder } from '../../src/engine/source/files/file-folder.js';
 
 it('a checkpoint that is replaced while it is opened is opened again, but not for ever', () => {
   const path = realpathSync(mkdtempSync(join(tmpdir(), 'winnow-folder-')));

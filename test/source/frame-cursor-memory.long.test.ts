@@ -5,15 +5,15 @@
  */
 import { expect, it } from 'vitest';
 import { READ_BUFFER_BYTES } from '../../src/core/limits/limits.js';
-import { createReader } from '../../src/segment/formats.js';
+import { createReader } from '../../src/engine/segment/formats.js';
 import { encodeIggySegment } from '../support/segment/iggy-frames.js';
 import { encodeNdjson } from '../support/segment/ndjson-lines.js';
-import { startMark, WHOLE_SEGMENT } from '../../src/source/cursor-place.js';
-import { CURSOR_FRAME } from '../../src/source/cursor-status.js';
-import { FrameCursor } from '../../src/source/frame-cursor.js';
-import { inlineSource } from '../../src/source/inline.js';
-import type { SegmentSource } from '../../src/source/segment-source.js';
-import { ReadBuffer } from '../../src/source/read-buffer.js';
+import { startMark, WHOLE_SEGMENT } from '../../src/engine/source/cursor-place.js';
+import { CURSOR_FRAME } from '../../src/engine/source/cursor-status.js';
+import { FrameCursor } from '../../src/engine/source/frame-cursor.js';
+import { inlineSource } from '../../src/engine/source/inline.js';
+import type { SegmentSource } from '../../src/engine/source/segment-source.js';
+import { ReadBuffer } from '../../src/engine/source/read-buffer.js';
 import { newKernel } from '../support/kernel.js';
 import { piecewiseSource } from '../support/segment/segment-drain.js';
 import { NO_HEAD } from '../support/segment/no-head.js';

@@ -1,6 +1,6 @@
 /** Inline segments: the bytes of a request, whole or a piece at a time. */
 import { describe, expect, it } from 'vitest';
-import { inlineSource } from '../../src/source/inline.js';
+import { inlineSource } from '../../src/engine/source/inline.js';
 
 const BYTES = Uint8Array.from({ length: 1000 }, (_, index) => (index * 7) % 251);
 

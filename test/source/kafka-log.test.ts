@@ -6,8 +6,8 @@ import { appendFileSync, mkdtempSync, readdirSync, readFileSync, realpathSync, r
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import type { ListedLog } from '../../src/source/files/listed-partition.js';
-import { Stores } from '../../src/source/files/store.js';
+import type { ListedLog } from '../../src/engine/source/files/listed-partition.js';
+import { Stores } from '../../src/engine/source/files/store.js';
 import { KAFKA_PARTITIONS } from '../support/kafka/kafka-fixtures.js';
 import { type LaidOutPartition, layOut } from '../support/kafka/kafka-stores.js';
 import { kafkaBatch } from '../support/kafka/kafka-writer.js';

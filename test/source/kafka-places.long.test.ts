@@ -6,9 +6,9 @@ import { mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { fileNameOf } from '../../src/source/files/segment-name.js';
-import { Stores } from '../../src/source/files/store.js';
-import type { StartInput } from '../../src/wire/scan-request.js';
+import { fileNameOf } from '../../src/engine/source/files/segment-name.js';
+import { Stores } from '../../src/engine/source/files/store.js';
+import type { StartInput } from '../../src/api/scan-request.js';
 import { kafkaBatch, sealBatch } from '../support/kafka/kafka-writer.js';
 import { listed } from '../support/segment/listed-partition.js';
 import { Seeded } from '../support/random/seeded.js';

@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 import { identityOfStamp } from '../../src/core/log-identity.js';
 import { encodeIggySegment } from '../support/segment/iggy-frames.js';
-import { fileNameOf } from '../../src/source/files/segment-name.js';
-import { Stores } from '../../src/source/files/store.js';
+import { fileNameOf } from '../../src/engine/source/files/segment-name.js';
+import { Stores } from '../../src/engine/source/files/store.js';
 import { encodeBatch } from '../support/segment/iggy-writer.js';
 import { listing } from '../support/segment/listed-partition.js';
 

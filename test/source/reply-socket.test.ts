@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import type { TlsAdvice } from '../../src/core/tls/diagnosis.js';
-import { type Reply, ReplySocket } from '../../src/source/remote/reply-socket.js';
+import { type Reply, ReplySocket } from '../../src/connectors/remote/reply-socket.js';
 
 /** Each reply is one byte. */
 class ByteSocket extends ReplySocket {

@@ -10,13 +10,13 @@ import { createServer as createTlsServer } from 'node:tls';
 import { promisify } from 'node:util';
 import type { Worker } from 'node:worker_threads';
 import { afterAll, describe, expect, it, onTestFinished } from 'vitest';
-import { BROKER_TLS_ADVICE } from '../../src/kafka/client/connection.js';
-import { MessageMemory } from '../../src/listener/message-memory.js';
-import { MessageSocket } from '../../src/listener/message-socket.js';
-import type { Endpoint } from '../../src/source/remote/connect-broker.js';
-import { ConnectionPool, type ReplyMemory, ReplySocket } from '../../src/source/remote/reply-socket.js';
-import { BrokerFault } from '../../src/source/remote/retries.js';
-import { SocketThreads } from '../../src/source/remote/socket-threads.js';
+import { BROKER_TLS_ADVICE } from '../../src/connectors/kafka/client/connection.js';
+import { MessageMemory } from '../../src/views/proxy/message-memory.js';
+import { MessageSocket } from '../../src/views/proxy/message-socket.js';
+import type { Endpoint } from '../../src/connectors/remote/connect-broker.js';
+import { ConnectionPool, type ReplyMemory, ReplySocket } from '../../src/connectors/remote/reply-socket.js';
+import { BrokerFault } from '../../src/connectors/remote/retries.js';
+import { SocketThreads } from '../../src/connectors/remote/socket-threads.js';
 import { framed, HOST, int32, MIB, until } from '../listener/relay/stage.js';
 import { makeIdentity } from '../support/certificates.js';
 import { ask, framesOfText, scanBody, serviceWith, stat, stopServices } from '../support/http-service.js';
@@ -243,7 +243,7 @@ describe('socket threads', () => {
 
   it('keep the process alive while a socket is open, and no longer', async () => {
     const endpoint = await serve(false, (peer) => peer.end('hello'));
-    const script = `import('${new URL('../../dist/src/source/remote/socket-threads.js', import.meta.url)}').then((it) => {
+    const script = `import('${new URL('../../dist/src/connectors/remote/socket-threads.js', import.meta.url)}').then((it) => {
       const threads = new it.SocketThreads({ workers: 1 });
       const receiver = { aheadBytes: 100, receive: (chunk) => console.log(String(chunk)) };
       const connect = () => threads.connect(${JSON.stringify(endpoint)}, receiver);

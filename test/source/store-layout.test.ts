@@ -7,8 +7,8 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { StoreRoot } from '../../src/core/store-root.js';
-import type { ListedPartition } from '../../src/source/files/listed-partition.js';
-import { Stores } from '../../src/source/files/store.js';
+import type { ListedPartition } from '../../src/engine/source/files/listed-partition.js';
+import { Stores } from '../../src/engine/source/files/store.js';
 import { listed } from '../support/segment/listed-partition.js';
 import { problemFrom } from '../support/refused.js';
 

@@ -18,8 +18,8 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { problemOf } from '../../src/core/error-codes.js';
 import { STORE_PATH_BYTES_MAX } from '../../src/core/limits/limits.js';
-import type { SegmentSource } from '../../src/source/segment-source.js';
-import { Stores } from '../../src/source/files/store.js';
+import type { SegmentSource } from '../../src/engine/source/segment-source.js';
+import { Stores } from '../../src/engine/source/files/store.js';
 import { problemFrom } from '../support/refused.js';
 
 let base = '';

@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { Stores } from '../../src/source/files/store.js';
+import { Stores } from '../../src/engine/source/files/store.js';
 
 it.each(['1/5/', '5-', 'streams/1/topics/5/partitions/'])(
   'finds the partitions %sN and nothing beside them',

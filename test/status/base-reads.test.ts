@@ -1,6 +1,6 @@
 /** What a replica remembers of how its listener reads each base. */
 import { expect, it } from 'vitest';
-import { BaseReads } from '../../src/status/base-reads.js';
+import { BaseReads } from '../../src/views/status/base-reads.js';
 
 it('counts as spared what was served beyond what was fetched, and never less than nothing', () => {
   const reads = new BaseReads({ nowMs: () => 0 });

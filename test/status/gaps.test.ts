@@ -1,6 +1,6 @@
 /** The table of gaps, without a listener. */
 import { expect, it } from 'vitest';
-import { type FilteredPartition, Gaps } from '../../src/status/gaps.js';
+import { type FilteredPartition, Gaps } from '../../src/views/status/gaps.js';
 
 const PLACE = { entry: {}, topic: 'orders', id: 'ab', partition: 0 } as FilteredPartition;
 

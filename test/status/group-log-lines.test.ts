@@ -1,8 +1,8 @@
 /** The log calls a view a view, and advises its commands. */
 import { expect, it, vi } from 'vitest';
 import { viewKey } from '../../src/core/view-key.js';
-import { FaultLog } from '../../src/status/fault-log.js';
-import { GroupTallies } from '../../src/status/group-tallies.js';
+import { FaultLog } from '../../src/server/status/fault-log.js';
+import { GroupTallies } from '../../src/server/status/group-tallies.js';
 
 const VIEW = viewKey('kafka', 'eu');
 const NAMES = { stream: 'kafka', view: 'eu' };

@@ -1,9 +1,9 @@
 /** Which records that were left out make a view count as broken. */
 import { expect, it } from 'vitest';
-import type { NotedReader } from '../../src/catalog/catalog.js';
+import type { NotedReader } from '../../src/server/catalog/catalog.js';
 import { PROCESS_CLOCK } from '../../src/core/clock.js';
-import { GroupTallies } from '../../src/status/group-tallies.js';
-import type { GroupStatus } from '../../src/wire/group-status.js';
+import { GroupTallies } from '../../src/server/status/group-tallies.js';
+import type { GroupStatus } from '../../src/api/group-status.js';
 
 const GROUP = { stream: 'kafka', topic: 'shop', group: 'eu-shops' };
 

@@ -1,7 +1,7 @@
 /** Passes that share turns on a worker. */
 import { expect, it } from 'vitest';
-import { JointPasses } from '../../src/status/joint-passes.js';
-import type { FetchJob, FetchPassReply } from '../../src/scan/fetch/fetch-task.js';
+import { JointPasses } from '../../src/views/status/joint-passes.js';
+import type { FetchJob, FetchPassReply } from '../../src/views/tasks/fetch/fetch-task.js';
 
 /** Asks for a pass for each letter. A turn gets to three of them, and `x` loses its worker. */
 async function runTogether(letters: string): Promise<{ turns: string[]; outcomes: unknown[] }> {

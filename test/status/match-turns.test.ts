@@ -1,7 +1,7 @@
 /** The match lag of more groups than one measurement has time for. */
 import { expect, it, vi } from 'vitest';
 import { viewKey } from '../../src/core/view-key.js';
-import { type FilteredTopic, MatchLag, type MatchLagOptions } from '../../src/status/match-lag.js';
+import { type FilteredTopic, MatchLag, type MatchLagOptions } from '../../src/views/status/match-lag.js';
 
 const VIEWS = 4097;
 

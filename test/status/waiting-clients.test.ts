@@ -1,7 +1,7 @@
 /** The list of clients that wait for their group. */
 import { expect, it } from 'vitest';
 import type { Clock } from '../../src/core/clock.js';
-import { WaitingClients } from '../../src/status/waiting-clients.js';
+import { WaitingClients } from '../../src/views/status/waiting-clients.js';
 
 it('names a client once, and forgets it when it no longer waits', () => {
   let nowMs = 0;

@@ -1,7 +1,7 @@
 /** Reads blocks while the main thread rewrites them, and reports how many were wrong. A block repeats one byte. */
 import { parentPort, workerData } from 'node:worker_threads';
-import type { BlockName } from '../../src/scan/columns/exchange.js';
-import { MemoryReader } from '../../src/column-cache/memory-blocks.js';
+import type { BlockName } from '../../src/engine/scan/columns/exchange.js';
+import { MemoryReader } from '../../src/server/column-cache/memory-blocks.js';
 
 const { memory, names, reads } = workerData as { memory: SharedArrayBuffer; names: BlockName[]; reads: number };
 const reader = new MemoryReader(memory);

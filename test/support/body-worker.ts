@@ -1,6 +1,6 @@
 /** The real worker, except that the body `dies` ends its thread, and `holds` keeps it until the test sends a message. */
 import { once } from 'node:events';
-import type { WorkerReply, WorkerTask } from '../../src/scan/task.js';
+import type { WorkerReply, WorkerTask } from '../../src/engine/scan/task.js';
 import runTask from '../../workers/scan-worker.js';
 
 export default async function runOrObey(task: WorkerTask): Promise<WorkerReply<unknown>> {

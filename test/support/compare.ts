@@ -1,14 +1,14 @@
 /** Makes the definitions that a catalog would save for views, and compares them. */
-import { schemaHash, type SchemaSource } from '../../src/codec/schema-source.js';
-import type { Definition } from '../../src/catalog/catalog.js';
-import { inView } from '../../src/catalog/selection.js';
-import type { Gain } from '../../src/core/view-gain.js';
-import { definitionOf } from '../../src/run/definition.js';
-import { compareDefinitions } from '../../src/scan/compare/compare-definitions.js';
-import { defineFilter } from '../../src/scan/compile/filter-tasks.js';
-import { planCompare } from '../../src/scan/plan/plan-compare.js';
-import { type DefineRequest, planDefine } from '../../src/scan/plan/plan-filter.js';
-import type { SliceRunner } from '../../src/scan/slice.js';
+import { schemaHash, type SchemaSource } from '../../src/engine/codec/schema-source.js';
+import type { Definition } from '../../src/server/catalog/catalog.js';
+import { inView } from '../../src/server/catalog/selection.js';
+import type { Gain } from '../../src/api/view-gain.js';
+import { definitionOf } from '../../src/server/run/definition.js';
+import { compareDefinitions } from '../../src/views/tasks/compare/compare-definitions.js';
+import { defineFilter } from '../../src/engine/scan/compile/filter-tasks.js';
+import { planCompare } from '../../src/views/tasks/plan-compare.js';
+import { type DefineRequest, planDefine } from '../../src/engine/scan/plan/plan-filter.js';
+import type { SliceRunner } from '../../src/engine/scan/slice.js';
 import { cachedRegexEngine } from './filter/regex-engine.js';
 import { newRunner } from './scan/scan-harness.js';
 

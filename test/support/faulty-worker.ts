@@ -3,9 +3,9 @@
  * the work of the fourth slice and before its reply. Other scans run normally.
  */
 import runTask from '../../workers/scan-worker.js';
-import type { ScanSpec } from '../../src/scan/plan/spec.js';
-import type { WorkerReply, WorkerTask } from '../../src/scan/task.js';
-import { decodeMsgpack } from '../../src/wire/msgpack.js';
+import type { ScanSpec } from '../../src/engine/scan/plan/spec.js';
+import type { WorkerReply, WorkerTask } from '../../src/engine/scan/task.js';
+import { decodeMsgpack } from '../../src/api/msgpack.js';
 
 const FAULTY_SLICE = 4;
 

@@ -1,6 +1,6 @@
 /** A folder of small inputs for `winnow grep`. */
 import { gzipSync } from 'node:zlib';
-import { fileNameOf } from '../../src/source/files/segment-name.js';
+import { fileNameOf } from '../../src/engine/source/files/segment-name.js';
 import { newFolder, writeUnder } from './scan/column-store.js';
 import { kafkaBatch } from './kafka/kafka-writer.js';
 import { segmentOf } from './scan/scan-requests.js';

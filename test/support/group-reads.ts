@@ -3,10 +3,10 @@
  * test.
  */
 import { problemOf, type Problem } from '../../src/core/error-codes.js';
-import { Policies, type PoliciesOptions } from '../../src/run/groups/policies.js';
-import { queryOf } from '../../src/http/scan-query.js';
-import { checked } from '../../src/wire/check.js';
-import { type ScanRequest, ScanRequestSchema } from '../../src/wire/scan-request.js';
+import { Policies, type PoliciesOptions } from '../../src/server/run/groups/policies.js';
+import { queryOf } from '../../src/server/http/scan-query.js';
+import { checked } from '../../src/api/check.js';
+import { type ScanRequest, ScanRequestSchema } from '../../src/api/scan-request.js';
 import { FakeCatalog } from './catalog/fake-catalog.js';
 import { newRunner, scan, type ScanOptions, type ScanResult } from './scan/scan-harness.js';
 import { requestOf, segmentOf } from './scan/scan-requests.js';

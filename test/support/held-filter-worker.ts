@@ -7,8 +7,8 @@
  */
 import { once } from 'node:events';
 import { BroadcastChannel } from 'node:worker_threads';
-import type { WorkerReply, WorkerTask } from '../../src/scan/task.js';
-import { decodeMsgpack } from '../../src/wire/msgpack.js';
+import type { WorkerReply, WorkerTask } from '../../src/engine/scan/task.js';
+import { decodeMsgpack } from '../../src/api/msgpack.js';
 import runTask from '../../workers/scan-worker.js';
 
 function meets(task: WorkerTask, filterText: string, recordText: string): boolean {

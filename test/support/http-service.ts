@@ -2,9 +2,9 @@
 import { request as httpRequest, type ClientRequest, type IncomingMessage } from 'node:http';
 import { once } from 'node:events';
 import { setTimeout as pause } from 'node:timers/promises';
-import type { Catalog } from '../../src/catalog/catalog.js';
+import type { Catalog } from '../../src/server/catalog/catalog.js';
 import { loadConfig } from '../../src/config/load.js';
-import { startService, type Service, type ServiceOptions } from '../../src/service.js';
+import { startService, type Service, type ServiceOptions } from '../../src/app/service.js';
 import { TEST_SETTINGS } from './test-settings.js';
 
 /** `npm test` builds before it runs. The bundle's worker starts in a fraction of the time that its many files take. */

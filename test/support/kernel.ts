@@ -1,7 +1,7 @@
 /** Loads the kernel from the last `npm run build`, and says which engine is under test (see test/vitest.config.ts). */
 import { Kernel } from '../../src/core/kernel.js';
 import { ENGINE_NAMES } from '../../src/core/engine.js';
-import type { WorkerModules } from '../../src/scan/worker-setup.js';
+import type { WorkerModules } from '../../src/engine/scan/worker-setup.js';
 import { loadKernelModule } from '../../workers/kernel-module.js';
 import { loadRegexModule } from '../../workers/regex-module.js';
 

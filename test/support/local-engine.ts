@@ -2,9 +2,9 @@
 import { fail } from 'node:assert';
 import { loadConfig } from '../../src/config/load.js';
 import { PROCESS_CLOCK } from '../../src/core/clock.js';
-import { ScanPool } from '../../src/pool/scan-pool.js';
-import { NO_METRICS } from '../../src/run/run-metrics.js';
-import { startRuntime } from '../../src/runtime.js';
+import { ScanPool } from '../../src/server/pool/scan-pool.js';
+import { NO_METRICS } from '../../src/server/run/run-metrics.js';
+import { startRuntime } from '../../src/app/runtime.js';
 import { workerModules } from './kernel.js';
 import { KEYS } from './scan/scan-harness.js';
 import { TEST_SETTINGS } from './test-settings.js';
@@ -26,7 +26,7 @@ export async function startLocalEngine(folder: string, replyBytesMax: number, se
         {
           ...options,
           workerUrl: new URL('../../dist/workers/scan-worker.js', import.meta.url),
-          threadUrl: new URL('../../dist/src/pool/thread.js', import.meta.url),
+          threadUrl: new URL('../../dist/src/server/pool/thread.js', import.meta.url),
           onRestart: (reason) => fail(reason),
           onFault: (fault) => fail(fault.message),
         },

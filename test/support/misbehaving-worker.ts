@@ -3,8 +3,8 @@
  * outside its heap. If it is given shared cells for turns, the first cell limits how often it can start.
  */
 import { threadId, workerData } from 'node:worker_threads';
-import type { ScanState } from '../../src/scan/task.js';
-import type { WorkerSetup } from '../../src/scan/worker-setup.js';
+import type { ScanState } from '../../src/engine/scan/task.js';
+import type { WorkerSetup } from '../../src/engine/scan/worker-setup.js';
 
 const { turns, pageMemory } = workerData as WorkerSetup;
 if (turns !== undefined && Atomics.sub(new Int32Array(turns), 0, 1) <= 0) throw new Error('does not start again');

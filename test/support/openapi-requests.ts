@@ -2,7 +2,7 @@
  * Random requests built from an OpenAPI document: bodies from its schemas, mutations of its examples, headers and paths
  * of its operations. Everything is bounded (a body is a few KiB, a list a few items) and comes from a seeded source.
  */
-import { encodeMsgpack } from '../../src/wire/msgpack.js';
+import { encodeMsgpack } from '../../src/api/msgpack.js';
 import { faultyEntry, wholeEntry } from './random/random-entries.js';
 import type { Seeded } from './random/seeded.js';
 

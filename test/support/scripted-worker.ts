@@ -9,10 +9,10 @@
  * - `dies`, `hangs`, `throws`, `hoards`, `exhausts`: as `chatty`, but the third slice takes the worker with it, never
  *   ends, throws, fills the worker's heap, or asks for more memory than there is.
  */
-import type { ScanSpec } from '../../src/scan/plan/spec.js';
-import { CONTROL_CANCEL, type SliceReply, type WorkerReply, type WorkerTask } from '../../src/scan/task.js';
-import { runBodyTask } from '../../src/wire/body.js';
-import { decodeMsgpack } from '../../src/wire/msgpack.js';
+import type { ScanSpec } from '../../src/engine/scan/plan/spec.js';
+import { CONTROL_CANCEL, type SliceReply, type WorkerReply, type WorkerTask } from '../../src/engine/scan/task.js';
+import { runBodyTask } from '../../src/engine/body/body.js';
+import { decodeMsgpack } from '../../src/api/msgpack.js';
 import { examinedBefore, sliceState } from './scan/slice-state.js';
 
 /** Slices, and pages, of a `long` scan. */

@@ -1,6 +1,6 @@
 /** Gives the listeners of a test file a socket thread, as a service would. The file fails if that thread dies. */
 import { beforeAll, expect } from 'vitest';
-import { SocketThreads } from '../../src/source/remote/socket-threads.js';
+import { SocketThreads } from '../../src/connectors/remote/socket-threads.js';
 
 export function useSocketThread(): void {
   beforeAll(() => {

@@ -1,6 +1,6 @@
 /** The real worker, but it works on a match with the text `endless` until the pool kills it. */
 import { SELECTED, verdictOf } from '../../src/core/record/verdict.js';
-import { Output } from '../../src/scan/output.js';
+import { Output } from '../../src/engine/scan/output.js';
 
 export { default } from '../../workers/scan-worker.js';
 

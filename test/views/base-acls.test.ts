@@ -1,10 +1,10 @@
 /** Who counts as a reader of both a private view and its base, by Kafka's rules for ACLs. */
 import { describe, expect, it } from 'vitest';
-import { type Operation, OPERATIONS } from '../../src/kafka/protocol/operations.js';
-import { isAboveAcls } from '../../src/views/acl-enforcement.js';
-import { baseWarnings, type GuardedBase } from '../../src/views/base-acls.js';
-import type { TopicAdmin } from '../../src/views/topic-admin.js';
-import type { ViewAcl } from '../../src/wire/views.js';
+import { type Operation, OPERATIONS } from '../../src/connectors/kafka/protocol/operations.js';
+import { isAboveAcls } from '../../src/views/topics/acl-enforcement.js';
+import { baseWarnings, type GuardedBase } from '../../src/views/topics/base-acls.js';
+import type { TopicAdmin } from '../../src/views/topics/topic-admin.js';
+import type { ViewAcl } from '../../src/api/views.js';
 
 /** Reads `allow alice Read PATTERN [HOST]`. */
 function aclOf(text: string): ViewAcl {

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, describe, expect, it, vi } from 'vitest';
-import { KAFKA_ERRORS } from '../../src/kafka/protocol/error-codes.js';
+import { KAFKA_ERRORS } from '../../src/connectors/kafka/protocol/error-codes.js';
 import { Stage } from '../listener/view-logs/stage.js';
 import { winnow } from '../support/command.js';
 

@@ -1,11 +1,11 @@
 /** Which features `winnow kafka check` finds on clusters that answer like managed services. */
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { type BrokerSettings, readBrokerUrl } from '../../src/config/broker-url.js';
-import { Cluster } from '../../src/kafka/client/cluster.js';
-import type { ApiName } from '../../src/kafka/protocol/apis.js';
-import { KAFKA_ERRORS } from '../../src/kafka/protocol/error-codes.js';
-import { NO_UUID } from '../../src/kafka/protocol/fields.js';
-import { featuresOf } from '../../src/views/cluster-features.js';
+import { Cluster } from '../../src/connectors/kafka/client/cluster.js';
+import type { ApiName } from '../../src/connectors/kafka/protocol/apis.js';
+import { KAFKA_ERRORS } from '../../src/connectors/kafka/protocol/error-codes.js';
+import { NO_UUID } from '../../src/connectors/kafka/protocol/fields.js';
+import { featuresOf } from '../../src/views/topics/cluster-features.js';
 import { LogBroker } from '../support/kafka/log-broker.js';
 
 const IAM = '?sasl=aws-iam&region=eu-west-1';

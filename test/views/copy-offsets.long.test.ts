@@ -2,10 +2,10 @@
 import { createHash } from 'node:crypto';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
-import { SqlGroupStarts } from '../../src/catalog/groups/group-starts.js';
+import { SqlGroupStarts } from '../../src/server/catalog/groups/group-starts.js';
 import { cel, Winnow } from '../../src/client/client.js';
-import { OFFSET_COMMIT } from '../../src/kafka/protocol/commit-messages.js';
-import { OFFSET_FETCH_FULL } from '../../src/kafka/protocol/group-messages.js';
+import { OFFSET_COMMIT } from '../../src/connectors/kafka/protocol/commit-messages.js';
+import { OFFSET_FETCH_FULL } from '../../src/connectors/kafka/protocol/group-messages.js';
 import { runHere } from '../cli/run-here.js';
 import { serviceWith, stopServices, type TestService } from '../support/http-service.js';
 import { AdminBroker } from '../support/kafka/admin-broker.js';

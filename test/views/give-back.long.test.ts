@@ -2,9 +2,9 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
-import type { Catalog } from '../../src/catalog/catalog.js';
-import { openCatalog } from '../../src/catalog/open-catalog.js';
-import { DEFAULT_SETTINGS } from '../../src/catalog/settings.js';
+import type { Catalog } from '../../src/server/catalog/catalog.js';
+import { openCatalog } from '../../src/server/catalog/open-catalog.js';
+import { DEFAULT_SETTINGS } from '../../src/server/catalog/settings.js';
 import { cel, type DeleteViewOptions, type View, Winnow } from '../../src/client/client.js';
 import { Refusal } from '../../src/core/error-codes.js';
 import { runHere } from '../cli/run-here.js';

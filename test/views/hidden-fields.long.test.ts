@@ -1,7 +1,7 @@
 /** How routes, client and commands save `keep`, `hide`, `hash` and `faults_of` (docs/contract/hidden-fields.md). */
 import { createHash } from 'node:crypto';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { listsIn } from '../../src/catalog/views/hiding.js';
+import { listsIn } from '../../src/server/catalog/views/hiding.js';
 import { cel, Winnow } from '../../src/client/client.js';
 import { ACTIONS } from '../../src/core/access/permission.js';
 import { Stage } from '../listener/view-logs/stage.js';

@@ -1,7 +1,7 @@
 /** The check notes partitions without matches only where chance can't explain them. */
 import { expect, it } from 'vitest';
-import { PartitionCounts } from '../../src/http/check/idle-partitions.js';
-import type { PreviewReply } from '../../src/wire/preview.js';
+import { PartitionCounts } from '../../src/views/http/check/idle-partitions.js';
+import type { PreviewReply } from '../../src/api/preview.js';
 
 type Part = readonly [partition: number, examined: number, matched: number];
 

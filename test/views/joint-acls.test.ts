@@ -1,8 +1,8 @@
 /** A page of private views asks the broker for their ACLs once. */
 import { expect, it, onTestFinished } from 'vitest';
 import { type BrokerSettings, readBrokerUrl } from '../../src/config/broker-url.js';
-import { Cluster } from '../../src/kafka/client/cluster.js';
-import { TopicAdmin } from '../../src/views/topic-admin.js';
+import { Cluster } from '../../src/connectors/kafka/client/cluster.js';
+import { TopicAdmin } from '../../src/views/topics/topic-admin.js';
 import { AdminBroker } from '../support/kafka/admin-broker.js';
 
 const [LITERAL, PREFIXED] = [3, 4];

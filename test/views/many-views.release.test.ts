@@ -1,9 +1,9 @@
 /** What the routes cost among many views, counted in the catalog's transactions. */
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
-import { EpochGuard } from '../../src/catalog/epochs.js';
+import { EpochGuard } from '../../src/server/catalog/epochs.js';
 import { cel, Winnow } from '../../src/client/client.js';
 import { PROCESS_CLOCK } from '../../src/core/clock.js';
-import type { ViewList } from '../../src/wire/views.js';
+import type { ViewList } from '../../src/api/views.js';
 import { testDatabases } from '../support/catalog/databases.js';
 import { serviceWith, stat, stopServices, type TestService } from '../support/http-service.js';
 import { AdminBroker } from '../support/kafka/admin-broker.js';

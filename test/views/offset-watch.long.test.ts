@@ -1,7 +1,7 @@
 /** A group whose offset on a view falls to 0 is logged and shown, against a mock cluster. Two replicas share a catalog. */
 import { afterAll, afterEach, beforeAll, beforeEach, expect, it } from 'vitest';
-import { openCatalog } from '../../src/catalog/open-catalog.js';
-import { DEFAULT_SETTINGS } from '../../src/catalog/settings.js';
+import { openCatalog } from '../../src/server/catalog/open-catalog.js';
+import { DEFAULT_SETTINGS } from '../../src/server/catalog/settings.js';
 import { cel, type OffsetFall, Winnow } from '../../src/client/client.js';
 import { runHere } from '../cli/run-here.js';
 import { testDatabases } from '../support/catalog/databases.js';

@@ -2,12 +2,12 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
-import { backupCatalog, restoreCatalog } from '../../src/catalog/backup.js';
-import type { Catalog } from '../../src/catalog/catalog.js';
-import { type CatalogPlace, openCatalog } from '../../src/catalog/open-catalog.js';
-import { DEFAULT_SETTINGS } from '../../src/catalog/settings.js';
+import { backupCatalog, restoreCatalog } from '../../src/server/catalog/backup.js';
+import type { Catalog } from '../../src/server/catalog/catalog.js';
+import { type CatalogPlace, openCatalog } from '../../src/server/catalog/open-catalog.js';
+import { DEFAULT_SETTINGS } from '../../src/server/catalog/settings.js';
 import { cel, type View, Winnow } from '../../src/client/client.js';
-import { TopicAdmin } from '../../src/views/topic-admin.js';
+import { TopicAdmin } from '../../src/views/topics/topic-admin.js';
 import { runHere } from '../cli/run-here.js';
 import { testDatabases } from '../support/catalog/databases.js';
 import { serviceWith, stopServices } from '../support/http-service.js';

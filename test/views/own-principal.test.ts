@@ -4,9 +4,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
 import { type BrokerSettings, readBrokerUrl } from '../../src/config/broker-url.js';
-import { accessOf, type AskedBases } from '../../src/views/acls.js';
-import { ownPrincipal } from '../../src/views/own-principal.js';
-import type { TopicAdmin } from '../../src/views/topic-admin.js';
+import { accessOf, type AskedBases } from '../../src/views/topics/acls.js';
+import { ownPrincipal } from '../../src/views/topics/own-principal.js';
+import type { TopicAdmin } from '../../src/views/topics/topic-admin.js';
 import { makeIdentity } from '../support/certificates.js';
 
 const folder = mkdtempSync(join(tmpdir(), 'winnow-principal-'));

@@ -2,12 +2,12 @@
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { backupCatalog, restoreCatalog } from '../../src/catalog/backup.js';
-import { propertiesOf } from '../../src/catalog/views/definition.js';
+import { backupCatalog, restoreCatalog } from '../../src/server/catalog/backup.js';
+import { propertiesOf } from '../../src/server/catalog/views/definition.js';
 import { Winnow } from '../../src/client/client.js';
 import type { View } from '../../src/client/view.js';
 import type { DeliveryOptions } from '../../src/core/options/view-options.js';
-import type { ViewProperties } from '../../src/wire/catalog.js';
+import type { ViewProperties } from '../../src/api/catalog.js';
 import { runHere } from '../cli/run-here.js';
 import { AclBroker } from '../integration/console/acl-broker.js';
 import { ask, framesOfText, serviceWith, stopServices, type TestService } from '../support/http-service.js';

@@ -1,12 +1,12 @@
 /** What Winnow says about rights that don't pass a proxy (docs/guides/kafka-listener.md "Security"). */
 import { describe, expect, it } from 'vitest';
 import type { BrokerSettings } from '../../src/config/broker-url.js';
-import type { Cluster } from '../../src/kafka/client/cluster.js';
-import { KAFKA_ERRORS } from '../../src/kafka/protocol/error-codes.js';
-import { BrokerFault } from '../../src/source/remote/retries.js';
-import { hostAclWarnings } from '../../src/views/host-acls.js';
-import { certificateRights, logProxyRights } from '../../src/views/proxy-rights.js';
-import type { AclAnswer } from '../../src/views/topic-admin.js';
+import type { Cluster } from '../../src/connectors/kafka/client/cluster.js';
+import { KAFKA_ERRORS } from '../../src/connectors/kafka/protocol/error-codes.js';
+import { BrokerFault } from '../../src/connectors/remote/retries.js';
+import { hostAclWarnings } from '../../src/views/topics/host-acls.js';
+import { certificateRights, logProxyRights } from '../../src/views/topics/proxy-rights.js';
+import type { AclAnswer } from '../../src/views/topics/topic-admin.js';
 
 const PLAIN: BrokerSettings = { addresses: [{ host: 'one', port: 9092 }] };
 const SASL: BrokerSettings = { ...PLAIN, login: { mechanism: 'plain', user: 'winnow', password: 'secret' } };

@@ -1,8 +1,8 @@
 /** The routes for views and the client's calls, against a mock cluster of two nodes. Each test has topics of its own. */
 import { createHash } from 'node:crypto';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import type { Catalog } from '../../src/catalog/catalog.js';
-import { openCatalog } from '../../src/catalog/open-catalog.js';
+import type { Catalog } from '../../src/server/catalog/catalog.js';
+import { openCatalog } from '../../src/server/catalog/open-catalog.js';
 import { cel, type ServiceError, type View, Winnow } from '../../src/client/client.js';
 import { ACTIONS } from '../../src/core/access/permission.js';
 import { loadConfig } from '../../src/config/load.js';

@@ -1,10 +1,10 @@
 /** How the service asks whether a view shows more, and what `views.strict` refuses (docs/contract/filter-check.md). */
 import { createHash } from 'node:crypto';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { openSqlite } from '../../src/catalog/db/sqlite.js';
+import { openSqlite } from '../../src/server/catalog/db/sqlite.js';
 import { ACTIONS } from '../../src/core/access/permission.js';
-import { KAFKA_ERRORS } from '../../src/kafka/protocol/error-codes.js';
-import type { Finding } from '../../src/wire/filter-request.js';
+import { KAFKA_ERRORS } from '../../src/connectors/kafka/protocol/error-codes.js';
+import type { Finding } from '../../src/api/filter-request.js';
 import { Stage } from '../listener/view-logs/stage.js';
 import { winnow } from '../support/command.js';
 import { serviceWith, type TestService } from '../support/http-service.js';

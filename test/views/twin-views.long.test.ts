@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import { beforeEach, expect, it } from 'vitest';
 import { cel, Winnow } from '../../src/client/client.js';
 import { ACTIONS } from '../../src/core/access/permission.js';
-import type { Warning } from '../../src/wire/warnings.js';
+import type { Warning } from '../../src/api/warnings.js';
 import { Stage } from '../listener/view-logs/stage.js';
 
 const [ACME, BIRCH, PRIVATE] = [cel`tenant == "acme"`, cel`tenant == "birch"`, { private: true }];

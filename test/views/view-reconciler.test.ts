@@ -1,14 +1,14 @@
 /** The reconciler's rounds, one by one, against a mock cluster of two nodes. */
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import type { Mutation, OperationOutcome } from '../../src/catalog/catalog.js';
-import type { StoredView } from '../../src/catalog/views/view.js';
+import type { Mutation, OperationOutcome } from '../../src/server/catalog/catalog.js';
+import type { StoredView } from '../../src/server/catalog/views/view.js';
 import { type BrokerSettings, readBrokerUrl } from '../../src/config/broker-url.js';
-import { conditionsOf, healthStateOf } from '../../src/core/view-health.js';
-import { Cluster } from '../../src/kafka/client/cluster.js';
-import { checkDeletable, checkProvidable, isThere, provideTopic } from '../../src/views/empty-topic.js';
-import { PrivateProblems } from '../../src/views/private-problems.js';
-import { TopicAdmin } from '../../src/views/topic-admin.js';
-import { ViewReconciler } from '../../src/views/view-reconciler.js';
+import { conditionsOf, healthStateOf } from '../../src/api/view-health.js';
+import { Cluster } from '../../src/connectors/kafka/client/cluster.js';
+import { checkDeletable, checkProvidable, isThere, provideTopic } from '../../src/views/topics/empty-topic.js';
+import { PrivateProblems } from '../../src/views/topics/private-problems.js';
+import { TopicAdmin } from '../../src/views/topics/topic-admin.js';
+import { ViewReconciler } from '../../src/views/topics/view-reconciler.js';
 import { FakeCatalog } from '../support/catalog/fake-catalog.js';
 import { AdminBroker } from '../support/kafka/admin-broker.js';
 

@@ -1,10 +1,10 @@
 /** Both encodings of a request body meet the schemas as the same plain value, with every number exact. */
 import { describe, expect, test } from 'vitest';
 import type { Problem } from '../../src/core/error-codes.js';
-import { readJsonBody } from '../../src/wire/body.js';
-import { readMsgpackBody, readMsgpackInPlace } from '../../src/wire/msgpack-body.js';
+import { readJsonBody } from '../../src/engine/body/body.js';
+import { readMsgpackBody, readMsgpackInPlace } from '../../src/engine/body/msgpack-body.js';
 import { Seeded } from '../support/random/seeded.js';
-import { decodeMsgpack, encodeMsgpack } from '../../src/wire/msgpack.js';
+import { decodeMsgpack, encodeMsgpack } from '../../src/api/msgpack.js';
 import { decodeMsgpackFrames } from '../support/msgpack-frames.js';
 
 function json(text: string): unknown {

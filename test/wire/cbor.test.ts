@@ -1,6 +1,6 @@
 /** The CBOR writer, against bytes worked out from RFC 8949. */
 import { describe, expect, it } from 'vitest';
-import { encodeCbor } from '../../src/wire/cbor.js';
+import { encodeCbor } from '../../src/api/cbor.js';
 
 const hex = (value: unknown): string => Buffer.from(encodeCbor(value)).toString('hex');
 const text = (name: string): string => (0x60 + name.length).toString(16) + Buffer.from(name).toString('hex');

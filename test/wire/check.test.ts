@@ -1,8 +1,8 @@
 /** Refusals of request bodies: each names the member that is wrong, its limit and what was given. */
 import { describe, expect, test } from 'vitest';
 import type { Problem } from '../../src/core/error-codes.js';
-import { checked } from '../../src/wire/check.js';
-import { ScanRequestSchema } from '../../src/wire/scan-request.js';
+import { checked } from '../../src/api/check.js';
+import { ScanRequestSchema } from '../../src/api/scan-request.js';
 
 const GOOD = {
   v: 1,

@@ -9,7 +9,7 @@ import {
   readContinuation,
   TOKEN_CHARACTERS,
   writeContinuation,
-} from '../../src/wire/continuation.js';
+} from '../../src/api/continuation.js';
 
 const OLD_KEY = Buffer.from('an old key of the house');
 const NEW_KEY = Buffer.from('the new key of the house');

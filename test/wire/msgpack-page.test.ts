@@ -1,7 +1,7 @@
 /** The parts around the records of a page, at every size where MessagePack changes its form. */
 import { expect, it } from 'vitest';
-import { pageHead, pageTail } from '../../src/wire/msgpack-page.js';
-import { encodeMsgpack } from '../../src/wire/msgpack.js';
+import { pageHead, pageTail } from '../../src/api/msgpack-page.js';
+import { encodeMsgpack } from '../../src/api/msgpack.js';
 
 const EDGES = [0, 127, 128, 255, 256, 65_535, 65_536, 2 ** 32 - 1, 2 ** 32, 2 ** 53 - 1, 2n ** 63n - 1n, 2n ** 63n];
 

@@ -2,12 +2,12 @@
 import Type from 'typebox';
 import { Value } from 'typebox/value';
 import { expect, it } from 'vitest';
-import { SCAN_EXAMPLE } from '../../src/http/routes/openapi-examples.js';
-import { RESOURCES } from '../../src/http/routes/resources.js';
-import { readJsonBody } from '../../src/wire/body.js';
-import { DiffRequestSchema, PreviewRequestSchema } from '../../src/wire/preview.js';
-import { quickCheckOf } from '../../src/wire/quick-check.js';
-import { ScanRequestSchema } from '../../src/wire/scan-request.js';
+import { SCAN_EXAMPLE } from '../../src/server/http/routes/openapi-examples.js';
+import { RESOURCES } from '../../src/app/resources.js';
+import { readJsonBody } from '../../src/engine/body/body.js';
+import { DiffRequestSchema, PreviewRequestSchema } from '../../src/api/preview.js';
+import { quickCheckOf } from '../../src/api/quick-check.js';
+import { ScanRequestSchema } from '../../src/api/scan-request.js';
 
 const NUMBERS = [-1, 0, 1, 1.5, 2 ** 32, 2 ** 53, NaN, Infinity];
 const TEXTS = ['', '0', '01', '7\n', 'first', 'x'.repeat(129), 'x'.repeat(256)];

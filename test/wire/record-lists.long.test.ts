@@ -1,13 +1,13 @@
 /** Random lists of records become the same frames as an obvious writer makes, however they are encoded and read. */
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { JSON_VALUES_MAX } from '../../src/core/limits/limits.js';
-import { encodeHeaders, type HeaderInput } from '../../src/segment/header-encode.js';
-import { PackedRecords } from '../../src/segment/list/packed-records.js';
-import { readJsonBody, runBodyTask } from '../../src/wire/body.js';
-import { readJsonFast } from '../../src/wire/json-body.js';
-import { readMsgpackInPlace } from '../../src/wire/msgpack-body.js';
-import { encodeMsgpack } from '../../src/wire/msgpack.js';
-import { bytesIn, SegmentRoom } from '../../src/wire/segment-room.js';
+import { encodeHeaders, type HeaderInput } from '../../src/engine/segment/header-encode.js';
+import { PackedRecords } from '../../src/engine/segment/list/packed-records.js';
+import { readJsonBody, runBodyTask } from '../../src/engine/body/body.js';
+import { readJsonFast } from '../../src/engine/body/json-body.js';
+import { readMsgpackInPlace } from '../../src/engine/body/msgpack-body.js';
+import { encodeMsgpack } from '../../src/api/msgpack.js';
+import { bytesIn, SegmentRoom } from '../../src/engine/body/segment-room.js';
 import { FUZZ_SUITE, fuzzScale, fuzzSeed } from '../support/fuzz-mode.js';
 import { Seeded } from '../support/random/seeded.js';
 import { problemFrom } from '../support/refused.js';

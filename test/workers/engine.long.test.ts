@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { EngineChoice } from '../../src/core/engine.js';
-import { engineOf, loadModules } from '../../src/pool/modules.js';
+import { engineOf, loadModules } from '../../src/server/pool/modules.js';
 import { hasWasmSimd, loadKernelModule } from '../../workers/kernel-module.js';
 
 const MODULES = new URL('../../dist/workers/modules.js', import.meta.url);

@@ -7,17 +7,17 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { ScanPool } from '../../src/pool/scan-pool.js';
-import { planTest, planValidate } from '../../src/scan/plan/plan-filter.js';
-import type { SliceReply, SliceTask } from '../../src/scan/task.js';
+import { ScanPool } from '../../src/server/pool/scan-pool.js';
+import { planTest, planValidate } from '../../src/engine/scan/plan/plan-filter.js';
+import type { SliceReply, SliceTask } from '../../src/engine/scan/task.js';
 import { encodeIggySegment } from '../support/segment/iggy-frames.js';
-import type { TestReply, ValidateReply } from '../../src/wire/filter-request.js';
-import { packedForThread } from '../../src/wire/msgpack.js';
+import type { TestReply, ValidateReply } from '../../src/api/filter-request.js';
+import { packedForThread } from '../../src/api/msgpack.js';
 import { workerModules } from '../support/kernel.js';
 import { planOf, WIDE_BOUNDS } from '../support/scan/scan-harness.js';
 
 const WORKER = new URL('../../dist/workers/scan-worker.js', import.meta.url);
-const THREAD = new URL('../../dist/src/pool/thread.js', import.meta.url);
+const THREAD = new URL('../../dist/src/server/pool/thread.js', import.meta.url);
 const FILTER =
   '{"v":1,"evaluator_version":1,"expr":{"pred":{"field":"n","op":"eq","value":{"kind":"int","value":1}}},"codec":"json"}';
 

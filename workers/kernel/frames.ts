@@ -1,6 +1,6 @@
 /**
  * Reads the frames of an `iggy` segment into the frame table, for as long as they are clearly valid
- * (docs/contract/formats.md §1). `src/segment/iggy/frames.ts` documents the frame layout.
+ * (docs/contract/formats.md §1). `src/engine/segment/iggy/frames.ts` documents the frame layout.
  *
  * It never reports errors. It stops before a frame that is truncated or too long, has a forbidden field, has a
  * non-increasing offset or fails its checksum, and the host's reader diagnoses that frame. The table has these columns,
@@ -35,8 +35,8 @@ export const MARKS_AT: usize = HEADER_REASON_AT + ROWS;
 
 /**
  * Reads up to `most` frames (at most FRAME_ROWS) from `at`…`end` of the read buffer, and returns how many it read.
- * `marks` are the marks that a frame may have (see `src/segment/plain-frame.ts`), or 0 for frames from a file. `checks`
- * is a `ChecksumRule` of `src/segment/frame.ts`.
+ * `marks` are the marks that a frame may have (see `src/engine/segment/plain-frame.ts`), or 0 for frames from a file. `checks`
+ * is a `ChecksumRule` of `src/engine/segment/frame.ts`.
  */
 export function readFrames(at: i32, end: i32, most: i32, marks: u32, checks: u32): i32 {
   let row: i32 = 0;
@@ -73,7 +73,7 @@ export function readFrames(at: i32, end: i32, most: i32, marks: u32, checks: u32
   return row;
 }
 
-/** As `followsOn` in `src/segment/iggy/crash.ts`. The read buffer has `held` bytes from `frame` on. */
+/** As `followsOn` in `src/engine/segment/iggy/crash.ts`. The read buffer has `held` bytes from `frame` on. */
 function followsOn(frame: usize, frameBytes: u64, held: u64): bool {
   const next = frame + <usize>frameBytes;
   if (frameBytes + HEADER_BYTES > held || load<u64>(next, 24) != load<u64>(frame, 24) + 1) return false;

@@ -1,5 +1,5 @@
 /**
- * Reads the header blocks of a batch of frames into slots (docs/contract/formats.md §3). `src/segment/header-walker.ts`
+ * Reads the header blocks of a batch of frames into slots (docs/contract/formats.md §3). `src/engine/segment/header-walker.ts`
  * documents the block layout and applies exactly the same rules.
  *
  * The header image, which the host writes, says which keys are wanted:
@@ -276,7 +276,7 @@ function tailOf(start: usize, length: u32): u64 {
   return length < 8 ? 0 : load<u64>(start + <usize>length - 8);
 }
 
-/** Must match the hash in `src/segment/kernel-headers.ts`. */
+/** Must match the hash in `src/engine/segment/kernel-headers.ts`. */
 function hashOf(head: u64, tail: u64, length: u32): u32 {
   const folded = <u32>head ^ (<u32>(head >> 32) * 0x85ebca6b) ^ (<u32>tail * 0xc2b2ae35) ^ <u32>(tail >> 32);
   const mixed = (folded + length) * 0x9e3779b1;

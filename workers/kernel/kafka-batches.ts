@@ -1,6 +1,6 @@
 /**
  * Reads a run of ordinary Kafka batches in one call: it verifies their checksums, unpacks them, and writes their
- * records to the read buffer as plain frames. `src/segment/kafka/layout.ts` documents a batch's header.
+ * records to the read buffer as plain frames. `src/engine/segment/kafka/layout.ts` documents a batch's header.
  *
  * A batch is ordinary if it has magic 2, is packed with LZ4, Snappy or not at all, and has a visible record for each
  * offset, from the one after the batch before. So the last frame of a run ends a batch, and each frame's offset says
@@ -100,7 +100,7 @@ export function writeKafkaBatches(
   return frame - READ_BUFFER_AT;
 }
 
-/** How Java's Snappy library begins its blocks (`src/segment/kafka/snappy.ts`), and the size of that header. */
+/** How Java's Snappy library begins its blocks (`src/engine/segment/kafka/snappy.ts`), and the size of that header. */
 const SNAPPY_FRAMING: u64 = ((<u64>0x00595050) << 32) | 0x414e5382;
 const SNAPPY_FRAMING_BYTES: usize = 16;
 

@@ -1,7 +1,7 @@
 /**
  * Converts the records of an uncompressed Kafka batch (magic 2) into plain frames in the read buffer. The output is the
- * same as that of `src/segment/kafka/stored-record.ts`. The two layouts are documented in
- * `src/segment/kafka/batch-records.ts` and `src/segment/plain-frame.ts`.
+ * same as that of `src/engine/segment/kafka/stored-record.ts`. The two layouts are documented in
+ * `src/engine/segment/kafka/batch-records.ts` and `src/engine/segment/plain-frame.ts`.
  *
  * It never reports errors. It stops before a record that is invalid, has a timestamp out of range or may not fit, and
  * the host handles that record. Host and kernel share their progress in these f64 fields:

@@ -2,7 +2,7 @@
  * The kernel's memory map. All regions are fixed, so nothing is allocated, the memory never grows, and the host's views
  * stay valid. The host reads the addresses from the module's exported globals.
  *
- * A program whose tables don't fit these regions runs on the adapter (`src/codec/adapter.ts`).
+ * A program whose tables don't fit these regions runs on the adapter (`src/engine/codec/adapter.ts`).
  *
  * Invariants: regions don't overlap. At least 64 bytes of memory follow the read buffer and every table that is read in
  * whole blocks.
@@ -36,7 +36,7 @@ export const PATH_SLOTS_BYTES: usize = 1536 * KIB;
 
 /**
  * The filters of `row-filters.ts`, the bounds of their conditions, and the answers, sized for
- * `src/filter/engine/row-limits.ts`. A condition takes at least 32 bytes of the image and 16 of the bounds. A filter
+ * `src/engine/filter/engine/row-limits.ts`. A condition takes at least 32 bytes of the image and 16 of the bounds. A filter
  * group takes 256 bytes of the answers.
  */
 export const ROW_IMAGE_AT: usize = PATH_SLOTS_AT + PATH_SLOTS_BYTES;
@@ -95,7 +95,7 @@ const PROTOBUF_LINKS_BYTES: usize = 2 * PAYLOAD_BYTES + 4 * KIB;
 export const PROTOBUF_HASHES_AT: usize = PROTOBUF_LINKS_AT + PROTOBUF_LINKS_BYTES;
 const PROTOBUF_HASHES_BYTES: usize = 2 * PAYLOAD_BYTES + 4 * KIB;
 
-/** What the prefilter looks for (see `prefilter/prefilter.ts`), sized for `src/filter/engine/prefilter/limits.ts`. */
+/** What the prefilter looks for (see `prefilter/prefilter.ts`), sized for `src/engine/filter/engine/prefilter/limits.ts`. */
 export const PREFILTER_AT: usize = PROTOBUF_HASHES_AT + PROTOBUF_HASHES_BYTES;
 export const PREFILTER_BYTES: usize = 320 * KIB;
 /** The headers of one record that name a codec or a schema, and room to write past them. */
@@ -128,14 +128,14 @@ export const CBOR_WIDE_CELLS_BYTES: usize = 2 * PAYLOAD_BYTES;
 /**
  * Holds the stored bytes of segments whose batches must be unpacked into the read buffer, one at a time. It has room
  * for as many records as UNPACKED, with their batch's header. It has no more, because a worker keeps each page that it
- * has used. Ordinary batches use only its start (`src/source/batch-feed.ts`).
+ * has used. Ordinary batches use only its start (`src/engine/source/batch-feed.ts`).
  */
 export const PACKED_AT: usize = CBOR_WIDE_CELLS_AT + CBOR_WIDE_CELLS_BYTES;
 export const PACKED_BYTES: usize = 8256 * KIB;
 
 /**
  * Segment bytes are read into this buffer, and the walkers work on it. It has room for the
- * largest frame. Ordinary frames use only its first MiB (`src/source/read-buffer.ts`).
+ * largest frame. Ordinary frames use only its first MiB (`src/engine/source/read-buffer.ts`).
  */
 export const READ_BUFFER_AT: usize = PACKED_AT + PACKED_BYTES;
 export const READ_BUFFER_BYTES: usize = 65 * 1024 * KIB;

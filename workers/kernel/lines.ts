@@ -2,7 +2,7 @@
  * Reads the lines of an `ndjson` segment into the frame table (docs/contract/formats.md §4).
  *
  * It takes only the usual case: a line with text that ends in a line feed. It stops before an unfinished line or a long
- * run of white space, and the host's reader (`src/segment/ndjson/lines.ts`) goes on from there.
+ * run of white space, and the host's reader (`src/engine/segment/ndjson/lines.ts`) goes on from there.
  *
  * Invariant: up to 63 bytes after `end` are loaded, but they never change the result.
  */

@@ -1,6 +1,6 @@
 /**
  * Reads the wanted JSON paths at `PATH_IMAGE_AT`: a tree of keys and indexes, with the slot for each value. The host
- * builds it in `src/codec/kernel-paths.ts`.
+ * builds it in `src/engine/codec/kernel-paths.ts`.
  *
  * The header has 32-bit words for the payload size limit, the depth limit, the slots per record, the rows of slots, the
  * positions in the image of the key table and the key bytes, and whether JSON is lenient. The nodes follow, and node 0 is
@@ -15,7 +15,7 @@ export const NONE: i32 = -1;
 /** Bytes of the header, and of a node. */
 const HEADER_BYTES: usize = 32;
 const NODE_BYTES: usize = 56;
-/** Hashes the last two bytes of a key to one of 64 marks. Must match `src/codec/kernel-paths.ts`. */
+/** Hashes the last two bytes of a key to one of 64 marks. Must match `src/engine/codec/kernel-paths.ts`. */
 const MARK_FACTOR: u32 = 40503;
 
 export function payloadBytesMax(): usize {
@@ -85,7 +85,7 @@ export function childByKey(node: usize, key: usize, length: usize): i32 {
   return NONE;
 }
 
-/** Hashes a key four bytes at a time. Must match `src/codec/path-trie.ts`. May read up to 4 bytes past the key. */
+/** Hashes a key four bytes at a time. Must match `src/engine/codec/path-trie.ts`. May read up to 4 bytes past the key. */
 function hashOf(key: usize, length: usize): u32 {
   let hash: u32 = 0;
   let at: usize = 0;

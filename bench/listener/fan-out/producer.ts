@@ -8,10 +8,10 @@
  */
 import { setTimeout } from 'node:timers/promises';
 import { readAddress } from '../../../src/config/broker-url.js';
-import { BrokerConnection } from '../../../src/kafka/client/connection.js';
-import { APIS } from '../../../src/kafka/protocol/apis.js';
-import * as layout from '../../../src/segment/kafka/layout.js';
-import { varintBytes, writeVarint } from '../../../src/segment/kafka/varints.js';
+import { BrokerConnection } from '../../../src/connectors/kafka/client/connection.js';
+import { APIS } from '../../../src/connectors/kafka/protocol/apis.js';
+import * as layout from '../../../src/engine/segment/kafka/layout.js';
+import { varintBytes, writeVarint } from '../../../src/engine/segment/kafka/varints.js';
 import { COMPRESSORS } from '../../../test/support/compressors.js';
 import { sealBatch, varint } from '../../../test/support/kafka/kafka-writer.js';
 import { RawWriter } from '../../../test/support/kafka/raw-writer.js';

@@ -3,11 +3,11 @@ import { readFileSync } from 'node:fs';
 import { gunzipSync } from 'node:zlib';
 import { decompress, init } from '@bokuweb/zstd-wasm';
 import { readAddress } from '../../../src/config/broker-url.js';
-import { BrokerConnection } from '../../../src/kafka/client/connection.js';
-import { FETCH_BY_NAME } from '../../../src/kafka/client/questions.js';
-import * as layout from '../../../src/segment/kafka/layout.js';
-import { GZIP } from '../../../src/segment/kafka/pack.js';
-import { Varints } from '../../../src/segment/kafka/varints.js';
+import { BrokerConnection } from '../../../src/connectors/kafka/client/connection.js';
+import { FETCH_BY_NAME } from '../../../src/connectors/kafka/client/questions.js';
+import * as layout from '../../../src/engine/segment/kafka/layout.js';
+import { GZIP } from '../../../src/engine/segment/kafka/pack.js';
+import { Varints } from '../../../src/engine/segment/kafka/varints.js';
 
 /** Those of Kafka's clients. */
 const FETCH_DEFAULTS = { waitMs: 500, bytesMin: 1, bytesMax: 50 << 20, isCommitted: true };

@@ -3,7 +3,7 @@
  * the producer only copies bytes. Plain JavaScript decides which records a reader must get.
  */
 import { hash } from 'node:crypto';
-import { decodeHeaderBlock, textHeaders } from '../../../src/segment/header-block.js';
+import { decodeHeaderBlock, textHeaders } from '../../../src/engine/segment/header-block.js';
 import { payloadInCodec } from '../../datasets/orbit-codecs.js';
 import { ORBIT_SCHEMA_IDS } from '../../datasets/orbit-schemas.js';
 import { ORBIT_CARGO, ORBIT_SLOTS, orbitDataset } from '../../datasets/orbit.js';

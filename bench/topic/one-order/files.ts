@@ -3,7 +3,7 @@ import { appendFileSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import avro from 'avsc';
-import { fileNameOf } from '../../../src/source/files/segment-name.js';
+import { fileNameOf } from '../../../src/engine/source/files/segment-name.js';
 import { outputOf } from '../../../test/support/installed.js';
 import { kafkaBatch } from '../../../test/support/kafka/kafka-writer.js';
 import { MockRegistry } from '../../../test/support/mock-registry.js';

@@ -5,7 +5,7 @@
  * Exit codes: 0 success, 1 `check` found damage, 2 the command was refused or the catalog is unreachable.
  */
 import type { Command } from 'commander';
-import type { CatalogPlace } from '../../catalog/open-catalog.js';
+import type { CatalogPlace } from '../../server/catalog/open-catalog.js';
 import type { Config } from '../../config/load.js';
 import { checkOptions, widenOption } from '../check/check-first.js';
 import { guarded, STANDARD_OUTPUT } from '../command-output.js';
@@ -61,13 +61,13 @@ async function run(
 }
 
 async function backup(place: CatalogPlace, file: string): Promise<number> {
-  const { backupCatalog } = await import('../../catalog/backup.js');
+  const { backupCatalog } = await import('../../server/catalog/backup.js');
   STANDARD_OUTPUT.out(`${figure(await backupCatalog(place, file))} rows written to ${file}`);
   return EXIT_DONE;
 }
 
 async function check(place: CatalogPlace): Promise<number> {
-  const { checkCatalog } = await import('../../catalog/backup.js');
+  const { checkCatalog } = await import('../../server/catalog/backup.js');
   const damage = await checkCatalog(place);
   for (const line of damage) STANDARD_OUTPUT.out(line);
   if (damage.length === 0) STANDARD_OUTPUT.out('the catalog is sound');
@@ -75,7 +75,7 @@ async function check(place: CatalogPlace): Promise<number> {
 }
 
 async function newEpoch(place: CatalogPlace): Promise<number> {
-  const { beginCatalogEpoch } = await import('../../catalog/backup.js');
+  const { beginCatalogEpoch } = await import('../../server/catalog/backup.js');
   const { epoch, kept_position } = await beginCatalogEpoch(place);
   STANDARD_OUTPUT.out(`epoch ${epoch} begins after position ${kept_position}`);
   return EXIT_DONE;

@@ -5,7 +5,7 @@
  */
 import { type Command, Option } from 'commander';
 import { refuse } from '../../core/error-codes.js';
-import type { IndexBuilt, IndexSize, IndexStatus } from '../../wire/column-index.js';
+import type { IndexBuilt, IndexSize, IndexStatus } from '../../api/column-index.js';
 import { countOf } from '../command-output.js';
 import {
   type FilterArguments,

@@ -61,17 +61,17 @@ async function checkFiles(config: Config): Promise<void> {
   const ignore = (): void => undefined;
   const renewals = new Renewals({ info: ignore, warn: ({ fault }) => STANDARD_OUTPUT.error(`warning: ${fault}`) });
   if (catalog.url !== '') {
-    const { planPostgres } = await import('../../catalog/db/postgres-url.js');
+    const { planPostgres } = await import('../../server/catalog/db/postgres-url.js');
     planPostgres(catalog.url, process.env, (paths) => followCatalog(paths, renewals));
   } else if (catalog.file !== '' && !existsSync(dirname(catalog.file)))
     refuse('not_found', `The folder of catalog.file, ${dirname(catalog.file)}, does not exist. Create it.`);
   else if (catalog.file === '' && kafka !== undefined) refuse('invalid_request', NO_CATALOG);
   if (http.tls !== undefined) {
-    const { TlsPort } = await import('../../http/tls-port.js');
+    const { TlsPort } = await import('../../server/http/tls-port.js');
     void new TlsPort(http.tls, renewals, { info: ignore });
   }
   if (auth.jwt !== undefined) {
-    const { fault } = await (await import('../../http/auth/tokens.js')).TokenReader.open(auth.jwt, WALL_CLOCK);
+    const { fault } = await (await import('../../server/http/auth/tokens.js')).TokenReader.open(auth.jwt, WALL_CLOCK);
     if (fault !== undefined) STANDARD_OUTPUT.error(`warning: ${fault}`);
   }
   if (auth.oidc !== undefined && auth.groups.size + auth.clients.size === 0)
@@ -79,7 +79,7 @@ async function checkFiles(config: Config): Promise<void> {
       'warning: auth.groups is empty, so nobody who signs in at auth.oidc_issuer has any permissions',
     );
   if (kafka !== undefined) {
-    (await import('../../listener/transport.js')).greeterOf(kafka, ignore, { renewals, onNames: ignore });
+    (await import('../../views/proxy/transport.js')).greeterOf(kafka, ignore, { renewals, onNames: ignore });
     if (kafka.logins_file !== '')
       (await import('../../config/logins-file.js')).followLoginsFile(kafka, renewals, ignore);
     const fault = (await import('../../config/certified-names.js')).CertifiedNames.of(kafka)?.bootstrapFault();

@@ -1,9 +1,9 @@
 /** Writes the `winnow view create` that makes a view again as it is, for a POSIX shell. */
-import { writtenProperties } from '../../catalog/views/definition.js';
+import { writtenProperties } from '../../server/catalog/views/definition.js';
 import { FILTER_OPTION_LIST } from '../../core/options/filter-options.js';
 import { commandText, shellWord } from '../../core/shell-word.js';
 import type { Revision } from '../../client/change.js';
-import type { ViewStatus } from '../../wire/views.js';
+import type { ViewStatus } from '../../api/views.js';
 import { EXPRESSION_DIALECT } from '../filter-options.js';
 
 /** `revision` is the one that the view runs. */

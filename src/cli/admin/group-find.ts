@@ -6,9 +6,9 @@
  */
 import type { Command } from 'commander';
 import { commandText } from '../../core/shell-word.js';
-import { nearestWord } from '../../filter/dialect/nearest-word.js';
-import type { GroupStatus } from '../../wire/group-status.js';
-import type { ViewList, ViewStatus } from '../../wire/views.js';
+import { nearestWord } from '../../engine/filter/dialect/nearest-word.js';
+import type { GroupStatus } from '../../api/group-status.js';
+import type { ViewList, ViewStatus } from '../../api/views.js';
 import { EXIT_TROUBLE } from '../command-output.js';
 import { shown } from '../terminal-text.js';
 import { groupSubject, lagText, riskLines, statusMembers } from './group-status.js';

@@ -1,7 +1,7 @@
 /** Formats the status of a group, and what that of a view has in common with it (docs/contract/catalog.md §8). */
 import type { GroupObject } from '../../client/change.js';
 import { refuse } from '../../core/error-codes.js';
-import { listedPartitions } from '../../core/partition-list.js';
+import { listedPartitions } from '../../api/partition-list.js';
 import {
   faultAdvice,
   faultText,
@@ -12,7 +12,7 @@ import {
 } from '../../core/record/fault-advice.js';
 import type { Advised, NamedFault } from '../../core/record/fault-advice.js';
 import { commandText } from '../../core/shell-word.js';
-import { CONDITIONS } from '../../core/view-health.js';
+import { CONDITIONS } from '../../api/view-health.js';
 import type {
   GroupFault,
   GroupStatus,
@@ -21,7 +21,7 @@ import type {
   PlaceRisks,
   ViewFigures,
   ViewReader,
-} from '../../wire/group-status.js';
+} from '../../api/group-status.js';
 import { schemaText } from '../faults.js';
 import { shown } from '../terminal-text.js';
 import { type PrintedMember, type ServiceAccess, timeText, unless } from './service-command.js';

@@ -6,7 +6,7 @@
  * test` and `winnow preview`.
  */
 import { type Command, Option } from 'commander';
-import { validationOf } from '../../catalog/selection.js';
+import { validationOf } from '../../server/catalog/selection.js';
 import type { GroupObject, Warned } from '../../client/change.js';
 import { pathNamed } from '../../client/group-address.js';
 import type { ConsumerGroup, ResetTo } from '../../client/group.js';

@@ -3,8 +3,8 @@
  * broker is asked directly too, to tell which of the two is at fault. A step that fails is a finding, and the rest go
  * on.
  */
-import { Cluster } from '../../kafka/client/cluster.js';
-import { askGroups, type KafkaGroup } from '../../kafka/client/group-members.js';
+import { Cluster } from '../../connectors/kafka/client/cluster.js';
+import { askGroups, type KafkaGroup } from '../../connectors/kafka/client/group-members.js';
 import {
   type AskBroker,
   type ClusterOutline,
@@ -12,18 +12,18 @@ import {
   isNoTopic,
   topicsNamed,
   VERSIONS,
-} from '../../kafka/client/questions.js';
-import { APIS_BY_KEY } from '../../kafka/protocol/apis.js';
+} from '../../connectors/kafka/client/questions.js';
+import { APIS_BY_KEY } from '../../connectors/kafka/protocol/apis.js';
 import { addressText, type BrokerAddress, readAddress, readBrokerUrl } from '../../config/broker-url.js';
 import { anchorBrokerUrl, type BrokerSettings, NOT_KAFKA } from '../../config/broker-url.js';
 import { hasStreams } from '../../config/remote-url.js';
 import type { ListenerSettings } from '../../config/listener-settings.js';
 import { refuse } from '../../core/error-codes.js';
 import { isLoopback } from '../../core/loopback.js';
-import { BrokerFault } from '../../source/remote/retries.js';
-import { type Feature, featuresOf } from '../../views/cluster-features.js';
-import { withoutAclsText } from '../../views/host-acls.js';
-import { type CertificateRights, certificateRights } from '../../views/proxy-rights.js';
+import { BrokerFault } from '../../connectors/remote/retries.js';
+import { type Feature, featuresOf } from '../../views/topics/cluster-features.js';
+import { withoutAclsText } from '../../views/topics/host-acls.js';
+import { type CertificateRights, certificateRights } from '../../views/topics/proxy-rights.js';
 import { brokerOf } from '../input/broker-argument.js';
 import type { ClusterArguments } from '../input/cluster-option.js';
 import { namedClusters } from '../input/named-clusters.js';

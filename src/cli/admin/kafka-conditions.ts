@@ -1,8 +1,8 @@
 /** Words the conditions of views and groups for `winnow kafka check`. */
 import { commandText } from '../../core/shell-word.js';
-import { type Condition, conditionsOf } from '../../core/view-health.js';
-import type { GroupStatus } from '../../wire/group-status.js';
-import type { ViewStatus } from '../../wire/views.js';
+import { type Condition, conditionsOf } from '../../api/view-health.js';
+import type { GroupStatus } from '../../api/group-status.js';
+import type { ViewStatus } from '../../api/views.js';
 import { type GroupOrView, groupSubject, mostlyLeftOutText, stuckTexts, waitTexts } from './group-status.js';
 import type { KafkaFindings } from './kafka-report.js';
 import { resumeHint, subjectOf } from './view-status.js';

@@ -1,8 +1,8 @@
 /** The warnings of `winnow kafka check` about topics that the broker sends more often than it has to. */
-import type { KafkaGroup } from '../../kafka/client/group-members.js';
+import type { KafkaGroup } from '../../connectors/kafka/client/group-members.js';
 import { commandText } from '../../core/shell-word.js';
-import type { KafkaSummary } from '../../wire/capabilities.js';
-import type { ViewStatus } from '../../wire/views.js';
+import type { KafkaSummary } from '../../api/capabilities.js';
+import type { ViewStatus } from '../../api/views.js';
 import type { ReaderDelivery } from './kafka-report.js';
 
 const TURN_ON =

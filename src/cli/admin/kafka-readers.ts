@@ -4,10 +4,10 @@
  *
  * Invariant: if the catalog can't be read, no reader is listed, because "everything" would be a guess.
  */
-import type { KafkaGroup } from '../../kafka/client/group-members.js';
-import { lostViewAdvice } from '../../kafka/client/view-topics.js';
-import { KAFKA_ERRORS } from '../../kafka/protocol/error-codes.js';
-import { groupRight, type RightsKind, rightsKindOf } from '../../kafka/rights-kind.js';
+import type { KafkaGroup } from '../../connectors/kafka/client/group-members.js';
+import { lostViewAdvice } from '../../connectors/kafka/client/view-topics.js';
+import { KAFKA_ERRORS } from '../../connectors/kafka/protocol/error-codes.js';
+import { groupRight, type RightsKind, rightsKindOf } from '../../connectors/kafka/rights-kind.js';
 import type { Revision } from '../../client/change.js';
 import { WinnowError } from '../../client/errors.js';
 import type { SavedFilters } from '../../client/filters.js';
@@ -17,11 +17,11 @@ import { clientEntry } from '../../config/name-patterns.js';
 import type { ListenerSettings } from '../../config/listener-settings.js';
 import { hidesFields } from '../../core/options/filter-options.js';
 import { shellWord } from '../../core/shell-word.js';
-import { BASE_POINTER } from '../../views/base-acls.js';
-import { listed } from '../../views/topic-groups.js';
-import type { KafkaSummary } from '../../wire/capabilities.js';
-import type { GroupStatus } from '../../wire/group-status.js';
-import type { ViewStatus } from '../../wire/views.js';
+import { BASE_POINTER } from '../../views/topics/base-acls.js';
+import { listed } from '../../views/topics/topic-groups.js';
+import type { KafkaSummary } from '../../api/capabilities.js';
+import type { GroupStatus } from '../../api/group-status.js';
+import type { ViewStatus } from '../../api/views.js';
 import { addGroupConditions, addViewConditions } from './kafka-conditions.js';
 import { fallbackWarning, repeatedFetches } from './kafka-fetching.js';
 import type { Delivery, KafkaFindings, ReaderDelivery } from './kafka-report.js';

@@ -5,7 +5,7 @@
  */
 import { type Command, Option } from 'commander';
 import { refuse } from '../../core/error-codes.js';
-import type { Recommit, RecommitRequest, RecommittedGroup } from '../../wire/recommit.js';
+import type { Recommit, RecommitRequest, RecommittedGroup } from '../../api/recommit.js';
 import { EXIT_TROUBLE } from '../command-output.js';
 import { aligned, shown } from '../terminal-text.js';
 import { EXIT_DONE, type ServiceArguments, serviceCommand, withService } from './service-command.js';

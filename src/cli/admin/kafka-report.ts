@@ -1,7 +1,7 @@
 /** What `winnow kafka check` found, as `--json` prints it and as text. */
-import type { ConditionCode, Severity } from '../../core/view-health.js';
-import type { CodeOf, WarningCode } from '../../core/warning-codes.js';
-import type { Feature } from '../../views/cluster-features.js';
+import type { ConditionCode, Severity } from '../../api/view-health.js';
+import type { CodeOf, WarningCode } from '../../api/warning-codes.js';
+import type { Feature } from '../../views/topics/cluster-features.js';
 import { aligned, cut, shown } from '../terminal-text.js';
 
 /** With the names before it, a filter of this length fits a wide terminal. */

@@ -10,12 +10,12 @@ import { entryLine, type LoginTable, type MappedLogin, readLoginsFile } from '..
 import { readTlsFiles } from '../../config/tls-files.js';
 import type { Destination } from '../../core/destination.js';
 import { Refusal } from '../../core/error-codes.js';
-import type { Cluster } from '../../kafka/client/cluster.js';
-import { BrokerConnection, MAPPED_ADVICE } from '../../kafka/client/connection.js';
-import { OUTLINE } from '../../kafka/client/questions.js';
-import { BrokerFault } from '../../source/remote/retries.js';
-import { someOf } from '../../views/acl-rules.js';
-import { ALL_ACLS, hostAclWarnings, uncheckedText, whyUnlisted } from '../../views/host-acls.js';
+import type { Cluster } from '../../connectors/kafka/client/cluster.js';
+import { BrokerConnection, MAPPED_ADVICE } from '../../connectors/kafka/client/connection.js';
+import { OUTLINE } from '../../connectors/kafka/client/questions.js';
+import { BrokerFault } from '../../connectors/remote/retries.js';
+import { someOf } from '../../views/topics/acl-rules.js';
+import { ALL_ACLS, hostAclWarnings, uncheckedText, whyUnlisted } from '../../views/topics/host-acls.js';
 import type { KafkaFindings } from './kafka-report.js';
 
 /** A broker holds each wrong password back for 100 ms, and SCRAM costs it some milliseconds of CPU time. */

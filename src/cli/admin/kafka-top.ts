@@ -1,8 +1,8 @@
 /** `winnow kafka top` lists who causes a replica's load (docs/operating/monitoring.md). */
 import { type Command, Option } from 'commander';
 import { queryText } from '../../client/filters.js';
-import { LOAD_LISTS, LOAD_ROWS_MAX, LOAD_SORTS, type LoadList, type LoadSort } from '../../core/load-orders.js';
-import type { KafkaLoad, LoadRow } from '../../wire/kafka-load.js';
+import { LOAD_LISTS, LOAD_ROWS_MAX, LOAD_SORTS, type LoadList, type LoadSort } from '../../api/load-orders.js';
+import type { KafkaLoad, LoadRow } from '../../api/kafka-load.js';
 import { countOf } from '../command-output.js';
 import { aligned, figure, shown } from '../terminal-text.js';
 import { EXIT_DONE, type ServiceArguments, serviceCommand, withService } from './service-command.js';

@@ -7,7 +7,7 @@
  */
 import { statSync } from 'node:fs';
 import type { Command } from 'commander';
-import { listsIn, namesList, withoutLists } from '../../catalog/views/hiding.js';
+import { listsIn, namesList, withoutLists } from '../../server/catalog/views/hiding.js';
 import type { FilterDefinition, Revision } from '../../client/change.js';
 import { WinnowError } from '../../client/errors.js';
 import type { GroupFilter, GroupPreview } from '../../client/group-filter.js';
@@ -19,8 +19,8 @@ import { viewKey } from '../../core/view-key.js';
 import { JSON_BODY_BYTES_MAX } from '../../core/limits/service-limits.js';
 import { rewritesRecords, tableFormOf } from '../../core/options/filter-options.js';
 import { groupAdvice } from '../../core/record/fault-advice.js';
-import { checkSegmentFormat, recogniseFormat } from '../../segment/formats.js';
-import type { CheckSample } from '../../wire/filter-request.js';
+import { checkSegmentFormat, recogniseFormat } from '../../engine/segment/formats.js';
+import type { CheckSample } from '../../api/filter-request.js';
 import { deliveryOf, previewFaults, printDelivery } from '../check/delivered-records.js';
 import { type CommandOutput, countOf, EXIT_TROUBLE, readWhole } from '../command-output.js';
 import { CHANGE_TITLES, printDiff, runDiff } from '../explain/diff.js';

@@ -2,11 +2,11 @@
  * Says what the readers of each view would gain by a restore (docs/contract/catalog.md "Restores"). Nobody has written a
  * restore's changes out, so each gain is a likely mistake.
  */
-import type { SavedView } from '../../catalog/views/saved-views.js';
+import type { SavedView } from '../../server/catalog/views/saved-views.js';
 import { hidesFields } from '../../core/options/filter-options.js';
-import { gainsText } from '../../core/view-gain.js';
-import { type CompareDeps, compareDefinitions } from '../../scan/compare/compare-definitions.js';
-import { planCompare } from '../../scan/plan/plan-compare.js';
+import { gainsText } from '../../api/view-gain.js';
+import { type CompareDeps, compareDefinitions } from '../../views/tasks/compare/compare-definitions.js';
+import { planCompare } from '../../views/tasks/plan-compare.js';
 
 /** A view of the backup that is private or hides fields, there or in the catalog that it replaces. */
 export interface BroughtView {

@@ -1,14 +1,14 @@
 /** `winnow catalog restore`. It first says which views would show more (docs/contract/catalog.md "Restores"). */
 import { resolve } from 'node:path';
-import { restoreCatalog, viewsOfCatalog } from '../../catalog/backup.js';
-import type { CatalogPlace } from '../../catalog/open-catalog.js';
-import type { SavedView } from '../../catalog/views/saved-views.js';
+import { restoreCatalog, viewsOfCatalog } from '../../server/catalog/backup.js';
+import type { CatalogPlace } from '../../server/catalog/open-catalog.js';
+import type { SavedView } from '../../server/catalog/views/saved-views.js';
 import type { Config } from '../../config/load.js';
 import { Refusal, refuse } from '../../core/error-codes.js';
-import { rustRegexEngine } from '../../filter/text/rust-regex.js';
-import { loadModules } from '../../pool/modules.js';
-import type { Finding } from '../../wire/filter-request.js';
-import { findingAt, note } from '../../wire/findings.js';
+import { rustRegexEngine } from '../../engine/filter/text/rust-regex.js';
+import { loadModules } from '../../server/pool/modules.js';
+import type { Finding } from '../../api/filter-request.js';
+import { findingAt, note } from '../../api/findings.js';
 import { type CheckArguments, decide } from '../check/check-first.js';
 import { keyboardFor } from '../check/question.js';
 import { STANDARD_OUTPUT } from '../command-output.js';

@@ -6,7 +6,7 @@ import type { FilterDefinition, FilterObject, Revision } from '../../client/chan
 import type { FilterListOptions, ListOptions, SavedFilters } from '../../client/filters.js';
 import { LIST_PAGE_MAX } from '../../core/limits/catalog-limits.js';
 import { refuse } from '../../core/error-codes.js';
-import type { SchemaInput } from '../../wire/scan-request.js';
+import type { SchemaInput } from '../../api/scan-request.js';
 import { checkOptions } from '../check/check-first.js';
 import { countOf } from '../command-output.js';
 import {

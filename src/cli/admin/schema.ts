@@ -7,10 +7,15 @@
  */
 import { basename } from 'node:path';
 import type { Command } from 'commander';
-import { listedSchema } from '../../registry/listed-schema.js';
-import { isSchemaName, kindOfFile } from '../../registry/schema-file.js';
-import { addSchema, readSchemaFolder, type RegisteredSchema, sourceOf } from '../../registry/schema-folder.js';
-import { schemaBytes, type SchemaSource } from '../../codec/schema-source.js';
+import { listedSchema } from '../../connectors/registry/listed-schema.js';
+import { isSchemaName, kindOfFile } from '../../connectors/registry/schema-file.js';
+import {
+  addSchema,
+  readSchemaFolder,
+  type RegisteredSchema,
+  sourceOf,
+} from '../../connectors/registry/schema-folder.js';
+import { schemaBytes, type SchemaSource } from '../../engine/codec/schema-source.js';
 import { problemOf, refuse } from '../../core/error-codes.js';
 import { SCHEMA_ID_MAX } from '../../core/record/header-value.js';
 import { SCHEMA_BYTES_MAX } from '../../core/limits/limits.js';

@@ -12,8 +12,8 @@ import type { Config } from '../../config/load.js';
 import { refuse } from '../../core/error-codes.js';
 import { SHUTDOWN_GRACE_MS } from '../../core/limits/service-limits.js';
 import { portTrouble } from '../../core/port-trouble.js';
-import type { Logger } from '../../http/log.js';
-import type { Service } from '../../service.js';
+import type { Logger } from '../../server/http/log.js';
+import type { Service } from '../../app/service.js';
 import { messageOf, STANDARD_OUTPUT } from '../command-output.js';
 import {
   catalogOption,
@@ -56,9 +56,9 @@ async function serve(options: ConfigArguments): Promise<void> {
   const startRenewing = queueRenewals();
   // Loaded here, so that the other commands do not pay for the network and the router.
   const [{ faultPlace, openLog }, { configFrom }, { startService }, { default: closeWithGrace }] = await Promise.all([
-    import('../../http/log.js'),
+    import('../../server/http/log.js'),
     import('../../config/load.js'),
-    import('../../service.js'),
+    import('../../app/service.js'),
     import('close-with-grace'),
   ]);
   let given: GivenSettings;
@@ -101,7 +101,7 @@ async function serve(options: ConfigArguments): Promise<void> {
     if (process.stderr.isTTY) {
       // The links come last, below the log of the start.
       await log.flush();
-      const { whyNoConsole } = await import('../../http/console-page.js');
+      const { whyNoConsole } = await import('../../server/http/console-page.js');
       process.stderr.write(linksText(service, config, whyNoConsole()));
     }
   } catch (thrown) {

@@ -1,6 +1,6 @@
 /** Shows who may read a private view, and how to let someone. */
-import { admitsReader, commandsToShow } from '../../core/acl-commands.js';
-import type { ViewAccess, ViewAcl } from '../../wire/views.js';
+import { admitsReader, commandsToShow } from '../../api/acl-commands.js';
+import type { ViewAccess, ViewAcl } from '../../api/views.js';
 import { shown } from '../terminal-text.js';
 import type { PrintedMember } from './service-command.js';
 

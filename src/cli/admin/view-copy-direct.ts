@@ -7,14 +7,14 @@
 import { hasStreams } from '../../config/remote-url.js';
 import { Refusal, refuse } from '../../core/error-codes.js';
 import { ADMIN_ANSWER_MS_MAX } from '../../core/limits/broker-limits.js';
-import { listedPartitions } from '../../core/partition-list.js';
-import { Cluster } from '../../kafka/client/cluster.js';
-import { isWriteLock } from '../../kafka/client/view-topics.js';
-import { copyOffsets } from '../../positions/copy.js';
-import { TopicAdmin } from '../../views/topic-admin.js';
-import { warning } from '../../wire/findings.js';
-import type { CopyOffsetsRequest, OffsetCopy } from '../../wire/offset-copy.js';
-import type { Warning } from '../../wire/warnings.js';
+import { listedPartitions } from '../../api/partition-list.js';
+import { Cluster } from '../../connectors/kafka/client/cluster.js';
+import { isWriteLock } from '../../connectors/kafka/client/view-topics.js';
+import { copyOffsets } from '../../views/positions/copy.js';
+import { TopicAdmin } from '../../views/topics/topic-admin.js';
+import { warning } from '../../api/findings.js';
+import type { CopyOffsetsRequest, OffsetCopy } from '../../api/offset-copy.js';
+import type { Warning } from '../../api/warnings.js';
 import { brokerOf } from '../input/broker-argument.js';
 import type { ClusterArguments } from '../input/cluster-option.js';
 

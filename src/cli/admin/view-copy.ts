@@ -1,7 +1,7 @@
 /** `winnow view copy-offsets`: moves a Kafka group from a base to its view, or back, at the same place. */
 import { type Command, Option } from 'commander';
 import { refuse } from '../../core/error-codes.js';
-import type { CopiedPartition, CopyOffsetsRequest, OffsetCopy } from '../../wire/offset-copy.js';
+import type { CopiedPartition, CopyOffsetsRequest, OffsetCopy } from '../../api/offset-copy.js';
 import type { ClusterArguments } from '../input/cluster-option.js';
 import { aligned, shown } from '../terminal-text.js';
 import { printWarnings } from '../warnings.js';

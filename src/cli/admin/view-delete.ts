@@ -1,14 +1,14 @@
 /** `winnow view delete`: deletes a view, and says what became of its topic. */
 import type { Command } from 'commander';
-import { listsIn } from '../../catalog/views/hiding.js';
+import { listsIn } from '../../server/catalog/views/hiding.js';
 import type { View } from '../../client/view.js';
 import { hidesFields, rewritesRecords } from '../../core/options/filter-options.js';
-import { runningFinding } from '../../core/running-groups.js';
+import { runningFinding } from '../../api/running-groups.js';
 import { commandText } from '../../core/shell-word.js';
-import { conditionsOf } from '../../core/view-health.js';
-import type { Finding } from '../../wire/filter-request.js';
-import { findingAt } from '../../wire/findings.js';
-import type { ViewStatus } from '../../wire/views.js';
+import { conditionsOf } from '../../api/view-health.js';
+import type { Finding } from '../../api/filter-request.js';
+import { findingAt } from '../../api/findings.js';
+import type { ViewStatus } from '../../api/views.js';
 import { type CheckArguments, checkOptions, decide } from '../check/check-first.js';
 import { keyboardFor } from '../check/question.js';
 import { shown } from '../terminal-text.js';

@@ -1,9 +1,9 @@
 /** Says what a change of a view has replaced. The labels are short, so that the other lines keep their columns. */
-import { changedParts, haveSameProperties, partsOf } from '../../catalog/views/definition.js';
+import { changedParts, haveSameProperties, partsOf } from '../../server/catalog/views/definition.js';
 import type { FilterDefinition, Revision } from '../../client/change.js';
 import { countingOptions } from '../../core/options/view-options.js';
-import type { Finding } from '../../wire/filter-request.js';
-import type { ViewStatus } from '../../wire/views.js';
+import type { Finding } from '../../api/filter-request.js';
+import type { ViewStatus } from '../../api/views.js';
 import { isCutShort } from '../check/check-first.js';
 import { figure } from '../terminal-text.js';
 import { type PrintedMember, type ServiceAccess, type ServiceArguments, unless } from './service-command.js';

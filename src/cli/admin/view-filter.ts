@@ -4,13 +4,13 @@
  * Invariant: a change loses no list unless its flag is given as empty, not even with `--reset-options` or `--saved`.
  */
 import type { Command } from 'commander';
-import * as hiding from '../../catalog/views/hiding.js';
+import * as hiding from '../../server/catalog/views/hiding.js';
 import type { SavedFilters } from '../../client/filters.js';
 import type { ViewFaults, ViewFilter, ViewLists } from '../../client/view.js';
 import { refuse } from '../../core/error-codes.js';
 import { hidesFields } from '../../core/options/filter-options.js';
 import { deliveryIn } from '../../core/options/view-options.js';
-import type { ViewStatus } from '../../wire/views.js';
+import type { ViewStatus } from '../../api/views.js';
 import { widenOption } from '../check/check-first.js';
 import { hasFilter, hasOptions } from '../filter-options.js';
 import { optionFlags, optionsFrom } from '../option-flags.js';

@@ -1,7 +1,7 @@
 /** `winnow view history`: each change of a view, what it changed, and where the groups stood. */
-import { changedParts, partsOf, writtenProperties } from '../../catalog/views/definition.js';
+import { changedParts, partsOf, writtenProperties } from '../../server/catalog/views/definition.js';
 import type { View } from '../../client/view.js';
-import type { HistoryEntry, OffsetSnapshot } from '../../wire/view-history.js';
+import type { HistoryEntry, OffsetSnapshot } from '../../api/view-history.js';
 import { shown } from '../terminal-text.js';
 import { memberLines, type PrintedMember, timeText } from './service-command.js';
 

@@ -1,11 +1,11 @@
 /** Says how a view's groups get what they missed under a wrong filter. `undo`, `apply` and `change` ask here. */
-import { REBUILD } from '../../catalog/views/table-form.js';
+import { REBUILD } from '../../server/catalog/views/table-form.js';
 import { tableFormOf } from '../../core/options/filter-options.js';
 import { rewindTimeText } from '../../core/rewind-time.js';
 import { shellWord } from '../../core/shell-word.js';
-import { firstWrong, needsRebuild } from '../../core/view-undo.js';
-import type { HistoryEntry } from '../../wire/view-history.js';
-import type { ViewStatus } from '../../wire/views.js';
+import { firstWrong, needsRebuild } from '../../api/view-undo.js';
+import type { HistoryEntry } from '../../api/view-history.js';
+import type { ViewStatus } from '../../api/views.js';
 import { shown } from '../terminal-text.js';
 import { commandFor, type ServiceArguments } from './service-command.js';
 

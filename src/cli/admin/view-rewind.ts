@@ -2,7 +2,7 @@
 import { type Command, Option } from 'commander';
 import type { ServiceError } from '../../client/errors.js';
 import { refuse } from '../../core/error-codes.js';
-import type { Rewind, RewindCounts, RewindRequest, RewoundGroup, RewoundPartition } from '../../wire/view-rewind.js';
+import type { Rewind, RewindCounts, RewindRequest, RewoundGroup, RewoundPartition } from '../../api/view-rewind.js';
 import { countOf } from '../command-output.js';
 import { microsOf, timeNotes } from '../search/time-options.js';
 import { aligned, figure, shown } from '../terminal-text.js';

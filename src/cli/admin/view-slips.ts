@@ -7,8 +7,8 @@ import type { ServiceError } from '../../client/errors.js';
 import { refuse } from '../../core/error-codes.js';
 import { saysUnknownView } from '../../core/older-services.js';
 import { shellWord } from '../../core/shell-word.js';
-import { nearestWord } from '../../filter/dialect/nearest-word.js';
-import type { ViewStatus } from '../../wire/views.js';
+import { nearestWord } from '../../engine/filter/dialect/nearest-word.js';
+import type { ViewStatus } from '../../api/views.js';
 import { allOf, commandFor, type ServiceAccess, type ServiceArguments, unless } from './service-command.js';
 
 /** More names would be a list, and `winnow view list` prints that. */

@@ -1,16 +1,16 @@
 /** Formats a view's status for `winnow view` and `winnow kafka check`. */
-import { listsIn, withoutLists } from '../../catalog/views/hiding.js';
+import { listsIn, withoutLists } from '../../server/catalog/views/hiding.js';
 import { hidesFields, tableFormOf } from '../../core/options/filter-options.js';
 import { deliveryIn } from '../../core/options/view-options.js';
 import { commandText, shellWord } from '../../core/shell-word.js';
-import { shownLag } from '../../core/shown-lag.js';
-import { conditionsOf } from '../../core/view-health.js';
-import { TOPIC_ACTIONS } from '../../kafka/rights-kind.js';
-import type { Finding } from '../../wire/filter-request.js';
-import { hasCode } from '../../wire/findings.js';
-import type { ViewReader } from '../../wire/group-status.js';
-import type { ViewObject, ViewStatus } from '../../wire/views.js';
-import type { Warning } from '../../wire/warnings.js';
+import { shownLag } from '../../api/shown-lag.js';
+import { conditionsOf } from '../../api/view-health.js';
+import { TOPIC_ACTIONS } from '../../connectors/kafka/rights-kind.js';
+import type { Finding } from '../../api/filter-request.js';
+import { hasCode } from '../../api/findings.js';
+import type { ViewReader } from '../../api/group-status.js';
+import type { ViewObject, ViewStatus } from '../../api/views.js';
+import type { Warning } from '../../api/warnings.js';
 import { setOptionsOf } from '../filter-options.js';
 import { cut, figure, shown } from '../terminal-text.js';
 import { labelOf } from '../warnings.js';

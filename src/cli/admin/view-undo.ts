@@ -6,17 +6,17 @@
  * - Run twice, as by two people at once, it doesn't bring the wrong filter back.
  */
 import type { Command } from 'commander';
-import { haveSameProperties } from '../../catalog/views/definition.js';
+import { haveSameProperties } from '../../server/catalog/views/definition.js';
 import type { View } from '../../client/view.js';
 import { askForAction } from '../../core/access/advice.js';
 import { refuse } from '../../core/error-codes.js';
 import { viewKey } from '../../core/view-key.js';
-import { baresFields, haveSameFilter, planUndo, restoredFilter } from '../../core/view-undo.js';
-import { changeNumbered } from '../../positions/plans/rewind-plan.js';
-import type { Finding } from '../../wire/filter-request.js';
-import { findingAt } from '../../wire/findings.js';
-import type { HistoryEntry } from '../../wire/view-history.js';
-import type { ViewStatus } from '../../wire/views.js';
+import { baresFields, haveSameFilter, planUndo, restoredFilter } from '../../api/view-undo.js';
+import { changeNumbered } from '../../views/positions/plans/rewind-plan.js';
+import type { Finding } from '../../api/filter-request.js';
+import { findingAt } from '../../api/findings.js';
+import type { HistoryEntry } from '../../api/view-history.js';
+import type { ViewStatus } from '../../api/views.js';
 import { type CheckArguments, checkFirst, checkOptions, decide } from '../check/check-first.js';
 import { countOf } from '../command-output.js';
 import { printWarnings } from '../warnings.js';

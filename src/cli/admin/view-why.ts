@@ -5,8 +5,8 @@
  */
 import type { Command } from 'commander';
 import { refuse } from '../../core/error-codes.js';
-import { whyAnswersOf } from '../../core/why-answers.js';
-import type { WhyGroup, WhyReply } from '../../wire/view-why.js';
+import { whyAnswersOf } from '../../api/why-answers.js';
+import type { WhyGroup, WhyReply } from '../../api/view-why.js';
 import { countOf } from '../command-output.js';
 import { microsOf } from '../search/time-options.js';
 import { shown } from '../terminal-text.js';

@@ -4,15 +4,15 @@
  * Exit codes: 0 success, 2 the service refused or was unreachable. `preview` has its own (`preview-commands.ts`).
  */
 import { type Command, Option } from 'commander';
-import { checkFollowable, checkSameKind } from '../../catalog/views/fault-views.js';
-import { checkSamePrivacy } from '../../catalog/views/privacy.js';
+import { checkFollowable, checkSameKind } from '../../server/catalog/views/fault-views.js';
+import { checkSamePrivacy } from '../../server/catalog/views/privacy.js';
 import type { Warned } from '../../client/change.js';
 import type { View, ViewFaults, ViewFilter } from '../../client/view.js';
 import { actionGrant } from '../../core/access/advice.js';
 import { refuse } from '../../core/error-codes.js';
 import { viewKey } from '../../core/view-key.js';
-import type { FilterCheck } from '../../wire/filter-request.js';
-import type { ViewObject, ViewStatus } from '../../wire/views.js';
+import type { FilterCheck } from '../../api/filter-request.js';
+import type { ViewObject, ViewStatus } from '../../api/views.js';
 import { checkFirst } from '../check/check-first.js';
 import { aliasLines } from '../check/registry-alias.js';
 import { countOf } from '../command-output.js';

@@ -6,7 +6,7 @@
 import type { FilterDefinition } from '../../client/change.js';
 import type { Winnow } from '../../client/winnow.js';
 import { refuse } from '../../core/error-codes.js';
-import type { WhyReply, WhyRequest } from '../../wire/view-why.js';
+import type { WhyReply, WhyRequest } from '../../api/view-why.js';
 import { messageOf } from '../command-output.js';
 import { EXPRESSION_DIALECT } from '../filter-options.js';
 

@@ -1,5 +1,5 @@
 /** What `winnow apply` says about the ACLs of the views that it creates and deletes. It never changes one. */
-import type { ViewStatus } from '../../wire/views.js';
+import type { ViewStatus } from '../../api/views.js';
 import { allOf, type ServiceAccess, unless } from '../admin/service-command.js';
 import { aclMembers, grantLines } from '../admin/view-access.js';
 import type { ApplyStep } from './entry.js';

@@ -1,7 +1,7 @@
 /** Tells the service the tenants of views that are as the file wants them, but were made without one, as by 0.6.0. */
 import { ServiceError } from '../../client/errors.js';
 import { View } from '../../client/view.js';
-import { tenantCondition } from '../../scan/plan/expression-entry.js';
+import { tenantCondition } from '../../engine/scan/plan/expression-entry.js';
 import { figure } from '../terminal-text.js';
 import type { ApplyEntry, ApplyStep } from './entry.js';
 import type { ApplyAccess } from './plan.js';

@@ -4,19 +4,19 @@
  *
  * Invariant: equal entries are written as equal text.
  */
-import * as naming from '../../catalog/naming.js';
-import { checkOnlyFaults, NO_RECORD } from '../../catalog/views/fault-views.js';
-import { checkListsOfSaved, EVERY_RECORD, withoutLists } from '../../catalog/views/hiding.js';
+import * as naming from '../../server/catalog/naming.js';
+import { checkOnlyFaults, NO_RECORD } from '../../server/catalog/views/fault-views.js';
+import { checkListsOfSaved, EVERY_RECORD, withoutLists } from '../../server/catalog/views/hiding.js';
 import { ServiceError } from '../../client/errors.js';
 import { parseToml, tomlValue } from '../../config/toml.js';
 import { Refusal, refuse } from '../../core/error-codes.js';
 import { hidesFields, tableFormOf } from '../../core/options/filter-options.js';
 import { deliveryIn } from '../../core/options/view-options.js';
 import { compareByCodePoint } from '../../core/text-order.js';
-import { checkedCondition } from '../../scan/plan/expression-entry.js';
-import { checked, WHOLE_BODY } from '../../wire/check.js';
-import { JSON_SCHEMA_MEMBERS, SAVED_MEMBERS, VIEW_MEMBERS } from '../../wire/filter-options.js';
-import { FILTER_MEMBERS } from '../../wire/scan-request.js';
+import { checkedCondition } from '../../engine/scan/plan/expression-entry.js';
+import { checked, WHOLE_BODY } from '../../api/check.js';
+import { JSON_SCHEMA_MEMBERS, SAVED_MEMBERS, VIEW_MEMBERS } from '../../api/filter-options.js';
+import { FILTER_MEMBERS } from '../../api/scan-request.js';
 import { byteRateOf } from '../admin/byte-rate.js';
 import { jsonSchemasIn } from '../admin/json-schemas.js';
 import { EXPRESSION_DIALECT } from '../filter-options.js';

@@ -2,12 +2,12 @@
  * Checks the filters that a plan gives to consumers, and the deletions that a typo may have caused, before any step
  * runs.
  */
-import { droppedLists, EVERY_RECORD } from '../../catalog/views/hiding.js';
+import { droppedLists, EVERY_RECORD } from '../../server/catalog/views/hiding.js';
 import { type CheckTarget, SavedFilters } from '../../client/filters.js';
 import type { ViewDefinition, ViewFaults, ViewLists } from '../../client/view.js';
 import { refuse } from '../../core/error-codes.js';
-import type { FilterCheck, Finding } from '../../wire/filter-request.js';
-import { findingAt, mistake, note } from '../../wire/findings.js';
+import type { FilterCheck, Finding } from '../../api/filter-request.js';
+import { findingAt, mistake, note } from '../../api/findings.js';
 import { type CheckArguments, refusedByService } from '../check/check-first.js';
 import { placed } from './catalog-file.js';
 import { type ApplyEntry, type ApplyStep, headingOf, placeOf } from './entry.js';

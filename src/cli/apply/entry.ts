@@ -1,15 +1,15 @@
 /** The catalog as `winnow apply` and `winnow export` see it: plain entries, without ids, times or pauses. */
-import { validationOf } from '../../catalog/selection.js';
+import { validationOf } from '../../server/catalog/selection.js';
 import type { Revision } from '../../client/change.js';
 import { tomlKey, tomlValue } from '../../config/toml.js';
 import { needsSchema } from '../../core/codecs.js';
 import type { GivenOptions, JsonSchemaName } from '../../core/options/filter-options.js';
 import type { DeliveryOptions } from '../../core/options/view-options.js';
-import type { TenantFilter } from '../../filter/dialect/compiled-filter.js';
-import { namedSchemaIds, planFilterText, writtenOptions } from '../../scan/plan/plan-filter.js';
-import { planSavedFilter } from '../../scan/plan/plan-resolved.js';
-import type { FilterEntryInput } from '../../wire/scan-request.js';
-import type { Warning } from '../../wire/warnings.js';
+import type { TenantFilter } from '../../engine/filter/dialect/compiled-filter.js';
+import { namedSchemaIds, planFilterText, writtenOptions } from '../../engine/scan/plan/plan-filter.js';
+import { planSavedFilter } from '../../engine/scan/plan/plan-resolved.js';
+import type { FilterEntryInput } from '../../api/scan-request.js';
+import type { Warning } from '../../api/warnings.js';
 import type { JsonSchemas } from '../admin/json-schemas.js';
 
 /** A filter with all its options, defaults too. Equal definitions have equal JSON. */

@@ -7,10 +7,10 @@
  * - A step fails with `conflict` if its object has changed since it was read.
  * - After any step, a new plan does the rest.
  */
-import { checkFollowable, checkSameKind } from '../../catalog/views/fault-views.js';
-import * as hiding from '../../catalog/views/hiding.js';
-import { checkSamePrivacy } from '../../catalog/views/privacy.js';
-import { checkSameForm } from '../../catalog/views/table-form.js';
+import { checkFollowable, checkSameKind } from '../../server/catalog/views/fault-views.js';
+import * as hiding from '../../server/catalog/views/hiding.js';
+import { checkSamePrivacy } from '../../server/catalog/views/privacy.js';
+import { checkSameForm } from '../../server/catalog/views/table-form.js';
 import { change, definitionBody, type FilterObject, type GroupObject, type Warned } from '../../client/change.js';
 import type { Connection } from '../../client/connection.js';
 import { ServiceError } from '../../client/errors.js';
@@ -18,8 +18,8 @@ import { pathNamed } from '../../client/group-address.js';
 import { wideningOf } from '../../client/view.js';
 import { refuse } from '../../core/error-codes.js';
 import { commandText } from '../../core/shell-word.js';
-import { withTenantFirst } from '../../scan/plan/expression-entry.js';
-import type { Warning } from '../../wire/warnings.js';
+import { withTenantFirst } from '../../engine/scan/plan/expression-entry.js';
+import type { Warning } from '../../api/warnings.js';
 import { everyFilter, everyRevision } from '../admin/saved-filter.js';
 import type { ServiceAccess } from '../admin/service-command.js';
 import { EXPRESSION_DIALECT } from '../filter-options.js';

@@ -3,7 +3,7 @@
  * printed once, in the words of the first, so that its commands still run as they stand.
  */
 import { tomlValue } from '../../config/toml.js';
-import type { Warning } from '../../wire/warnings.js';
+import type { Warning } from '../../api/warnings.js';
 import type { CommandOutput } from '../command-output.js';
 import { figure, shown } from '../terminal-text.js';
 import { warningLines } from '../warnings.js';

@@ -1,5 +1,5 @@
 /** What `winnow apply` says about the groups of a view that had a schema drift, or that has an earlier filter again. */
-import { haveSameFilter } from '../../core/view-undo.js';
+import { haveSameFilter } from '../../api/view-undo.js';
 import { commandFor, type ServiceAccess, type ServiceArguments, unless } from '../admin/service-command.js';
 import { type Recovery, recoveryFromDrift, recoveryOf } from '../admin/view-recovery.js';
 import type { ApplyStep } from './entry.js';

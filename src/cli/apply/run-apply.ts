@@ -1,7 +1,7 @@
 /** The work of `winnow apply` and `winnow export`, and what they print. */
 import { randomUUID } from 'node:crypto';
-import { warning } from '../../wire/findings.js';
-import { BATCH_HEADER, SAMPLE_HEADER, TENANT_HEADER } from '../../wire/tenant-sample.js';
+import { warning } from '../../api/findings.js';
+import { BATCH_HEADER, SAMPLE_HEADER, TENANT_HEADER } from '../../api/tenant-sample.js';
 import { EXIT_DONE, type ServiceAccess, type ServiceArguments } from '../admin/service-command.js';
 import { besides, type CheckArguments, decide, findingsOf, worthTelling } from '../check/check-first.js';
 import { groupDeletionFindings } from '../check/group-deletion.js';

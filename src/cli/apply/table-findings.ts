@@ -2,10 +2,10 @@
 import { readingOptionsOf } from '../../core/options/filter-options.js';
 import { FETCH_TEXTS_CACHED_MAX } from '../../core/limits/fetch-filter-limits.js';
 import type { Winnow } from '../../client/winnow.js';
-import type { TenantValue } from '../../filter/dialect/compiled-filter.js';
-import type { DeclaredField } from '../../wire/browse/fields.js';
-import type { Finding } from '../../wire/filter-request.js';
-import { findingAt, note } from '../../wire/findings.js';
+import type { TenantValue } from '../../engine/filter/dialect/compiled-filter.js';
+import type { DeclaredField } from '../../api/browse/fields.js';
+import type { Finding } from '../../api/filter-request.js';
+import { findingAt, note } from '../../api/findings.js';
 import { unless } from '../admin/service-command.js';
 import { figure } from '../terminal-text.js';
 import type { ApplyEntry, ApplyStep } from './entry.js';

@@ -4,14 +4,14 @@
  * Invariant: no two of those views deliver the same record. Their values differ and have one type, each filter requires
  * its value, and whatever delivers a record that the filter hasn't selected is refused.
  */
-import { checkTopicName } from '../../catalog/naming.js';
+import { checkTopicName } from '../../server/catalog/naming.js';
 import { tomlValue } from '../../config/toml.js';
 import { refuse } from '../../core/error-codes.js';
 import { TOPIC_NAME_CHARS_MAX } from '../../core/limits/fetch-limits.js';
-import type { TenantFilter, TenantValue } from '../../filter/dialect/compiled-filter.js';
-import { EXPRESSIONS } from '../../filter/dialect/dialects.js';
-import { INT_MIN, UINT_MAX } from '../../filter/term-values.js';
-import { tenantIn } from '../../scan/plan/expression-entry.js';
+import type { TenantFilter, TenantValue } from '../../engine/filter/dialect/compiled-filter.js';
+import { EXPRESSIONS } from '../../engine/filter/dialect/dialects.js';
+import { INT_MIN, UINT_MAX } from '../../engine/filter/term-values.js';
+import { tenantIn } from '../../engine/scan/plan/expression-entry.js';
 import { figure } from '../terminal-text.js';
 import type { ApplyEntry, EntryTable, Tenant } from './entry.js';
 

@@ -6,7 +6,7 @@
 import type { Command } from 'commander';
 import type { Winnow } from '../../client/winnow.js';
 import { withoutSchemaFields } from '../../core/record/connect-envelope.js';
-import type { Field, FieldsReply } from '../../wire/browse/fields.js';
+import type { Field, FieldsReply } from '../../api/browse/fields.js';
 import { EXIT_TROUBLE, STANDARD_OUTPUT } from '../command-output.js';
 import {
   boundsOf,
@@ -69,7 +69,7 @@ async function runFields(names: readonly string[], options: RangeArguments & Fil
   const filter = filterOf(undefined, { ...options, where: 'true' });
   const request = { ...filter, ...boundsOf(options) };
   const deps = schemaDepsOf(options);
-  const { planFields } = await import('../../scan/plan/plan-fields.js');
+  const { planFields } = await import('../../engine/scan/plan/plan-fields.js');
   const { sampleInputs } = await import('../explain/sample-inputs.js');
   const sampled = await sampleInputs<FieldsReply>(names, options, deps, (input) =>
     planFields(request, unhurried(input)),

@@ -1,6 +1,6 @@
 /** The columns of `winnow topics` that say how a broker keeps a topic. No cell has a space, so that `awk` can split them. */
-import { NO_LIMIT } from '../../source/remote/storage.js';
-import type { TopicStorage } from '../../wire/browse/topics.js';
+import { NO_LIMIT } from '../../connectors/remote/storage.js';
+import type { TopicStorage } from '../../api/browse/topics.js';
 
 export const STORAGE_HEADINGS = ['SIZE', 'RETENTION', 'COMPACTED'];
 

@@ -1,7 +1,7 @@
 /** Prints what `winnow topics` has found: a table at the end, or a line of JSON for each topic at once. */
-import { pathPart } from '../../core/service-path.js';
-import { timeOf } from '../../scan/describe/record-text.js';
-import type { TopicEntry } from '../../wire/browse/topics.js';
+import { pathPart } from '../../api/service-path.js';
+import { timeOf } from '../../engine/scan/describe/record-text.js';
+import type { TopicEntry } from '../../api/browse/topics.js';
 import { EXIT_TROUBLE, STANDARD_OUTPUT } from '../command-output.js';
 import { aligned, figure, partitionsText, shown } from '../terminal-text.js';
 import { STORAGE_HEADINGS, storageCells } from './storage-cells.js';

@@ -8,7 +8,7 @@ import { resolve } from 'node:path';
 import type { Command } from 'commander';
 import type { Winnow } from '../../client/winnow.js';
 import { refuse } from '../../core/error-codes.js';
-import { recognisedLayout } from '../../source/files/store-layout.js';
+import { recognisedLayout } from '../../engine/source/files/store-layout.js';
 import { type ClusterArguments, clusterOption, inputsOf } from '../input/cluster-option.js';
 import { remoteOptions, runDirectOrRemote } from '../remote/service-flags.js';
 
@@ -72,7 +72,7 @@ async function runTopics(given: string | undefined, options: TopicsArguments, wi
   const [{ cliAsker, withLocalEngine }, { measureTopics }, { refuseMissing }] = await Promise.all([
     import('../local-engine.js'),
     import('../../search/topics.js'),
-    import('../../search/ranges.js'),
+    import('../../server/samples/ranges.js'),
   ]);
   const log = broker === undefined ? { store: 'folder' } : { broker: broker.broker };
   const deps = broker ? { brokers: broker.brokers } : { stores: { folder: { folder: resolve(source) } } };

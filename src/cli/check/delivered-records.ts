@@ -3,7 +3,7 @@
  *
  * Invariant: for a view that hides fields, no stored record is printed, not even with `--json`.
  */
-import { EVERY_RECORD } from '../../catalog/views/hiding.js';
+import { EVERY_RECORD } from '../../server/catalog/views/hiding.js';
 import { ServiceError } from '../../client/errors.js';
 import type { SearchOptions, SearchProblem, SearchRecord, SearchSummary } from '../../client/search.js';
 import type { ViewDefinition } from '../../client/view.js';
@@ -11,9 +11,9 @@ import type { Winnow } from '../../client/winnow.js';
 import { refuse } from '../../core/error-codes.js';
 import { tableFormOf } from '../../core/options/filter-options.js';
 import { withFoldedSchema } from '../../core/record/connect-envelope.js';
-import type { CheckSample, FilterCheck } from '../../wire/filter-request.js';
-import type { ViewStatus } from '../../wire/views.js';
-import type { Warning } from '../../wire/warnings.js';
+import type { CheckSample, FilterCheck } from '../../api/filter-request.js';
+import type { ViewStatus } from '../../api/views.js';
+import type { Warning } from '../../api/warnings.js';
 import type { ServiceAccess } from '../admin/service-command.js';
 import { type CommandOutput, EXIT_TROUBLE } from '../command-output.js';
 import { EXIT_DELIVERS, EXIT_NONE } from '../explain/preview.js';

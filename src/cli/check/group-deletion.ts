@@ -1,8 +1,8 @@
 /** Says what is lost with a group whose offsets Winnow stores. Commits in Kafka outlast its deletion. */
 import type { Winnow } from '../../client/winnow.js';
-import { runningFinding } from '../../core/running-groups.js';
-import type { Finding } from '../../wire/filter-request.js';
-import { note } from '../../wire/findings.js';
+import { runningFinding } from '../../api/running-groups.js';
+import type { Finding } from '../../api/filter-request.js';
+import { note } from '../../api/findings.js';
 import { allOf, unless } from '../admin/service-command.js';
 
 export async function groupDeletionFindings(winnow: Winnow, names: readonly string[]): Promise<Finding[]> {

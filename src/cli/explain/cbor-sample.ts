@@ -8,7 +8,7 @@
 import { problemOf } from '../../core/error-codes.js';
 import { readJsonBytes } from '../../core/json/exact-json.js';
 import { plainJson } from '../../core/json/plain-json.js';
-import { encodeCbor } from '../../wire/cbor.js';
+import { encodeCbor } from '../../api/cbor.js';
 
 const JSON_START = /^(\xef\xbb\xbf)?[ \t\r\n]*[[{](?!\0)/;
 

@@ -36,13 +36,13 @@ export function register(program: Command): void {
 }
 
 async function runConvert(file: string | undefined, options: ConvertArguments, output: CommandOutput): Promise<number> {
-  const { conversionBetween } = await import('../../filter/dialect/convert.js');
+  const { conversionBetween } = await import('../../engine/filter/dialect/convert.js');
   const { where, document = 'payload', netCompat = false } = options;
   const from = await languageOf(file, options);
   const convert = conversionBetween(from, options.to);
   const bytes = where === undefined ? readWhole(file ?? '-') : Buffer.from(where);
-  const { loadModules } = await import('../../pool/modules.js');
-  const { rustRegexEngine } = await import('../../filter/text/rust-regex.js');
+  const { loadModules } = await import('../../server/pool/modules.js');
+  const { rustRegexEngine } = await import('../../engine/filter/text/rust-regex.js');
   const regex = rustRegexEngine((await loadModules('walker')).regex);
   try {
     const given = textIn(bytes, file ?? '-');
@@ -69,8 +69,8 @@ async function languageOf(file: string | undefined, options: ConvertArguments): 
   const { where, document, netCompat, from = where === undefined ? undefined : EXPRESSION_DIALECT } = options;
   if (from === undefined || (where !== undefined && (file !== undefined || from !== EXPRESSION_DIALECT)))
     refuse('invalid_request', 'Give either an expression as --where, or a file and its language as --from.');
-  const { dialectNamed } = await import('../../filter/dialect/dialects.js');
-  const { planOptions } = await import('../../scan/plan/plan-options.js');
+  const { dialectNamed } = await import('../../engine/filter/dialect/dialects.js');
+  const { planOptions } = await import('../../engine/scan/plan/plan-options.js');
   planOptions(dialectNamed(from), { ...(document && { document }), ...(netCompat && { net_compat: netCompat }) }, '');
   return from;
 }

@@ -7,7 +7,7 @@
  */
 import type { Command } from 'commander';
 import { refuse } from '../../core/error-codes.js';
-import type { DiffReply } from '../../wire/preview.js';
+import type { DiffReply } from '../../api/preview.js';
 import { type CommandOutput, EXIT_TROUBLE, guarded, STANDARD_OUTPUT } from '../command-output.js';
 import { type Adviser, adviserAfter, leftOutLines, localAdviser, withAdvice } from '../faults.js';
 import { filterOptions, filterPairOf, type GivenFilter, type PairArguments } from '../filter-options.js';
@@ -68,7 +68,7 @@ export async function runDiff(
 ): Promise<number> {
   const request = { ...filters, ...boundsOf(options) };
   const deps = schemaDepsOf(options);
-  const { planDiff } = await import('../../scan/plan/plan-preview.js');
+  const { planDiff } = await import('../../engine/scan/plan/plan-preview.js');
   const { sampleInputs } = await import('./sample-inputs.js');
   const sampled = await sampleInputs<DiffReply>(
     names,

@@ -2,7 +2,7 @@
  * Formats an explanation for the terminal: one line per node with a mark, its label and its truth. Children are
  * indented.
  */
-import type { ExplainNode } from '../../wire/filter-request.js';
+import type { ExplainNode } from '../../api/filter-request.js';
 import { shown } from '../terminal-text.js';
 
 const TRUTH_MARKS: Readonly<Record<string, string>> = { match: '✓', no_match: '✗', unknown: '?' };

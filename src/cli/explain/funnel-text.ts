@@ -4,7 +4,7 @@
  *
  * Columns that are zero for every node are left out.
  */
-import type { FunnelNodeReply, PreviewReply } from '../../wire/preview.js';
+import type { FunnelNodeReply, PreviewReply } from '../../api/preview.js';
 import { examplesText } from './range.js';
 import { aligned, cut, figure, percent, shown } from '../terminal-text.js';
 

@@ -9,7 +9,7 @@ import type { Command } from 'commander';
 import { PREVIEW_RECORDS_MAX } from '../../core/limits/service-limits.js';
 import { withFoldedSchema } from '../../core/record/connect-envelope.js';
 import { PREVIEW_HINT } from '../../core/record/fault-advice.js';
-import type { PreviewRecord, PreviewReply } from '../../wire/preview.js';
+import type { PreviewRecord, PreviewReply } from '../../api/preview.js';
 import { type CommandOutput, countOf, EXIT_TROUBLE, guarded, STANDARD_OUTPUT } from '../command-output.js';
 import { explanationLines } from './explanation-text.js';
 import { type Adviser, adviserAfter, leftOutLines, localAdviser, schemaText, withAdvice } from '../faults.js';
@@ -87,7 +87,7 @@ export async function runPreview(
 ): Promise<number> {
   const request = { ...filter, ...boundsOf(options), ...shownOf(options) };
   const deps = schemaDepsOf(options);
-  const { planPreview } = await import('../../scan/plan/plan-preview.js');
+  const { planPreview } = await import('../../engine/scan/plan/plan-preview.js');
   const { sampleInputs } = await import('./sample-inputs.js');
   const sampled = await sampleInputs<PreviewReply>(
     names,

@@ -2,8 +2,8 @@
 import type { Command } from 'commander';
 import { refuse } from '../../core/error-codes.js';
 import { PREVIEW_EXAMINED_MAX } from '../../core/limits/service-limits.js';
-import type { RangeInput } from '../../scan/plan/plan-preview.js';
-import type { DiffPart, Origin, RangeRead } from '../../wire/preview.js';
+import type { RangeInput } from '../../engine/scan/plan/plan-preview.js';
+import type { DiffPart, Origin, RangeRead } from '../../api/preview.js';
 import { countOf } from '../command-output.js';
 import { schemaText, tornText } from '../faults.js';
 import { type ClusterArguments, clusterOption } from '../input/cluster-option.js';

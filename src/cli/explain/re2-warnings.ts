@@ -5,7 +5,7 @@
 import type { WrappedRE2Interface } from 're2-wasm/build/wasm/re2.js';
 import { lazyModule } from '../../core/lazy-module.js';
 import { byteOffset } from '../../core/text-place.js';
-import type { FilterWarning } from '../../filter/dialect/compiled-filter.js';
+import type { FilterWarning } from '../../engine/filter/dialect/compiled-filter.js';
 import { patternsOf } from '../filter-options.js';
 import { shown } from '../terminal-text.js';
 

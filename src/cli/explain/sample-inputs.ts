@@ -4,11 +4,11 @@
  */
 import { Refusal, refuse } from '../../core/error-codes.js';
 import { isJson } from '../../core/json/is-json.js';
-import type { ExplainPlan, RangeInput } from '../../scan/plan/plan-preview.js';
-import { readNewest, type Tail, tailsOf } from '../../search/newest-records.js';
-import { type LogRanges, rangesOf } from '../../search/ranges.js';
-import { Sample } from '../../search/sample.js';
-import type { Origin, RangeRead } from '../../wire/preview.js';
+import type { ExplainPlan, RangeInput } from '../../engine/scan/plan/plan-preview.js';
+import { readNewest, type Tail, tailsOf } from '../../server/samples/newest-records.js';
+import { type LogRanges, rangesOf } from '../../server/samples/ranges.js';
+import { Sample } from '../../server/samples/sample.js';
+import type { Origin, RangeRead } from '../../api/preview.js';
 import { type CommandOutput, STANDARD_OUTPUT } from '../command-output.js';
 import { maySkip } from '../../core/record/fault-advice.js';
 import { EXPRESSION_DIALECT, type FilterArguments, type GivenFilter } from '../filter-options.js';

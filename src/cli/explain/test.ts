@@ -6,7 +6,7 @@
  */
 import type { Command } from 'commander';
 import { wireText } from '../../client/wire-text.js';
-import type { TestReply } from '../../wire/filter-request.js';
+import type { TestReply } from '../../api/filter-request.js';
 import { type CommandOutput, EXIT_TROUBLE, guarded, STANDARD_OUTPUT } from '../command-output.js';
 import { explanationLines } from './explanation-text.js';
 import { type FilterArguments, filterOf, filterOptions, type GivenFilter } from '../filter-options.js';
@@ -68,8 +68,8 @@ export async function runTest(
 
 /** A language without the option names its codec in the filter. A broken filter is refused later, with the reason. */
 async function codecOf({ codec, dialect, filter_text: text }: GivenFilter): Promise<unknown> {
-  const { DEFAULT_DIALECT, DIALECTS } = await import('../../filter/dialect/dialects.js');
-  const { optionMembers } = await import('../../scan/plan/plan-options.js');
+  const { DEFAULT_DIALECT, DIALECTS } = await import('../../engine/filter/dialect/dialects.js');
+  const { optionMembers } = await import('../../engine/scan/plan/plan-options.js');
   const language = DIALECTS.get(dialect ?? DEFAULT_DIALECT);
   if (language === undefined || optionMembers(language).includes('codec')) return codec;
   try {

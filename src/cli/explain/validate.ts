@@ -7,7 +7,7 @@
 import type { Command } from 'commander';
 import { problemOf } from '../../core/error-codes.js';
 import { safeJson } from '../../core/safe-text.js';
-import type { ValidateReply } from '../../wire/filter-request.js';
+import type { ValidateReply } from '../../api/filter-request.js';
 import { type CommandOutput, EXIT_TROUBLE, guarded, problemLines, STANDARD_OUTPUT } from '../command-output.js';
 import {
   EXPRESSION_DIALECT,

@@ -10,20 +10,20 @@
  * Invariant: no record of a block is handed on until its sync marker and all its lengths have been checked.
  */
 import { inflateRawSync } from 'node:zlib';
-import { datumEnds } from '../../codec/avro/datum-ends.js';
-import { fingerprintOf } from '../../codec/avro/fingerprint.js';
-import { compileAvro } from '../../codec/avro/schema.js';
+import { datumEnds } from '../../engine/codec/avro/datum-ends.js';
+import { fingerprintOf } from '../../engine/codec/avro/fingerprint.js';
+import { compileAvro } from '../../engine/codec/avro/schema.js';
 import { refuse } from '../../core/error-codes.js';
 import { FRAME_BYTES_MAX } from '../../core/limits/limits.js';
 import { SCHEMA_ID_MAX } from '../../core/record/header-value.js';
-import { placeOfSegments } from '../../scan/plan/query.js';
-import { crc32Of } from '../../segment/checksum.js';
-import { unpackSnappy } from '../../segment/kafka/snappy.js';
-import { Varints } from '../../segment/kafka/varints.js';
-import { unpackZstd } from '../../segment/kafka/zstd.js';
-import { PLAIN_HEADER_BYTES } from '../../segment/plain-frame.js';
-import { UnpackedBytes } from '../../segment/unpacked-bytes.js';
-import type { SchemaInput } from '../../wire/scan-request.js';
+import { placeOfSegments } from '../../engine/scan/plan/query.js';
+import { crc32Of } from '../../engine/segment/checksum.js';
+import { unpackSnappy } from '../../engine/segment/kafka/snappy.js';
+import { Varints } from '../../engine/segment/kafka/varints.js';
+import { unpackZstd } from '../../engine/segment/kafka/zstd.js';
+import { PLAIN_HEADER_BYTES } from '../../engine/segment/plain-frame.js';
+import { UnpackedBytes } from '../../engine/segment/unpacked-bytes.js';
+import type { SchemaInput } from '../../api/scan-request.js';
 import type { ByteChunks } from './bytes.js';
 import { CHUNK_BYTES } from './limits.js';
 import { LineChunk, type LineChunks } from './lines.js';

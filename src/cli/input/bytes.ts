@@ -5,7 +5,7 @@ import { addAbortSignal, type Readable } from 'node:stream';
 import { setImmediate } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { refuse } from '../../core/error-codes.js';
-import type { SegmentSource } from '../../source/segment-source.js';
+import type { SegmentSource } from '../../engine/source/segment-source.js';
 import { STEP_BUFFERS } from './buffer-pool.js';
 import { CHUNK_BYTES, STEP_BYTES } from './limits.js';
 

@@ -11,7 +11,7 @@
 import { refuse } from '../../core/error-codes.js';
 import { isJson } from '../../core/json/is-json.js';
 import { FRAME_BYTES_MAX } from '../../core/limits/limits.js';
-import type { SegmentSource } from '../../source/segment-source.js';
+import type { SegmentSource } from '../../engine/source/segment-source.js';
 import { chunkOf, LINE_FEED, type LineChunk, type LineChunks, lineEnd, type PartedLine, tooLongText } from './lines.js';
 
 export const PART_BYTES = 16 * 1024;

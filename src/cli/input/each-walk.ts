@@ -4,8 +4,8 @@
  * Invariant: wherever the path ends early, that is counted. Only an empty list or object has no records in silence.
  */
 import { isJson } from '../../core/json/is-json.js';
-import { shown } from '../../filter/dialect/filter-reader.js';
-import { nearKey } from '../../filter/dialect/nearest-word.js';
+import { shown } from '../../engine/filter/dialect/filter-reader.js';
+import { nearKey } from '../../engine/filter/dialect/nearest-word.js';
 import { figure } from '../terminal-text.js';
 import { type EachPath, type EachStep, eachText } from './each-path.js';
 

@@ -7,8 +7,8 @@
  */
 import { constants, createGunzip } from 'node:zlib';
 import { refuse } from '../../core/error-codes.js';
-import { openGunzipSteps } from '../../segment/kafka/gzip.js';
-import type { ZlibSteps } from '../../segment/kafka/zlib-handle.js';
+import { openGunzipSteps } from '../../engine/segment/kafka/gzip.js';
+import type { ZlibSteps } from '../../engine/segment/kafka/zlib-handle.js';
 import { STEP_BUFFERS } from './buffer-pool.js';
 import type { ByteChunks } from './bytes.js';
 import { STEP_BYTES } from './limits.js';

@@ -9,8 +9,14 @@
  */
 import { isJson } from '../../core/json/is-json.js';
 import { FRAME_BYTES_MAX, PAYLOAD_BYTES_MAX } from '../../core/limits/limits.js';
-import { type EvaluationLimits, forEachLeaf, type LoweredFilter, readsPayload, sourcesOf } from '../../filter/ir.js';
-import { HEAD_BYTES } from '../../segment/head.js';
+import {
+  type EvaluationLimits,
+  forEachLeaf,
+  type LoweredFilter,
+  readsPayload,
+  sourcesOf,
+} from '../../engine/filter/ir.js';
+import { HEAD_BYTES } from '../../engine/segment/head.js';
 import { type ByteChunks, peek } from './bytes.js';
 import { COMMA, ValueSplitter, type ValuesForm } from './json-values.js';
 import { LINE_FEED, lineEnd } from './lines.js';

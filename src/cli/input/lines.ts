@@ -7,8 +7,8 @@
 import { copyBytes } from '../../core/copy-bytes.js';
 import { refuse } from '../../core/error-codes.js';
 import { FRAME_BYTES_MAX } from '../../core/limits/limits.js';
-import { placeOfSegments } from '../../scan/plan/query.js';
-import type { SchemaInput } from '../../wire/scan-request.js';
+import { placeOfSegments } from '../../engine/scan/plan/query.js';
+import type { SchemaInput } from '../../api/scan-request.js';
 import { SharedBuffer } from './buffer-pool.js';
 import type { ByteChunks } from './bytes.js';
 import { documentAdvice } from './inner-list.js';

@@ -14,7 +14,7 @@ import type { RegistrySettings } from '../../config/registry-url.js';
 import type { RemoteSettings } from '../../config/remote-url.js';
 import { asRefusal, refuse } from '../../core/error-codes.js';
 import { onceForEach } from '../../core/once-for-each.js';
-import { nearestWord } from '../../filter/dialect/nearest-word.js';
+import { nearestWord } from '../../engine/filter/dialect/nearest-word.js';
 import { type ConfigArguments, configFileOf } from '../admin/config-options.js';
 import { messageOf, readText, STANDARD_OUTPUT } from '../command-output.js';
 import { userFolder } from '../user-folder.js';

@@ -2,11 +2,11 @@
 import { closeSync, openSync } from 'node:fs';
 import { basename, dirname } from 'node:path';
 import { refuse } from '../../core/error-codes.js';
-import { placeOfSegments } from '../../scan/plan/query.js';
-import { recogniseFormat } from '../../segment/formats.js';
-import { HEAD_BYTES, type SegmentHead } from '../../segment/head.js';
-import { openFile } from '../../source/files/stored-file.js';
-import type { SegmentSource } from '../../source/segment-source.js';
+import { placeOfSegments } from '../../engine/scan/plan/query.js';
+import { recogniseFormat } from '../../engine/segment/formats.js';
+import { HEAD_BYTES, type SegmentHead } from '../../engine/segment/head.js';
+import { openFile } from '../../engine/source/files/stored-file.js';
+import type { SegmentSource } from '../../engine/source/segment-source.js';
 import { countOf } from '../command-output.js';
 import { type ByteChunks, bytesFrom, bytesOf, inSteps, peek, stepsOfFile, tracked } from './bytes.js';
 import { withDockerLines } from './docker.js';

@@ -4,10 +4,10 @@
 import { basename, dirname, resolve } from 'node:path';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import type { StoreRoot } from '../../core/store-root.js';
-import { SEGMENT_FORMAT_NAMES, SEGMENT_FORMATS, type StoredFormatName } from '../../segment/formats.js';
-import { offsetsNamed } from '../../source/files/segment-name.js';
-import { openFile } from '../../source/files/stored-file.js';
-import type { SegmentInput } from '../../wire/scan-request.js';
+import { SEGMENT_FORMAT_NAMES, SEGMENT_FORMATS, type StoredFormatName } from '../../engine/segment/formats.js';
+import { offsetsNamed } from '../../engine/source/files/segment-name.js';
+import { openFile } from '../../engine/source/files/stored-file.js';
+import type { SegmentInput } from '../../api/scan-request.js';
 import { countOf } from '../command-output.js';
 import { addOptions } from '../help.js';
 import { type EachPath, eachPathOf } from './each-path.js';

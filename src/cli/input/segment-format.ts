@@ -8,12 +8,12 @@ import {
   SEGMENT_FORMATS,
   type SegmentFormatName,
   type StoredFormatName,
-} from '../../segment/formats.js';
-import { HEAD_BYTES, type SegmentHead } from '../../segment/head.js';
-import { describeUnknown, isOfOtherKind } from '../../segment/unknown-file.js';
-import { headOf } from '../../source/segment-head.js';
-import type { SegmentSource } from '../../source/segment-source.js';
-import { openFile } from '../../source/files/stored-file.js';
+} from '../../engine/segment/formats.js';
+import { HEAD_BYTES, type SegmentHead } from '../../engine/segment/head.js';
+import { describeUnknown, isOfOtherKind } from '../../engine/segment/unknown-file.js';
+import { headOf } from '../../engine/source/segment-head.js';
+import type { SegmentSource } from '../../engine/source/segment-source.js';
+import { openFile } from '../../engine/source/files/stored-file.js';
 
 /** The files that brokers keep beside a segment. */
 const SIDE_FILE = /\d{20}\.(index|timeindex|txnindex|snapshot)$/;

@@ -1,6 +1,6 @@
 /** Names a text whose lines aren't JSON records. It is a guess, so it never decides which records are read. */
 import { isJson } from '../../core/json/is-json.js';
-import { HEAD_BYTES } from '../../segment/head.js';
+import { HEAD_BYTES } from '../../engine/segment/head.js';
 import { documentAdvice } from './inner-list.js';
 import { hasPrefix } from './prefix.js';
 

@@ -3,8 +3,8 @@
  * goes on at its old position. All before that reads as zeros, which may be gigabytes, so they are counted and not kept.
  */
 import { setImmediate } from 'node:timers/promises';
-import { HEAD_BYTES } from '../../segment/head.js';
-import type { SegmentSource } from '../../source/segment-source.js';
+import { HEAD_BYTES } from '../../engine/segment/head.js';
+import type { SegmentSource } from '../../engine/source/segment-source.js';
 import { figure } from '../terminal-text.js';
 import { type ByteChunks, peek } from './bytes.js';
 import { STEP_BYTES } from './limits.js';

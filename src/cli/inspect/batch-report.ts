@@ -1,7 +1,7 @@
 /**
  * Counts the batches of a segment for `winnow inspect`: how many there are, their codecs, and how transactions ended.
  */
-import type { Batch, BatchDetails } from '../../segment/batch.js';
+import type { Batch, BatchDetails } from '../../engine/segment/batch.js';
 
 /** Maximum number of open transactions to track. The count of open ones stops there. */
 const PRODUCERS_MAX = 10_000;

@@ -6,8 +6,8 @@
  */
 import type { Command } from 'commander';
 import { problemOf } from '../../core/error-codes.js';
-import { openFile } from '../../source/files/stored-file.js';
-import { ReadBuffer } from '../../source/read-buffer.js';
+import { openFile } from '../../engine/source/files/stored-file.js';
+import { ReadBuffer } from '../../engine/source/read-buffer.js';
 import { type CommandOutput, countOf, EXIT_TROUBLE, STANDARD_OUTPUT } from '../command-output.js';
 import { shown } from '../terminal-text.js';
 import { type SegmentArguments, segmentCommand } from '../input/segment-argument.js';

@@ -5,17 +5,17 @@
  * doesn't grow with the segment, because the lists of frames and header keys are bounded.
  */
 import { MARK_NO_TIMESTAMP, MARK_ODD_HEADERS } from '../../core/record/record-marks.js';
-import type { Batch, BatchDetails } from '../../segment/batch.js';
-import { createReader, SEGMENT_FORMATS, type SegmentFormatName } from '../../segment/formats.js';
-import { describeFrameFault } from '../../segment/frame-fault.js';
-import { HEAD_BYTES } from '../../segment/head.js';
-import { decodeHeaderBlock } from '../../segment/header-block.js';
-import { startMark, WHOLE_SEGMENT } from '../../source/cursor-place.js';
-import { CURSOR_DAMAGED, CURSOR_FRAME, CURSOR_SKIPPED, CURSOR_TORN } from '../../source/cursor-status.js';
-import { FrameCursor } from '../../source/frame-cursor.js';
-import { headOf } from '../../source/segment-head.js';
-import type { SegmentSource } from '../../source/segment-source.js';
-import { ReadBuffer } from '../../source/read-buffer.js';
+import type { Batch, BatchDetails } from '../../engine/segment/batch.js';
+import { createReader, SEGMENT_FORMATS, type SegmentFormatName } from '../../engine/segment/formats.js';
+import { describeFrameFault } from '../../engine/segment/frame-fault.js';
+import { HEAD_BYTES } from '../../engine/segment/head.js';
+import { decodeHeaderBlock } from '../../engine/segment/header-block.js';
+import { startMark, WHOLE_SEGMENT } from '../../engine/source/cursor-place.js';
+import { CURSOR_DAMAGED, CURSOR_FRAME, CURSOR_SKIPPED, CURSOR_TORN } from '../../engine/source/cursor-status.js';
+import { FrameCursor } from '../../engine/source/frame-cursor.js';
+import { headOf } from '../../engine/source/segment-head.js';
+import type { SegmentSource } from '../../engine/source/segment-source.js';
+import { ReadBuffer } from '../../engine/source/read-buffer.js';
 import { type BatchReport, BatchSum } from './batch-report.js';
 import { partitionOf } from '../input/segment-format.js';
 

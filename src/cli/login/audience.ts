@@ -3,7 +3,7 @@
  * audience to ask for, so only the token's own `aud` tells.
  */
 import { refuse } from '../../core/error-codes.js';
-import { claimsOf, type Setup } from '../../oidc/public-client.js';
+import { claimsOf, type Setup } from '../../client/oidc/public-client.js';
 import { confirm, keyboardFor } from '../check/question.js';
 import { STANDARD_OUTPUT } from '../command-output.js';
 import type { Login } from './login-file.js';

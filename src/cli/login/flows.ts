@@ -7,9 +7,9 @@ import { WinnowError } from '../../client/errors.js';
 import { WALL_CLOCK } from '../../core/clock.js';
 import { portTrouble } from '../../core/port-trouble.js';
 import { escaped } from '../../core/safe-text.js';
-import { failureOf } from '../../oidc/failure.js';
-import { redeemCode, redeemDeviceCode, requestCode, requestDeviceCode } from '../../oidc/public-client.js';
-import type { Setup, Tokens } from '../../oidc/public-client.js';
+import { failureOf } from '../../client/oidc/failure.js';
+import { redeemCode, redeemDeviceCode, requestCode, requestDeviceCode } from '../../client/oidc/public-client.js';
+import type { Setup, Tokens } from '../../client/oidc/public-client.js';
 import { messageOf } from '../command-output.js';
 import { openBrowser } from '../ui/open-browser.js';
 

@@ -13,7 +13,7 @@ import { WinnowError } from '../../client/errors.js';
 import { isProtectedUrl } from '../../config/oidc-settings.js';
 import { WALL_CLOCK } from '../../core/clock.js';
 import { commandText } from '../../core/shell-word.js';
-import type { Setup } from '../../oidc/public-client.js';
+import type { Setup } from '../../client/oidc/public-client.js';
 import { troubleText } from '../input/trouble.js';
 import { userFolder } from '../user-folder.js';
 

@@ -1,7 +1,7 @@
 /** Words a failed request to the identity provider for the terminal. */
 import { WinnowError } from '../../client/errors.js';
 import { HTTPS_ADVICE, tlsTrouble } from '../../core/tls/diagnosis.js';
-import { failureOf } from '../../oidc/failure.js';
+import { failureOf } from '../../client/oidc/failure.js';
 
 /** The error is `unavailable` if the provider gave no answer, and otherwise `unauthenticated`. */
 export function providerError(thrown: unknown, issuer: string): WinnowError {

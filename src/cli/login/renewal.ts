@@ -4,7 +4,7 @@
  */
 import { WinnowError } from '../../client/errors.js';
 import { WALL_CLOCK } from '../../core/clock.js';
-import { refreshTokens, renewalAgeMs, type Tokens } from '../../oidc/public-client.js';
+import { refreshTokens, renewalAgeMs, type Tokens } from '../../client/oidc/public-client.js';
 import type { Login, LoginFile } from './login-file.js';
 import { providerError } from './provider-error.js';
 

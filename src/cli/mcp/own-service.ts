@@ -5,7 +5,7 @@
 import { randomBytes } from 'node:crypto';
 import { readableBrokers } from '../../config/load.js';
 import { refuse } from '../../core/error-codes.js';
-import { startService } from '../../service.js';
+import { startService } from '../../app/service.js';
 import { configFileOf } from '../admin/config-options.js';
 import { plainLog } from '../ui/plain-log.js';
 import { servedFiles } from '../ui/served-files.js';

@@ -12,7 +12,7 @@ import { randomBytes } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import { refuse } from '../../core/error-codes.js';
 import { masked } from '../../core/safe-text.js';
-import { withoutLogin } from '../../kafka/client/refusal-reason.js';
+import { withoutLogin } from '../../connectors/kafka/client/refusal-reason.js';
 import { objectText } from '../../core/json/object-text.js';
 import { countThatFits, cutToSize, ENVELOPE_BYTES, piecesOf, sizeOf } from './reply-sizes.js';
 

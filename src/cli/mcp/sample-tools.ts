@@ -1,7 +1,7 @@
 /** The tools that look at the newest records of a topic: `fields` and `why_no_match`. */
 import * as z from 'zod';
-import type { Field } from '../../wire/browse/fields.js';
-import type { FunnelNodeReply, RangeRead } from '../../wire/preview.js';
+import type { Field } from '../../api/browse/fields.js';
+import type { FunnelNodeReply, RangeRead } from '../../api/preview.js';
 import type { Findings } from './replies.js';
 import { CODEC, definitionOf, SOURCE, type Tool, TOPIC } from './tool.js';
 import { placeOfTopic } from './topic-places.js';

@@ -6,8 +6,8 @@
 import type { Winnow } from '../../client/winnow.js';
 import { matchesParts } from '../../core/access/grant-pattern.js';
 import { refuse } from '../../core/error-codes.js';
-import { regexHint } from '../../search/topic-hint.js';
-import type { Source, TopicEntry } from '../../wire/browse/topics.js';
+import { regexHint } from '../../server/samples/topic-hint.js';
+import type { Source, TopicEntry } from '../../api/browse/topics.js';
 import { messageOf } from '../command-output.js';
 
 export interface PlacedTopic extends TopicEntry {

@@ -1,7 +1,7 @@
 /** The tool `topics`. It passes on no address, and nothing about the base of a view. */
 import * as z from 'zod';
 import type { Winnow } from '../../client/winnow.js';
-import { regexHint } from '../../search/topic-hint.js';
+import { regexHint } from '../../server/samples/topic-hint.js';
 import type { Tool } from './tool.js';
 import { fitting, listTopics, type PlacedTopic } from './topic-places.js';
 

@@ -1,7 +1,7 @@
 /** The records that a service sends to `winnow grep`. They come decoded, because only the service has their schemas. */
 import type { SearchProblem, SearchRecord } from '../../client/search.js';
 import { type NamedFault, schemaMembers } from '../../core/record/fault-advice.js';
-import type { Readable, ReadableKey, Undecoded } from '../../scan/describe/record-decoder.js';
+import type { Readable, ReadableKey, Undecoded } from '../../engine/scan/describe/record-decoder.js';
 import type { GrepMatch } from '../search/grep/search.js';
 import { Payloads } from '../search/payloads.js';
 

@@ -5,9 +5,9 @@
  */
 import type { Winnow } from '../../client/winnow.js';
 import { refuse } from '../../core/error-codes.js';
-import { namesStreams, sourceWord } from '../../core/service-path.js';
-import type { FieldsRequest } from '../../wire/browse/fields.js';
-import type { Source, TopicEntry } from '../../wire/browse/topics.js';
+import { namesStreams, sourceWord } from '../../api/service-path.js';
+import type { FieldsRequest } from '../../api/browse/fields.js';
+import type { Source, TopicEntry } from '../../api/browse/topics.js';
 import { allOf } from '../admin/service-command.js';
 
 export const LIST_ADVICE = 'To list your topics, run "winnow topics" with the same --address.';

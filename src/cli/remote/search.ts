@@ -7,13 +7,13 @@
 import type { SearchProgress } from '../../client/search-progress.js';
 import type { SearchOptions, SearchProblem } from '../../client/search.js';
 import type { Winnow } from '../../client/winnow.js';
-import { rowText } from '../../scan/count/row-text.js';
-import { noMisses } from '../../scan/count/row.js';
-import type { CountedRun } from '../../scan/pages/plain-page.js';
-import type { RowSpec } from '../../scan/plan/spec.js';
+import { rowText } from '../../engine/scan/count/row-text.js';
+import { noMisses } from '../../engine/scan/count/row.js';
+import type { CountedRun } from '../../engine/scan/pages/plain-page.js';
+import type { RowSpec } from '../../engine/scan/plan/spec.js';
 import { RECORDS_DELETED } from '../../search/miss-warnings.js';
 import type { SearchQuery, SearchStatus, SearchTotals } from '../../search/query.js';
-import type { Warning } from '../../wire/warnings.js';
+import type { Warning } from '../../api/warnings.js';
 import { reconnectTimeoutMsOf, waitingText } from '../search/grep/reconnect.js';
 import type { GrepEvent, GrepLog } from '../search/grep/search.js';
 import type { GrepRun } from '../search/grep/shared.js';

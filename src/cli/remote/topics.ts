@@ -1,7 +1,7 @@
 /** `winnow topics --address` lists the topics and views that the caller may read, by the names that `grep` takes. */
 import type { Winnow } from '../../client/winnow.js';
 import { refuse } from '../../core/error-codes.js';
-import { sourceWord } from '../../core/service-path.js';
+import { sourceWord } from '../../api/service-path.js';
 import { allOf } from '../admin/service-command.js';
 import type { TopicTable } from '../browse/topic-table.js';
 import { placeOf } from './places.js';

@@ -8,22 +8,27 @@
  * - The event loop turns between records that are slow to decode, so Ctrl-C works while a page of them is printed.
  */
 import { setImmediate } from 'node:timers/promises';
-import type { SchemaAnswers, SchemaName } from '../../codec/schema-source.js';
+import type { SchemaAnswers, SchemaName } from '../../engine/codec/schema-source.js';
 import { Refusal } from '../../core/error-codes.js';
 import { DEADLINE_MS_MAX } from '../../core/limits/limits.js';
 import { type NamedFault, schemaMembers } from '../../core/record/fault-advice.js';
 import { REASON_NAMES } from '../../core/record/verdict.js';
-import { type EvaluationLimits, forEachLeaf, type LoweredFilter, sourcesOf } from '../../filter/ir.js';
-import type { RecordValues } from '../../filter/oracle/record-values.js';
-import type { RegexEngine } from '../../filter/text/regex.js';
-import { rustRegexEngine } from '../../filter/text/rust-regex.js';
-import type { OpenRegistry } from '../../open-registries.js';
-import { ScanCompiler } from '../../scan/compile/compile.js';
-import { type Readable, type ReadableKey, RecordDecoder, type Undecoded } from '../../scan/describe/record-decoder.js';
+import { type EvaluationLimits, forEachLeaf, type LoweredFilter, sourcesOf } from '../../engine/filter/ir.js';
+import type { RecordValues } from '../../engine/filter/oracle/record-values.js';
+import type { RegexEngine } from '../../engine/filter/text/regex.js';
+import { rustRegexEngine } from '../../engine/filter/text/rust-regex.js';
+import type { OpenRegistry } from '../../app/open-registries.js';
+import { ScanCompiler } from '../../engine/scan/compile/compile.js';
+import {
+  type Readable,
+  type ReadableKey,
+  RecordDecoder,
+  type Undecoded,
+} from '../../engine/scan/describe/record-decoder.js';
 import { objectText } from '../../core/json/object-text.js';
-import { describe } from '../../scan/describe/record-text.js';
-import { planFilterText } from '../../scan/plan/plan-filter.js';
-import { base64Of } from '../../segment/header-reply.js';
+import { describe } from '../../engine/scan/describe/record-text.js';
+import { planFilterText } from '../../engine/scan/plan/plan-filter.js';
+import { base64Of } from '../../engine/segment/header-reply.js';
 import type { GivenFilter } from '../filter-options.js';
 import type { CompilingEngine, LocalDeps } from '../local-engine.js';
 

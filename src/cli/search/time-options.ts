@@ -2,7 +2,7 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { refuse } from '../../core/error-codes.js';
 import { readDurationMs, readUserTime } from '../../core/time-text.js';
-import { EVERY_MS_MAX } from '../../scan/count/limits.js';
+import { EVERY_MS_MAX } from '../../engine/scan/count/limits.js';
 import { addOptions } from '../help.js';
 
 export interface UntilArgument {

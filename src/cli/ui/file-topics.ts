@@ -7,12 +7,12 @@
 import { refuse } from '../../core/error-codes.js';
 import { SOURCE_NAME_BYTES_MAX } from '../../core/limits/limits.js';
 import { SCHEMA_ID_MAX } from '../../core/record/header-value.js';
-import type { Log, LogCall, OpenPartition, WantedPartition } from '../../run/logs/log.js';
-import type { CommandInputs } from '../../run/runner-options.js';
-import { wantedRecords } from '../../scan/list-partition.js';
-import type { SearchedLog } from '../../search/ranges.js';
-import type { FoundTopic, TopicName } from '../../source/files/listed-partition.js';
-import type { SchemaInput } from '../../wire/scan-request.js';
+import type { Log, LogCall, OpenPartition, WantedPartition } from '../../server/run/logs/log.js';
+import type { CommandInputs } from '../../server/run/runner-options.js';
+import { wantedRecords } from '../../engine/scan/list-partition.js';
+import type { SearchedLog } from '../../server/samples/ranges.js';
+import type { FoundTopic, TopicName } from '../../engine/source/files/listed-partition.js';
+import type { SchemaInput } from '../../api/scan-request.js';
 import { type Input, logOf, type TopicInput } from '../input/list.js';
 import { FileLog, FILES, type Surroundings } from './file-log.js';
 

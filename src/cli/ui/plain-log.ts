@@ -1,5 +1,5 @@
 /** The log of a service that runs inside a command: only warnings and errors, as plain lines. */
-import type { Logger } from '../../http/log.js';
+import type { Logger } from '../../server/http/log.js';
 
 export function plainLog(say: (text: string) => void): Logger {
   const warn = (fields: object, message: string): void => {

@@ -1,11 +1,16 @@
 /** What `winnow ui` needs to know of a broker before it starts: that it answers, and whether it can have views. */
 import type { BrokerSettings } from '../../config/broker-url.js';
 import type { RemoteSettings } from '../../config/remote-url.js';
-import { Cluster } from '../../kafka/client/cluster.js';
-import { type AskBroker, type ClusterOutline, METADATA_WITH_IDS, OUTLINE } from '../../kafka/client/questions.js';
-import { topicsNamed } from '../../kafka/client/questions.js';
-import { openRemoteLog } from '../../open-remote-log.js';
-import { BrokerFault } from '../../source/remote/retries.js';
+import { Cluster } from '../../connectors/kafka/client/cluster.js';
+import {
+  type AskBroker,
+  type ClusterOutline,
+  METADATA_WITH_IDS,
+  OUTLINE,
+} from '../../connectors/kafka/client/questions.js';
+import { topicsNamed } from '../../connectors/kafka/client/questions.js';
+import { openRemoteLog } from '../../connectors/open-remote-log.js';
+import { BrokerFault } from '../../connectors/remote/retries.js';
 import { type BrokerArgument, refuseNoTopic } from '../input/broker-argument.js';
 
 /** A broker that is starting gets a moment, and a wrong address is told at once. */

@@ -9,7 +9,7 @@ import { escapedName } from '../../core/access/grant-pattern.js';
 import { ACTIONS } from '../../core/access/permission.js';
 import { refuse } from '../../core/error-codes.js';
 import { shellWord } from '../../core/shell-word.js';
-import { checkSegmentFormat } from '../../segment/formats.js';
+import { checkSegmentFormat } from '../../engine/segment/formats.js';
 import { configFileOf, LISTEN, readGiven } from '../admin/config-options.js';
 import { countOf } from '../command-output.js';
 import type { BrokerArgument } from '../input/broker-argument.js';

@@ -1,6 +1,6 @@
 /** Finds the brokers that `winnow ui` or `winnow mcp` serves. */
 import { asRefusal, refuse } from '../../core/error-codes.js';
-import { openRemoteLog } from '../../open-remote-log.js';
+import { openRemoteLog } from '../../connectors/open-remote-log.js';
 import { STANDARD_OUTPUT } from '../command-output.js';
 import { type BrokerArgument, brokerOf, wholeCluster } from '../input/broker-argument.js';
 import type { ClusterArguments } from '../input/cluster-option.js';

@@ -1,4 +1,4 @@
-/** The functions that the editor offers. `npm run generate` writes this file from `src/filter/functions/`. */
+/** The functions that the editor offers. `npm run generate` writes this file from `src/engine/filter/functions/`. */
 
 export interface OfferedFunction {
   readonly name: string;

@@ -8,7 +8,7 @@ import {
   type ViewFilter,
   type Warning,
 } from '../../client/client.js';
-import { newFindings } from '../../core/new-findings.js';
+import { newFindings } from '../../api/new-findings.js';
 import { hidesFields } from '../../core/options/filter-options.js';
 import { Fold } from '../parts/controls.js';
 import type { DialogAction } from '../parts/dialog.js';

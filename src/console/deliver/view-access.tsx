@@ -1,7 +1,7 @@
 /** Shows who may read a private view, and the commands that let someone. */
 import type { VNode } from 'preact';
 import type { ViewAcl, ViewStatus } from '../../client/client.js';
-import { admitsReader, commandsToShow } from '../../core/acl-commands.js';
+import { admitsReader, commandsToShow } from '../../api/acl-commands.js';
 import { Fold } from '../parts/controls.js';
 import { KafkaCommands, Snippet } from '../parts/copy.js';
 import { UNAVAILABLE } from '../parts/format.js';

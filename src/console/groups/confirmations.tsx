@@ -13,7 +13,7 @@ import {
   type ViewStatus,
   type Winnow,
 } from '../../client/client.js';
-import { runningFinding } from '../../core/running-groups.js';
+import { runningFinding } from '../../api/running-groups.js';
 import { definitionOf } from '../deliver/definition.js';
 import { FilterDiff } from '../deliver/filter-diff.js';
 import { groupOf, tenantText } from '../deliver/target.js';

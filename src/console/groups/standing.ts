@@ -3,8 +3,8 @@
  */
 import type { GroupStatus, ViewReader, ViewStatus } from '../../client/client.js';
 import { tableFormOf } from '../../core/options/filter-options.js';
-import { shownLag } from '../../core/shown-lag.js';
-import { type Condition, conditionsOf } from '../../core/view-health.js';
+import { shownLag } from '../../api/shown-lag.js';
+import { type Condition, conditionsOf } from '../../api/view-health.js';
 import { countText, sumOf, UNAVAILABLE } from '../parts/format.js';
 
 export type GroupOrViewStatus = GroupStatus | ViewStatus;

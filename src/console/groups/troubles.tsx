@@ -3,7 +3,7 @@ import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import { faultAdvice, faultText, type GroupFault, type ViewStatus } from '../../client/client.js';
 import { isDamage } from '../../core/record/fault-advice.js';
-import { conditionsOf } from '../../core/view-health.js';
+import { conditionsOf } from '../../api/view-health.js';
 import { definitionOf, withoutLists } from '../deliver/definition.js';
 import { go, type Params } from '../parts/address.js';
 import { agoText, counted } from '../parts/format.js';

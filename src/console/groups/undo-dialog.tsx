@@ -2,7 +2,7 @@
 import type { VNode } from 'preact';
 import type { HistoryEntry, ViewStatus } from '../../client/client.js';
 import { commandText, shellWord } from '../../core/shell-word.js';
-import { baresFields, firstWrong, needsRebuild, optionsOff, planUndo, restoredFilter } from '../../core/view-undo.js';
+import { baresFields, firstWrong, needsRebuild, optionsOff, planUndo, restoredFilter } from '../../api/view-undo.js';
 import { ReviewDialog } from '../deliver/change-filter.js';
 import { definitionOf } from '../deliver/definition.js';
 import { Snippet } from '../parts/copy.js';

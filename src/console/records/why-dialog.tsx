@@ -2,7 +2,7 @@
 import type { VNode } from 'preact';
 import { useId, useState } from 'preact/hooks';
 import type { WhyGroup, WhyReply } from '../../client/client.js';
-import { whyAnswersOf } from '../../core/why-answers.js';
+import { whyAnswersOf } from '../../api/why-answers.js';
 import { Offers } from '../parts/controls.js';
 import { Dialog } from '../parts/dialog.js';
 import { recordText } from '../parts/place.js';

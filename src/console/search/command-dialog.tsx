@@ -2,7 +2,7 @@
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import type { Source } from '../../client/client.js';
-import { namesStreams, sourceWord } from '../../core/service-path.js';
+import { namesStreams, sourceWord } from '../../api/service-path.js';
 import { commandText } from '../../core/shell-word.js';
 import { Fold, Tabs } from '../parts/controls.js';
 import { Snippet } from '../parts/copy.js';

@@ -4,7 +4,7 @@
  * Invariant: a line selects the records of the search, and holds no secret. Where `winnow grep` can't, there is none.
  */
 import type { Source } from '../../client/client.js';
-import { pathPart } from '../../core/service-path.js';
+import { pathPart } from '../../api/service-path.js';
 import { commandText, shellWord } from '../../core/shell-word.js';
 import { searchedText } from '../cel/literals.js';
 import { operandOf } from '../cel/parts.js';

@@ -1,6 +1,6 @@
 /** Turns what the user typed, and the rest of the URL, into what the service is asked. */
 import type { FilterDefinition, PayloadCodec, SearchOptions } from '../../client/client.js';
-import { CEL_MARK } from '../../core/filter-mark.js';
+import { CEL_MARK } from '../../api/filter-mark.js';
 import { readUserTime } from '../../core/time-text.js';
 import { textSearch } from '../cel/literals.js';
 import { operandOf } from '../cel/parts.js';

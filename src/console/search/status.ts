@@ -4,7 +4,7 @@
  * Invariant: the words "No match" appear only if the whole range was read, and the filter judged a fair part of it.
  */
 import { ServiceError, WinnowError } from '../../client/client.js';
-import { SEARCH_CUT_OFF } from '../../core/search-cut-off.js';
+import { SEARCH_CUT_OFF } from '../../api/search-cut-off.js';
 import { counted, countText, heldBackText, sumOf, timeText, zoneText } from '../parts/format.js';
 import { messageOf } from '../parts/own-words.js';
 import { partKey, type Phase, type SearchReader, type SearchTrouble } from './reading.js';

@@ -1,5 +1,5 @@
 /** Says in plain words why single sign-on failed, and what to do. No message holds a token or a code. */
-import { failureOf } from '../../oidc/failure.js';
+import { failureOf } from '../../client/oidc/failure.js';
 
 export class SignOnFault extends Error {
   /** True if the provider gave no answer, so the same request may work later. */

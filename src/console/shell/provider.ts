@@ -1,7 +1,7 @@
 /** The console's side of the code flow. The provider learns only the console's own address, never a link. */
 import type { Winnow } from '../../client/client.js';
-import { ANSWER_MS_MAX, redeemCode, refreshTokens, requestCode, revokeToken } from '../../oidc/public-client.js';
-import { type Query, type Secrets, type Setup, type Tokens, withQuery } from '../../oidc/public-client.js';
+import { ANSWER_MS_MAX, redeemCode, refreshTokens, requestCode, revokeToken } from '../../client/oidc/public-client.js';
+import { type Query, type Secrets, type Setup, type Tokens, withQuery } from '../../client/oidc/public-client.js';
 import { faultOf, SignOnFault } from './provider-faults.js';
 
 /** What the service says about its provider. */

@@ -2,7 +2,7 @@
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import { Winnow } from '../../client/client.js';
-import type { Setup } from '../../oidc/public-client.js';
+import type { Setup } from '../../client/oidc/public-client.js';
 import { Message, Notes } from '../parts/states.js';
 import { errorOf, useLoad } from '../parts/use-load.js';
 import { serviceAddress } from './connect.js';

@@ -5,7 +5,7 @@
  */
 import { render, type VNode } from 'preact';
 import { useEffect } from 'preact/hooks';
-import type { Tokens } from '../../oidc/public-client.js';
+import type { Tokens } from '../../client/oidc/public-client.js';
 import { Dialog } from '../parts/dialog.js';
 import { Empty, Problem } from '../parts/states.js';
 import { errorOf } from '../parts/use-load.js';

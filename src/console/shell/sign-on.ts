@@ -10,9 +10,9 @@
  *   the resource. It never leaves an open dialog unasked.
  * - A request that waits for a token never gets another person's.
  */
-import { opaqueTokenText } from '../../oidc/failure.js';
-import { JWT_PATTERN, mayNameResource, renewalAgeMs } from '../../oidc/public-client.js';
-import type { Secrets, Setup, Tokens } from '../../oidc/public-client.js';
+import { opaqueTokenText } from '../../client/oidc/failure.js';
+import { JWT_PATTERN, mayNameResource, renewalAgeMs } from '../../client/oidc/public-client.js';
+import type { Secrets, Setup, Tokens } from '../../client/oidc/public-client.js';
 import { withStorage } from '../parts/storage.js';
 import { errorOf } from '../parts/use-load.js';
 import { FOREIGN_REPLY, NO_STORAGE, SignOnFault } from './provider-faults.js';

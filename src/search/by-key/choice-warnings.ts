@@ -1,6 +1,6 @@
 /** Tells what a search with `key` has chosen to read, and why it has found nothing. */
-import { textLiteral } from '../../scan/plan/expression-entry.js';
-import type { Warning } from '../../wire/warnings.js';
+import { textLiteral } from '../../engine/scan/plan/expression-entry.js';
+import type { Warning } from '../../api/warnings.js';
 import { namesOf } from '../latest/key-warnings.js';
 import type { SearchQuery } from '../query.js';
 import type { KeyChoice, SearchedTopic } from '../searched-topic.js';

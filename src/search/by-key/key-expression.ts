@@ -9,7 +9,7 @@ import { asRefusal } from '../../core/error-codes.js';
 import { type JsonDocument, readJson } from '../../core/json/exact-json.js';
 import type { JsonNode } from '../../core/json/json-node.js';
 import type { Path } from '../../core/record/path.js';
-import { fieldLiteral, textLiteral } from '../../scan/plan/expression-entry.js';
+import { fieldLiteral, textLiteral } from '../../engine/scan/plan/expression-entry.js';
 
 /** Keeps the advice readable. A test of fewer fields than the key has still finds the key. */
 const FIELDS_MAX = 8;

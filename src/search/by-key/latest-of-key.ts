@@ -3,9 +3,9 @@
  * one with the highest time. It reads backwards and keeps no other key, so a partition may have any number of them.
  */
 import { type Problem, Refusal } from '../../core/error-codes.js';
-import { refuseClientGone } from '../../run/acquire.js';
-import { partsOf, timestampOf } from '../../scan/pages/plain-page.js';
-import { expressionEntry } from '../../scan/plan/expression-entry.js';
+import { refuseClientGone } from '../../server/run/acquire.js';
+import { partsOf, timestampOf } from '../../engine/scan/pages/plain-page.js';
+import { expressionEntry } from '../../engine/scan/plan/expression-entry.js';
 import { OVER_BUDGET, problemOf } from '../latest/latest-problems.js';
 import type { TopicCursors } from '../miss-warnings.js';
 import type { FoundRecord, InnerSearch, SearchQuery } from '../query.js';

@@ -1,6 +1,6 @@
 /** Learns from a search's chunks how many bytes to ask for: by the size of the records, and by the speed of the link. */
-import type { Log } from '../../run/logs/log.js';
-import type { LogChunk } from '../../source/remote/log-chunk.js';
+import type { Log } from '../../server/run/logs/log.js';
+import type { LogChunk } from '../../engine/source/log-chunk.js';
 import {
   DISTANT_FETCH_BYTES_MAX,
   DISTANT_FETCH_BYTES_MIN,

@@ -6,8 +6,8 @@
  *
  * Invariant: a prefetch that fails or doesn't fit is only dropped. The window then fetches as it would without it.
  */
-import type { LogChunk } from '../../source/remote/log-chunk.js';
-import type { Prefetch } from '../../source/remote/remote-log.js';
+import type { LogChunk } from '../../engine/source/log-chunk.js';
+import type { Prefetch } from '../../connectors/remote/remote-log.js';
 
 export interface PrefetchedRange {
   readonly from: number;

@@ -1,5 +1,5 @@
 /** What a search finds in a partition, and the order in which it delivers that. */
-import type { CountedRun } from '../../scan/pages/plain-page.js';
+import type { CountedRun } from '../../engine/scan/pages/plain-page.js';
 import type { FoundRecord, SearchProblem } from '../query.js';
 
 /**

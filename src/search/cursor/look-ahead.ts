@@ -13,7 +13,7 @@
  * Invariant: the search is sure of a partition only if it has looked to the end, or has seen no disorder there.
  */
 import { latenessOf } from '../../core/time-order.js';
-import type { ExaminedTimes } from '../../scan/task.js';
+import type { ExaminedTimes } from '../../engine/scan/task.js';
 import { DISORDER_BYTES, DISORDER_RECORDS, JITTER_US, STRETCH_RECORDS } from '../limits.js';
 import { LOOK_AHEAD_BYTES, LOOK_AHEAD_RECORDS_MIN } from '../limits.js';
 import { sumOf } from '../totals.js';

@@ -1,7 +1,7 @@
 /** What a cursor wants to have read next, and what it gets back. */
-import type { PlainPage } from '../../scan/pages/plain-page.js';
-import type { ExaminedTimes } from '../../scan/task.js';
-import type { StartInput } from '../../wire/scan-request.js';
+import type { PlainPage } from '../../engine/scan/pages/plain-page.js';
+import type { ExaminedTimes } from '../../engine/scan/task.js';
+import type { StartInput } from '../../api/scan-request.js';
 import type { Finding } from './findings.js';
 
 /** The offsets from `from` to `to`. Each kind is read forwards. */

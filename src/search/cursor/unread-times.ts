@@ -6,7 +6,7 @@
  * STRETCH_RECORDS does. For example, if the last 4,096 records lie between 10:05 and 10:07, the unread ones are taken to
  * be from 10:05 on. After only 500 records nothing is known, and every match waits.
  */
-import { type ExaminedTimes, RUN_RECORDS } from '../../scan/task.js';
+import { type ExaminedTimes, RUN_RECORDS } from '../../engine/scan/task.js';
 import { STRETCH_RECORDS } from '../limits.js';
 import { AT_ONCE } from './findings.js';
 

@@ -6,7 +6,7 @@
  *     offset f64 | key length u32 | key
  */
 import { randomInt } from 'node:crypto';
-import { type SliceKeys, TOMBSTONE } from '../../scan/task.js';
+import { type SliceKeys, TOMBSTONE } from '../../engine/scan/task.js';
 import { cellIn, EMPTY, FIRST_SLOTS, hashOf, LOAD_MAX, rehashed, SLOT_CELLS } from './hash-slots.js';
 import type { KeyAccount } from './memory.js';
 import type { SeenKeys } from './seen-keys.js';

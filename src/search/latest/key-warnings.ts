@@ -1,5 +1,5 @@
 /** Says that the matches of a search with `latest` may be old states, because a key is in several partitions. */
-import type { Warning } from '../../wire/warnings.js';
+import type { Warning } from '../../api/warnings.js';
 import type { SearchedTopic } from '../searched-topic.js';
 
 export const SPLIT_KEYS = 'key_in_several_partitions';

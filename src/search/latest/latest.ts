@@ -15,7 +15,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { type Problem, Refusal, refuse } from '../../core/error-codes.js';
 import { RecentlyUsed } from '../../core/recently-used.js';
 import { NO_KEY } from '../../core/record/verdict.js';
-import { refuseClientGone } from '../../run/acquire.js';
+import { refuseClientGone } from '../../server/run/acquire.js';
 import type { Cursor } from '../cursor/cursor.js';
 import { rangeOf } from '../cursor/end.js';
 import { PARTITIONS_MAX } from '../limits.js';

@@ -1,8 +1,8 @@
 /** Turns the pages of a window's scan into its findings, and checks that they can be trusted. */
 import { type Problem, Refusal } from '../../core/error-codes.js';
-import { type PlainPage, recordsOf, runBytes, timestampOf } from '../../scan/pages/plain-page.js';
-import type { ExaminedTimes, FilterProgress } from '../../scan/task.js';
-import type { RecordFault } from '../../source/remote/log-chunk.js';
+import { type PlainPage, recordsOf, runBytes, timestampOf } from '../../engine/scan/pages/plain-page.js';
+import type { ExaminedTimes, FilterProgress } from '../../engine/scan/task.js';
+import type { RecordFault } from '../../engine/source/log-chunk.js';
 import { AT_ONCE, type Finding } from '../cursor/findings.js';
 import type { WindowRead } from '../cursor/span.js';
 import { RECORD_BYTES_GUESS } from '../limits.js';

@@ -1,6 +1,6 @@
 /** What the check says of views on change feeds, and that its advice can be followed. */
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import type { FilterCheck } from '../../../src/wire/filter-request.js';
+import type { FilterCheck } from '../../../src/api/filter-request.js';
 import { newCatalog } from '../../support/catalog/catalog.js';
 import { serviceWith, stopServices } from '../../support/http-service.js';
 import { LogBroker } from '../../support/kafka/log-broker.js';

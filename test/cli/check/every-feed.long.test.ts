@@ -1,7 +1,7 @@
 /** The checks for leaks and stale rows on each change feed. Every piece of advice is followed, and the view is then run. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { CHANGE_FEEDS, CONNECTORS } from '../../../src/core/record/change-feeds.js';
-import type { Finding } from '../../../src/wire/filter-request.js';
+import type { Finding } from '../../../src/api/filter-request.js';
 import { newCatalog } from '../../support/catalog/catalog.js';
 import { serviceWith, stopServices } from '../../support/http-service.js';
 import { LogBroker } from '../../support/kafka/log-broker.js';

@@ -5,7 +5,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import type { ViewDefinition } from '../../../src/client/view.js';
 import { Winnow } from '../../../src/client/winnow.js';
 import { ACTIONS } from '../../../src/core/access/permission.js';
-import type { CheckSample, FilterCheck } from '../../../src/wire/filter-request.js';
+import type { CheckSample, FilterCheck } from '../../../src/api/filter-request.js';
 import { newCatalog } from '../../support/catalog/catalog.js';
 import type { Ended } from '../../support/command.js';
 import { serviceWith, stopServices, type TestService } from '../../support/http-service.js';

@@ -1,6 +1,6 @@
 /** An `iii` filter is checked against its JSON Schemas by every route and command that saves one. */
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import type { Catalog } from '../../../src/catalog/catalog.js';
+import type { Catalog } from '../../../src/server/catalog/catalog.js';
 import { newCatalog } from '../../support/catalog/catalog.js';
 import { ask, serviceWith, stopServices, type TestService } from '../../support/http-service.js';
 import { AdminBroker } from '../../support/kafka/admin-broker.js';

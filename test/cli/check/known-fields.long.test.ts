@@ -3,7 +3,7 @@ import avro from 'avsc';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
 import type { ViewDefinition } from '../../../src/client/view.js';
 import { PROCESS_CLOCK } from '../../../src/core/clock.js';
-import type { FilterCheck, Finding } from '../../../src/wire/filter-request.js';
+import type { FilterCheck, Finding } from '../../../src/api/filter-request.js';
 import { newCatalog } from '../../support/catalog/catalog.js';
 import { fuzzSample } from '../../support/fuzz-mode.js';
 import { serviceWith, stopServices } from '../../support/http-service.js';

@@ -1,6 +1,6 @@
 /** The check of a private view that passes every tenant's deletes or tombstones, against a mock cluster. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { FilterCheck } from '../../../src/wire/filter-request.js';
+import type { FilterCheck } from '../../../src/api/filter-request.js';
 import { newCatalog } from '../../support/catalog/catalog.js';
 import { serviceWith, stopServices } from '../../support/http-service.js';
 import { LogBroker } from '../../support/kafka/log-broker.js';

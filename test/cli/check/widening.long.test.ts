@@ -2,7 +2,7 @@
 import { execFileSync } from 'node:child_process';
 import { Readable } from 'node:stream';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
-import type { Catalog } from '../../../src/catalog/catalog.js';
+import type { Catalog } from '../../../src/server/catalog/catalog.js';
 import { cel, type ServiceError, type View, Winnow } from '../../../src/client/client.js';
 import { SavedFilters } from '../../../src/client/filters.js';
 import { AclBroker } from '../../integration/console/acl-broker.js';

@@ -2,9 +2,9 @@
 import avsc from 'avsc';
 import { expect, it } from 'vitest';
 import { bigintLong } from '../../../bench/datasets/orbit-schemas.js';
-import { avroDecoder } from '../../../src/codec/avro/decode.js';
-import { type AvroType, compileAvro } from '../../../src/codec/avro/schema.js';
-import type { Value } from '../../../src/codec/value.js';
+import { avroDecoder } from '../../../src/engine/codec/avro/decode.js';
+import { type AvroType, compileAvro } from '../../../src/engine/codec/avro/schema.js';
+import type { Value } from '../../../src/engine/codec/value.js';
 import { NO_REASON } from '../../../src/core/record/verdict.js';
 import { fuzzScale, fuzzSeed } from '../../support/fuzz-mode.js';
 import { randomAvroSchema } from '../../support/random/random-avro.js';

@@ -1,7 +1,7 @@
 /** What an Avro schema says of a path: closed records, maps of any key, unions as all their branches. */
 import { expect, it } from 'vitest';
-import { describePath } from '../../../src/codec/avro/describe-path.js';
-import { compileAvro } from '../../../src/codec/avro/schema.js';
+import { describePath } from '../../../src/engine/codec/avro/describe-path.js';
+import { compileAvro } from '../../../src/engine/codec/avro/schema.js';
 import type { Path } from '../../../src/core/record/path.js';
 
 const SCHEMA = compileAvro(

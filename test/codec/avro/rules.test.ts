@@ -1,8 +1,8 @@
 /** The contract's rules for Avro, one by one, in decoder and walker alike. */
 import { describe, expect, it } from 'vitest';
-import { avroDecoder } from '../../../src/codec/avro/decode.js';
-import { compileAvro } from '../../../src/codec/avro/schema.js';
-import type { Value } from '../../../src/codec/value.js';
+import { avroDecoder } from '../../../src/engine/codec/avro/decode.js';
+import { compileAvro } from '../../../src/engine/codec/avro/schema.js';
+import type { Value } from '../../../src/engine/codec/value.js';
 import { REASON_NAMES } from '../../../src/core/record/verdict.js';
 import type { Path } from '../../../src/core/record/path.js';
 import { releaseTest } from '../../support/release-test.js';

@@ -1,6 +1,6 @@
 /** Avro schemas: names and namespaces as the specification has them, and refusals that say where the fault stands. */
 import { describe, expect, it } from 'vitest';
-import { type AvroSchema, compileAvro } from '../../../src/codec/avro/schema.js';
+import { type AvroSchema, compileAvro } from '../../../src/engine/codec/avro/schema.js';
 import { Meaning } from '../../../src/core/record/meaning.js';
 import { problemOf, type Problem } from '../../../src/core/error-codes.js';
 import { SCHEMA_BYTES_MAX } from '../../../src/core/limits/limits.js';

@@ -1,6 +1,6 @@
 /** Avro values on tapes: everything in an array or object, as the obvious decoder has it, over the adapter and the kernel. */
 import { describe, expect, it } from 'vitest';
-import { compileAvro } from '../../../src/codec/avro/schema.js';
+import { compileAvro } from '../../../src/engine/codec/avro/schema.js';
 import type { Path } from '../../../src/core/record/path.js';
 import { NO_REASON } from '../../../src/core/record/verdict.js';
 import { heapGrowth } from '../../support/allocation.js';

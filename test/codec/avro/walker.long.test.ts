@@ -1,6 +1,6 @@
 /** The Avro walker: slots of wanted paths, elements of arrays, and the obvious decoder's word on random data. */
 import { describe, expect, it } from 'vitest';
-import { compileAvro } from '../../../src/codec/avro/schema.js';
+import { compileAvro } from '../../../src/engine/codec/avro/schema.js';
 import { problemOf } from '../../../src/core/error-codes.js';
 import { AVRO_PLAN_WORDS_MAX } from '../../../src/core/limits/limits.js';
 import { comparePaths, type Path } from '../../../src/core/record/path.js';

@@ -1,7 +1,7 @@
 /** The obvious CBOR decoder: every rule of the contract, by the bytes. */
 import { describe, expect, it } from 'vitest';
-import { decodeCbor } from '../../../src/codec/cbor/decode.js';
-import type { Value } from '../../../src/codec/value.js';
+import { decodeCbor } from '../../../src/engine/codec/cbor/decode.js';
+import type { Value } from '../../../src/engine/codec/value.js';
 import { REASON_NAMES } from '../../../src/core/record/verdict.js';
 import { AROUND_ITEM, fromHex, MALFORMED_ITEMS, WELL_FORMED_ITEMS } from '../../support/codec/cbor-bytes.js';
 import { fuzzScale, fuzzSeed } from '../../support/fuzz-mode.js';

@@ -2,8 +2,8 @@
 import { readFileSync } from 'node:fs';
 import { encode, Encoder } from 'cbor-x';
 import { describe, expect, it } from 'vitest';
-import { decodeCbor } from '../../../src/codec/cbor/decode.js';
-import { decodeJson } from '../../../src/codec/json/decode.js';
+import { decodeCbor } from '../../../src/engine/codec/cbor/decode.js';
+import { decodeJson } from '../../../src/engine/codec/json/decode.js';
 import { MALFORMED, NO_REASON, TOO_DEEP } from '../../../src/core/record/verdict.js';
 import { fromHex } from '../../support/codec/cbor-bytes.js';
 import { FUZZ_SUITE, fuzzScale, fuzzSeed } from '../../support/fuzz-mode.js';

@@ -1,6 +1,6 @@
 /** CBOR values on tapes: everything in an array or object, as the obvious decoder has it. */
 import { describe, expect, it } from 'vitest';
-import type { Value } from '../../../src/codec/value.js';
+import type { Value } from '../../../src/engine/codec/value.js';
 import type { Path } from '../../../src/core/record/path.js';
 import { SLOT_ARRAY } from '../../../src/core/record/slots.js';
 import { NO_REASON } from '../../../src/core/record/verdict.js';

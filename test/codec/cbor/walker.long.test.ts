@@ -1,7 +1,7 @@
 /** The CBOR walkers against the obvious decoder: the same verdict on every payload, the same values in the slots. */
 import { describe, expect, it } from 'vitest';
-import { decodeCbor } from '../../../src/codec/cbor/decode.js';
-import type { Value } from '../../../src/codec/value.js';
+import { decodeCbor } from '../../../src/engine/codec/cbor/decode.js';
+import type { Value } from '../../../src/engine/codec/value.js';
 import { comparePaths, type Path } from '../../../src/core/record/path.js';
 import {
   SLOT_ARRAY,

@@ -4,8 +4,8 @@
  */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { decodeJson } from '../../../src/codec/json/decode.js';
-import type { Decoded, Value } from '../../../src/codec/value.js';
+import { decodeJson } from '../../../src/engine/codec/json/decode.js';
+import type { Decoded, Value } from '../../../src/engine/codec/value.js';
 import { MALFORMED, TOO_DEEP, TOO_LARGE } from '../../../src/core/record/verdict.js';
 import { fuzzScale } from '../../support/fuzz-mode.js';
 import { Seeded } from '../../support/random/seeded.js';

@@ -1,6 +1,6 @@
 /** A payload that isn't JSON is described by what is wrong and at which byte. */
 import { expect, it } from 'vitest';
-import { decodeJson } from '../../../src/codec/json/decode.js';
+import { decodeJson } from '../../../src/engine/codec/json/decode.js';
 
 it.each<[string | number[], string]>([
   ['{"é":1 "b":2}', 'byte 9: expected , or }'],

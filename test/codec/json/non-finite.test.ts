@@ -1,6 +1,6 @@
 /** `NaN`, `Infinity` and `-Infinity` in JSON: doubles where they are allowed, and malformed elsewhere, in every engine. */
 import { describe, expect, it } from 'vitest';
-import { decodeJson } from '../../../src/codec/json/decode.js';
+import { decodeJson } from '../../../src/engine/codec/json/decode.js';
 import { MALFORMED, NO_REASON } from '../../../src/core/record/verdict.js';
 import { AROUND } from '../../support/codec/json-texts.js';
 import { RANDOM_PATHS } from '../../support/codec/walker-comparison.js';

@@ -1,7 +1,7 @@
 /** JSON values on tapes: everything in an array or object, as the obvious decoder has it, by every engine. */
 import { describe, expect, it } from 'vitest';
-import { decodeJson } from '../../../src/codec/json/decode.js';
-import type { PayloadWalker } from '../../../src/codec/walker.js';
+import { decodeJson } from '../../../src/engine/codec/json/decode.js';
+import type { PayloadWalker } from '../../../src/engine/codec/walker.js';
 import { SLOT_STRING, SLOT_STRING_ESCAPED } from '../../../src/core/record/slots.js';
 import { ValueTape } from '../../../src/core/record/value-tape.js';
 import { NO_REASON } from '../../../src/core/record/verdict.js';

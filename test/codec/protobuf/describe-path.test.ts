@@ -1,7 +1,7 @@
 /** What a Protobuf schema says of a path before any payload is seen. */
 import { describe, expect, it } from 'vitest';
-import { describePath } from '../../../src/codec/protobuf/describe-path.js';
-import { compileProtoText } from '../../../src/codec/protobuf/proto-text.js';
+import { describePath } from '../../../src/engine/codec/protobuf/describe-path.js';
+import { compileProtoText } from '../../../src/engine/codec/protobuf/proto-text.js';
 import type { Path } from '../../../src/core/record/path.js';
 
 const SCHEMA = compileProtoText(

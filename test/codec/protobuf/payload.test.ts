@@ -3,10 +3,10 @@
  * hand, and that the walker finds the same at every path there is.
  */
 import { describe, expect, it } from 'vitest';
-import { protobufDecoder } from '../../../src/codec/protobuf/decode.js';
-import { compileProtoText } from '../../../src/codec/protobuf/proto-text.js';
-import type { ProtobufSchema } from '../../../src/codec/protobuf/schema.js';
-import type { Value } from '../../../src/codec/value.js';
+import { protobufDecoder } from '../../../src/engine/codec/protobuf/decode.js';
+import { compileProtoText } from '../../../src/engine/codec/protobuf/proto-text.js';
+import type { ProtobufSchema } from '../../../src/engine/codec/protobuf/schema.js';
+import type { Value } from '../../../src/engine/codec/value.js';
 import { MALFORMED, REASON_NAMES, TOO_DEEP, TOO_LARGE } from '../../../src/core/record/verdict.js';
 import { pathsWithin } from '../../support/codec/payload-corpus.js';
 import { ProtobufTrial } from '../../support/random/random-protobuf-trial.js';

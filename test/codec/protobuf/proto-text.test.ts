@@ -1,7 +1,7 @@
 /** The text of a `.proto` file: the same schema as its descriptor set, without generated code, and refusals with lines. */
 import { describe, expect, it } from 'vitest';
-import type { ProtobufMessage } from '../../../src/codec/protobuf/message.js';
-import { compileProtoText } from '../../../src/codec/protobuf/proto-text.js';
+import type { ProtobufMessage } from '../../../src/engine/codec/protobuf/message.js';
+import { compileProtoText } from '../../../src/engine/codec/protobuf/proto-text.js';
 import { problemFrom } from '../../support/refused.js';
 
 function refusal(text: string, messageType = 'M') {

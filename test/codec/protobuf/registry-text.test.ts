@@ -1,10 +1,10 @@
 /** `.proto` files as schema registries serve them: built-in imports, descriptors in base64, and maps written as lists. */
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { builtInText } from '../../../src/codec/protobuf/built-in-files.js';
-import { compileProtoText } from '../../../src/codec/protobuf/proto-text.js';
-import { readFileDescriptor } from '../../../src/codec/protobuf/descriptor-set.js';
-import type { LoweredFilter } from '../../../src/filter/ir.js';
+import { builtInText } from '../../../src/engine/codec/protobuf/built-in-files.js';
+import { compileProtoText } from '../../../src/engine/codec/protobuf/proto-text.js';
+import { readFileDescriptor } from '../../../src/engine/codec/protobuf/descriptor-set.js';
+import type { LoweredFilter } from '../../../src/engine/filter/ir.js';
 import { loweredIn } from '../../support/filter/languages.js';
 import { agreedVerdicts, equalTo } from '../../support/filter/schema-verdicts.js';
 import { problemFrom } from '../../support/refused.js';

@@ -12,8 +12,8 @@ import {
   FileDescriptorSetSchema,
 } from '@bufbuild/protobuf/wkt';
 import { describe, expect, it } from 'vitest';
-import type { ProtobufField } from '../../../src/codec/protobuf/message.js';
-import { compileProtobuf } from '../../../src/codec/protobuf/schema.js';
+import type { ProtobufField } from '../../../src/engine/codec/protobuf/message.js';
+import { compileProtobuf } from '../../../src/engine/codec/protobuf/schema.js';
 import { SCHEMA_BYTES_MAX, SCHEMA_DEPTH_MAX } from '../../../src/core/limits/limits.js';
 import { problemFrom } from '../../support/refused.js';
 

@@ -1,8 +1,8 @@
 /** Protobuf values on tapes: everything in an array or object, as the obvious decoder has it, over kernel and adapter. */
 import { describe, expect, it } from 'vitest';
-import { protobufDecoder } from '../../../src/codec/protobuf/decode.js';
-import { compileProtoText } from '../../../src/codec/protobuf/proto-text.js';
-import { compileProtobuf } from '../../../src/codec/protobuf/schema.js';
+import { protobufDecoder } from '../../../src/engine/codec/protobuf/decode.js';
+import { compileProtoText } from '../../../src/engine/codec/protobuf/proto-text.js';
+import { compileProtobuf } from '../../../src/engine/codec/protobuf/schema.js';
 import { comparePaths, type Path } from '../../../src/core/record/path.js';
 import { ValueTape } from '../../../src/core/record/value-tape.js';
 import { NO_REASON } from '../../../src/core/record/verdict.js';

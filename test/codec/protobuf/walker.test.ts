@@ -2,8 +2,8 @@
 import { create, toBinary } from '@bufbuild/protobuf';
 import { FieldDescriptorProto_Label, FieldDescriptorProto_Type, FileDescriptorSetSchema } from '@bufbuild/protobuf/wkt';
 import { describe, expect, it } from 'vitest';
-import { compileProtoText } from '../../../src/codec/protobuf/proto-text.js';
-import { compileProtobuf } from '../../../src/codec/protobuf/schema.js';
+import { compileProtoText } from '../../../src/engine/codec/protobuf/proto-text.js';
+import { compileProtobuf } from '../../../src/engine/codec/protobuf/schema.js';
 import {
   FILTERS_PER_SCAN_MAX,
   PAYLOAD_BYTES_CEILING,

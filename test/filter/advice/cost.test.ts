@@ -1,8 +1,8 @@
 /** Cost classes and scores: what each class means, and in which order the score puts filters. */
 import { describe, expect, it } from 'vitest';
-import { filterCost, type FilterCost } from '../../../src/filter/advice/cost.js';
-import { compileLaser } from '../../../src/filter/dialect/laser/compile.js';
-import { readsPayload, type Predicate } from '../../../src/filter/ir.js';
+import { filterCost, type FilterCost } from '../../../src/engine/filter/advice/cost.js';
+import { compileLaser } from '../../../src/engine/filter/dialect/laser/compile.js';
+import { readsPayload, type Predicate } from '../../../src/engine/filter/ir.js';
 import { fuzzScale } from '../../support/fuzz-mode.js';
 import { randomFilter } from '../../support/random/random-filter.js';
 import { cachedRegexEngine } from '../../support/filter/regex-engine.js';

@@ -5,7 +5,7 @@
 import { describe, expect, it } from 'vitest';
 import { REJECTED, verdictOf } from '../../../src/core/record/verdict.js';
 import { EXAMPLE_OFFSETS_MAX } from '../../../src/core/limits/limits.js';
-import { Funnel, type FunnelNode } from '../../../src/filter/advice/funnel.js';
+import { Funnel, type FunnelNode } from '../../../src/engine/filter/advice/funnel.js';
 import { nodes, recountFunnel } from '../../support/filter/funnel-model.js';
 import { givenRecord, oracleOf, storedRecord } from '../../support/filter/oracle.js';
 import { fuzzScale, fuzzSeed } from '../../support/fuzz-mode.js';

@@ -1,11 +1,11 @@
 /** Two leaves that are said never to match together never do: a proof, looked at with the evaluator's own judges. */
 import { describe, expect, it } from 'vitest';
 import { MATCH } from '../../../src/core/record/truth.js';
-import type { Value } from '../../../src/codec/value.js';
-import { compileLaser } from '../../../src/filter/dialect/laser/compile.js';
-import { leafJudge, type Subject } from '../../../src/filter/oracle/evaluate-leaf.js';
-import { forEachLeaf, type ValueLeaf } from '../../../src/filter/ir.js';
-import { exclusionOf, isAlwaysDecided, matchesMissing } from '../../../src/filter/advice/leaf-overlap.js';
+import type { Value } from '../../../src/engine/codec/value.js';
+import { compileLaser } from '../../../src/engine/filter/dialect/laser/compile.js';
+import { leafJudge, type Subject } from '../../../src/engine/filter/oracle/evaluate-leaf.js';
+import { forEachLeaf, type ValueLeaf } from '../../../src/engine/filter/ir.js';
+import { exclusionOf, isAlwaysDecided, matchesMissing } from '../../../src/engine/filter/advice/leaf-overlap.js';
 import { fuzzScale } from '../../support/fuzz-mode.js';
 import { FILTER_TEXTS, randomFilter } from '../../support/random/random-filter.js';
 import { cachedRegexEngine } from '../../support/filter/regex-engine.js';

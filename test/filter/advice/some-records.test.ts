@@ -1,11 +1,11 @@
 /** Hints about a second type, a pattern or a wrapped value offer a filter that selects exactly the intended records. */
 import { describe, expect, it } from 'vitest';
 import { SELECTED, verdictOf } from '../../../src/core/record/verdict.js';
-import { Hints } from '../../../src/filter/advice/hints.js';
-import { compileCel } from '../../../src/filter/dialect/cel/compile.js';
-import { suspectsOf } from '../../../src/filter/dialect/cel/hints/suspects.js';
-import { Evaluator } from '../../../src/filter/oracle/evaluate.js';
-import type { EvaluatedRecord } from '../../../src/filter/oracle/record-values.js';
+import { Hints } from '../../../src/engine/filter/advice/hints.js';
+import { compileCel } from '../../../src/engine/filter/dialect/cel/compile.js';
+import { suspectsOf } from '../../../src/engine/filter/dialect/cel/hints/suspects.js';
+import { Evaluator } from '../../../src/engine/filter/oracle/evaluate.js';
+import type { EvaluatedRecord } from '../../../src/engine/filter/oracle/record-values.js';
 import { cachedRegexEngine as regex } from '../../support/filter/regex-engine.js';
 import { decodersOf, NO_SOURCES } from '../../support/filter/schemas.js';
 

@@ -1,8 +1,8 @@
 /** Hints about typed values name what the value means, and select the record if they are followed. */
 import { expect, it } from 'vitest';
-import { Hints } from '../../../src/filter/advice/hints.js';
-import { suspectsOf } from '../../../src/filter/dialect/cel/hints/suspects.js';
-import { Evaluator } from '../../../src/filter/oracle/evaluate.js';
+import { Hints } from '../../../src/engine/filter/advice/hints.js';
+import { suspectsOf } from '../../../src/engine/filter/dialect/cel/hints/suspects.js';
+import { Evaluator } from '../../../src/engine/filter/oracle/evaluate.js';
 import { loweredIn } from '../../support/filter/languages.js';
 import { storedRecord } from '../../support/filter/oracle.js';
 import { DEFAULT_LIMITS } from '../../support/filter/program.js';

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { expect, it } from 'vitest';
 
-const DIALECTS = resolve(import.meta.dirname, '../../../src/filter/dialect');
+const DIALECTS = resolve(import.meta.dirname, '../../../src/engine/filter/dialect');
 
 /** What a file imports when it runs; types are gone by then. */
 const RUNNING_IMPORT = /^(?:import|export) (?!type )[^;]*?from '([^']+)'/gm;

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { definitionBody } from '../../../src/client/change.js';
 import { iii, laser, net, Winnow } from '../../../src/client/client.js';
-import { compileLaser } from '../../../src/filter/dialect/laser/compile.js';
+import { compileLaser } from '../../../src/engine/filter/dialect/laser/compile.js';
 import { cachedRegexEngine as regex } from '../../support/filter/regex-engine.js';
 import { problemFrom } from '../../support/refused.js';
 

@@ -1,10 +1,10 @@
 /** Conditions on the elements of wide arrays are bounded: a filter with many looks only into smaller payloads. */
 import { describe, expect, it } from 'vitest';
-import { decodeJson } from '../../../src/codec/json/decode.js';
+import { decodeJson } from '../../../src/engine/codec/json/decode.js';
 import { ELEMENT_WORK_MAX, PAYLOAD_BYTES_CEILING, PAYLOAD_BYTES_MAX } from '../../../src/core/limits/limits.js';
-import { Evaluator } from '../../../src/filter/oracle/evaluate.js';
-import type { LoweredFilter } from '../../../src/filter/ir.js';
-import { compileProgram } from '../../../src/filter/engine/program.js';
+import { Evaluator } from '../../../src/engine/filter/oracle/evaluate.js';
+import type { LoweredFilter } from '../../../src/engine/filter/ir.js';
+import { compileProgram } from '../../../src/engine/filter/engine/program.js';
 import { fuzzScale } from '../../support/fuzz-mode.js';
 import { loweredIn } from '../../support/filter/languages.js';
 import { storedRecord } from '../../support/filter/oracle.js';

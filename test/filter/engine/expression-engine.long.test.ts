@@ -1,13 +1,13 @@
 /** The fast engine gives expressions the same values and verdicts as the oracle. */
 import { describe, expect, it } from 'vitest';
 import { PAYLOAD_BYTES_MAX } from '../../../src/core/limits/limits.js';
-import { planColumns } from '../../../src/scan/columns/plan.js';
-import { equalitiesOf } from '../../../src/filter/engine/equality.js';
-import { IS_MISMATCH, Operand } from '../../../src/filter/engine/expression/operand.js';
-import { arithmetic } from '../../../src/filter/engine/expression/term-operations.js';
-import { TextRoom } from '../../../src/filter/engine/expression/term-texts.js';
-import { parseDuration, parseTime } from '../../../src/filter/term-times.js';
-import { calculate, type Constant } from '../../../src/filter/term-values.js';
+import { planColumns } from '../../../src/engine/scan/columns/plan.js';
+import { equalitiesOf } from '../../../src/engine/filter/engine/equality.js';
+import { IS_MISMATCH, Operand } from '../../../src/engine/filter/engine/expression/operand.js';
+import { arithmetic } from '../../../src/engine/filter/engine/expression/term-operations.js';
+import { TextRoom } from '../../../src/engine/filter/engine/expression/term-texts.js';
+import { parseDuration, parseTime } from '../../../src/engine/filter/term-times.js';
+import { calculate, type Constant } from '../../../src/engine/filter/term-values.js';
 import { compareExpressions } from '../../support/filter/expression-differential.js';
 import { fuzzScale, fuzzSeed } from '../../support/fuzz-mode.js';
 import { compareFilters, valueOf } from '../../support/filter/language-differential.js';

@@ -1,9 +1,9 @@
 /** How `cel` reads AWS Glue's frames (docs/contract/schema-payloads.md §1). Every engine must agree with the oracle. */
 import { describe, expect, it } from 'vitest';
-import type { SchemaSource } from '../../../src/codec/schema-source.js';
+import type { SchemaSource } from '../../../src/engine/codec/schema-source.js';
 import { causeOf } from '../../../src/core/record/fault-advice.js';
-import type { FilterOptions } from '../../../src/filter/dialect/compiled-filter.js';
-import { faultCauseOf } from '../../../src/filter/oracle/fault-cause.js';
+import type { FilterOptions } from '../../../src/engine/filter/dialect/compiled-filter.js';
+import { faultCauseOf } from '../../../src/engine/filter/oracle/fault-cause.js';
 import { loweredIn } from '../../support/filter/languages.js';
 import {
   agreedIn,

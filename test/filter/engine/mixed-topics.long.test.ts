@@ -1,6 +1,6 @@
 /** Every engine agrees with the oracle on topics that mix codecs, frames and schemas at random. */
 import { expect, it } from 'vitest';
-import type { FilterOptions } from '../../../src/filter/dialect/compiled-filter.js';
+import type { FilterOptions } from '../../../src/engine/filter/dialect/compiled-filter.js';
 import { loweredIn } from '../../support/filter/languages.js';
 import {
   agreedIn,

@@ -1,10 +1,10 @@
 /** Which schema reads a payload or a key under `cel` (docs/contract/schema-payloads.md). */
 import { describe, expect, it } from 'vitest';
-import { fingerprintOf } from '../../../src/codec/avro/fingerprint.js';
-import { compileAvro } from '../../../src/codec/avro/schema.js';
+import { fingerprintOf } from '../../../src/engine/codec/avro/fingerprint.js';
+import { compileAvro } from '../../../src/engine/codec/avro/schema.js';
 import { causeInDetail } from '../../../src/core/older-services.js';
-import { faultCauseOf } from '../../../src/filter/oracle/fault-cause.js';
-import type { FilterOptions } from '../../../src/filter/dialect/compiled-filter.js';
+import { faultCauseOf } from '../../../src/engine/filter/oracle/fault-cause.js';
+import type { FilterOptions } from '../../../src/engine/filter/dialect/compiled-filter.js';
 import { loweredIn } from '../../support/filter/languages.js';
 import {
   agreedIn,

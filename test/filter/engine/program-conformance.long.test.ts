@@ -1,6 +1,6 @@
 /** Every evaluation case of the corpora in the program over each engine, alone and many filters at once. */
 import { describe, expect, it } from 'vitest';
-import { schemaHash } from '../../../src/codec/schema-source.js';
+import { schemaHash } from '../../../src/engine/codec/schema-source.js';
 import { type RecordCase, recordCases } from '../../support/filter/cases.js';
 import { programOf, shown } from '../../support/filter/program.js';
 import { Seeded } from '../../support/random/seeded.js';

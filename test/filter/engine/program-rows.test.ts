@@ -1,10 +1,10 @@
 /** A program over slots that come in rows reads the row of the current record, and no other. */
 import { describe, expect, it } from 'vitest';
 import { Slots, SLOT_BYTES } from '../../../src/core/record/slots.js';
-import { compileLaser } from '../../../src/filter/dialect/laser/compile.js';
-import { compileProgram } from '../../../src/filter/engine/program.js';
-import type { ProgramDeps } from '../../../src/filter/engine/deps.js';
-import { programInputs } from '../../../src/scan/compile/program-inputs.js';
+import { compileLaser } from '../../../src/engine/filter/dialect/laser/compile.js';
+import { compileProgram } from '../../../src/engine/filter/engine/program.js';
+import type { ProgramDeps } from '../../../src/engine/filter/engine/deps.js';
+import { programInputs } from '../../../src/engine/scan/compile/program-inputs.js';
 import { beginRecord, shown } from '../../support/filter/program.js';
 import { fuzzScale, fuzzSeed } from '../../support/fuzz-mode.js';
 import { randomFilter } from '../../support/random/random-filter.js';

@@ -1,10 +1,14 @@
 /** Filters that the kernel judges on many rows at once. `compareRows` checks every outcome against the oracle. */
 import { describe, expect, it } from 'vitest';
-import { ROW_FILTERS_MAX, ROW_IMAGE_BYTES_MAX, ROW_LITERALS_MAX } from '../../../src/filter/engine/row-limits.js';
-import { compileProgram } from '../../../src/filter/engine/program.js';
-import { rowImage } from '../../../src/filter/engine/row-image.js';
-import type { Leaf, LoweredFilter } from '../../../src/filter/ir.js';
-import { StageClock } from '../../../src/scan/stage-clock.js';
+import {
+  ROW_FILTERS_MAX,
+  ROW_IMAGE_BYTES_MAX,
+  ROW_LITERALS_MAX,
+} from '../../../src/engine/filter/engine/row-limits.js';
+import { compileProgram } from '../../../src/engine/filter/engine/program.js';
+import { rowImage } from '../../../src/engine/filter/engine/row-image.js';
+import type { Leaf, LoweredFilter } from '../../../src/engine/filter/ir.js';
+import { StageClock } from '../../../src/engine/scan/stage-clock.js';
 import { fuzzScale, fuzzSeed } from '../../support/fuzz-mode.js';
 import { newKernel } from '../../support/kernel.js';
 import { loweredIn } from '../../support/filter/languages.js';

@@ -3,21 +3,21 @@
  * must still get the oracle's verdict, whichever filters were evaluated before it.
  */
 import { describe, expect, it } from 'vitest';
-import { avroDecoder } from '../../../src/codec/avro/decode.js';
-import { compileAvro } from '../../../src/codec/avro/schema.js';
-import { decodeCbor } from '../../../src/codec/cbor/decode.js';
-import type { WriterSchema } from '../../../src/codec/codecs.js';
-import { decodeJson } from '../../../src/codec/json/decode.js';
-import { protobufDecoder } from '../../../src/codec/protobuf/decode.js';
-import { compileProtoText } from '../../../src/codec/protobuf/proto-text.js';
-import type { PayloadDecoder } from '../../../src/codec/value.js';
-import type { PayloadWalker } from '../../../src/codec/walker.js';
+import { avroDecoder } from '../../../src/engine/codec/avro/decode.js';
+import { compileAvro } from '../../../src/engine/codec/avro/schema.js';
+import { decodeCbor } from '../../../src/engine/codec/cbor/decode.js';
+import type { WriterSchema } from '../../../src/engine/codec/codecs.js';
+import { decodeJson } from '../../../src/engine/codec/json/decode.js';
+import { protobufDecoder } from '../../../src/engine/codec/protobuf/decode.js';
+import { compileProtoText } from '../../../src/engine/codec/protobuf/proto-text.js';
+import type { PayloadDecoder } from '../../../src/engine/codec/value.js';
+import type { PayloadWalker } from '../../../src/engine/codec/walker.js';
 import type { PayloadCodec } from '../../../src/core/codecs.js';
 import { PAYLOAD_BYTES_MAX } from '../../../src/core/limits/limits.js';
-import { compileProgram } from '../../../src/filter/engine/program.js';
-import type { LoweredFilter } from '../../../src/filter/ir.js';
-import { Evaluator } from '../../../src/filter/oracle/evaluate.js';
-import { encodeHeaders } from '../../../src/segment/header-encode.js';
+import { compileProgram } from '../../../src/engine/filter/engine/program.js';
+import type { LoweredFilter } from '../../../src/engine/filter/ir.js';
+import { Evaluator } from '../../../src/engine/filter/oracle/evaluate.js';
+import { encodeHeaders } from '../../../src/engine/segment/header-encode.js';
 import { loweredIn } from '../../support/filter/languages.js';
 import { storedRecord } from '../../support/filter/oracle.js';
 import { shown } from '../../support/filter/program.js';

@@ -3,12 +3,12 @@
  * filter may not reject.
  */
 import { describe, expect, it } from 'vitest';
-import { compileLaser } from '../../../src/filter/dialect/laser/compile.js';
+import { compileLaser } from '../../../src/engine/filter/dialect/laser/compile.js';
 import { NO_REASON, outcome, REJECTED } from '../../../src/core/record/verdict.js';
-import { compileProgram } from '../../../src/filter/engine/program.js';
-import { readsHeaders } from '../../../src/filter/ir.js';
-import { programInputs } from '../../../src/scan/compile/program-inputs.js';
-import { encodeHeaders } from '../../../src/segment/header-encode.js';
+import { compileProgram } from '../../../src/engine/filter/engine/program.js';
+import { readsHeaders } from '../../../src/engine/filter/ir.js';
+import { programInputs } from '../../../src/engine/scan/compile/program-inputs.js';
+import { encodeHeaders } from '../../../src/engine/segment/header-encode.js';
 import { fuzzScale, fuzzSeed } from '../../support/fuzz-mode.js';
 import { encodeIggySegment, type IggyRecord } from '../../support/segment/iggy-frames.js';
 import { newKernel } from '../../support/kernel.js';

@@ -3,12 +3,12 @@
  * read, since times differ.
  */
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { Adapter } from '../../../src/codec/adapter.js';
-import { decodeJson } from '../../../src/codec/json/decode.js';
+import { Adapter } from '../../../src/engine/codec/adapter.js';
+import { decodeJson } from '../../../src/engine/codec/json/decode.js';
 import { PAYLOAD_BYTES_MAX } from '../../../src/core/limits/limits.js';
 import { ValueTape } from '../../../src/core/record/value-tape.js';
-import { compileProgram } from '../../../src/filter/engine/program.js';
-import { elementAt } from '../../../src/filter/engine/values.js';
+import { compileProgram } from '../../../src/engine/filter/engine/program.js';
+import { elementAt } from '../../../src/engine/filter/engine/values.js';
 import { loweredIn } from '../../support/filter/languages.js';
 import { beginRecord, DEFAULT_LIMITS, shown } from '../../support/filter/program.js';
 import { ADAPTER_ENGINE } from '../../support/codec/walker-engine.js';

@@ -1,10 +1,10 @@
 /** Filters `FIELD == VALUE && (FILTER)`, one for each tenant: a record is evaluated for its own tenant only. */
 import { describe, expect, it } from 'vitest';
 import { CEL_LIMITS, FILTER_WORK_MAX, QUICK_WORK_MAX } from '../../../src/core/limits/expression-limits.js';
-import type { FilterOptions } from '../../../src/filter/dialect/compiled-filter.js';
-import { compileProgram } from '../../../src/filter/engine/program.js';
-import type { LoweredFilter } from '../../../src/filter/ir.js';
-import { programInputs } from '../../../src/scan/compile/program-inputs.js';
+import type { FilterOptions } from '../../../src/engine/filter/dialect/compiled-filter.js';
+import { compileProgram } from '../../../src/engine/filter/engine/program.js';
+import type { LoweredFilter } from '../../../src/engine/filter/ir.js';
+import { programInputs } from '../../../src/engine/scan/compile/program-inputs.js';
 import { loweredIn } from '../../support/filter/languages.js';
 import {
   agreedIn,

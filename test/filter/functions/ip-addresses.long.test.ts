@@ -1,8 +1,8 @@
 /** IP addresses and ranges follow Kubernetes' rules, and agree with Python's `ipaddress` on random texts. */
 import { execFileSync } from 'node:child_process';
 import { describe, expect, it } from 'vitest';
-import { callOf, resultOf } from '../../../src/filter/functions/call.js';
-import { calleeNamed } from '../../../src/filter/functions/table.js';
+import { callOf, resultOf } from '../../../src/engine/filter/functions/call.js';
+import { calleeNamed } from '../../../src/engine/filter/functions/table.js';
 import { agreedVerdict } from '../../support/filter/function-examples.js';
 import { loweredIn } from '../../support/filter/languages.js';
 import { fuzzScale, fuzzSeed } from '../../support/fuzz-mode.js';

@@ -5,12 +5,12 @@
 import { describe, expect, it, vi } from 'vitest';
 import { consoleFunctions, functionTable } from '../../../src/build/function-reference.js';
 import { Refusal } from '../../../src/core/error-codes.js';
-import { filterCost } from '../../../src/filter/advice/cost.js';
-import { compileFilter } from '../../../src/filter/dialect/dialects.js';
-import { isLinear } from '../../../src/filter/engine/expression/term-faults.js';
-import type { CelFunction } from '../../../src/filter/functions/declaration.js';
-import { FUNCTIONS } from '../../../src/filter/functions/table.js';
-import type { ExpressionLeaf } from '../../../src/filter/term.js';
+import { filterCost } from '../../../src/engine/filter/advice/cost.js';
+import { compileFilter } from '../../../src/engine/filter/dialect/dialects.js';
+import { isLinear } from '../../../src/engine/filter/engine/expression/term-faults.js';
+import type { CelFunction } from '../../../src/engine/filter/functions/declaration.js';
+import { FUNCTIONS } from '../../../src/engine/filter/functions/table.js';
+import type { ExpressionLeaf } from '../../../src/engine/filter/term.js';
 import { compareExpressions } from '../../support/filter/expression-differential.js';
 import { agreedVerdict, exampleVerdicts } from '../../support/filter/function-examples.js';
 import { loweredIn } from '../../support/filter/languages.js';
@@ -26,11 +26,11 @@ import {
 } from '../../support/random/random-typed.js';
 import { Seeded } from '../../support/random/seeded.js';
 
-vi.mock('../../../src/filter/engine/expression/fast-bodies.js', () => ({ FAST_BODIES: new Map() }));
+vi.mock('../../../src/engine/filter/engine/expression/fast-bodies.js', () => ({ FAST_BODIES: new Map() }));
 
-vi.mock('../../../src/filter/functions/lists.js', async (original) => {
-  const { overload } = await import('../../../src/filter/functions/declaration.js');
-  const { INTEGER, LIST, oneOf, TEXT } = await import('../../../src/filter/functions/parameters.js');
+vi.mock('../../../src/engine/filter/functions/lists.js', async (original) => {
+  const { overload } = await import('../../../src/engine/filter/functions/declaration.js');
+  const { INTEGER, LIST, oneOf, TEXT } = await import('../../../src/engine/filter/functions/parameters.js');
   const usual = { form: 'method', description: 'a trial', cost: { work: 64, score: 700 } } as const;
   const trials: CelFunction[] = [
     {

@@ -1,9 +1,9 @@
 /** How much text a regex reads, by the size of its pattern. */
 import { expect, test } from 'vitest';
 import { PAYLOAD_BYTES_MAX } from '../../../src/core/limits/limits.js';
-import { regexSteps } from '../../../src/filter/text/pattern-size.js';
-import { compileText, TEXT_YES } from '../../../src/filter/text/text.js';
-import { SliceControl } from '../../../src/scan/control.js';
+import { regexSteps } from '../../../src/engine/filter/text/pattern-size.js';
+import { compileText, TEXT_YES } from '../../../src/engine/filter/text/text.js';
+import { SliceControl } from '../../../src/engine/scan/control.js';
 import { cachedRegexEngine } from '../../support/filter/regex-engine.js';
 
 test.each([

@@ -1,6 +1,6 @@
 /** The literal texts that every match of a regex contains. */
 import { describe, expect, it } from 'vitest';
-import { findRequiredLiterals } from '../../../src/filter/text/pattern-literals.js';
+import { findRequiredLiterals } from '../../../src/engine/filter/text/pattern-literals.js';
 import { runLiteralDifferential } from '../../support/filter/literal-differential.js';
 import { fuzzScale, fuzzSeed } from '../../support/fuzz-mode.js';
 

@@ -6,7 +6,7 @@ import { describe, expect, it } from 'vitest';
 import type { Problem } from '../../../src/core/error-codes.js';
 import { PATTERN_NESTING_MAX, REGEX_PROGRAM_BYTES_MAX } from '../../../src/core/limits/limits.js';
 import { refuseIn } from '../../../src/core/text-place.js';
-import { regexProgramBytes } from '../../../src/filter/text/pattern-size.js';
+import { regexProgramBytes } from '../../../src/engine/filter/text/pattern-size.js';
 import { fuzzScale } from '../../support/fuzz-mode.js';
 import { problemFrom } from '../../support/refused.js';
 import { cachedRegexEngine } from '../../support/filter/regex-engine.js';

@@ -1,7 +1,7 @@
 /** The glue to the regex engine: meaning, refusals, traps, and that nothing leaks. */
 import { expect, test } from 'vitest';
 import { Refusal } from '../../../src/core/error-codes.js';
-import { rustRegexEngine } from '../../../src/filter/text/rust-regex.js';
+import { rustRegexEngine } from '../../../src/engine/filter/text/rust-regex.js';
 import { loadRegexModule } from '../../../workers/regex-module.js';
 import { releaseTest } from '../../support/release-test.js';
 

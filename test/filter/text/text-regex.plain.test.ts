@@ -1,8 +1,8 @@
 /** A second opinion on the regex engine: RE2 must agree on ASCII patterns and subjects, where the two languages do. */
 import { RE2 } from 're2-wasm';
 import { expect, test } from 'vitest';
-import { rustRegexEngine } from '../../../src/filter/text/rust-regex.js';
-import { compileText, TEXT_YES } from '../../../src/filter/text/text.js';
+import { rustRegexEngine } from '../../../src/engine/filter/text/rust-regex.js';
+import { compileText, TEXT_YES } from '../../../src/engine/filter/text/text.js';
 import { loadRegexModule } from '../../../workers/regex-module.js';
 import { fuzzScale } from '../../support/fuzz-mode.js';
 import { Seeded } from '../../support/random/seeded.js';

@@ -2,9 +2,15 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { REGEX_SUBJECT_BYTES_FLOOR } from '../../../src/core/limits/limits.js';
-import type { TextKind } from '../../../src/filter/ir.js';
-import { rustRegexEngine } from '../../../src/filter/text/rust-regex.js';
-import { compileText, literalMatcher, TEXT_NO, TEXT_TOO_LARGE, TEXT_YES } from '../../../src/filter/text/text.js';
+import type { TextKind } from '../../../src/engine/filter/ir.js';
+import { rustRegexEngine } from '../../../src/engine/filter/text/rust-regex.js';
+import {
+  compileText,
+  literalMatcher,
+  TEXT_NO,
+  TEXT_TOO_LARGE,
+  TEXT_YES,
+} from '../../../src/engine/filter/text/text.js';
 import { loadRegexModule } from '../../../workers/regex-module.js';
 import { heapGrowth } from '../../support/allocation.js';
 import { fuzzScale } from '../../support/fuzz-mode.js';

@@ -6,7 +6,7 @@ import { createHash } from 'node:crypto';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { loadConfig } from '../../../src/config/load.js';
 import { problemOf } from '../../../src/core/error-codes.js';
-import { refuseForeignPage } from '../../../src/http/auth/browsers.js';
+import { refuseForeignPage } from '../../../src/server/http/auth/browsers.js';
 import { allRoutes } from '../all-routes.js';
 import { ask, serviceWith, stopServices, type TestService } from '../../support/http-service.js';
 

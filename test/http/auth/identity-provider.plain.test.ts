@@ -14,9 +14,9 @@ import {
   CHECK_PERIOD_MS,
   IdentityProvider,
   KEYS_AGE_MS_MAX,
-} from '../../../src/http/auth/identity-provider.js';
-import { KeyRing } from '../../../src/http/auth/key-ring.js';
-import { memberOf, whyNoRights } from '../../../src/http/auth/provider-tokens.js';
+} from '../../../src/server/http/auth/identity-provider.js';
+import { KeyRing } from '../../../src/server/http/auth/key-ring.js';
+import { memberOf, whyNoRights } from '../../../src/server/http/auth/provider-tokens.js';
 import {
   AUDIENCE,
   type Claims,

@@ -5,7 +5,7 @@
 import { createHash } from 'node:crypto';
 import { tmpdir } from 'node:os';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { Catalog } from '../../../src/catalog/catalog.js';
+import type { Catalog } from '../../../src/server/catalog/catalog.js';
 import { ACTIONS, type Action } from '../../../src/core/access/permission.js';
 import { newCatalog } from '../../support/catalog/catalog.js';
 import { ask, serviceWith, stopServices, type Reply, type TestService } from '../../support/http-service.js';

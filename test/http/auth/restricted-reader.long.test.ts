@@ -4,7 +4,7 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { type SearchRequest, SearchRequestSchema } from '../../../src/wire/browse/search.js';
+import { type SearchRequest, SearchRequestSchema } from '../../../src/api/browse/search.js';
 import {
   type FilterEntryInput,
   FilterEntrySchema,
@@ -13,7 +13,7 @@ import {
   ScanRequestSchema,
   type SegmentInput,
   SegmentSchema,
-} from '../../../src/wire/scan-request.js';
+} from '../../../src/api/scan-request.js';
 import { newCatalog } from '../../support/catalog/catalog.js';
 import { FUZZ_SUITE, fuzzScale, fuzzSeed } from '../../support/fuzz-mode.js';
 import { ask, framesOfText, serviceWith, stopServices, type TestService } from '../../support/http-service.js';
@@ -382,7 +382,7 @@ describe('a caller that may only read through groups', FUZZ_SUITE, () => {
         scanOf('plain', { segments: [{ bytes }], count: 1 }),
       );
       const { continuation } = framesOfText(text).find(({ frame }) => frame === 'page')!;
-      // The layout is in `src/wire/continuation.ts`.
+      // The layout is in `src/api/continuation.ts`.
       return (Buffer.from(continuation as string, 'base64url')[111]! & 1) === 1;
     };
     expect([await hasHint('operator'), await hasHint('reader')]).toEqual([true, false]);

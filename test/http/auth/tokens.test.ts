@@ -8,7 +8,7 @@ import { beforeAll, describe, expect, it } from 'vitest';
 import { isGranted } from '../../../src/core/access/grant-pattern.js';
 import { permissionText } from '../../../src/core/access/permission.js';
 import { problemOf } from '../../../src/core/error-codes.js';
-import { TokenReader, type JwtSettings } from '../../../src/http/auth/tokens.js';
+import { TokenReader, type JwtSettings } from '../../../src/server/http/auth/tokens.js';
 import { Seeded } from '../../support/random/seeded.js';
 
 const NOW_S = 1_800_000_000;

@@ -1,7 +1,7 @@
 /** When a check has read too little of its sample to count as one. */
 import { expect, it } from 'vitest';
-import { trialGapOf } from '../../../src/http/check/sample-gap.js';
-import type { RangeRead } from '../../../src/wire/preview.js';
+import { trialGapOf } from '../../../src/views/http/check/sample-gap.js';
+import type { RangeRead } from '../../../src/api/preview.js';
 
 const gapAfter = (stop: RangeRead['stop'], examined: number): string | undefined =>
   trialGapOf({ stop, examined } as RangeRead);

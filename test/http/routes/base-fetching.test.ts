@@ -1,8 +1,8 @@
 /** What a view's status says about how its base is fetched. */
 import { expect, it } from 'vitest';
 import { refuse } from '../../../src/core/error-codes.js';
-import { fetchingOf, loginFactsOf } from '../../../src/http/routes/base-fetching.js';
-import type { TopicAdmin } from '../../../src/views/topic-admin.js';
+import { fetchingOf, loginFactsOf } from '../../../src/views/http/routes/base-fetching.js';
+import type { TopicAdmin } from '../../../src/views/topics/topic-admin.js';
 
 const READ = { topic: 'orders', bytesFetched: 10, bytesSpared: 90, fallback: undefined, clientReaders: [] };
 const FACTS = { isOn: true, login: { readable: new Map() }, maySeeBase: true };

@@ -5,7 +5,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
-import { checkCatalog } from '../../../src/catalog/backup.js';
+import { checkCatalog } from '../../../src/server/catalog/backup.js';
 import { ask, serviceWith, stopServices } from '../../support/http-service.js';
 
 let folder: string;

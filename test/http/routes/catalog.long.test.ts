@@ -1,6 +1,6 @@
 /** Saved filters and their revisions over HTTP: each route, what it refuses, and that a change happens once. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { decodeMsgpack, encodeMsgpack } from '../../../src/wire/msgpack.js';
+import { decodeMsgpack, encodeMsgpack } from '../../../src/api/msgpack.js';
 import { newCatalog } from '../../support/catalog/catalog.js';
 import { ask, serviceWith, stopServices, type Reply, type TestService } from '../../support/http-service.js';
 

@@ -2,9 +2,9 @@
  * Filters of every language over HTTP: what the capabilities say of them, both encodings, and refusals that say where.
  */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { DIALECTS } from '../../../src/filter/dialect/dialects.js';
-import { decodeMsgpack, encodeMsgpack } from '../../../src/wire/msgpack.js';
-import { problemDocument } from '../../../src/wire/problem.js';
+import { DIALECTS } from '../../../src/engine/filter/dialect/dialects.js';
+import { decodeMsgpack, encodeMsgpack } from '../../../src/api/msgpack.js';
+import { problemDocument } from '../../../src/api/problem.js';
 import {
   ask,
   framesOfText,

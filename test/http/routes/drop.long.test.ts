@@ -1,7 +1,7 @@
 /** Nobody releases a group unknowingly by dropping its filter (docs/contract/catalog.md §2). */
 import { createHash } from 'node:crypto';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
-import type { GroupKey } from '../../../src/catalog/catalog.js';
+import type { GroupKey } from '../../../src/server/catalog/catalog.js';
 import { CatalogScene } from '../../support/catalog/catalog-scene.js';
 import { newCatalog } from '../../support/catalog/catalog.js';
 import { ask, serviceWith, stopServices, type TestService } from '../../support/http-service.js';

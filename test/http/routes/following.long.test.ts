@@ -2,7 +2,7 @@
 import { EventEmitter, once } from 'node:events';
 import type { ServerResponse } from 'node:http';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { decodeMsgpack } from '../../../src/wire/msgpack.js';
+import { decodeMsgpack } from '../../../src/api/msgpack.js';
 import { ask, stat } from '../../support/http-service.js';
 import { newFolder, removeFolders, writeUnder } from '../../support/scan/column-store.js';
 import {

@@ -1,9 +1,9 @@
 /** What generated clients need of `/openapi.json` and of the service. The release suite runs the real ones. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { RESOURCES } from '../../../src/http/routes/resources.js';
-import { checked } from '../../../src/wire/check.js';
-import { encodeMsgpack } from '../../../src/wire/msgpack.js';
-import { PutViewRequestSchema } from '../../../src/wire/views.js';
+import { RESOURCES } from '../../../src/app/resources.js';
+import { checked } from '../../../src/api/check.js';
+import { encodeMsgpack } from '../../../src/api/msgpack.js';
+import { PutViewRequestSchema } from '../../../src/api/views.js';
 import {
   ask,
   framesOfText,

@@ -1,9 +1,9 @@
 /** Consumer groups over HTTP: their filter, its test and preview, stored offsets, and the fences of acknowledgments. */
 import { resolve } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { restoreCatalog } from '../../../src/catalog/backup.js';
-import { openCatalog } from '../../../src/catalog/open-catalog.js';
-import { DEFAULT_SETTINGS } from '../../../src/catalog/settings.js';
+import { restoreCatalog } from '../../../src/server/catalog/backup.js';
+import { openCatalog } from '../../../src/server/catalog/open-catalog.js';
+import { DEFAULT_SETTINGS } from '../../../src/server/catalog/settings.js';
 import { sqliteDatabases } from '../../support/catalog/databases.js';
 import { newCatalog } from '../../support/catalog/catalog.js';
 import { ask, serviceWith, stopServices, type Reply, type TestService } from '../../support/http-service.js';

@@ -1,7 +1,7 @@
 /** An acknowledgment or reset never reports a move of offsets that Kafka has. The listener's broker is down here. */
 import { execFileSync } from 'node:child_process';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import type { Catalog, ReadNote } from '../../../src/catalog/catalog.js';
+import type { Catalog, ReadNote } from '../../../src/server/catalog/catalog.js';
 import { newCatalog } from '../../support/catalog/catalog.js';
 import { ask, serviceWith, stopServices, type TestService } from '../../support/http-service.js';
 import { freePorts } from '../../support/free-ports.js';

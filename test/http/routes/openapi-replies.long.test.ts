@@ -3,9 +3,9 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import type { Catalog } from '../../../src/catalog/catalog.js';
-import { PAST_VIEW, VIEW } from '../../../src/http/routes/catalog-examples.js';
-import { SATELLITES, SCAN_EXAMPLE } from '../../../src/http/routes/openapi-examples.js';
+import type { Catalog } from '../../../src/server/catalog/catalog.js';
+import { PAST_VIEW, VIEW } from '../../../src/server/http/routes/catalog-examples.js';
+import { SATELLITES, SCAN_EXAMPLE } from '../../../src/server/http/routes/openapi-examples.js';
 import { newCatalog } from '../../support/catalog/catalog.js';
 import {
   ask,

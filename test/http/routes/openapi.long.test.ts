@@ -2,11 +2,11 @@
 import { readFileSync } from 'node:fs';
 import * as Schema from 'typebox/schema';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { decodeCbor } from '../../../src/codec/cbor/decode.js';
-import type { Value } from '../../../src/codec/value.js';
+import { decodeCbor } from '../../../src/engine/codec/cbor/decode.js';
+import type { Value } from '../../../src/engine/codec/value.js';
 import { VERSION } from '../../../src/core/version.js';
-import { PAST_VIEW, VIEW } from '../../../src/http/routes/catalog-examples.js';
-import { decodeMsgpack, encodeMsgpack } from '../../../src/wire/msgpack.js';
+import { PAST_VIEW, VIEW } from '../../../src/server/http/routes/catalog-examples.js';
+import { decodeMsgpack, encodeMsgpack } from '../../../src/api/msgpack.js';
 import { newCatalog } from '../../support/catalog/catalog.js';
 import { saveWhatExamplesSpeakOf } from '../../support/catalog/example-catalog.js';
 import { AdminBroker } from '../../support/kafka/admin-broker.js';

@@ -8,9 +8,9 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { releaseTest } from '../../support/release-test.js';
 import { encodeIggySegment } from '../../support/segment/iggy-frames.js';
-import { checked } from '../../../src/wire/check.js';
-import { decodeMsgpack, encodeMsgpack } from '../../../src/wire/msgpack.js';
-import { type DiffReply, DiffReplySchema, type PreviewReply, PreviewReplySchema } from '../../../src/wire/preview.js';
+import { checked } from '../../../src/api/check.js';
+import { decodeMsgpack, encodeMsgpack } from '../../../src/api/msgpack.js';
+import { type DiffReply, DiffReplySchema, type PreviewReply, PreviewReplySchema } from '../../../src/api/preview.js';
 import {
   ask,
   eventually,

@@ -9,7 +9,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { encodeIggySegment } from '../../support/segment/iggy-frames.js';
-import { decodeMsgpack, encodeMsgpack } from '../../../src/wire/msgpack.js';
+import { decodeMsgpack, encodeMsgpack } from '../../../src/api/msgpack.js';
 import {
   ask,
   eventually,

@@ -7,10 +7,10 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { schemaHash } from '../../../src/codec/schema-source.js';
-import { encodeHeaders } from '../../../src/segment/header-encode.js';
+import { schemaHash } from '../../../src/engine/codec/schema-source.js';
+import { encodeHeaders } from '../../../src/engine/segment/header-encode.js';
 import { encodeIggySegment } from '../../support/segment/iggy-frames.js';
-import { decodeMsgpack, encodeMsgpack } from '../../../src/wire/msgpack.js';
+import { decodeMsgpack, encodeMsgpack } from '../../../src/api/msgpack.js';
 import { ask, serviceWith, stopServices, type Reply, type TestService } from '../../support/http-service.js';
 
 const SIGHTING = JSON.stringify({

@@ -3,8 +3,8 @@ import { createHash } from 'node:crypto';
 import { beforeAll, expect, onTestFinished } from 'vitest';
 import { Winnow } from '../../../src/client/client.js';
 import { type ApiKey, readApiKeys } from '../../../src/config/grant.js';
-import { SEARCH_FRAMES, type SearchFrame } from '../../../src/wire/browse/search.js';
-import { checked } from '../../../src/wire/check.js';
+import { SEARCH_FRAMES, type SearchFrame } from '../../../src/api/browse/search.js';
+import { checked } from '../../../src/api/check.js';
 import { Stage } from '../../listener/view-logs/stage.js';
 import { ask, framesOfText } from '../../support/http-service.js';
 

@@ -2,7 +2,7 @@
 import { beforeAll, describe, expect, it } from 'vitest';
 import { errorsByService } from '../../../examples/errors-by-service.js';
 import { cel, type SearchOptions, type SearchProgress } from '../../../src/client/client.js';
-import { progressPauseMs } from '../../../src/http/routes/search-reply.js';
+import { progressPauseMs } from '../../../src/search/http/search-reply.js';
 import { CLUSTER, SearchStage, START_MS } from './search-stage.js';
 
 const ID = '2252587866922698251';

@@ -9,8 +9,8 @@ import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { newestOrders } from '../../../examples/newest-orders.js';
 import { cel, type SearchOptions, type SearchProblem, Winnow } from '../../../src/client/client.js';
 import { type ApiKey, readApiKeys } from '../../../src/config/grant.js';
-import { Guard } from '../../../src/http/auth/access.js';
-import type { SearchFrame } from '../../../src/wire/browse/search.js';
+import { Guard } from '../../../src/server/http/auth/access.js';
+import type { SearchFrame } from '../../../src/api/browse/search.js';
 import { newCatalog } from '../../support/catalog/catalog.js';
 import {
   ask,

@@ -3,11 +3,11 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { checkCatalog } from '../../../src/catalog/backup.js';
-import type { Sql } from '../../../src/catalog/db/database.js';
-import { migrate } from '../../../src/catalog/db/migrations.js';
-import { openPostgres } from '../../../src/catalog/db/postgres.js';
-import { openSqlite } from '../../../src/catalog/db/sqlite.js';
+import { checkCatalog } from '../../../src/server/catalog/backup.js';
+import type { Sql } from '../../../src/server/catalog/db/database.js';
+import { migrate } from '../../../src/server/catalog/db/migrations.js';
+import { openPostgres } from '../../../src/server/catalog/db/postgres.js';
+import { openSqlite } from '../../../src/server/catalog/db/sqlite.js';
 import type { Refusal } from '../../../src/core/error-codes.js';
 import { type PostgresServer, startPostgres } from '../../support/catalog/postgres.js';
 

@@ -3,8 +3,8 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { openCatalog } from '../../../src/catalog/open-catalog.js';
-import { DEFAULT_SETTINGS } from '../../../src/catalog/settings.js';
+import { openCatalog } from '../../../src/server/catalog/open-catalog.js';
+import { DEFAULT_SETTINGS } from '../../../src/server/catalog/settings.js';
 import { winnow } from '../../support/command.js';
 
 let folder: string;

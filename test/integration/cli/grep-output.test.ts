@@ -3,7 +3,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { text } from 'node:stream/consumers';
 import { afterAll, expect, it, onTestFinished } from 'vitest';
-import { fileNameOf } from '../../../src/source/files/segment-name.js';
+import { fileNameOf } from '../../../src/engine/source/files/segment-name.js';
 import { MAIN, winnow } from '../../support/command.js';
 import { kafkaBatch } from '../../support/kafka/kafka-writer.js';
 import { RECORDED_RECORDS, startRecordedRegistry, writeTopic } from '../../support/kafka/recorded-topics.js';

@@ -9,7 +9,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { ORBIT_GROUPS } from '../../../bench/datasets/orbit-filters.js';
 import { orbitDataset } from '../../../bench/datasets/orbit.js';
 import { writeSegmentFile } from '../../../bench/datasets/write.js';
-import type { DiffReply, PreviewReply } from '../../../src/wire/preview.js';
+import type { DiffReply, PreviewReply } from '../../../src/api/preview.js';
 import { winnow as run } from '../../support/command.js';
 
 const RECORDS = 3_000;

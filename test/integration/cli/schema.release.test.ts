@@ -6,7 +6,7 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { encodeHeaders } from '../../../src/segment/header-encode.js';
+import { encodeHeaders } from '../../../src/engine/segment/header-encode.js';
 import { encodeIggySegment } from '../../support/segment/iggy-frames.js';
 import { winnow } from '../../support/command.js';
 

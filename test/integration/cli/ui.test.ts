@@ -7,7 +7,7 @@ import { fileURLToPath } from 'node:url';
 import { gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { cel, type SearchOptions } from '../../../src/client/client.js';
-import { fileNameOf } from '../../../src/source/files/segment-name.js';
+import { fileNameOf } from '../../../src/engine/source/files/segment-name.js';
 import { winnow } from '../../support/command.js';
 import { AdminBroker } from '../../support/kafka/admin-broker.js';
 import { freePorts } from '../../support/free-ports.js';

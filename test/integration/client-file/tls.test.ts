@@ -15,9 +15,9 @@ import { fetchWithTls } from '../../../src/config/fetch-with-tls.js';
 import { followedTls } from '../../../src/config/followed-tls.js';
 import { configFrom, givenIn } from '../../../src/config/load.js';
 import { readTlsFiles } from '../../../src/config/tls-files.js';
-import { tokenFor } from '../../../src/kafka/client/tokens.js';
-import { dialerOf } from '../../../src/listener/transport.js';
-import { connectBroker } from '../../../src/source/remote/connect-broker.js';
+import { tokenFor } from '../../../src/connectors/kafka/client/tokens.js';
+import { dialerOf } from '../../../src/views/proxy/transport.js';
+import { connectBroker } from '../../../src/connectors/remote/connect-broker.js';
 import { issueIdentity } from '../../support/certificates.js';
 
 const folder = mkdtempSync(join(tmpdir(), 'winnow-stores-'));

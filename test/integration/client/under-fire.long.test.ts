@@ -6,7 +6,7 @@ import { setInterval as ticks, setTimeout as pause } from 'node:timers/promises'
 import { expect, it, vi } from 'vitest';
 import type { WinnowRecord } from '../../../src/client/client.js';
 import { HEARTBEATS_PER_LEASE } from '../../../src/core/limits/catalog-limits.js';
-import type { Assignment } from '../../../src/wire/members.js';
+import type { Assignment } from '../../../src/api/members.js';
 import { FUZZ_SUITE, fuzzSeed, testSize } from '../../support/fuzz-mode.js';
 import { Seeded } from '../../support/random/seeded.js';
 import { type SharedTopic, sharedTopic } from '../../support/client/shared-topic.js';

@@ -7,7 +7,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { CODEC_BITS, LOG_APPEND_TIME_BIT } from '../../../src/segment/kafka/layout.js';
+import { CODEC_BITS, LOG_APPEND_TIME_BIT } from '../../../src/engine/segment/kafka/layout.js';
 import { LIBRARIES } from '../../support/consumers/driver.js';
 import type { ConsumedRecord } from '../../support/consumers/protocol.js';
 import { readBatches, type SeenBatch } from '../../support/kafka/kafkajs-batches.js';

@@ -1,9 +1,9 @@
 /** A mock cluster with logins that also lists ACLs. It doesn't enforce them: `unreadable` decides who reads. */
-import { DESCRIBE_ACLS } from '../../../src/kafka/protocol/admin-messages.js';
-import { APIS_BY_KEY } from '../../../src/kafka/protocol/apis.js';
-import { KAFKA_ERRORS } from '../../../src/kafka/protocol/error-codes.js';
-import { API_VERSIONS } from '../../../src/kafka/protocol/messages.js';
-import { OPERATIONS } from '../../../src/kafka/protocol/operations.js';
+import { DESCRIBE_ACLS } from '../../../src/connectors/kafka/protocol/admin-messages.js';
+import { APIS_BY_KEY } from '../../../src/connectors/kafka/protocol/apis.js';
+import { KAFKA_ERRORS } from '../../../src/connectors/kafka/protocol/error-codes.js';
+import { API_VERSIONS } from '../../../src/connectors/kafka/protocol/messages.js';
+import { OPERATIONS } from '../../../src/connectors/kafka/protocol/operations.js';
 import { LogBroker } from '../../support/kafka/log-broker.js';
 
 const [LITERAL, PREFIXED] = [3, 4];

@@ -5,7 +5,7 @@ import { promisify } from 'node:util';
 import type { Locator, Page } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
 import { cel, type ViewFilter, type ViewStatus, Winnow } from '../../../src/client/client.js';
-import { KAFKA_ERRORS } from '../../../src/kafka/protocol/error-codes.js';
+import { KAFKA_ERRORS } from '../../../src/connectors/kafka/protocol/error-codes.js';
 import { AclBroker } from './acl-broker.js';
 import { expectAccessible, expectBrief, expectSoon, shoot, Stage } from './stage.js';
 

@@ -2,7 +2,7 @@
 import type { Locator, Page } from 'playwright-core';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { Winnow } from '../../../src/client/client.js';
-import { TENANT_HEADER } from '../../../src/wire/tenant-sample.js';
+import { TENANT_HEADER } from '../../../src/api/tenant-sample.js';
 import { AclBroker } from './acl-broker.js';
 import { expectAccessible, expectBrief, expectSoon, retype, Stage } from './stage.js';
 

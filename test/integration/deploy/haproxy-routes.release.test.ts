@@ -10,7 +10,7 @@ import { connect as connectTls, createServer as createTlsServer, type TLSSocket 
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { PROCESS_CLOCK } from '../../../src/core/clock.js';
 import { type BalancerCheck, readBalancerCheck } from '../../../src/core/balancer-check.js';
-import { Handover } from '../../../src/listener/handover.js';
+import { Handover } from '../../../src/views/proxy/handover.js';
 import { makeIdentity } from '../../support/certificates.js';
 import { freePorts } from '../../support/free-ports.js';
 import { find, type Manifest, render, TLS_VALUES } from './chart.js';

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { cel, laser, Winnow } from '../../../src/client/client.js';
 import { encodeIggySegment } from '../../support/segment/iggy-frames.js';
-import type { GroupList } from '../../../src/wire/group-status.js';
+import type { GroupList } from '../../../src/api/group-status.js';
 import { newCatalog } from '../../support/catalog/catalog.js';
 import { winnow } from '../../support/command.js';
 import { ask, serviceWith, stat, stopServices, type TestService } from '../../support/http-service.js';

@@ -7,7 +7,7 @@ import type { ServerResponse } from 'node:http';
 import { connect, type Socket } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { afterEach, expect, it, onTestFinished } from 'vitest';
-import { cutWhenNotTaken } from '../../../src/http/reply-stream.js';
+import { cutWhenNotTaken } from '../../../src/server/http/reply-stream.js';
 import {
   ask,
   eventually,

@@ -5,7 +5,7 @@ import { connect } from 'node:net';
 import { buffer } from 'node:stream/consumers';
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
 import { PageMemory } from '../../../src/core/page-memory.js';
-import { encodeMsgpack } from '../../../src/wire/msgpack.js';
+import { encodeMsgpack } from '../../../src/api/msgpack.js';
 import {
   ask,
   eventually,

@@ -1,12 +1,12 @@
 /** Each declared message against the definition in Kafka's own jar, in every version that both know. */
 import { expect, it } from 'vitest';
-import * as adminMessages from '../../../src/kafka/protocol/admin-messages.js';
-import type { Api } from '../../../src/kafka/protocol/apis.js';
-import * as commitMessages from '../../../src/kafka/protocol/commit-messages.js';
-import type { Lazy, Message } from '../../../src/kafka/protocol/fields.js';
-import * as groupMessages from '../../../src/kafka/protocol/group-messages.js';
-import * as memberMessages from '../../../src/kafka/protocol/member-messages.js';
-import * as messages from '../../../src/kafka/protocol/messages.js';
+import * as adminMessages from '../../../src/connectors/kafka/protocol/admin-messages.js';
+import type { Api } from '../../../src/connectors/kafka/protocol/apis.js';
+import * as commitMessages from '../../../src/connectors/kafka/protocol/commit-messages.js';
+import type { Lazy, Message } from '../../../src/connectors/kafka/protocol/fields.js';
+import * as groupMessages from '../../../src/connectors/kafka/protocol/group-messages.js';
+import * as memberMessages from '../../../src/connectors/kafka/protocol/member-messages.js';
+import * as messages from '../../../src/connectors/kafka/protocol/messages.js';
 import { covers, readDefinitions } from '../../support/kafka/kafka-definitions.js';
 import { fuzzSeed } from '../../support/fuzz-mode.js';
 import { Seeded } from '../../support/random/seeded.js';

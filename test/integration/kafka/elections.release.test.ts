@@ -2,8 +2,8 @@
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { Winnow } from '../../../src/client/client.js';
 import { type BrokerSettings, readBrokerUrl } from '../../../src/config/broker-url.js';
-import { Cluster } from '../../../src/kafka/client/cluster.js';
-import { PartitionLog } from '../../../src/kafka/client/partition-log.js';
+import { Cluster } from '../../../src/connectors/kafka/client/cluster.js';
+import { PartitionLog } from '../../../src/connectors/kafka/client/partition-log.js';
 import { newCatalog } from '../../support/catalog/catalog.js';
 import { ask, serviceWith, stopServices, type TestService } from '../../support/http-service.js';
 import { KafkaClient } from '../../support/kafka/kafka-broker-client.js';

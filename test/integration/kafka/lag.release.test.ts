@@ -1,13 +1,13 @@
 /** The lag of listener groups, views and wide topics, from a real broker (docs/contract/catalog.md §8). */
 import kafkajs from 'kafkajs';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import type { Catalog } from '../../../src/catalog/catalog.js';
+import type { Catalog } from '../../../src/server/catalog/catalog.js';
 import { cel, Winnow } from '../../../src/client/client.js';
 import { type BrokerSettings, readBrokerUrl } from '../../../src/config/broker-url.js';
-import { Cluster } from '../../../src/kafka/client/cluster.js';
-import { type ApiName, APIS } from '../../../src/kafka/protocol/apis.js';
-import type { GroupStatus, PartitionStatus } from '../../../src/wire/group-status.js';
-import { OffsetAges } from '../../../src/positions/ages.js';
+import { Cluster } from '../../../src/connectors/kafka/client/cluster.js';
+import { type ApiName, APIS } from '../../../src/connectors/kafka/protocol/apis.js';
+import type { GroupStatus, PartitionStatus } from '../../../src/api/group-status.js';
+import { OffsetAges } from '../../../src/views/positions/ages.js';
 import { runHere } from '../../cli/run-here.js';
 import { newCatalog } from '../../support/catalog/catalog.js';
 import { ask, serviceWith, stat, stopServices, type TestService } from '../../support/http-service.js';

@@ -2,9 +2,9 @@
  * Reading partitions over the Kafka protocol, from a real broker: what its own client says of a partition, ours says too.
  */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { KafkaLog } from '../../../src/kafka/client/kafka-log.js';
-import { PartitionLog } from '../../../src/kafka/client/partition-log.js';
-import { OUTLINE } from '../../../src/kafka/client/questions.js';
+import { KafkaLog } from '../../../src/connectors/kafka/client/kafka-log.js';
+import { PartitionLog } from '../../../src/connectors/kafka/client/partition-log.js';
+import { OUTLINE } from '../../../src/connectors/kafka/client/questions.js';
 import { BROKER_CHUNK_BYTES } from '../../../src/core/limits/broker-limits.js';
 import { type BrokerSettings, readBrokerUrl } from '../../../src/config/broker-url.js';
 import { KafkaClient } from '../../support/kafka/kafka-broker-client.js';

@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { afterAll, expect, it } from 'vitest';
-import { packRecords } from '../../../src/segment/kafka/pack.js';
+import { packRecords } from '../../../src/engine/segment/kafka/pack.js';
 import { spawnJavaProgram } from '../../support/kafka/java.js';
 import { kafkaJars } from '../../support/kafka/kafka-broker.js';
 import { expectedOf, KAFKA_PARTITIONS, recordedBytes } from '../../support/kafka/kafka-fixtures.js';

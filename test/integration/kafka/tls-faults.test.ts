@@ -11,9 +11,9 @@ import { afterAll, describe, expect, it, onTestFinished } from 'vitest';
 import { Connection } from '../../../src/client/connection.js';
 import { type BrokerSettings, readBrokerUrl } from '../../../src/config/broker-url.js';
 import { readTlsFiles } from '../../../src/config/tls-files.js';
-import { Cluster } from '../../../src/kafka/client/cluster.js';
-import { OUTLINE } from '../../../src/kafka/client/questions.js';
-import { getJson } from '../../../src/registry/request.js';
+import { Cluster } from '../../../src/connectors/kafka/client/cluster.js';
+import { OUTLINE } from '../../../src/connectors/kafka/client/questions.js';
+import { getJson } from '../../../src/connectors/registry/request.js';
 import { type Identity, makeIdentity } from '../../support/certificates.js';
 
 const folder = mkdtempSync(join(tmpdir(), 'winnow-tls-'));

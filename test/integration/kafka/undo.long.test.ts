@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import kafkajs, { type Admin, type Producer } from 'kafkajs';
 import { afterAll, beforeAll, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
-import type { Rewind } from '../../../src/wire/view-rewind.js';
+import type { Rewind } from '../../../src/api/view-rewind.js';
 import { runHere } from '../../cli/run-here.js';
 import { serviceWith, stopServices, type TestService } from '../../support/http-service.js';
 import { sharedBroker } from '../../support/kafka/shared-broker.js';

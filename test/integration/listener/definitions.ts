@@ -1,5 +1,5 @@
 /** Writes and reads messages by the definitions in Kafka's own jar, so no layout in these tests is ours. */
-import { MessageReader } from '../../../src/kafka/protocol/message-reader.js';
+import { MessageReader } from '../../../src/connectors/kafka/protocol/message-reader.js';
 import { RawWriter } from '../../support/kafka/raw-writer.js';
 import {
   covers,

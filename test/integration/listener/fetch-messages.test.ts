@@ -1,8 +1,8 @@
 /** The layouts of Fetch and ShareFetch against Kafka's definitions, and what damaged messages do. */
 import { describe, expect, it } from 'vitest';
-import { BrokenMessage } from '../../../src/kafka/protocol/message-reader.js';
+import { BrokenMessage } from '../../../src/connectors/kafka/protocol/message-reader.js';
 import { REQUEST_ITEMS_MAX } from '../../../src/core/limits/broker-limits.js';
-import { readFetchRequest } from '../../../src/listener/fetch-messages.js';
+import { readFetchRequest } from '../../../src/views/proxy/fetch-messages.js';
 import { REWRITES } from '../../listener/fetch/rewrites.js';
 import { FUZZ_SUITE, fuzzScale, fuzzSeed } from '../../support/fuzz-mode.js';
 import { Seeded } from '../../support/random/seeded.js';

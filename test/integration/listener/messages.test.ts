@@ -1,9 +1,9 @@
 /** The listener's layouts against Kafka's definitions, in every version, and on damaged messages. */
 import { describe, expect, it } from 'vitest';
-import { APIS_BY_KEY } from '../../../src/kafka/protocol/apis.js';
-import { groupsNamed, rewriteReply } from '../../../src/listener/handling.js';
-import type { ClusterView } from '../../../src/listener/replies.js';
-import { hasReply, readRequest } from '../../../src/listener/request.js';
+import { APIS_BY_KEY } from '../../../src/connectors/kafka/protocol/apis.js';
+import { groupsNamed, rewriteReply } from '../../../src/views/proxy/handling.js';
+import type { ClusterView } from '../../../src/views/proxy/replies.js';
+import { hasReply, readRequest } from '../../../src/views/proxy/request.js';
 import { FUZZ_SUITE, fuzzScale, fuzzSeed } from '../../support/fuzz-mode.js';
 import { Seeded } from '../../support/random/seeded.js';
 import { covers, readDefinitions } from '../../support/kafka/kafka-definitions.js';

@@ -5,7 +5,7 @@ import { type AddressInfo, connect, createServer } from 'node:net';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
-import { readRequest } from '../../../src/listener/request.js';
+import { readRequest } from '../../../src/views/proxy/request.js';
 import { HOST, onMessages } from '../../listener/relay/stage.js';
 import { confluentFolder } from '../../support/consumers/libraries.js';
 import { startDelayingRelay } from '../../support/delaying-relay.js';

@@ -6,7 +6,7 @@ import { type AddressInfo, connect, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { greeterOf } from '../../../src/listener/transport.js';
+import { greeterOf } from '../../../src/views/proxy/transport.js';
 import { HOST, listenTo, MIB, MockBroker, portOf, RawClient } from '../../listener/relay/stage.js';
 import { makeIdentity } from '../../support/certificates.js';
 

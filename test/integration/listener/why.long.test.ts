@@ -4,7 +4,7 @@
  */
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { View } from '../../../src/client/view.js';
-import type { WhyGroup } from '../../../src/wire/view-why.js';
+import type { WhyGroup } from '../../../src/api/view-why.js';
 import type { Consumer } from '../../support/consumers/driver.js';
 import { FUZZ_SUITE, fuzzScale, fuzzSeed } from '../../support/fuzz-mode.js';
 import { sharedBroker } from '../../support/kafka/shared-broker.js';

@@ -4,7 +4,7 @@ import { pathToFileURL } from 'node:url';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { type ServiceProcess, startService } from '../../../bench/service-process.js';
 import { cel, Winnow } from '../../../src/client/client.js';
-import { pathsOf } from '../../../src/scan/plan/field-lists.js';
+import { pathsOf } from '../../../src/engine/scan/plan/field-lists.js';
 import { cachedRelease } from '../../support/build-release.js';
 import { freePorts } from '../../support/free-ports.js';
 import { Seeded } from '../../support/random/seeded.js';

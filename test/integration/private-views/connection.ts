@@ -1,9 +1,9 @@
 /** A connection that sends any request in any version, laid out by Kafka's own definitions, and keeps a reply's bytes. */
 import { connect, type Socket } from 'node:net';
 import { connect as connectTls, type ConnectionOptions } from 'node:tls';
-import { scramLogin } from '../../../src/kafka/client/scram.js';
-import { type ApiName, APIS, headerVersions } from '../../../src/kafka/protocol/apis.js';
-import { MessageReader } from '../../../src/kafka/protocol/message-reader.js';
+import { scramLogin } from '../../../src/connectors/kafka/client/scram.js';
+import { type ApiName, APIS, headerVersions } from '../../../src/connectors/kafka/protocol/apis.js';
+import { MessageReader } from '../../../src/connectors/kafka/protocol/message-reader.js';
 import { RawWriter } from '../../support/kafka/raw-writer.js';
 import type { Login } from '../clients/reader.js';
 import { Definition, type Message } from '../listener/definitions.js';

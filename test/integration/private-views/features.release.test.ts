@@ -1,9 +1,9 @@
 /** The features that `winnow kafka check` finds on a real broker with ACLs, for logins with many rights and with few. */
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { type BrokerSettings, readBrokerUrl } from '../../../src/config/broker-url.js';
-import { Cluster } from '../../../src/kafka/client/cluster.js';
-import { topicList } from '../../../src/kafka/client/questions.js';
-import { featuresOf } from '../../../src/views/cluster-features.js';
+import { Cluster } from '../../../src/connectors/kafka/client/cluster.js';
+import { topicList } from '../../../src/connectors/kafka/client/questions.js';
+import { featuresOf } from '../../../src/views/topics/cluster-features.js';
 import { BASE, loginOf, Stage } from './stage.js';
 
 let stage: Stage;

@@ -3,7 +3,7 @@
  * oldest and newest version of each, and the release suite all of them.
  */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { type Api, APIS } from '../../../src/kafka/protocol/apis.js';
+import { type Api, APIS } from '../../../src/connectors/kafka/protocol/apis.js';
 import { testSize } from '../../support/fuzz-mode.js';
 import { covers } from '../../support/kafka/kafka-definitions.js';
 import { DEFINITIONS, type Message } from '../listener/definitions.js';

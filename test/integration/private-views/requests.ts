@@ -3,7 +3,7 @@
  * fields of all its versions, and each version takes its own.
  */
 import { randomUUID } from 'node:crypto';
-import type { ApiName } from '../../../src/kafka/protocol/apis.js';
+import type { ApiName } from '../../../src/connectors/kafka/protocol/apis.js';
 import type { Message } from '../listener/definitions.js';
 import { fetchOf, type NamedTopic, TOPIC_AUTHORIZATION_FAILED } from './stage.js';
 

@@ -2,7 +2,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { isAuthorized, OPERATIONS } from '../../../src/kafka/protocol/operations.js';
+import { isAuthorized, OPERATIONS } from '../../../src/connectors/kafka/protocol/operations.js';
 import { winnow } from '../../support/command.js';
 import { writeKafkaTools } from '../../support/kafka/kafka-broker-tools.js';
 import { JAVA } from '../clients/clients.js';

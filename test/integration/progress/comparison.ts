@@ -6,7 +6,7 @@
  */
 import { expect, vi } from 'vitest';
 import { cel, type ViewStatus, Winnow } from '../../../src/client/client.js';
-import type { GroupStatus } from '../../../src/wire/group-status.js';
+import type { GroupStatus } from '../../../src/api/group-status.js';
 import { type Consumer, Driver, type Library } from '../../support/consumers/driver.js';
 import type { ConsumedRecord, ConsumerOptions } from '../../support/consumers/protocol.js';
 import { eventually, type Scene, type Topic } from '../listener/scene.js';

@@ -10,7 +10,7 @@ import { createInterface } from 'node:readline';
 import pg from 'pg';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { cel, Winnow } from '../../../src/client/client.js';
-import { conditionsOf } from '../../../src/core/view-health.js';
+import { conditionsOf } from '../../../src/api/view-health.js';
 import { startPostgres } from '../../support/catalog/postgres.js';
 import { freePorts } from '../../support/free-ports.js';
 import { fuzzSeed } from '../../support/fuzz-mode.js';

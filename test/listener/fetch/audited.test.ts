@@ -1,6 +1,6 @@
 /** What the audit learns of fetches over a client's own connection (docs/operating/audit.md). */
 import { expect, it } from 'vitest';
-import { KAFKA_ERRORS } from '../../../src/kafka/protocol/error-codes.js';
+import { KAFKA_ERRORS } from '../../../src/connectors/kafka/protocol/error-codes.js';
 import { GROUP } from '../../support/catalog/catalog-scene.js';
 import { batchOf, FetchStage, savedOf, share } from './stage.js';
 import { BASE, JAVA, ViewStage } from './view-stage.js';

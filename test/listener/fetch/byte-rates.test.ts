@@ -1,6 +1,6 @@
 /** The turns of a view's connections under its byte rate, on a clock that the test sets. */
 import { describe, expect, it } from 'vitest';
-import { RateAccount } from '../../../src/status/byte-rates.js';
+import { RateAccount } from '../../../src/views/status/byte-rates.js';
 
 const RATE = 1_000_000;
 

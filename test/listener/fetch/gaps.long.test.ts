@@ -1,8 +1,8 @@
 /** What one reader has found to be without matches serves the next (docs/contract/kafka-progress.md "Gaps"). */
 import { beforeAll, describe, expect, it, onTestFinished, vi, type MockInstance } from 'vitest';
-import { KAFKA_ERRORS } from '../../../src/kafka/protocol/error-codes.js';
-import { KafkaListener } from '../../../src/listener/kafka-listener.js';
-import { Gaps } from '../../../src/status/gaps.js';
+import { KAFKA_ERRORS } from '../../../src/connectors/kafka/protocol/error-codes.js';
+import { KafkaListener } from '../../../src/views/proxy/kafka-listener.js';
+import { Gaps } from '../../../src/views/status/gaps.js';
 import { ask } from '../../support/http-service.js';
 import { until } from '../relay/stage.js';
 import { type Consumer, LIBRARIES, type Terms } from '../view-logs/consumer.js';

@@ -1,8 +1,8 @@
 /** Every case of the gate: who may get bytes, and from where. */
 import { expect, test } from 'vitest';
-import type { StoredView } from '../../../src/catalog/views/view.js';
-import type { ReadRight } from '../../../src/listener/exchange.js';
-import { gate, passGate, type Route } from '../../../src/listener/fetch/gate.js';
+import type { StoredView } from '../../../src/server/catalog/views/view.js';
+import type { ReadRight } from '../../../src/views/proxy/exchange.js';
+import { gate, passGate, type Route } from '../../../src/views/proxy/fetch/gate.js';
 
 const RIGHTS = ['granted', 'denied', 'untold', 'no topic', undefined] as const;
 const SETTINGS = { private_bases: ['orders'] };

@@ -2,10 +2,10 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { loadConfig } from '../../../src/config/load.js';
 import { WARNING_REPEAT_MS } from '../../../src/core/limits/fetch-limits.js';
-import { Cluster } from '../../../src/kafka/client/cluster.js';
-import { LOST_VIEW_LIMITS } from '../../../src/listener/limits.js';
-import { LostViews } from '../../../src/listener/views/lost-views.js';
-import { BrokerFault } from '../../../src/source/remote/retries.js';
+import { Cluster } from '../../../src/connectors/kafka/client/cluster.js';
+import { LOST_VIEW_LIMITS } from '../../../src/views/proxy/limits.js';
+import { LostViews } from '../../../src/views/proxy/views/lost-views.js';
+import { BrokerFault } from '../../../src/connectors/remote/retries.js';
 import { AdminBroker } from '../../support/kafka/admin-broker.js';
 import { JAVA, KAFKAJS, ViewStage } from './view-stage.js';
 

@@ -1,5 +1,5 @@
 /** Reads each message of a fetch and writes it again, as the listener does when it has nothing to filter. */
-import * as fetches from '../../../src/listener/fetch-messages.js';
+import * as fetches from '../../../src/views/proxy/fetch-messages.js';
 
 export const REWRITES: Record<string, (body: Buffer, version: number) => Uint8Array[]> = {
   FetchRequest: (body, version) => [fetches.writeFetchRequest(fetches.readFetchRequest(body, version), version)],

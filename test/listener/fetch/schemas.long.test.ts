@@ -1,7 +1,7 @@
 /** Fetches whose records name schemas that only the registry has (docs/contract/kafka-progress.md). */
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { SCHEMA_WAIT_MS } from '../../../src/core/limits/fetch-filter-limits.js';
-import type { FaultPolicy } from '../../../src/filter/ir.js';
+import type { FaultPolicy } from '../../../src/engine/filter/ir.js';
 import { GROUP } from '../../support/catalog/catalog-scene.js';
 import { FakeRegistry, FilterStage, recordsOf } from '../../support/kafka/fetch-filter-stage.js';
 import { offsetsIn } from '../../support/kafka/kafkajs-batches.js';

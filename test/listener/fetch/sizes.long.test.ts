@@ -1,7 +1,7 @@
 /** How much the broker is asked for, and that clients keep their limits. */
 import { describe, expect, it, vi } from 'vitest';
-import { ConnectionFault } from '../../../src/listener/connection-fault.js';
-import { MessageMemory } from '../../../src/listener/message-memory.js';
+import { ConnectionFault } from '../../../src/views/proxy/connection-fault.js';
+import { MessageMemory } from '../../../src/views/proxy/message-memory.js';
 import { fuzzScale, fuzzSeed } from '../../support/fuzz-mode.js';
 import { readBatches } from '../../support/kafka/kafkajs-batches.js';
 import { GROUP } from '../../support/catalog/catalog-scene.js';

@@ -3,8 +3,8 @@
  * throttle times.
  */
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { FETCH } from '../../../src/kafka/protocol/messages.js';
-import { PollPace } from '../../../src/listener/fetch/poll-pace.js';
+import { FETCH } from '../../../src/connectors/kafka/protocol/messages.js';
+import { PollPace } from '../../../src/views/proxy/fetch/poll-pace.js';
 import { type Consumer, LIBRARIES } from '../view-logs/consumer.js';
 import { only, Stage } from '../view-logs/stage.js';
 

@@ -1,6 +1,6 @@
 /** The handler of fetches before a broker that keeps logs, with views in the catalog and consumers that keep positions. */
-import type { Definition } from '../../../src/catalog/catalog.js';
-import type { FetchCall } from '../../../src/listener/exchange.js';
+import type { Definition } from '../../../src/server/catalog/catalog.js';
+import type { FetchCall } from '../../../src/views/proxy/exchange.js';
 import { GROUP } from '../../support/catalog/catalog-scene.js';
 import { readBatches } from '../../support/kafka/kafkajs-batches.js';
 import { batchOf, FetchStage, type Message, partitionsOf, savedOf, TOPIC } from './stage.js';

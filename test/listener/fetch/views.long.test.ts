@@ -3,7 +3,7 @@ import { gzipSync } from 'node:zlib';
 import { describe, expect, it, vi } from 'vitest';
 import { PAUSE_MS, VIEW_STOP_HELD_MS } from '../../../src/core/limits/fetch-limits.js';
 import { viewKey } from '../../../src/core/view-key.js';
-import type { Reader } from '../../../src/listener/exchange.js';
+import type { Reader } from '../../../src/views/proxy/exchange.js';
 import { GROUP } from '../../support/catalog/catalog-scene.js';
 import { FakeRegistry, FilterStage } from '../../support/kafka/fetch-filter-stage.js';
 import { kafkaBatch } from '../../support/kafka/kafka-writer.js';

@@ -1,13 +1,13 @@
 /** Gives a mock broker a group coordinator, which assigns each member what the test says. */
-import { OFFSET_COMMIT } from '../../../src/kafka/protocol/commit-messages.js';
-import { KAFKA_ERRORS } from '../../../src/kafka/protocol/error-codes.js';
+import { OFFSET_COMMIT } from '../../../src/connectors/kafka/protocol/commit-messages.js';
+import { KAFKA_ERRORS } from '../../../src/connectors/kafka/protocol/error-codes.js';
 import {
   CLASSIC_ASSIGNMENT,
   CONSUMER_GROUP_DESCRIBE,
   OFFSET_FETCH_FULL,
-} from '../../../src/kafka/protocol/group-messages.js';
-import * as members from '../../../src/kafka/protocol/member-messages.js';
-import { SASL_AUTHENTICATE } from '../../../src/kafka/protocol/messages.js';
+} from '../../../src/connectors/kafka/protocol/group-messages.js';
+import * as members from '../../../src/connectors/kafka/protocol/member-messages.js';
+import { SASL_AUTHENTICATE } from '../../../src/connectors/kafka/protocol/messages.js';
 
 export const [MEMBER, GENERATION] = ['member-1', 7];
 

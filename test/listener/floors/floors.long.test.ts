@@ -1,7 +1,7 @@
 /** What a returning group is told, request by request, through the whole service (docs/contract/kafka-progress.md). */
 import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { RESUME_AFTER_START_MS, RESUME_MS_MAX, RESUME_REPEATED_MS } from '../../../src/core/limits/start-limits.js';
-import { KAFKA_ERRORS } from '../../../src/kafka/protocol/error-codes.js';
+import { KAFKA_ERRORS } from '../../../src/connectors/kafka/protocol/error-codes.js';
 import { ask, stat } from '../../support/http-service.js';
 import { until } from '../relay/stage.js';
 import { only } from '../view-logs/stage.js';

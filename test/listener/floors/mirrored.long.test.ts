@@ -1,6 +1,6 @@
 /** MirrorMaker translates a commit's offset, and copies its metadata as it is. So a floor can be of another log. */
 import { beforeEach, describe, expect, it } from 'vitest';
-import { KAFKA_ERRORS } from '../../../src/kafka/protocol/error-codes.js';
+import { KAFKA_ERRORS } from '../../../src/connectors/kafka/protocol/error-codes.js';
 import {
   base,
   breakWrites,

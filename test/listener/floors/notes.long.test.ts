@@ -1,6 +1,6 @@
 /** What the listener notes of a group's start, and who waits until that is stored. */
 import { beforeEach, describe, expect, it } from 'vitest';
-import { KAFKA_ERRORS } from '../../../src/kafka/protocol/error-codes.js';
+import { KAFKA_ERRORS } from '../../../src/connectors/kafka/protocol/error-codes.js';
 import { Program } from './program.js';
 import {
   coordinator,

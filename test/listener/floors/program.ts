@@ -1,8 +1,8 @@
 /** One run of a consumer that a test steers request by request. It has one connection to each of two brokers' roles. */
-import { OFFSET_COMMIT } from '../../../src/kafka/protocol/commit-messages.js';
-import { OFFSET_FETCH_FULL } from '../../../src/kafka/protocol/group-messages.js';
-import * as members from '../../../src/kafka/protocol/member-messages.js';
-import * as messages from '../../../src/kafka/protocol/messages.js';
+import { OFFSET_COMMIT } from '../../../src/connectors/kafka/protocol/commit-messages.js';
+import { OFFSET_FETCH_FULL } from '../../../src/connectors/kafka/protocol/group-messages.js';
+import * as members from '../../../src/connectors/kafka/protocol/member-messages.js';
+import * as messages from '../../../src/connectors/kafka/protocol/messages.js';
 import { portOf, RawClient } from '../relay/stage.js';
 import { type Coordinator, GENERATION, MEMBER } from './coordinator.js';
 

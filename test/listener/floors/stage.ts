@@ -1,9 +1,9 @@
 /** A service with a view and a mock coordinator, which the tests of floors share. */
 import { beforeEach, expect, onTestFinished, vi } from 'vitest';
-import { EpochGuard } from '../../../src/catalog/epochs.js';
-import { openSqlite } from '../../../src/catalog/db/sqlite.js';
-import { SqlGroupStarts } from '../../../src/catalog/groups/group-starts.js';
-import { noteDigest } from '../../../src/catalog/groups/start-note.js';
+import { EpochGuard } from '../../../src/server/catalog/epochs.js';
+import { openSqlite } from '../../../src/server/catalog/db/sqlite.js';
+import { SqlGroupStarts } from '../../../src/server/catalog/groups/group-starts.js';
+import { noteDigest } from '../../../src/server/catalog/groups/start-note.js';
 import { WALL_CLOCK } from '../../../src/core/clock.js';
 import { Refusal } from '../../../src/core/error-codes.js';
 import { serviceWith } from '../../support/http-service.js';

@@ -1,8 +1,8 @@
 /** How the load of connections adds up, ages and stays bounded. */
 import { expect, it } from 'vitest';
-import { LOAD_ROWS_MAX } from '../../../src/core/load-orders.js';
-import { RecentLoad } from '../../../src/listener/load/recent-load.js';
-import type { ResolvedEntry } from '../../../src/scan/plan/plan-resolved.js';
+import { LOAD_ROWS_MAX } from '../../../src/api/load-orders.js';
+import { RecentLoad } from '../../../src/views/proxy/load/recent-load.js';
+import type { ResolvedEntry } from '../../../src/engine/scan/plan/plan-resolved.js';
 
 function stage() {
   let nowMs = 0;

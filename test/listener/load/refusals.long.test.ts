@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 import { join } from 'node:path';
 import { afterEach, expect, it, onTestFinished } from 'vitest';
-import { SASL_AUTHENTICATE, SASL_HANDSHAKE } from '../../../src/kafka/protocol/messages.js';
+import { SASL_AUTHENTICATE, SASL_HANDSHAKE } from '../../../src/connectors/kafka/protocol/messages.js';
 import { serviceWith, stopServices } from '../../support/http-service.js';
 import { newFolder, removeFolders } from '../../support/scan/column-store.js';
 import { HOST, loginOf, MockBroker, RawClient, text, until } from '../relay/stage.js';

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { ConnectionOptions, TLSSocket, TlsOptions } from 'node:tls';
 import { afterAll, describe, expect, test } from 'vitest';
-import { SASL_AUTHENTICATE, SASL_HANDSHAKE } from '../../../src/kafka/protocol/messages.js';
+import { SASL_AUTHENTICATE, SASL_HANDSHAKE } from '../../../src/connectors/kafka/protocol/messages.js';
 import { type Identity, issueIdentity, makeIdentity } from '../../support/certificates.js';
 import { useSocketThread } from '../../support/socket-thread.js';
 import { HOST, listenTo, loginOf, MockBroker, portOf, RawClient, reply, text, until } from '../relay/stage.js';

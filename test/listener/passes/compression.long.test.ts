@@ -1,7 +1,7 @@
 /** A view costs its share of its topic's bytes (docs/contract/kafka-progress.md "Compression"). */
 import { gzipSync } from 'node:zlib';
 import { describe, expect, test } from 'vitest';
-import type { Compression } from '../../../src/scan/fetch/fetch-task.js';
+import type { Compression } from '../../../src/views/tasks/fetch/fetch-task.js';
 import { FilterStage } from '../../support/kafka/fetch-filter-stage.js';
 import { kafkaBatch, type KafkaBatchInput } from '../../support/kafka/kafka-writer.js';
 import { readBatches } from '../../support/kafka/kafkajs-batches.js';

@@ -7,11 +7,11 @@ import {
   FETCH_FILTER_MS_MAX,
   FETCH_FILTER_REST_MS_MIN,
 } from '../../../src/core/limits/fetch-filter-limits.js';
-import { FilterRun } from '../../../src/listener/passes/filter-run.js';
-import { FetchedSchemas } from '../../../src/run/fetched-schemas.js';
-import { acquire } from '../../../src/run/acquire.js';
-import type { ResolvedEntry } from '../../../src/scan/plan/plan-resolved.js';
-import { planSchemas } from '../../../src/scan/plan/plan-schemas.js';
+import { FilterRun } from '../../../src/views/proxy/passes/filter-run.js';
+import { FetchedSchemas } from '../../../src/server/run/fetched-schemas.js';
+import { acquire } from '../../../src/server/run/acquire.js';
+import type { ResolvedEntry } from '../../../src/engine/scan/plan/plan-resolved.js';
+import { planSchemas } from '../../../src/engine/scan/plan/plan-schemas.js';
 import { kafkaBatch, type KafkaBatchInput, kafkaMessage, sealBatch } from '../../support/kafka/kafka-writer.js';
 import { offsetsIn, readBatches } from '../../support/kafka/kafkajs-batches.js';
 import { SteppingClock, WIDE_BOUNDS } from '../../support/scan/scan-harness.js';

@@ -1,13 +1,13 @@
 /** A reader that joins a pass at any offset gets the records and counts that a pass of its own would give it. */
 import { gzipSync } from 'node:zlib';
 import { expect, it } from 'vitest';
-import { FetchedBatches } from '../../../src/kafka/client/fetched-batches.js';
-import { fetchProgramOf } from '../../../src/listener/passes/planned-filters.js';
-import { noCounts, PassMarks, ReadyBatches } from '../../../src/listener/passes/ready-batches.js';
-import { Unjudged } from '../../../src/listener/passes/unjudged.js';
-import { runViewTask } from '../../../src/scan/fetch/fetch-turn.js';
-import { readViewReply } from '../../../src/scan/fetch/view-task.js';
-import { GZIP } from '../../../src/segment/kafka/pack.js';
+import { FetchedBatches } from '../../../src/connectors/kafka/client/fetched-batches.js';
+import { fetchProgramOf } from '../../../src/views/proxy/passes/planned-filters.js';
+import { noCounts, PassMarks, ReadyBatches } from '../../../src/views/proxy/passes/ready-batches.js';
+import { Unjudged } from '../../../src/views/proxy/passes/unjudged.js';
+import { runViewTask } from '../../../src/views/tasks/fetch/fetch-turn.js';
+import { readViewReply } from '../../../src/views/tasks/fetch/view-task.js';
+import { GZIP } from '../../../src/engine/segment/kafka/pack.js';
 import { FilterStage, STAYS } from '../../support/kafka/fetch-filter-stage.js';
 import { readBatches } from '../../support/kafka/kafkajs-batches.js';
 import { ModelLog } from '../../support/kafka/model-log.js';

@@ -1,7 +1,7 @@
 /** The memory for results stays within its bound, and results are made no faster than their readers take them. */
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { RESULTS_STILL_MS, SHARED_LAG_MS_MAX } from '../../../src/core/limits/fetch-filter-limits.js';
-import { type KeptResult, ResultMemory } from '../../../src/listener/passes/result-memory.js';
+import { type KeptResult, ResultMemory } from '../../../src/views/proxy/passes/result-memory.js';
 
 beforeEach(() => void vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'Date'] }));
 afterEach(() => void vi.useRealTimers());

@@ -7,10 +7,10 @@ import {
   TRIALS_MAX,
   VERY_SLOW_PASS_MS,
 } from '../../../src/core/limits/fetch-filter-limits.js';
-import { type PlannedFilter, PlannedFilters } from '../../../src/listener/passes/planned-filters.js';
-import { SharedProgram } from '../../../src/listener/passes/shared-program.js';
-import { TopicPrograms } from '../../../src/listener/passes/topic-programs.js';
-import { FilterCompiler } from '../../../src/scan/compile/filter-compiler.js';
+import { type PlannedFilter, PlannedFilters } from '../../../src/views/proxy/passes/planned-filters.js';
+import { SharedProgram } from '../../../src/views/proxy/passes/shared-program.js';
+import { TopicPrograms } from '../../../src/views/proxy/passes/topic-programs.js';
+import { FilterCompiler } from '../../../src/engine/scan/compile/filter-compiler.js';
 import { FilterStage } from '../../support/kafka/fetch-filter-stage.js';
 import { newRunner } from '../../support/scan/scan-harness.js';
 

@@ -1,7 +1,7 @@
 /** The order in which the listener's tasks get a worker. */
 import { expect, it } from 'vitest';
-import { FairSemaphore } from '../../../src/admission/fair-semaphore.js';
-import { LIVE_SHARD, type TurnOptions, Turns } from '../../../src/listener/passes/turns.js';
+import { FairSemaphore } from '../../../src/server/admission/fair-semaphore.js';
+import { LIVE_SHARD, type TurnOptions, Turns } from '../../../src/views/proxy/passes/turns.js';
 
 function semaphoreOf(units: number): FairSemaphore {
   return new FairSemaphore({ units, queue: 256, holdersPerShard: 256, queuePerShard: 0 });

@@ -1,8 +1,8 @@
 /** Where a worker ends a turn that fills view logs. Readers can share the next pass only if that is between two batches. */
 import { expect, test } from 'vitest';
-import { MARK_CELLS, MARK_LAST_OFFSET } from '../../../src/scan/fetch/fetch-task.js';
-import { runViewTask } from '../../../src/scan/fetch/fetch-turn.js';
-import { readViewReply } from '../../../src/scan/fetch/view-task.js';
+import { MARK_CELLS, MARK_LAST_OFFSET } from '../../../src/views/tasks/fetch/fetch-task.js';
+import { runViewTask } from '../../../src/views/tasks/fetch/fetch-turn.js';
+import { readViewReply } from '../../../src/views/tasks/fetch/view-task.js';
 import { FilterStage } from '../../support/kafka/fetch-filter-stage.js';
 import { newRunner, SteppingClock } from '../../support/scan/scan-harness.js';
 import { kafkaBatch } from '../../support/kafka/kafka-writer.js';

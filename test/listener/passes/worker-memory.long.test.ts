@@ -1,13 +1,13 @@
 /** What a worker keeps for the views of many tenants, and what those share. */
 import { afterEach, expect, it, vi } from 'vitest';
 import { SHARED_FILTERS_BYTES_MAX, SHARED_FILTERS_MAX } from '../../../src/core/limits/fetch-filter-limits.js';
-import { fetchProgramOf, PlannedFilters } from '../../../src/listener/passes/planned-filters.js';
-import { FieldRule } from '../../../src/rewrite/field-rule.js';
-import { SchemaNarrower } from '../../../src/rewrite/json/connect-schema.js';
-import { definitionOf } from '../../../src/run/definition.js';
-import { defineFilter } from '../../../src/scan/compile/filter-tasks.js';
-import { runFetchTask } from '../../../src/scan/fetch/fetch-turn.js';
-import { planDefine } from '../../../src/scan/plan/plan-filter.js';
+import { fetchProgramOf, PlannedFilters } from '../../../src/views/proxy/passes/planned-filters.js';
+import { FieldRule } from '../../../src/engine/rewrite/field-rule.js';
+import { SchemaNarrower } from '../../../src/engine/rewrite/json/connect-schema.js';
+import { definitionOf } from '../../../src/server/run/definition.js';
+import { defineFilter } from '../../../src/engine/scan/compile/filter-tasks.js';
+import { runFetchTask } from '../../../src/views/tasks/fetch/fetch-turn.js';
+import { planDefine } from '../../../src/engine/scan/plan/plan-filter.js';
 import { FilterStage, STAYS } from '../../support/kafka/fetch-filter-stage.js';
 import { kafkaBatch } from '../../support/kafka/kafka-writer.js';
 import { readBatches } from '../../support/kafka/kafkajs-batches.js';

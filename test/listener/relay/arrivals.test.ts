@@ -5,8 +5,8 @@ import { PassThrough } from 'node:stream';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect, it } from 'vitest';
 import { PROCESS_CLOCK } from '../../../src/core/clock.js';
-import { Arrivals } from '../../../src/listener/arrivals.js';
-import { ARRIVAL_TURNS_MAX, HANDSHAKE_LIMITS } from '../../../src/listener/limits.js';
+import { Arrivals } from '../../../src/views/proxy/arrivals.js';
+import { ARRIVAL_TURNS_MAX, HANDSHAKE_LIMITS } from '../../../src/views/proxy/limits.js';
 
 it.each([
   ['ends with the first turn that brings no connection', 10, 11],

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 import { afterAll, beforeEach, describe, expect, it } from 'vitest';
-import { replyHeader, type Request } from '../../../src/listener/request.js';
+import { replyHeader, type Request } from '../../../src/views/proxy/request.js';
 import { makeIdentity } from '../../support/certificates.js';
 import { fuzzScale, fuzzSeed } from '../../support/fuzz-mode.js';
 import { Seeded } from '../../support/random/seeded.js';

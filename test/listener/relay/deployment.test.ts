@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { describe, expect, it } from 'vitest';
 import { loadConfig } from '../../../src/config/load.js';
-import { API_VERSIONS, SASL_AUTHENTICATE, SASL_HANDSHAKE } from '../../../src/kafka/protocol/messages.js';
+import { API_VERSIONS, SASL_AUTHENTICATE, SASL_HANDSHAKE } from '../../../src/connectors/kafka/protocol/messages.js';
 import { freePorts } from '../../support/free-ports.js';
 import { HOST, framed, listenTo, loginOf, MockBroker, portOf, RawClient, text, until } from './stage.js';
 

@@ -2,9 +2,9 @@
 import { gzipSync } from 'node:zlib';
 import { expect, it } from 'vitest';
 import { PROCESS_CLOCK } from '../../../src/core/clock.js';
-import { FETCH } from '../../../src/kafka/protocol/messages.js';
-import { createFetchHandler } from '../../../src/listener/fetch/handler.js';
-import { MessageMemory } from '../../../src/listener/message-memory.js';
+import { FETCH } from '../../../src/connectors/kafka/protocol/messages.js';
+import { createFetchHandler } from '../../../src/views/proxy/fetch/handler.js';
+import { MessageMemory } from '../../../src/views/proxy/message-memory.js';
 import { GROUP } from '../../support/catalog/catalog-scene.js';
 import { kafkaBatch } from '../../support/kafka/kafka-writer.js';
 import { offsetsIn } from '../../support/kafka/kafkajs-batches.js';

@@ -1,9 +1,9 @@
 /** A client that sends requests without waiting for replies, and a mock broker that answers when the test says so. */
 import { beforeEach, expect, it, onTestFinished, vi } from 'vitest';
-import { HANDLING } from '../../../src/listener/handling.js';
-import { OVERLAPPING_MAX } from '../../../src/listener/limits.js';
-import { Relay } from '../../../src/listener/relay.js';
-import { readRequest } from '../../../src/listener/request.js';
+import { HANDLING } from '../../../src/views/proxy/handling.js';
+import { OVERLAPPING_MAX } from '../../../src/views/proxy/limits.js';
+import { Relay } from '../../../src/views/proxy/relay.js';
+import { readRequest } from '../../../src/views/proxy/request.js';
 import { framed, int32, listenTo, MIB, MockBroker, RawClient, reply, requestOf, text, until } from './stage.js';
 
 let broker: MockBroker;

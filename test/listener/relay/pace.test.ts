@@ -1,6 +1,6 @@
 /** Who waits when clients seek or ask for offsets without pause, and for how long. */
 import { expect, test } from 'vitest';
-import { type NamedPartition, Pace, type PacedKind } from '../../../src/listener/pace.js';
+import { type NamedPartition, Pace, type PacedKind } from '../../../src/views/proxy/pace.js';
 import { POLL_MS } from '../../../src/search/limits.js';
 
 const ONE = [{ topic: 'view', index: 0 }];

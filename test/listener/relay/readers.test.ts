@@ -1,7 +1,7 @@
 /** Which group a connection reads for, while programs come and go. */
 import { beforeEach, describe, expect, it } from 'vitest';
 import { clientEntry } from '../../../src/config/name-patterns.js';
-import { Link, type ClientProgram, Readers } from '../../../src/listener/readers.js';
+import { Link, type ClientProgram, Readers } from '../../../src/views/proxy/readers.js';
 
 const SETTLE_MS = 6_000;
 const UNKNOWN = { is: 'unknown' };

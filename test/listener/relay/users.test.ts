@@ -1,8 +1,8 @@
 /** Whom the listener takes a connection for, and how many connections each user may have. */
 import { describe, expect, it } from 'vitest';
 import { PROCESS_CLOCK } from '../../../src/core/clock.js';
-import { METADATA, SASL_AUTHENTICATE, SASL_HANDSHAKE } from '../../../src/kafka/protocol/messages.js';
-import { UserConnections } from '../../../src/listener/user-connections.js';
+import { METADATA, SASL_AUTHENTICATE, SASL_HANDSHAKE } from '../../../src/connectors/kafka/protocol/messages.js';
+import { UserConnections } from '../../../src/views/proxy/user-connections.js';
 import { framed, HOST, listenTo, MockBroker, RawClient, text, until } from './stage.js';
 
 const [AUTHENTICATION_FAILED, ILLEGAL_SASL_STATE, TOPIC_FORBIDDEN] = [58, 34, 29];

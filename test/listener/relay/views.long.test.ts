@@ -1,15 +1,15 @@
 /** What a client sees of views in all requests but fetches, with a mock broker that keeps Kafka's rules for them. */
 import { beforeEach, describe, expect, it } from 'vitest';
-import type { StoredView } from '../../../src/catalog/views/view.js';
-import type { KafkaTopics } from '../../../src/catalog/views/views.js';
+import type { StoredView } from '../../../src/server/catalog/views/view.js';
+import type { KafkaTopics } from '../../../src/server/catalog/views/views.js';
 import { refuse } from '../../../src/core/error-codes.js';
 import { REQUEST_ITEMS_MAX } from '../../../src/core/limits/broker-limits.js';
-import { DESCRIBE_CONFIGS, DESCRIBE_MANY_CONFIGS } from '../../../src/kafka/protocol/admin-messages.js';
-import type { Messages } from '../../../src/kafka/protocol/declare.js';
-import { type Writable, NO_UUID } from '../../../src/kafka/protocol/fields.js';
-import * as kafka from '../../../src/kafka/protocol/messages.js';
-import type { FetchCall } from '../../../src/listener/exchange.js';
-import { BASE_TRUSTED_MS } from '../../../src/listener/limits.js';
+import { DESCRIBE_CONFIGS, DESCRIBE_MANY_CONFIGS } from '../../../src/connectors/kafka/protocol/admin-messages.js';
+import type { Messages } from '../../../src/connectors/kafka/protocol/declare.js';
+import { type Writable, NO_UUID } from '../../../src/connectors/kafka/protocol/fields.js';
+import * as kafka from '../../../src/connectors/kafka/protocol/messages.js';
+import type { FetchCall } from '../../../src/views/proxy/exchange.js';
+import { BASE_TRUSTED_MS } from '../../../src/views/proxy/limits.js';
 import { framed, HOST, listenTo, MockBroker, RawClient, requestOf, type Stage, until } from './stage.js';
 
 const [UNKNOWN, TRY_AGAIN, READ_ONLY, FORBIDDEN] = [3, 5, 17, 29];

@@ -1,7 +1,7 @@
 /** A Fetch whose client has gone must not hold its connection to the broker for the rest of its wait. */
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { Arrivals } from '../../../src/listener/arrivals.js';
-import { Relay } from '../../../src/listener/relay.js';
+import { Arrivals } from '../../../src/views/proxy/arrivals.js';
+import { Relay } from '../../../src/views/proxy/relay.js';
 import { until } from '../relay/stage.js';
 import { SLEEPING, Stage } from './stage.js';
 

@@ -1,6 +1,6 @@
 /** The ring that holds the login's replies. */
 import { expect, test } from 'vitest';
-import { BatchMemory, type Block } from '../../../src/listener/view-logs/batch-memory.js';
+import { BatchMemory, type Block } from '../../../src/views/proxy/view-logs/batch-memory.js';
 import { fuzzScale, fuzzSeed } from '../../support/fuzz-mode.js';
 import { Seeded } from '../../support/random/seeded.js';
 

@@ -1,7 +1,7 @@
 /** A view's figures of bytes are those on its consumer's socket (docs/contract/kafka-progress.md). */
 import { createHash } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
-import { packZstd } from '../../../src/segment/kafka/zstd.js';
+import { packZstd } from '../../../src/engine/segment/kafka/zstd.js';
 import { LIBRARIES, type Terms } from './consumer.js';
 import { type Base, Stage } from './stage.js';
 

@@ -3,10 +3,10 @@
  * its positions as a client library does, and decodes batches with kafkajs.
  */
 import { expect } from 'vitest';
-import type { Messages } from '../../../src/kafka/protocol/declare.js';
-import type { ValueOf, Writable } from '../../../src/kafka/protocol/fields.js';
-import { FIND_COORDINATOR } from '../../../src/kafka/protocol/group-messages.js';
-import * as messages from '../../../src/kafka/protocol/messages.js';
+import type { Messages } from '../../../src/connectors/kafka/protocol/declare.js';
+import type { ValueOf, Writable } from '../../../src/connectors/kafka/protocol/fields.js';
+import { FIND_COORDINATOR } from '../../../src/connectors/kafka/protocol/group-messages.js';
+import * as messages from '../../../src/connectors/kafka/protocol/messages.js';
 import { readBatches, type SeenBatch } from '../../support/kafka/kafkajs-batches.js';
 import { MIB, portOf, RawClient } from '../relay/stage.js';
 

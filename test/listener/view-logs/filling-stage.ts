@@ -1,8 +1,8 @@
 /** A stage with little memory, on which a test sees and holds back the passes that fill view logs. */
 import { afterEach, beforeEach, expect, onTestFinished, vi } from 'vitest';
-import { ScanPool } from '../../../src/pool/scan-pool.js';
-import { readViewReply, type ViewJob, type ViewTaskReply } from '../../../src/scan/fetch/view-task.js';
-import type { WorkerReply } from '../../../src/scan/task.js';
+import { ScanPool } from '../../../src/server/pool/scan-pool.js';
+import { readViewReply, type ViewJob, type ViewTaskReply } from '../../../src/views/tasks/fetch/view-task.js';
+import type { WorkerReply } from '../../../src/engine/scan/task.js';
 import type { SeenFetch } from '../../support/kafka/log-broker.js';
 import { until } from '../relay/stage.js';
 import type { Consumer } from './consumer.js';

@@ -4,7 +4,7 @@ import { BroadcastChannel } from 'node:worker_threads';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { cel } from '../../../src/client/client.js';
 import { PAUSE_MS } from '../../../src/core/limits/fetch-limits.js';
-import { Turns } from '../../../src/listener/passes/turns.js';
+import { Turns } from '../../../src/views/proxy/passes/turns.js';
 import { MockRegistry } from '../../support/mock-registry.js';
 import { MIB, until } from '../relay/stage.js';
 import type { Consumer } from './consumer.js';

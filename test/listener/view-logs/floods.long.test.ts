@@ -1,9 +1,9 @@
 /** What many readers that start at once, and those that ask without pause, cost the broker and the other readers. */
 import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { PROCESS_CLOCK } from '../../../src/core/clock.js';
-import * as messages from '../../../src/kafka/protocol/messages.js';
-import { Pace } from '../../../src/listener/pace.js';
-import { ViewLogs } from '../../../src/listener/view-logs/view-logs.js';
+import * as messages from '../../../src/connectors/kafka/protocol/messages.js';
+import { Pace } from '../../../src/views/proxy/pace.js';
+import { ViewLogs } from '../../../src/views/proxy/view-logs/view-logs.js';
 import { until } from '../relay/stage.js';
 import { type Consumer, LIBRARIES } from './consumer.js';
 import { only, Stage } from './stage.js';

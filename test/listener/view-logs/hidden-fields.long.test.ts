@@ -3,7 +3,7 @@ import { gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { cel, type ViewDefinition, Winnow } from '../../../src/client/client.js';
 import { PAUSE_MS } from '../../../src/core/limits/fetch-limits.js';
-import { TopicPrograms } from '../../../src/listener/passes/topic-programs.js';
+import { TopicPrograms } from '../../../src/views/proxy/passes/topic-programs.js';
 import { winnow } from '../../support/command.js';
 import { fuzzSample } from '../../support/fuzz-mode.js';
 import { ask, serviceWith, stat } from '../../support/http-service.js';

@@ -1,6 +1,6 @@
 /** Readers that are behind, and the bounds and the validity of what is kept for them. */
 import { describe, expect, it } from 'vitest';
-import { KAFKA_ERRORS } from '../../../src/kafka/protocol/error-codes.js';
+import { KAFKA_ERRORS } from '../../../src/connectors/kafka/protocol/error-codes.js';
 import { releaseTests } from '../../support/release-test.js';
 import { MIB, until } from '../relay/stage.js';
 import { type Consumer, LIBRARIES } from './consumer.js';

@@ -5,7 +5,7 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { cel, type ViewDefinition, Winnow } from '../../../src/client/client.js';
 import { FETCH_FILTER_REST_MS_MIN } from '../../../src/core/limits/fetch-filter-limits.js';
 import { FETCHED_PAYLOAD_BYTES as LIMIT } from '../../../src/core/limits/limits.js';
-import { TENANCY } from '../../../src/filter/dialect/cel/tenancy.js';
+import { TENANCY } from '../../../src/engine/filter/dialect/cel/tenancy.js';
 import { winnow } from '../../support/command.js';
 import { fuzzSample } from '../../support/fuzz-mode.js';
 import { serviceWith, stat } from '../../support/http-service.js';

@@ -3,12 +3,12 @@
  * (docs/contract/kafka-progress.md).
  */
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { EpochGuard } from '../../../src/catalog/epochs.js';
+import { EpochGuard } from '../../../src/server/catalog/epochs.js';
 import { Refusal } from '../../../src/core/error-codes.js';
 import { WAIT_STUCK_MS } from '../../../src/core/limits/status-limits.js';
-import { KAFKA_ERRORS } from '../../../src/kafka/protocol/error-codes.js';
-import { LIST_OFFSETS } from '../../../src/kafka/protocol/messages.js';
-import { OPERATIONS } from '../../../src/kafka/protocol/operations.js';
+import { KAFKA_ERRORS } from '../../../src/connectors/kafka/protocol/error-codes.js';
+import { LIST_OFFSETS } from '../../../src/connectors/kafka/protocol/messages.js';
+import { OPERATIONS } from '../../../src/connectors/kafka/protocol/operations.js';
 import { ask, stat } from '../../support/http-service.js';
 import { until } from '../relay/stage.js';
 import type { Consumer } from './consumer.js';

@@ -1,9 +1,9 @@
 /** Readers that pause between their fetches, or sleep while something changes. */
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { PROCESS_CLOCK } from '../../../src/core/clock.js';
-import { type KeptResult, ResultMemory } from '../../../src/listener/passes/result-memory.js';
-import { FIRST_WINDOW_BYTES } from '../../../src/listener/view-logs/limits.js';
-import { ViewRead } from '../../../src/listener/view-logs/view-read.js';
+import { type KeptResult, ResultMemory } from '../../../src/views/proxy/passes/result-memory.js';
+import { FIRST_WINDOW_BYTES } from '../../../src/views/proxy/view-logs/limits.js';
+import { ViewRead } from '../../../src/views/proxy/view-logs/view-read.js';
 import { until } from '../relay/stage.js';
 import { type Answer, type Consumer, LIBRARIES } from './consumer.js';
 import { isForBacklog } from './filling-stage.js';

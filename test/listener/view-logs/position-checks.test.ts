@@ -1,9 +1,9 @@
 /** Under which leader epoch a reader joins a kept log. */
 import { expect, test } from 'vitest';
-import { Base } from '../../../src/listener/view-logs/base.js';
-import type { BrokerClient } from '../../../src/listener/view-logs/broker-client.js';
-import { checkPositions } from '../../../src/listener/view-logs/position-checks.js';
-import { FetchPosition, type PositionOwner } from '../../../src/listener/view-logs/fetch-position.js';
+import { Base } from '../../../src/views/proxy/view-logs/base.js';
+import type { BrokerClient } from '../../../src/views/proxy/view-logs/broker-client.js';
+import { checkPositions } from '../../../src/views/proxy/view-logs/position-checks.js';
+import { FetchPosition, type PositionOwner } from '../../../src/views/proxy/view-logs/fetch-position.js';
 
 test.each(['before', 'after'])(
   'a reader without an epoch gets the offsets of its own log, if a leader is elected just %s its Fetch',

@@ -1,9 +1,9 @@
 /** What the readers of a private view get, and what the broker is asked for them (docs/contract/views.md). */
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { cel } from '../../../src/client/client.js';
-import { KAFKA_ERRORS } from '../../../src/kafka/protocol/error-codes.js';
-import * as messages from '../../../src/kafka/protocol/messages.js';
-import { Policies } from '../../../src/run/groups/policies.js';
+import { KAFKA_ERRORS } from '../../../src/connectors/kafka/protocol/error-codes.js';
+import * as messages from '../../../src/connectors/kafka/protocol/messages.js';
+import { Policies } from '../../../src/server/run/groups/policies.js';
 import { serviceWith, stat } from '../../support/http-service.js';
 import { portOf, RawClient, until } from '../relay/stage.js';
 import { type Consumer, LIBRARIES } from './consumer.js';

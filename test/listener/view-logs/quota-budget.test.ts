@@ -1,7 +1,7 @@
 /** The budget for backlogs, against a model of Kafka's quota and on a clock of the test's own. */
 import { describe, expect, it } from 'vitest';
-import { OWN_FETCH_BYTES } from '../../../src/listener/view-logs/limits.js';
-import { QuotaBudget } from '../../../src/listener/view-logs/quota-budget.js';
+import { OWN_FETCH_BYTES } from '../../../src/views/proxy/view-logs/limits.js';
+import { QuotaBudget } from '../../../src/views/proxy/view-logs/quota-budget.js';
 
 const [MB, STEP_MS] = [1e6, 25];
 

@@ -5,8 +5,8 @@
  * Logs and filters change while a Fetch is in flight. An answer passes if one log and one filter that the reader may
  * have met explain all of it.
  */
-import type { FaultPolicy } from '../../../src/filter/ir.js';
-import { KAFKA_ERRORS } from '../../../src/kafka/protocol/error-codes.js';
+import type { FaultPolicy } from '../../../src/engine/filter/ir.js';
+import { KAFKA_ERRORS } from '../../../src/connectors/kafka/protocol/error-codes.js';
 import type { EpochLog, ModelLog, ModelRecord } from '../../support/kafka/model-log.js';
 import type { Answer, Terms } from './consumer.js';
 

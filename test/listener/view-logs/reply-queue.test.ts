@@ -1,8 +1,8 @@
 /** The order in which Fetches go on when many wake together. */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect, it } from 'vitest';
-import { EMPTY_REPLIES_PER_TURN_MIN, REPLIES_PER_TURN } from '../../../src/listener/view-logs/limits.js';
-import { ReplyQueue } from '../../../src/listener/view-logs/reply-queue.js';
+import { EMPTY_REPLIES_PER_TURN_MIN, REPLIES_PER_TURN } from '../../../src/views/proxy/view-logs/limits.js';
+import { ReplyQueue } from '../../../src/views/proxy/view-logs/reply-queue.js';
 
 function fullQueue(nowMs = () => 0) {
   const [queue, resumed] = [new ReplyQueue({ nowMs }), [] as string[]];

@@ -1,7 +1,7 @@
 /** One revocation for each kind of view, so that the quick suite notices a fetch path that keeps trusting a reader. */
 import { expect, it } from 'vitest';
 import { Winnow } from '../../../src/client/client.js';
-import { KAFKA_ERRORS } from '../../../src/kafka/protocol/error-codes.js';
+import { KAFKA_ERRORS } from '../../../src/connectors/kafka/protocol/error-codes.js';
 import { only, Stage } from './stage.js';
 
 const TRUSTED_MS = 1000;

@@ -1,7 +1,7 @@
 /** Whose login fetches a base, and who may read what it has fetched (docs/guides/kafka-listener.md "Fetching once"). */
 import { describe, expect, it } from 'vitest';
 import { cel } from '../../../src/client/client.js';
-import { KAFKA_ERRORS } from '../../../src/kafka/protocol/error-codes.js';
+import { KAFKA_ERRORS } from '../../../src/connectors/kafka/protocol/error-codes.js';
 import { until } from '../relay/stage.js';
 import { type Answer, type Consumer, LIBRARIES } from './consumer.js';
 import { type Base, LOGIN, SLEEPING, Stage } from './stage.js';

@@ -1,8 +1,8 @@
 /** What the rounds of a broker keep in memory, and how long they rest. */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect, it } from 'vitest';
-import { RoundRest } from '../../../src/listener/view-logs/round-rest.js';
-import { Rounds } from '../../../src/listener/view-logs/rounds.js';
+import { RoundRest } from '../../../src/views/proxy/view-logs/round-rest.js';
+import { Rounds } from '../../../src/views/proxy/view-logs/rounds.js';
 
 it('rounds keep no connection while all readers are behind, so that none runs', async () => {
   const unused = undefined as never;

@@ -1,7 +1,7 @@
 /** What a reader that seeks without pause costs the others. */
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { PROCESS_CLOCK } from '../../../src/core/clock.js';
-import { Pace } from '../../../src/listener/pace.js';
+import { Pace } from '../../../src/views/proxy/pace.js';
 import { Stage } from './stage.js';
 
 const stage = new Stage();

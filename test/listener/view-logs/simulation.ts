@@ -5,7 +5,7 @@
  */
 import { type FilterDefinition, ServiceError } from '../../../src/client/client.js';
 import { PAUSE_MS } from '../../../src/core/limits/fetch-limits.js';
-import { KAFKA_ERRORS } from '../../../src/kafka/protocol/error-codes.js';
+import { KAFKA_ERRORS } from '../../../src/connectors/kafka/protocol/error-codes.js';
 import { COMPRESSORS } from '../../support/compressors.js';
 import type { ModelLog, ModelRecord } from '../../support/kafka/model-log.js';
 import { Seeded } from '../../support/random/seeded.js';

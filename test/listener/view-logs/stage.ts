@@ -6,7 +6,7 @@ import { afterAll, afterEach, beforeAll, expect, onTestFinished, vi } from 'vite
 import { cel, type FilterDefinition, Winnow } from '../../../src/client/client.js';
 import { PROCESS_CLOCK } from '../../../src/core/clock.js';
 import { SHARED_LAG_MS_MAX } from '../../../src/core/limits/fetch-filter-limits.js';
-import { FetchMetrics } from '../../../src/metrics/fetch-metrics.js';
+import { FetchMetrics } from '../../../src/server/metrics/fetch-metrics.js';
 import { type LogLine, serviceWith, stat, type TestService } from '../../support/http-service.js';
 import { LogBroker } from '../../support/kafka/log-broker.js';
 import type { Appending, ModelLog } from '../../support/kafka/model-log.js';

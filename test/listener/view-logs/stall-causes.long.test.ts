@@ -2,9 +2,9 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { PAUSE_MS } from '../../../src/core/limits/fetch-limits.js';
 import { WAIT_STUCK_MS } from '../../../src/core/limits/status-limits.js';
-import { MessageMemory } from '../../../src/listener/message-memory.js';
-import { STALL_CAUSES, type StallCause } from '../../../src/listener/stall-causes.js';
-import { BatchMemory } from '../../../src/listener/view-logs/batch-memory.js';
+import { MessageMemory } from '../../../src/views/proxy/message-memory.js';
+import { STALL_CAUSES, type StallCause } from '../../../src/views/proxy/stall-causes.js';
+import { BatchMemory } from '../../../src/views/proxy/view-logs/batch-memory.js';
 import { until } from '../relay/stage.js';
 import { FillingStage, gate, isForBacklog } from './filling-stage.js';
 import type { Base } from './stage.js';

@@ -1,9 +1,9 @@
 /** `kafka.quota` takes the place of the broker's answer, for a principal that may not ask for its quota. */
 import { expect, it } from 'vitest';
-import type { Cluster } from '../../../src/kafka/client/cluster.js';
-import type { FilteringOptions } from '../../../src/listener/fetch-options.js';
-import { BrokerClient } from '../../../src/listener/view-logs/broker-client.js';
-import { BUDGET_SHARE, PROBE_RATE_MIN } from '../../../src/listener/view-logs/limits.js';
+import type { Cluster } from '../../../src/connectors/kafka/client/cluster.js';
+import type { FilteringOptions } from '../../../src/views/proxy/fetch-options.js';
+import { BrokerClient } from '../../../src/views/proxy/view-logs/broker-client.js';
+import { BUDGET_SHARE, PROBE_RATE_MIN } from '../../../src/views/proxy/view-logs/limits.js';
 
 const CLUSTER_AUTHORIZATION_FAILED = 31;
 

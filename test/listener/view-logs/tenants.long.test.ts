@@ -2,11 +2,11 @@
 import { beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { cel } from '../../../src/client/client.js';
 import { PATTERNS_PER_SCAN_MAX } from '../../../src/core/limits/limits.js';
-import { KAFKA_ERRORS } from '../../../src/kafka/protocol/error-codes.js';
-import { RIGHTS_TRUSTED_MS, SILENT_RIGHTS_TRUSTED_MS } from '../../../src/listener/limits.js';
-import { TopicPrograms } from '../../../src/listener/passes/topic-programs.js';
-import { Turns } from '../../../src/listener/passes/turns.js';
-import { CROWD_MARKER_MS } from '../../../src/listener/view-logs/limits.js';
+import { KAFKA_ERRORS } from '../../../src/connectors/kafka/protocol/error-codes.js';
+import { RIGHTS_TRUSTED_MS, SILENT_RIGHTS_TRUSTED_MS } from '../../../src/views/proxy/limits.js';
+import { TopicPrograms } from '../../../src/views/proxy/passes/topic-programs.js';
+import { Turns } from '../../../src/views/proxy/passes/turns.js';
+import { CROWD_MARKER_MS } from '../../../src/views/proxy/view-logs/limits.js';
 import { until } from '../relay/stage.js';
 import type { Consumer } from './consumer.js';
 import { type Base, recordOf, SLEEPING, Stage } from './stage.js';

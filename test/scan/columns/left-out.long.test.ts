@@ -1,7 +1,7 @@
 /** No shortcut changes what a page counts as left out, or keeps a schema unknown. */
 import { afterAll, describe, expect, it } from 'vitest';
-import { type RegistrySchema, schemaHash } from '../../../src/codec/schema-source.js';
-import { encodeHeaders } from '../../../src/segment/header-encode.js';
+import { type RegistrySchema, schemaHash } from '../../../src/engine/codec/schema-source.js';
+import { encodeHeaders } from '../../../src/engine/segment/header-encode.js';
 import { ColumnStage } from '../../support/scan/column-stage.js';
 import { newFolder, removeFolders, writeUnder } from '../../support/scan/column-store.js';
 import { requestOf, segmentOf } from '../../support/scan/scan-requests.js';

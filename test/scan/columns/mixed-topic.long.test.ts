@@ -6,7 +6,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { afterAll, describe, expect, it } from 'vitest';
-import type { Page } from '../../../src/wire/page.js';
+import type { Page } from '../../../src/api/page.js';
 import { FUZZ_SUITE, fuzzScale, fuzzSeed } from '../../support/fuzz-mode.js';
 import { kafkaBatch } from '../../support/kafka/kafka-writer.js';
 import { registered, TOPIC_CODECS, topicFilter, topicRecord } from '../../support/random/random-topic.js';

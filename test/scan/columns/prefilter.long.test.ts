@@ -2,7 +2,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
-import { schemaHash } from '../../../src/codec/schema-source.js';
+import { schemaHash } from '../../../src/engine/codec/schema-source.js';
 import { fuzzSeed, testSize } from '../../support/fuzz-mode.js';
 import { Seeded } from '../../support/random/seeded.js';
 import { ColumnStage, replyOf } from '../../support/scan/column-stage.js';

@@ -1,6 +1,6 @@
 /** What the readers of a view gain by a change (docs/contract/views.md "Showing more"). */
 import { describe, expect, test } from 'vitest';
-import { gainsText } from '../../../src/core/view-gain.js';
+import { gainsText } from '../../../src/api/view-gain.js';
 import { gainsOf, saved, viewRunner, type Wanted } from '../../support/compare.js';
 import { filterText } from '../../support/scan/scan-requests.js';
 

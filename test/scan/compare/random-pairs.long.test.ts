@@ -1,14 +1,14 @@
 /** Whenever the comparison says "no more", real scans of both definitions agree with it. */
 import { expect, test } from 'vitest';
-import type { Definition } from '../../../src/catalog/catalog.js';
+import type { Definition } from '../../../src/server/catalog/catalog.js';
 import { Refusal } from '../../../src/core/error-codes.js';
-import { Hasher } from '../../../src/rewrite/hash.js';
-import { Splice } from '../../../src/rewrite/splice.js';
-import { sharedCopyOf } from '../../../src/run/slice-driver.js';
-import { partsOf, recordsOf } from '../../../src/scan/pages/plain-page.js';
-import type { SliceRunner } from '../../../src/scan/slice.js';
-import { CONTROL_CELLS } from '../../../src/scan/task.js';
-import { packedForThread } from '../../../src/wire/msgpack.js';
+import { Hasher } from '../../../src/engine/rewrite/hash.js';
+import { Splice } from '../../../src/engine/rewrite/splice.js';
+import { sharedCopyOf } from '../../../src/server/run/slice-driver.js';
+import { partsOf, recordsOf } from '../../../src/engine/scan/pages/plain-page.js';
+import type { SliceRunner } from '../../../src/engine/scan/slice.js';
+import { CONTROL_CELLS } from '../../../src/engine/scan/task.js';
+import { packedForThread } from '../../../src/api/msgpack.js';
 import { gainsOf, saved, VIEW_SECRET, viewRunner } from '../../support/compare.js';
 import { FUZZ_SUITE, fuzzScale, fuzzSeed } from '../../support/fuzz-mode.js';
 import { kafkaBatch } from '../../support/kafka/kafka-writer.js';

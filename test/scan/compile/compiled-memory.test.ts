@@ -1,10 +1,10 @@
 /** What a worker keeps of the programs and patterns that it has compiled. */
 import { expect, it, vi } from 'vitest';
 import { PROCESS_CLOCK } from '../../../src/core/clock.js';
-import { rustRegexEngine } from '../../../src/filter/text/rust-regex.js';
-import { ScanCompiler } from '../../../src/scan/compile/compile.js';
-import { planFilterText } from '../../../src/scan/plan/plan-filter.js';
-import { packedForThread } from '../../../src/wire/msgpack.js';
+import { rustRegexEngine } from '../../../src/engine/filter/text/rust-regex.js';
+import { ScanCompiler } from '../../../src/engine/scan/compile/compile.js';
+import { planFilterText } from '../../../src/engine/scan/plan/plan-filter.js';
+import { packedForThread } from '../../../src/api/msgpack.js';
 import { loadRegexModule } from '../../../workers/regex-module.js';
 
 const engine = rustRegexEngine(loadRegexModule());

@@ -2,12 +2,12 @@
 import { describe, expect, it } from 'vitest';
 import { type Problem, Refusal } from '../../../src/core/error-codes.js';
 import { REJECTED, SELECTED, verdictOf } from '../../../src/core/record/verdict.js';
-import { sharedCopyOf } from '../../../src/run/slice-driver.js';
-import type { CompiledScan } from '../../../src/scan/compile/compile.js';
-import { ScanWarnings } from '../../../src/scan/compile/scan-warnings.js';
-import { noCounters } from '../../../src/scan/counters.js';
-import type { FilterEntrySpec, ScanSpec, SchemaSpec } from '../../../src/scan/plan/spec.js';
-import { packedForThread } from '../../../src/wire/msgpack.js';
+import { sharedCopyOf } from '../../../src/server/run/slice-driver.js';
+import type { CompiledScan } from '../../../src/engine/scan/compile/compile.js';
+import { ScanWarnings } from '../../../src/engine/scan/compile/scan-warnings.js';
+import { noCounters } from '../../../src/engine/scan/counters.js';
+import type { FilterEntrySpec, ScanSpec, SchemaSpec } from '../../../src/engine/scan/plan/spec.js';
+import { packedForThread } from '../../../src/api/msgpack.js';
 import { newRunner, planOf } from '../../support/scan/scan-harness.js';
 
 const packed = (value: unknown): SharedArrayBuffer => sharedCopyOf(packedForThread(value));

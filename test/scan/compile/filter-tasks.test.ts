@@ -1,11 +1,11 @@
 /** `validate` and `test` as a worker answers them (docs/contract/scan-protocol.md §2): replies, records in every form, and refusals. */
 import { describe, expect, test } from 'vitest';
 import { problemOf as problemOfThrown } from '../../../src/core/error-codes.js';
-import { testFilter, validateFilter } from '../../../src/scan/compile/filter-tasks.js';
-import { planTest, planValidate } from '../../../src/scan/plan/plan-filter.js';
-import { encodeHeaders } from '../../../src/segment/header-encode.js';
-import { checked } from '../../../src/wire/check.js';
-import { TestReplySchema, type TestRequest, ValidateReplySchema } from '../../../src/wire/filter-request.js';
+import { testFilter, validateFilter } from '../../../src/engine/scan/compile/filter-tasks.js';
+import { planTest, planValidate } from '../../../src/engine/scan/plan/plan-filter.js';
+import { encodeHeaders } from '../../../src/engine/segment/header-encode.js';
+import { checked } from '../../../src/api/check.js';
+import { TestReplySchema, type TestRequest, ValidateReplySchema } from '../../../src/api/filter-request.js';
 import { newRunner } from '../../support/scan/scan-harness.js';
 import { filterText } from '../../support/scan/scan-requests.js';
 

@@ -1,10 +1,10 @@
 /** What a worker keeps of a registry's answers, and what it asks for. */
 import { expect, it } from 'vitest';
-import type { SchemaAnswers } from '../../../src/codec/schema-source.js';
+import type { SchemaAnswers } from '../../../src/engine/codec/schema-source.js';
 import { SCHEMAS_PER_SCAN_MAX } from '../../../src/core/limits/limits.js';
 import { SCHEMAS_WANTED_MAX } from '../../../src/core/limits/schema-limits.js';
 import { SCHEMA_PENDING, UNKNOWN_SCHEMA } from '../../../src/core/record/verdict.js';
-import { SchemaCache } from '../../../src/scan/compile/schema-cache.js';
+import { SchemaCache } from '../../../src/engine/scan/compile/schema-cache.js';
 
 function worker() {
   const cache = new SchemaCache([], { hasRegistry: true, idBytes: 4, origin: '' });

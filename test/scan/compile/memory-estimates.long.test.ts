@@ -1,12 +1,12 @@
 /** The caches of compiled filters are bounded by estimates, so those must follow the real heap. */
 import { expect, it } from 'vitest';
 import { NEW_PROGRAMS_BYTES_MAX } from '../../../src/core/limits/compiled-limits.js';
-import { sharedCopyOf } from '../../../src/run/slice-driver.js';
-import { filterMemory, programBytes } from '../../../src/scan/compile/compiled-memory.js';
-import { noCounters } from '../../../src/scan/counters.js';
-import { planFilterText } from '../../../src/scan/plan/plan-filter.js';
-import type { FilterSpec } from '../../../src/scan/plan/spec.js';
-import { packedForThread } from '../../../src/wire/msgpack.js';
+import { sharedCopyOf } from '../../../src/server/run/slice-driver.js';
+import { filterMemory, programBytes } from '../../../src/engine/scan/compile/compiled-memory.js';
+import { noCounters } from '../../../src/engine/scan/counters.js';
+import { planFilterText } from '../../../src/engine/scan/plan/plan-filter.js';
+import type { FilterSpec } from '../../../src/engine/scan/plan/spec.js';
+import { packedForThread } from '../../../src/api/msgpack.js';
 import { newRunner } from '../../support/scan/scan-harness.js';
 
 const RECORD = Buffer.from('{"a":1,"tenant":"t1","score":3,"s":"xx1","l":[1]}');

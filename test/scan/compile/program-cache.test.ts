@@ -1,7 +1,7 @@
 /** Programs that are in use stay linked, and the earlier versions of a list don't fill the worker. */
 import { expect, it } from 'vitest';
 import { NEW_PROGRAMS_BYTES_MAX, PROGRAMS_BYTES_MAX } from '../../../src/core/limits/compiled-limits.js';
-import { ProgramCache } from '../../../src/scan/compile/program-cache.js';
+import { ProgramCache } from '../../../src/engine/scan/compile/program-cache.js';
 
 /** Two such programs exceed the share of new programs. */
 const LARGE = 0.6 * NEW_PROGRAMS_BYTES_MAX;

@@ -1,10 +1,15 @@
 /** The writer schemas of a worker: what a request sees, what is kept, and where a refusal points. */
 import { describe, expect, it } from 'vitest';
-import { type IdentifiedSchema, schemaBytes, schemaHash, type SchemaSource } from '../../../src/codec/schema-source.js';
+import {
+  type IdentifiedSchema,
+  schemaBytes,
+  schemaHash,
+  type SchemaSource,
+} from '../../../src/engine/codec/schema-source.js';
 import { problemOf, type Problem } from '../../../src/core/error-codes.js';
 import { SCHEMAS_CACHED_BYTES_MAX } from '../../../src/core/limits/limits.js';
-import { SchemaCache } from '../../../src/scan/compile/schema-cache.js';
-import type { SchemaSpec } from '../../../src/scan/plan/spec.js';
+import { SchemaCache } from '../../../src/engine/scan/compile/schema-cache.js';
+import type { SchemaSpec } from '../../../src/engine/scan/plan/spec.js';
 
 function avro(schema: string): SchemaSource {
   return { kind: 'avro', schema };

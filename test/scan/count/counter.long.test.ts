@@ -1,12 +1,12 @@
 /** Scans that count by values, against a plain read of the records that the same scan delivers without counting. */
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { Columns } from '../../../src/cli/search/grep/columns.js';
-import { KNOWN_BYTES_MAX, OPEN_RUNS_MAX, RUN_BYTES_MAX } from '../../../src/scan/count/limits.js';
-import { needsPayload, noMisses, RecordRows, UNREAD } from '../../../src/scan/count/row.js';
-import { rowText } from '../../../src/scan/count/row-text.js';
-import { RecordDecoder, undecodedOf } from '../../../src/scan/describe/record-decoder.js';
-import { forEachRow, recordsOf, runBytes } from '../../../src/scan/pages/plain-page.js';
-import type { RowSpec } from '../../../src/scan/plan/spec.js';
+import { KNOWN_BYTES_MAX, OPEN_RUNS_MAX, RUN_BYTES_MAX } from '../../../src/engine/scan/count/limits.js';
+import { needsPayload, noMisses, RecordRows, UNREAD } from '../../../src/engine/scan/count/row.js';
+import { rowText } from '../../../src/engine/scan/count/row-text.js';
+import { RecordDecoder, undecodedOf } from '../../../src/engine/scan/describe/record-decoder.js';
+import { forEachRow, recordsOf, runBytes } from '../../../src/engine/scan/pages/plain-page.js';
+import type { RowSpec } from '../../../src/engine/scan/plan/spec.js';
 import { breakJson, randomJson, randomScalar } from '../../support/random/random-json.js';
 import { join, TYPED_FIELDS } from '../../support/random/random-typed.js';
 import { Seeded } from '../../support/random/seeded.js';

@@ -4,18 +4,18 @@ import { Packr } from 'msgpackr';
 import { describe, expect, it } from 'vitest';
 import { PROCESS_CLOCK } from '../../../src/core/clock.js';
 import type { CodecName } from '../../../src/core/codecs.js';
-import { Counts } from '../../../src/scan/count/counts.js';
-import { rowFieldOf } from '../../../src/scan/count/fields.js';
+import { Counts } from '../../../src/engine/scan/count/counts.js';
+import { rowFieldOf } from '../../../src/engine/scan/count/fields.js';
 import {
   LISTED_VALUE_LENGTH_MAX,
   LISTED_VALUES_MAX,
   RECORD_ROWS,
   REPLY_TALLY,
-} from '../../../src/scan/count/limits.js';
-import { describeRecords } from '../../../src/scan/describe/describe-records.js';
-import { recordsOf } from '../../../src/scan/pages/plain-page.js';
-import type { RowField, RowSpec } from '../../../src/scan/plan/spec.js';
-import type { DescribeReply, DescribeTask } from '../../../src/scan/task.js';
+} from '../../../src/engine/scan/count/limits.js';
+import { describeRecords } from '../../../src/engine/scan/describe/describe-records.js';
+import { recordsOf } from '../../../src/engine/scan/pages/plain-page.js';
+import type { RowField, RowSpec } from '../../../src/engine/scan/plan/spec.js';
+import type { DescribeReply, DescribeTask } from '../../../src/engine/scan/task.js';
 import { Seeded } from '../../support/random/seeded.js';
 import { problemFrom } from '../../support/refused.js';
 import { type Payload, runner, scan, someAvro, someProtobuf, timeMsAt } from './stage.js';

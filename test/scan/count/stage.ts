@@ -1,15 +1,15 @@
 /** Scans one batch in this thread, with or without counting. */
-import { schemaHash } from '../../../src/codec/schema-source.js';
-import { firstSliceTask, inSharedMemory } from '../../../src/run/slice-driver.js';
-import { planSegments } from '../../../src/scan/plan/plan-segments.js';
-import { planScan } from '../../../src/scan/plan/plan.js';
-import { placeOfSegments } from '../../../src/scan/plan/query.js';
-import type { ScanState } from '../../../src/scan/task.js';
+import { schemaHash } from '../../../src/engine/codec/schema-source.js';
+import { firstSliceTask, inSharedMemory } from '../../../src/server/run/slice-driver.js';
+import { planSegments } from '../../../src/engine/scan/plan/plan-segments.js';
+import { planScan } from '../../../src/engine/scan/plan/plan.js';
+import { placeOfSegments } from '../../../src/engine/scan/plan/query.js';
+import type { ScanState } from '../../../src/engine/scan/task.js';
 import { kafkaBatch } from '../../support/kafka/kafka-writer.js';
 import { CAPS, newRunner, WIDE_BOUNDS } from '../../support/scan/scan-harness.js';
 import type { CodecName } from '../../../src/core/codecs.js';
-import type { PlainPage } from '../../../src/scan/pages/plain-page.js';
-import type { RowSpec, ScanSpec } from '../../../src/scan/plan/spec.js';
+import type { PlainPage } from '../../../src/engine/scan/pages/plain-page.js';
+import type { RowSpec, ScanSpec } from '../../../src/engine/scan/plan/spec.js';
 import {
   join,
   randomTypedAvro,

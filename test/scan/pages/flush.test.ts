@@ -4,7 +4,7 @@
  */
 import { describe, expect, test } from 'vitest';
 import { OPEN_PAGES_BYTES_MAX } from '../../../src/core/limits/limits.js';
-import { encodeHeaders } from '../../../src/segment/header-encode.js';
+import { encodeHeaders } from '../../../src/engine/segment/header-encode.js';
 import { releaseTests } from '../../support/release-test.js';
 import { encodeIggySegment } from '../../support/segment/iggy-frames.js';
 import { request } from '../../support/scan/number-scans.js';

@@ -3,8 +3,8 @@
  * reader of a page finds, in batches and in objects.
  */
 import { describe, expect, it } from 'vitest';
-import { kafkaReader } from '../../../src/segment/kafka/reader.js';
-import type { Page } from '../../../src/wire/page.js';
+import { kafkaReader } from '../../../src/engine/segment/kafka/reader.js';
+import type { Page } from '../../../src/api/page.js';
 import { fuzzScale } from '../../support/fuzz-mode.js';
 import { drainBatches } from '../../support/segment/batch-drain.js';
 import { asRecorded, expectedOf, KAFKA_PARTITIONS, recordedBytes } from '../../support/kafka/kafka-fixtures.js';

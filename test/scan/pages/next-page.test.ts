@@ -1,11 +1,11 @@
 /** A request for the next page reuses what the worker prepared for the one before, unless anything else has changed. */
 import { expect, it } from 'vitest';
-import { sharedCopyOf } from '../../../src/run/slice-driver.js';
-import { bindingOf } from '../../../src/scan/compile/binding.js';
-import { noCounters } from '../../../src/scan/counters.js';
-import type { FilterEntrySpec, ScanSpec } from '../../../src/scan/plan/spec.js';
-import { inlineSource } from '../../../src/source/inline.js';
-import { packedForThread } from '../../../src/wire/msgpack.js';
+import { sharedCopyOf } from '../../../src/server/run/slice-driver.js';
+import { bindingOf } from '../../../src/engine/scan/compile/binding.js';
+import { noCounters } from '../../../src/engine/scan/counters.js';
+import type { FilterEntrySpec, ScanSpec } from '../../../src/engine/scan/plan/spec.js';
+import { inlineSource } from '../../../src/engine/source/inline.js';
+import { packedForThread } from '../../../src/api/msgpack.js';
 import { newRunner, planOf, scanned } from '../../support/scan/scan-harness.js';
 
 const bytes = Buffer.from('{"a":1}\n'.repeat(5));

@@ -1,8 +1,8 @@
 /** The four reply forms in both encodings, as a single page and as frames (docs/contract/scan-protocol.md §1 "A page"). */
 import { describe, expect, test } from 'vitest';
-import { encodeHeaders } from '../../../src/segment/header-encode.js';
+import { encodeHeaders } from '../../../src/engine/segment/header-encode.js';
 import { encodeIggySegment } from '../../support/segment/iggy-frames.js';
-import { decodeMsgpack } from '../../../src/wire/msgpack.js';
+import { decodeMsgpack } from '../../../src/api/msgpack.js';
 import { newRunner, scanned } from '../../support/scan/scan-harness.js';
 import { requestOf } from '../../support/scan/scan-requests.js';
 import { decodeMsgpackFrames } from '../../support/msgpack-frames.js';

@@ -1,10 +1,10 @@
 /** Buffers of pages: a page that gets the buffer of an earlier one holds its own bytes and no others. */
 import { describe, expect, it } from 'vitest';
 import { PAGE_BYTES_FIRST, SPARE_PAGE_BYTES_MAX } from '../../../src/core/limits/limits.js';
-import { PageBuffers } from '../../../src/scan/pages/page-buffers.js';
-import { OpenPage } from '../../../src/scan/pages/page.js';
-import { Frame } from '../../../src/segment/frame.js';
-import { encodeMsgpack } from '../../../src/wire/msgpack.js';
+import { PageBuffers } from '../../../src/engine/scan/pages/page-buffers.js';
+import { OpenPage } from '../../../src/engine/scan/pages/page.js';
+import { Frame } from '../../../src/engine/segment/frame.js';
+import { encodeMsgpack } from '../../../src/api/msgpack.js';
 
 /** A page that kept one record of `length` bytes, all of them `fill`. */
 function filled(spare: PageBuffers, length: number, fill: number): OpenPage {

@@ -6,9 +6,9 @@
  * have to deliver exactly what one oracle pass selects, in order, once each.
  */
 import { expect, test } from 'vitest';
-import type { SliceRunner } from '../../../src/scan/slice.js';
-import type { ReplyForm } from '../../../src/scan/plan/spec.js';
-import type { Page } from '../../../src/wire/page.js';
+import type { SliceRunner } from '../../../src/engine/scan/slice.js';
+import type { ReplyForm } from '../../../src/engine/scan/plan/spec.js';
+import type { Page } from '../../../src/api/page.js';
 import { fuzzScale, fuzzSeed } from '../../support/fuzz-mode.js';
 import { oracleOf } from '../../support/filter/oracle.js';
 import { newRunner, scan, type ScanOptions, type ScanResult, SteppingClock } from '../../support/scan/scan-harness.js';

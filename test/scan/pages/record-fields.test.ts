@@ -2,8 +2,8 @@
 import { describe, expect, it } from 'vitest';
 import { pageOf } from '../../../src/client/page.js';
 import { FilterGuard } from '../../../src/guard/filter-guard.js';
-import { testFilter } from '../../../src/scan/compile/filter-tasks.js';
-import { planTest } from '../../../src/scan/plan/plan-filter.js';
+import { testFilter } from '../../../src/engine/scan/compile/filter-tasks.js';
+import { planTest } from '../../../src/engine/scan/plan/plan-filter.js';
 import { winnow } from '../../support/command.js';
 import { kafkaBatch } from '../../support/kafka/kafka-writer.js';
 import { cachedRegexEngine } from '../../support/filter/regex-engine.js';

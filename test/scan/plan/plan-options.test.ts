@@ -2,8 +2,8 @@
 import { describe, expect, test } from 'vitest';
 import { SCHEMA_BYTES_MAX } from '../../../src/core/limits/limits.js';
 import type { GivenOptions } from '../../../src/core/options/filter-options.js';
-import type { OptionRules, Dialect } from '../../../src/filter/dialect/compiled-filter.js';
-import { optionMembers, planOptions } from '../../../src/scan/plan/plan-options.js';
+import type { OptionRules, Dialect } from '../../../src/engine/filter/dialect/compiled-filter.js';
+import { optionMembers, planOptions } from '../../../src/engine/scan/plan/plan-options.js';
 import { problemFrom } from '../../support/refused.js';
 
 function dialectWith(filterOptions: OptionRules | null): Dialect {

@@ -2,9 +2,9 @@
 import { describe, expect, it } from 'vitest';
 import type { Problem } from '../../../src/core/error-codes.js';
 import { SCHEMA_BYTES_MAX, SCHEMAS_BYTES_MAX } from '../../../src/core/limits/limits.js';
-import { planSchemas } from '../../../src/scan/plan/plan-schemas.js';
-import { checked } from '../../../src/wire/check.js';
-import { SCHEMA_MEMBERS } from '../../../src/wire/scan-request.js';
+import { planSchemas } from '../../../src/engine/scan/plan/plan-schemas.js';
+import { checked } from '../../../src/api/check.js';
+import { SCHEMA_MEMBERS } from '../../../src/api/scan-request.js';
 
 function plan(schemas: unknown) {
   return planSchemas(checked(SCHEMA_MEMBERS.schemas, schemas));

@@ -1,9 +1,9 @@
 /** Planning: what a request becomes, and the pointer of every refusal (docs/contract/scan-protocol.md §1, §3). */
 import { describe, expect, test } from 'vitest';
 import type { Problem } from '../../../src/core/error-codes.js';
-import { planTest, planValidate } from '../../../src/scan/plan/plan-filter.js';
-import type { Budgets } from '../../../src/scan/plan/spec.js';
-import type { ScanRequest } from '../../../src/wire/scan-request.js';
+import { planTest, planValidate } from '../../../src/engine/scan/plan/plan-filter.js';
+import type { Budgets } from '../../../src/engine/scan/plan/spec.js';
+import type { ScanRequest } from '../../../src/api/scan-request.js';
 import { planRequest } from '../../support/scan/plan-request.js';
 
 const CAPS: Budgets = {

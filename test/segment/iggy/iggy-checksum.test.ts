@@ -3,7 +3,7 @@
  */
 import { expect, it } from 'vitest';
 import { READ_BUFFER_BYTES } from '../../../src/core/limits/limits.js';
-import { Checksums, xxh3Of } from '../../../src/segment/checksum.js';
+import { Checksums, xxh3Of } from '../../../src/engine/segment/checksum.js';
 import { newKernel } from '../../support/kernel.js';
 import { Seeded } from '../../support/random/seeded.js';
 

@@ -2,9 +2,9 @@
  * Telling Iggy's layouts apart from the first bytes of a segment or of a poll reply.
  */
 import { describe, expect, it } from 'vitest';
-import { HEAD_BYTES } from '../../../src/segment/head.js';
-import { encodeHeaders } from '../../../src/segment/header-encode.js';
-import { recogniseIggy, recogniseIggyPolled } from '../../../src/segment/iggy/layout.js';
+import { HEAD_BYTES } from '../../../src/engine/segment/head.js';
+import { encodeHeaders } from '../../../src/engine/segment/header-encode.js';
+import { recogniseIggy, recogniseIggyPolled } from '../../../src/engine/segment/iggy/layout.js';
 import { fuzzScale } from '../../support/fuzz-mode.js';
 import { encodeIggySegment, type IggyRecord } from '../../support/segment/iggy-frames.js';
 import { fixtureBytes, recordedPartitions, recordedReplies } from '../../support/segment/iggy-fixtures.js';

@@ -2,12 +2,12 @@
  * `iggy_polled` bodies: prefix, partition, count (docs/contract/formats.md §1).
  */
 import { describe, expect, it } from 'vitest';
-import { createReader } from '../../../src/segment/formats.js';
+import { createReader } from '../../../src/engine/segment/formats.js';
 import { encodeIggySegment, encodePolledBody } from '../../support/segment/iggy-frames.js';
-import { startMark, WHOLE_SEGMENT } from '../../../src/source/cursor-place.js';
-import { FrameCursor } from '../../../src/source/frame-cursor.js';
-import { inlineSource } from '../../../src/source/inline.js';
-import { ReadBuffer } from '../../../src/source/read-buffer.js';
+import { startMark, WHOLE_SEGMENT } from '../../../src/engine/source/cursor-place.js';
+import { FrameCursor } from '../../../src/engine/source/frame-cursor.js';
+import { inlineSource } from '../../../src/engine/source/inline.js';
+import { ReadBuffer } from '../../../src/engine/source/read-buffer.js';
 import { drain, piecewiseSource } from '../../support/segment/segment-drain.js';
 import { NO_HEAD } from '../../support/segment/no-head.js';
 import { writeU64 } from '../../support/segment/write-u64.js';

@@ -3,11 +3,11 @@
  * client reads, and what is wrong is named by its place.
  */
 import { describe, expect, it } from 'vitest';
-import type { BatchReader } from '../../../src/segment/batch.js';
-import type { ReaderOptions } from '../../../src/segment/frame.js';
-import { decodeHeaderBlock } from '../../../src/segment/header-block.js';
-import { recogniseIggy, recogniseIggyPolled } from '../../../src/segment/iggy/layout.js';
-import { createIggyPolledReader, createIggyReader } from '../../../src/segment/iggy/readers.js';
+import type { BatchReader } from '../../../src/engine/segment/batch.js';
+import type { ReaderOptions } from '../../../src/engine/segment/frame.js';
+import { decodeHeaderBlock } from '../../../src/engine/segment/header-block.js';
+import { recogniseIggy, recogniseIggyPolled } from '../../../src/engine/segment/iggy/layout.js';
+import { createIggyPolledReader, createIggyReader } from '../../../src/engine/segment/iggy/readers.js';
 import { encodeIggySegment, type IggyRecord } from '../../support/segment/iggy-frames.js';
 import { drainBatches, latin1 } from '../../support/segment/iggy-drain.js';
 import { fixtureBytes, recordedPartitions, recordedReplies, recordOf } from '../../support/segment/iggy-fixtures.js';

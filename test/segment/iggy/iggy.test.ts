@@ -3,10 +3,10 @@
  */
 import { describe, expect, it } from 'vitest';
 import { FRAME_BYTES_MAX, OFFSET_MAX } from '../../../src/core/limits/limits.js';
-import { Frame, FRAME_NEEDS_BYTES, FRAME_OK } from '../../../src/segment/frame.js';
+import { Frame, FRAME_NEEDS_BYTES, FRAME_OK } from '../../../src/engine/segment/frame.js';
 import { encodeIggySegment, type IggyRecord } from '../../support/segment/iggy-frames.js';
-import { iggyReader, readIggyIdentity } from '../../../src/segment/iggy/frames.js';
-import { writeU32 } from '../../../src/segment/little-endian.js';
+import { iggyReader, readIggyIdentity } from '../../../src/engine/segment/iggy/frames.js';
+import { writeU32 } from '../../../src/engine/segment/little-endian.js';
 import { drain } from '../../support/segment/segment-drain.js';
 import { writeU64 } from '../../support/segment/write-u64.js';
 

@@ -2,7 +2,7 @@
  * The kernel's CRC-32C against the library's.
  */
 import { expect, it } from 'vitest';
-import { crc32cOf } from '../../../src/segment/checksum.js';
+import { crc32cOf } from '../../../src/engine/segment/checksum.js';
 import { newKernel } from '../../support/kernel.js';
 import { Seeded } from '../../support/random/seeded.js';
 

@@ -3,9 +3,9 @@
  */
 import { isDeepStrictEqual } from 'node:util';
 import { describe, expect, it } from 'vitest';
-import { Batch } from '../../../src/segment/batch.js';
-import { FRAME_END, FRAME_NEEDS_BYTES, FRAME_TORN } from '../../../src/segment/frame.js';
-import { kafkaReader } from '../../../src/segment/kafka/reader.js';
+import { Batch } from '../../../src/engine/segment/batch.js';
+import { FRAME_END, FRAME_NEEDS_BYTES, FRAME_TORN } from '../../../src/engine/segment/frame.js';
+import { kafkaReader } from '../../../src/engine/segment/kafka/reader.js';
 import { FUZZ_SUITE, fuzzSample, fuzzScale, fuzzSeed } from '../../support/fuzz-mode.js';
 import { drainKafka, storedBatches } from '../../support/kafka/kafka-drain.js';
 import { KAFKA_PARTITIONS } from '../../support/kafka/kafka-fixtures.js';

@@ -6,11 +6,11 @@ import { copyFileSync, mkdirSync, mkdtempSync, readdirSync, realpathSync, rmSync
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { openPlace } from '../../../src/scan/segment-place.js';
-import type { SegmentSpec } from '../../../src/scan/plan/spec.js';
-import { kafkaReader } from '../../../src/segment/kafka/reader.js';
-import { Stores } from '../../../src/source/files/store.js';
-import type { Page } from '../../../src/wire/page.js';
+import { openPlace } from '../../../src/engine/scan/segment-place.js';
+import type { SegmentSpec } from '../../../src/engine/scan/plan/spec.js';
+import { kafkaReader } from '../../../src/engine/segment/kafka/reader.js';
+import { Stores } from '../../../src/engine/source/files/store.js';
+import type { Page } from '../../../src/api/page.js';
 import { drainBatches } from '../../support/segment/batch-drain.js';
 import {
   asRecorded,

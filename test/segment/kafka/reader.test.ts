@@ -3,14 +3,14 @@
  */
 import { compressFrameSync } from 'lz4-napi';
 import { describe, expect, it } from 'vitest';
-import type { ReaderOptions } from '../../../src/segment/frame.js';
+import type { ReaderOptions } from '../../../src/engine/segment/frame.js';
 import {
   MARK_KEY_LAST,
   MARK_NO_TIMESTAMP,
   MARK_NULL_PAYLOAD,
   MARK_ODD_HEADERS,
   NULL_HEADER_KIND,
-} from '../../../src/segment/plain-frame.js';
+} from '../../../src/engine/segment/plain-frame.js';
 import type { BatchDrainOptions } from '../../support/segment/batch-drain.js';
 import { drainKafka } from '../../support/kafka/kafka-drain.js';
 import {

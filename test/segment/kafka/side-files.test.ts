@@ -10,7 +10,7 @@ import {
   readOffsetCheckpoint,
   readOpenTransactions,
   readTopicId,
-} from '../../../src/segment/kafka/side-files.js';
+} from '../../../src/engine/segment/kafka/side-files.js';
 
 const FIXTURES = join(import.meta.dirname, '../../fixtures/kafka');
 const recorded = (name: string) => readFileSync(join(FIXTURES, name));

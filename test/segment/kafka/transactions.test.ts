@@ -4,7 +4,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { readTransactionIndex } from '../../../src/segment/kafka/transactions.js';
+import { readTransactionIndex } from '../../../src/engine/segment/kafka/transactions.js';
 
 const FOLDER = join(import.meta.dirname, '../../fixtures/kafka/transactions-open-at-end');
 const INDEX = readFileSync(join(FOLDER, '00000000000000000013.txnindex'));

@@ -2,9 +2,9 @@
 import { randomBytes } from 'node:crypto';
 import { constants, createGunzip, gunzipSync, gzipSync } from 'node:zlib';
 import { expect, it } from 'vitest';
-import { decompressionPaths } from '../../../src/segment/kafka/codecs.js';
-import { packGzip } from '../../../src/segment/kafka/gzip.js';
-import { DECLINED, ZlibHandle } from '../../../src/segment/kafka/zlib-handle.js';
+import { decompressionPaths } from '../../../src/engine/segment/kafka/codecs.js';
+import { packGzip } from '../../../src/engine/segment/kafka/gzip.js';
+import { DECLINED, ZlibHandle } from '../../../src/engine/segment/kafka/zlib-handle.js';
 import { fuzzSeed } from '../../support/fuzz-mode.js';
 import { runCodecTrial } from '../../support/kafka/codec-trial.js';
 

@@ -2,18 +2,18 @@
  * The child process that `catalog-process.ts` starts and kills. Its first message says which catalog to open. Later
  * messages are calls, which it runs concurrently and answers as they finish.
  */
-import type { Catalog } from '../../../src/catalog/catalog.js';
-import { migrate } from '../../../src/catalog/db/migrations.js';
-import { DEFAULT_SETTINGS } from '../../../src/catalog/settings.js';
-import { sqlCatalog } from '../../../src/catalog/sql-catalog.js';
+import type { Catalog } from '../../../src/server/catalog/catalog.js';
+import { migrate } from '../../../src/server/catalog/db/migrations.js';
+import { DEFAULT_SETTINGS } from '../../../src/server/catalog/settings.js';
+import { sqlCatalog } from '../../../src/server/catalog/sql-catalog.js';
 import { problemOf } from '../../../src/core/error-codes.js';
 import type { Call, Opening } from './catalog-process.js';
 
 // Only the store that is used: the next process after a kill should be there at once.
 const openDatabase =
   process.argv[2] === 'postgres'
-    ? (await import('../../../src/catalog/db/postgres.js')).openPostgres
-    : (await import('../../../src/catalog/db/sqlite.js')).openSqlite;
+    ? (await import('../../../src/server/catalog/db/postgres.js')).openPostgres
+    : (await import('../../../src/server/catalog/db/sqlite.js')).openSqlite;
 let catalog: Promise<Catalog> | undefined;
 
 async function open({ place, limits }: Opening): Promise<Catalog> {

@@ -1,8 +1,12 @@
 /**
- * Fills a new catalog with the things that the examples in `/openapi.json` refer to (`src/http/routes/catalog-examples.ts`).
+ * Fills a new catalog with the things that the examples in `/openapi.json` refer to (`src/server/http/routes/catalog-examples.ts`).
  */
-import { FREE_GROUP_EXAMPLE, GROUP_EXAMPLE, PAST_GROUP_EXAMPLE } from '../../../src/http/routes/catalog-examples.js';
-import { EXAMPLE_FILTER } from '../../../src/http/routes/openapi-examples.js';
+import {
+  FREE_GROUP_EXAMPLE,
+  GROUP_EXAMPLE,
+  PAST_GROUP_EXAMPLE,
+} from '../../../src/server/http/routes/catalog-examples.js';
+import { EXAMPLE_FILTER } from '../../../src/server/http/routes/openapi-examples.js';
 import { ask } from '../http-service.js';
 
 /** The filters 1 and 2, and three groups of which two have this filter as their own. */

@@ -1,6 +1,6 @@
 /**
  * The catalog again, as plain maps and loops, written from the contract (docs/contract/catalog.md §1, §2, §4, §9,
- * docs/contract/logs.md §3) and not from `src/catalog`: what random mutations are compared with. It knows no callers,
+ * docs/contract/logs.md §3) and not from `src/server/catalog`: what random mutations are compared with. It knows no callers,
  * no retries and no time.
  */
 import { isDeepStrictEqual } from 'node:util';
@@ -14,9 +14,9 @@ import type {
   Mutation,
   Operation,
   StoredOffset,
-} from '../../../src/catalog/catalog.js';
-import type { CatalogLimits } from '../../../src/catalog/settings.js';
-import type { StoredView } from '../../../src/catalog/views/view.js';
+} from '../../../src/server/catalog/catalog.js';
+import type { CatalogLimits } from '../../../src/server/catalog/settings.js';
+import type { StoredView } from '../../../src/server/catalog/views/view.js';
 import type { ErrorCode } from '../../../src/core/error-codes.js';
 
 export interface ModelFilter {

@@ -6,8 +6,8 @@
  */
 import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
-import type { Catalog } from '../../../src/catalog/catalog.js';
-import type { CatalogLimits } from '../../../src/catalog/settings.js';
+import type { Catalog } from '../../../src/server/catalog/catalog.js';
+import type { CatalogLimits } from '../../../src/server/catalog/settings.js';
 import { type Problem, Refusal } from '../../../src/core/error-codes.js';
 
 /** What a process is told first. */

@@ -14,12 +14,12 @@ import type {
   Operation,
   OperationOutcome,
   Revision,
-} from '../../../src/catalog/catalog.js';
-import { migrate } from '../../../src/catalog/db/migrations.js';
-import { type CatalogSettings, DEFAULT_SETTINGS } from '../../../src/catalog/settings.js';
-import { sqlCatalog } from '../../../src/catalog/sql-catalog.js';
-import { openSqlite } from '../../../src/catalog/db/sqlite.js';
-import type { ViewName, StoredView } from '../../../src/catalog/views/view.js';
+} from '../../../src/server/catalog/catalog.js';
+import { migrate } from '../../../src/server/catalog/db/migrations.js';
+import { type CatalogSettings, DEFAULT_SETTINGS } from '../../../src/server/catalog/settings.js';
+import { sqlCatalog } from '../../../src/server/catalog/sql-catalog.js';
+import { openSqlite } from '../../../src/server/catalog/db/sqlite.js';
+import type { ViewName, StoredView } from '../../../src/server/catalog/views/view.js';
 import { type Problem, Refusal } from '../../../src/core/error-codes.js';
 
 export const GROUP: GroupKey = { stream: 'shop', topic: 'orders', group: 'billing' };

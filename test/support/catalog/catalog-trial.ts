@@ -5,9 +5,9 @@
  * the others saw its result.
  */
 import { expect } from 'vitest';
-import type { Catalog, Operation, OperationOutcome, StreamTopics } from '../../../src/catalog/catalog.js';
-import type { CatalogLimits } from '../../../src/catalog/settings.js';
-import type { StoredView } from '../../../src/catalog/views/view.js';
+import type { Catalog, Operation, OperationOutcome, StreamTopics } from '../../../src/server/catalog/catalog.js';
+import type { CatalogLimits } from '../../../src/server/catalog/settings.js';
+import type { StoredView } from '../../../src/server/catalog/views/view.js';
 import { viewKey } from '../../../src/core/view-key.js';
 import { type ErrorCode, problemOf, Refusal } from '../../../src/core/error-codes.js';
 import { CatalogModel, filterObject, groupObject, type ModelOutcome, revisionObject } from './catalog-model.js';

@@ -2,10 +2,10 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { Catalog } from '../../../src/catalog/catalog.js';
-import { migrate } from '../../../src/catalog/db/migrations.js';
-import { sqlCatalog } from '../../../src/catalog/sql-catalog.js';
-import { openSqlite } from '../../../src/catalog/db/sqlite.js';
+import type { Catalog } from '../../../src/server/catalog/catalog.js';
+import { migrate } from '../../../src/server/catalog/db/migrations.js';
+import { sqlCatalog } from '../../../src/server/catalog/sql-catalog.js';
+import { openSqlite } from '../../../src/server/catalog/db/sqlite.js';
 
 /** An empty catalog; `remove` closes it and removes its folder. */
 export async function newCatalog(): Promise<{ readonly catalog: Catalog; remove(): Promise<void> }> {

@@ -6,10 +6,10 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll } from 'vitest';
-import type { Database } from '../../../src/catalog/db/database.js';
-import { openPostgres } from '../../../src/catalog/db/postgres.js';
-import { openSqlite } from '../../../src/catalog/db/sqlite.js';
-import type { CatalogPlace } from '../../../src/catalog/open-catalog.js';
+import type { Database } from '../../../src/server/catalog/db/database.js';
+import { openPostgres } from '../../../src/server/catalog/db/postgres.js';
+import { openSqlite } from '../../../src/server/catalog/db/sqlite.js';
+import type { CatalogPlace } from '../../../src/server/catalog/open-catalog.js';
 import { testSize, testSuite } from '../fuzz-mode.js';
 import { type PostgresServer, startPostgres } from './postgres.js';
 

@@ -1,6 +1,10 @@
 /** Fills a new catalog with what the examples in `/openapi.json` refer to. */
-import { FREE_GROUP_EXAMPLE, GROUP_EXAMPLE, PAST_GROUP_EXAMPLE } from '../../../src/http/routes/catalog-examples.js';
-import { SATELLITES } from '../../../src/http/routes/openapi-examples.js';
+import {
+  FREE_GROUP_EXAMPLE,
+  GROUP_EXAMPLE,
+  PAST_GROUP_EXAMPLE,
+} from '../../../src/server/http/routes/catalog-examples.js';
+import { SATELLITES } from '../../../src/server/http/routes/openapi-examples.js';
 import { ask } from '../http-service.js';
 
 /** The filters 1 and 2, and three groups of which two have this filter as their own. */

@@ -12,17 +12,17 @@ import type {
   GroupPolicy,
   Revision,
   StoredOffset,
-} from '../../../src/catalog/catalog.js';
-import { sqlViewHistories } from '../../../src/catalog/views/history.js';
-import { sqlTopicNotes } from '../../../src/catalog/views/topic-notes.js';
-import { SqlGroupProgress } from '../../../src/catalog/groups/group-progress.js';
-import { SqlGroupStarts } from '../../../src/catalog/groups/group-starts.js';
+} from '../../../src/server/catalog/catalog.js';
+import { sqlViewHistories } from '../../../src/server/catalog/views/history.js';
+import { sqlTopicNotes } from '../../../src/server/catalog/views/topic-notes.js';
+import { SqlGroupProgress } from '../../../src/server/catalog/groups/group-progress.js';
+import { SqlGroupStarts } from '../../../src/server/catalog/groups/group-starts.js';
 import { type ErrorCode, refuse } from '../../../src/core/error-codes.js';
-import { SliceRunner } from '../../../src/scan/slice.js';
+import { SliceRunner } from '../../../src/engine/scan/slice.js';
 import { newRunner } from '../scan/scan-harness.js';
 import { filterText } from '../scan/scan-requests.js';
-import { defineFilter } from '../../../src/scan/compile/filter-tasks.js';
-import { writtenOptions, planDefine } from '../../../src/scan/plan/plan-filter.js';
+import { defineFilter } from '../../../src/engine/scan/compile/filter-tasks.js';
+import { writtenOptions, planDefine } from '../../../src/engine/scan/plan/plan-filter.js';
 
 let compiler: SliceRunner | undefined;
 

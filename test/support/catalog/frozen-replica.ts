@@ -1,6 +1,6 @@
 /** A process that freezes while it has the catalog's write lock. After SIGCONT, it prints how its write ended. */
 import { writeSync } from 'node:fs';
-import { openPostgres } from '../../../src/catalog/db/postgres.js';
+import { openPostgres } from '../../../src/server/catalog/db/postgres.js';
 import type { Refusal } from '../../../src/core/error-codes.js';
 
 const database = openPostgres(process.argv[2]!);

@@ -4,7 +4,7 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { encodeHeaders } from '../../../src/segment/header-encode.js';
+import { encodeHeaders } from '../../../src/engine/segment/header-encode.js';
 import { encodeIggySegment } from '../segment/iggy-frames.js';
 import { newCatalog } from '../catalog/catalog.js';
 import { serviceWith, stopServices, type TestService } from '../http-service.js';

@@ -2,13 +2,13 @@
  * Lists the engines for CBOR and Avro, so that one test can run on both. The kernel's walker gets each payload at the
  * same position in its read buffer, so that its slots also fit the test's bytes. The bytes after the payload vary.
  */
-import { Adapter } from '../../../src/codec/adapter.js';
-import { avroDecoder } from '../../../src/codec/avro/decode.js';
-import { AvroKernelWalker } from '../../../src/codec/avro/kernel-walker.js';
-import type { AvroSchema } from '../../../src/codec/avro/schema.js';
-import { decodeCbor } from '../../../src/codec/cbor/decode.js';
-import { CborKernelWalker } from '../../../src/codec/cbor/kernel-walker.js';
-import type { DecoderLimits, SchemaWalker } from '../../../src/codec/walker.js';
+import { Adapter } from '../../../src/engine/codec/adapter.js';
+import { avroDecoder } from '../../../src/engine/codec/avro/decode.js';
+import { AvroKernelWalker } from '../../../src/engine/codec/avro/kernel-walker.js';
+import type { AvroSchema } from '../../../src/engine/codec/avro/schema.js';
+import { decodeCbor } from '../../../src/engine/codec/cbor/decode.js';
+import { CborKernelWalker } from '../../../src/engine/codec/cbor/kernel-walker.js';
+import type { DecoderLimits, SchemaWalker } from '../../../src/engine/codec/walker.js';
 import type { Path } from '../../../src/core/record/path.js';
 import type { Slots } from '../../../src/core/record/slots.js';
 import type { ValueTape } from '../../../src/core/record/value-tape.js';

@@ -1,5 +1,5 @@
 /** Valid and invalid CBOR edge cases in hex, and containers to wrap them in. */
-import type { Value } from '../../../src/codec/value.js';
+import type { Value } from '../../../src/engine/codec/value.js';
 
 /** A head with `count` in one byte, for fewer than 24. */
 function head(major: number, count: number): string {

@@ -1,7 +1,7 @@
 /** Payloads to damage: those of the conformance corpora, of the two datasets, and small random ones. */
 import { orbitDataset } from '../../../bench/datasets/orbit.js';
 import { webhooksDataset } from '../../../bench/datasets/webhooks.js';
-import type { Value } from '../../../src/codec/value.js';
+import type { Value } from '../../../src/engine/codec/value.js';
 import { comparePaths, type Path } from '../../../src/core/record/path.js';
 import { recordCases } from '../filter/cases.js';
 import { ANY_DOCUMENT, randomJson } from '../random/random-json.js';

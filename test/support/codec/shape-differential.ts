@@ -4,14 +4,14 @@
  * Several programs take turns in one kernel, and each reads the records of several producers. A damaged record is written
  * over its intact form, whose shape has just been learnt, so a read past its end would find just what it expects.
  */
-import { decodeJson } from '../../../src/codec/json/decode.js';
-import { JsonKernelWalker } from '../../../src/codec/json/kernel-walker.js';
-import type { DecoderLimits } from '../../../src/codec/walker.js';
+import { decodeJson } from '../../../src/engine/codec/json/decode.js';
+import { JsonKernelWalker } from '../../../src/engine/codec/json/kernel-walker.js';
+import type { DecoderLimits } from '../../../src/engine/codec/walker.js';
 import type { Kernel, Prefilter } from '../../../src/core/kernel.js';
 import { comparePaths, type Path } from '../../../src/core/record/path.js';
 import { SLOT_ARRAY, SLOT_OBJECT, SLOT_STRING, SLOT_STRING_ESCAPED } from '../../../src/core/record/slots.js';
-import { clauseImage, prefilterImage } from '../../../src/filter/engine/prefilter/image.js';
-import { ANY_BYTE } from '../../../src/filter/engine/prefilter/payload-format.js';
+import { clauseImage, prefilterImage } from '../../../src/engine/filter/engine/prefilter/image.js';
+import { ANY_BYTE } from '../../../src/engine/filter/engine/prefilter/payload-format.js';
 import { newKernel } from '../kernel.js';
 import { ANY_DOCUMENT, randomJson } from '../random/random-json.js';
 import { damageRecord, LONG_KEYS, type Producer, randomProducer } from '../random/random-shapes.js';

@@ -1,9 +1,9 @@
 /**
  * Reads a slot back into a value, and a path out of a value, so that a walker can be compared with a decoder.
  */
-import { decodeJson } from '../../../src/codec/json/decode.js';
-import type { PayloadDecoder, Value } from '../../../src/codec/value.js';
-import type { PayloadWalker } from '../../../src/codec/walker.js';
+import { decodeJson } from '../../../src/engine/codec/json/decode.js';
+import type { PayloadDecoder, Value } from '../../../src/engine/codec/value.js';
+import type { PayloadWalker } from '../../../src/engine/codec/walker.js';
 import type { Path } from '../../../src/core/record/path.js';
 import * as slotKinds from '../../../src/core/record/slots.js';
 import type { Slots } from '../../../src/core/record/slots.js';

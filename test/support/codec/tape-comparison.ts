@@ -1,7 +1,7 @@
 /** Checks that a walker writes the same values to a tape as the plain decoder returns, nested values included. */
 import { isDeepStrictEqual } from 'node:util';
-import type { Value } from '../../../src/codec/value.js';
-import type { PayloadWalker } from '../../../src/codec/walker.js';
+import type { Value } from '../../../src/engine/codec/value.js';
+import type { PayloadWalker } from '../../../src/engine/codec/walker.js';
 import type { Path } from '../../../src/core/record/path.js';
 import { SLOT_ARRAY, SLOT_OBJECT } from '../../../src/core/record/slots.js';
 import type { ValueTape } from '../../../src/core/record/value-tape.js';

@@ -1,6 +1,6 @@
 /** Reads a tape back into values of the kind that the plain decoders return. */
-import type { Value } from '../../../src/codec/value.js';
-import type { PayloadWalker } from '../../../src/codec/walker.js';
+import type { Value } from '../../../src/engine/codec/value.js';
+import type { PayloadWalker } from '../../../src/engine/codec/walker.js';
 import { SLOT_ARRAY, SLOT_OBJECT } from '../../../src/core/record/slots.js';
 import type { ValueTape } from '../../../src/core/record/value-tape.js';
 import { MISSING, slotValue, textAt } from './slot-value.js';

@@ -3,9 +3,9 @@
  * value at every requested path.
  */
 import { isDeepStrictEqual } from 'node:util';
-import { decodeJson } from '../../../src/codec/json/decode.js';
-import type { Decoded, PayloadDecoder, Value } from '../../../src/codec/value.js';
-import type { DecoderLimits, PayloadWalker } from '../../../src/codec/walker.js';
+import { decodeJson } from '../../../src/engine/codec/json/decode.js';
+import type { Decoded, PayloadDecoder, Value } from '../../../src/engine/codec/value.js';
+import type { DecoderLimits, PayloadWalker } from '../../../src/engine/codec/walker.js';
 import { comparePaths, type Path } from '../../../src/core/record/path.js';
 import { SLOT_ARRAY } from '../../../src/core/record/slots.js';
 import { ValueTape } from '../../../src/core/record/value-tape.js';

@@ -2,14 +2,14 @@
  * Describes an engine to the tests: how to make its walkers and the parts of a program, and where in memory records
  * must be for that engine to read them.
  */
-import type { DecoderLimits, PayloadWalker } from '../../../src/codec/walker.js';
-import { walkerMakers, type WriterSchema } from '../../../src/codec/codecs.js';
+import type { DecoderLimits, PayloadWalker } from '../../../src/engine/codec/walker.js';
+import { walkerMakers, type WriterSchema } from '../../../src/engine/codec/codecs.js';
 import { PAYLOAD_BYTES_MAX } from '../../../src/core/limits/limits.js';
 import type { Path } from '../../../src/core/record/path.js';
-import type { EvaluationLimits } from '../../../src/filter/ir.js';
+import type { EvaluationLimits } from '../../../src/engine/filter/ir.js';
 import { ValueTape } from '../../../src/core/record/value-tape.js';
-import type { ProgramDeps } from '../../../src/filter/engine/deps.js';
-import { programInputs } from '../../../src/scan/compile/program-inputs.js';
+import type { ProgramDeps } from '../../../src/engine/filter/engine/deps.js';
+import { programInputs } from '../../../src/engine/scan/compile/program-inputs.js';
 import { cachedRegexEngine } from '../filter/regex-engine.js';
 
 export interface WalkerEngine {

@@ -1,5 +1,5 @@
 /** Lists the engines that read records, so that one test can run on all of them. */
-import { programInputs } from '../../../src/scan/compile/program-inputs.js';
+import { programInputs } from '../../../src/engine/scan/compile/program-inputs.js';
 import { newKernel } from '../kernel.js';
 import { cachedRegexEngine } from '../filter/regex-engine.js';
 import { ADAPTER_ENGINE, type WalkerEngine } from './walker-engine.js';

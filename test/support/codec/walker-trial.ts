@@ -5,8 +5,8 @@
  * A trial reuses its walkers, and trials share the engines, so state left over from one payload or list of paths shows
  * up in the next.
  */
-import { decodeJson } from '../../../src/codec/json/decode.js';
-import type { DecoderLimits, PayloadWalker } from '../../../src/codec/walker.js';
+import { decodeJson } from '../../../src/engine/codec/json/decode.js';
+import type { DecoderLimits, PayloadWalker } from '../../../src/engine/codec/walker.js';
 import type { Path } from '../../../src/core/record/path.js';
 import { NO_REASON, type Reason } from '../../../src/core/record/verdict.js';
 import { placeAmid, SURROUNDINGS } from '../random/surroundings.js';

@@ -6,10 +6,10 @@
  */
 import { DEPTH_MAX, PAYLOAD_BYTES_MAX } from '../../../src/core/limits/limits.js';
 import type { HeaderValue } from '../../../src/core/record/header-value.js';
-import type { SchemaSource } from '../../../src/codec/schema-source.js';
-import type { DecoderLimits } from '../../../src/codec/walker.js';
-import { encodeHeaders } from '../../../src/segment/header-encode.js';
-import type { HeaderInput, HeaderValueInput } from '../../../src/segment/header-encode.js';
+import type { SchemaSource } from '../../../src/engine/codec/schema-source.js';
+import type { DecoderLimits } from '../../../src/engine/codec/walker.js';
+import { encodeHeaders } from '../../../src/engine/segment/header-encode.js';
+import type { HeaderInput, HeaderValueInput } from '../../../src/engine/segment/header-encode.js';
 import { corpus } from '../jsonl.js';
 
 export type CaseFile =

@@ -2,15 +2,15 @@
  * Compares the program, on every engine, with the oracle, using seeded random filters and batches of records. It counts
  * the cases that came up, so that a test can check its own coverage.
  */
-import { decodeJson } from '../../../src/codec/json/decode.js';
+import { decodeJson } from '../../../src/engine/codec/json/decode.js';
 import type { Truth } from '../../../src/core/record/truth.js';
 import { type Outcome, REASON_NAMES, reasonOf, VERDICT_NAMES, verdictOf } from '../../../src/core/record/verdict.js';
-import { compileLaser } from '../../../src/filter/dialect/laser/compile.js';
-import { Evaluator, isUnjudged } from '../../../src/filter/oracle/evaluate.js';
-import type { RecordValues, Unjudged } from '../../../src/filter/oracle/record-values.js';
-import type { Subject } from '../../../src/filter/oracle/evaluate-leaf.js';
-import type { Leaf } from '../../../src/filter/ir.js';
-import { compileProgram, type Program } from '../../../src/filter/engine/program.js';
+import { compileLaser } from '../../../src/engine/filter/dialect/laser/compile.js';
+import { Evaluator, isUnjudged } from '../../../src/engine/filter/oracle/evaluate.js';
+import type { RecordValues, Unjudged } from '../../../src/engine/filter/oracle/record-values.js';
+import type { Subject } from '../../../src/engine/filter/oracle/evaluate-leaf.js';
+import type { Leaf } from '../../../src/engine/filter/ir.js';
+import { compileProgram, type Program } from '../../../src/engine/filter/engine/program.js';
 import { storedRecord } from './oracle.js';
 import { shown } from './program.js';
 import { randomFilter } from '../random/random-filter.js';

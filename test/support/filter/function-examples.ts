@@ -1,8 +1,8 @@
 /** Runs the examples in the declarations of CEL's functions through the oracle and every engine. */
 import { PAYLOAD_BYTES_MAX } from '../../../src/core/limits/limits.js';
 import { MARK_KEY_LAST, MARK_ODD_HEADERS } from '../../../src/core/record/record-marks.js';
-import { encodeHeaders } from '../../../src/segment/header-encode.js';
-import type { Example } from '../../../src/filter/functions/declaration.js';
+import { encodeHeaders } from '../../../src/engine/segment/header-encode.js';
+import type { Example } from '../../../src/engine/filter/functions/declaration.js';
 import { Seeded } from '../random/seeded.js';
 import { compareFilters } from './language-differential.js';
 import { loweredIn } from './languages.js';

@@ -5,12 +5,12 @@
  * It shares no code with `filter/advice/funnel.ts`: no visitor, no short-circuit and no descent; only the judgement of a single
  * leaf is the oracle's.
  */
-import type { DecoderLimits } from '../../../src/codec/walker.js';
+import type { DecoderLimits } from '../../../src/engine/codec/walker.js';
 import { REASON_NAMES, reasonOf, REJECTED, verdictOf } from '../../../src/core/record/verdict.js';
-import { type Evaluator, isUnjudged } from '../../../src/filter/oracle/evaluate.js';
-import type { EvaluatedRecord } from '../../../src/filter/oracle/record-values.js';
-import type { Predicate } from '../../../src/filter/ir.js';
-import { labelOf } from '../../../src/filter/advice/labels.js';
+import { type Evaluator, isUnjudged } from '../../../src/engine/filter/oracle/evaluate.js';
+import type { EvaluatedRecord } from '../../../src/engine/filter/oracle/record-values.js';
+import type { Predicate } from '../../../src/engine/filter/ir.js';
+import { labelOf } from '../../../src/engine/filter/advice/labels.js';
 
 type Truth = 'match' | 'no_match' | 'unknown';
 

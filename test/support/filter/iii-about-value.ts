@@ -2,7 +2,7 @@
  * Makes random `iii` filters for a given payload (`document: "input"`). They follow paths into it, search its arrays,
  * and compare whole arrays and objects with equal or nearly equal values.
  */
-import type { Value } from '../../../src/codec/value.js';
+import type { Value } from '../../../src/engine/codec/value.js';
 import type { Seeded } from '../random/seeded.js';
 
 /** The largest number that a filter may write. */

@@ -1,17 +1,17 @@
 /** Judges payloads by what a column keeps of them. */
 import { expect } from 'vitest';
-import type { SchemaSource } from '../../../src/codec/schema-source.js';
-import type { LoweredFilter } from '../../../src/filter/ir.js';
+import type { SchemaSource } from '../../../src/engine/codec/schema-source.js';
+import type { LoweredFilter } from '../../../src/engine/filter/ir.js';
 import { MATCH } from '../../../src/core/record/truth.js';
 import { NO_REASON } from '../../../src/core/record/verdict.js';
-import { labelOf } from '../../../src/filter/advice/labels.js';
-import { FAULTED } from '../../../src/filter/engine/record.js';
-import { compileProgram } from '../../../src/filter/engine/program.js';
-import { ValueReader } from '../../../src/filter/engine/value-reader.js';
-import { compileConditions } from '../../../src/scan/columns/block-pruner.js';
-import { COLUMN_VALUE_BYTES_MAX } from '../../../src/scan/columns/limits.js';
-import { planColumns } from '../../../src/scan/columns/plan.js';
-import { ValueWriter } from '../../../src/scan/columns/value-bytes.js';
+import { labelOf } from '../../../src/engine/filter/advice/labels.js';
+import { FAULTED } from '../../../src/engine/filter/engine/record.js';
+import { compileProgram } from '../../../src/engine/filter/engine/program.js';
+import { ValueReader } from '../../../src/engine/filter/engine/value-reader.js';
+import { compileConditions } from '../../../src/engine/scan/columns/block-pruner.js';
+import { COLUMN_VALUE_BYTES_MAX } from '../../../src/engine/scan/columns/limits.js';
+import { planColumns } from '../../../src/engine/scan/columns/plan.js';
+import { ValueWriter } from '../../../src/engine/scan/columns/value-bytes.js';
 import { KERNEL_ENGINE } from '../codec/walker-engines.js';
 import { compiledSchemas } from './schemas.js';
 import { DEFAULT_LIMITS } from './program.js';

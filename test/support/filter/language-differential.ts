@@ -2,16 +2,16 @@
  * Compares the program with the oracle on seeded random `net` and `iii` filters, on every engine, with and without the
  * many-filter index. They share one program with `laser` filters, so shared decoding is tested too.
  */
-import { decodeCbor } from '../../../src/codec/cbor/decode.js';
-import { decodeJson } from '../../../src/codec/json/decode.js';
-import type { Value } from '../../../src/codec/value.js';
+import { decodeCbor } from '../../../src/engine/codec/cbor/decode.js';
+import { decodeJson } from '../../../src/engine/codec/json/decode.js';
+import type { Value } from '../../../src/engine/codec/value.js';
 import { DEPTH_MAX, PAYLOAD_BYTES_MAX } from '../../../src/core/limits/limits.js';
 import { type Outcome, REASON_NAMES, reasonOf, VERDICT_NAMES, verdictOf } from '../../../src/core/record/verdict.js';
-import type { FilterOptions } from '../../../src/filter/dialect/compiled-filter.js';
-import { Evaluator } from '../../../src/filter/oracle/evaluate.js';
-import type { EvaluationLimits, LoweredFilter } from '../../../src/filter/ir.js';
-import { compileProgram, type Program } from '../../../src/filter/engine/program.js';
-import { explainedRecord } from '../../../src/scan/preview/explained-record.js';
+import type { FilterOptions } from '../../../src/engine/filter/dialect/compiled-filter.js';
+import { Evaluator } from '../../../src/engine/filter/oracle/evaluate.js';
+import type { EvaluationLimits, LoweredFilter } from '../../../src/engine/filter/ir.js';
+import { compileProgram, type Program } from '../../../src/engine/filter/engine/program.js';
+import { explainedRecord } from '../../../src/engine/scan/preview/explained-record.js';
 import { loweredIn } from './languages.js';
 import { shown } from './program.js';
 import { breakCbor, encodeCbor } from '../random/random-cbor.js';

@@ -1,8 +1,8 @@
 /** Compiles a filter of any language from its text and options, for the engine tests. */
-import { optionDefaults } from '../../../src/filter/dialect/filter-options.js';
-import type { FilterOptions } from '../../../src/filter/dialect/compiled-filter.js';
-import { compileFilter, DIALECTS } from '../../../src/filter/dialect/dialects.js';
-import type { LoweredFilter } from '../../../src/filter/ir.js';
+import { optionDefaults } from '../../../src/engine/filter/dialect/filter-options.js';
+import type { FilterOptions } from '../../../src/engine/filter/dialect/compiled-filter.js';
+import { compileFilter, DIALECTS } from '../../../src/engine/filter/dialect/dialects.js';
+import type { LoweredFilter } from '../../../src/engine/filter/ir.js';
 import { cachedRegexEngine } from './regex-engine.js';
 
 /** Compiles a filter under the defaults of its language but for `filterOptions`. */

@@ -1,7 +1,7 @@
 /** Checks against the regex engine that a subject without a pattern's required literals never matches. */
 import { Refusal } from '../../../src/core/error-codes.js';
-import { findRequiredLiterals } from '../../../src/filter/text/pattern-literals.js';
-import type { CompiledRegex } from '../../../src/filter/text/regex.js';
+import { findRequiredLiterals } from '../../../src/engine/filter/text/pattern-literals.js';
+import type { CompiledRegex } from '../../../src/engine/filter/text/regex.js';
 import { Seeded } from '../random/seeded.js';
 import { cachedRegexEngine } from './regex-engine.js';
 

@@ -3,7 +3,7 @@
  * engine judge the records, and must agree.
  */
 import assert from 'node:assert/strict';
-import { schemaHash, type SchemaName, type SchemaSource } from '../../../src/codec/schema-source.js';
+import { schemaHash, type SchemaName, type SchemaSource } from '../../../src/engine/codec/schema-source.js';
 import {
   MARK_KEY_LAST,
   MARK_NULL_PAYLOAD,
@@ -11,15 +11,15 @@ import {
   RECORD_KEY_HEADER,
 } from '../../../src/core/record/record-marks.js';
 import { type Outcome, reasonOf, REJECTED, SCHEMA_PENDING } from '../../../src/core/record/verdict.js';
-import { compileProgram } from '../../../src/filter/engine/program.js';
-import type { LoweredFilter } from '../../../src/filter/ir.js';
-import { Evaluator } from '../../../src/filter/oracle/evaluate.js';
-import type { EvaluatedRecord, RecordValues } from '../../../src/filter/oracle/record-values.js';
-import type { RegexEngine } from '../../../src/filter/text/regex.js';
-import { sharedDecoders } from '../../../src/scan/compile/payload-decoders.js';
-import { SchemaCache } from '../../../src/scan/compile/schema-cache.js';
-import { storedHeaders } from '../../../src/scan/preview/explained-record.js';
-import { encodeHeaders, type HeaderInput } from '../../../src/segment/header-encode.js';
+import { compileProgram } from '../../../src/engine/filter/engine/program.js';
+import type { LoweredFilter } from '../../../src/engine/filter/ir.js';
+import { Evaluator } from '../../../src/engine/filter/oracle/evaluate.js';
+import type { EvaluatedRecord, RecordValues } from '../../../src/engine/filter/oracle/record-values.js';
+import type { RegexEngine } from '../../../src/engine/filter/text/regex.js';
+import { sharedDecoders } from '../../../src/engine/scan/compile/payload-decoders.js';
+import { SchemaCache } from '../../../src/engine/scan/compile/schema-cache.js';
+import { storedHeaders } from '../../../src/engine/scan/preview/explained-record.js';
+import { encodeHeaders, type HeaderInput } from '../../../src/engine/segment/header-encode.js';
 import { beginStaged, gapsFor, type RecordBytes, stageBatch } from '../codec/staged-batch.js';
 import { BATCH_RECORDS_MAX } from '../codec/walker-engine.js';
 import { WALKER_ENGINES } from '../codec/walker-engines.js';

@@ -3,11 +3,11 @@
  */
 import type { HeaderValue } from '../../../src/core/record/header-value.js';
 import { MARK_NULL_PAYLOAD, MARK_ODD_HEADERS } from '../../../src/core/record/record-marks.js';
-import { compileLaser } from '../../../src/filter/dialect/laser/compile.js';
-import { Evaluator } from '../../../src/filter/oracle/evaluate.js';
-import type { EvaluatedRecord } from '../../../src/filter/oracle/record-values.js';
-import { rustRegexEngine } from '../../../src/filter/text/rust-regex.js';
-import { decodeContentType, decodeHeaderBlock, textHeaders } from '../../../src/segment/header-block.js';
+import { compileLaser } from '../../../src/engine/filter/dialect/laser/compile.js';
+import { Evaluator } from '../../../src/engine/filter/oracle/evaluate.js';
+import type { EvaluatedRecord } from '../../../src/engine/filter/oracle/record-values.js';
+import { rustRegexEngine } from '../../../src/engine/filter/text/rust-regex.js';
+import { decodeContentType, decodeHeaderBlock, textHeaders } from '../../../src/engine/segment/header-block.js';
 import { loadRegexModule } from '../../../workers/regex-module.js';
 import type { HeaderEntry } from './cases.js';
 import { decodersOf, NO_SOURCES } from './schemas.js';

@@ -1,8 +1,8 @@
 /** Builds a program from filter texts, runs it on one record at a time, and names verdicts as the corpus does. */
 import { DEPTH_MAX, PAYLOAD_BYTES_MAX } from '../../../src/core/limits/limits.js';
 import { type Outcome, REASON_NAMES, reasonOf, VERDICT_NAMES, verdictOf } from '../../../src/core/record/verdict.js';
-import { compileLaser } from '../../../src/filter/dialect/laser/compile.js';
-import { compileProgram, type Program } from '../../../src/filter/engine/program.js';
+import { compileLaser } from '../../../src/engine/filter/dialect/laser/compile.js';
+import { compileProgram, type Program } from '../../../src/engine/filter/engine/program.js';
 import { cachedRegexEngine } from './regex-engine.js';
 import { compiledSchemas, NO_SOURCES } from './schemas.js';
 import { ADAPTER_ENGINE, type WalkerEngine } from '../codec/walker-engine.js';

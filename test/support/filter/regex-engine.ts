@@ -1,6 +1,6 @@
 /** The real regex engine with a cache in front, so that tests over thousands of filters compile each pattern once. */
-import type { CompiledRegex, RegexEngine } from '../../../src/filter/text/regex.js';
-import { rustRegexEngine } from '../../../src/filter/text/rust-regex.js';
+import type { CompiledRegex, RegexEngine } from '../../../src/engine/filter/text/regex.js';
+import { rustRegexEngine } from '../../../src/engine/filter/text/rust-regex.js';
 import { loadRegexModule } from '../../../workers/regex-module.js';
 
 /** Each compiled pattern is an engine instance of about 1 MiB and much address space. */

@@ -2,12 +2,12 @@
  * Compares a program whose filters the kernel judges in batches with the oracle, and tells how each pair was decided.
  */
 import { inspect } from 'node:util';
-import { decodeJson } from '../../../src/codec/json/decode.js';
+import { decodeJson } from '../../../src/engine/codec/json/decode.js';
 import { REJECTED } from '../../../src/core/record/verdict.js';
-import { compileProgram } from '../../../src/filter/engine/program.js';
-import { NOT_JUDGED, type RowSelector } from '../../../src/filter/engine/row-selector.js';
-import { type EvaluationLimits, type LoweredFilter, readsHeaders } from '../../../src/filter/ir.js';
-import { Evaluator } from '../../../src/filter/oracle/evaluate.js';
+import { compileProgram } from '../../../src/engine/filter/engine/program.js';
+import { NOT_JUDGED, type RowSelector } from '../../../src/engine/filter/engine/row-selector.js';
+import { type EvaluationLimits, type LoweredFilter, readsHeaders } from '../../../src/engine/filter/ir.js';
+import { Evaluator } from '../../../src/engine/filter/oracle/evaluate.js';
 import { loweredIn } from './languages.js';
 import { storedRecord } from './oracle.js';
 import { randomFilter } from '../random/random-filter.js';

@@ -1,11 +1,11 @@
 /** Judges Avro and Protobuf records with the oracle and every engine, and fails unless they all agree. */
-import type { SchemaSource } from '../../../src/codec/schema-source.js';
+import type { SchemaSource } from '../../../src/engine/codec/schema-source.js';
 import type { Outcome } from '../../../src/core/record/verdict.js';
-import type { FilterOptions } from '../../../src/filter/dialect/compiled-filter.js';
-import { compileProgram } from '../../../src/filter/engine/program.js';
-import type { EvaluationLimits, LoweredFilter } from '../../../src/filter/ir.js';
-import { Evaluator } from '../../../src/filter/oracle/evaluate.js';
-import { encodeHeaders } from '../../../src/segment/header-encode.js';
+import type { FilterOptions } from '../../../src/engine/filter/dialect/compiled-filter.js';
+import { compileProgram } from '../../../src/engine/filter/engine/program.js';
+import type { EvaluationLimits, LoweredFilter } from '../../../src/engine/filter/ir.js';
+import { Evaluator } from '../../../src/engine/filter/oracle/evaluate.js';
+import { encodeHeaders } from '../../../src/engine/segment/header-encode.js';
 import { loweredIn } from './languages.js';
 import { storedRecord } from './oracle.js';
 import { shown } from './program.js';

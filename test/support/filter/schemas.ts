@@ -1,10 +1,10 @@
 /** Compiles the writer schemas of a test once, by id, and provides the oracle's decoders for them. */
-import { type SchemaSource, schemaHash } from '../../../src/codec/schema-source.js';
-import type { RecordDecoders } from '../../../src/codec/schema-decoders.js';
-import { compileSchema, type WriterSchema } from '../../../src/codec/codecs.js';
-import type { LoweredFilter } from '../../../src/filter/ir.js';
-import { finderOf } from '../../../src/filter/listed-schemas.js';
-import { sharedDecoders } from '../../../src/scan/compile/payload-decoders.js';
+import { type SchemaSource, schemaHash } from '../../../src/engine/codec/schema-source.js';
+import type { RecordDecoders } from '../../../src/engine/codec/schema-decoders.js';
+import { compileSchema, type WriterSchema } from '../../../src/engine/codec/codecs.js';
+import type { LoweredFilter } from '../../../src/engine/filter/ir.js';
+import { finderOf } from '../../../src/engine/filter/listed-schemas.js';
+import { sharedDecoders } from '../../../src/engine/scan/compile/payload-decoders.js';
 
 export type Sources = ReadonlyMap<number, SchemaSource>;
 

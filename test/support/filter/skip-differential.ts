@@ -4,14 +4,14 @@
  * The records come in runs that look alike and are rejected. Now and then one differs only in something that the kernel's
  * answers don't show, such as its content type, its size or a schema id in a header.
  */
-import type { WriterSchema } from '../../../src/codec/codecs.js';
-import type { SchemaFinder } from '../../../src/codec/schema-source.js';
+import type { WriterSchema } from '../../../src/engine/codec/codecs.js';
+import type { SchemaFinder } from '../../../src/engine/codec/schema-source.js';
 import { MARK_NULL_PAYLOAD } from '../../../src/core/record/record-marks.js';
 import { NO_REASON, outcome, REJECTED, SCHEMA_PENDING, UNKNOWN_SCHEMA } from '../../../src/core/record/verdict.js';
-import { compileProgram, type Program } from '../../../src/filter/engine/program.js';
-import type { LoweredFilter } from '../../../src/filter/ir.js';
-import { programInputs } from '../../../src/scan/compile/program-inputs.js';
-import { encodeHeaders } from '../../../src/segment/header-encode.js';
+import { compileProgram, type Program } from '../../../src/engine/filter/engine/program.js';
+import type { LoweredFilter } from '../../../src/engine/filter/ir.js';
+import { programInputs } from '../../../src/engine/scan/compile/program-inputs.js';
+import { encodeHeaders } from '../../../src/engine/segment/header-encode.js';
 import { newKernel } from '../kernel.js';
 import { Seeded } from '../random/seeded.js';
 import { encodeIggySegment } from '../segment/iggy-frames.js';

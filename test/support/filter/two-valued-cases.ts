@@ -2,8 +2,8 @@
  * The cases of the corpora of `net` and `iii` that have a record, for every engine that runs them; and pairs that random
  * filters and records hardly ever make.
  */
-import type { LoweredFilter } from '../../../src/filter/ir.js';
-import { encodeHeaders } from '../../../src/segment/header-encode.js';
+import type { LoweredFilter } from '../../../src/engine/filter/ir.js';
+import { encodeHeaders } from '../../../src/engine/segment/header-encode.js';
 import { corpus } from '../jsonl.js';
 import { valueOf } from './language-differential.js';
 import { loweredIn } from './languages.js';

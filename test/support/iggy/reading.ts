@@ -1,18 +1,18 @@
 /** Connects the Iggy client to a stand-in, and reads chunks as a worker does. Both are closed when the test ends. */
 import { onTestFinished } from 'vitest';
 import { readIggyUrl } from '../../../src/config/iggy-url.js';
-import { IggyLog } from '../../../src/iggy/iggy-log.js';
-import { createReader } from '../../../src/segment/formats.js';
-import type { HeaderInput } from '../../../src/segment/header-encode.js';
-import { startMark } from '../../../src/source/cursor-place.js';
-import { CURSOR_DAMAGED, CURSOR_FRAME, CURSOR_SKIPPED } from '../../../src/source/cursor-status.js';
-import { FrameCursor } from '../../../src/source/frame-cursor.js';
-import { inlineSource } from '../../../src/source/inline.js';
-import type { LogChunk } from '../../../src/source/remote/log-chunk.js';
-import { LogReading } from '../../../src/source/remote/log-reading.js';
-import type { RemotePartition } from '../../../src/source/remote/remote-log.js';
-import { headOf } from '../../../src/source/segment-head.js';
-import { ReadBuffer } from '../../../src/source/read-buffer.js';
+import { IggyLog } from '../../../src/connectors/iggy/iggy-log.js';
+import { createReader } from '../../../src/engine/segment/formats.js';
+import type { HeaderInput } from '../../../src/engine/segment/header-encode.js';
+import { startMark } from '../../../src/engine/source/cursor-place.js';
+import { CURSOR_DAMAGED, CURSOR_FRAME, CURSOR_SKIPPED } from '../../../src/engine/source/cursor-status.js';
+import { FrameCursor } from '../../../src/engine/source/frame-cursor.js';
+import { inlineSource } from '../../../src/engine/source/inline.js';
+import type { LogChunk } from '../../../src/engine/source/log-chunk.js';
+import { LogReading } from '../../../src/connectors/remote/log-reading.js';
+import type { RemotePartition } from '../../../src/connectors/remote/remote-log.js';
+import { headOf } from '../../../src/engine/source/segment-head.js';
+import { ReadBuffer } from '../../../src/engine/source/read-buffer.js';
 import { FIRST_BATCHES } from './fleet-records.js';
 import { IggyStandIn, type StandInOptions } from './stand-in.js';
 

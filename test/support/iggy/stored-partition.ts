@@ -1,5 +1,5 @@
 /** A partition of the stand-in server: its batches, and the bodies of its poll replies. */
-import { type HeaderInput, encodeHeaders } from '../../../src/segment/header-encode.js';
+import { type HeaderInput, encodeHeaders } from '../../../src/engine/segment/header-encode.js';
 import { encodeIggySegment, type IggyRecord } from '../segment/iggy-frames.js';
 import { encodeBatch, encodeReply, join } from '../segment/iggy-writer.js';
 

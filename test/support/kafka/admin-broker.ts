@@ -6,13 +6,13 @@
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { type AddressInfo, createServer, type Server, type Socket } from 'node:net';
-import * as admin from '../../../src/kafka/protocol/admin-messages.js';
-import { type ApiName, APIS_BY_KEY, headerVersions } from '../../../src/kafka/protocol/apis.js';
-import { OFFSET_COMMIT } from '../../../src/kafka/protocol/commit-messages.js';
-import type { Messages } from '../../../src/kafka/protocol/declare.js';
-import type { ValueOf, Writable } from '../../../src/kafka/protocol/fields.js';
-import * as groups from '../../../src/kafka/protocol/group-messages.js';
-import * as messages from '../../../src/kafka/protocol/messages.js';
+import * as admin from '../../../src/connectors/kafka/protocol/admin-messages.js';
+import { type ApiName, APIS_BY_KEY, headerVersions } from '../../../src/connectors/kafka/protocol/apis.js';
+import { OFFSET_COMMIT } from '../../../src/connectors/kafka/protocol/commit-messages.js';
+import type { Messages } from '../../../src/connectors/kafka/protocol/declare.js';
+import type { ValueOf, Writable } from '../../../src/connectors/kafka/protocol/fields.js';
+import * as groups from '../../../src/connectors/kafka/protocol/group-messages.js';
+import * as messages from '../../../src/connectors/kafka/protocol/messages.js';
 
 const BROKER_RESOURCE = 4;
 

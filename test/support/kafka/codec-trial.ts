@@ -5,19 +5,19 @@
 import assert from 'node:assert/strict';
 import zlib from 'node:zlib';
 import { BATCH_BYTES_MAX } from '../../../src/core/limits/limits.js';
-import { Batch } from '../../../src/segment/batch.js';
-import { FRAME_OK, type FrameFault } from '../../../src/segment/frame.js';
-import { packGzip, unpackGzipByCopy } from '../../../src/segment/kafka/gzip.js';
-import { BATCH_CRC_AT } from '../../../src/segment/kafka/layout.js';
-import { kafkaReader } from '../../../src/segment/kafka/reader.js';
-import { unpackZstdInWasm } from '../../../src/segment/kafka/zstd-wasm.js';
-import { packZstd } from '../../../src/segment/kafka/zstd.js';
-import { UnpackedBytes } from '../../../src/segment/unpacked-bytes.js';
+import { Batch } from '../../../src/engine/segment/batch.js';
+import { FRAME_OK, type FrameFault } from '../../../src/engine/segment/frame.js';
+import { packGzip, unpackGzipByCopy } from '../../../src/engine/segment/kafka/gzip.js';
+import { BATCH_CRC_AT } from '../../../src/engine/segment/kafka/layout.js';
+import { kafkaReader } from '../../../src/engine/segment/kafka/reader.js';
+import { unpackZstdInWasm } from '../../../src/engine/segment/kafka/zstd-wasm.js';
+import { packZstd } from '../../../src/engine/segment/kafka/zstd.js';
+import { UnpackedBytes } from '../../../src/engine/segment/unpacked-bytes.js';
 import { COMPRESSORS } from '../compressors.js';
 import { newKernel } from '../kernel.js';
 import { Seeded } from '../random/seeded.js';
 import { kafkaBatch } from './kafka-writer.js';
-import { DECLINED, ZlibHandle } from '../../../src/segment/kafka/zlib-handle.js';
+import { DECLINED, ZlibHandle } from '../../../src/engine/segment/kafka/zlib-handle.js';
 
 const CODECS = {
   gzip: { number: 1, compress: randomGzip, pack: packGzip, fallback: unpackGzipByCopy },

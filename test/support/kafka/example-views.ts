@@ -1,7 +1,7 @@
 /** Puts a service with a mock broker in the state that the examples of views in `/openapi.json` assume. */
-import type { Catalog } from '../../../src/catalog/catalog.js';
+import type { Catalog } from '../../../src/server/catalog/catalog.js';
 import { viewKey } from '../../../src/core/view-key.js';
-import { SATELLITES } from '../../../src/http/routes/openapi-examples.js';
+import { SATELLITES } from '../../../src/server/http/routes/openapi-examples.js';
 import { ask } from '../http-service.js';
 
 export async function saveView(

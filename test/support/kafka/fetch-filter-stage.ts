@@ -1,23 +1,27 @@
 /** A fetch filter whose workers run in this thread, and saved filters for it. */
 import { setMaxListeners } from 'node:events';
-import { createAdmission } from '../../../src/admission/admission.js';
+import { createAdmission } from '../../../src/server/admission/admission.js';
 import {
   NO_REGISTRY,
   type RegistrySchema,
   type SchemaAnswers,
   type SchemaName,
-} from '../../../src/codec/schema-source.js';
+} from '../../../src/engine/codec/schema-source.js';
 import { refuse } from '../../../src/core/error-codes.js';
-import { FetchedSchemas } from '../../../src/run/fetched-schemas.js';
-import { definitionOf } from '../../../src/run/definition.js';
-import type { FilterResult, FilteredRecords, FetchFilterRequest } from '../../../src/listener/passes/filter-request.js';
-import { FetchFilter, type FetchFilterOptions } from '../../../src/listener/passes/fetch-filter.js';
-import { defineFilter } from '../../../src/scan/compile/filter-tasks.js';
-import { type DefineRequest, planDefine } from '../../../src/scan/plan/plan-filter.js';
-import type { ResolvedEntry } from '../../../src/scan/plan/plan-resolved.js';
-import type { FetchTask, WorkerReply, WorkerTask } from '../../../src/scan/task.js';
-import type { SliceRunner } from '../../../src/scan/slice.js';
-import { runFetchTask } from '../../../src/scan/fetch/fetch-turn.js';
+import { FetchedSchemas } from '../../../src/server/run/fetched-schemas.js';
+import { definitionOf } from '../../../src/server/run/definition.js';
+import type {
+  FilterResult,
+  FilteredRecords,
+  FetchFilterRequest,
+} from '../../../src/views/proxy/passes/filter-request.js';
+import { FetchFilter, type FetchFilterOptions } from '../../../src/views/proxy/passes/fetch-filter.js';
+import { defineFilter } from '../../../src/engine/scan/compile/filter-tasks.js';
+import { type DefineRequest, planDefine } from '../../../src/engine/scan/plan/plan-filter.js';
+import type { ResolvedEntry } from '../../../src/engine/scan/plan/plan-resolved.js';
+import type { FetchTask, WorkerReply, WorkerTask } from '../../../src/engine/scan/task.js';
+import type { SliceRunner } from '../../../src/engine/scan/slice.js';
+import { runFetchTask } from '../../../src/views/tasks/fetch/fetch-turn.js';
 import { newRunner, SteppingClock, WIDE_BOUNDS } from '../scan/scan-harness.js';
 
 export const STAYS: AbortSignal = new AbortController().signal;

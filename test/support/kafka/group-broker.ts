@@ -3,10 +3,10 @@
  * all partitions of the topics that it subscribes to. As in Kafka, only a group without a member takes a tool's commit,
  * and offsets go with their topic.
  */
-import { OFFSET_COMMIT } from '../../../src/kafka/protocol/commit-messages.js';
-import { KAFKA_ERRORS } from '../../../src/kafka/protocol/error-codes.js';
-import * as groups from '../../../src/kafka/protocol/group-messages.js';
-import { JOIN_GROUP, SYNC_GROUP } from '../../../src/kafka/protocol/member-messages.js';
+import { OFFSET_COMMIT } from '../../../src/connectors/kafka/protocol/commit-messages.js';
+import { KAFKA_ERRORS } from '../../../src/connectors/kafka/protocol/error-codes.js';
+import * as groups from '../../../src/connectors/kafka/protocol/group-messages.js';
+import { JOIN_GROUP, SYNC_GROUP } from '../../../src/connectors/kafka/protocol/member-messages.js';
 import { LogBroker } from './log-broker.js';
 
 /** The id and the generation of each group's member. */

@@ -2,9 +2,9 @@
  * Reads a Kafka segment through both engines, which have to agree on every record and on how it ends.
  */
 import { isDeepStrictEqual } from 'node:util';
-import { Batch } from '../../../src/segment/batch.js';
-import { FRAME_OK, type ReaderOptions } from '../../../src/segment/frame.js';
-import { kafkaReader } from '../../../src/segment/kafka/reader.js';
+import { Batch } from '../../../src/engine/segment/batch.js';
+import { FRAME_OK, type ReaderOptions } from '../../../src/engine/segment/frame.js';
+import { kafkaReader } from '../../../src/engine/segment/kafka/reader.js';
 import { type BatchDrainOptions, drainBatches, type DrainedBatches } from '../segment/batch-drain.js';
 import { newKernel } from '../kernel.js';
 

@@ -2,8 +2,8 @@
  * Partition folders that real Kafka brokers wrote, and what the official consumer returned (`test/fixtures/kafka/README.md`).
  */
 import { readdirSync, readFileSync } from 'node:fs';
-import { readTransactionIndex } from '../../../src/segment/kafka/transactions.js';
-import type { AbortedTransaction } from '../../../src/segment/frame.js';
+import { readTransactionIndex } from '../../../src/engine/segment/kafka/transactions.js';
+import type { AbortedTransaction } from '../../../src/engine/segment/frame.js';
 import type { PlainRecord } from '../segment/batch-drain.js';
 
 /** Where the recorded partitions are, also for a build. */

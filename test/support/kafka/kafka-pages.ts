@@ -1,7 +1,7 @@
 /** Scans of the partitions that real Kafka brokers wrote, which deliver every committed record. */
-import type { SliceRunner } from '../../../src/scan/slice.js';
-import type { SegmentSpec } from '../../../src/scan/plan/spec.js';
-import type { Page } from '../../../src/wire/page.js';
+import type { SliceRunner } from '../../../src/engine/scan/slice.js';
+import type { SegmentSpec } from '../../../src/engine/scan/plan/spec.js';
+import type { Page } from '../../../src/api/page.js';
 import type { RecordedKafkaPartition } from './kafka-fixtures.js';
 import { planOf, runPlan, type ScanOptions } from '../scan/scan-harness.js';
 import { requestOf } from '../scan/scan-requests.js';

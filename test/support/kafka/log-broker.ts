@@ -4,10 +4,10 @@
  * user in by PLAIN.
  */
 import { PROCESS_CLOCK } from '../../../src/core/clock.js';
-import type { Messages } from '../../../src/kafka/protocol/declare.js';
-import { KAFKA_ERRORS } from '../../../src/kafka/protocol/error-codes.js';
-import type { ValueOf, Writable } from '../../../src/kafka/protocol/fields.js';
-import * as messages from '../../../src/kafka/protocol/messages.js';
+import type { Messages } from '../../../src/connectors/kafka/protocol/declare.js';
+import { KAFKA_ERRORS } from '../../../src/connectors/kafka/protocol/error-codes.js';
+import type { ValueOf, Writable } from '../../../src/connectors/kafka/protocol/fields.js';
+import * as messages from '../../../src/connectors/kafka/protocol/messages.js';
 import { AdminBroker, type BrokerCall } from './admin-broker.js';
 import { ModelLog } from './model-log.js';
 import { RawWriter } from './raw-writer.js';

@@ -2,7 +2,7 @@
 import { gzipSync } from 'node:zlib';
 import { compressFrameSync } from 'lz4-napi';
 import { compressSync } from 'snappy';
-import { packZstd } from '../../../src/segment/kafka/zstd.js';
+import { packZstd } from '../../../src/engine/segment/kafka/zstd.js';
 import type { KafkaBatchInput } from './kafka-writer.js';
 
 export type Codec = NonNullable<KafkaBatchInput['codec']>;

@@ -1,9 +1,9 @@
 /** Sets `consumer_byte_rate` at a real broker. */
 import { readAddress } from '../../../src/config/broker-url.js';
-import { BrokerConnection } from '../../../src/kafka/client/connection.js';
-import { speak } from '../../../src/kafka/client/questions.js';
-import { api, OUTCOME } from '../../../src/kafka/protocol/declare.js';
-import { boolean, int32, int64, list, string, struct } from '../../../src/kafka/protocol/fields.js';
+import { BrokerConnection } from '../../../src/connectors/kafka/client/connection.js';
+import { speak } from '../../../src/connectors/kafka/client/questions.js';
+import { api, OUTCOME } from '../../../src/connectors/kafka/protocol/declare.js';
+import { boolean, int32, int64, list, string, struct } from '../../../src/connectors/kafka/protocol/fields.js';
 
 const ENTITY = list(struct({ type: string(), name: string('0+', null) }));
 const CHANGES = list(struct({ key: string(), floatBits: int64(), removes: boolean() }));

@@ -1,6 +1,6 @@
 /** Random filters in every language, about the theme of a log. Most of them require a text or a range of numbers. */
 import type { PayloadCodec } from '../../../src/core/codecs.js';
-import { pathText } from '../../../src/filter/paths.js';
+import { pathText } from '../../../src/engine/filter/paths.js';
 import type { Seeded } from '../random/seeded.js';
 import { type Place, some, type Theme } from './documents.js';
 import { type RandomLog, SCHEMA_IDS } from './logs.js';

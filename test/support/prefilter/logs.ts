@@ -2,9 +2,9 @@
  * Random logs for the prefilter's trials. A few producers write mostly dull records, so that the prefilter turns on. Between
  * them stand hostile ones, some of which are broken or come from strangers.
  */
-import { compileAvro } from '../../../src/codec/avro/schema.js';
-import { fingerprintOf } from '../../../src/codec/avro/fingerprint.js';
-import type { SchemaSource } from '../../../src/codec/schema-source.js';
+import { compileAvro } from '../../../src/engine/codec/avro/schema.js';
+import { fingerprintOf } from '../../../src/engine/codec/avro/fingerprint.js';
+import type { SchemaSource } from '../../../src/engine/codec/schema-source.js';
 import { PAYLOAD_CODECS, type PayloadCodec } from '../../../src/core/codecs.js';
 import { randomlyCompressed } from '../compressors.js';
 import { glueFrame } from '../glue-frames.js';

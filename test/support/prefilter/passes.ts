@@ -1,7 +1,7 @@
 /** Takes a log through the oracle, through the slices of a scan and through the fetch pass, with results of one shape. */
 import { gzipSync } from 'node:zlib';
 import { compressFrameSync } from 'lz4-napi';
-import { schemaHash, type SchemaName, type SchemaSource } from '../../../src/codec/schema-source.js';
+import { schemaHash, type SchemaName, type SchemaSource } from '../../../src/engine/codec/schema-source.js';
 import type { Kernel } from '../../../src/core/kernel.js';
 import {
   MARK_KEY_LAST,
@@ -10,20 +10,20 @@ import {
   RECORD_KEY_HEADER,
 } from '../../../src/core/record/record-marks.js';
 import { type Outcome, type Reason, REASON_NAMES } from '../../../src/core/record/verdict.js';
-import type { LoweredFilter, Predicate } from '../../../src/filter/ir.js';
-import { Evaluator } from '../../../src/filter/oracle/evaluate.js';
-import type { CompiledScan } from '../../../src/scan/compile/compile.js';
-import { sharedDecoders } from '../../../src/scan/compile/payload-decoders.js';
-import { noCounters } from '../../../src/scan/counters.js';
-import { runFetchTask } from '../../../src/scan/fetch/fetch-turn.js';
-import * as fetched from '../../../src/scan/fetch/fetch-task.js';
-import { explainedRecord } from '../../../src/scan/preview/explained-record.js';
-import type { SliceRunner } from '../../../src/scan/slice.js';
-import { CONTROL_CELLS, type SliceBounds } from '../../../src/scan/task.js';
-import { encodeHeaders, type HeaderInput } from '../../../src/segment/header-encode.js';
-import { kafkaReader } from '../../../src/segment/kafka/reader.js';
-import { packedForThread } from '../../../src/wire/msgpack.js';
-import type { PageRecord } from '../../../src/wire/page.js';
+import type { LoweredFilter, Predicate } from '../../../src/engine/filter/ir.js';
+import { Evaluator } from '../../../src/engine/filter/oracle/evaluate.js';
+import type { CompiledScan } from '../../../src/engine/scan/compile/compile.js';
+import { sharedDecoders } from '../../../src/engine/scan/compile/payload-decoders.js';
+import { noCounters } from '../../../src/engine/scan/counters.js';
+import { runFetchTask } from '../../../src/views/tasks/fetch/fetch-turn.js';
+import * as fetched from '../../../src/views/tasks/fetch/fetch-task.js';
+import { explainedRecord } from '../../../src/engine/scan/preview/explained-record.js';
+import type { SliceRunner } from '../../../src/engine/scan/slice.js';
+import { CONTROL_CELLS, type SliceBounds } from '../../../src/engine/scan/task.js';
+import { encodeHeaders, type HeaderInput } from '../../../src/engine/segment/header-encode.js';
+import { kafkaReader } from '../../../src/engine/segment/kafka/reader.js';
+import { packedForThread } from '../../../src/api/msgpack.js';
+import type { PageRecord } from '../../../src/api/page.js';
 import { cachedRegexEngine } from '../filter/regex-engine.js';
 import { storedBatches } from '../kafka/kafka-drain.js';
 import { kafkaBatch } from '../kafka/kafka-writer.js';

@@ -2,7 +2,7 @@
  * Writes documents in every codec. With `isOdd`, a writer takes every freedom that its codec leaves: escapes, white
  * space, padded lengths, chunks, tags and integer keys.
  */
-import type { SchemaSource } from '../../../src/codec/schema-source.js';
+import type { SchemaSource } from '../../../src/engine/codec/schema-source.js';
 import { randomlyCompressed } from '../compressors.js';
 import { spellString } from '../random/random-json.js';
 import type { Seeded } from '../random/seeded.js';

@@ -3,11 +3,11 @@
  * same value at every requested path.
  */
 import { isDeepStrictEqual } from 'node:util';
-import { avroDecoder } from '../../../src/codec/avro/decode.js';
-import { AvroKernelWalker } from '../../../src/codec/avro/kernel-walker.js';
-import { type AvroSchema, compileAvro } from '../../../src/codec/avro/schema.js';
-import type { Decoded, PayloadDecoder, Value } from '../../../src/codec/value.js';
-import type { DecoderLimits, PayloadWalker, SchemaWalker } from '../../../src/codec/walker.js';
+import { avroDecoder } from '../../../src/engine/codec/avro/decode.js';
+import { AvroKernelWalker } from '../../../src/engine/codec/avro/kernel-walker.js';
+import { type AvroSchema, compileAvro } from '../../../src/engine/codec/avro/schema.js';
+import type { Decoded, PayloadDecoder, Value } from '../../../src/engine/codec/value.js';
+import type { DecoderLimits, PayloadWalker, SchemaWalker } from '../../../src/engine/codec/walker.js';
 import { comparePaths, type Path } from '../../../src/core/record/path.js';
 import { SLOT_ARRAY, SLOT_OBJECT, type Slots } from '../../../src/core/record/slots.js';
 import { NO_REASON, REASON_NAMES, type Reason } from '../../../src/core/record/verdict.js';

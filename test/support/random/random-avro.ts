@@ -2,7 +2,7 @@
  * Random Avro schemas and data: bytes are written here, by the specification, in all the ways in which a datum may be
  * written (padded varints, blocks of any size with and without their bytes), some of which no library writes.
  */
-import type { AvroType } from '../../../src/codec/avro/schema.js';
+import type { AvroType } from '../../../src/engine/codec/avro/schema.js';
 import type { Seeded } from './seeded.js';
 
 const FIELD_NAMES = ['a', 'b', 'c', 'mode', 'k_1'];

@@ -2,9 +2,9 @@
  * Compares all CBOR walkers with the plain decoder. Each payload is tried at varying positions between varying bytes,
  * and at the very end of a buffer. This file also makes maps with repeated keys.
  */
-import { decodeCbor } from '../../../src/codec/cbor/decode.js';
-import type { Decoded } from '../../../src/codec/value.js';
-import type { DecoderLimits, PayloadWalker } from '../../../src/codec/walker.js';
+import { decodeCbor } from '../../../src/engine/codec/cbor/decode.js';
+import type { Decoded } from '../../../src/engine/codec/value.js';
+import type { DecoderLimits, PayloadWalker } from '../../../src/engine/codec/walker.js';
 import type { Path } from '../../../src/core/record/path.js';
 import { NO_REASON, type Reason } from '../../../src/core/record/verdict.js';
 import { CBOR_ENGINES, kernel } from '../codec/binary-engines.js';

@@ -2,7 +2,7 @@
  * Random CBOR for tests of the walker: values over a small alphabet of keys (so that paths hit) written in every legal
  * spelling, and ways to break them.
  */
-import type { Value } from '../../../src/codec/value.js';
+import type { Value } from '../../../src/engine/codec/value.js';
 import { RANDOM_KEYS } from './random-json.js';
 import type { Seeded } from './seeded.js';
 

@@ -1,7 +1,7 @@
 /** Seeded random CEL expressions with every kind of term, and records whose values are at the edges of their rules. */
 import { Refusal } from '../../../src/core/error-codes.js';
 import { MARK_KEY_LAST, MARK_ODD_HEADERS } from '../../../src/core/record/record-marks.js';
-import { encodeHeaders } from '../../../src/segment/header-encode.js';
+import { encodeHeaders } from '../../../src/engine/segment/header-encode.js';
 import { loweredIn } from '../filter/languages.js';
 import { breakJson } from './random-json.js';
 import { randomMadeCondition, randomMadeValue } from './random-made-values.js';

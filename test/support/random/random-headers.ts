@@ -2,9 +2,9 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { HeaderValue } from '../../../src/core/record/header-value.js';
 import * as slotKinds from '../../../src/core/record/slots.js';
-import type { HeaderReader } from '../../../src/filter/engine/deps.js';
-import { decodeContentType, decodeHeaderBlock, textHeaders } from '../../../src/segment/header-block.js';
-import { encodeHeaders, type HeaderInput, type HeaderValueInput } from '../../../src/segment/header-encode.js';
+import type { HeaderReader } from '../../../src/engine/filter/engine/deps.js';
+import { decodeContentType, decodeHeaderBlock, textHeaders } from '../../../src/engine/segment/header-block.js';
+import { encodeHeaders, type HeaderInput, type HeaderValueInput } from '../../../src/engine/segment/header-encode.js';
 
 import type { Seeded } from './seeded.js';
 

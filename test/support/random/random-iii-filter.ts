@@ -7,7 +7,7 @@
  * Every operator meets every kind of operand it allows, and now and then a filter stands at one of the bounds.
  */
 import { III_LIMITS } from '../../../src/core/limits/limits.js';
-import { OPERATORS } from '../../../src/filter/dialect/iii/tree.js';
+import { OPERATORS } from '../../../src/engine/filter/dialect/iii/tree.js';
 import { randomJson, spellString } from './random-json.js';
 import type { Seeded } from './seeded.js';
 

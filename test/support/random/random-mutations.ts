@@ -10,7 +10,7 @@ import type {
   Mutation,
   ResetTarget,
   StoredOffset,
-} from '../../../src/catalog/catalog.js';
+} from '../../../src/server/catalog/catalog.js';
 import { type CatalogModel, nameOf } from '../catalog/catalog-model.js';
 import type { Seeded } from './seeded.js';
 

@@ -1,5 +1,5 @@
 /** Pieces of Protobuf payloads, in any spelling that the wire format allows: varints may be padded. */
-import type { FieldType } from '../../../src/codec/protobuf/declaration.js';
+import type { FieldType } from '../../../src/engine/codec/protobuf/declaration.js';
 import type { Seeded } from './seeded.js';
 
 /** Wire types by types of fields. */

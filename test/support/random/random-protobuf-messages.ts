@@ -1,5 +1,5 @@
 /** Makes random messages for encoding libraries, with their expected values. The schema has every kind of field. */
-import type { Value } from '../../../src/codec/value.js';
+import type { Value } from '../../../src/engine/codec/value.js';
 import type { Seeded } from './seeded.js';
 
 /** Names are as every library keeps them. */

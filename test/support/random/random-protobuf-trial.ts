@@ -5,12 +5,12 @@
  * A trial reuses its walkers for several schemas, so state left over from one payload or schema shows up in the next.
  */
 import { isDeepStrictEqual } from 'node:util';
-import { Adapter } from '../../../src/codec/adapter.js';
-import { protobufDecoder } from '../../../src/codec/protobuf/decode.js';
-import { ProtobufKernelWalker } from '../../../src/codec/protobuf/kernel-walker.js';
-import { compileProtobuf, type ProtobufSchema } from '../../../src/codec/protobuf/schema.js';
-import type { Decoded, PayloadDecoder, Value } from '../../../src/codec/value.js';
-import type { DecoderLimits, SchemaWalker } from '../../../src/codec/walker.js';
+import { Adapter } from '../../../src/engine/codec/adapter.js';
+import { protobufDecoder } from '../../../src/engine/codec/protobuf/decode.js';
+import { ProtobufKernelWalker } from '../../../src/engine/codec/protobuf/kernel-walker.js';
+import { compileProtobuf, type ProtobufSchema } from '../../../src/engine/codec/protobuf/schema.js';
+import type { Decoded, PayloadDecoder, Value } from '../../../src/engine/codec/value.js';
+import type { DecoderLimits, SchemaWalker } from '../../../src/engine/codec/walker.js';
 import type { Path } from '../../../src/core/record/path.js';
 import { SLOT_ARRAY, SLOT_OBJECT, type Slots } from '../../../src/core/record/slots.js';
 import { ValueTape } from '../../../src/core/record/value-tape.js';

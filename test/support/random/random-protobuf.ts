@@ -20,7 +20,7 @@ import {
   FileDescriptorSetSchema,
   OneofDescriptorProtoSchema,
 } from '@bufbuild/protobuf/wkt';
-import type { ProtobufField, ProtobufMessage } from '../../../src/codec/protobuf/message.js';
+import type { ProtobufField, ProtobufMessage } from '../../../src/engine/codec/protobuf/message.js';
 import { comparePaths, type Path } from '../../../src/core/record/path.js';
 import { ProtobufBytes, WIRE_TYPES } from './random-protobuf-bytes.js';
 import type { Seeded } from './seeded.js';

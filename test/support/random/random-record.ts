@@ -3,7 +3,7 @@
  * predicates meet equal, near and unlike values often, and a share of records that cannot be judged.
  */
 import { MARK_NULL_PAYLOAD, MARK_ODD_HEADERS } from '../../../src/core/record/record-marks.js';
-import { encodeHeaders, type HeaderInput, type HeaderValueInput } from '../../../src/segment/header-encode.js';
+import { encodeHeaders, type HeaderInput, type HeaderValueInput } from '../../../src/engine/segment/header-encode.js';
 import { FILTER_DOUBLES, FILTER_HEADER_KEYS, FILTER_INTEGERS, FILTER_TEXTS } from './random-filter.js';
 import { breakJson, type DocumentShape, randomJson, randomScalar, spellString } from './random-json.js';
 import type { Seeded } from './seeded.js';

@@ -5,7 +5,7 @@
 import avsc from 'avsc';
 import { pack } from 'msgpackr';
 import protobuf from 'protobufjs';
-import type { RegistrySchema, SchemaName, SchemaSource } from '../../../src/codec/schema-source.js';
+import type { RegistrySchema, SchemaName, SchemaSource } from '../../../src/engine/codec/schema-source.js';
 import { randomlyCompressed } from '../compressors.js';
 import type { KafkaRecordInput } from '../kafka/kafka-writer.js';
 import { randomExpression } from './random-expressions.js';

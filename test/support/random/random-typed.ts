@@ -1,5 +1,5 @@
 /** One Avro and one Protobuf schema with every typed value, random payloads of them, and random CEL about them. */
-import type { SchemaSource } from '../../../src/codec/schema-source.js';
+import type { SchemaSource } from '../../../src/engine/codec/schema-source.js';
 import { avroSource } from '../filter/schema-verdicts.js';
 import { randomSearch } from './random-expressions.js';
 import type { Seeded } from './seeded.js';

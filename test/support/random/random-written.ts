@@ -1,5 +1,5 @@
 /** Bytes, 32-bit floats, UUIDs and Debezium's types in every codec that has them: schemas, and random payloads. */
-import type { SchemaSource } from '../../../src/codec/schema-source.js';
+import type { SchemaSource } from '../../../src/engine/codec/schema-source.js';
 import { avroSource } from '../filter/schema-verdicts.js';
 import { field, join, long, recordType, sized, units, type Vocabulary } from './random-typed.js';
 import type { Seeded } from './seeded.js';

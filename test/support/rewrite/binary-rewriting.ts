@@ -1,16 +1,16 @@
 /** Runs the Avro or Protobuf rewriter on bare datums, between bytes that it must neither read nor change. */
 import { equal } from 'node:assert/strict';
-import type { WriterSchema } from '../../../src/codec/codecs.js';
+import type { WriterSchema } from '../../../src/engine/codec/codecs.js';
 import { REASON_NAMES } from '../../../src/core/record/verdict.js';
-import { avroRewriter } from '../../../src/rewrite/avro/rewriter.js';
-import { RewriteFault } from '../../../src/rewrite/fault.js';
-import { FieldRule } from '../../../src/rewrite/field-rule.js';
-import { Hasher } from '../../../src/rewrite/hash.js';
-import { JsonEdit } from '../../../src/rewrite/json/edit.js';
-import { ANY_DEPTH, EVERY_KEY, type ListedPath } from '../../../src/rewrite/listed-path.js';
-import { protobufRewriter } from '../../../src/rewrite/protobuf/rewriter.js';
-import { Splice } from '../../../src/rewrite/splice.js';
-import type { RewriteTools } from '../../../src/rewrite/value-rewriter.js';
+import { avroRewriter } from '../../../src/engine/rewrite/avro/rewriter.js';
+import { RewriteFault } from '../../../src/engine/rewrite/fault.js';
+import { FieldRule } from '../../../src/engine/rewrite/field-rule.js';
+import { Hasher } from '../../../src/engine/rewrite/hash.js';
+import { JsonEdit } from '../../../src/engine/rewrite/json/edit.js';
+import { ANY_DEPTH, EVERY_KEY, type ListedPath } from '../../../src/engine/rewrite/listed-path.js';
+import { protobufRewriter } from '../../../src/engine/rewrite/protobuf/rewriter.js';
+import { Splice } from '../../../src/engine/rewrite/splice.js';
+import type { RewriteTools } from '../../../src/engine/rewrite/value-rewriter.js';
 import { beginWatched, endWatched } from '../watchdog.js';
 import { DEEP, EVERY, HASH_SECRET, type Lists, type Steps } from './obvious-rewriter.js';
 import { MARKER } from './planting.js';

@@ -1,16 +1,16 @@
 /** Runs the record rewriter on Kafka's records, with the kernel and without. The registry has one schema. */
-import type { WriterSchema } from '../../../src/codec/codecs.js';
-import { decodeJson } from '../../../src/codec/json/decode.js';
-import type { FoundSchema, SchemaReference } from '../../../src/codec/schema-source.js';
+import type { WriterSchema } from '../../../src/engine/codec/codecs.js';
+import { decodeJson } from '../../../src/engine/codec/json/decode.js';
+import type { FoundSchema, SchemaReference } from '../../../src/engine/codec/schema-source.js';
 import { deepStrictEqual } from 'node:assert';
 import { MARK_KEY_LAST, MARK_ODD_HEADERS, RECORD_KEY_HEADER } from '../../../src/core/record/record-marks.js';
 import { NO_REASON, REASON_NAMES, UNKNOWN_SCHEMA } from '../../../src/core/record/verdict.js';
-import { Hasher } from '../../../src/rewrite/hash.js';
-import { RecordRewriter } from '../../../src/rewrite/record-rewriter.js';
-import { pathsOf, rulesOf } from '../../../src/scan/plan/field-lists.js';
-import { Frame } from '../../../src/segment/frame.js';
-import { encodeHeaders } from '../../../src/segment/header-encode.js';
-import { PLAIN_HEADER_BYTES, PLAIN_MARKS_AT, PlainFrameReader } from '../../../src/segment/plain-frame.js';
+import { Hasher } from '../../../src/engine/rewrite/hash.js';
+import { RecordRewriter } from '../../../src/engine/rewrite/record-rewriter.js';
+import { pathsOf, rulesOf } from '../../../src/engine/scan/plan/field-lists.js';
+import { Frame } from '../../../src/engine/segment/frame.js';
+import { encodeHeaders } from '../../../src/engine/segment/header-encode.js';
+import { PLAIN_HEADER_BYTES, PLAIN_MARKS_AT, PlainFrameReader } from '../../../src/engine/segment/plain-frame.js';
 import { loweredIn } from '../filter/languages.js';
 import { newKernel } from '../kernel.js';
 import { beginWatched, endWatched } from '../watchdog.js';

@@ -3,23 +3,23 @@
  * A table's verdicts are also compared with those of the reference evaluator.
  */
 import { deepStrictEqual } from 'node:assert';
-import { schemaHash, type SchemaSource } from '../../../src/codec/schema-source.js';
+import { schemaHash, type SchemaSource } from '../../../src/engine/codec/schema-source.js';
 import { PROCESS_CLOCK } from '../../../src/core/clock.js';
 import type { GivenOptions } from '../../../src/core/options/filter-options.js';
 import { MARK_NULL_PAYLOAD } from '../../../src/core/record/record-marks.js';
 import { FAULT, NO_REASON, REASON_NAMES, reasonOf, REJECTED, verdictOf } from '../../../src/core/record/verdict.js';
-import type { LoweredFilter } from '../../../src/filter/ir.js';
-import { Evaluator } from '../../../src/filter/oracle/evaluate.js';
-import type { EvaluatedRecord } from '../../../src/filter/oracle/record-values.js';
-import { ScanCompiler } from '../../../src/scan/compile/compile.js';
-import { sharedDecoders } from '../../../src/scan/compile/payload-decoders.js';
-import { Output } from '../../../src/scan/output.js';
-import { planFilterText } from '../../../src/scan/plan/plan-filter.js';
-import type { FilterSpec } from '../../../src/scan/plan/spec.js';
-import { explainedRecord } from '../../../src/scan/preview/explained-record.js';
-import { obviousJudge } from '../../../src/scan/trial/obvious-judge.js';
-import { PLAIN_MARKS_AT } from '../../../src/segment/plain-frame.js';
-import { packedForThread } from '../../../src/wire/msgpack.js';
+import type { LoweredFilter } from '../../../src/engine/filter/ir.js';
+import { Evaluator } from '../../../src/engine/filter/oracle/evaluate.js';
+import type { EvaluatedRecord } from '../../../src/engine/filter/oracle/record-values.js';
+import { ScanCompiler } from '../../../src/engine/scan/compile/compile.js';
+import { sharedDecoders } from '../../../src/engine/scan/compile/payload-decoders.js';
+import { Output } from '../../../src/engine/scan/output.js';
+import { planFilterText } from '../../../src/engine/scan/plan/plan-filter.js';
+import type { FilterSpec } from '../../../src/engine/scan/plan/spec.js';
+import { explainedRecord } from '../../../src/engine/scan/preview/explained-record.js';
+import { obviousJudge } from '../../../src/views/tasks/trial/obvious-judge.js';
+import { PLAIN_MARKS_AT } from '../../../src/engine/segment/plain-frame.js';
+import { packedForThread } from '../../../src/api/msgpack.js';
 import { cachedRegexEngine } from '../filter/regex-engine.js';
 import { newKernel } from '../kernel.js';
 import { HASH_SECRET } from './obvious-rewriter.js';

@@ -2,11 +2,11 @@
 import { existsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { loadConfig } from '../../../src/config/load.js';
-import { ColumnCache } from '../../../src/column-cache/column-cache.js';
-import { columnDepsOf } from '../../../src/column-cache/worker-view.js';
-import { Metrics } from '../../../src/metrics/metrics.js';
-import type { ScanSpec } from '../../../src/scan/plan/spec.js';
-import { fileStateOf } from '../../../src/source/files/stored-file.js';
+import { ColumnCache } from '../../../src/server/column-cache/column-cache.js';
+import { columnDepsOf } from '../../../src/server/column-cache/worker-view.js';
+import { Metrics } from '../../../src/server/metrics/metrics.js';
+import type { ScanSpec } from '../../../src/engine/scan/plan/spec.js';
+import { fileStateOf } from '../../../src/engine/source/files/stored-file.js';
 import { blockName, newFolder, writeUnder } from './column-store.js';
 
 export const metrics = new Metrics('0', 1, [], () => ({ queueDepth: 0, workersBusy: 0, workersIdle: 0 }));

@@ -1,15 +1,20 @@
 /** Runs scans of a store in this thread, with and without columns. The blocks are small, and kept in a map. */
-import type { IdentifiedSchema, RegistrySchema, SchemaAnswers, SchemaName } from '../../../src/codec/schema-source.js';
+import type {
+  IdentifiedSchema,
+  RegistrySchema,
+  SchemaAnswers,
+  SchemaName,
+} from '../../../src/engine/codec/schema-source.js';
 import type { Outcome } from '../../../src/core/record/verdict.js';
-import type { EvaluationLimits } from '../../../src/filter/ir.js';
-import { Evaluator } from '../../../src/filter/oracle/evaluate.js';
-import { sharedDecoders } from '../../../src/scan/compile/payload-decoders.js';
-import { ExplainingProgram } from '../../../src/scan/preview/explaining-program.js';
-import type { BlockName, ColumnReport } from '../../../src/scan/columns/exchange.js';
-import { openPlace } from '../../../src/scan/segment-place.js';
-import type { SliceRunner } from '../../../src/scan/slice.js';
-import type { BlockTask } from '../../../src/scan/task.js';
-import { Stores } from '../../../src/source/files/store.js';
+import type { EvaluationLimits } from '../../../src/engine/filter/ir.js';
+import { Evaluator } from '../../../src/engine/filter/oracle/evaluate.js';
+import { sharedDecoders } from '../../../src/engine/scan/compile/payload-decoders.js';
+import { ExplainingProgram } from '../../../src/engine/scan/preview/explaining-program.js';
+import type { BlockName, ColumnReport } from '../../../src/engine/scan/columns/exchange.js';
+import { openPlace } from '../../../src/engine/scan/segment-place.js';
+import type { SliceRunner } from '../../../src/engine/scan/slice.js';
+import type { BlockTask } from '../../../src/engine/scan/task.js';
+import { Stores } from '../../../src/engine/source/files/store.js';
 import { newKernel } from '../kernel.js';
 import { newRunner, scan, type ScanOptions, SteppingClock } from './scan-harness.js';
 

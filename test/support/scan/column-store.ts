@@ -2,10 +2,10 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import type { BlockName } from '../../../src/scan/columns/exchange.js';
+import type { BlockName } from '../../../src/engine/scan/columns/exchange.js';
 import { domainDigest } from '../../../src/core/digest.js';
 import { encodeIggySegment } from '../segment/iggy-frames.js';
-import { fileNameOf } from '../../../src/source/files/segment-name.js';
+import { fileNameOf } from '../../../src/engine/source/files/segment-name.js';
 
 const folders: string[] = [];
 

@@ -3,20 +3,20 @@
  * runner, and the results so far are cloned in between.
  */
 import type { Problem } from '../../../src/core/error-codes.js';
-import { diffSlice } from '../../../src/scan/preview/diff.js';
-import { planDiff, planPreview } from '../../../src/scan/plan/plan-preview.js';
-import type { ScanPlan } from '../../../src/scan/plan/plan.js';
-import { previewSlice } from '../../../src/scan/preview/preview.js';
-import type { SliceRunner } from '../../../src/scan/slice.js';
+import { diffSlice } from '../../../src/engine/scan/preview/diff.js';
+import { planDiff, planPreview } from '../../../src/engine/scan/plan/plan-preview.js';
+import type { ScanPlan } from '../../../src/engine/scan/plan/plan.js';
+import { previewSlice } from '../../../src/engine/scan/preview/preview.js';
+import type { SliceRunner } from '../../../src/engine/scan/slice.js';
 import {
   CONTROL_CELLS,
   type SliceBounds,
   type SliceTask,
   type ExplainReply,
   type WorkerReply,
-} from '../../../src/scan/task.js';
-import { checked } from '../../../src/wire/check.js';
-import { packedForThread } from '../../../src/wire/msgpack.js';
+} from '../../../src/engine/scan/task.js';
+import { checked } from '../../../src/api/check.js';
+import { packedForThread } from '../../../src/api/msgpack.js';
 import {
   type DiffReply,
   DiffReplySchema,
@@ -26,7 +26,7 @@ import {
   PreviewReplySchema,
   type PreviewRequest,
   PreviewRequestSchema,
-} from '../../../src/wire/preview.js';
+} from '../../../src/api/preview.js';
 import { CAPS, newRunner, WIDE_BOUNDS } from './scan-harness.js';
 
 /** What plans are made from beside the request. */

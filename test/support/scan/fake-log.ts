@@ -2,9 +2,9 @@
  * An in-memory Kafka partition that answers like a broker. It returns one or more whole batches, starting with the one
  * that contains the offset, and the aborted transactions that overlap them.
  */
-import { chunkOf, placeOfLast } from '../../../src/kafka/client/log-chunk.js';
-import type { LogChunk } from '../../../src/source/remote/log-chunk.js';
-import type { RemotePartition } from '../../../src/source/remote/remote-log.js';
+import { chunkOf, placeOfLast } from '../../../src/connectors/kafka/client/log-chunk.js';
+import type { LogChunk } from '../../../src/engine/source/log-chunk.js';
+import type { RemotePartition } from '../../../src/connectors/remote/remote-log.js';
 import { kafkaBatch, type KafkaRecordInput } from '../kafka/kafka-writer.js';
 import type { Seeded } from '../random/seeded.js';
 

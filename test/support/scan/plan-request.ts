@@ -1,12 +1,12 @@
 /** Plans the body of `POST /v1/scan` as the service does, but without a runner that opens its log. */
-import { queryOf } from '../../../src/http/scan-query.js';
-import { checkLogName } from '../../../src/run/logs/logs.js';
-import { logStateOf, planPartition } from '../../../src/scan/plan/plan-partition.js';
-import { type PlannedPartition, planSegments } from '../../../src/scan/plan/plan-segments.js';
-import { type PlanInput, planScan, type ScanPlan } from '../../../src/scan/plan/plan.js';
-import type { PartitionPlace } from '../../../src/scan/plan/query.js';
-import type { ListedPartition } from '../../../src/source/files/listed-partition.js';
-import type { ScanRequest } from '../../../src/wire/scan-request.js';
+import { queryOf } from '../../../src/server/http/scan-query.js';
+import { checkLogName } from '../../../src/server/run/logs/logs.js';
+import { logStateOf, planPartition } from '../../../src/engine/scan/plan/plan-partition.js';
+import { type PlannedPartition, planSegments } from '../../../src/engine/scan/plan/plan-segments.js';
+import { type PlanInput, planScan, type ScanPlan } from '../../../src/engine/scan/plan/plan.js';
+import type { PartitionPlace } from '../../../src/engine/scan/plan/query.js';
+import type { ListedPartition } from '../../../src/engine/source/files/listed-partition.js';
+import type { ScanRequest } from '../../../src/api/scan-request.js';
 
 /** `listed` stands for what a store has. A broker is taken for Kafka. */
 export function planRequest(

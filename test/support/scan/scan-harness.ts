@@ -2,14 +2,14 @@
  * Runs whole scans in this thread, slice by slice, the way the service does over threads: the state crosses a
  * structured clone with its buffers transferred, and any of several runners may get the next slice.
  */
-import { rustRegexEngine } from '../../../src/filter/text/rust-regex.js';
-import { taskBuffers } from '../../../src/pool/carried.js';
-import type { ResolvedEntries } from '../../../src/run/groups/policies.js';
-import type { Budgets } from '../../../src/scan/plan/spec.js';
-import type { ListedPartition } from '../../../src/source/files/listed-partition.js';
-import type { ScanPlan } from '../../../src/scan/plan/plan.js';
-import { ScanProgress } from '../../../src/scan/progress.js';
-import { SliceRunner, type SliceDeps } from '../../../src/scan/slice.js';
+import { rustRegexEngine } from '../../../src/engine/filter/text/rust-regex.js';
+import { taskBuffers } from '../../../src/server/pool/carried.js';
+import type { ResolvedEntries } from '../../../src/server/run/groups/policies.js';
+import type { Budgets } from '../../../src/engine/scan/plan/spec.js';
+import type { ListedPartition } from '../../../src/engine/source/files/listed-partition.js';
+import type { ScanPlan } from '../../../src/engine/scan/plan/plan.js';
+import { ScanProgress } from '../../../src/engine/scan/progress.js';
+import { SliceRunner, type SliceDeps } from '../../../src/engine/scan/slice.js';
 import {
   CONTROL_CELLS,
   type FilterPolicy,
@@ -17,13 +17,13 @@ import {
   type ScanState,
   type SliceBounds,
   type SliceCounters,
-} from '../../../src/scan/task.js';
+} from '../../../src/engine/scan/task.js';
 import type { Problem } from '../../../src/core/error-codes.js';
-import { inlineSource } from '../../../src/source/inline.js';
-import { checked } from '../../../src/wire/check.js';
-import { decodeMsgpack, packedForThread } from '../../../src/wire/msgpack.js';
-import { type Page, PageFrameSchema, PageSchema } from '../../../src/wire/page.js';
-import { type ScanRequest, ScanRequestSchema } from '../../../src/wire/scan-request.js';
+import { inlineSource } from '../../../src/engine/source/inline.js';
+import { checked } from '../../../src/api/check.js';
+import { decodeMsgpack, packedForThread } from '../../../src/api/msgpack.js';
+import { type Page, PageFrameSchema, PageSchema } from '../../../src/api/page.js';
+import { type ScanRequest, ScanRequestSchema } from '../../../src/api/scan-request.js';
 import { loadRegexModule } from '../../../workers/regex-module.js';
 import { engineKernel } from '../kernel.js';
 import { planRequest } from './plan-request.js';

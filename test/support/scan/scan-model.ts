@@ -7,9 +7,9 @@
 import type { StopName } from '../../../src/core/stop-names.js';
 import { isDataFault, REASON_NAMES, reasonOf, SELECTED, verdictOf, FAULT } from '../../../src/core/record/verdict.js';
 import { DEPTH_MAX, PAYLOAD_BYTES_MAX } from '../../../src/core/limits/limits.js';
-import type { Evaluator } from '../../../src/filter/oracle/evaluate.js';
-import type { Budgets, ReplyForm } from '../../../src/scan/plan/spec.js';
-import { encodeHeaders } from '../../../src/segment/header-encode.js';
+import type { Evaluator } from '../../../src/engine/filter/oracle/evaluate.js';
+import type { Budgets, ReplyForm } from '../../../src/engine/scan/plan/spec.js';
+import { encodeHeaders } from '../../../src/engine/segment/header-encode.js';
 import { encodeIggySegment, encodePolledBody, type IggyRecord } from '../segment/iggy-frames.js';
 import { storedRecord } from '../filter/oracle.js';
 import type { Seeded } from '../random/seeded.js';

@@ -1,13 +1,13 @@
 /** Runs the loop of one scan without threads. The test answers its slices, and a receiver records its frames. */
-import { createAdmission } from '../../../src/admission/admission.js';
-import type { Permit } from '../../../src/admission/fair-semaphore.js';
-import { beginFrame, endFrame, errorFrame, ProgressReport } from '../../../src/http/scan-reply.js';
-import { Metrics } from '../../../src/metrics/metrics.js';
-import { runScan } from '../../../src/run/scan-run.js';
-import type { PlannedScan, ScanDeps } from '../../../src/run/slice-driver.js';
-import type { EncodedSink, ScanBegin, ScanEnd, ScanFailure, ScanStatus } from '../../../src/run/sink.js';
-import type { ScanSpec } from '../../../src/scan/plan/spec.js';
-import type { SliceReply, SliceTask, WorkerReply } from '../../../src/scan/task.js';
+import { createAdmission } from '../../../src/server/admission/admission.js';
+import type { Permit } from '../../../src/server/admission/fair-semaphore.js';
+import { beginFrame, endFrame, errorFrame, ProgressReport } from '../../../src/server/http/scan-reply.js';
+import { Metrics } from '../../../src/server/metrics/metrics.js';
+import { runScan } from '../../../src/server/run/scan-run.js';
+import type { PlannedScan, ScanDeps } from '../../../src/server/run/slice-driver.js';
+import type { EncodedSink, ScanBegin, ScanEnd, ScanFailure, ScanStatus } from '../../../src/server/run/sink.js';
+import type { ScanSpec } from '../../../src/engine/scan/plan/spec.js';
+import type { SliceReply, SliceTask, WorkerReply } from '../../../src/engine/scan/task.js';
 import { sliceState } from './slice-state.js';
 
 export type Answer = WorkerReply<SliceReply>;

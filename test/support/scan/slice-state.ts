@@ -1,6 +1,6 @@
 /** Makes up the state of a scan with one filter, for tests of the code that schedules slices. */
-import { MATCHED, REJECTED_COUNT, ProgressTable } from '../../../src/scan/progress-table.js';
-import type { FilterChange, ScanCursorState, ScanState } from '../../../src/scan/task.js';
+import { MATCHED, REJECTED_COUNT, ProgressTable } from '../../../src/engine/scan/progress-table.js';
+import type { FilterChange, ScanCursorState, ScanState } from '../../../src/engine/scan/task.js';
 
 /** The filter has examined records 0…`examined` − 1 of one byte each, of which it rejected all but `matched`. */
 export function sliceState(examined: number, matched: number, change: Omit<FilterChange, 'filter'>): ScanState {

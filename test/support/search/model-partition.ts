@@ -1,7 +1,7 @@
 /** A partition as a plain list of records, and the same records as Kafka's batches and as files. */
 import { appendFileSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileNameOf, offsetsNamed } from '../../../src/source/files/segment-name.js';
+import { fileNameOf, offsetsNamed } from '../../../src/engine/source/files/segment-name.js';
 import { kafkaBatch, type KafkaBatchInput, sealBatch } from '../kafka/kafka-writer.js';
 import { encodeIggySegment } from '../segment/iggy-frames.js';
 

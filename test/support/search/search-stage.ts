@@ -4,26 +4,31 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { loadConfig } from '../../../src/config/load.js';
 import { PROCESS_CLOCK } from '../../../src/core/clock.js';
-import type { KafkaLog } from '../../../src/kafka/client/kafka-log.js';
-import { LOG_END, LOG_START } from '../../../src/kafka/client/questions.js';
-import { DESCRIBE_CONFIGS } from '../../../src/kafka/protocol/admin-messages.js';
-import { KAFKA_ERRORS } from '../../../src/kafka/protocol/error-codes.js';
-import { FETCH, LIST_OFFSETS, METADATA, OFFSET_FOR_LEADER_EPOCH } from '../../../src/kafka/protocol/messages.js';
-import { loadModules } from '../../../src/pool/modules.js';
-import { ScanPool } from '../../../src/pool/scan-pool.js';
-import { NO_METRICS } from '../../../src/run/run-metrics.js';
-import type { CommandInputs } from '../../../src/run/runner-options.js';
-import { type Runtime, startRuntime } from '../../../src/runtime.js';
+import type { KafkaLog } from '../../../src/connectors/kafka/client/kafka-log.js';
+import { LOG_END, LOG_START } from '../../../src/connectors/kafka/client/questions.js';
+import { DESCRIBE_CONFIGS } from '../../../src/connectors/kafka/protocol/admin-messages.js';
+import { KAFKA_ERRORS } from '../../../src/connectors/kafka/protocol/error-codes.js';
+import {
+  FETCH,
+  LIST_OFFSETS,
+  METADATA,
+  OFFSET_FOR_LEADER_EPOCH,
+} from '../../../src/connectors/kafka/protocol/messages.js';
+import { loadModules } from '../../../src/server/pool/modules.js';
+import { ScanPool } from '../../../src/server/pool/scan-pool.js';
+import { NO_METRICS } from '../../../src/server/run/run-metrics.js';
+import type { CommandInputs } from '../../../src/server/run/runner-options.js';
+import { type Runtime, startRuntime } from '../../../src/app/runtime.js';
 import type { FoundRecord, SearchEnd, SearchEvent, SearchProblem, SearchQuery } from '../../../src/search/query.js';
 import { Rooms } from '../../../src/search/room.js';
 import { search } from '../../../src/search/search.js';
-import { replyMemory } from '../../../src/source/remote/reply-memory.js';
-import { BrokerFault } from '../../../src/source/remote/retries.js';
+import { replyMemory } from '../../../src/connectors/remote/reply-memory.js';
+import { BrokerFault } from '../../../src/connectors/remote/retries.js';
 import { TEST_SETTINGS } from '../test-settings.js';
 import type { ModelPartition } from './model-partition.js';
 
 const built = (path: string): URL => new URL(`../../../dist/${path}`, import.meta.url);
-const THREADS = { workerUrl: built('workers/scan-worker.js'), threadUrl: built('src/pool/thread.js') };
+const THREADS = { workerUrl: built('workers/scan-worker.js'), threadUrl: built('src/server/pool/thread.js') };
 
 export interface Searched {
   readonly records: FoundRecord[];

@@ -3,15 +3,21 @@
  * reader asks for, and unpacks the records into a small read buffer.
  */
 import type { Kernel } from '../../../src/core/kernel.js';
-import { Batch, type BatchReader } from '../../../src/segment/batch.js';
-import { FRAME_CORRUPT, FRAME_END, FRAME_NEEDS_BYTES, FRAME_SKIPPED, FRAME_TORN } from '../../../src/segment/frame.js';
-import { readU32, readU64 } from '../../../src/segment/little-endian.js';
+import { Batch, type BatchReader } from '../../../src/engine/segment/batch.js';
+import {
+  FRAME_CORRUPT,
+  FRAME_END,
+  FRAME_NEEDS_BYTES,
+  FRAME_SKIPPED,
+  FRAME_TORN,
+} from '../../../src/engine/segment/frame.js';
+import { readU32, readU64 } from '../../../src/engine/segment/little-endian.js';
 import {
   MARK_KEY_LAST,
   MARK_NO_TIMESTAMP,
   MARK_NULL_PAYLOAD,
   NULL_HEADER_KIND,
-} from '../../../src/segment/plain-frame.js';
+} from '../../../src/engine/segment/plain-frame.js';
 
 /** A plain frame, taken apart. */
 export interface PlainRecord {

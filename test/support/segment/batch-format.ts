@@ -4,7 +4,7 @@
  * A batch is one byte of length (itself included), the first and the last offset it covers, and the offsets of its records,
  * a byte each. The payload of a record is its offset as text; one whose offset is 99 has none.
  */
-import type { Batch, BatchReader } from '../../../src/segment/batch.js';
+import type { Batch, BatchReader } from '../../../src/engine/segment/batch.js';
 import {
   FRAME_CORRUPT,
   FRAME_END,
@@ -13,9 +13,9 @@ import {
   FRAME_TORN,
   type FrameFault,
   type FrameStatus,
-} from '../../../src/segment/frame.js';
+} from '../../../src/engine/segment/frame.js';
 import { encodeIggySegment } from './iggy-frames.js';
-import { MARK_NULL_PAYLOAD, PLAIN_MARKS_AT } from '../../../src/segment/plain-frame.js';
+import { MARK_NULL_PAYLOAD, PLAIN_MARKS_AT } from '../../../src/engine/segment/plain-frame.js';
 
 export interface BatchInput {
   readonly first: number;

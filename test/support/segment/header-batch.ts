@@ -5,7 +5,7 @@
 import { READ_BUFFER_BYTES } from '../../../src/core/limits/limits.js';
 import type { Kernel } from '../../../src/core/kernel.js';
 import { encodeIggySegment } from './iggy-frames.js';
-import { KernelHeaders, headerReader } from '../../../src/segment/kernel-headers.js';
+import { KernelHeaders, headerReader } from '../../../src/engine/segment/kernel-headers.js';
 import { compareContentTypeAt, compareWholeAt, RANDOM_HEADER_KEYS } from '../random/random-headers.js';
 import type { Seeded } from '../random/seeded.js';
 

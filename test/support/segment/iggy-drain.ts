@@ -1,6 +1,12 @@
 /** Reads a whole segment with nothing but a `BatchReader`. Returns the plain frames of its records and how it ended. */
-import { Batch, type BatchReader } from '../../../src/segment/batch.js';
-import { FRAME_CORRUPT, FRAME_END, FRAME_NEEDS_BYTES, FRAME_OK, FRAME_SKIPPED } from '../../../src/segment/frame.js';
+import { Batch, type BatchReader } from '../../../src/engine/segment/batch.js';
+import {
+  FRAME_CORRUPT,
+  FRAME_END,
+  FRAME_NEEDS_BYTES,
+  FRAME_OK,
+  FRAME_SKIPPED,
+} from '../../../src/engine/segment/frame.js';
 
 export interface DrainedBatches {
   /** As Latin-1 text, which compares in no time. */

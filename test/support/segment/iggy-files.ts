@@ -3,14 +3,14 @@
  * visible.
  */
 import type { Kernel } from '../../../src/core/kernel.js';
-import { createReader } from '../../../src/segment/formats.js';
-import { type CursorMark, startMark } from '../../../src/source/cursor-place.js';
-import { CURSOR_DAMAGED, CURSOR_FRAME, CURSOR_SKIPPED, CURSOR_TORN } from '../../../src/source/cursor-status.js';
-import { FrameCursor } from '../../../src/source/frame-cursor.js';
-import { inlineSource } from '../../../src/source/inline.js';
-import { headOf } from '../../../src/source/segment-head.js';
-import type { SegmentSource } from '../../../src/source/segment-source.js';
-import { ReadBuffer } from '../../../src/source/read-buffer.js';
+import { createReader } from '../../../src/engine/segment/formats.js';
+import { type CursorMark, startMark } from '../../../src/engine/source/cursor-place.js';
+import { CURSOR_DAMAGED, CURSOR_FRAME, CURSOR_SKIPPED, CURSOR_TORN } from '../../../src/engine/source/cursor-status.js';
+import { FrameCursor } from '../../../src/engine/source/frame-cursor.js';
+import { inlineSource } from '../../../src/engine/source/inline.js';
+import { headOf } from '../../../src/engine/source/segment-head.js';
+import type { SegmentSource } from '../../../src/engine/source/segment-source.js';
+import { ReadBuffer } from '../../../src/engine/source/read-buffer.js';
 import { latin1 } from './iggy-drain.js';
 
 export interface IggyFile {

@@ -6,9 +6,9 @@ import {
   HEADER_KIND_CODES,
   type HeaderInput,
   type HeaderValueInput,
-} from '../../../src/segment/header-encode.js';
+} from '../../../src/engine/segment/header-encode.js';
 import type { IggyRecord } from './iggy-frames.js';
-import { writeU32 } from '../../../src/segment/little-endian.js';
+import { writeU32 } from '../../../src/engine/segment/little-endian.js';
 
 const ROOT = new URL(
   import.meta.url.endsWith('.ts') ? '../../fixtures/iggy/' : '../../../../test/fixtures/iggy/',

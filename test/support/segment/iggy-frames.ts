@@ -4,10 +4,10 @@
  * The service itself never writes segments. A writer trusts its caller: numbers are cut to their width, so tests can
  * also write what no server would.
  */
-import { xxh3Of } from '../../../src/segment/checksum.js';
-import { IGGY_HEADER_BYTES } from '../../../src/segment/iggy/frames.js';
-import { POLLED_PREFIX_BYTES } from '../../../src/segment/iggy/polled.js';
-import { writeU32 } from '../../../src/segment/little-endian.js';
+import { xxh3Of } from '../../../src/engine/segment/checksum.js';
+import { IGGY_HEADER_BYTES } from '../../../src/engine/segment/iggy/frames.js';
+import { POLLED_PREFIX_BYTES } from '../../../src/engine/segment/iggy/polled.js';
+import { writeU32 } from '../../../src/engine/segment/little-endian.js';
 import { writeU64 } from './write-u64.js';
 
 /** One record to be written. */

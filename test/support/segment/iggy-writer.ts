@@ -5,8 +5,8 @@
  * The records are those of that writer, their checksums always set. Tests compare its batches with recorded ones, byte for
  * byte.
  */
-import { xxh3Of } from '../../../src/segment/checksum.js';
-import { writeU32 } from '../../../src/segment/little-endian.js';
+import { xxh3Of } from '../../../src/engine/segment/checksum.js';
+import { writeU32 } from '../../../src/engine/segment/little-endian.js';
 import type { IggyRecord } from './iggy-frames.js';
 import { writeU64 } from './write-u64.js';
 

@@ -1,10 +1,10 @@
 /** Lists a partition of a store as a scan would, but in this thread, and continues until the listing is complete. */
-import { listPartition } from '../../../src/scan/list-partition.js';
-import type { ListTask } from '../../../src/scan/task.js';
-import { FrameCursor } from '../../../src/source/frame-cursor.js';
-import type { ListedPartition } from '../../../src/source/files/listed-partition.js';
-import type { Stores } from '../../../src/source/files/store.js';
-import { ReadBuffer } from '../../../src/source/read-buffer.js';
+import { listPartition } from '../../../src/engine/scan/list-partition.js';
+import type { ListTask } from '../../../src/engine/scan/task.js';
+import { FrameCursor } from '../../../src/engine/source/frame-cursor.js';
+import type { ListedPartition } from '../../../src/engine/source/files/listed-partition.js';
+import type { Stores } from '../../../src/engine/source/files/store.js';
+import { ReadBuffer } from '../../../src/engine/source/read-buffer.js';
 import { KEYS } from '../scan/scan-harness.js';
 
 const cursor = new FrameCursor(new ReadBuffer());

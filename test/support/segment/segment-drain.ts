@@ -2,14 +2,14 @@
  * Reads a whole segment through the frame cursor, for tests: every record's own bytes, and how the segment ended.
  */
 import type { Kernel } from '../../../src/core/kernel.js';
-import { createReader, type SegmentFormatName } from '../../../src/segment/formats.js';
-import type { ReaderOptions } from '../../../src/segment/frame.js';
-import { startMark, type CursorMark } from '../../../src/source/cursor-place.js';
-import { CURSOR_DAMAGED, CURSOR_FRAME, CURSOR_SKIPPED, CURSOR_TORN } from '../../../src/source/cursor-status.js';
-import { FrameCursor } from '../../../src/source/frame-cursor.js';
-import { inlineSource } from '../../../src/source/inline.js';
-import type { SegmentSource } from '../../../src/source/segment-source.js';
-import { ReadBuffer } from '../../../src/source/read-buffer.js';
+import { createReader, type SegmentFormatName } from '../../../src/engine/segment/formats.js';
+import type { ReaderOptions } from '../../../src/engine/segment/frame.js';
+import { startMark, type CursorMark } from '../../../src/engine/source/cursor-place.js';
+import { CURSOR_DAMAGED, CURSOR_FRAME, CURSOR_SKIPPED, CURSOR_TORN } from '../../../src/engine/source/cursor-status.js';
+import { FrameCursor } from '../../../src/engine/source/frame-cursor.js';
+import { inlineSource } from '../../../src/engine/source/inline.js';
+import type { SegmentSource } from '../../../src/engine/source/segment-source.js';
+import { ReadBuffer } from '../../../src/engine/source/read-buffer.js';
 import { NO_HEAD } from './no-head.js';
 
 /** Bytes as a source that is read in pieces, like a file; `available` below the length plays a file that shrank. */

@@ -3,7 +3,7 @@
  *
  * It shares nothing with them but the hash: a DataView and bigints for frames, text splitting for lines.
  */
-import { xxh3Of } from '../../../src/segment/checksum.js';
+import { xxh3Of } from '../../../src/engine/segment/checksum.js';
 
 export interface ReferenceOptions {
   readonly sealed: boolean;

@@ -1,6 +1,6 @@
 /**
  * Reads an Avro walker's image at `AVRO_IMAGE_AT`: the plan's program, its type table and the wanted map keys. The
- * host builds it in `src/codec/avro/kernel-image.ts`.
+ * host builds it in `src/engine/codec/avro/kernel-image.ts`.
  *
  * It consists of 32-bit words. Each "at" is a byte position from the start of the image:
  *
@@ -12,7 +12,7 @@ import { AVRO_IMAGE_AT } from '../layout';
 /** No slot. */
 export const NONE: i32 = -1;
 
-// The codes that name a type: `src/codec/avro/instructions.ts`.
+// The codes that name a type: `src/engine/codec/avro/instructions.ts`.
 export const STRING: i32 = 1;
 export const LONG: i32 = 2;
 export const INT: i32 = 3;
@@ -34,7 +34,7 @@ export const TYPED: i32 = 33;
 export const PRUNED: i32 = 34;
 export const HIDDEN: i32 = 35;
 
-// Where the words of an entry of the type table are, in bytes from its code: `src/codec/avro/type-table.ts`.
+// Where the words of an entry of the type table are, in bytes from its code: `src/engine/codec/avro/type-table.ts`.
 /** The fields of an OBJECT or PRUNED, the items of a TUPLE, or the bytes of a FIXED. */
 export const CHILD_COUNT: usize = 4;
 /** The type inside an ARRAY, MAP or HIDDEN. */

@@ -1,6 +1,6 @@
 /**
  * Writes an Avro record, array, map or byte string to the tape, one cell per value (docs/contract/codecs.md §2). It
- * follows the image's type table, which `src/codec/avro/type-table.ts` describes.
+ * follows the image's type table, which `src/engine/codec/avro/type-table.ts` describes.
  *
  * Invariants: the walk has validated the bytes with the same image, so lengths, counts and indexes are trusted. There
  * is one cell for each value of the walk's budget, and one for each byte of a `bytes` or `fixed`.

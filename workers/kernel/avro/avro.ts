@@ -1,6 +1,6 @@
 /**
  * Executes a walk plan on an Avro datum. It validates every value and fills the slots of the wanted paths
- * (docs/contract/codecs.md §2). `src/codec/avro/instructions.ts` lists the instructions.
+ * (docs/contract/codecs.md §2). `src/engine/codec/avro/instructions.ts` lists the instructions.
  *
  * Invariants: bytes outside the payload never affect the result. Open arrays, maps and record calls are kept on a
  * fixed-size stack, bounded by the depth limit. Every value is counted before the next loop or call, so the payload's

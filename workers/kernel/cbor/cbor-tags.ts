@@ -66,7 +66,7 @@ export function isUuid(tags: usize, item: usize): bool {
   return argumentAt(last) == UUID;
 }
 
-/** As in `src/codec/cbor/decode.ts`. */
+/** As in `src/engine/codec/cbor/decode.ts`. */
 function isReference(tag: u64): bool {
   return (
     tag == 6 || tag == 25 || tag == 29 || tag == 51 || tag == 105 || tag == 113 || (tag >= 0xdff9 && tag <= 0xe0ff)

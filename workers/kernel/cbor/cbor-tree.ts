@@ -1,6 +1,6 @@
 /**
  * Reads the wanted paths at `CBOR_IMAGE_AT`: a tree of keys and indexes whose nodes are identified by address. The host
- * builds it in `src/codec/cbor/kernel-tree.ts`.
+ * builds it in `src/engine/codec/cbor/kernel-tree.ts`.
  *
  * The header has 32-bit words for the payload size limit, the depth limit, the slots per record, and whether values
  * are typed. Random bytes for the duplicate checks follow, and then the root node. A node's keyed children are in a
@@ -17,7 +17,7 @@ export const ROOT: usize = CBOR_IMAGE_AT + 48;
 /** The address of 16 secret bytes. */
 export const SEED_AT: usize = CBOR_IMAGE_AT + 16;
 
-/** Must match the hash in `src/codec/cbor/kernel-tree.ts`. */
+/** Must match the hash in `src/engine/codec/cbor/kernel-tree.ts`. */
 const SECOND_FACTOR: u64 = ((<u64>0x9e3779b9) << 32) | 0x7f4a7c15;
 const HASH_FACTOR: u64 = ((<u64>0xff51afd7) << 32) | 0xed558ccd;
 

@@ -26,10 +26,10 @@ import {
 /** 2^53 − 1. */
 const SAFE_MAX: u64 = 0x1fffffffffffff;
 
-/** As in `src/codec/cbor/decode.ts`. */
+/** As in `src/engine/codec/cbor/decode.ts`. */
 const TYPED_FLOAT_BELOW: f32 = 1e6;
 
-// The numbers of the meanings: `src/codec/cbor/kernel-walker.ts`.
+// The numbers of the meanings: `src/engine/codec/cbor/kernel-walker.ts`.
 export const MEANS_BYTES: i32 = 1;
 const MEANS_FLOAT: i32 = 2;
 export const MEANS_UUID: i32 = 3;

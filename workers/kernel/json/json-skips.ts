@@ -1,5 +1,5 @@
 /**
- * Steps over the values and members that the host keeps or cuts out whole (`src/rewrite/json/tokens.ts`). Positions are
+ * Steps over the values and members that the host keeps or cuts out whole (`src/engine/rewrite/json/tokens.ts`). Positions are
  * those of the read buffer.
  *
  * Invariant: they lie in the JSON that `mapJson` has accepted last, and no other payload was mapped since.

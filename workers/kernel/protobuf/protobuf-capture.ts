@@ -19,7 +19,7 @@ import {
   SLOT_TRUE,
 } from '../slots';
 
-// Types of values: `src/codec/protobuf/kernel-codes.ts`.
+// Types of values: `src/engine/codec/protobuf/kernel-codes.ts`.
 const RAW_BYTE: i32 = 0;
 const DOUBLE: i32 = 1;
 const FLOAT: i32 = 2;

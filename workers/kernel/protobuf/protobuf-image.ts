@@ -1,5 +1,5 @@
 /**
- * The records of a Protobuf walker's image, which `src/codec/protobuf/kernel-image.ts` builds.
+ * The records of a Protobuf walker's image, which `src/engine/codec/protobuf/kernel-image.ts` builds.
  *
  * The image has an `ImageMessage` for each message type. A message on a wanted path has one of its own, in which the
  * wanted fields are `ImagePlace`s. The host writes the members that are `readonly`; the others start as zero unless it
@@ -7,7 +7,7 @@
  */
 import { PROTOBUF_IMAGE_AT } from '../layout';
 
-// Shapes of a field, and parts of a code: `src/codec/protobuf/kernel-codes.ts`.
+// Shapes of a field, and parts of a code: `src/engine/codec/protobuf/kernel-codes.ts`.
 export const SINGULAR: u32 = 0;
 export const REPEATED: u32 = 1;
 export const MAP: u32 = 2;

@@ -6,7 +6,7 @@
  */
 import { header } from './protobuf-image';
 
-// Operations: `src/codec/protobuf/kernel-codes.ts`.
+// Operations: `src/engine/codec/protobuf/kernel-codes.ts`.
 export const OP_STRING: u32 = 1;
 export const OP_DOUBLE: u32 = 2;
 export const OP_MESSAGE: u32 = 3;

@@ -1,6 +1,6 @@
 /** What `winnow grep` asks a broker about the topics of an address: which they are, and whether they are views or compacted. */
 import { asRefusal, Refusal, refuse } from '../../../core/error-codes.js';
-import { pathPart } from '../../../core/service-path.js';
+import { pathPart } from '../../../api/service-path.js';
 import { viewCaveat } from '../../../search/latest/view-caveat.js';
 import type { SearchEnd, TopicChoice } from '../../../search/query.js';
 import { logOf, NO_TOPIC, type TopicInput } from '../../input/list.js';

@@ -2,13 +2,13 @@
 import { stringOf, textAt } from '../../../core/json/text-at.js';
 import type { Path } from '../../../core/record/path.js';
 import { csvCell } from '../../../core/safe-text.js';
-import type { HintLine } from '../../../filter/advice/hints.js';
-import { EXPRESSIONS } from '../../../filter/dialect/dialects.js';
-import { nearestWord } from '../../../filter/dialect/nearest-word.js';
-import { type CountedRun, type FieldMisses, forEachRow } from '../../../scan/pages/plain-page.js';
-import { RECORD_FIELDS, rowFieldOf } from '../../../scan/count/fields.js';
-import { RECORD_ROWS } from '../../../scan/count/limits.js';
-import { PrintedValue } from '../../../scan/count/printed-value.js';
+import type { HintLine } from '../../../engine/filter/advice/hints.js';
+import { EXPRESSIONS } from '../../../engine/filter/dialect/dialects.js';
+import { nearestWord } from '../../../engine/filter/dialect/nearest-word.js';
+import { type CountedRun, type FieldMisses, forEachRow } from '../../../engine/scan/pages/plain-page.js';
+import { RECORD_FIELDS, rowFieldOf } from '../../../engine/scan/count/fields.js';
+import { RECORD_ROWS } from '../../../engine/scan/count/limits.js';
+import { PrintedValue } from '../../../engine/scan/count/printed-value.js';
 import {
   type DecodedParts,
   needsKey,
@@ -17,9 +17,9 @@ import {
   RecordRows,
   UNREAD,
   withInterval,
-} from '../../../scan/count/row.js';
-import { type Row, rowOfText } from '../../../scan/count/row-text.js';
-import type { RowField, RowSpec } from '../../../scan/plan/spec.js';
+} from '../../../engine/scan/count/row.js';
+import { type Row, rowOfText } from '../../../engine/scan/count/row-text.js';
+import type { RowField, RowSpec } from '../../../engine/scan/plan/spec.js';
 import type { JsonRoot } from '../../input/json-form.js';
 import { pathsIn } from '../../option-flags.js';
 import { figure } from '../../terminal-text.js';

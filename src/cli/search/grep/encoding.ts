@@ -5,7 +5,7 @@
  * Invariant: the encoding is only guessed for a message, never to select a record.
  */
 import { isUtf8 } from 'node:buffer';
-import type { SegmentSource } from '../../../source/segment-source.js';
+import type { SegmentSource } from '../../../engine/source/segment-source.js';
 import { STEP_BYTES } from '../../input/limits.js';
 import type { LineChunk } from '../../input/lines.js';
 import { ICONV_ADVICE } from '../../input/text-kind.js';

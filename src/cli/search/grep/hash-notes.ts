@@ -1,10 +1,10 @@
 /** Tells of the hashes in the first records that no join would match, as the check of a view does. */
 import { GLUE_HEAD_BYTES, isGlueFrame } from '../../../core/record/glue-frame.js';
-import type { Undecoded } from '../../../scan/describe/record-decoder.js';
-import { pathsOf, rulesOf } from '../../../scan/plan/field-lists.js';
-import { fieldsOf } from '../../../scan/trial/field-tree.js';
-import { type HashTraps, noteHashed, trapFindings } from '../../../scan/trial/hash-traps.js';
-import { recordTree } from '../../../scan/trial/record-tree.js';
+import type { Undecoded } from '../../../engine/scan/describe/record-decoder.js';
+import { pathsOf, rulesOf } from '../../../engine/scan/plan/field-lists.js';
+import { fieldsOf } from '../../../views/tasks/trial/field-tree.js';
+import { type HashTraps, noteHashed, trapFindings } from '../../../views/tasks/trial/hash-traps.js';
+import { recordTree } from '../../../views/tasks/trial/record-tree.js';
 import type { GrepRun } from './shared.js';
 
 /** The causes lie in a schema or a producer, so few records show them. Reading all 1,000 took a fifth of a short run. */

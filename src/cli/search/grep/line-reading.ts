@@ -6,7 +6,7 @@
  */
 import { refuse } from '../../../core/error-codes.js';
 import { hidesFields } from '../../../core/options/filter-options.js';
-import type { RowSpec } from '../../../scan/plan/spec.js';
+import type { RowSpec } from '../../../engine/scan/plan/spec.js';
 import { HIDING_CODECS } from '../../faults.js';
 import { bytesFrom, tracked } from '../../input/bytes.js';
 import { withDockerLines } from '../../input/docker.js';

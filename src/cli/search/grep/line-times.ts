@@ -3,10 +3,10 @@ import { refuse } from '../../../core/error-codes.js';
 import { stringOf, textAt } from '../../../core/json/text-at.js';
 import type { Path } from '../../../core/record/path.js';
 import { shellWord } from '../../../core/shell-word.js';
-import { EXPRESSIONS } from '../../../filter/dialect/dialects.js';
-import { shown } from '../../../filter/dialect/filter-reader.js';
-import { type Nanos, parseTime, timeOfCount } from '../../../filter/term-times.js';
-import { rowFieldOf } from '../../../scan/count/fields.js';
+import { EXPRESSIONS } from '../../../engine/filter/dialect/dialects.js';
+import { shown } from '../../../engine/filter/dialect/filter-reader.js';
+import { type Nanos, parseTime, timeOfCount } from '../../../engine/filter/term-times.js';
+import { rowFieldOf } from '../../../engine/scan/count/fields.js';
 import type { GrepArguments } from './arguments.js';
 
 /** That of the audit and the service's log, and of pino and Go's slog. */

@@ -6,7 +6,7 @@
  */
 import { randomUUID } from 'node:crypto';
 import { Refusal, refuse } from '../../../core/error-codes.js';
-import type { CountedRun } from '../../../scan/pages/plain-page.js';
+import type { CountedRun } from '../../../engine/scan/pages/plain-page.js';
 import { Outage } from '../../../search/outage.js';
 import { ALL_PARTITIONS, KEY_ENCODING } from '../../../search/by-key/choice-warnings.js';
 import { RECORDS_DELETED } from '../../../search/miss-warnings.js';

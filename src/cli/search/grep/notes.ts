@@ -5,8 +5,8 @@
  * Invariant: if fields are hidden, every hint that is printed comes from rewritten records.
  */
 import { hidesFields } from '../../../core/options/filter-options.js';
-import type { HintLine } from '../../../filter/advice/hints.js';
-import { readsPayload } from '../../../filter/ir.js';
+import type { HintLine } from '../../../engine/filter/advice/hints.js';
+import { readsPayload } from '../../../engine/filter/ir.js';
 import { figure } from '../../terminal-text.js';
 import type { GrepRun } from './shared.js';
 import { isOfOneRecord, textOffer } from './question.js';

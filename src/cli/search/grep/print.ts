@@ -4,7 +4,7 @@
  */
 import { fstatSync } from 'node:fs';
 import { masked } from '../../../core/safe-text.js';
-import type { Readable } from '../../../scan/describe/record-decoder.js';
+import type { Readable } from '../../../engine/scan/describe/record-decoder.js';
 import { COLOURED_CHARACTERS_MAX } from '../../input/limits.js';
 import type { GrepArguments } from './arguments.js';
 import { csvLine, type Row } from './columns.js';

@@ -1,11 +1,11 @@
 /** Turns the first argument and the options of `winnow grep` into what is asked, and advises where they don't fit. */
 import { Refusal, refuse } from '../../../core/error-codes.js';
 import { masked } from '../../../core/safe-text.js';
-import { CEL_MARK } from '../../../core/filter-mark.js';
+import { CEL_MARK } from '../../../api/filter-mark.js';
 import { hidesFields } from '../../../core/options/filter-options.js';
 import { shellWord } from '../../../core/shell-word.js';
 import { suggestionIn } from '../../../core/suggestion.js';
-import { EXPRESSIONS } from '../../../filter/dialect/dialects.js';
+import { EXPRESSIONS } from '../../../engine/filter/dialect/dialects.js';
 import { filterOf, type GivenFilter } from '../../filter-options.js';
 import type { GrepArguments } from './arguments.js';
 import { wordsBeyondAscii } from './encoding.js';

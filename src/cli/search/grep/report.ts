@@ -3,7 +3,7 @@ import type { Problem } from '../../../core/error-codes.js';
 import { brokenOf, causeOf, type NamedFault } from '../../../core/record/fault-advice.js';
 import { NO_KEY } from '../../../core/record/verdict.js';
 import type { SearchProblem } from '../../../search/query.js';
-import type { LeftOut } from '../../../wire/page.js';
+import type { LeftOut } from '../../../api/page.js';
 import { addLeftOut, type Adviser, leftOutLines, schemaText } from '../../faults.js';
 import { documentAdvice } from '../../input/inner-list.js';
 import { figure, partitionsText } from '../../terminal-text.js';

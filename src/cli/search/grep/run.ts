@@ -6,8 +6,8 @@
 import type { Winnow } from '../../../client/winnow.js';
 import { schemeOf } from '../../../config/remote-url.js';
 import { refuse } from '../../../core/error-codes.js';
-import { usableProcessors } from '../../../pool/processors.js';
-import { PATIENCE_MS } from '../../../pool/worker-demand.js';
+import { usableProcessors } from '../../../server/pool/processors.js';
+import { PATIENCE_MS } from '../../../server/pool/worker-demand.js';
 import { byteRateOf } from '../../admin/byte-rate.js';
 import { countOf, EXIT_TROUBLE, STANDARD_OUTPUT } from '../../command-output.js';
 import { localAdviser } from '../../faults.js';

@@ -6,7 +6,7 @@
  */
 import { Refusal } from '../../../core/error-codes.js';
 import type { SearchEnd, SearchQuery } from '../../../search/query.js';
-import { SAMPLE_RECORDS_MAX } from '../../../scan/hints/rules.js';
+import { SAMPLE_RECORDS_MAX } from '../../../engine/scan/hints/rules.js';
 import type { LineChunk } from '../../input/lines.js';
 import { forEveryRecord } from './question.js';
 import { foundOf, type GrepLog } from './search.js';

@@ -3,13 +3,13 @@
  * rejected or bad. `-v` takes the rejected ones. Negating the expression would lose those whose truth is unknown.
  */
 import { Refusal, refuse } from '../../../core/error-codes.js';
-import { type LogRecord, undecodedOf } from '../../../scan/describe/record-decoder.js';
-import { type CountedRun, type PlainPage, recordsOf, timestampOf } from '../../../scan/pages/plain-page.js';
-import type { ScanQuery } from '../../../scan/plan/query.js';
-import type { RowSpec } from '../../../scan/plan/spec.js';
+import { type LogRecord, undecodedOf } from '../../../engine/scan/describe/record-decoder.js';
+import { type CountedRun, type PlainPage, recordsOf, timestampOf } from '../../../engine/scan/pages/plain-page.js';
+import type { ScanQuery } from '../../../engine/scan/plan/query.js';
+import type { RowSpec } from '../../../engine/scan/plan/spec.js';
 import type { FoundRecord, SearchEvent, SearchQuery } from '../../../search/query.js';
 import { search } from '../../../search/search.js';
-import type { LeftOut } from '../../../wire/page.js';
+import type { LeftOut } from '../../../api/page.js';
 import { addLeftOut } from '../../faults.js';
 import { filterOf, type GivenFilter } from '../../filter-options.js';
 import type { LineChunk } from '../../input/lines.js';

@@ -6,8 +6,8 @@
  * the third, and stops. The readers see that in `signal`.
  */
 import type { Path } from '../../../core/record/path.js';
-import type { CountedRun } from '../../../scan/pages/plain-page.js';
-import type { RowSpec } from '../../../scan/plan/spec.js';
+import type { CountedRun } from '../../../engine/scan/pages/plain-page.js';
+import type { RowSpec } from '../../../engine/scan/plan/spec.js';
 import { TOO_LARGE_DECODED } from '../../faults.js';
 import { troubleText } from '../../input/trouble.js';
 import { isTooLarge } from '../payloads.js';

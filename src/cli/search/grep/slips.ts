@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs';
 import { schemeOf } from '../../../config/remote-url.js';
 import { refuse } from '../../../core/error-codes.js';
-import { CEL_MARK } from '../../../core/filter-mark.js';
+import { CEL_MARK } from '../../../api/filter-mark.js';
 import { shellWord } from '../../../core/shell-word.js';
 import { namedClusters } from '../../input/named-clusters.js';
 import { pathsIn } from '../../option-flags.js';

@@ -6,9 +6,9 @@
  * that is replaced, needs no rules here.
  */
 import { bufferOf } from '../../../core/record/buffer-of.js';
-import { type PlainPage, recordsOf } from '../../../scan/pages/plain-page.js';
-import { placeOfSegments, type ScanQuery } from '../../../scan/plan/query.js';
-import type { RowSpec } from '../../../scan/plan/spec.js';
+import { type PlainPage, recordsOf } from '../../../engine/scan/pages/plain-page.js';
+import { placeOfSegments, type ScanQuery } from '../../../engine/scan/plan/query.js';
+import type { RowSpec } from '../../../engine/scan/plan/spec.js';
 import { mayHaveParts } from '../../input/docker.js';
 import type { LinePlace } from '../../input/lines.js';
 import type { PlainFile } from '../../input/open.js';

@@ -4,7 +4,7 @@
  * A scan on this thread holds timers up. So the clock says when the line is due, and each step of a search asks it.
  */
 import { type Clock, PROCESS_CLOCK } from '../../../core/clock.js';
-import { timeOf } from '../../../scan/describe/record-text.js';
+import { timeOf } from '../../../engine/scan/describe/record-text.js';
 import { figure, percent } from '../../terminal-text.js';
 import { ProgressLine, type Terminal } from '../progress-line.js';
 import { type GrepInput, RunShare } from './run-share.js';

@@ -1,8 +1,8 @@
 /** The counts of `--count-by` and `--every`, as they are printed. */
 import { stringOf } from '../../../core/json/text-at.js';
-import { COMMAND_TALLY, type TallyBounds } from '../../../scan/count/limits.js';
-import type { Row } from '../../../scan/count/row-text.js';
-import { byTimeAndCount, RowTally } from '../../../scan/count/tally.js';
+import { COMMAND_TALLY, type TallyBounds } from '../../../engine/scan/count/limits.js';
+import type { Row } from '../../../engine/scan/count/row-text.js';
+import { byTimeAndCount, RowTally } from '../../../engine/scan/count/tally.js';
 import { shown } from '../../terminal-text.js';
 
 const ESCAPES: Readonly<Record<string, string>> = { '\t': '\\t', '\n': '\\n', '\r': '\\r', '\\': '\\\\' };

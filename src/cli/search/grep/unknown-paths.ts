@@ -1,9 +1,9 @@
 /** Tells of the paths in `--keep`, `--hide` and `--hash` that the first records lack. A misspelt one hides nothing. */
 import { existsSync } from 'node:fs';
-import { pathsOf, rulesOf } from '../../../scan/plan/field-lists.js';
-import { fieldsOf } from '../../../scan/trial/field-tree.js';
-import { allMissing, seekPaths, SUGGESTIONS_MAX } from '../../../scan/trial/missing-paths.js';
-import { recordTree } from '../../../scan/trial/record-tree.js';
+import { pathsOf, rulesOf } from '../../../engine/scan/plan/field-lists.js';
+import { fieldsOf } from '../../../views/tasks/trial/field-tree.js';
+import { allMissing, seekPaths, SUGGESTIONS_MAX } from '../../../views/tasks/trial/missing-paths.js';
+import { recordTree } from '../../../views/tasks/trial/record-tree.js';
 import { figure } from '../../terminal-text.js';
 import type { GrepRun } from './shared.js';
 

@@ -1,11 +1,11 @@
 /** Keeps the first records of a search, for the hints at its end (docs/guides/search-a-topic.md "Hints"). */
-import { decodeJson } from '../../../codec/json/decode.js';
-import { childOf, type Value } from '../../../codec/value.js';
+import { decodeJson } from '../../../engine/codec/json/decode.js';
+import { childOf, type Value } from '../../../engine/codec/value.js';
 import { asRefusal } from '../../../core/error-codes.js';
 import { isPlainText } from '../../../core/record/compression.js';
 import { MALFORMED, SELECTED, verdictOf } from '../../../core/record/verdict.js';
 import { shellWord } from '../../../core/shell-word.js';
-import { forTypesOnly, type HintLine, Hints, type Suspect } from '../../../filter/advice/hints.js';
+import { forTypesOnly, type HintLine, Hints, type Suspect } from '../../../engine/filter/advice/hints.js';
 import {
   HINTS_MAX,
   hintsToTell,
@@ -13,12 +13,12 @@ import {
   SAMPLE_BYTES_MAX,
   SAMPLE_RECORDS_MAX,
   suspectsOfFilter,
-} from '../../../scan/hints/rules.js';
-import { EXPRESSIONS } from '../../../filter/dialect/dialects.js';
-import { Evaluator } from '../../../filter/oracle/evaluate.js';
-import type { RecordValues } from '../../../filter/oracle/record-values.js';
-import { SoughtText } from '../../../filter/text/sought-text.js';
-import { readableJson } from '../../../filter/typed-values.js';
+} from '../../../engine/scan/hints/rules.js';
+import { EXPRESSIONS } from '../../../engine/filter/dialect/dialects.js';
+import { Evaluator } from '../../../engine/filter/oracle/evaluate.js';
+import type { RecordValues } from '../../../engine/filter/oracle/record-values.js';
+import { SoughtText } from '../../../engine/filter/text/sought-text.js';
+import { readableJson } from '../../../engine/filter/typed-values.js';
 import { eachAdvice, innerListOf } from '../../input/inner-list.js';
 import type { GrepMatch } from './search.js';
 import { isTooLarge, type Payloads } from '../payloads.js';

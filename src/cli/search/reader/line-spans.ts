@@ -6,7 +6,7 @@
  * whole file would. A scan that numbers lines treats them all alike, so `textSpans` cuts before any line.
  */
 import { CUT_SEARCH_BYTES, CUT_STRIDE_BYTES, SPAN_STRIDES } from './limits.js';
-import type { SegmentSource } from '../../../source/segment-source.js';
+import type { SegmentSource } from '../../../engine/source/segment-source.js';
 
 export interface LineSpan {
   readonly start: number;

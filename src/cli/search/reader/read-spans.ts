@@ -5,8 +5,8 @@
  * The command reads the rest in the span's turn, and meets the cause then if it is still there.
  */
 import { Refusal } from '../../../core/error-codes.js';
-import type { PlainPage } from '../../../scan/pages/plain-page.js';
-import type { QueryFilter } from '../../../scan/plan/query.js';
+import type { PlainPage } from '../../../engine/scan/pages/plain-page.js';
+import type { QueryFilter } from '../../../engine/scan/plan/query.js';
 import { EXPRESSION_DIALECT } from '../../filter-options.js';
 import type { LocalEngine } from '../../local-engine.js';
 import type { LineSpan } from './line-spans.js';

@@ -6,9 +6,9 @@
  */
 import { Refusal } from '../../../core/error-codes.js';
 import { OFFSET_MAX } from '../../../core/limits/limits.js';
-import type { RunRequest } from '../../../run/run-request.js';
-import type { FilterEnd, PlainSink } from '../../../run/sink.js';
-import type { QueryFilter, ScanQuery } from '../../../scan/plan/query.js';
+import type { RunRequest } from '../../../server/run/run-request.js';
+import type { FilterEnd, PlainSink } from '../../../server/run/sink.js';
+import type { QueryFilter, ScanQuery } from '../../../engine/scan/plan/query.js';
 import type { Records } from '../../input/list.js';
 import { cliAsker, type LocalEngine } from '../../local-engine.js';
 import { SCAN_THREADS_MAX } from './limits.js';

@@ -1,6 +1,6 @@
 /** The hints that `winnow scan` prints after the summary of a file. */
-import type { ScanQuery } from '../../../scan/plan/query.js';
-import { openFile } from '../../../source/files/stored-file.js';
+import type { ScanQuery } from '../../../engine/scan/plan/query.js';
+import { openFile } from '../../../engine/source/files/stored-file.js';
 import { isDockerLog, mayHaveParts } from '../../input/docker.js';
 import { transactionNotes, unsealedHints } from '../../input/file-hints.js';
 import { STEP_BYTES } from '../../input/limits.js';

@@ -1,5 +1,5 @@
 /** Runs `winnow scan` over the inputs of `winnow grep`: several files, folders, pipes and compressed files. */
-import { placeOfSegments, type ScanQuery } from '../../../scan/plan/query.js';
+import { placeOfSegments, type ScanQuery } from '../../../engine/scan/plan/query.js';
 import { type CommandOutput, EXIT_TROUBLE } from '../../command-output.js';
 import { localAdviser } from '../../faults.js';
 import type { FilterArguments, GivenFilter } from '../../filter-options.js';

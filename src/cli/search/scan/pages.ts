@@ -5,10 +5,10 @@
  */
 import { type Problem, Refusal } from '../../../core/error-codes.js';
 import { brokenOf } from '../../../core/record/fault-advice.js';
-import type { FilterEnd, ScanStatus } from '../../../run/sink.js';
-import { undecodedOf } from '../../../scan/describe/record-decoder.js';
-import { type PlainPage, recordsOf } from '../../../scan/pages/plain-page.js';
-import type { LeftOut } from '../../../wire/page.js';
+import type { FilterEnd, ScanStatus } from '../../../server/run/sink.js';
+import { undecodedOf } from '../../../engine/scan/describe/record-decoder.js';
+import { type PlainPage, recordsOf } from '../../../engine/scan/pages/plain-page.js';
+import type { LeftOut } from '../../../api/page.js';
 import {
   addLeftOut,
   type Adviser,

@@ -5,11 +5,11 @@
  */
 import type { CommandOutput } from '../../command-output.js';
 import type { HeaderValue } from '../../../core/record/header-value.js';
-import type { LogRecord, Readable, ReadableKey } from '../../../scan/describe/record-decoder.js';
+import type { LogRecord, Readable, ReadableKey } from '../../../engine/scan/describe/record-decoder.js';
 import { objectText } from '../../../core/json/object-text.js';
-import { bytesAs, storedMembers, textOf, windowMember } from '../../../scan/describe/record-text.js';
-import { base64Of, replyValue } from '../../../segment/header-reply.js';
-import { headersOf } from '../../../segment/record-parts.js';
+import { bytesAs, storedMembers, textOf, windowMember } from '../../../engine/scan/describe/record-text.js';
+import { base64Of, replyValue } from '../../../engine/segment/header-reply.js';
+import { headersOf } from '../../../engine/segment/record-parts.js';
 import { cut, shown } from '../../terminal-text.js';
 
 /** A null payload is a tombstone. */

@@ -7,8 +7,8 @@
  * Invariant: reading ahead never decides how a scan ends. A page with a fault, damage or the last record of `--limit` is
  * thrown away, and the rest of that span is read again with its true offsets.
  */
-import type { PlainPage } from '../../../scan/pages/plain-page.js';
-import type { ScanQuery } from '../../../scan/plan/query.js';
+import type { PlainPage } from '../../../engine/scan/pages/plain-page.js';
+import type { ScanQuery } from '../../../engine/scan/plan/query.js';
 import type { LocalEngine } from '../../local-engine.js';
 import { HELD_PAGES_BYTES_MAX } from '../reader/limits.js';
 import type { LineSpan } from '../reader/line-spans.js';

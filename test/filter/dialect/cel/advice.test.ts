@@ -1,9 +1,9 @@
 /** What `validate` says about an expression, and the template that builds one. */
 import { describe, expect, it } from 'vitest';
-import { cel } from '../../../../src/filter/dialect/cel/build.js';
-import { testFilter, validateFilter } from '../../../../src/scan/compile/filter-tasks.js';
-import { planTest, planValidate } from '../../../../src/scan/plan/plan-filter.js';
-import type { ValidateReply, ValidateRequest } from '../../../../src/wire/filter-request.js';
+import { cel } from '../../../../src/engine/filter/dialect/cel/build.js';
+import { testFilter, validateFilter } from '../../../../src/engine/scan/compile/filter-tasks.js';
+import { planTest, planValidate } from '../../../../src/engine/scan/plan/plan-filter.js';
+import type { ValidateReply, ValidateRequest } from '../../../../src/api/filter-request.js';
 import { problemFrom } from '../../../support/refused.js';
 import { newRunner } from '../../../support/scan/scan-harness.js';
 

@@ -2,9 +2,9 @@
 import { createHash } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 import { CEL_LIMITS } from '../../../../src/core/limits/expression-limits.js';
-import { optionDefaults } from '../../../../src/filter/dialect/filter-options.js';
-import { CEL_OPTIONS, compileCel } from '../../../../src/filter/dialect/cel/compile.js';
-import { regexesOf } from '../../../../src/filter/text/pattern-bound.js';
+import { optionDefaults } from '../../../../src/engine/filter/dialect/filter-options.js';
+import { CEL_OPTIONS, compileCel } from '../../../../src/engine/filter/dialect/cel/compile.js';
+import { regexesOf } from '../../../../src/engine/filter/text/pattern-bound.js';
 import { problemFrom } from '../../../support/refused.js';
 import { cachedRegexEngine } from '../../../support/filter/regex-engine.js';
 import { compiled } from './judge.js';

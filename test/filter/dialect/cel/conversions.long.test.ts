@@ -2,12 +2,12 @@
 import { describe, expect, it } from 'vitest';
 import { Refusal } from '../../../../src/core/error-codes.js';
 import { NO_REASON, reasonOf, SELECTED, TYPE_MISMATCH, verdictOf } from '../../../../src/core/record/verdict.js';
-import { optionDefaults } from '../../../../src/filter/dialect/filter-options.js';
-import type { FilterOptions, ConvertedFilter } from '../../../../src/filter/dialect/compiled-filter.js';
-import { conversionBetween } from '../../../../src/filter/dialect/convert.js';
-import { dialectNamed } from '../../../../src/filter/dialect/dialects.js';
-import { Evaluator } from '../../../../src/filter/oracle/evaluate.js';
-import type { EvaluatedRecord } from '../../../../src/filter/oracle/record-values.js';
+import { optionDefaults } from '../../../../src/engine/filter/dialect/filter-options.js';
+import type { FilterOptions, ConvertedFilter } from '../../../../src/engine/filter/dialect/compiled-filter.js';
+import { conversionBetween } from '../../../../src/engine/filter/dialect/convert.js';
+import { dialectNamed } from '../../../../src/engine/filter/dialect/dialects.js';
+import { Evaluator } from '../../../../src/engine/filter/oracle/evaluate.js';
+import type { EvaluatedRecord } from '../../../../src/engine/filter/oracle/record-values.js';
 import { fuzzScale, fuzzSeed } from '../../../support/fuzz-mode.js';
 import { givenRecord } from '../../../support/filter/oracle.js';
 import { problemFrom } from '../../../support/refused.js';

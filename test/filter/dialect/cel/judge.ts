@@ -1,11 +1,11 @@
 /** Compiles an expression, and names what the reference evaluator makes of a record. */
-import { decodeJson } from '../../../../src/codec/json/decode.js';
+import { decodeJson } from '../../../../src/engine/codec/json/decode.js';
 import { MATCH, UNKNOWN } from '../../../../src/core/record/truth.js';
 import { REASON_NAMES } from '../../../../src/core/record/verdict.js';
-import { compileCel } from '../../../../src/filter/dialect/cel/compile.js';
-import type { CompiledFilter } from '../../../../src/filter/dialect/compiled-filter.js';
-import { Evaluator, isUnjudged } from '../../../../src/filter/oracle/evaluate.js';
-import type { EvaluatedRecord } from '../../../../src/filter/oracle/record-values.js';
+import { compileCel } from '../../../../src/engine/filter/dialect/cel/compile.js';
+import type { CompiledFilter } from '../../../../src/engine/filter/dialect/compiled-filter.js';
+import { Evaluator, isUnjudged } from '../../../../src/engine/filter/oracle/evaluate.js';
+import type { EvaluatedRecord } from '../../../../src/engine/filter/oracle/record-values.js';
 import { givenRecord } from '../../../support/filter/oracle.js';
 import { DEFAULT_LIMITS } from '../../../support/filter/program.js';
 import { cachedRegexEngine } from '../../../support/filter/regex-engine.js';

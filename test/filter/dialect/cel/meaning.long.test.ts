@@ -1,11 +1,11 @@
 /** What expressions mean where the library can't judge: our additions, exact numbers and times, patterns and work. */
 import { celEnv, parse, plan } from '@bufbuild/cel';
 import { describe, expect, it } from 'vitest';
-import { decodeJson } from '../../../../src/codec/json/decode.js';
+import { decodeJson } from '../../../../src/engine/codec/json/decode.js';
 import { Refusal } from '../../../../src/core/error-codes.js';
-import { compileProgram } from '../../../../src/filter/engine/program.js';
-import { Evaluator } from '../../../../src/filter/oracle/evaluate.js';
-import { encodeHeaders, type HeaderValueInput } from '../../../../src/segment/header-encode.js';
+import { compileProgram } from '../../../../src/engine/filter/engine/program.js';
+import { Evaluator } from '../../../../src/engine/filter/oracle/evaluate.js';
+import { encodeHeaders, type HeaderValueInput } from '../../../../src/engine/segment/header-encode.js';
 import { fuzzSample, fuzzScale, fuzzSeed } from '../../../support/fuzz-mode.js';
 import { givenRecord, storedRecord } from '../../../support/filter/oracle.js';
 import { beginRecord, DEFAULT_LIMITS, shown } from '../../../support/filter/program.js';

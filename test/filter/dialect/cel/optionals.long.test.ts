@@ -1,9 +1,9 @@
 /** Optional fields: what they select, what they are rewritten to, and what is refused. */
 import { expect, it } from 'vitest';
 import { refuseIn } from '../../../../src/core/text-place.js';
-import { parseCel } from '../../../../src/filter/dialect/cel/parse.js';
-import { TENANCY } from '../../../../src/filter/dialect/cel/tenancy.js';
-import { compileFilter } from '../../../../src/filter/dialect/dialects.js';
+import { parseCel } from '../../../../src/engine/filter/dialect/cel/parse.js';
+import { TENANCY } from '../../../../src/engine/filter/dialect/cel/tenancy.js';
+import { compileFilter } from '../../../../src/engine/filter/dialect/dialects.js';
 import { agreedVerdict } from '../../../support/filter/function-examples.js';
 import { cachedRegexEngine } from '../../../support/filter/regex-engine.js';
 import { fuzzScale, fuzzSeed } from '../../../support/fuzz-mode.js';

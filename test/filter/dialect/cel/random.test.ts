@@ -7,7 +7,7 @@
 import { celEnv, celFunc, type CelInput, CelScalar, listType, mapType, parse, plan } from '@bufbuild/cel';
 import { strings } from '@bufbuild/cel/ext';
 import { describe, expect, it } from 'vitest';
-import { decodeJson } from '../../../../src/codec/json/decode.js';
+import { decodeJson } from '../../../../src/engine/codec/json/decode.js';
 import { Refusal } from '../../../../src/core/error-codes.js';
 import { FUZZ_SUITE, fuzzScale, fuzzSeed, testSize } from '../../../support/fuzz-mode.js';
 import { givenRecord } from '../../../support/filter/oracle.js';

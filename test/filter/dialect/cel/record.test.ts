@@ -1,13 +1,13 @@
 /** Tombstones, binary keys and headers, and times in other units: the program and the oracle give the same answers. */
 import { describe, expect, it } from 'vitest';
-import { decodeJson } from '../../../../src/codec/json/decode.js';
+import { decodeJson } from '../../../../src/engine/codec/json/decode.js';
 import { MARK_KEY_LAST, MARK_NULL_PAYLOAD, MARK_ODD_HEADERS } from '../../../../src/core/record/record-marks.js';
-import { cel } from '../../../../src/filter/dialect/cel/build.js';
-import { compileCel } from '../../../../src/filter/dialect/cel/compile.js';
-import { conversionBetween } from '../../../../src/filter/dialect/convert.js';
-import { compileProgram } from '../../../../src/filter/engine/program.js';
-import { Evaluator } from '../../../../src/filter/oracle/evaluate.js';
-import { encodeHeaders } from '../../../../src/segment/header-encode.js';
+import { cel } from '../../../../src/engine/filter/dialect/cel/build.js';
+import { compileCel } from '../../../../src/engine/filter/dialect/cel/compile.js';
+import { conversionBetween } from '../../../../src/engine/filter/dialect/convert.js';
+import { compileProgram } from '../../../../src/engine/filter/engine/program.js';
+import { Evaluator } from '../../../../src/engine/filter/oracle/evaluate.js';
+import { encodeHeaders } from '../../../../src/engine/segment/header-encode.js';
 import { ADAPTER_ENGINE } from '../../../support/codec/walker-engine.js';
 import { storedRecord } from '../../../support/filter/oracle.js';
 import { DEFAULT_LIMITS, shown } from '../../../support/filter/program.js';

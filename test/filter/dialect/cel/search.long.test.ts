@@ -1,12 +1,12 @@
 /** `search("…")`, and `string` of a list or an object (docs/contract/expressions.md). Every engine must agree. */
 import { isUtf8 } from 'node:buffer';
 import { describe, expect, it } from 'vitest';
-import type { SchemaSource } from '../../../../src/codec/schema-source.js';
+import type { SchemaSource } from '../../../../src/engine/codec/schema-source.js';
 import type { CodecName } from '../../../../src/core/codecs.js';
-import { compileCel } from '../../../../src/filter/dialect/cel/compile.js';
-import { conversionBetween } from '../../../../src/filter/dialect/convert.js';
-import { SoughtText } from '../../../../src/filter/text/sought-text.js';
-import { readableJson } from '../../../../src/filter/typed-values.js';
+import { compileCel } from '../../../../src/engine/filter/dialect/cel/compile.js';
+import { conversionBetween } from '../../../../src/engine/filter/dialect/convert.js';
+import { SoughtText } from '../../../../src/engine/filter/text/sought-text.js';
+import { readableJson } from '../../../../src/engine/filter/typed-values.js';
 import { loweredIn } from '../../../support/filter/languages.js';
 import { agreedIn, readingIn, SHOP, type TopicRecord } from '../../../support/filter/mixed-topic.js';
 import { cachedRegexEngine as regex } from '../../../support/filter/regex-engine.js';

@@ -1,11 +1,11 @@
 /** What the checks against schemas say about typed values (docs/contract/typed-values.md). */
 import { describe, expect, it } from 'vitest';
-import { compileSchema, describeSchemaPath } from '../../../../src/codec/codecs.js';
-import type { SchemaSource } from '../../../../src/codec/schema-source.js';
+import { compileSchema, describeSchemaPath } from '../../../../src/engine/codec/codecs.js';
+import type { SchemaSource } from '../../../../src/engine/codec/schema-source.js';
 import type { CodecName } from '../../../../src/core/codecs.js';
-import { CEL_OPTIONS, compileCel } from '../../../../src/filter/dialect/cel/compile.js';
-import { optionDefaults } from '../../../../src/filter/dialect/filter-options.js';
-import type { KnownSchema } from '../../../../src/filter/dialect/known-schemas.js';
+import { CEL_OPTIONS, compileCel } from '../../../../src/engine/filter/dialect/cel/compile.js';
+import { optionDefaults } from '../../../../src/engine/filter/dialect/filter-options.js';
+import type { KnownSchema } from '../../../../src/engine/filter/dialect/known-schemas.js';
 import { cachedRegexEngine } from '../../../support/filter/regex-engine.js';
 import { TYPED_AVRO, TYPED_PROTOBUF } from '../../../support/random/random-typed.js';
 import { UUID, WRITTEN_AVRO } from '../../../support/random/random-written.js';

@@ -2,12 +2,12 @@
 import { create, createFileRegistry, toBinary } from '@bufbuild/protobuf';
 import { type FileDescriptorSet, FileDescriptorSetSchema } from '@bufbuild/protobuf/wkt';
 import { describe, expect, it } from 'vitest';
-import { compileSchema, describeSchemaPath } from '../../../../src/codec/codecs.js';
-import { compileCel } from '../../../../src/filter/dialect/cel/compile.js';
-import type { KnownSchema } from '../../../../src/filter/dialect/known-schemas.js';
-import { testFilter, validateFilter } from '../../../../src/scan/compile/filter-tasks.js';
-import { planTest, planValidate } from '../../../../src/scan/plan/plan-filter.js';
-import type { ValidateRequest } from '../../../../src/wire/filter-request.js';
+import { compileSchema, describeSchemaPath } from '../../../../src/engine/codec/codecs.js';
+import { compileCel } from '../../../../src/engine/filter/dialect/cel/compile.js';
+import type { KnownSchema } from '../../../../src/engine/filter/dialect/known-schemas.js';
+import { testFilter, validateFilter } from '../../../../src/engine/scan/compile/filter-tasks.js';
+import { planTest, planValidate } from '../../../../src/engine/scan/plan/plan-filter.js';
+import type { ValidateRequest } from '../../../../src/api/filter-request.js';
 import { cachedRegexEngine } from '../../../support/filter/regex-engine.js';
 import { newRunner } from '../../../support/scan/scan-harness.js';
 

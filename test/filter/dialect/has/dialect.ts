@@ -2,16 +2,16 @@
 import { domainDigest } from '../../../../src/core/digest.js';
 import { readJson } from '../../../../src/core/json/exact-json.js';
 import { DEPTH_MAX, PAYLOAD_BYTES_CEILING } from '../../../../src/core/limits/limits.js';
-import { optionDefaults } from '../../../../src/filter/dialect/filter-options.js';
+import { optionDefaults } from '../../../../src/engine/filter/dialect/filter-options.js';
 import type {
   OptionRules,
   CompiledFilter,
   CompileOptions,
   Dialect,
-} from '../../../../src/filter/dialect/compiled-filter.js';
-import { FilterReader } from '../../../../src/filter/dialect/filter-reader.js';
-import { parsePath } from '../../../../src/filter/paths.js';
-import { summarize } from '../../../../src/filter/advice/summary.js';
+} from '../../../../src/engine/filter/dialect/compiled-filter.js';
+import { FilterReader } from '../../../../src/engine/filter/dialect/filter-reader.js';
+import { parsePath } from '../../../../src/engine/filter/paths.js';
+import { summarize } from '../../../../src/engine/filter/advice/summary.js';
 
 const OPTIONS: OptionRules = { codecs: ['json', 'cbor'], faultPolicy: 'drop', members: [] };
 

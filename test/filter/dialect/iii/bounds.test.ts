@@ -1,7 +1,7 @@
 /** Every bound of the language: accepted at it, refused one past it with the limit, what was given and the part. */
 import { describe, expect, it } from 'vitest';
 import type { Problem } from '../../../../src/core/error-codes.js';
-import { compileIii } from '../../../../src/filter/dialect/iii/compile.js';
+import { compileIii } from '../../../../src/engine/filter/dialect/iii/compile.js';
 import { problemFrom } from '../../../support/refused.js';
 import { cachedRegexEngine } from '../../../support/filter/regex-engine.js';
 

@@ -2,8 +2,8 @@
 import { readFileSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { type IiiFilter, iiiFilter, iiiPath } from '../../../../src/filter/dialect/iii/build.js';
-import { compileIii } from '../../../../src/filter/dialect/iii/compile.js';
+import { type IiiFilter, iiiFilter, iiiPath } from '../../../../src/engine/filter/dialect/iii/build.js';
+import { compileIii } from '../../../../src/engine/filter/dialect/iii/compile.js';
 import { fuzzScale } from '../../../support/fuzz-mode.js';
 import { randomIiiFilter } from '../../../support/random/random-iii-filter.js';
 import { cachedRegexEngine } from '../../../support/filter/regex-engine.js';
@@ -83,7 +83,7 @@ it('the service refuses what the types do (fixtures/refused-types.ts)', () => {
 
 it('imports nothing of Node, directly or not', () => {
   const seen = new Set<string>();
-  const queue = [resolve('src/filter/dialect/iii/build.ts')];
+  const queue = [resolve('src/engine/filter/dialect/iii/build.ts')];
   for (let path = queue.pop(); path !== undefined; path = queue.pop()) {
     if (seen.has(path)) continue;
     seen.add(path);

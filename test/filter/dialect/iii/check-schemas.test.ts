@@ -1,8 +1,8 @@
 /** Paths against the JSON Schemas of input and output: what is refused, what is only warned of, and where it points. */
 import { describe, expect, it } from 'vitest';
 import type { Problem } from '../../../../src/core/error-codes.js';
-import type { FilterWarning } from '../../../../src/filter/dialect/compiled-filter.js';
-import { compileIii } from '../../../../src/filter/dialect/iii/compile.js';
+import type { FilterWarning } from '../../../../src/engine/filter/dialect/compiled-filter.js';
+import { compileIii } from '../../../../src/engine/filter/dialect/iii/compile.js';
 import { iiiFilterOptions } from '../../../support/filter/iii-options.js';
 import { problemFrom } from '../../../support/refused.js';
 import { cachedRegexEngine } from '../../../support/filter/regex-engine.js';

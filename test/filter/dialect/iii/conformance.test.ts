@@ -1,6 +1,6 @@
 /** The corpora of validation and of the normal form, whole: a lost case fails by the counts. */
 import { describe, expect, it } from 'vitest';
-import { compileIii } from '../../../../src/filter/dialect/iii/compile.js';
+import { compileIii } from '../../../../src/engine/filter/dialect/iii/compile.js';
 import { corpus } from '../../../support/jsonl.js';
 import { problemFrom } from '../../../support/refused.js';
 import { cachedRegexEngine } from '../../../support/filter/regex-engine.js';

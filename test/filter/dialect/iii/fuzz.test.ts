@@ -1,6 +1,6 @@
 /** Random and damaged filter texts: compiling ends, with a filter or a refusal whose place lies in the text, never otherwise. */
 import { describe, expect, it } from 'vitest';
-import { compileIii } from '../../../../src/filter/dialect/iii/compile.js';
+import { compileIii } from '../../../../src/engine/filter/dialect/iii/compile.js';
 import { fuzzScale } from '../../../support/fuzz-mode.js';
 import { releaseTest } from '../../../support/release-test.js';
 import { randomIiiFilter } from '../../../support/random/random-iii-filter.js';

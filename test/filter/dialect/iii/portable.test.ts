@@ -1,6 +1,6 @@
 /** The limits of the language itself: nothing is said at a limit, and one past it gets a warning or a refusal. */
 import { describe, expect, it } from 'vitest';
-import { compileIii } from '../../../../src/filter/dialect/iii/compile.js';
+import { compileIii } from '../../../../src/engine/filter/dialect/iii/compile.js';
 import { iiiFilterOptions } from '../../../support/filter/iii-options.js';
 import { problemFrom } from '../../../support/refused.js';
 import { cachedRegexEngine } from '../../../support/filter/regex-engine.js';

@@ -1,7 +1,7 @@
 /** What is refused, and where each refusal points: member, byte, and the word that was probably meant. */
 import { describe, expect, it } from 'vitest';
 import type { Problem } from '../../../../src/core/error-codes.js';
-import { compileIii } from '../../../../src/filter/dialect/iii/compile.js';
+import { compileIii } from '../../../../src/engine/filter/dialect/iii/compile.js';
 import { problemFrom } from '../../../support/refused.js';
 import { cachedRegexEngine } from '../../../support/filter/regex-engine.js';
 

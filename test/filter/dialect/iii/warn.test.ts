@@ -1,7 +1,7 @@
 /** What is legal but probably not meant: each reason once where it applies, and silence where it does not. */
 import { describe, expect, it } from 'vitest';
-import type { FilterOptions } from '../../../../src/filter/dialect/compiled-filter.js';
-import { compileIii } from '../../../../src/filter/dialect/iii/compile.js';
+import type { FilterOptions } from '../../../../src/engine/filter/dialect/compiled-filter.js';
+import { compileIii } from '../../../../src/engine/filter/dialect/iii/compile.js';
 import { referenceMatches } from '../../../support/filter/iii-reference.js';
 import { iiiFilterOptions } from '../../../support/filter/iii-options.js';
 import { fuzzScale } from '../../../support/fuzz-mode.js';

@@ -1,11 +1,11 @@
 /** The builder of `laser` documents writes exactly the canonical text. */
 import { describe, expect, it } from 'vitest';
 import { readJson } from '../../../../src/core/json/exact-json.js';
-import * as laser from '../../../../src/filter/dialect/laser/build.js';
-import { compileLaser } from '../../../../src/filter/dialect/laser/compile.js';
-import { parseLaser } from '../../../../src/filter/dialect/laser/parse.js';
-import type * as tree from '../../../../src/filter/dialect/laser/tree.js';
-import { FilterReader } from '../../../../src/filter/dialect/filter-reader.js';
+import * as laser from '../../../../src/engine/filter/dialect/laser/build.js';
+import { compileLaser } from '../../../../src/engine/filter/dialect/laser/compile.js';
+import { parseLaser } from '../../../../src/engine/filter/dialect/laser/parse.js';
+import type * as tree from '../../../../src/engine/filter/dialect/laser/tree.js';
+import { FilterReader } from '../../../../src/engine/filter/dialect/filter-reader.js';
 import { fuzzScale } from '../../../support/fuzz-mode.js';
 import { randomFilter } from '../../../support/random/random-filter.js';
 import { problemFrom } from '../../../support/refused.js';

@@ -3,11 +3,11 @@
  * stands. The schemas are written down as what stands at each path.
  */
 import { describe, expect, it } from 'vitest';
-import type { PathShape, ShapeType } from '../../../../src/codec/schema-shape.js';
+import type { PathShape, ShapeType } from '../../../../src/engine/codec/schema-shape.js';
 import type { Problem } from '../../../../src/core/error-codes.js';
 import type { Path } from '../../../../src/core/record/path.js';
-import { compileLaser } from '../../../../src/filter/dialect/laser/compile.js';
-import type { KnownSchema } from '../../../../src/filter/dialect/known-schemas.js';
+import { compileLaser } from '../../../../src/engine/filter/dialect/laser/compile.js';
+import type { KnownSchema } from '../../../../src/engine/filter/dialect/known-schemas.js';
 import { cachedRegexEngine } from '../../../support/filter/regex-engine.js';
 
 type Fields = { readonly [key: string]: Fields | readonly ShapeType[] | '*' };

@@ -2,9 +2,9 @@
 import { describe, expect, it } from 'vitest';
 import type { Problem } from '../../../../src/core/error-codes.js';
 import { MATCH, NO_MATCH, UNKNOWN } from '../../../../src/core/record/truth.js';
-import type { CompiledFilter } from '../../../../src/filter/dialect/compiled-filter.js';
-import { compileLaser } from '../../../../src/filter/dialect/laser/compile.js';
-import { doubleText } from '../../../../src/filter/dialect/laser/canonical.js';
+import type { CompiledFilter } from '../../../../src/engine/filter/dialect/compiled-filter.js';
+import { compileLaser } from '../../../../src/engine/filter/dialect/laser/compile.js';
+import { doubleText } from '../../../../src/engine/filter/dialect/laser/canonical.js';
 import { problemFrom } from '../../../support/refused.js';
 import { cachedRegexEngine } from '../../../support/filter/regex-engine.js';
 

@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Problem } from '../../../../src/core/error-codes.js';
 import { readJson } from '../../../../src/core/json/exact-json.js';
-import { compileLaser } from '../../../../src/filter/dialect/laser/compile.js';
+import { compileLaser } from '../../../../src/engine/filter/dialect/laser/compile.js';
 import { corpus } from '../../../support/jsonl.js';
 import { problemFrom } from '../../../support/refused.js';
 import { cachedRegexEngine } from '../../../support/filter/regex-engine.js';

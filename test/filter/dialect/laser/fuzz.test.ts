@@ -1,7 +1,7 @@
 /** Damaged filter texts: compiling ends, with a filter or a refusal whose place lies in the text, never otherwise. */
 import { describe, expect, it } from 'vitest';
 import { readJsonBytes } from '../../../../src/core/json/exact-json.js';
-import { compileLaser } from '../../../../src/filter/dialect/laser/compile.js';
+import { compileLaser } from '../../../../src/engine/filter/dialect/laser/compile.js';
 import { fuzzScale } from '../../../support/fuzz-mode.js';
 import { releaseTest } from '../../../support/release-test.js';
 import { randomFilter } from '../../../support/random/random-filter.js';

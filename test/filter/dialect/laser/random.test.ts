@@ -1,7 +1,7 @@
 /** Properties of the language over random filters, and what the generator covers (it is shared, so it must). */
 import { describe, expect, it } from 'vitest';
-import { forEachLeaf, type Leaf } from '../../../../src/filter/ir.js';
-import { compileLaser } from '../../../../src/filter/dialect/laser/compile.js';
+import { forEachLeaf, type Leaf } from '../../../../src/engine/filter/ir.js';
+import { compileLaser } from '../../../../src/engine/filter/dialect/laser/compile.js';
 import { fuzzScale } from '../../../support/fuzz-mode.js';
 import { releaseTest } from '../../../support/release-test.js';
 import { randomFilter } from '../../../support/random/random-filter.js';

@@ -1,11 +1,11 @@
 /** What warnings claim of truth and of texts holds: asked of the independent evaluator and of the regex engine. */
 import { describe, expect, it } from 'vitest';
 import { SELECTED, verdictOf } from '../../../../src/core/record/verdict.js';
-import { decodeJson } from '../../../../src/codec/json/decode.js';
-import { compileLaser } from '../../../../src/filter/dialect/laser/compile.js';
-import { Evaluator } from '../../../../src/filter/oracle/evaluate.js';
-import { compileText, TEXT_YES } from '../../../../src/filter/text/text.js';
-import type { TextKind } from '../../../../src/filter/ir.js';
+import { decodeJson } from '../../../../src/engine/codec/json/decode.js';
+import { compileLaser } from '../../../../src/engine/filter/dialect/laser/compile.js';
+import { Evaluator } from '../../../../src/engine/filter/oracle/evaluate.js';
+import { compileText, TEXT_YES } from '../../../../src/engine/filter/text/text.js';
+import type { TextKind } from '../../../../src/engine/filter/ir.js';
 import { fuzzScale } from '../../../support/fuzz-mode.js';
 import { givenRecord } from '../../../support/filter/oracle.js';
 import { FILTER_DOUBLES, FILTER_INTEGERS, FILTER_TEXTS, randomFilter } from '../../../support/random/random-filter.js';

@@ -1,8 +1,8 @@
 /** Warnings: for each reason what warns and at which pointer, and what looks alike and does not. */
 import { describe, expect, it } from 'vitest';
 import { SELECTED, verdictOf } from '../../../../src/core/record/verdict.js';
-import { compileLaser } from '../../../../src/filter/dialect/laser/compile.js';
-import { WARNING_REASONS, type WarningReason } from '../../../../src/filter/advice/warning-reasons.js';
+import { compileLaser } from '../../../../src/engine/filter/dialect/laser/compile.js';
+import { WARNING_REASONS, type WarningReason } from '../../../../src/engine/filter/advice/warning-reasons.js';
 import { ORBIT_GROUPS, SELECTIVITY_PERCENTS, selectivityFilter } from '../../../../bench/datasets/orbit-filters.js';
 import { WEBHOOK_GROUPS } from '../../../../bench/datasets/webhook-groups.js';
 import { cachedRegexEngine } from '../../../support/filter/regex-engine.js';

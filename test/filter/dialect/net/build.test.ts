@@ -1,18 +1,18 @@
 /** The builder of the bus language writes the text form that the compiler writes back. */
 import { describe, expect, it } from 'vitest';
-import type { Literal } from '../../../../src/filter/ir.js';
+import type { Literal } from '../../../../src/engine/filter/ir.js';
 import {
   float,
   NetFilterBuilder,
   netText,
   type NetFilter,
   type NetValue,
-} from '../../../../src/filter/dialect/net/build.js';
-import { compileNet } from '../../../../src/filter/dialect/net/compile.js';
-import { parseNet } from '../../../../src/filter/dialect/net/parse.js';
-import type { NetNode } from '../../../../src/filter/dialect/net/tree.js';
+} from '../../../../src/engine/filter/dialect/net/build.js';
+import { compileNet } from '../../../../src/engine/filter/dialect/net/compile.js';
+import { parseNet } from '../../../../src/engine/filter/dialect/net/parse.js';
+import type { NetNode } from '../../../../src/engine/filter/dialect/net/tree.js';
 import { readJson } from '../../../../src/core/json/exact-json.js';
-import { FilterReader } from '../../../../src/filter/dialect/filter-reader.js';
+import { FilterReader } from '../../../../src/engine/filter/dialect/filter-reader.js';
 import { netOptions } from '../../../support/filter/net-options.js';
 import { fuzzScale } from '../../../support/fuzz-mode.js';
 import { randomNetFilter } from '../../../support/random/random-net.js';

@@ -1,8 +1,8 @@
 /** What the bus language refuses and warns of, each with its place, and what its filters are lowered to. */
 import { describe, expect, it } from 'vitest';
 import { MATCH, NO_MATCH } from '../../../../src/core/record/truth.js';
-import { compileNet } from '../../../../src/filter/dialect/net/compile.js';
-import { net } from '../../../../src/filter/dialect/net/dialect.js';
+import { compileNet } from '../../../../src/engine/filter/dialect/net/compile.js';
+import { net } from '../../../../src/engine/filter/dialect/net/dialect.js';
 import { netOptions } from '../../../support/filter/net-options.js';
 import { problemFrom } from '../../../support/refused.js';
 

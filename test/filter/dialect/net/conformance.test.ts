@@ -1,6 +1,6 @@
 /** The corpus of the bus language: what compiles, and to which text. What matches is every engine's test. */
 import { describe, expect, it } from 'vitest';
-import { compileNet } from '../../../../src/filter/dialect/net/compile.js';
+import { compileNet } from '../../../../src/engine/filter/dialect/net/compile.js';
 import { corpus } from '../../../support/jsonl.js';
 import { netOptions } from '../../../support/filter/net-options.js';
 import { problemFrom } from '../../../support/refused.js';

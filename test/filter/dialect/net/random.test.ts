@@ -1,6 +1,6 @@
 /** Properties of the bus language over random filters, and that its compiler ends well on every text. */
 import { describe, expect, it } from 'vitest';
-import { compileNet } from '../../../../src/filter/dialect/net/compile.js';
+import { compileNet } from '../../../../src/engine/filter/dialect/net/compile.js';
 import { fuzzScale } from '../../../support/fuzz-mode.js';
 import { netOptions } from '../../../support/filter/net-options.js';
 import { breakJson } from '../../../support/random/random-json.js';

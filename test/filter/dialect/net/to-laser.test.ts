@@ -1,11 +1,11 @@
 /** Filters of the bus language as `laser` documents: the same verdict on every record, or a refusal that says why not. */
 import { describe, expect, it } from 'vitest';
-import { decodeJson } from '../../../../src/codec/json/decode.js';
+import { decodeJson } from '../../../../src/engine/codec/json/decode.js';
 import { FAULT, reasonOf, SELECTED, verdictOf } from '../../../../src/core/record/verdict.js';
-import { netToLaser } from '../../../../src/filter/dialect/net/to-laser.js';
-import { compileLaser } from '../../../../src/filter/dialect/laser/compile.js';
-import { compileNet } from '../../../../src/filter/dialect/net/compile.js';
-import { Evaluator } from '../../../../src/filter/oracle/evaluate.js';
+import { netToLaser } from '../../../../src/engine/filter/dialect/net/to-laser.js';
+import { compileLaser } from '../../../../src/engine/filter/dialect/laser/compile.js';
+import { compileNet } from '../../../../src/engine/filter/dialect/net/compile.js';
+import { Evaluator } from '../../../../src/engine/filter/oracle/evaluate.js';
 import { netOptions } from '../../../support/filter/net-options.js';
 import { givenRecord } from '../../../support/filter/oracle.js';
 import { fuzzScale } from '../../../support/fuzz-mode.js';

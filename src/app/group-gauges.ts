@@ -1,0 +1,271 @@
+/**
+ * Measures all groups and views when the metrics are scraped, or a status wants match lags (docs/contract/catalog.md §8).
+ *
+ * Invariants:
+ * - A slow or failed catalog or log never fails a scrape.
+ * - A scrape gets the figures of the last round only while they can be trusted: not while the catalog is down, after a
+ *   round that failed, or when the next is overdue. What was `ok` is then `unmeasured`.
+ * - The waits of this replica's readers are as new as the scrape.
+ */
+import type { Catalog, ViewProgress } from '../server/catalog/catalog.js';
+import type { StoredView } from '../server/catalog/views/view.js';
+import { Refusal } from '../core/error-codes.js';
+import { LIST_PAGE_MAX } from '../core/limits/catalog-limits.js';
+import {
+  MATCH_SEARCH_MS_MIN,
+  MATCH_SHOWN_AGE_MS_MAX,
+  ROUND_GROWTH,
+  ROUND_LATE_MS,
+  ROUND_MS_MIN,
+  SCRAPE_OVERDUE_MS,
+  SCRAPE_REST_FACTOR,
+  SCRAPE_WAIT_MS,
+  STATUS_LIST_MS,
+} from '../core/limits/status-limits.js';
+import { viewKey } from '../core/view-key.js';
+import { type GaugeSeries, GroupFigures, type KnownView } from '../server/metrics/group-figures.js';
+import { unjudgedRowProblems } from '../views/status/unjudged-rows.js';
+import type { FilteredTopic } from '../views/status/match-lag.js';
+import { STOPPED } from '../server/status/reader-waits.js';
+import { RunningGroups } from '../views/status/running-groups.js';
+import type { AppOptions, GaugeRounds, KafkaSide } from '../server/http/app-options.js';
+import { faultPlace } from '../server/http/log.js';
+import { lagMeasurementOf } from '../server/http/routes/group-log.js';
+import { byTopicAndGroup, type KnownGroups, warningsInStatus, withFalls } from '../views/http/routes/view-status.js';
+
+/** A sound broker lists ACLs in milliseconds. A later answer serves the next round. */
+const ACCESS_WAIT_MS = 250;
+
+/** Returns a test of whether the catalog answers within a scrape's wait. Scrapes share a question that is open. */
+export function catalogProbeOf(catalog: Pick<Catalog, 'position'>): () => Promise<boolean> {
+  let open: Promise<boolean> | undefined;
+  const ask = async (): Promise<boolean> => {
+    const answer = catalog.position().then(
+      () => true,
+      () => false,
+    );
+    return (await withinWait(answer)) ?? false;
+  };
+  return () => (open ??= ask().finally(() => (open = undefined)));
+}
+
+export class GroupGauges implements GaugeRounds {
+  readonly #options: AppOptions;
+  readonly #running: RunningGroups;
+  /** Resolves when the latest round has ended or has been waited for long enough. */
+  #waited: Promise<void> | undefined;
+  /** The same for a status without recent figures, which also waits for a long search. */
+  #searched: Promise<void> | undefined;
+  /** Infinite while a round runs. */
+  #dueAtMs = -Infinity;
+  /** Those of the last round that succeeded. */
+  #figures = new GroupFigures();
+  #matchLags: NonNullable<GaugeSeries['group_match_lag']> = [];
+  #measuredAtMs: number | undefined;
+  #staleAtMs = -Infinity;
+  /** When the round that runs now has taken too long. */
+  #lateAtMs = Infinity;
+  #lastRoundMs = 0;
+  #lastSearchMs = 0;
+  /** What a round costs. It grows only slowly, because a round that waits for a broker takes long but costs nothing. */
+  #usualRoundMs = 0;
+
+  constructor(options: AppOptions) {
+    this.#options = options;
+    this.#running = new RunningGroups(options.clock);
+  }
+
+  async refresh(): Promise<void> {
+    const { catalog, isCatalogUp, clock, metrics, kafka } = this.#options;
+    if (catalog === undefined) return;
+    const measure = async (): Promise<void> => {
+      if (kafka !== undefined) await withinWait(this.#refreshAccess(kafka), ACCESS_WAIT_MS);
+      this.#beginIfDue(catalog);
+      await this.#waited;
+    };
+    const [isUp = true] = await Promise.all([isCatalogUp?.(), measure()]);
+    const nowMs = clock.nowMs();
+    const isTrusted = isUp && nowMs <= Math.min(this.#staleAtMs, this.#lateAtMs);
+    const figures = isTrusted ? this.#figures.copy() : this.#unmeasured();
+    this.#addWaits(figures, isTrusted);
+    metrics.replaceGauges({
+      ...figures.series(),
+      group_match_lag: isTrusted ? this.#matchLags : [],
+      // Only a replica with the listener knows of views. And counts that are all 0 would look like good news.
+      ...((kafka === undefined || (!isTrusted && kafka.lastTopics() === undefined)) && {
+        views: [],
+        view_conditions: [],
+      }),
+      ...(!isTrusted && { group_partitions_omitted: [], ...(!figures.hasGroups && { groups: [] }) }),
+      group_status_age_seconds:
+        this.#measuredAtMs === undefined ? [] : [[{}, Math.floor((nowMs - this.#measuredAtMs) / 1000)]],
+      catalog_up: [[{}, Number(isUp)]],
+      catalog_grace_left_seconds: [[{}, kafka?.grace && Math.ceil(kafka.grace.leftMs / 1000)]],
+    });
+  }
+
+  /** Shares the rounds of the scrapes and their rests, so any number of callers costs no more than those. */
+  async refreshMatchLags(isLaterPage: boolean): Promise<void> {
+    const { catalog, clock } = this.#options;
+    if (catalog === undefined) return;
+    const areRecent = clock.nowMs() - (this.#measuredAtMs ?? -Infinity) < MATCH_SHOWN_AGE_MS_MAX / 2;
+    if (areRecent && isLaterPage) return;
+    this.#beginIfDue(catalog);
+    await (areRecent ? this.#waited : this.#searched);
+  }
+
+  async #refreshAccess(kafka: KafkaSide): Promise<void> {
+    try {
+      await kafka.knownAccess.refresh((await kafka.topics()).views);
+    } catch (thrown) {
+      this.#logIfFault(thrown);
+    }
+  }
+
+  #logIfFault(thrown: unknown): void {
+    const { runner, log } = this.#options;
+    if (!(thrown instanceof Refusal) && !runner().stopped.aborted)
+      log.error({ fault: faultPlace(thrown) }, 'internal fault');
+  }
+
+  #beginIfDue(catalog: Catalog): void {
+    if (this.#options.clock.nowMs() < this.#dueAtMs) return;
+    const released = new Promise<void>((release, fail) => {
+      this.#searched = withinWait(this.#round(catalog, release).catch(fail), STATUS_LIST_MS);
+    });
+    this.#waited = withinWait(released);
+  }
+
+  /** The listener may know of views that no round has seen. */
+  #unmeasured(): GroupFigures {
+    const views = this.#options.kafka?.lastTopics()?.views ?? [];
+    return this.#figures.unmeasured(views.flatMap((view) => this.#known(view) ?? []));
+  }
+
+  /** A round knows whether a fault still stops its reader, so the waits at faults count only without one. */
+  #addWaits(figures: GroupFigures, isTrusted: boolean): void {
+    const waits = this.#options.groupMonitor?.tallies.waits;
+    for (const group of waits?.groups() ?? []) {
+      for (const { wait, stall } of waits!.of(group)) {
+        if (wait.reason !== STOPPED || (!isTrusted && stall !== undefined)) figures.addWait(group, wait, stall);
+      }
+    }
+  }
+
+  /** Returns what this replica last found out of a view's status, without asking anyone. A deleted view doesn't count. */
+  #known(view: StoredView, revision?: ViewProgress['revision']): KnownView | undefined {
+    const { kafka, groupMonitor } = this.#options;
+    if (view.state === 'deleted' || kafka === undefined || groupMonitor === undefined) return undefined;
+    const running = revision ? { revision } : {};
+    return {
+      ...view,
+      ...running,
+      problems: kafka.reconciler.problems.get(view.name) ?? [],
+      warnings: warningsInStatus({ ...view, ...running }),
+      access: kafka.knownAccess.of(view),
+      ...kafka.drift.membersOf(viewKey(view.stream, view.name), view, true),
+      fetching: { detail: groupMonitor.baseReads.of(view.topic).fallback },
+      ...(view.byte_rate !== undefined && groupMonitor.byteRates.isThrottled(view.name) && { throttled: true }),
+    };
+  }
+
+  /** Calls `release` when a scrape has nothing more to wait for. */
+  async #round(catalog: Catalog, release: () => void): Promise<void> {
+    const { progress } = catalog;
+    const { clock, runner, groupMonitor, kafka } = this.#options;
+    const { stopped } = runner();
+    const startedAtMs = clock.nowMs();
+    this.#dueAtMs = Infinity;
+    this.#lateAtMs = startedAtMs + 2 * this.#lastRoundMs + ROUND_LATE_MS;
+    // A longer search for matches is paid for by the time before it. A rest for it would make the next one longer still.
+    let paidMs = 0;
+    try {
+      await groupMonitor?.saved();
+      const lags = lagMeasurementOf(
+        { ...this.#options, catalog: () => this.#options.catalog! },
+        { gone: stopped, groupMsMax: Infinity },
+      );
+      const figures = new GroupFigures();
+      const filtered: FilteredTopic[] = [];
+      for await (const { group } of progress.groups()) {
+        const one = await progress.of(group);
+        if (one === undefined) continue;
+        const status = await lags.measure(one);
+        const running = status.offsets_in_kafka && (await lags.runningOn(status.stream, status.topic));
+        const drift = kafka?.drift.membersOf(status, status, true);
+        figures.add({ ...status, ...drift }, running && this.#running.absences(status.topic, [status], running));
+        if (status.offsets_in_kafka && one.revision !== null && kafka?.matchLag.whyOff() === undefined) {
+          const { stream, topic, identity } = status;
+          const unread = await lags.unreadOf(stream, topic, [status]);
+          filtered.push({
+            key: { stream, topic, group: status.group },
+            generation: identity.source_generation,
+            topic,
+            hasFaults: one.faults.size > 0,
+            unread,
+          });
+        }
+        if (stopped.aborted) return;
+      }
+      for await (const [view, ofView, known] of withProgress(catalog, (await kafka?.topics())?.views ?? [])) {
+        const shown = this.#known(view, ofView?.revision);
+        if (shown === undefined) continue;
+        const { stream, name, topic } = view;
+        const key = viewKey(stream, name);
+        const status = withFalls(await lags.ofView(ofView, view), view, known, kafka!.address());
+        const problems = [...(shown.problems ?? []), ...unjudgedRowProblems(ofView)];
+        const absences = this.#running.absences(name, status.groups, await lags.runningOn(stream, name));
+        figures.addView({ ...shown, problems }, status, absences);
+        if (kafka!.matchLag.whyOff(view) === undefined) {
+          const unread = await lags.unreadOf(stream, topic, status.groups, name);
+          filtered.push({ key, view, generation: '', topic, hasFaults: ofView?.faults.size !== 0, unread });
+        }
+        if (stopped.aborted) return;
+      }
+      const searchedAtMs = clock.nowMs();
+      // The other figures don't wait for the search, but they must not bring back match lags that were withdrawn.
+      if (searchedAtMs > this.#staleAtMs) this.#matchLags = [];
+      this.#figures = figures;
+      if (this.#matchLags.length === 0) this.#measuredAtMs = startedAtMs;
+      this.#staleAtMs = searchedAtMs + SCRAPE_OVERDUE_MS;
+      if (this.#lastSearchMs >= MATCH_SEARCH_MS_MIN) release();
+      this.#matchLags = (await kafka?.matchLag.measure(filtered, stopped)) ?? [];
+      this.#lastSearchMs = clock.nowMs() - searchedAtMs;
+      paidMs = Math.max(this.#lastSearchMs - MATCH_SEARCH_MS_MIN, 0);
+      this.#measuredAtMs = startedAtMs;
+      this.#lastRoundMs = clock.nowMs() - startedAtMs;
+      this.#usualRoundMs = Math.min(this.#lastRoundMs, Math.max(this.#usualRoundMs * ROUND_GROWTH, ROUND_MS_MIN));
+      // The next round ends after a rest and about the same time again.
+      this.#staleAtMs = clock.nowMs() + this.#lastRoundMs * (SCRAPE_REST_FACTOR + 1) + SCRAPE_OVERDUE_MS;
+    } catch (thrown) {
+      this.#staleAtMs = -Infinity;
+      this.#logIfFault(thrown);
+    } finally {
+      this.#lateAtMs = Infinity;
+      const unpaidMs = clock.nowMs() - startedAtMs - paidMs;
+      this.#dueAtMs = clock.nowMs() + Math.min(unpaidMs, this.#usualRoundMs) * SCRAPE_REST_FACTOR;
+      release();
+    }
+  }
+}
+
+/** Reads a page at a time, because an embedded catalog answers on this thread. */
+async function* withProgress(
+  { progress, topicNotes }: Catalog,
+  views: readonly StoredView[],
+): AsyncGenerator<[StoredView, ViewProgress | undefined, KnownGroups]> {
+  for (let from = 0; from < views.length; from += LIST_PAGE_MAX) {
+    const page = views.slice(from, from + LIST_PAGE_MAX);
+    const names = page.map(({ name }) => name);
+    const byName = await progress.ofViews(page[0]!.stream, names);
+    const known = byTopicAndGroup(await topicNotes.groupsOf(page.map(({ topic_id }) => topic_id)));
+    for (const view of page) yield [view, byName.get(view.name), known];
+  }
+}
+
+/** Resolves to undefined if the caller can't wait any longer. */
+function withinWait<Result>(result: Promise<Result>, waitMs = SCRAPE_WAIT_MS): Promise<Result | undefined> {
+  let timer: NodeJS.Timeout | undefined;
+  const isLate = new Promise<undefined>((resolve) => (timer = setTimeout(resolve, waitMs, undefined)));
+  return Promise.race([result, isLate]).finally(() => clearTimeout(timer));
+}

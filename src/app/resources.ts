@@ -1,0 +1,28 @@
+/** All routes of the service, by resource, in the order of the page at `/docs`. */
+import type { RouteGroup } from '../server/http/route.js';
+import { COLUMNS } from '../server/http/routes/columns.js';
+import { FILTER_CHECK } from '../views/http/routes/filter-check.js';
+import { FILTERS } from '../server/http/routes/filters.js';
+import { GROUPS } from '../server/http/routes/groups.js';
+import { OFFSETS } from '../server/http/routes/offsets.js';
+import { SAVED_FILTERS } from '../server/http/routes/saved-filters.js';
+import { SCANS } from '../server/http/routes/scan.js';
+import { SERVICE } from '../server/http/routes/service.js';
+import { TOPICS } from '../search/http/topics.js';
+import { VIEWS } from '../views/http/routes/views.js';
+
+export const RESOURCES: readonly RouteGroup[] = [
+  SCANS,
+  TOPICS,
+  FILTERS,
+  SAVED_FILTERS,
+  GROUPS,
+  OFFSETS,
+  VIEWS,
+  FILTER_CHECK,
+  COLUMNS,
+  SERVICE,
+];
+
+/** The values of the label `route` in metrics. */
+export const ROUTE_LABELS = [...new Set(RESOURCES.flatMap(({ routes }) => routes.map(({ label }) => label)))];

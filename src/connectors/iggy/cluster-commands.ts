@@ -1,0 +1,103 @@
+/**
+ * The commands that find out which node of a cluster may be read. Only 0.10 has all that this takes.
+ *
+ *   nodes  name of the cluster as a text, count u32, and for each: id u8 (only 0.10), name and host as texts,
+ *          TCP port u16, three other ports, role u8, status u8
+ *   a poll that may wait adds to a plain one: wait in µs u64, least records u32, most bytes u32, timeout in µs u64
+ */
+import type { BrokerAddress } from '../../config/broker-url.js';
+import { BROKER_CONNECT_MS_MAX, BROKER_FIRST_CHUNK_BYTES } from '../../core/limits/broker-limits.js';
+import { OFFSET_MAX } from '../../core/limits/limits.js';
+import type { PartitionName } from '../../engine/source/files/listed-partition.js';
+import { BrokerFault } from '../remote/retries.js';
+import { type BodyReader, type Command, CONTEXT_BYTES, routeOf } from './messages.js';
+import { placeText, poll } from './poll.js';
+
+export interface Roster {
+  readonly name: string;
+  readonly nodes: readonly { readonly id: number; readonly address: BrokerAddress }[];
+}
+
+const LEADER = 0;
+
+/** The statuses of a node that is in an election or out of touch, has another incarnation, or is no primary. */
+const NOT_NOW = [57, 58, 87, 89];
+
+const NO_SAFE_WAY =
+  "Before 0.10, a node that lags or was replaced can answer with old or purged records, and nothing shows it. Upgrade Iggy to 0.10. A node's files can lag in the same way, so a search of them may be incomplete";
+
+const NODES = { code: 12, what: 'its nodes', body: new Uint8Array(0) };
+
+/** Refuses a cluster that can't be read safely. The answer is undefined for a server that is in no cluster. */
+export const ROSTER: Command<Roster | undefined> = {
+  ...NODES,
+  read(fields, protocol) {
+    const [name, count] = [fields.text(), fields.u32()];
+    if (count <= 1) return undefined;
+    if (protocol !== '0.10')
+      throw new BrokerFault(`is in a cluster of ${count} nodes, but is Iggy ${protocol}. ${NO_SAFE_WAY}`, true);
+    const nodes = fields.list(() => readNode(fields)).map(({ id, address }) => ({ id, address }));
+    const isWhole = nodes.length === count && new Set(nodes.map(({ id }) => id)).size === count;
+    return isWhole ? { name, nodes } : fields.fail(`there aren't ${count} different nodes`);
+  },
+};
+
+/** The id of the node that keeps the streams and topics. Each partition has its own primary. */
+export const LEADER_ID: Command<number | undefined> = {
+  ...NODES,
+  read(fields) {
+    fields.text();
+    fields.u32();
+    return fields.list(() => readNode(fields)).find(({ role }) => role === LEADER)?.id;
+  },
+};
+
+/** The id of the primary, as the asked node knows it. It is undefined if that node has another incarnation. */
+export function primaryId(place: PartitionName, incarnation: bigint): Command<number | undefined> {
+  const route = routeOf(place);
+  return {
+    ...route,
+    read(fields, protocol) {
+      const { context, primary } = route.read(fields, protocol)!;
+      return contextOf(incarnation).compare(context, 0, 8, 0, 8) === 0 ? primary : undefined;
+    },
+    refused: (status) => refuseForNow(status, place),
+  };
+}
+
+/**
+ * Succeeds only at a primary that has applied all that earlier primaries have confirmed. A plain poll doesn't check
+ * that, but one that may wait does. This one asks for no record, and doesn't wait.
+ */
+export function readiness(place: PartitionName, incarnation: bigint): Command<void> {
+  const limits = Buffer.alloc(24);
+  limits.writeUInt32LE(1, 8);
+  limits.writeUInt32LE(BROKER_FIRST_CHUNK_BYTES, 12);
+  limits.writeUInt32LE(BROKER_CONNECT_MS_MAX * 1000, 16);
+  return {
+    code: 106,
+    what: placeText(place),
+    body: Buffer.concat([poll(place, { offset: OFFSET_MAX }, 1, 0).body, limits]),
+    context: contextOf(incarnation),
+    read: () => undefined,
+    refused: (status) => refuseForNow(status, place),
+  };
+}
+
+/** With it in a poll's header, a node that has another incarnation of the partition refuses. */
+export function contextOf(incarnation: bigint): Buffer {
+  const context = Buffer.alloc(CONTEXT_BYTES);
+  context.writeBigUInt64LE(incarnation);
+  return context;
+}
+
+/** Unlike other errors, these leave the connection open. */
+function refuseForNow(status: number, place: PartitionName): undefined {
+  if (NOT_NOW.includes(status)) throw new BrokerFault(`can't serve ${placeText(place)} now (Iggy's error ${status})`);
+}
+
+function readNode(fields: BodyReader): Roster['nodes'][number] & { role: number } {
+  const [id, , host] = [fields.u8(), fields.text(), fields.text()];
+  const port = fields.bytes.readUInt16LE(fields.skip(8));
+  return { id, address: { host, port }, role: fields.bytes[fields.skip(2)]! };
+}

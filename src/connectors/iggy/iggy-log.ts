@@ -1,0 +1,83 @@
+/** An Iggy server as a {@link RemoteLog}. Its streams and topics go by name. */
+import { setTimeout as pause } from 'node:timers/promises';
+import { LOOKUP_RETRY_MS_MAX } from '../../core/limits/status-limits.js';
+import type { FoundTopic, TopicName } from '../../engine/source/files/listed-partition.js';
+import type { RemoteLog } from '../remote/remote-log.js';
+import { ifTold, unlessAborted } from '../remote/retries.js';
+import type { Storage } from '../remote/storage.js';
+import { type Command, type PartitionSize, STREAMS, topicsOf } from './messages.js';
+import { IggyPartition } from './partition.js';
+import { IggyServer, isName } from './server.js';
+import { IggyOffsetLookup } from './offset-lookup.js';
+
+/** A poll can't wait for records, so the server is asked for a topic's ends this often while anybody waits. */
+const WAIT_STEP_MS = 100;
+
+export class IggyLog extends IggyServer implements RemoteLog {
+  readonly format = 'iggy_polled';
+  readonly hasStreams = true;
+  readonly hasTransactions = false;
+  /** By topic, the next look at its ends, which all who wait for it share. Null after a failure. */
+  readonly #looks = new Map<string, Promise<PartitionSize[] | null>>();
+
+  async topics(_only: string | undefined, signal: AbortSignal, onlyStream?: string): Promise<FoundTopic[]> {
+    const ask = <Answer>(command: Command<Answer>): Promise<Answer> =>
+      this.settled(signal, () => this.ask(command), LOOKUP_RETRY_MS_MAX);
+    const found: FoundTopic[] = [];
+    for (const stream of onlyStream === undefined ? await ask(STREAMS) : [onlyStream].filter(isName)) {
+      // A failure must not name a stream that the caller hasn't named, because its grants may not cover it.
+      const unnamed = onlyStream === undefined && { what: 'the topics of one of its streams' };
+      for (const { topic, partitions } of await ask({ ...topicsOf(stream), ...unnamed }))
+        found.push({ stream, topic, ids: [...Array(partitions).keys()] });
+    }
+    return found;
+  }
+
+  async partitionCount(topic: TopicName, signal: AbortSignal): Promise<number> {
+    return (await this.settled(signal, () => this.listed(topic)))?.length ?? 0;
+  }
+
+  offsetLookup(signal: AbortSignal): IggyOffsetLookup {
+    return new IggyOffsetLookup(this, signal);
+  }
+
+  async open(
+    { stream, topic }: TopicName,
+    partition: number,
+    signal: AbortSignal,
+    isOfSearch?: boolean,
+  ): Promise<IggyPartition> {
+    const opened = await IggyPartition.open(this, { stream, topic, partition }, signal);
+    opened.byteRate = isOfSearch === true ? this.byteRate : undefined;
+    return opened;
+  }
+
+  async storage(topics: readonly TopicName[], until: AbortSignal): Promise<Storage[]> {
+    const byStream = new Map<string, Map<string, Storage>>();
+    for (const stream of new Set(topics.map((one) => one.stream))) {
+      const told = await ifTold(until, () => this.ask(topicsOf(stream)));
+      byStream.set(stream, new Map(told?.map(({ topic, storage }) => [topic, storage])));
+    }
+    return topics.map(({ stream, topic }) => byStream.get(stream)!.get(topic) ?? {});
+  }
+
+  async wait(topic: TopicName, ends: ReadonlyMap<number, number>, signal: AbortSignal): Promise<void> {
+    while (!signal.aborted) {
+      const sizes = await unlessAborted(signal, this.#nextLook(topic)).catch(() => null);
+      // An end that has fallen also ends the wait, so that a purge is told at once. One that lags only costs a scan.
+      if ([...ends].some(([partition, end]) => sizes?.[partition]?.end !== end)) return;
+    }
+  }
+
+  #nextLook(topic: TopicName): Promise<PartitionSize[] | null> {
+    const key = JSON.stringify([topic.stream, topic.topic]);
+    const look =
+      this.#looks.get(key) ??
+      pause(WAIT_STEP_MS).then(() => {
+        this.#looks.delete(key);
+        return this.listed(topic).catch(() => null);
+      });
+    this.#looks.set(key, look);
+    return look;
+  }
+}

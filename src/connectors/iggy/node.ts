@@ -1,0 +1,100 @@
+/** Keeps a few connections to one address, and sends each command on the one that has the least to do. */
+import { addressText, type BrokerAddress } from '../../config/broker-url.js';
+import { BROKER_CONNECT_MS_MAX } from '../../core/limits/broker-limits.js';
+import { ConnectionPool, type SocketOptions } from '../remote/reply-socket.js';
+import { BrokerFault } from '../remote/retries.js';
+import type { Roster } from './cluster-commands.js';
+import { type IggyConnection, Unsent } from './connection.js';
+import type { Command } from './messages.js';
+
+/** A connection carries one request at a time. Each one costs the server a password check, so there are few. */
+const CONNECTIONS_MAX = 4;
+
+/** Opens a connection and logs in. Throws a {@link BrokerFault}. */
+export type Connect = (address: BrokerAddress, options: Omit<SocketOptions, 'tls'>) => Promise<IggyConnection>;
+
+/** Each method throws a {@link BrokerFault} that begins with the address, except {@link IggyNode.roster}. */
+export class IggyNode {
+  readonly address: BrokerAddress;
+  readonly #connect: Connect;
+  readonly #connections = new ConnectionPool<IggyConnection>();
+  /** The unanswered commands of each connection. */
+  readonly #loads = Array.from({ length: CONNECTIONS_MAX }, () => 0);
+  /** Until a login has worked there is one connection, so that a wrong password is tried only once. */
+  #hasLoggedIn = false;
+  #briefTurn: Promise<unknown> = Promise.resolve();
+  /** By command, the answers of {@link askTogether} whose request isn't sent yet. */
+  readonly #unsent = new Map<string, Promise<unknown>>();
+
+  constructor(address: BrokerAddress, connect: Connect) {
+    this.address = address;
+    this.#connect = connect;
+  }
+
+  /** As the server told it at the login. It is undefined for a server that is in no cluster. */
+  async roster(): Promise<Roster | undefined> {
+    return (await this.#connection('0')).roster;
+  }
+
+  async ask<Answer>(command: Command<Answer>): Promise<Answer> {
+    const line = this.#hasLoggedIn ? this.#loads.indexOf(Math.min(...this.#loads)) : 0;
+    this.#loads[line]! += 1;
+    try {
+      return await this.#named(this.#connection(`${line}`).then((connection) => connection.ask(command)));
+    } catch (thrown) {
+      if (!(thrown instanceof Unsent)) throw thrown;
+    } finally {
+      this.#loads[line]! -= 1;
+    }
+    // The server isn't at fault, so this doesn't count as a retry.
+    return this.ask(command);
+  }
+
+  /**
+   * For a command with a short reply. These have their own connection, where they wait for no records and a silent
+   * node is noticed early. One that is no longer wanted at its turn isn't sent, so a slow node builds up no queue.
+   */
+  async askBriefly<Answer>(command: Command<Answer>, isWanted = (): boolean => true): Promise<Answer> {
+    const connection = await this.#named(this.#connection('brief', BROKER_CONNECT_MS_MAX));
+    const asked = this.#briefTurn.then(() => (isWanted() ? connection.ask(command) : Promise.reject(new Unsent())));
+    this.#briefTurn = asked.catch(() => undefined);
+    return this.#named(asked);
+  }
+
+  /** As {@link askBriefly}, but all who ask the same before it is sent share it. So no answer is older than its question. */
+  askTogether<Answer>(command: Command<Answer>): Promise<Answer> {
+    const key = `${command.code} ${Buffer.from(command.body).toString('hex')}`;
+    const waiting = this.#unsent.get(key);
+    if (waiting !== undefined) return waiting as Promise<Answer>;
+    const leave = (): true => {
+      if (this.#unsent.get(key) === asked) this.#unsent.delete(key);
+      return true;
+    };
+    const asked: Promise<Answer> = this.askBriefly(command, leave).finally(leave);
+    this.#unsent.set(key, asked);
+    return asked;
+  }
+
+  close(): Promise<void> {
+    return this.#connections.close();
+  }
+
+  fault(message: string, isFinal = false): BrokerFault {
+    return new BrokerFault(`(${addressText(this.address)}) ${message}`, isFinal);
+  }
+
+  #connection(line: string, answerMsMax?: number): Promise<IggyConnection> {
+    return this.#connections.get(line, async (wantsThread) => {
+      this.#hasLoggedIn = false;
+      const connection = await this.#connect(this.address, { wantsThread, ...(answerMsMax && { answerMsMax }) });
+      this.#hasLoggedIn = true;
+      return connection;
+    });
+  }
+
+  #named<Answer>(asked: Promise<Answer>): Promise<Answer> {
+    return asked.catch((thrown: unknown) => {
+      throw thrown instanceof BrokerFault ? this.fault(thrown.message, thrown.isFinal) : thrown;
+    });
+  }
+}

@@ -1,0 +1,303 @@
+/**
+ * Keeps connections to the brokers of a configured Kafka cluster, and retries temporary failures.
+ *
+ * Scans can share a connection, because brokers answer in order and scans never ask them to wait for records. A moved
+ * leader, a restarting broker and a lost connection are temporary. What may take a broker long has a *line*, which is a
+ * connection of its own.
+ */
+import { addressText, type BrokerAddress, type BrokerSettings } from '../../../config/broker-url.js';
+import { destinationOf, isSameAddress } from '../../../config/broker-url.js';
+import { checkTokenFiles, currentTls, type FollowedTls, followedTls } from '../../../config/followed-tls.js';
+import { PROCESS_CLOCK } from '../../../core/clock.js';
+import type { Refusal } from '../../../core/error-codes.js';
+import { JointRequests } from '../../../core/joint-requests.js';
+import { BROKER_ANSWER_MS_MAX, NARROW_TOPIC_PARTITIONS_MAX } from '../../../core/limits/broker-limits.js';
+import { JOINT_TOPICS_MAX, RECENT_TOPIC_MS_MAX, RECENT_TOPICS_KEPT } from '../../../core/limits/broker-limits.js';
+import { CLUSTER_FETCH_LINES_MAX, FETCH_LINES_MAX, SPARE_BROKERS_MAX } from '../../../core/limits/broker-limits.js';
+import { isLoopback } from '../../../core/loopback.js';
+import { RecentlyUsed } from '../../../core/recently-used.js';
+import { faultOfAll, firstAnswer } from '../../remote/first-answer.js';
+import { ConnectionPool } from '../../remote/reply-socket.js';
+import { BrokerFault, ifTold, Retries } from '../../remote/retries.js';
+import { type RightsKind, rightsKindOf } from '../rights-kind.js';
+import { MissingRight, NeverReached } from './broker-fault.js';
+import { BrokerConnection, type BrokerConnectionOptions } from './connection.js';
+import { FetchLines } from './fetch-lines.js';
+import { JointFetches } from './joint-fetches.js';
+import { type BrokerQuestion, OUTLINE, type TopicOutline, topicsNamed } from './questions.js';
+import { iamKeysFor } from './tokens.js';
+
+export class Cluster extends Retries {
+  /** Called with each stretch of such waiting. Waits that overlap count once. */
+  onThrottle: ((ms: number) => void) | undefined;
+  readonly jointFetches: JointFetches = new JointFetches(this);
+  private readonly settings: BrokerSettings;
+  /** The addresses at which a connection has ever been opened. */
+  private readonly reached = new Set<string>();
+  /** What a configured address has last given as the cluster's id. */
+  private id: string | undefined;
+  private readonly rightsKind: RightsKind;
+  /** Some other brokers that the cluster has named. */
+  private spare: readonly BrokerAddress[] = [];
+  private readonly options: Omit<BrokerConnectionOptions, 'tls'>;
+  private readonly tls: FollowedTls | undefined;
+  /** By `HOST:PORT` and line. */
+  private readonly connections = new ConnectionPool<BrokerConnection>();
+  /** By `HOST:PORT`. */
+  private readonly fetchLines = new Map<string, FetchLines>();
+  /** The last broker to answer a request that any of them can answer. */
+  private preferred: BrokerAddress | undefined;
+  /** How often it was closed. It can be used again after that. */
+  private closes = 0;
+  private readonly jointTopics = new JointRequests<string, TopicOutline>((names) => names.length < JOINT_TOPICS_MAX);
+  private readonly askedTopics = new Map<string, Promise<TopicOutline>>();
+  private readonly recentTopics = new RecentlyUsed<{ topic: TopicOutline; untilMs: number }>(
+    RECENT_TOPICS_KEPT,
+    Infinity,
+  );
+
+  /** Doesn't connect yet. Refuses if a file that the URL names can't be used. */
+  constructor(name: string, settings: BrokerSettings, answerMsMax = BROKER_ANSWER_MS_MAX) {
+    super(name, settings.byteRate);
+    this.settings = settings;
+    this.rightsKind = rightsKindOf(settings);
+    const { tls, login, clientId } = settings;
+    if (login?.mechanism === 'oauthbearer') checkTokenFiles(`Broker ${name}`, login.source);
+    this.options = { login, clientId, answerMsMax };
+    this.tls = tls && followedTls(`Broker ${name}`, tls);
+  }
+
+  /** The brokers for a request that any of them can answer, in the order in which they are tried. */
+  get addresses(): readonly BrokerAddress[] {
+    return this.preferredFirst([...this.settings.addresses, ...this.spare]);
+  }
+
+  /** True if some broker is so far away that a search needs several connections to it. */
+  get hasLongRoundTrip(): boolean {
+    for (const { isDistant } of this.fetchLines.values()) if (isDistant) return true;
+    return false;
+  }
+
+  /**
+   * Sends a request to `address`. If that is undefined, several of the {@link addresses} may get it, so it must change
+   * nothing. One that the broker holds back names a `line`. Throws a {@link BrokerFault}.
+   */
+  async ask<Answer>(
+    address: BrokerAddress | undefined,
+    question: BrokerQuestion<Answer>,
+    line?: string,
+  ): Promise<Answer> {
+    if (address === undefined) return this.askAny(this.addresses, question, line);
+    try {
+      return await this.askOne(address, question, line);
+    } catch (thrown) {
+      if (!(thrown instanceof BrokerFault)) throw thrown;
+      // The connections of searches may have used up the broker's limit.
+      if (line?.startsWith('fetch ') !== true) this.linesTo(address).giveWay();
+      const fault = faultOfAll([[this.textOf(address), this.inOwnTerms(thrown)]]);
+      throw fault.isFinal || this.isKnown(address) ? fault : new NeverReached(fault, address);
+    }
+  }
+
+  /** A quota mutes the connection of a fetch, and remote storage holds it up. Other requests must not wait for that. */
+  askForBatches<Answer>(leader: BrokerAddress, question: BrokerQuestion<Answer>, isSlowed = false): Promise<Answer> {
+    return this.ask(leader, question, isSlowed ? 'slow fetch' : 'fetch');
+  }
+
+  /**
+   * The same for a search, whose fetches count against `byteRate` and may use further connections. One that is begun
+   * ahead names the searches that it `isFor`, and is dropped if they have ended before its turn.
+   */
+  askForSearch<Answer>(
+    leader: BrokerAddress,
+    question: BrokerQuestion<Answer>,
+    { isSlowed = false, isFor }: { readonly isSlowed?: boolean; readonly isFor?: readonly AbortSignal[] },
+  ): Promise<Answer> {
+    const { closes } = this;
+    const lines = this.linesTo(leader);
+    const read: typeof question.read = (body, ...rest) => {
+      this.byteRate?.count(body.length);
+      lines.noteReply(body.length);
+      return question.read(body, ...rest);
+    };
+    const isWanted = (): boolean => this.closes === closes && isFor?.every(({ aborted }) => aborted) !== true;
+    if (!isSlowed) return lines.fetch({ ...question, read }, { isUrgent: isFor === undefined, isWanted });
+    lines.giveWay();
+    return this.askForBatches(leader, { ...question, read }, true);
+  }
+
+  /** Remote storage can hold up a lookup by time, and other requests must not wait for that. */
+  askForOffsets<Answer>(leader: BrokerAddress, question: BrokerQuestion<Answer>): Promise<Answer> {
+    return this.ask(leader, question, question.answerMsMax === undefined ? undefined : 'time');
+  }
+
+  /** Asks for a topic's id and leaders. Throws a {@link BrokerFault}. */
+  async topic(name: string): Promise<TopicOutline> {
+    return (await this.outlines([name]))[0]!;
+  }
+
+  /** Like {@link topic}, but topics that are asked for together share a request. */
+  jointTopic(name: string): Promise<TopicOutline> {
+    return this.jointTopics.ask('', name, (names) => this.outlines(names));
+  }
+
+  /** Like {@link jointTopic}, but those who ask while a request is under way share its answer. */
+  sharedTopic(name: string): Promise<TopicOutline> {
+    const asked = this.askedTopics.get(name) ?? this.jointTopic(name).finally(() => this.askedTopics.delete(name));
+    this.askedTopics.set(name, asked);
+    return asked;
+  }
+
+  /**
+   * Returns what {@link topic} found a moment ago, but only for a wide topic. Ask again if it turns out to be wrong.
+   */
+  recentTopic(name: string): TopicOutline | undefined {
+    const known = this.recentTopics.get(name);
+    return known !== undefined && PROCESS_CLOCK.nowMs() < known.untilMs ? known.topic : undefined;
+  }
+
+  /**
+   * True if a replica can take over from a leader of the topic: it has several, and a broker answers at the address that
+   * the cluster gives it. False too if `signal` aborts.
+   */
+  async mayElect({ topic }: { readonly topic: string }, signal: AbortSignal): Promise<boolean> {
+    const { replicas = 0, brokers = [] } = (await ifTold(signal, () => this.sharedTopic(topic))) ?? {};
+    if (replicas < 2 || brokers.length === 0) return false;
+    const some = this.preferredFirst(brokers).slice(0, SPARE_BROKERS_MAX);
+    return (await ifTold(signal, () => this.askAny(some, OUTLINE))) !== undefined;
+  }
+
+  override refusalOf(fault: BrokerFault): Refusal {
+    return super.refusalOf(this.inOwnTerms(fault));
+  }
+
+  /**
+   * Finds the keys of an IAM login, and is undefined for any other. That can take seconds, so a caller with a short
+   * deadline for the broker waits for it first. Refuses if there are none.
+   */
+  findKeys(signal: AbortSignal): Promise<unknown> | undefined {
+    const { login } = this.options;
+    return login?.mechanism === 'aws-iam' ? this.settled(signal, () => iamKeysFor(login)) : undefined;
+  }
+
+  /** Ends all connections. */
+  close(): Promise<void> {
+    this.closes += 1;
+    return this.connections.close();
+  }
+
+  private inOwnTerms(fault: BrokerFault): BrokerFault {
+    if (fault instanceof NeverReached) return new BrokerFault(`${fault.message}. ${fault.advice}`);
+    return fault instanceof MissingRight ? new BrokerFault(fault.adviceIn(this.rightsKind), true) : fault;
+  }
+
+  /** True if the user has given this address, or it has worked before. */
+  private isKnown(address: BrokerAddress): boolean {
+    const { addresses, connectTo = [] } = this.settings;
+    const given = [...addresses, ...connectTo.map(({ advertised }) => advertised)];
+    return this.reached.has(addressText(address)) || given.some((one) => isSameAddress(one, address));
+  }
+
+  private textOf(address: BrokerAddress): string {
+    const destination = destinationOf(address, this.settings);
+    return addressText(address) + (isSameAddress(address, destination) ? '' : ` via ${addressText(destination)}`);
+  }
+
+  /** Leaves the address out of its faults. */
+  private async askOne<Answer>(address: BrokerAddress, question: BrokerQuestion<Answer>, line = ''): Promise<Answer> {
+    const open = async (wantsThread: boolean): Promise<BrokerConnection> => {
+      const options = { ...this.options, wantsThread, tls: await currentTls(this.tls) };
+      const opened = await BrokerConnection.open(destinationOf(address, this.settings), options);
+      await this.checkCluster(address, opened).catch((thrown: unknown) => {
+        opened.close();
+        throw thrown;
+      });
+      this.reached.add(addressText(address));
+      return opened;
+    };
+    const connection = await this.connections.get(`${addressText(address)} ${line}`, open);
+    const noteId = (id: string): void => {
+      if (this.isConfigured(address)) this.id = id;
+    };
+    const answer = await connection.ask(question, (ms) => this.noteThrottle(ms), noteId);
+    const lines = this.linesTo(address);
+    lines.roundTripMs = Math.min(lines.roundTripMs, connection.roundTripMs);
+    return answer;
+  }
+
+  private linesTo(address: BrokerAddress): FetchLines {
+    const [all, name] = [this.fetchLines, addressText(address)];
+    const known = all.get(name);
+    if (known !== undefined) return known;
+    const brokers = (): number => [...all.values()].filter(({ hasFetched }) => hasFetched).length;
+    const lines = new FetchLines({
+      ask: (question, line) => this.ask(address, question, line),
+      retire: (line) => this.connections.retire(`${name} ${line}`),
+      linesMax: () => Math.min(FETCH_LINES_MAX, Math.floor(CLUSTER_FETCH_LINES_MAX / brokers())),
+    });
+    all.set(name, lines);
+    return lines;
+  }
+
+  /**
+   * Many clusters advertise localhost:9092, and a forwarded port may lead anywhere. Offsets are asked for by a topic's
+   * name, so another cluster would answer. The fault isn't final, because a cluster that is set up again has a new id.
+   */
+  private async checkCluster(address: BrokerAddress, connection: BrokerConnection): Promise<void> {
+    const mayMislead = isLoopback(address.host) || this.settings.connectTo !== undefined;
+    if (this.id === undefined || !mayMislead || this.isConfigured(address)) return;
+    const { id } = await connection.ask(OUTLINE);
+    if (id !== this.id)
+      throw new BrokerFault(`belongs to another cluster: its cluster id is "${id}", not "${this.id}"`);
+  }
+
+  private isConfigured(address: BrokerAddress): boolean {
+    return this.settings.addresses.some((one) => isSameAddress(one, address));
+  }
+
+  private async askAny<Answer>(
+    addresses: readonly BrokerAddress[],
+    question: BrokerQuestion<Answer>,
+    line?: string,
+  ): Promise<Answer> {
+    const { closes } = this;
+    const { address, answer } = await firstAnswer(addresses, this.textOf.bind(this), async (one) => {
+      // A connection that is opened now would never be closed.
+      if (this.closes > closes) throw new BrokerFault('was disconnected by Winnow');
+      return this.askOne(one, question, line);
+    });
+    this.preferred = address;
+    return answer;
+  }
+
+  private async outlines(names: readonly string[]): Promise<readonly TopicOutline[]> {
+    const untilMs = PROCESS_CLOCK.nowMs() + RECENT_TOPIC_MS_MAX;
+    const topics = await this.ask(undefined, topicsNamed(names));
+    this.noteBrokers(topics.find(({ brokers }) => brokers !== undefined)?.brokers);
+    for (const [at, name] of names.entries()) {
+      const topic = topics[at]!;
+      if (topic.leaders.length > NARROW_TOPIC_PARTITIONS_MAX) this.recentTopics.set(name, { topic, untilMs }, 0);
+      else this.recentTopics.delete(name);
+    }
+    return topics;
+  }
+
+  private preferredFirst(addresses: readonly BrokerAddress[]): BrokerAddress[] {
+    return addresses.toSorted(
+      (a, b) => Number(isSameAddress(b, this.preferred)) - Number(isSameAddress(a, this.preferred)),
+    );
+  }
+
+  private noteBrokers(brokers: readonly BrokerAddress[] | undefined): void {
+    this.spare = brokers?.filter((one) => !this.isConfigured(one)).slice(0, SPARE_BROKERS_MAX) ?? this.spare;
+  }
+
+  private noteThrottle(ms: number): void {
+    const nowMs = PROCESS_CLOCK.nowMs();
+    const addedMs = nowMs + ms - Math.max(nowMs, this.throttledUntilMs);
+    if (addedMs <= 0) return;
+    for (const lines of this.fetchLines.values()) lines.giveWay();
+    this.throttledUntilMs = nowMs + ms;
+    this.onThrottle?.(addedMs);
+  }
+}

@@ -1,0 +1,134 @@
+/**
+ * Spreads the fetches of searches over several connections to one distant broker.
+ *
+ * A broker's socket buffer limits what a connection carries in a round trip. With Kafka's default, that is 8 MB/s from
+ * 30 ms away. So while fetches queue up, the connections are doubled, for as long as each doubling raises the throughput.
+ *
+ * Invariants:
+ * - A nearby broker gets one connection for fetches.
+ * - A failure on a further connection fails no fetch. That is sent again on one that was there before.
+ */
+import { PROCESS_CLOCK } from '../../../core/clock.js';
+import { BrokerFault } from '../../remote/retries.js';
+import type { BrokerQuestion } from './questions.js';
+
+/** At this round trip, one connection already takes four times as long as on the broker's machine. */
+const DISTANT_MS = 2;
+
+/** Where buffers are the limit, a doubling gains nearly 100%. Measurements differ by less than this. */
+const GAIN_MIN = 1.5;
+
+/** One fetch is answered while the next is on its way. More would wait there when another connection opens. */
+const FETCHES_PER_LINE = 2;
+
+/** After a refusal or a quota, the broker is left alone for this long. Kafka measures a quota over 11 s. */
+const GIVING_WAY_MS = 60_000;
+
+export interface FetchLinesDeps {
+  ask<Answer>(question: BrokerQuestion<Answer>, line: string): Promise<Answer>;
+  /** Closes a line's connection once it is idle. */
+  retire(line: string): void;
+  linesMax(): number;
+}
+
+export interface FetchTurn {
+  /** True if a worker waits for it. It then passes those that were begun ahead. */
+  readonly isUrgent: boolean;
+  /** Is asked when its turn has come. */
+  isWanted(): boolean;
+}
+
+export class FetchLines {
+  /** The shortest time that any reply has taken. */
+  roundTripMs = Infinity;
+  hasFetched = false;
+  readonly #deps: FetchLinesDeps;
+  #lines = 1;
+  /** The fetches under way, by line. */
+  readonly #busy = [0];
+  readonly #queue: ((line: number) => void)[] = [];
+  /** What has arrived since the lines last had room, or were doubled. */
+  #measured = { sinceMs: 0, bytes: 0, fetches: 0 };
+  /** In bytes per ms: the throughput before the last doubling. */
+  #throughput = 0;
+  #givesWayUntilMs = -Infinity;
+
+  constructor(deps: FetchLinesDeps) {
+    this.#deps = deps;
+  }
+
+  get isDistant(): boolean {
+    return this.roundTripMs >= DISTANT_MS && this.roundTripMs < Infinity;
+  }
+
+  /** Throws a {@link BrokerFault}. */
+  async fetch<Answer>(question: BrokerQuestion<Answer>, turn: FetchTurn): Promise<Answer> {
+    this.hasFetched = true;
+    if (this.#busy.every((fetches) => fetches === 0)) this.#measureAnew();
+    const line = await new Promise<number>((begin) => {
+      if (turn.isUrgent) this.#queue.unshift(begin);
+      else this.#queue.push(begin);
+      this.#deal();
+    });
+    const isWanted = turn.isWanted();
+    try {
+      if (!isWanted) throw new BrokerFault('was disconnected by Winnow');
+      return await this.#deps.ask(question, nameOf(line));
+    } catch (thrown) {
+      if (line === 0 || !isWanted || !(thrown instanceof BrokerFault)) throw thrown;
+      // A broker that limits connections must have some left for others at this address.
+      this.giveWay(Math.max(line >> 1, 1));
+    } finally {
+      this.#busy[line]! -= 1;
+      this.#deal();
+    }
+    return this.fetch(question, { ...turn, isUrgent: true });
+  }
+
+  /** Counts a fetch's reply. */
+  noteReply(bytes: number): void {
+    const measured = this.#measured;
+    measured.bytes += bytes;
+    if ((measured.fetches += 1) < FETCHES_PER_LINE * this.#lines) return;
+    const throughput = measured.bytes / (PROCESS_CLOCK.nowMs() - measured.sinceMs);
+    if (!this.#mayGrow || this.#queue.length === 0) return this.#measureAnew();
+    // The measurement goes on. Among many short ones, some would seem a gain by chance.
+    if (throughput < GAIN_MIN * this.#throughput) return;
+    this.#measureAnew();
+    this.#throughput = throughput;
+    this.#lines = Math.min(2 * this.#lines, this.#deps.linesMax());
+  }
+
+  /** Keeps to so many connections for a while. */
+  giveWay(lines = 1): void {
+    this.#givesWayUntilMs = PROCESS_CLOCK.nowMs() + GIVING_WAY_MS;
+    this.#throughput = 0;
+    while (this.#lines > lines) this.#deps.retire(nameOf((this.#lines -= 1)));
+  }
+
+  get #mayGrow(): boolean {
+    return this.isDistant && this.#lines < this.#deps.linesMax() && PROCESS_CLOCK.nowMs() >= this.#givesWayUntilMs;
+  }
+
+  /** Gives the waiting fetches to the least busy lines. */
+  #deal(): void {
+    const busy = this.#busy;
+    while (busy.length < this.#lines) busy.push(0);
+    while (this.#queue.length > 0) {
+      const least = busy.slice(0, this.#lines).reduce((a, b) => Math.min(a, b));
+      if (least >= FETCHES_PER_LINE && this.#mayGrow) return;
+      const line = busy.indexOf(least);
+      busy[line]! += 1;
+      this.#queue.shift()!(line);
+    }
+  }
+
+  #measureAnew(): void {
+    this.#measured = { sinceMs: PROCESS_CLOCK.nowMs(), bytes: 0, fetches: 0 };
+  }
+}
+
+/** Other readers of the cluster share the first. */
+function nameOf(line: number): string {
+  return line === 0 ? 'fetch' : `fetch ${line}`;
+}

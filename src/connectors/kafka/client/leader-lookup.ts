@@ -1,0 +1,70 @@
+/**
+ * Asks a partition's leader what its log is like now. It needs only Describe, and reads no record.
+ *
+ * Its callers can do without an answer, so it tries once, and returns undefined for any failure.
+ */
+import type { Clock } from '../../../core/clock.js';
+import { REQUEST_ITEMS_MAX } from '../../../core/limits/broker-limits.js';
+import { GAP_CHECK_MS_MAX, GAP_CHECK_REST_MS } from '../../../core/limits/gap-limits.js';
+import { RecentlyUsed } from '../../../core/recently-used.js';
+import type { LeadersLog } from '../../../core/same-log.js';
+import { BrokerFault, ifTold } from '../../remote/retries.js';
+import { KAFKA_ERRORS } from '../protocol/error-codes.js';
+import { NO_UUID } from '../protocol/fields.js';
+import { faultOf } from './broker-fault.js';
+import type { Cluster } from './cluster.js';
+import { epochEnd, LOG_END, LOG_START, offsetsAt } from './questions.js';
+
+export class LeaderLookup {
+  readonly #cluster: Cluster;
+  readonly #clock: Clock;
+  /** Questions that are under way, or have failed lately. All views of a base share them. */
+  readonly #asked = new RecentlyUsed<{ answer: Promise<unknown>; untilMs: number }>(REQUEST_ITEMS_MAX, Infinity);
+
+  constructor(cluster: Cluster, clock: Clock) {
+    this.#cluster = cluster;
+    this.#clock = clock;
+  }
+
+  idOf(topic: string): Promise<string | undefined> {
+    return this.#shared(topic, async () => {
+      const { id, error } = await this.#cluster.jointTopic(topic);
+      return error === KAFKA_ERRORS.none && id !== NO_UUID ? id : undefined;
+    });
+  }
+
+  logOf(topic: string, partition: number, epoch: number): Promise<LeadersLog | undefined> {
+    return this.#shared(`${topic} ${partition} ${epoch}`, async () => {
+      const { id, leaders, leaderEpochs } = await this.#cluster.jointTopic(topic);
+      const [leader, leaderEpoch = -1] = [leaders[partition], leaderEpochs?.[partition]];
+      if (leader === undefined || leaderEpoch < 0) throw new BrokerFault('names no leader with an epoch');
+      // The leader refuses this if the metadata was out of date.
+      const found = await this.#cluster.ask(
+        leader,
+        epochEnd({ topic, partition, isCommitted: false }, leaderEpoch, epoch),
+      );
+      const offsetAt = async (time: number, isCommitted = false): Promise<number> => {
+        const listed = await this.#cluster.askForOffsets(leader, offsetsAt({ topic, isCommitted }, [partition], time));
+        const { error, offset } = listed(partition);
+        if (error !== KAFKA_ERRORS.none) throw faultOf(error);
+        return offset;
+      };
+      const [start, stableEnd] = await Promise.all([offsetAt(LOG_START), offsetAt(LOG_END, true)]);
+      // Asked last, so that it isn't below the others.
+      const end = await offsetAt(LOG_END);
+      // For an epoch that retention has deleted, a broker answers with the log's start, wherever it really ended.
+      const isKnown = found?.epoch === epoch && found.end > start;
+      return { id, leaderEpoch, start, end, stableEnd, epochEnd: isKnown ? found.end : -1 };
+    });
+  }
+
+  async #shared<Answer>(key: string, ask: () => Promise<Answer>): Promise<Answer | undefined> {
+    const known = this.#asked.get(key);
+    // SAFETY: a topic's name has no space, so the two kinds of question have different keys.
+    if (known !== undefined && this.#clock.nowMs() < known.untilMs) return known.answer as Promise<Answer | undefined>;
+    const answer = ifTold(AbortSignal.timeout(GAP_CHECK_MS_MAX), ask);
+    this.#asked.set(key, { answer, untilMs: this.#clock.nowMs() + GAP_CHECK_REST_MS }, 0);
+    if ((await answer) !== undefined) this.#asked.delete(key);
+    return answer;
+  }
+}

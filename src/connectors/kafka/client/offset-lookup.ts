@@ -1,0 +1,425 @@
+/**
+ * Asks a cluster where its logs begin and end, and what its groups have committed. One lookup serves one list, scrape
+ * or search. A request serves all partitions of a broker, also of several topics that are asked about together.
+ *
+ * Invariants:
+ * - A broker that is down delays a lookup once. After that its part of each answer is missing at once, and the other
+ *   brokers' parts are still there.
+ * - A lookup by time gets the time that Kafka gives it. If it fails, its broker doesn't count as down.
+ */
+import { setMaxListeners } from 'node:events';
+import { setTimeout as pause } from 'node:timers/promises';
+import { addressText, type BrokerAddress } from '../../../config/broker-url.js';
+import { PROCESS_CLOCK } from '../../../core/clock.js';
+import { asRefusal, Refusal, refuse } from '../../../core/error-codes.js';
+import { JointRequests } from '../../../core/joint-requests.js';
+import { BROKER_TURN_MS, JOINT_TOPICS_MAX, TIME_LOOKUP_PARTITIONS_MAX } from '../../../core/limits/broker-limits.js';
+import {
+  GROUP_QUESTIONS_AT_ONCE,
+  GROUPS_PER_QUESTION,
+  LOOKUP_ANSWER_MS_MAX,
+  LOOKUP_RETRY_MS_MAX,
+} from '../../../core/limits/status-limits.js';
+import { areOfTwoLogs, identityOfTopic } from '../../../core/log-identity.js';
+import type { OffsetLookup, Range, RemoteTopic, TopicRanges, WantedRanges } from '../../remote/remote-log.js';
+import { BrokerFault, unlessAborted } from '../../remote/retries.js';
+import { KAFKA_ERRORS } from '../protocol/error-codes.js';
+import { faultOf } from './broker-fault.js';
+import type { Cluster } from './cluster.js';
+import { askGroups, type KafkaGroup } from './group-members.js';
+import {
+  type AskBroker,
+  type Commits,
+  commitsOf,
+  coordinatorOf,
+  type Floors,
+  GROUP_LIST,
+  type ListedGroup,
+  LOG_END,
+  LOG_START,
+  offsetsAt,
+  offsetsOfEach,
+} from './questions.js';
+import {
+  isNoTopic,
+  isTime,
+  type ListedOffset,
+  type ListedOffsets,
+  NEWEST,
+  OUTLINE,
+  printedId,
+  type BrokerQuestion,
+  type TopicOutline,
+  type TopicPartitions,
+} from './questions.js';
+
+const PAUSE_MS = LOOKUP_RETRY_MS_MAX / 10;
+
+/** How long a live search believes that it knows all partitions and their leaders, and waits for a leader's answer. */
+const LEADERS_AGE_MS_MAX = 2000;
+
+/** What a partition gets if the broker's queue for remote storage is full, or if it has waited there too long. */
+const REMOTE_ERRORS: readonly number[] = [KAFKA_ERRORS.unknownServerError, KAFKA_ERRORS.timedOut];
+
+const HIDDEN = new BrokerFault(
+  "doesn't show Winnow these members. It is a share or streams group, or reads a topic that Winnow may not describe",
+  true,
+);
+
+export interface TopicReaders {
+  /** By topic, then by group. */
+  readonly commits: Map<string, Map<string, () => Commits>>;
+  /** In the same way. */
+  readonly floors: Map<string, Map<string, () => Floors>>;
+  /** In the same way: those of the commits that are a 0 with the mark of a reset (../floor.ts). */
+  readonly resets: Map<string, Map<string, () => Commits>>;
+  /** By group: whether it has a floor of 0.6.0 on any topic. */
+  readonly hasOldFloor: Map<string, () => boolean>;
+  /** Why some groups may be missing. */
+  refusal?: Refusal;
+  /** The groups that Winnow may not describe, if no others are missing. With ACLs for single groups, that lasts. */
+  readonly onlyForbidden?: ReadonlySet<string>;
+}
+
+/** What Kafka stores for one group on one topic. */
+export interface GroupPlaces {
+  readonly commits: Commits;
+  readonly floors: Floors;
+}
+
+export interface Assignments {
+  /** By topic, then by group: the partitions that its members have now. */
+  readonly assigned: Map<string, Map<string, Set<number>>>;
+  /** The groups that have members on any topic, or whose members the broker didn't show. */
+  readonly running: Set<string>;
+  /** Why some groups may be missing. */
+  refusal?: Refusal;
+}
+
+/** What each broker says of the groups that it coordinates. */
+type GroupLists = ReadonlyMap<BrokerAddress, Promise<readonly ListedGroup[]>>;
+
+type Topic = Omit<RemoteTopic, 'stream'>;
+
+export class KafkaOffsetLookup implements OffsetLookup {
+  readonly #cluster: Cluster;
+  readonly #gone: AbortSignal;
+  readonly #outlines = new Map<string, TopicOutline & { readonly staleAtMs: number }>();
+  readonly #offsetRequests = new JointRequests<TopicPartitions, ListedOffsets>(hasRoomFor);
+  readonly #timeRequests = new JointRequests<TopicPartitions, ListedOffsets>(hasRoomForTimes);
+  #groupLists: Promise<GroupLists> | undefined;
+  #readers: Promise<TopicReaders> | undefined;
+  #assignments: Promise<Assignments> | undefined;
+  readonly #coordinators = new Map<string, BrokerAddress | Refusal>();
+  #pausedMs = 0;
+  /** The brokers that didn't answer, by address. */
+  readonly #down = new Map<string, Refusal>();
+
+  constructor(cluster: Cluster, gone: AbortSignal) {
+    this.#cluster = cluster;
+    this.#gone = gone;
+    // Each open question adds a listener, and so does each fetch of a sample that follows.
+    setMaxListeners(0, gone);
+  }
+
+  /** With `wanted`, it asks again for a moment while a leader is missing or has moved. */
+  async ranges(name: Topic, wanted?: WantedRanges): Promise<TopicRanges> {
+    const startedAtMs = PROCESS_CLOCK.nowMs();
+    const found = await this.#findRanges(name, wanted);
+    // A lookup by time has had its time.
+    if (PROCESS_CLOCK.nowMs() - startedAtMs > LOOKUP_ANSWER_MS_MAX + LOOKUP_RETRY_MS_MAX) return found;
+    const ranges = wanted?.indexes?.map((index) => found.partitions[index]) ?? found.partitions;
+    const mayPass = wanted && ranges.some((range) => range instanceof Refusal && range.problem.retryable !== false);
+    if (!mayPass || this.#gone.aborted || (this.#pausedMs += PAUSE_MS) > LOOKUP_RETRY_MS_MAX) return found;
+    return pause(PAUSE_MS).then(() => this.ranges(name, wanted));
+  }
+
+  /** Asks each leader once. */
+  async ends(name: Topic, identity: string | undefined): Promise<(number | undefined)[]> {
+    const known = this.#outlines.get(name.topic);
+    if (known === undefined || known.staleAtMs <= PROCESS_CLOCK.nowMs()) {
+      const topic = await briefly(this.#cluster.jointTopic(name.topic));
+      if (topic === undefined || topic.error !== KAFKA_ERRORS.none) return [];
+      this.#outlines.set(name.topic, { ...topic, staleAtMs: PROCESS_CLOCK.nowMs() + LEADERS_AGE_MS_MAX });
+    }
+    const { leaders, id: topicId } = this.#outlines.get(name.topic)!;
+    if (identity !== undefined && areOfTwoLogs(identity, identityOfTopic(printedId(topicId)))) return [];
+    const ends = leaders.map((): number | undefined => undefined);
+    const asked = [...new Set(leaders)].map(async (leader) => {
+      const ids = [...leaders.keys()].filter((id) => leaders[id] === leader);
+      const endOf = leader && (await briefly(this.#offsetsAt(leader, name, ids, LOG_END)));
+      for (const id of ids) if (endOf?.(id).error === KAFKA_ERRORS.none) ends[id] = endOf(id).offset;
+    });
+    await unlessAborted(this.#gone, Promise.all(asked));
+    return ends;
+  }
+
+  /** Returns a group's commits and floors on one topic. An unknown group has none, and so has a share group. */
+  async places(group: string, topic: string): Promise<GroupPlaces> {
+    const coordinator = await this.#ask(undefined, coordinatorOf(group));
+    this.#coordinators.set(group, coordinator.error ? this.#refusal(coordinator.error) : coordinator);
+    const [answer] = coordinator.error ? [] : await this.#ask(coordinator, commitsOf([group]));
+    const error = coordinator.error || (answer?.error ?? KAFKA_ERRORS.unknownServerError);
+    if (error === KAFKA_ERRORS.none)
+      return {
+        commits: answer!.topics.get(topic)?.() ?? new Map(),
+        floors: answer!.floors.get(topic)?.() ?? new Map(),
+      };
+    // A new cluster makes its coordinators only when it is first asked for one.
+    if (faultOf(error).isFinal || (this.#pausedMs += PAUSE_MS) > LOOKUP_RETRY_MS_MAX) throw this.#refusal(error);
+    return pause(PAUSE_MS).then(() => this.places(group, topic));
+  }
+
+  /** Returns the commits of all groups. Kafka can't be asked for the groups of one topic. */
+  readers(): Promise<TopicReaders> {
+    return (this.#readers ??= this.#findReaders());
+  }
+
+  /**
+   * Returns what all running groups are assigned, with two requests for a hundred of them. Share groups and streams
+   * groups are missing, and so is a classic group while it rebalances.
+   */
+  assignments(): Promise<Assignments> {
+    return (this.#assignments ??= this.#findAssignments());
+  }
+
+  /** Describes groups whose commits this lookup has asked for, in their order. */
+  async describe(groups: readonly string[]): Promise<(KafkaGroup | Refusal)[]> {
+    const found = new Map<string, KafkaGroup | Refusal>();
+    const askNode = async (node: BrokerAddress | Refusal): Promise<void> => {
+      if (node instanceof Refusal) throw node;
+      const ask: AskBroker = (question) => this.#ask(node, question);
+      const names = groups.filter((name) => this.#coordinators.get(name) === node);
+      let listed: readonly ListedGroup[] | undefined;
+      for (let at = 0; at < names.length; at += GROUPS_PER_QUESTION) {
+        for (const one of await askGroups(ask, names.slice(at, at + GROUPS_PER_QUESTION))) {
+          const isHidden =
+            one.state === 'Dead' && (listed ??= await ask(GROUP_LIST)).some(({ group }) => group === one.group);
+          found.set(one.group, one.error ? this.#refusal(one.error) : isHidden ? this.#cluster.refusalOf(HIDDEN) : one);
+        }
+      }
+    };
+    let refusal = this.#cluster.refusalOf(new BrokerFault("didn't say which broker has this group. Try again"));
+    const nodes = new Set(groups.flatMap((name) => this.#coordinators.get(name) ?? []));
+    await Promise.all([...nodes].map((node) => askNode(node).catch((thrown) => (refusal = asRefusal(thrown)))));
+    return groups.map((name) => found.get(name) ?? refusal);
+  }
+
+  async #findRanges({ topic, isCommitted }: Topic, wanted: WantedRanges = {}): Promise<TopicRanges> {
+    const [sinceMs, untilMs] = [wanted.sinceUs, wanted.untilUs].map((us) => us && Math.max(Math.ceil(us / 1000), 0));
+    const { error, id, leaders } = await this.#reach(undefined, () => this.#cluster.jointTopic(topic));
+    if (isNoTopic(error)) refuse('not_found', 'No partition of this topic was found.');
+    if (error !== KAFKA_ERRORS.none) throw this.#refusal(error);
+    const noLeader = this.#cluster.refusalOf(new BrokerFault('has no leader for this partition'));
+    const partitions = leaders.map((): Range | Refusal => noLeader);
+    const asked = [...new Set(wanted.indexes ?? leaders.keys())];
+    const askLeader = async (leader: BrokerAddress): Promise<void> => {
+      const indexes = asked.filter((index) => leaders[index] === leader);
+      const askAt = (timeMs: number, name: Topic = { topic, isCommitted }): Promise<ListedOffsets> =>
+        isTime(timeMs)
+          ? this.#offsetsByTime(leader, name, indexes, timeMs)
+          : this.#reach(leader, () => this.#offsetsAt(leader, name, indexes, timeMs));
+      const ask = (...times: (number | undefined)[]) =>
+        Promise.all(times.map(async (time) => (time === undefined ? time : askAt(time))));
+      // In this order, a record that arrives between two answers neither seems hidden nor is skipped.
+      const askAll = async () => {
+        const mayHide = isCommitted && wanted.wantsVisibleEnd === true;
+        const written = mayHide ? await askAt(LOG_END, { topic, isCommitted: false }) : undefined;
+        const bounds = await ask(LOG_START, LOG_END);
+        return [written, ...bounds, ...(await ask(sinceMs, untilMs, wanted.wantsNewest && NEWEST))];
+      };
+      const answers = await askAll().catch(asRefusal);
+      for (const index of indexes) {
+        const own = answers instanceof Refusal ? answers : answers.map((of) => of?.(index));
+        partitions[index] = own instanceof Refusal ? own : this.#rangeOf(own, wanted);
+      }
+    };
+    await Promise.all([...new Set(asked.flatMap((index) => leaders[index] ?? []))].map(askLeader));
+    return { id, log: { topicId: printedId(id) || undefined }, partitions };
+  }
+
+  #offsetsAt(
+    leader: BrokerAddress,
+    { topic, isCommitted }: Topic,
+    indexes: readonly number[],
+    timeMs: number,
+  ): Promise<ListedOffsets> {
+    const key = [leader.host, leader.port, isCommitted, timeMs].join(' ');
+    return (isTime(timeMs) ? this.#timeRequests : this.#offsetRequests).ask(key, { topic, indexes }, (asked) =>
+      this.#cluster.askForOffsets(leader, offsetsOfEach(asked, isCommitted, timeMs)),
+    );
+  }
+
+  /**
+   * Asks in parts, which the broker takes up one after the other. If its remote storage fails only some partitions, as
+   * when its queue is full, those are asked for again.
+   */
+  async #offsetsByTime(
+    leader: BrokerAddress,
+    name: Topic,
+    indexes: readonly number[],
+    timeMs: number,
+  ): Promise<ListedOffsets> {
+    if (this.#gone.aborted) throw this.#tooLate([leader]);
+    const found = new Map<number, ListedOffset>();
+    const askFor = async (some: readonly number[]): Promise<void> => {
+      const offsetOf = await this.#offsetsAt(leader, name, some, timeMs).catch((thrown: unknown) => {
+        if (!(thrown instanceof BrokerFault) || thrown.isFinal || this.#gone.aborted) throw thrown;
+        // Another topic in the request, or one before it on the line, may have been too slow.
+        return this.#cluster.ask(leader, offsetsAt(name, some, timeMs), `time ${name.topic}`);
+      });
+      for (const index of some) found.set(index, offsetOf(index));
+      const failed = some.filter((index) => REMOTE_ERRORS.includes(offsetOf(index).error));
+      if (failed.length > 0 && failed.length < some.length) await askFor(failed);
+    };
+    const parts: Promise<void>[] = [];
+    for (let at = 0; at < indexes.length; at += TIME_LOOKUP_PARTITIONS_MAX)
+      parts.push(askFor(indexes.slice(at, at + TIME_LOOKUP_PARTITIONS_MAX)));
+    await unlessAborted(this.#gone, Promise.all(parts)).catch((thrown: unknown) => {
+      if (this.#gone.aborted) throw this.#tooLate([leader]);
+      throw thrown instanceof BrokerFault ? this.#cluster.refusalOf(thrown) : thrown;
+    });
+    return (index) => found.get(index)!;
+  }
+
+  #rangeOf(
+    answers: readonly (ListedOffset | undefined)[],
+    { wantsVisibleEnd, wantsLoss }: WantedRanges,
+  ): Range | Refusal {
+    const error = answers.slice(0, -1).find((one) => one?.error)?.error;
+    if (error !== undefined) return this.#refusal(error);
+    const [written = -1, first, last, since, until] = answers.map((one) => one?.offset);
+    // Kafka answers −1 if all records are older.
+    const within = (offset: number, least: number) => (offset < 0 ? last! : Math.min(Math.max(offset, least), last!));
+    const start = within(since ?? first!, first!);
+    const newestMs = answers.at(-1)?.timeMs;
+    const isAfterLoss = wantsLoss && start > 0 && start === first;
+    return {
+      start,
+      end: within(until ?? last!, start),
+      ...(newestMs !== undefined && { newestUs: newestMs * 1000n }),
+      ...(wantsVisibleEnd && { visibleEnd: last!, isHeldBack: written > last! }),
+      ...(isAfterLoss && { lostBeforeUs: Number(answers[3]?.timeMs ?? 0) * 1000 }),
+    };
+  }
+
+  async #findReaders(): Promise<TopicReaders> {
+    const readers: TopicReaders = { commits: new Map(), floors: new Map(), resets: new Map(), hasOldFloor: new Map() };
+    const failed = new Map<string, number>();
+    const askFor = async (node: BrokerAddress, names: readonly string[]): Promise<void> => {
+      for (const { group, error, topics, floors, resets, hasOldFloor } of await this.#ask(node, commitsOf(names))) {
+        if (error !== KAFKA_ERRORS.none) {
+          readers.refusal ??= this.#refusal(error);
+          failed.set(group, error);
+        }
+        readers.hasOldFloor.set(group, hasOldFloor);
+        for (const [topic, read] of topics) groupsOn(readers.commits, topic).set(group, read);
+        for (const [topic, read] of floors) groupsOn(readers.floors, topic).set(group, read);
+        for (const [topic, read] of resets) groupsOn(readers.resets, topic).set(group, read);
+      }
+    };
+    const refusal = await this.#forGroups(() => true, askFor);
+    if (refusal !== undefined) return { ...readers, refusal };
+    const areForbidden = [...failed.values()].every((error) => error === KAFKA_ERRORS.groupForbidden);
+    return { ...readers, ...(areForbidden && { onlyForbidden: new Set(failed.keys()) }) };
+  }
+
+  async #findAssignments(): Promise<Assignments> {
+    const found: Assignments = { assigned: new Map(), running: new Set() };
+    const askFor = async (node: BrokerAddress, names: readonly string[]): Promise<void> => {
+      // Clients choose the size of what is described. A reply that is too large must not cost the lag too.
+      const ask: AskBroker = (question) => this.#ask(node, question, 'members');
+      for (const { group, error, members, state } of await askGroups(ask, names)) {
+        if (error !== KAFKA_ERRORS.none) found.refusal ??= this.#refusal(error);
+        else if (members.length === 0 && state !== 'Dead') found.running.delete(group);
+        for (const { name, partitions } of members.flatMap(({ assigned = [] }) => assigned)) {
+          const groups = groupsOn(found.assigned, name);
+          for (const id of partitions) groups.set(group, (groups.get(group) ?? new Set<number>()).add(id));
+        }
+      }
+    };
+    const mayRun = ({ group, state }: ListedGroup): boolean => {
+      if (state !== 'Empty') found.running.add(group);
+      return state !== 'Empty';
+    };
+    const refusal = await this.#forGroups(mayRun, askFor);
+    return { ...found, ...(refusal && { refusal }) };
+  }
+
+  /** Calls `askFor` with each coordinator, and a hundred of its groups at a time. Returns why some were left out. */
+  async #forGroups(
+    isWanted: (group: ListedGroup) => boolean,
+    askFor: (node: BrokerAddress, names: readonly string[]) => Promise<void>,
+  ): Promise<Refusal | undefined> {
+    const askNode = async (node: BrokerAddress, list: Promise<readonly ListedGroup[]>): Promise<undefined> => {
+      const names = (await list).filter(isWanted).map(({ group }) => group);
+      for (const name of names) this.#coordinators.set(name, node);
+      const askOn = async (): Promise<void> => {
+        while (names.length > 0) await askFor(node, names.splice(0, GROUPS_PER_QUESTION));
+      };
+      await Promise.all(Array.from({ length: GROUP_QUESTIONS_AT_ONCE }, askOn));
+    };
+    const lists = await (this.#groupLists ??= this.#listGroups());
+    const refusals = await Promise.all(Array.from(lists, ([node, list]) => askNode(node, list).catch(asRefusal)));
+    return refusals.find((refusal) => refusal !== undefined);
+  }
+
+  async #listGroups(): Promise<GroupLists> {
+    const { nodes } = await this.#ask(undefined, OUTLINE);
+    return new Map(Array.from(nodes.values(), (node) => [node, this.#ask(node, GROUP_LIST)]));
+  }
+
+  #ask<Answer>(address: BrokerAddress | undefined, question: BrokerQuestion<Answer>, line?: string): Promise<Answer> {
+    return this.#reach(address, () => this.#cluster.ask(address, question, line), line);
+  }
+
+  /** Retries only a broker that doesn't answer. A failure on a `line` of its own leaves the broker up for the others. */
+  async #reach<Answer>(address: BrokerAddress | undefined, ask: () => Promise<Answer>, line = ''): Promise<Answer> {
+    const key = `${address === undefined ? '' : addressText(address)} ${line}`;
+    if (this.#down.has(key)) throw this.#down.get(key)!;
+    const tried = address === undefined ? this.#cluster.addresses : [address];
+    let late: AbortSignal | undefined;
+    try {
+      const keys = this.#cluster.findKeys(this.#gone);
+      // Other logins don't wait at all, so that questions of one turn still share a request.
+      if (keys !== undefined) await keys;
+      late = AbortSignal.timeout(LOOKUP_ANSWER_MS_MAX + (tried.length - 1) * BROKER_TURN_MS);
+      return await unlessAborted(late, this.#cluster.settled(this.#gone, ask, LOOKUP_RETRY_MS_MAX));
+    } catch (thrown) {
+      this.#down.set(key, late?.aborted || this.#gone.aborted ? this.#tooLate(tried) : asRefusal(thrown));
+      throw this.#down.get(key)!;
+    }
+  }
+
+  #tooLate(tried: readonly BrokerAddress[]): Refusal {
+    return this.#cluster.refusalOf(new BrokerFault(`(${tried.map(addressText).join(', ')}) didn't answer in time`));
+  }
+
+  #refusal(error: number): Refusal {
+    return this.#cluster.refusalOf(faultOf(error));
+  }
+}
+
+function groupsOn<Value>(topics: Map<string, Map<string, Value>>, topic: string): Map<string, Value> {
+  if (!topics.has(topic)) topics.set(topic, new Map());
+  return topics.get(topic)!;
+}
+
+/** Kafka refuses a request that names a partition twice. */
+function hasRoomFor(asked: readonly TopicPartitions[], more: TopicPartitions): boolean {
+  return asked.length < JOINT_TOPICS_MAX && !asked.some(({ topic }) => topic === more.topic);
+}
+
+function hasRoomForTimes(asked: readonly TopicPartitions[], more: TopicPartitions): boolean {
+  const partitions = asked.reduce((sum, { indexes }) => sum + indexes.length, more.indexes.length);
+  return partitions <= TIME_LOOKUP_PARTITIONS_MAX && hasRoomFor(asked, more);
+}
+
+/** Returns undefined if the broker fails or is slow. */
+function briefly<Answer>(asked: Promise<Answer>): Promise<Answer | undefined> {
+  const late = AbortSignal.timeout(LEADERS_AGE_MS_MAX);
+  return unlessAborted(late, asked).catch((thrown: unknown) => {
+    if (thrown instanceof BrokerFault || late.aborted) return undefined;
+    throw thrown;
+  });
+}

@@ -1,0 +1,426 @@
+/** What Winnow's own client asks brokers. A question is a request, and what its sender wants to know from the reply. */
+import type { BrokerAddress } from '../../../config/broker-url.js';
+import { TIME_LOOKUP_MS_MAX } from '../../../core/limits/broker-limits.js';
+import type { EpochEnd } from '../../../core/same-log.js';
+import type { ReplyMemory } from '../../remote/reply-socket.js';
+import { BrokerFault } from '../../remote/retries.js';
+import { type Commit, commitOf, floorOf, isOldFloor, isReset } from '../floor.js';
+import type { Api } from '../protocol/apis.js';
+import type { Messages } from '../protocol/declare.js';
+import { KAFKA_ERRORS } from '../protocol/error-codes.js';
+import { type Writable, NO_UUID, offsetOf, type ValueOf } from '../protocol/fields.js';
+import * as groupMessages from '../protocol/group-messages.js';
+import * as messages from '../protocol/messages.js';
+import { faultOf } from './broker-fault.js';
+import { REMOTE_WAIT, STORAGE_WAIT } from './fetch-pace.js';
+
+export interface BrokerQuestion<Answer> {
+  /** With the versions in which the question may be asked. */
+  readonly api: Api;
+  write(version: number): Uint8Array;
+  /** Calls `onThrottle` if the reply says that a quota is used up, and `onClusterId` if it names its cluster. */
+  read(body: Buffer, version: number, onThrottle?: (ms: number) => void, onClusterId?: (id: string) => void): Answer;
+  /** Where the reply goes, if not into memory of its own. */
+  readonly memory?: ReplyMemory | undefined;
+  /** The timeout for the reply, if it isn't the connection's. */
+  readonly answerMsMax?: number | undefined;
+  /** Finds the answer if the broker speaks none of those versions. Without it, that is a fault. */
+  readonly otherwise?: (ask: AskBroker) => Answer | Promise<Answer>;
+}
+
+/** Sends a request and reads its reply. */
+export type AskBroker = <Answer>(question: BrokerQuestion<Answer>) => Promise<Answer>;
+
+/** Narrows an API to some versions, and makes questions in them. */
+export function speak<Request, Reply>(
+  { api, request, reply }: Messages<Request, Reply>,
+  oldest: number,
+  newest: number,
+) {
+  const spoken = { ...api, oldest, newest };
+  const question = <Answer>(value: Writable<Request>, answer: (reply: Reply) => Answer): BrokerQuestion<Answer> => ({
+    api: spoken,
+    write: (version) => request.write(value, version),
+    read(body, version, onThrottle, onClusterId) {
+      const read = reply.read(body, version);
+      const { throttleMs = 0, clusterId } = read as { throttleMs?: number; clusterId?: string | null };
+      if (throttleMs > 0) onThrottle?.(throttleMs);
+      if (clusterId) onClusterId?.(clusterId);
+      return answer(read);
+    },
+  });
+  return { api: spoken, question };
+}
+
+// The oldest versions are those of Kafka 1.0, which Event Hubs speaks. Raise a newest one only if you need its fields.
+const API_VERSIONS = speak(messages.API_VERSIONS, 0, 0);
+const METADATA = speak(messages.METADATA, 4, 12);
+export const METADATA_WITH_IDS = speak(messages.METADATA, messages.METADATA_IDS_FROM, 12);
+export const LIST_OFFSETS = speak(messages.LIST_OFFSETS, 2, 8);
+const EPOCH_ENDS = speak(messages.OFFSET_FOR_LEADER_EPOCH, 2, 3);
+export const FETCH_BY_NAME = speak(messages.FETCH, 5, 12);
+/** Version 13 has the topic's id instead of its name, so that it can't read another topic of the same name. */
+const FETCH = speak(messages.FETCH, 5, 13);
+/** From version 11 on, a leader may name a preferred replica in place of records, even for a client without a rack. */
+export const FETCH_FROM_LEADER = speak(messages.FETCH, 5, 10);
+const FIND_COORDINATOR = speak(groupMessages.FIND_COORDINATOR, 1, 2);
+const OFFSET_FETCH = speak(groupMessages.OFFSET_FETCH_FULL, 8, 8);
+const OFFSET_FETCH_OF_ONE = speak(groupMessages.OFFSET_FETCH_FULL, 3, 7);
+const LIST_GROUPS = speak(groupMessages.LIST_GROUPS, 1, 4);
+export const SASL_HANDSHAKE = speak(messages.SASL_HANDSHAKE, 1, 1);
+export const SASL_AUTHENTICATE = speak(messages.SASL_AUTHENTICATE, 0, 1);
+
+/** What every broker has to speak. */
+export const APIS_NEEDED: readonly Api[] = [METADATA.api, LIST_OFFSETS.api, FETCH.api];
+
+/** By key. */
+export type Versions = ReadonlyMap<number, { readonly oldest: number; readonly newest: number }>;
+
+/** A broker that is too new for version 0 answers with an error, and with the list all the same. */
+export const VERSIONS: BrokerQuestion<Versions> = API_VERSIONS.question(
+  {},
+  ({ apis }) => new Map(apis.map((api) => [api.key, api])),
+);
+
+export interface ClusterOutline {
+  readonly id: string;
+  readonly nodes: ReadonlyMap<number, BrokerAddress>;
+  /** The node that takes requests to create and delete topics. */
+  readonly controllerId: number;
+}
+
+export const OUTLINE: BrokerQuestion<ClusterOutline> = METADATA.question(
+  { topics: [], createsTopics: false },
+  (reply) => ({
+    id: reply.clusterId ?? '',
+    controllerId: reply.controllerId,
+    nodes: new Map(reply.brokers.map(({ nodeId, host, port }) => [nodeId, { host, port }])),
+  }),
+);
+
+export interface TopicOutline {
+  readonly error: number;
+  /** As 32 hex digits. `NO_UUID` if the cluster gives topics none. */
+  readonly id: string;
+  /** How many copies its first partition has. */
+  readonly replicas: number;
+  /** One for each partition, in their order. Undefined while a partition has none. */
+  readonly leaders: readonly (BrokerAddress | undefined)[];
+  /** The epoch of each of those leaders, or −1 if the cluster doesn't tell. */
+  readonly leaderEpochs?: readonly number[];
+  /** All brokers that the cluster takes to be alive. */
+  readonly brokers?: readonly BrokerAddress[];
+}
+
+const NO_TOPIC: TopicOutline = { error: KAFKA_ERRORS.unknownTopic, id: NO_UUID, replicas: 0, leaders: [] };
+
+/** Answers in the order of `names`. Creates no topic. */
+export function topicsNamed(names: readonly string[], metadata = METADATA): BrokerQuestion<readonly TopicOutline[]> {
+  const asked = [...new Set(names)].map((name) => ({ name }));
+  return metadata.question({ topics: asked, createsTopics: false }, ({ brokers, topics }) => {
+    const nodes = new Map(brokers.map(({ nodeId, host, port }) => [nodeId, { host, port }]));
+    const alive = [...nodes.values()];
+    const found = new Map<string | null, TopicOutline>();
+    for (const { error, name, id, partitions } of topics) {
+      const byIndex = new Map(partitions.decode().map((one) => [one.index, one]));
+      const leaders = Array.from({ length: byIndex.size }, (_, index) => nodes.get(byIndex.get(index)?.leaderId ?? -1));
+      const leaderEpochs = leaders.map((_, index) => byIndex.get(index)?.leaderEpoch ?? -1);
+      const replicas = byIndex.get(0)?.replicas.length ?? 0;
+      found.set(name, { error, id, replicas, leaders, leaderEpochs, brokers: alive });
+    }
+    return names.map((name) => found.get(name) ?? NO_TOPIC);
+  });
+}
+
+export interface ListedTopic {
+  readonly name: string;
+  readonly partitions: number;
+}
+
+/** Lists the topics that the user may describe: all of them, or only the one that is named. */
+export function topicList(only?: string): BrokerQuestion<readonly ListedTopic[]> {
+  const asked = { topics: only === undefined ? null : [{ name: only }], createsTopics: false };
+  return METADATA.question(asked, ({ topics }) =>
+    topics
+      .filter(({ error }) => !isNoTopic(error))
+      .map(({ name, partitions }) => ({ name: name ?? '', partitions: partitions.decode().length })),
+  );
+}
+
+/** A name that Kafka doesn't allow counts as missing. */
+export function isNoTopic(error: number): boolean {
+  return error === KAFKA_ERRORS.unknownTopic || error === KAFKA_ERRORS.invalidTopic;
+}
+
+/** Returns a topic's id as Kafka prints it: base64 for URLs. Empty if the cluster gives topics none. */
+export function printedId(id: string): string {
+  return id === NO_UUID ? '' : Buffer.from(id, 'hex').toString('base64url');
+}
+
+/** A partition, and whether only its committed records are visible. */
+export interface KafkaPartition {
+  readonly topic: string;
+  readonly partition: number;
+  readonly isCommitted: boolean;
+}
+
+/** Instead of a time: the first offset that exists, and the one past the last that may be seen. */
+export const LOG_START = -2;
+export const LOG_END = -1;
+/** The first offset that lies on the broker's own disk, not in remote storage (KIP-405). */
+export const LOCAL_START = -4;
+
+/** The record with the highest time. */
+export const NEWEST = -3;
+
+/** False for those that stand for a place. Only a real time can make a broker read its remote storage. */
+export function isTime(timeMs: number): boolean {
+  return timeMs >= 0;
+}
+
+/** Older versions would take these two for times, and answer with the first record. */
+const LIST_NEWEST = speak(messages.LIST_OFFSETS, 7, 8);
+const LIST_LOCAL_START = speak(messages.LIST_OFFSETS, 8, 8);
+
+export type ListedOffset = { readonly error: number; readonly offset: number; readonly timeMs?: bigint };
+
+export interface TopicPartitions {
+  readonly topic: string;
+  readonly indexes: readonly number[];
+}
+
+/** Gives a partition's offset, or −1. */
+export type ListedOffsets = (index: number) => ListedOffset;
+
+/** Asks a leader for the same time in the partitions of several topics, which must differ. Answers in their order. */
+export function offsetsOfEach(
+  asked: readonly TopicPartitions[],
+  isCommitted: boolean,
+  timeMs: number,
+): BrokerQuestion<ListedOffsets[]> {
+  const topics = asked.map(({ topic, indexes }) => ({
+    name: topic,
+    partitions: indexes.map((index) => ({ index, timeMs: BigInt(timeMs) })),
+  }));
+  const api = timeMs === NEWEST ? LIST_NEWEST : timeMs === LOCAL_START ? LIST_LOCAL_START : LIST_OFFSETS;
+  const question = api.question({ isCommitted, topics }, (reply) =>
+    asked.map(({ topic }): ListedOffsets => {
+      const found = byIndexIn(reply.topics.filter(({ name }) => asked.length === 1 || name === topic));
+      return (index) => {
+        const listed = found.get(index) ?? { error: KAFKA_ERRORS.unknownTopic, offset: -1 };
+        // Every log has an end. Taken for one, −1 would mean "no match".
+        const isUntold = timeMs === LOG_END && listed.error === KAFKA_ERRORS.none && listed.offset < 0;
+        return isUntold ? { error: KAFKA_ERRORS.leaderNotAvailable, offset: -1 } : listed;
+      };
+    }),
+  );
+  return {
+    ...question,
+    answerMsMax: isTime(timeMs) ? TIME_LOOKUP_MS_MAX : undefined,
+    otherwise: () => asked.map(() => () => ({ error: KAFKA_ERRORS.none, offset: -1 })),
+  };
+}
+
+/** The same for one topic. */
+export function offsetsAt(
+  { topic, isCommitted }: Omit<KafkaPartition, 'partition'>,
+  indexes: readonly number[],
+  timeMs: number,
+): BrokerQuestion<ListedOffsets> {
+  return forOne(offsetsOfEach([{ topic, indexes }], isCommitted, timeMs));
+}
+
+/** A reply may have several entries for one topic. */
+function byIndexIn<One extends { index: number }>(
+  entries: readonly { partitions: readonly One[] }[],
+): Map<number, One> {
+  return new Map(entries.flatMap(({ partitions }) => partitions).map((one) => [one.index, one]));
+}
+
+function forOne<Answer>({ read, otherwise, ...question }: BrokerQuestion<Answer[]>): BrokerQuestion<Answer> {
+  return {
+    ...question,
+    read: (body, version, onThrottle) => read(body, version, onThrottle)[0]!,
+    ...(otherwise && { otherwise: async (ask: AskBroker) => (await otherwise(ask))[0]! }),
+  };
+}
+
+/** Asks the leader of `leaderEpoch` where an earlier epoch ends. The answer is undefined if it can't tell. */
+export function epochEnd(
+  { topic, partition: index }: KafkaPartition,
+  leaderEpoch: number,
+  asked: number,
+): BrokerQuestion<EpochEnd | undefined> {
+  const request = { topics: [{ name: topic, partitions: [{ index, leaderEpoch, epoch: asked }] }] };
+  const question = EPOCH_ENDS.question(request, ({ topics }) => {
+    const found = topics[0]?.partitions[0];
+    if (found?.error !== KAFKA_ERRORS.none) throw faultOf(found?.error ?? KAFKA_ERRORS.unknownTopic);
+    return found.endOffset < 0n ? undefined : { asked, epoch: found.epoch, end: offsetOf(found.endOffset) };
+  });
+  return { ...question, otherwise: () => undefined };
+}
+
+export interface Fetched {
+  readonly error: number;
+  readonly highWatermark: number;
+  readonly lastStableOffset: number;
+  readonly logStart: number;
+  /** The node that the leader would rather have asked, or −1. With one, there are no records. */
+  readonly preferredReplica: number;
+  /** Transactions that were aborted; the broker doesn't say where they end. */
+  readonly aborted: readonly { readonly producerId: bigint; readonly firstOffset: number }[];
+  /** Batches as they are stored; the last one may be cut. */
+  readonly records: Uint8Array;
+}
+
+/** `throttleMs` is above 0 if a quota is used up. The reply is then usually empty, even if the log has records. */
+export type FetchAnswer = (Fetched | { readonly error: number }) & { readonly throttleMs: number };
+
+export type FetchedTopic = Omit<KafkaPartition, 'partition'> & { readonly topicId: string };
+
+export interface PartitionFetch extends FetchedTopic {
+  readonly partition: number;
+  readonly fromOffset: number;
+  readonly bytesMax: number;
+  /** A broker refuses unless it leads in this epoch, or it is −1. */
+  readonly leaderEpoch: number;
+}
+
+export interface FetchManner {
+  /** Waits longer for remote storage. */
+  readonly isSlowed?: boolean;
+  /** Lets the leader name no preferred replica. The topic then goes by its name, so check its id afterwards. */
+  readonly insistsOnLeader?: boolean;
+}
+
+/**
+ * Answers in the order of `fetches`, which must agree on the isolation and on having ids. It never waits for new records,
+ * because a scan wants only those that exist now.
+ */
+export function batchesOfEach(
+  fetches: readonly PartitionFetch[],
+  { isSlowed, insistsOnLeader }: FetchManner = {},
+): BrokerQuestion<FetchAnswer[]> {
+  const ids = new Map(fetches.map(({ topic, topicId }) => [topic, topicId]));
+  const asked = [...ids].map(([name, topicId]) => ({
+    name,
+    id: Buffer.from(topicId, 'base64url').toString('hex'),
+    partitions: fetches
+      .filter(({ topic }) => topic === name)
+      .map(({ partition, fromOffset, bytesMax, leaderEpoch }) => ({
+        index: partition,
+        offset: BigInt(fromOffset),
+        bytesMax,
+        leaderEpoch,
+      })),
+  }));
+  const bytesMax = fetches.reduce((sum, fetch) => sum + fetch.bytesMax, 0);
+  const { topicId, isCommitted } = fetches[0]!;
+  const api = insistsOnLeader ? FETCH_FROM_LEADER : topicId === '' ? FETCH_BY_NAME : FETCH;
+  const request = { bytesMax, isCommitted, topics: asked, ...(isSlowed ? REMOTE_WAIT : STORAGE_WAIT) };
+  return api.question(request, ({ throttleMs, error, topics }) => {
+    // A reply has either names or ids.
+    const entriesOf = (name: string, id: string): typeof topics =>
+      asked.length === 1 ? topics : topics.filter((one) => one.name === name || one.id === id);
+    const byTopic = new Map(asked.map(({ name, id }) => [name, byIndexIn(entriesOf(name, id))]));
+    return fetches.map(({ topic, partition }) => {
+      const fetched = byTopic.get(topic)!.get(partition);
+      if (fetched === undefined) return { throttleMs, error: error || KAFKA_ERRORS.unknownTopic };
+      return {
+        throttleMs,
+        ...fetched,
+        highWatermark: offsetOf(fetched.highWatermark),
+        lastStableOffset: offsetOf(fetched.lastStableOffset),
+        logStart: offsetOf(fetched.logStart),
+      };
+    });
+  });
+}
+
+/** The same for one partition. */
+export function batchesFrom(
+  partition: KafkaPartition & FetchedTopic,
+  fromOffset: number,
+  bytesMax: number,
+  leaderEpoch = -1,
+  manner: FetchManner = {},
+): BrokerQuestion<FetchAnswer> {
+  return forOne(batchesOfEach([{ ...partition, fromOffset, bytesMax, leaderEpoch }], manner));
+}
+
+/** Connect's workers form groups too, but those read no topic. A group that only commits has no type. */
+const READING_PROTOCOLS: readonly string[] = ['consumer', 'share', 'streams', ''];
+
+export interface ListedGroup {
+  readonly group: string;
+  /** Such as `Stable` or `Empty`. A broker before Kafka 2.6 leaves it blank. */
+  readonly state: string;
+}
+
+/** The groups that a broker coordinates, as far as the user may see them. */
+export const GROUP_LIST: BrokerQuestion<readonly ListedGroup[]> = LIST_GROUPS.question({}, ({ error, groups }) => {
+  if (error !== KAFKA_ERRORS.none) throw new BrokerFault(`doesn't list its groups (Kafka error ${error})`);
+  return groups.filter(({ protocolType }) => READING_PROTOCOLS.includes(protocolType));
+});
+
+export function coordinatorOf(group: string): BrokerQuestion<{ readonly error: number } & BrokerAddress> {
+  return FIND_COORDINATOR.question({ key: group }, (reply) => reply);
+}
+
+/** By partition: the offset at which a group goes on. */
+export type Commits = ReadonlyMap<number, number>;
+
+/** By partition: where a group began that has no commit there (../floor.ts). */
+export type Floors = ReadonlyMap<number, number>;
+
+export interface GroupCommits {
+  readonly group: string;
+  readonly error: number;
+  /** By name. Most topics are of no interest, so each is decoded only on demand. */
+  readonly topics: ReadonlyMap<string, () => Commits>;
+  /** For the same topics. A floor is never among the commits. */
+  readonly floors: ReadonlyMap<string, () => Floors>;
+  /** For the same topics: those of the commits that are resets to 0. */
+  readonly resets: ReadonlyMap<string, () => Commits>;
+  readonly hasOldFloor: () => boolean;
+}
+
+/**
+ * Asks a coordinator. It leaves out the topics that the user may not describe. A group that it lacks has no commits.
+ */
+export function commitsOf(groups: readonly string[]): BrokerQuestion<readonly GroupCommits[]> {
+  const one = (group: string) => OFFSET_FETCH_OF_ONE.question({ group }, (reply) => groupCommits({ ...reply, group }));
+  return {
+    ...OFFSET_FETCH.question({ groups: groups.map((group) => ({ group })) }, (reply) => reply.groups.map(groupCommits)),
+    otherwise: (ask) => Promise.all(groups.map((group) => ask(one(group)))),
+  };
+}
+
+function groupCommits({
+  group,
+  error,
+  topics,
+}: ValueOf<typeof groupMessages.OFFSET_FETCH_FULL.reply>['groups'][number]): GroupCommits {
+  const byTopic = (decode: typeof commitOf): Map<string, () => Commits> =>
+    new Map(topics.map(({ name, partitions }) => [name, () => decoded(partitions.decode(), decode)]));
+  return {
+    group,
+    error: error === KAFKA_ERRORS.groupNotFound ? KAFKA_ERRORS.none : error,
+    topics: byTopic(commitOf),
+    hasOldFloor: () => topics.some(({ partitions }) => partitions.decode().some(isOldFloor)),
+    floors: byTopic(floorOf),
+    resets: byTopic((stored) => (isReset(stored) ? 0 : undefined)),
+  };
+}
+
+function decoded(
+  partitions: readonly (Commit & { readonly index: number })[],
+  decode: typeof commitOf,
+): ReadonlyMap<number, number> {
+  const offsets = new Map<number, number>();
+  for (const stored of partitions) {
+    const offset = decode(stored);
+    if (offset !== undefined) offsets.set(stored.index, offset);
+  }
+  return offsets;
+}

@@ -1,0 +1,146 @@
+/** Asks a cluster how it keeps its topics: whether it compacts them, for how long, and in how many bytes. */
+import type { BrokerAddress } from '../../../config/broker-url.js';
+import { LOOKUP_RETRY_MS_MAX } from '../../../core/limits/status-limits.js';
+import { ifTold } from '../../remote/retries.js';
+import { NO_LIMIT, type Storage } from '../../remote/storage.js';
+import { DESCRIBE_CONFIGS, DESCRIBE_LOG_DIRS } from '../protocol/admin-messages.js';
+import { KAFKA_ERRORS } from '../protocol/error-codes.js';
+import { topicRight } from '../rights-kind.js';
+import { faultOf, MissingRight } from './broker-fault.js';
+import type { Cluster } from './cluster.js';
+import { type BrokerQuestion, speak, type TopicOutline, topicsNamed } from './questions.js';
+import { TOPIC_RESOURCE } from './view-topics.js';
+
+const DESCRIBE = speak(DESCRIBE_CONFIGS, 1, 4);
+const LOG_DIRS = speak(DESCRIBE_LOG_DIRS, 0, 2);
+
+/** A list of `delete`, `compact` or both. */
+const CLEANUP_POLICY = 'cleanup.policy';
+const RETENTION_MS = 'retention.ms';
+/** It holds for each partition. */
+const RETENTION_BYTES = 'retention.bytes';
+
+/** A broker answers in order, so other requests on the connection wait for the settings of this many topics. */
+const TOPICS_PER_QUESTION = 500;
+
+interface TopicSettings {
+  readonly error: number;
+  /** They have the broker's defaults where the topic sets nothing. */
+  readonly values: ReadonlyMap<string, string | null>;
+}
+
+/** Refuses with `unavailable` if the broker is down or won't tell. */
+export function isCompacted(cluster: Cluster, name: string, signal: AbortSignal): Promise<boolean> {
+  const ask = async (): Promise<boolean> => {
+    const { error = KAFKA_ERRORS.unknownTopic, values } =
+      (await cluster.ask(undefined, settingsOf([name]))).get(name) ?? {};
+    if (error === KAFKA_ERRORS.topicForbidden)
+      throw new MissingRight(
+        "hides the topic's settings",
+        (kind) => `Winnow's Kafka user ${topicRight(kind, 'DescribeConfigs')} on the topic`,
+      );
+    if (error !== KAFKA_ERRORS.none) throw faultOf(error);
+    return values?.get(CLEANUP_POLICY)?.includes('compact') === true;
+  };
+  return cluster.settled(signal, ask, LOOKUP_RETRY_MS_MAX);
+}
+
+/** Answers in the order of `names`, with what the brokers have told when `until` aborts. It tries once. */
+export async function storageOf(cluster: Cluster, names: readonly string[], until: AbortSignal): Promise<Storage[]> {
+  const outlines = await ifTold(until, () => cluster.ask(undefined, topicsNamed(names)));
+  if (outlines === undefined) return names.map(() => ({}));
+  const [settings, sizes] = await Promise.all([
+    toldSettings(cluster, names, until),
+    toldSizes(cluster, names, outlines, until),
+  ]);
+  return names.map((name, at) => ({
+    ...retentionOf(settings.get(name), outlines[at]!.leaders.length),
+    sizeBytes: sizes[at],
+  }));
+}
+
+function settingsOf(names: readonly string[]): BrokerQuestion<Map<string, TopicSettings>> {
+  const keys = [CLEANUP_POLICY, RETENTION_MS, RETENTION_BYTES];
+  const resources = names.map((name) => ({ type: TOPIC_RESOURCE, name, keys }));
+  return DESCRIBE.question({ resources }, ({ results }) => {
+    const found = new Map<string, TopicSettings>();
+    for (const { name, error, settings } of results)
+      found.set(name, { error, values: new Map(settings.map((one) => [one.name, one.value])) });
+    return found;
+  });
+}
+
+async function toldSettings(
+  cluster: Cluster,
+  names: readonly string[],
+  until: AbortSignal,
+): Promise<Map<string, TopicSettings>> {
+  const found = new Map<string, TopicSettings>();
+  for (let at = 0; at < names.length; at += TOPICS_PER_QUESTION) {
+    const question = { ...settingsOf(names.slice(at, at + TOPICS_PER_QUESTION)), otherwise: () => undefined };
+    const told = await ifTold(until, () => cluster.ask(undefined, question));
+    if (told === undefined) break;
+    for (const [name, settings] of told) found.set(name, settings);
+  }
+  return found;
+}
+
+function retentionOf(settings: TopicSettings | undefined, partitions: number): Storage {
+  const policy = settings?.values.get(CLEANUP_POLICY);
+  if (settings?.error !== KAFKA_ERRORS.none || typeof policy !== 'string') return {};
+  const limitOf = (key: string, times: number): number | undefined => {
+    // A topic that is only compacted has these settings too, but the broker ignores them.
+    if (!policy.includes('delete')) return NO_LIMIT;
+    const limit = Number.parseInt(settings.values.get(key) ?? '', 10);
+    if (Number.isNaN(limit)) return undefined;
+    // Java's largest number is a common way to write "for ever".
+    return limit >= 0 && Number.isSafeInteger(limit * times) ? limit * times : NO_LIMIT;
+  };
+  return {
+    isCompacted: policy.includes('compact'),
+    retentionMs: limitOf(RETENTION_MS, 1),
+    retentionBytes: partitions === 0 ? undefined : limitOf(RETENTION_BYTES, partitions),
+  };
+}
+
+/** Takes each partition's size from its leader, so that no replica counts twice. A topic needs all of its partitions. */
+async function toldSizes(
+  cluster: Cluster,
+  names: readonly string[],
+  outlines: readonly TopicOutline[],
+  until: AbortSignal,
+): Promise<(number | undefined)[]> {
+  const byLeader = new Map<BrokerAddress | undefined, Map<string, number> | undefined>();
+  const askLeader = async (leader: BrokerAddress): Promise<void> => {
+    // A slow disk must not hold up the requests for offsets, so this has a connection of its own.
+    const line = `sizes ${leader.host}:${leader.port}`;
+    byLeader.set(leader, await ifTold(until, () => cluster.ask(leader, sizesAt(leader, names, outlines), line)));
+  };
+  const all = new Set(outlines.flatMap(({ leaders }) => leaders).filter((leader) => leader !== undefined));
+  await Promise.all([...all].map(askLeader));
+  return outlines.map(({ leaders }, at) => {
+    const sizes = leaders.map((leader, index) => byLeader.get(leader)?.get(`${names[at]}/${index}`) ?? NaN);
+    return sizes.length === 0 || sizes.includes(NaN) ? undefined : sizes.reduce((sum, size) => sum + size);
+  });
+}
+
+/** Asks for the partitions that one broker leads. The answer is by `TOPIC/PARTITION`, and empty without the right. */
+function sizesAt(
+  leader: BrokerAddress,
+  names: readonly string[],
+  outlines: readonly TopicOutline[],
+): BrokerQuestion<Map<string, number>> {
+  const topics = outlines.flatMap(({ leaders }, at) => {
+    const partitions = [...leaders.keys()].filter((index) => leaders[index] === leader);
+    return partitions.length === 0 ? [] : { name: names[at]!, partitions };
+  });
+  const question = LOG_DIRS.question({ topics }, ({ folders }) => {
+    const sizes = new Map<string, number>();
+    for (const { name, partitions } of folders.flatMap((folder) => folder.topics)) {
+      for (const { index, bytes, isFuture } of partitions)
+        if (!isFuture && bytes >= 0n) sizes.set(`${name}/${index}`, Number(bytes));
+    }
+    return sizes;
+  });
+  return { ...question, otherwise: () => new Map() };
+}

@@ -1,0 +1,151 @@
+/**
+ * The adapter walks payloads without the kernel. It runs a codec's plain decoder and copies the wanted values into
+ * slots, so it knows no rule of any codec. It is many times slower than the kernel, and allocates for every record.
+ *
+ * Decoded text has no place in the record's bytes. Every text therefore poses as escaped text, whose range is an index
+ * into a list of strings.
+ */
+import { MeaningTable, putMeaning } from '../../core/record/meaning.js';
+import type { Path } from '../../core/record/path.js';
+import {
+  SLOT_ARRAY,
+  SLOT_DOUBLE,
+  SLOT_FALSE,
+  SLOT_INTEGER,
+  SLOT_INTEGER_WIDE,
+  SLOT_MISSING,
+  SLOT_NEGATIVE_WIDE,
+  SLOT_NULL,
+  SLOT_OBJECT,
+  SLOT_STRING_ESCAPED,
+  SLOT_TRUE,
+  SLOT_UNSET,
+  Slots,
+} from '../../core/record/slots.js';
+import type { ValueTape } from '../../core/record/value-tape.js';
+import { NO_REASON, type Reason } from '../../core/record/verdict.js';
+import type { PackedParts } from './schema-source.js';
+import {
+  childOf,
+  type Decoded,
+  type PayloadDecoder,
+  plainOf,
+  type PlainValue,
+  Typed,
+  UNSET,
+  type Value,
+} from './value.js';
+import type { DecoderLimits, SchemaWalker } from './walker.js';
+
+export class Adapter implements SchemaWalker {
+  readonly slots: Slots;
+  unescaped: Uint8Array = new Uint8Array(0);
+  readonly meanings: MeaningTable['meanings'];
+  packed: PackedParts | undefined;
+  private readonly table: MeaningTable;
+  private readonly paths: readonly Path[];
+  private readonly limits: DecoderLimits;
+  private readonly decoders: readonly PayloadDecoder[];
+  private schema = 0;
+  /** The value of each slot, and the texts that slots and cells refer to. Both belong to the last valid payload. */
+  private values: (Value | undefined)[] = [];
+  private texts: string[] = [];
+
+  /**
+   * `decoders` has one decoder for each schema, or just one. The adapter fills the current row of `slots`, and adds the
+   * meanings that it meets to `table`.
+   */
+  constructor(
+    paths: readonly Path[],
+    limits: DecoderLimits,
+    decoders: readonly PayloadDecoder[],
+    slots: Slots = new Slots(paths.length),
+    table: MeaningTable = new MeaningTable(),
+  ) {
+    this.table = table;
+    this.meanings = table.meanings;
+    this.paths = paths;
+    this.limits = limits;
+    this.decoders = decoders;
+    this.slots = slots;
+  }
+
+  chooseSchema(index: number): void {
+    this.schema = index;
+  }
+
+  walk(bytes: Uint8Array, start: number, end: number): Reason {
+    return this.take(this.decoders[this.schema]!(bytes.subarray(start, end), this.limits));
+  }
+
+  /** Like `walk`, for a payload that the caller has decoded. */
+  take(decoded: Decoded): Reason {
+    if (!decoded.ok) return decoded.reason;
+    this.packed = decoded.packed;
+    this.texts = [];
+    this.values = this.paths.map((path) => path.reduce(childOf, decoded.value));
+    this.values.forEach((value, slot) => this.put(this.slots, this.slots.base + slot, value));
+    return NO_REASON;
+  }
+
+  unescape(_bytes: Uint8Array, start: number): number {
+    this.unescaped = Buffer.from(this.texts[start]!);
+    return this.unescaped.length;
+  }
+
+  writeTape(tape: ValueTape, _bytes: Uint8Array, slot: number): void {
+    this.writeTapeValue(tape, this.values[slot]!);
+  }
+
+  /** Returns the value's cell. The decoder has limited the depth. */
+  private writeTapeValue(tape: ValueTape, whole: Value): number {
+    const cell = tape.add();
+    this.put(tape.slots, cell, whole);
+    const value = plainOf(whole);
+    if (Array.isArray(value)) for (const element of value) this.writeTapeValue(tape, element);
+    if (value instanceof Map) {
+      for (const [key, member] of value) {
+        const at = this.writeTapeValue(tape, member);
+        tape.keyKinds[at] = SLOT_STRING_ESCAPED;
+        tape.keyStarts[at] = tape.keyEnds[at] = this.texts.push(key) - 1;
+      }
+    }
+    tape.past[cell] = tape.count;
+    return cell;
+  }
+
+  private put(slots: Slots, index: number, value: Value | undefined): void {
+    this.putPlain(slots, index, plainOf(value));
+    if (value === UNSET) slots.kinds[index] = SLOT_UNSET;
+    else if (value instanceof Typed) putMeaning(slots, index, this.table.numberOf(value.meaning));
+  }
+
+  private putPlain(slots: Slots, index: number, value: PlainValue | undefined): void {
+    slots.kinds[index] = kindOf(value);
+    if (typeof value === 'string') slots.starts[index] = slots.ends[index] = this.texts.push(value) - 1;
+    if (typeof value === 'number' || typeof value === 'bigint') slots.numbers[index] = Number(value);
+    if (typeof value === 'bigint' && slots.kinds[index] !== SLOT_INTEGER) {
+      slots.high[index] = Number(BigInt.asUintN(32, value >> 32n));
+      slots.low[index] = Number(BigInt.asUintN(32, value));
+    }
+  }
+}
+
+function kindOf(value: PlainValue | undefined): number {
+  switch (typeof value) {
+    case 'undefined':
+      return SLOT_MISSING;
+    case 'boolean':
+      return value ? SLOT_TRUE : SLOT_FALSE;
+    case 'number':
+      return SLOT_DOUBLE;
+    case 'string':
+      return SLOT_STRING_ESCAPED;
+    case 'bigint':
+      if (Number.isSafeInteger(Number(value))) return SLOT_INTEGER;
+      return value > 0n ? SLOT_INTEGER_WIDE : SLOT_NEGATIVE_WIDE;
+    default:
+      if (value === null) return SLOT_NULL;
+      return Array.isArray(value) ? SLOT_ARRAY : SLOT_OBJECT;
+  }
+}

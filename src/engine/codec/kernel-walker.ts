@@ -1,0 +1,80 @@
+/**
+ * What the kernel's walkers of all codecs share: they hand a payload to the adapter if the kernel can't read it. That
+ * happens if the program's paths or schemas don't fit the kernel's tables, or if the bytes are outside its read buffer.
+ *
+ * Invariant: `unescape` and `writeTape` go to whichever of the two read the last payload. Both fill the same slots.
+ */
+import type { Kernel } from '../../core/kernel.js';
+import type { Slots } from '../../core/record/slots.js';
+import type { ValueTape } from '../../core/record/value-tape.js';
+import type { Reason } from '../../core/record/verdict.js';
+import type { Adapter } from './adapter.js';
+import type { Decoded } from './value.js';
+import type { SchemaWalker } from './walker.js';
+
+export abstract class KernelWalker implements SchemaWalker {
+  readonly slots: Slots;
+  unescaped: Uint8Array = new Uint8Array(0);
+  protected readonly kernel: Kernel;
+  /** The index of the chosen schema. */
+  protected schema = 0;
+  protected readonly adapter: Adapter;
+  /** The only bytes that the kernel can read for this walker. Null if the program doesn't fit. */
+  private readonly readBuffer: Uint8Array | null;
+  protected isAdapted = false;
+
+  /** The walker uses the adapter's slots. They are in the kernel's memory if, and only if, the program fits. */
+  constructor(kernel: Kernel, adapter: Adapter) {
+    this.kernel = kernel;
+    this.adapter = adapter;
+    this.slots = adapter.slots;
+    this.readBuffer = this.slots.kinds.buffer === kernel.buffer ? kernel.readBuffer : null;
+  }
+
+  chooseSchema(index: number): void {
+    this.schema = index;
+  }
+
+  walk(bytes: Uint8Array, start: number, end: number): Reason {
+    this.isAdapted = bytes !== this.readBuffer;
+    if (!this.isAdapted) return this.walkInKernel(start, end);
+    this.disown();
+    this.adapter.chooseSchema(this.schema);
+    return this.adapter.walk(bytes, start, end);
+  }
+
+  unescape(bytes: Uint8Array, start: number, end: number): number {
+    if (!this.isAdapted) return this.unescapeInKernel(start, end);
+    const length = this.adapter.unescape(bytes, start);
+    this.unescaped = this.adapter.unescaped;
+    return length;
+  }
+
+  writeTape(tape: ValueTape, bytes: Uint8Array, slot: number): void {
+    if (this.isAdapted) this.adapter.writeTape(tape, bytes, slot);
+    else this.writeTapeInKernel(tape, slot);
+  }
+
+  lendSlots(): void {
+    this.disown();
+  }
+
+  /** Replaces the values of the last walk. */
+  protected adapt(decoded: Decoded): Reason {
+    this.isAdapted = true;
+    this.disown();
+    return this.adapter.take(decoded);
+  }
+
+  /** Like `walk`, for a payload in the kernel's read buffer. */
+  protected abstract walkInKernel(start: number, end: number): Reason;
+
+  /** Like `unescape`, after `walkInKernel`. Every call must set `unescaped`, because the adapter sets it too. */
+  protected abstract unescapeInKernel(start: number, end: number): number;
+
+  /** Like `writeTape`, after `walkInKernel`. */
+  protected abstract writeTapeInKernel(tape: ValueTape, slot: number): void;
+
+  /** Leaves the codec's regions of the kernel without an owner, because the adapter is about to overwrite the slots. */
+  protected abstract disown(): void;
+}

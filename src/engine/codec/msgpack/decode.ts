@@ -1,0 +1,154 @@
+/**
+ * The MessagePack decoder. It turns a whole payload into a `Value`, or returns why it can't
+ * (docs/contract/codecs.md "MessagePack"). The kernel doesn't read this codec, so programs use this decoder too,
+ * through the adapter.
+ *
+ * Its rules follow lenient CBOR. It checks the size first and then reports the first error in reading order.
+ *
+ * Invariants: the depth limit bounds recursion, and the bytes read bound memory.
+ */
+import { type Head, type Mistake, MsgpackReader } from '../../../core/msgpack-reader.js';
+import { BYTES_MEANING, FLOAT_MEANING, Meaning } from '../../../core/record/meaning.js';
+import { MALFORMED, type Reason, TOO_DEEP, TOO_LARGE } from '../../../core/record/verdict.js';
+import { HeapBudget } from '../heap-budget.js';
+import { type Decoded, type PlainValue, Typed, type Value } from '../value.js';
+import type { DecoderLimits } from '../walker.js';
+
+/** Made once, because a stack trace takes longer than decoding a short payload. */
+const NOT_READABLE = new Error('not readable as MessagePack');
+
+const MISTAKES: Readonly<Record<Mistake, string>> = {
+  cut_off: 'the payload ends inside this value',
+  not_utf8: 'a string or key that is not UTF-8',
+  unused_byte: 'no value starts with c1',
+};
+
+/** The first byte of a 32-bit float. */
+const FLOAT_32 = 0xca;
+
+/** A timestamp counts nanoseconds. */
+const TIME_TEXT = new Meaning('timeText', { scale: 9 });
+
+/** Decodes the payload. Reasons: `too_large` before all others, then whichever of `too_deep`, `malformed` comes first. */
+export function decodeMsgpackPayload(payload: Uint8Array, limits: DecoderLimits): Decoded {
+  if (payload.length > limits.maxPayloadBytes) return { ok: false, reason: TOO_LARGE };
+  const reader = new PayloadReader(payload, limits);
+  try {
+    return { ok: true, value: reader.readWhole() };
+  } catch (thrown) {
+    if (thrown !== NOT_READABLE) throw thrown;
+    return { ok: false, reason: reader.reason, detail: reader.detail };
+  }
+}
+
+/** Throws NOT_READABLE, after it has set `reason` and `detail`. */
+class PayloadReader extends MsgpackReader {
+  reason: Reason = MALFORMED;
+  detail = '';
+  private readonly maxDepth: number;
+  private readonly isTyped: boolean;
+  private readonly heap = new HeapBudget();
+  /** Where the last head is, or should be. */
+  private headAt = 0;
+
+  constructor(payload: Uint8Array, { maxDepth, isTyped = false }: DecoderLimits) {
+    super(payload);
+    this.isTyped = isTyped;
+    this.maxDepth = maxDepth;
+  }
+
+  readWhole(): Value {
+    const value = this.value(0);
+    this.headAt = this.at;
+    if (this.at < this.bytes.length) this.fail('bytes after the value');
+    return value;
+  }
+
+  protected override head(): Head {
+    this.headAt = this.at;
+    this.heap.addValues();
+    return super.head();
+  }
+
+  protected reject(mistake: Mistake): never {
+    this.fail(MISTAKES[mistake]);
+  }
+
+  private value(depth: number): Value {
+    const head = this.head();
+    if (depth > this.maxDepth) this.fail(`nested deeper than ${this.maxDepth} levels`, TOO_DEEP);
+    if (head.is === 'scalar')
+      return this.bytes[this.headAt] === FLOAT_32 ? this.typed(head.value, FLOAT_MEANING) : head.value;
+    if (head.is === 'text') return this.text(head.length);
+    this.heap.addContainers();
+    switch (head.is) {
+      case 'bytes':
+        return this.bytesValue(this.take(head.length));
+      case 'extension':
+        return this.extensionValue(head.type, this.take(head.length));
+      case 'list': {
+        const items: Value[] = [];
+        while (items.length < head.length) items.push(this.value(depth + 1));
+        return items;
+      }
+      case 'map': {
+        const members = new Map<string, Value>();
+        for (let left = head.length; left > 0; left--) members.set(this.key(), this.value(depth + 1));
+        return members;
+      }
+    }
+  }
+
+  private key(): string {
+    const head = this.head();
+    if (head.is === 'text' || head.is === 'bytes') return this.text(head.length);
+    if (head.is === 'scalar' && typeof head.value === 'bigint') return String(head.value);
+    return this.fail('a key that is neither a string nor an integer');
+  }
+
+  private extensionValue(type: number, data: Uint8Array): Value {
+    const time = type === TIMESTAMP_TYPE ? timeText(data) : undefined;
+    if (time !== undefined) return this.typed(time, TIME_TEXT);
+    this.heap.addContainers(2);
+    return new Map<string, Value>().set('type', BigInt(type)).set('data', this.bytesValue(data));
+  }
+
+  private bytesValue(bytes: Uint8Array): Value {
+    return this.typed(this.heap.integers(bytes), BYTES_MEANING);
+  }
+
+  private typed(plain: PlainValue, meaning: Meaning): Value {
+    if (!this.isTyped) return plain;
+    this.heap.addValues();
+    return new Typed(plain, meaning);
+  }
+
+  private fail(what: string, reason: Reason = MALFORMED): never {
+    this.reason = reason;
+    this.detail = `byte ${this.headAt + 1}: ${what}`;
+    throw NOT_READABLE;
+  }
+}
+
+const TIMESTAMP_TYPE = -1;
+/** The years 1 to 9999, which RFC 3339 can write and filters can read. */
+const SECONDS_MIN = -62_135_596_800;
+const SECONDS_MAX = 253_402_300_799;
+
+/**
+ * Returns a timestamp as RFC 3339 text in UTC, which keeps its nanoseconds. Undefined if it is no such time.
+ *
+ *     4 bytes    seconds(32 bits)
+ *     8 bytes    nanoseconds(30 bits) seconds(34 bits)
+ *     12 bytes   nanoseconds(32 bits) seconds(64 bits, signed)
+ */
+function timeText(data: Uint8Array): string | undefined {
+  if (data.length !== 4 && data.length !== 8 && data.length !== 12) return undefined;
+  const bits = data.reduce((sum, byte) => (sum << 8n) | BigInt(byte), 0n);
+  const isWide = data.length === 12;
+  const seconds = Number(isWide ? BigInt.asIntN(64, bits) : BigInt.asUintN(34, bits));
+  const nanoseconds = Number(bits >> (isWide ? 64n : 34n));
+  if (seconds < SECONDS_MIN || seconds > SECONDS_MAX || nanoseconds >= 1e9) return undefined;
+  const fraction = `.${String(nanoseconds).padStart(9, '0')}`.replace(/\.?0*$/, '');
+  return new Date(seconds * 1000).toISOString().replace('.000', fraction);
+}

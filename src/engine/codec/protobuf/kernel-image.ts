@@ -1,0 +1,96 @@
+/**
+ * Builds the image from which the kernel walks Protobuf payloads: the tables of each schema, and the places of the wanted
+ * paths. `workers/kernel/protobuf/protobuf-image.ts` declares its records.
+ */
+import { refuse } from '../../../core/error-codes.js';
+import type { KernelExports } from '../../../core/kernel.js';
+import { DEPTH_CEILING, PROTOBUF_PLAN_WORDS_MAX } from '../../../core/limits/limits.js';
+import { MeaningTable } from '../../../core/record/meaning.js';
+import type { Path } from '../../../core/record/path.js';
+import { SLOT_BYTES } from '../../../core/record/slots.js';
+import { NameTable } from '../name-table.js';
+import type { DecoderLimits } from '../walker.js';
+import { ImageWords } from './image-words.js';
+import { PathNode, Places } from './kernel-places.js';
+import { MessageTables } from './kernel-tables.js';
+import { spelledOut } from './meanings.js';
+import type { ProtobufSchema } from './message.js';
+import { withMaps } from './written-maps.js';
+
+const HEADER_WORDS = 7;
+const GROUP_BYTES = 16;
+/** Each level of nesting needs a group for each of its fields, and at most this many for work in progress. */
+const SPARE_GROUPS = 8;
+
+export interface ProtobufImage {
+  readonly bytes: Uint8Array;
+  /** The names of fields, to which tape cells refer. */
+  readonly names: NameTable;
+  /** For each schema, the address of each slot's place. */
+  readonly places: readonly (readonly number[])[];
+  /** For each schema, the slots that the kernel leaves out because another path leads to the same value. */
+  readonly twins: readonly (readonly { readonly slot: number; readonly filled: number }[])[];
+  readonly meanings: MeaningTable;
+}
+
+/**
+ * Returns the image, or null if the program doesn't fit the kernel's regions. Refuses with `invalid_request` if the
+ * tables exceed their limit.
+ */
+export function protobufImage(
+  regions: KernelExports,
+  paths: readonly Path[],
+  limits: DecoderLimits,
+  schemas: readonly ProtobufSchema[],
+): ProtobufImage | null {
+  if (paths.length * SLOT_BYTES > regions.PROTOBUF_SLOTS_BYTES.value) return null;
+  const image = new ImageWords(regions.PROTOBUF_IMAGE_AT.value);
+  const { isTyped = false } = limits;
+  const depthMax = Math.min(limits.maxDepth, DEPTH_CEILING);
+  const header = image.reserve(HEADER_WORDS);
+  const roots = image.reserve(schemas.length);
+  const seed = crypto.getRandomValues(new Int32Array(2));
+  image.put(header, [limits.maxPayloadBytes, depthMax, paths.length, roots, ...seed, Number(isTyped)]);
+  const meanings = new MeaningTable();
+  const names = new NameTable();
+  const spend = newBudget();
+  const bySchema: (readonly number[])[] = [];
+  const twins: ProtobufImage['twins'][number][] = [];
+  for (const [index, { root }] of (isTyped
+    ? schemas.map((schema) => withMaps(schema, limits.entryLists))
+    : schemas
+  ).entries()) {
+    const tree = new PathNode();
+    const slots = paths.map((path, slot) => ({
+      slot,
+      filled: tree.add(isTyped ? spelledOut(root, path) : path, slot),
+    }));
+    const tables = new MessageTables(image, names, isTyped ? meanings : null, spend);
+    const places = new Places(image, tables);
+    image.put(roots + index * 4, [places.addRoot(root, tree)]);
+    tables.finish();
+    bySchema.push(slots.map(({ filled }) => places.bySlot[filled] ?? 0));
+    twins.push(slots.filter(({ slot, filled }) => slot !== filled));
+    if (image.bytes.length > regions.PROTOBUF_IMAGE_BYTES.value) return null;
+    if (stackBytes(depthMax + 1, tables.widest, limits) > regions.PROTOBUF_GROUPS_BYTES.value) return null;
+  }
+  return { bytes: image.bytes.slice(), names, places: bySchema, twins, meanings };
+}
+
+/** Returns the largest size of the stack of groups. Only written fields have one, and each takes two bytes or more. */
+function stackBytes(levels: number, widest: number, { maxPayloadBytes }: DecoderLimits): number {
+  return (Math.min(levels * widest, maxPayloadBytes / 2) + levels * SPARE_GROUPS) * GROUP_BYTES;
+}
+
+function newBudget(): (words: number) => void {
+  let left = PROTOBUF_PLAN_WORDS_MAX;
+  return (words) => {
+    left -= words;
+    if (left >= 0) return;
+    refuse(
+      'invalid_request',
+      'The Protobuf schemas and the fields that the filters read are too complex for one scan. Use fewer or smaller schemas, or read fewer fields.',
+      { limit: PROTOBUF_PLAN_WORDS_MAX },
+    );
+  };
+}

@@ -1,0 +1,175 @@
+/**
+ * Matches the wanted paths against one schema, and writes them to an image as the records `ImagePlace` and `WantedKey`
+ * of `workers/kernel/protobuf/protobuf-image.ts`. A path that the schema doesn't have gets no place, so its slot stays
+ * missing.
+ *
+ * Invariant: recursion is no deeper than the paths.
+ */
+import type { Path } from '../../../core/record/path.js';
+import type { ImageWords } from './image-words.js';
+import { HAS_DEFAULT, IS_NULLABLE, RAW_BYTE, SHAPES, TYPES } from './kernel-codes.js';
+import { type FieldRecord, fieldWords, type MessageTables, type OwnField } from './kernel-tables.js';
+import { isNullable, meaningOfMessage } from './meanings.js';
+import type { ProtobufField, ProtobufMessage } from './message.js';
+
+const PLACE_WORDS = 26;
+const NO_SLOT = -1;
+
+/** The root is read like a nameless field that holds a message. */
+const ROOT: Omit<FieldRecord, 'meaning'> = {
+  ...TYPES.message,
+  requiredBit: 0,
+  shape: SHAPES.singular,
+  defaultNumber: 0,
+  nameStart: 0,
+  nameEnd: 0,
+  groupAt: 0,
+};
+
+/** A node in the tree of wanted paths. */
+export class PathNode {
+  slot = NO_SLOT;
+  readonly keys = new Map<string, PathNode>();
+  readonly indexes = new Map<number, PathNode>();
+
+  /** Returns the slot that the kernel fills for the path. That is `slot`, unless the path was added before. */
+  add(path: Path, slot: number): number {
+    const end = path.reduce<PathNode>((node, step) => node.childAt(step), this);
+    if (end.slot === NO_SLOT) end.slot = slot;
+    return end.slot;
+  }
+
+  private childAt(step: string | number): PathNode {
+    const children: Map<string | number, PathNode> = typeof step === 'number' ? this.indexes : this.keys;
+    if (!children.has(step)) children.set(step, new PathNode());
+    return children.get(step)!;
+  }
+}
+
+/** A place whose children are being added. Each new child goes in front of those before it. */
+interface Parent {
+  readonly address: number;
+  child: number;
+}
+
+/** What a place holds, and how it belongs to its parent. */
+interface Step {
+  readonly record: FieldRecord;
+  readonly message: ProtobufMessage | null;
+  readonly index?: number;
+  readonly whenUnset?: number;
+  readonly chosenAt?: number;
+}
+
+export class Places {
+  /** The address of each slot's place. */
+  readonly bySlot: number[] = [];
+  private readonly image: ImageWords;
+  private readonly tables: MessageTables;
+
+  constructor(image: ImageWords, tables: MessageTables) {
+    this.image = image;
+    this.tables = tables;
+  }
+
+  /** Adds all places, and returns the root's address. */
+  addRoot(message: ProtobufMessage, tree: PathNode): number {
+    const meaning = this.tables.meanings?.numberOf(meaningOfMessage(message)) ?? 0;
+    return this.add({ address: 0, child: 0 }, tree, { record: { ...ROOT, meaning }, message });
+  }
+
+  private add(parent: Parent, node: PathNode, step: Step): number {
+    const { record, message, index = 0, whenUnset = 0, chosenAt = 0 } = step;
+    const place: Parent = { address: this.image.reserve(PLACE_WORDS), child: 0 };
+    let table: number;
+    let keyWords: number[] = [];
+    if (message === null || record.shape === SHAPES.repeated || node.keys.size === 0) {
+      table = this.tables.plain(message);
+      this.addElements(place, node, step);
+    } else if (record.shape === SHAPES.map) {
+      table = this.addEntryTable(message);
+      keyWords = this.addKeys(place, node, message);
+    } else {
+      table = this.addFields(place, node, message);
+    }
+    const words = [node.slot, parent.address, place.child, parent.child, index, whenUnset, chosenAt];
+    this.image.put(place.address, [...fieldWords(table, record), ...words, ...keyWords]);
+    parent.child = place.address;
+    if (node.slot !== NO_SLOT) this.bySlot[node.slot] = place.address;
+    return place.address;
+  }
+
+  /** Adds the wanted elements of a repeated field, or the wanted bytes of a `bytes` value. */
+  private addElements(place: Parent, node: PathNode, { record, message }: Step): void {
+    const isList = record.shape === SHAPES.repeated;
+    if (!isList && record.type !== TYPES.bytes.type) return;
+    const element = { ...record, shape: SHAPES.singular, ...(!isList && { type: RAW_BYTE, meaning: 0 }) };
+    for (const [index, child] of [...node.indexes].toSorted(([a], [b]) => b - a)) {
+      this.add(place, child, { record: element, message, index });
+    }
+  }
+
+  /** Adds the wanted fields of a message, and the oneof members that can replace them. Returns its table. */
+  private addFields(place: Parent, node: PathNode, message: ProtobufMessage): number {
+    const oneofs = new Map<number, number>();
+    for (const { name, oneof } of message.fields) {
+      if (oneof >= 0 && node.keys.has(name) && !oneofs.has(oneof)) oneofs.set(oneof, this.image.reserve(1));
+    }
+    const own = new Map<ProtobufField, OwnField>();
+    for (const field of message.fields) {
+      const child = node.keys.get(field.name);
+      const chosenAt = oneofs.get(field.oneof) ?? 0;
+      if (child === undefined && chosenAt === 0) continue;
+      const record = this.tables.recordOf(message, field);
+      const whenUnset =
+        field.presence === 'implicit' ? HAS_DEFAULT : record.meaning !== 0 && isNullable(field) ? IS_NULLABLE : 0;
+      const step = { record, message: field.message, whenUnset, chosenAt };
+      // A member that fills no slot stays out of its parent's list of children.
+      const address = child === undefined ? this.add({ ...place }, new PathNode(), step) : this.add(place, child, step);
+      own.set(field, { address, isWanted: true });
+    }
+    return this.tables.add(message, own);
+  }
+
+  /** The entries of a wanted map have their own value field, because the walk points it to each key's table. */
+  private addEntryTable(entry: ProtobufMessage): number {
+    const { image, tables } = this;
+    const value = entry.byNumber.get(2)!;
+    const record = tables.recordOf(entry, value);
+    const address = image.add(fieldWords(tables.plain(value.message), record));
+    return tables.add(entry, new Map([[value, { address, isWanted: false }]]));
+  }
+
+  /** Adds the wanted values of a map. Returns the members `keys`, `keyCount` and `otherValues` of its place. */
+  private addKeys(place: Parent, node: PathNode, entry: ProtobufMessage): number[] {
+    const { image, tables } = this;
+    const value = entry.byNumber.get(2)!;
+    const step = { record: tables.recordOf(entry, value), message: value.message };
+    const keys = [...node.keys].flatMap(([key, child]) => {
+      const number = keyNumber(entry.byNumber.get(1)!, key);
+      return number === null ? [] : [{ number, text: Buffer.from(key), address: this.add(place, child, step) }];
+    });
+    const words = keys
+      .toSorted((a, b) => Number(a.number - b.number) || a.text.compare(b.text))
+      .flatMap(({ number, text, address }) => [
+        Number(number & 0xffffffffn),
+        Number(number >> 32n),
+        image.addBytes(text),
+        address,
+      ]);
+    return [image.add(words), keys.length, tables.plain(value.message)];
+  }
+}
+
+/**
+ * Returns a string key's length, or another key's 64 bits. Returns null if no key is spelled like this, as `01` or
+ * `-0`.
+ */
+function keyNumber({ type }: ProtobufField, key: string): bigint | null {
+  if (type === 'string') return Buffer.from(key).toString() === key ? BigInt(Buffer.byteLength(key)) : null;
+  if (type === 'bool') return key === 'true' || key === 'false' ? BigInt(key === 'true') : null;
+  if (!/^-?\d{1,20}$/.test(key)) return null;
+  const bits = BigInt.asUintN(64, BigInt(key));
+  const value = type === 'uint64' || type === 'fixed64' ? bits : BigInt.asIntN(64, bits);
+  return String(value) === key ? bits : null;
+}

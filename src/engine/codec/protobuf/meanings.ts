@@ -1,0 +1,104 @@
+/**
+ * Finds the messages and fields that mean more than their plain value (docs/contract/typed-values.md).
+ *
+ * A schema may declare anything under a well-known name. So a message counts only if it has the expected fields too, and
+ * whoever reads its value can rely on them.
+ */
+import { BYTES_MEANING, FLOAT_MEANING, Meaning } from '../../../core/record/meaning.js';
+import type { Path } from '../../../core/record/path.js';
+import type { DeclaredEnum } from './declaration.js';
+import type { ProtobufField, ProtobufMessage } from './message.js';
+
+const VALUE = 'google.protobuf.Value';
+const WRAPPED = ['Double', 'Float', 'Int64', 'UInt64', 'Int32', 'UInt32', 'Bool', 'String', 'Bytes'];
+
+/** The kind of each well-known message, and its fields as `fieldText` writes them. */
+const WELL_KNOWN = new Map<string, readonly [Meaning['kind'], string]>([
+  ['confluent.type.Decimal', ['Decimal', 'bytes value, uint32 precision, int32 scale']],
+  ['google.protobuf.Timestamp', ['Timestamp', 'int64 seconds, int32 nanos']],
+  ['google.protobuf.Duration', ['Duration', 'int64 seconds, int32 nanos']],
+  ...WRAPPED.map((type) => [`google.protobuf.${type}Value`, ['wrapper', `${type.toLowerCase()} value`]] as const),
+  ['google.protobuf.Struct', ['wrapper', 'map fields']],
+  ['google.protobuf.ListValue', ['wrapper', 'repeated values']],
+  [
+    VALUE,
+    [
+      'wrapper',
+      'enum null_value, double number_value, string string_value, bool bool_value, ' +
+        'google.protobuf.Struct struct_value, google.protobuf.ListValue list_value',
+    ],
+  ],
+]);
+
+function fieldText({ shape, message, type, name }: ProtobufField): string {
+  return `${shape === 'singular' ? (message?.name ?? type) : shape} ${name}`;
+}
+
+function wellKnownKind({ name, fields }: ProtobufMessage): Meaning['kind'] | undefined {
+  const [kind, expected] = WELL_KNOWN.get(name) ?? [];
+  if (kind === undefined || fields.map(fieldText).join(', ') !== expected) return undefined;
+  const fits = ({ presence, oneof, message }: ProtobufField): boolean =>
+    name === VALUE
+      ? presence === 'explicit' && oneof === 0 && (message === null || wellKnownKind(message) !== undefined)
+      : presence === 'implicit' && oneof < 0;
+  return fields.every(fits) ? kind : undefined;
+}
+
+/** True for a field that is null if it is unset: one that holds a `Value`, or a wrapper such as `StringValue`. */
+export function isNullable({ presence, message }: ProtobufField): boolean {
+  if (presence !== 'explicit' || message === null) return false;
+  return wellKnownKind(message) === 'wrapper' && message.fields[0]!.shape === 'singular';
+}
+
+const known = new WeakMap<ProtobufMessage, Meaning | undefined>();
+
+export function meaningOfMessage(message: ProtobufMessage): Meaning | undefined {
+  if (!known.has(message)) {
+    const kind = wellKnownKind(message);
+    const names = message.fields.filter((field) => kind === 'wrapper' || isNullable(field)).map(({ name }) => name);
+    known.set(
+      message,
+      kind === undefined && names.length === 0 ? undefined : new Meaning(kind ?? 'message', { names }),
+    );
+  }
+  return known.get(message);
+}
+
+/** Returns the meaning of one value of the field. */
+export function meaningOfField({ type, message, enumeration }: ProtobufField): Meaning | undefined {
+  if (type === 'bytes') return BYTES_MEANING;
+  if (type === 'float') return FLOAT_MEANING;
+  return message === null ? enumeration : meaningOfMessage(message);
+}
+
+export function meaningOfEnum({ values }: DeclaredEnum): Meaning {
+  const byNumber = new Map(values.map(({ number }): [number, string[]] => [number, []]));
+  for (const { name, number } of values) byNumber.get(number)!.push(name);
+  const symbols = new Map(Array.from(byNumber, ([number, names]) => [number, new Meaning('enum', { names })]));
+  return new Meaning('enum', { symbols });
+}
+
+/** Adds the steps that a path leaves out in wrappers. For a `Struct`, `meta.color` becomes `meta.fields.color`. */
+export function spelledOut(root: ProtobufMessage, path: Path): Path {
+  const steps: (string | number)[] = [];
+  let message: ProtobufMessage | null = root;
+  /** The repeated field or map that the next step looks into. */
+  let collection: ProtobufField | undefined;
+  const take = (step: string | number): void => {
+    steps.push(step);
+    const holder = collection?.shape === 'map' ? collection.message!.byNumber.get(2) : collection;
+    const field = holder ?? message?.fields.find(({ name }) => name === step);
+    collection = holder === undefined && field?.shape !== 'singular' ? field : undefined;
+    message = collection === undefined ? (field?.message ?? null) : null;
+  };
+  const wrapperFields = (): readonly string[] =>
+    message !== null && wellKnownKind(message) === 'wrapper' ? meaningOfMessage(message)!.names : [];
+  for (const step of path) {
+    const isOwn = wrapperFields().some((name) => name === step);
+    for (let names = isOwn ? [] : wrapperFields(); names.length > 0; names = wrapperFields()) {
+      take(names.length === 1 ? names[0]! : typeof step === 'number' ? 'list_value' : 'struct_value');
+    }
+    take(step);
+  }
+  return steps;
+}

@@ -1,0 +1,52 @@
+/**
+ * Describes which values a writer schema allows at a path, if any. Filters are checked against this before any payload
+ * is read (docs/contract/codecs.md §2, and `validate` in docs/contract/scan-protocol.md §2).
+ */
+import type { Meaning } from '../../core/record/meaning.js';
+import type { Path } from '../../core/record/path.js';
+
+/** Returns what one schema allows at a path, as `cel` reads it. */
+export type DescribePath = (path: Path) => PathShape;
+
+/** A type in the common value model (docs/contract/codecs.md §2). `bytes` and `fixed` are arrays. */
+export type ShapeType = 'null' | 'bool' | 'integer' | 'double' | 'string' | 'array' | 'object';
+
+/** What Protobuf's libraries read for a field that isn't written. */
+export interface FieldDefault {
+  /** The value. An enum has its names and then its number. */
+  readonly forms: readonly (string | number | boolean)[];
+  /** False for the zero or the first enum value that applies without `[default = …]`. */
+  readonly isDeclared: boolean;
+}
+
+/**
+ * The values that a schema allows at a path. `isNeverMissing` is set only for `cel`: every record has the value, if
+ * only as null. Below an index, every element has it.
+ */
+export type PathShape =
+  /**
+   * The path can never exist, because the schema has no `path[step]` at that point. `candidates` lists the keys that do
+   * exist there. It is empty for a scalar or an array.
+   */
+  | { readonly kind: 'closed-missing'; readonly step: number; readonly candidates: readonly string[] }
+  /** The schema doesn't restrict the value. */
+  | { readonly kind: 'open'; readonly isNeverMissing?: true }
+  /**
+   * The value has one of these types (never an empty set). It may be missing if it is optional or an array is too
+   * short.
+   */
+  | {
+      readonly kind: 'value';
+      readonly types: ReadonlySet<ShapeType>;
+      /** What the value may mean to `cel` (docs/contract/typed-values.md). */
+      readonly meanings?: readonly Meaning[];
+      /** Set only for `cel`: every text that the value can be, if Avro enums are its only texts. */
+      readonly symbols?: readonly string[];
+      /** Set only for `cel`: the value may be a floating-point number with 32 bits. */
+      readonly isFloat32?: true;
+      /** Set only for `cel`: this Protobuf field reads as its default if it isn't written, so it is never missing. */
+      readonly isAlwaysThere?: boolean;
+      readonly isNeverMissing?: true;
+      /** Set only for `cel`: this Protobuf field has a default, but is missing if it isn't written. */
+      readonly unreadDefault?: FieldDefault;
+    };

@@ -1,0 +1,66 @@
+/** The values that every codec decodes to (docs/contract/codecs.md §2). The obvious evaluator works on these. */
+import type { SchemaCodec } from '../../core/codecs.js';
+import type { Diagnosis } from '../../core/record/diagnosis.js';
+import { Meaning } from '../../core/record/meaning.js';
+import type { Reason } from '../../core/record/verdict.js';
+import type { PackedParts } from './schema-source.js';
+import type { DecoderLimits } from './walker.js';
+
+/**
+ * A `bigint` is an integer in −2^63 … 2^64−1 and a `number` is a double, so `5n` and `5` have different kinds
+ * but may compare equal. A `Map` is an object in insertion order. Each codec decides what a duplicate key means.
+ */
+export type PlainValue = null | boolean | bigint | number | string | Value[] | Map<string, Value>;
+
+/** Only decoders with `isTyped` in their limits give `Typed` values. */
+export type Value = PlainValue | Typed;
+
+/** A value with what its schema says it means (docs/contract/typed-values.md). */
+export class Typed {
+  readonly plain: PlainValue;
+  readonly meaning: Meaning;
+
+  constructor(plain: PlainValue, meaning: Meaning) {
+    this.plain = plain;
+    this.meaning = meaning.symbols?.get(Number(plain)) ?? meaning;
+  }
+}
+
+/** A Protobuf wrapper that isn't set. It is missing, but compares as null. Only `childOf` gives it. */
+export const UNSET = new Typed(null, new Meaning('wrapper'));
+
+export function plainOf<Other>(value: Typed | Other): PlainValue | Other {
+  return value instanceof Typed ? value.plain : value;
+}
+
+/** Returns what a wrapper stands for, and any other value as it is. */
+export function unwrapped<Other>(value: Typed | Other): Value | Other {
+  if (!(value instanceof Typed) || value.meaning.kind !== 'wrapper') return value;
+  const [inner = null] = value.plain instanceof Map ? value.plain.values() : [];
+  // The only enum in a wrapper is the `null_value` of a `Value`.
+  return inner instanceof Typed && inner.meaning.kind === 'enum' ? null : unwrapped(inner);
+}
+
+/** Takes one step of a path. A wrapper's own fields go first; any other step looks into what it stands for. */
+export function childOf(value: Value | undefined, step: string | number): Value | undefined {
+  const isNamed = value instanceof Typed && value.meaning.names.some((name) => name === step);
+  if (!isNamed && value instanceof Typed && value.meaning.kind === 'wrapper') return childOf(unwrapped(value), step);
+  const parent = plainOf(value);
+  if (typeof step === 'number') return Array.isArray(parent) ? parent[step] : undefined;
+  if (!(parent instanceof Map)) return undefined;
+  return isNamed && value.meaning.kind === 'message' && !parent.has(step) ? UNSET : parent.get(step);
+}
+
+/**
+ * The result of decoding a whole payload. `detail` tells a person what is wrong and where, for example
+ * `byte 21: expected , or }`. Bytes count from 1. It never quotes the payload, because it may end up in a log.
+ */
+export type Decoded =
+  | { readonly ok: true; readonly value: Value; readonly packed?: PackedParts | undefined }
+  | ({ readonly ok: false; readonly reason: Reason } & Partial<Diagnosis>);
+
+/** Decodes a whole payload; reasons are `too_large`, `too_deep`, `malformed`, in the codec's order of checks. */
+export type PayloadDecoder = (payload: Uint8Array, limits: DecoderLimits) => Decoded;
+
+/** A schema's family is the name of its codec. */
+export type SchemaFamily = SchemaCodec;

@@ -1,0 +1,415 @@
+/**
+ * Says why an expression doesn't select what its author meant, for `winnow grep` and previews
+ * (docs/guides/search-a-topic.md "Hints"). The language names the suspects and offers fixes, and the oracle tries them.
+ *
+ * Invariants:
+ * - A suspect is cleared by the first record in which it works, or that leaves doubt. It then costs nothing.
+ * - A suspect for a mistake that only some records show isn't cleared by a good record, but may have a `recordsMax`.
+ * - A hint speaks only of the records that were added. The state is plain data, under 500K characters.
+ */
+import { decodeJson } from '../../codec/json/decode.js';
+import { childOf, plainOf, unwrapped, type Value } from '../../codec/value.js';
+import { EXPRESSION_WORK_MAX } from '../../../core/limits/expression-limits.js';
+import { MATCH, negate, NO_MATCH, type Truth, UNKNOWN } from '../../../core/record/truth.js';
+import { Fault, TOO_LARGE } from '../../../core/record/verdict.js';
+import type { LoweredFilter, Predicate, Span } from '../ir.js';
+import { Evaluator } from '../oracle/evaluate.js';
+import type { RecordValues } from '../oracle/record-values.js';
+import { valueOfTerm } from '../oracle/evaluate-term.js';
+import type { ExpressionLeaf } from '../term.js';
+import type { RegexEngine } from '../text/regex.js';
+import type { TermValue } from '../typed-values.js';
+
+/** A field or a conversion in an expression. */
+export interface Suspect {
+  /** Where its condition is written. */
+  readonly span: Span;
+  /** What its condition has to give for a match. */
+  readonly wanted: Truth;
+  /** True for a field that may as well be missing, as in `!has(a)`. */
+  readonly isOptional: boolean;
+  /** The name that it starts with, if that is the language's own and so hides a field, as `headers` does. */
+  readonly root: string | undefined;
+  /** A hint about that suspect stands for this one too. */
+  readonly within: Suspect | undefined;
+  /** True if only a record can show whether it selects wrong ones, as for `timestamp(a)`. */
+  readonly mayMisread: boolean;
+  /** True for a call of `search`. It is right even if some record has the text in another encoding. */
+  readonly isSearch?: boolean;
+  /** It is cleared if this many records have given no hint. */
+  readonly recordsMax?: number;
+  /** Returns undefined if it works in this record. */
+  symptomIn(record: Specimen): { symptom: Symptom; form?: Form | undefined; fixes?: Iterable<Fix> } | undefined;
+  /** Compiles the condition of a fix. Returns undefined if that is refused. */
+  compile(condition: string): LoweredFilter | undefined;
+}
+
+/** What is wrong in one record. Its sentence is `start`, then none, some or all of the records, then `end`. */
+export interface Symptom {
+  /** How far the record got, such as the steps of a path that it has. A later stage replaces an earlier one. */
+  readonly stage: number;
+  /** Set for a field of the payload that is missing, and for a value of the wrong type. */
+  readonly kind?: 'missing' | 'mismatch';
+  readonly start?: string;
+  readonly records?: 'none' | 'some' | 'all';
+  readonly end?: string;
+  /** For previews: which step is missing, and the fields that are there. */
+  readonly detail?: readonly [missing: string, others: string];
+  /** True if it is only worth telling with a fix. */
+  readonly needsFix?: boolean;
+  /** True if the filter itself asks whether the lacking part is there, and the record has nothing of a like name. */
+  readonly isExpected?: boolean;
+  /** True if a value is read as what it isn't. That can select wrong records, and not only too few. */
+  readonly isOfType?: boolean;
+  /** True if it is only about the records that weren't added. */
+  readonly isGuess?: boolean;
+  /** True if the hint is only a warning: it changes no exit code, and fails no strict check of a view. */
+  readonly isAdvisory?: boolean;
+}
+
+/** How one record stores a value, such as in milliseconds. A fix is offered only if it suits each form that was seen. */
+export interface Form {
+  /** What the record's schema calls it. That follows the `start` of the symptom. */
+  readonly name?: string;
+  /** Forms have the same `test` if one fix suits them. Undefined if none does. */
+  readonly test: string | undefined;
+  /** How the condition suits it. A `scaled` one means something else for each form, so it is right for only one. */
+  readonly fit: 'right' | 'scaled' | 'wrong';
+  /** False if other conditions settle the record, so that this one may be meant for another form. */
+  readonly decides: boolean;
+  /** What the producer can do. */
+  readonly remedy?: string;
+}
+
+export interface Fix {
+  /** What to write, and the words that advise it. */
+  readonly text: string;
+  readonly advice: string;
+  /** The condition with the fix. Undefined if it is too long to try. */
+  readonly condition: string | undefined;
+  readonly isOfHiddenField?: boolean;
+}
+
+/** A line about a search, with the kind of its symptom and the text of the fix that it names. */
+export interface HintLine {
+  readonly text: string;
+  readonly kind?: Symptom['kind'];
+  readonly fix?: string | undefined;
+  /** See `Symptom.isAdvisory`. */
+  readonly isAdvisory?: boolean | undefined;
+  /** True if it is about a field or header that no record has, and nothing suggests a mistake in its name. */
+  readonly mayBeRare?: boolean;
+}
+
+/** For each suspect, what the records so far have shown, or null if it is cleared. */
+export interface HintState {
+  records: number;
+  readonly cases: (Case | null)[];
+}
+
+interface Case {
+  readonly symptom: Symptom;
+  count: number;
+  readonly fixes: Fix[];
+  readonly forms: Form[];
+  /** True once a fix has made the condition hold. It is then the only one. */
+  readonly isProven: boolean;
+}
+
+/** `fails` is true if the first fix was tried, and made the condition hold in no record. */
+type Hint = Case & {
+  readonly suspect: Suspect;
+  readonly fact: string;
+  readonly fails: boolean;
+  readonly remedy: string | undefined;
+};
+
+const FAILS_TOO = 'even then, none of these records passes the test';
+const NO_TEST_FITS = '; the records store it in different ways, and no one test fits them all';
+
+/** They bound the work on one record, and the state. The work is that of four conditions, as for a filter. */
+export const SUSPECTS_MAX = 32;
+export const FIXES_MAX = 8;
+export const HINT_WORK_MAX = (4 * EXPRESSION_WORK_MAX) / (SUSPECTS_MAX * FIXES_MAX);
+const ELEMENTS_MAX = 256;
+/** The keys of one record that are searched for a better name. Comparing them takes at most 0.2 s. */
+const KEYS_MAX = 4_000;
+/** Later records only try the fixes that are there, because looking for new ones costs more than decoding. */
+const SEARCHED_RECORDS_MAX = 1_000;
+
+export class Hints {
+  readonly state: HintState;
+  private readonly suspects: readonly Suspect[];
+  private readonly regex: RegexEngine;
+  private readonly mayQuote: boolean;
+
+  constructor(
+    suspects: readonly Suspect[],
+    regex: RegexEngine,
+    state?: HintState,
+    { mayQuote = true }: { mayQuote?: boolean } = {},
+  ) {
+    this.mayQuote = mayQuote;
+    this.suspects = suspects;
+    this.regex = regex;
+    this.state = state ?? { records: 0, cases: suspects.map(() => caseOf({ stage: -1 })) };
+  }
+
+  /** True if no record can lead to a hint any more. */
+  get isCleared(): boolean {
+    return this.state.cases.every((one) => one === null);
+  }
+
+  /** True if the records so far have shown nothing of any suspect that is left. */
+  get isQuiet(): boolean {
+    return this.state.cases.every((one) => one === null || one.symptom.stage < 0);
+  }
+
+  /** `reading` must have all the record's headers. */
+  add(reading: RecordValues): void {
+    const record = new Specimen(reading, this.regex, this.mayQuote);
+    this.state.records += 1;
+    for (const [at, suspect] of this.suspects.entries()) {
+      try {
+        if (this.state.cases[at] !== null) this.examine(at, suspect, record);
+        if (this.state.records === suspect.recordsMax && !isWorthTelling(this.state.cases[at]))
+          this.state.cases[at] = null;
+      } catch (thrown) {
+        if (!(thrown instanceof Fault)) throw thrown;
+        // A record that can't be decoded is reported as such, and has no fields.
+        const { decoded } = reading;
+        if (decoded?.ok !== false || decoded.reason !== thrown.reason) this.state.cases[at] = null;
+      }
+    }
+  }
+
+  private examine(at: number, suspect: Suspect, record: Specimen): void {
+    const { cases, records } = this.state;
+    const known = cases[at]!;
+    const { symptom, form, fixes = [] } = suspect.symptomIn(record) ?? {};
+    const isSame = (symptom?.start ?? symptom?.end) === (known.symptom.start ?? known.symptom.end);
+    // Of several wrong types, the first that has a hint is told.
+    if (symptom?.isAdvisory && !isSame) {
+      if (isWorthTelling(known)) return;
+      Object.assign(known, caseOf({ stage: -1 }));
+    }
+    // A field that is text here and a number there is left to an advisory suspect.
+    if (symptom === undefined || (!isSame && symptom.stage === known.symptom.stage)) {
+      cases[at] = null;
+      return;
+    }
+    if (symptom.stage > known.symptom.stage) Object.assign(known, isSame ? { symptom } : caseOf(symptom));
+    else if (!isSame) return;
+    else if (known.symptom.isExpected && !symptom.isExpected && symptom.stage === known.symptom.stage)
+      Object.assign(known, { symptom });
+    // What needs no fix in one record, such as a time in 1970, may be chance.
+    else if (symptom.needsFix && !known.symptom.needsFix) Object.assign(known, { symptom });
+    known.count += 1;
+    const isSeen = (one: Form): boolean => JSON.stringify(one) === JSON.stringify(form);
+    if (form && known.forms.length < FIXES_MAX && !known.forms.some(isSeen)) known.forms.push(form);
+    if (known.isProven) return;
+    for (const fix of records <= SEARCHED_RECORDS_MAX ? fixes : []) {
+      if (known.fixes.some(({ text }) => text === fix.text)) continue;
+      // A record may give thousands of fixes that are refused, so the first ends the search.
+      if (known.fixes.length === FIXES_MAX || (fix.condition && !suspect.compile(fix.condition))) break;
+      known.fixes.push(fix);
+    }
+    const proven = known.fixes.find(({ condition }) => {
+      const filter = condition === undefined ? undefined : suspect.compile(condition);
+      return filter !== undefined && record.truthOf(filter) === suspect.wanted;
+    });
+    if (proven !== undefined) cases[at] = { ...known, fixes: [proven], isProven: true };
+  }
+
+  /** One sentence for each hint, about the examined records of a preview. */
+  sentences(): string[] {
+    return this.hints('no examined record', 'examined ').map(
+      ({ fact, fixes: [fix], symptom: { detail }, fails, remedy }) => {
+        const rest = [detail?.[0], fix?.advice ?? detail?.[1]].filter(Boolean).join('; ');
+        const sentences = [fact, rest, fails ? FAILS_TOO : '', remedy ?? ''].filter(Boolean);
+        return sentences.map((one) => capital(one).replace(/(?<![.?])$/, '.')).join(' ');
+      },
+    );
+  }
+
+  /** The fixes that made their condition hold in a record. `hint` is an index of the sentences. */
+  provenFixes(): { hint: number; span: Omit<Span, 'text'>; condition: string }[] {
+    return this.hints('', '').flatMap(({ isProven, suspect: { span }, fixes: [fix] }, hint) =>
+      isProven ? [{ hint, span: { start: span.start, end: span.end }, condition: fix!.condition! }] : [],
+    );
+  }
+
+  /** The indexes of the sentences about a field that the filter treats as optional, and that has no near namesake. */
+  optionalFields(): number[] {
+    return this.hints('', '').flatMap(({ symptom, fixes }, hint) =>
+      symptom.isExpected && fixes.length === 0 ? hint : [],
+    );
+  }
+
+  /** The indexes of the sentences about a value of the wrong type. */
+  mismatches(): number[] {
+    return this.hints('', '').flatMap(({ symptom }, hint) => (symptom.kind === 'mismatch' ? hint : []));
+  }
+
+  /** The indexes of the sentences that are only warnings. See `Symptom.isAdvisory`. */
+  advisory(): number[] {
+    return this.hints('', '').flatMap(({ symptom }, hint) => (symptom.isAdvisory ? hint : []));
+  }
+
+  /**
+   * One line for each hint about a search, of which the records were the first `sampled` ones, or all. A search that
+   * has selected something is only told of hidden fields and of types.
+   */
+  lines(sampled: number | 'all', hasSelected: boolean): HintLine[] {
+    const first = sampled === 'all' ? undefined : `the first ${sampled.toLocaleString('en')} records`;
+    return this.hints(first === undefined ? 'no record' : `none of ${first}`, '', first)
+      .filter(({ symptom }) => !symptom.isGuess || first !== undefined)
+      .filter(({ suspect, symptom, fixes: [fix] }) =>
+        hasSelected ? fix?.isOfHiddenField || symptom.isOfType : !suspect.isOptional,
+      )
+      .map(({ fact, fixes: [fix], fails, remedy, isProven, symptom: { kind, isAdvisory, records } }) => {
+        // Quotes around the name are offered for any missing field that is compared with text.
+        const mayBeRare = records === 'none' && (fix === undefined || (!isProven && fix.text.startsWith('"')));
+        const end = remedy === undefined ? '' : `; ${remedy}`;
+        if (fix === undefined) return { text: fact + end, kind, isAdvisory, mayBeRare };
+        // The first records seldom have a rare value, such as one id, so they say nothing against a fix.
+        const mayHelp = !fails || hasSelected || first !== undefined;
+        const advice = mayHelp ? fix.advice : `with \`${fix.text}\` the test fails too`;
+        return { text: `${fact}; ${advice}${end}`, kind, fix: fix.text, isAdvisory, mayBeRare };
+      });
+  }
+
+  private hints(none: string, adjective: string, first?: string): Hint[] {
+    const hints = new Map<string, Hint>();
+    const told = new Set<Suspect | undefined>();
+    for (const [at, suspect] of this.suspects.entries()) {
+      const known = this.state.cases[at];
+      if (!known || !isWorthTelling(known) || told.has(suspect.within)) continue;
+      const { symptom, count, forms } = known;
+      // A hint about all records says more than one about some.
+      if (!isMisread(forms) || (symptom.isAdvisory && [...told].some((one) => one?.span === suspect.span))) continue;
+      const suitsAll = forms.every(({ test }) => test !== undefined && test === forms[0]!.test);
+      const [fixes, isProven] = suitsAll ? [known.fixes, known.isProven] : [[], false];
+      const names = [...new Set(forms.flatMap(({ name }) => name ?? []))];
+      const isMixed = names.length > 1 || new Set(forms.flatMap(({ test }) => test ?? [])).size > 1;
+      const start = (symptom.start ?? '') + (names.length > 0 ? `${names.join(' or ')} by the schema of ` : '');
+      const every =
+        count === 1 ? `the only ${adjective}record` : `all ${count.toLocaleString('en')} ${adjective}records`;
+      const all = (first ?? every) + (count < this.state.records ? ' with a value for it' : '');
+      const end = (symptom.end ?? '') + (isMixed && !suitsAll ? NO_TEST_FITS : '');
+      const some = `${count.toLocaleString('en')} of ${this.state.records.toLocaleString('en')} ${adjective || 'sampled '}records`;
+      const fact = start + (symptom.records ? { none, some, all }[symptom.records] : '') + end;
+      // A fix that follows from a schema is right whatever it selects.
+      const fails =
+        !isProven &&
+        !symptom.isAdvisory &&
+        !suspect.isOptional &&
+        fixes[0]?.condition !== undefined &&
+        names.length === 0;
+      const remedy = forms.find((one) => one.remedy)?.remedy;
+      // Each test of a column has a fix of its own, as both ends of a range do.
+      const key = fact + (names.length > 0 || symptom.isAdvisory ? (fixes[0]?.text ?? '') : '');
+      if (isProven || !hints.has(key)) hints.set(key, { ...known, fixes, isProven, suspect, fact, fails, remedy });
+      if (!symptom.isAdvisory) told.add(suspect);
+    }
+    return [...hints.values()];
+  }
+}
+
+function caseOf(symptom: Symptom): Case {
+  return { symptom, count: 0, fixes: [], forms: [], isProven: false };
+}
+
+function isWorthTelling(known: Case | null | undefined): boolean {
+  return !!known && known.symptom.stage >= 0 && (known.symptom.needsFix !== true || known.fixes.length > 0);
+}
+
+/** False if the condition suits the forms of the records that it decides. */
+function isMisread(forms: readonly Form[]): boolean {
+  const deciding = forms.filter(({ decides }) => decides);
+  const scales = new Set(deciding.flatMap(({ fit, name }) => (fit === 'scaled' ? name : [])));
+  const isWrong = ({ fit }: Form): boolean => fit === 'wrong';
+  return forms.every(isWrong) || deciding.some(isWrong) || scales.size > 1;
+}
+
+/** Returns a suspect that shows only what is wrong with a type. Any other symptom costs no search for a fix. */
+export function forTypesOnly(suspect: Suspect): Suspect {
+  const symptomIn: Suspect['symptomIn'] = (record) => {
+    const seen = suspect.symptomIn(record);
+    return seen === undefined || seen.symptom.isOfType ? seen : { symptom: { stage: -1 } };
+  };
+  return { ...suspect, symptomIn };
+}
+
+/** One record, as suspects see it. */
+export class Specimen {
+  keysLeft = KEYS_MAX;
+  /** False for a view that hides fields. A hint then has no value of the record, and lists no map's keys. */
+  readonly mayQuote: boolean;
+  private readonly reading: RecordValues;
+  private readonly regex: RegexEngine;
+
+  constructor(reading: RecordValues, regex: RegexEngine, mayQuote: boolean) {
+    this.mayQuote = mayQuote;
+    this.reading = reading;
+    this.regex = regex;
+  }
+
+  get payload(): Uint8Array | null {
+    return this.reading.payload;
+  }
+
+  /** True if the filter reads the payload as one text. */
+  get isText(): boolean {
+    return this.reading.filter.codec === 'text';
+  }
+
+  get headers(): Value | undefined {
+    const found = this.reading.find({ from: 'metadata', steps: [], written: '' });
+    return 'subject' in found ? childOf(found.subject as Value, 'headers') : undefined;
+  }
+
+  /**
+   * The values of a term, which has one for each element of the loops around it. `lists` are what those go over.
+   * Throws a `Fault` if it can't tell.
+   */
+  valuesOf(leaf: ExpressionLeaf, lists: readonly ExpressionLeaf[] = []): TermValue[] {
+    let rounds: Value[][] = [[]];
+    for (const list of lists) {
+      rounds = rounds.flatMap((variables) => {
+        const range = plainOf(unwrapped(this.valueOf(list, variables, rounds.length)));
+        const elements = range instanceof Map ? [...range.keys()] : Array.isArray(range) ? range : [];
+        if (rounds.length * elements.length > ELEMENTS_MAX) throw new Fault(TOO_LARGE);
+        return elements.map((element) => [...variables, element]);
+      });
+    }
+    return rounds.map((variables) => this.valueOf(leaf, variables, rounds.length)).filter((one) => one !== undefined);
+  }
+
+  /** The filter must have one condition, or several that are joined by `!` and `||`. */
+  truthOf(filter: LoweredFilter, predicate: Predicate = filter.root): unknown {
+    if (predicate.node === 'not') {
+      const truth = this.truthOf(filter, predicate.child);
+      return typeof truth === 'number' ? negate(truth as Truth) : truth;
+    }
+    if (predicate.node !== 'any')
+      return new Evaluator(filter, decodeJson, this.regex).truthOfLeaf(predicate as ExpressionLeaf, this.reading);
+    const truths = predicate.children.map((child) => this.truthOf(filter, child));
+    return truths.includes(MATCH) ? MATCH : truths.every((truth) => truth === NO_MATCH) ? NO_MATCH : UNKNOWN;
+  }
+
+  private valueOf(leaf: ExpressionLeaf, variables: Value[], rounds: number): TermValue | undefined {
+    const inputs = leaf.inputs.map((input) => {
+      const found = this.reading.findInput(input);
+      if ('unjudged' in found) throw new Fault(found.unjudged);
+      const key = input.from === 'key' ? this.reading.keyDatum : null;
+      if (key?.name && !key.decoded.ok) throw new Fault(key.decoded.reason);
+      return found.subject;
+    });
+    return valueOfTerm({ ...leaf, workMax: HINT_WORK_MAX / rounds }, this.regex, inputs, variables);
+  }
+}
+
+function capital(text: string): string {
+  return text.charAt(0).toUpperCase() + text.slice(1);
+}

@@ -1,0 +1,215 @@
+/**
+ * Finds mistakes that only some records show: a field that has a second type, such as "500" beside 500, an IPv4-mapped
+ * address, and a pattern that is read as plain text, as in `type == "order.*"`. Their hints are only warnings.
+ */
+import { Typed } from '../../../../codec/value.js';
+import { MATCH, NO_MATCH } from '../../../../../core/record/truth.js';
+import type { Fix, Specimen, Suspect } from '../../../advice/hints.js';
+import type { TermValue } from '../../../typed-values.js';
+import { shown } from '../../filter-reader.js';
+import { canonicalText, literalText } from '../canonical.js';
+import { type CelNode, type NodeOf, RELATIONS, textOf } from '../tree.js';
+import { columnOf } from './connect-columns.js';
+import { convert, edited, fix, freeName, jsonIn, kindOf, numberConversion, type Site, useOf, whole } from './fixes.js';
+
+type Sighting = ReturnType<Suspect['symptomIn']>;
+
+/** A field is watched for a second type in this many records, so that a correct filter soon costs nothing. */
+const WATCHED_RECORDS_MAX = 100;
+const NOTHING: Sighting = { symptom: { stage: -1 } };
+const TAKES_ADDRESS: ReadonlySet<string> = new Set(['containsIP', 'ip', 'isIP']);
+const TYPE_TESTS: Record<string, string> = {
+  text: '== string',
+  'a number': 'in [int, double]',
+  'a boolean': '== bool',
+};
+
+/**
+ * Returns further suspects for the field of `suspect`. `expects` tells whether the filter anywhere expects a kind of
+ * value in the field, as `a == 1 || a == "1"` expects both a number and text.
+ */
+export function advisorySuspects(suspect: Suspect, site: Site, expects: (kind: string) => boolean): Suspect[] {
+  const { parent } = site;
+  const advisory = { ...suspect, root: undefined, mayMisread: false };
+  const suspects: Suspect[] = [];
+  const pattern = parent?.kind === 'call' ? patternTestOf(site, parent) : undefined;
+  if (pattern !== undefined)
+    suspects.push({ ...advisory, symptomIn: (record) => ofPattern(record, site, suspect, pattern) });
+  if (useOf(site).kinds.length > 0 || (parent?.kind === 'call' && parent.name === 'json')) {
+    const symptomIn = (record: Specimen): Sighting => ofSecondType(record, site, suspect, expects);
+    suspects.push({ ...advisory, recordsMax: WATCHED_RECORDS_MAX, symptomIn });
+  }
+  if (parent?.kind === 'call' && TAKES_ADDRESS.has(parent.name) && parent.args.at(-1) === site.node) {
+    const symptomIn = (record: Specimen): Sighting => ofInvalidAddress(record, site);
+    suspects.push({ ...advisory, recordsMax: WATCHED_RECORDS_MAX, symptomIn });
+  }
+  return suspects;
+}
+
+/** Ways in which servers log an IPv4 client that Kubernetes' rules refuse, such as `::ffff:10.0.0.1` and `10.0.0.1:443`. */
+const INVALID_ADDRESSES = [
+  {
+    pattern: /^::ffff:\d+\./,
+    name: 'an IPv4-mapped address',
+    repair: (field: string) => `${field}.replace("::ffff:", "")`,
+  },
+  {
+    pattern: /^\d+\.\d+\.\d+\.\d+:\d+$/,
+    name: 'an address with a port',
+    // An IPv6 address has colons too, and must stay whole.
+    repair: (field: string) => `(size(${field}.split(":")) == 2 ? ${field}.split(":")[0] : ${field})`,
+  },
+];
+
+function ofInvalidAddress(record: Specimen, site: Site): Sighting {
+  const { node, text } = site;
+  const texts = site.valuesOf(record, node).filter((value) => typeof value === 'string');
+  const form = INVALID_ADDRESSES.find(({ pattern }) => texts.some((value) => pattern.test(value)));
+  if (form === undefined || !site.decides(record)) return NOTHING;
+  const start = `\`${shown(canonicalText(node, site.variables))}\` is ${form.name} in `;
+  const field = text.slice(node.start, node.end);
+  const meant = form.repair(field);
+  return {
+    symptom: { stage: 0, start, records: 'some', end: ', and so is invalid', isOfType: true, isAdvisory: true },
+    fixes: fix(meant, `to read it as IPv4, write \`${meant}\` in place of \`${field}\``, edited(site, [node, meant])),
+  };
+}
+
+function ofSecondType(record: Specimen, site: Site, suspect: Suspect, expects: (kind: string) => boolean): Sighting {
+  const { node, parent, text } = site;
+  const operator = parent?.kind === 'call' ? parent.name : '';
+  const field = text.slice(node.start, node.end);
+  const { kinds, literals } = useOf(site);
+  const isDenied = (operator === '!=') === (suspect.wanted === MATCH);
+  // A schema gives a `Typed` value several readings, and null is no second type.
+  const isPlain = (value: TermValue): boolean => value !== null && !(value instanceof Typed);
+  const seen = (what: string, end: string, fixes?: Fix[]): Sighting => {
+    if (columnOf(record, site, node) !== undefined) return undefined;
+    const decides = site.decides(record);
+    const start = `\`${shown(canonicalText(node, site.variables))}\` ${what} in `;
+    const symptom = { stage: 0, start, records: 'some', end, needsFix: fixes !== undefined } as const;
+    if (!decides && fixes === undefined) return NOTHING;
+    return { symptom: { ...symptom, isOfType: true, isAdvisory: true }, fixes: decides ? (fixes ?? []) : [] };
+  };
+  const offer = (place: CelNode, meant: string | undefined): Fix[] =>
+    meant === undefined ? [] : whole(edited(site, [place, meant]), 'for both types, write');
+  // A field may hold a list or an object for another reason, so only a changed result shows a mistake.
+  const proven = (fixes: Fix[]): Fix[] => fixes.filter((one) => changesResult(record, site, suspect, one));
+
+  for (const value of site.valuesOf(record, node).filter(isPlain)) {
+    const kind = kindOf(value);
+    const sought = operator === 'in' ? (parent as NodeOf<'call'>).args[0]! : undefined;
+    if (Array.isArray(value) && sought?.kind === 'literal') {
+      const wanted = kindOf(sought.value);
+      const element = value.find((one) => isPlain(one) && !expects(`${kindOf(one)} in a list`));
+      if (element === undefined) continue;
+      const name = freeName(site, 0);
+      const converted = conversionOf(site, name, element, wanted, [sought], isDenied);
+      const meant = converted && `${field}.exists(${name}, ${converted} == ${text.slice(sought.start, sought.end)})`;
+      return seen(`has ${kindOf(element)}`, `, but is searched for ${wanted}`, offer(parent!, meant));
+    }
+    if (operator === 'json' && typeof value === 'string' && /^\s*\{/.test(value) && jsonIn(value) === undefined)
+      return seen('has JSON that is invalid or cut off', ', so `json` fails there');
+    if (expects(kind)) continue;
+    if (operator === 'json') {
+      if (kind !== 'an object' && kind !== 'a list') continue;
+      const meant = `(type(${field}) == string ? json(${field}) : ${field})`;
+      return seen(`is ${kind}`, ', but is read as JSON in a text', offer(parent!, meant));
+    }
+    const asList = `(type(${field}) == list ? ${field} : [${field}])`;
+    if (kinds[0] === 'a list') return seen(`is ${kind}`, ', but is used as a list', proven(offer(node, asList)));
+    const end = `, but is ${literals.length > 0 ? 'compared with' : 'used as'} ${kinds[0]}`;
+    if (kind === 'a list') {
+      const [name, { start, end: stop }] = [freeName(site, 0), site.condition];
+      const test = text.slice(start, node.start) + name + text.slice(node.end, stop);
+      const meant = `${asList}.${operator === '!=' ? 'all' : 'exists'}(${name}, ${test})`;
+      return seen('is a list', end, proven(offer(site.condition, meant)));
+    }
+    return seen(`is ${kind}`, end, offer(node, conversionOf(site, field, value, kinds[0]!, literals, isDenied)));
+  }
+  return NOTHING;
+}
+
+/** Writes the field so that both this value and one of the `wanted` kind are of that kind, if they mean the same. */
+function conversionOf(
+  site: Site,
+  field: string,
+  value: TermValue,
+  wanted: string,
+  literals: readonly CelNode[],
+  isDenied: boolean,
+): string | undefined {
+  const kind = kindOf(value);
+  const operator = site.parent?.kind === 'call' ? site.parent.name : '';
+  let name: string | undefined;
+  if (typeof value === 'string' && wanted === 'a boolean' && /^(?:true|false)$/.test(value)) name = 'bool';
+  else if (typeof value === 'string' && wanted === 'a number') {
+    const to = /^[/%]$/.test(operator) ? 'int' : numberConversion(site, value, literals);
+    if (convert(to, value) !== undefined) name = to;
+  } else if (wanted === 'text' && kind in TYPE_TESTS && !/^[<>]/.test(operator)) {
+    const digits = operator === 'matches' ? /^[^a-z]*\d[^a-z]*$/i : /^-?\d+(?:\.\d*)?$/;
+    const spelling = kind === 'a boolean' ? /^(?:true|false)$/ : digits;
+    if (literals.some((one) => spelling.test(textOf(one) ?? ''))) name = 'string';
+  }
+  if (name === undefined) return undefined;
+  // `a != 1` holds for null, and `double(a) != 1` doesn't.
+  return isDenied ? `(type(${field}) ${TYPE_TESTS[kind]} ? ${name}(${field}) : ${field})` : `${name}(${field})`;
+}
+
+interface PatternTest {
+  /** What is wrong, and the test that was likely meant. */
+  readonly fact: string;
+  readonly test: string;
+  /** A value with this character shows that the field holds such patterns itself, as a firewall's rules do. */
+  readonly mark?: string;
+}
+
+function patternTestOf({ text, node }: Site, { name, args }: NodeOf<'call'>): PatternTest | undefined {
+  const literal = textOf(args.find((one) => one !== node) ?? node);
+  if (literal === undefined) return undefined;
+  const field = text.slice(node.start, node.end);
+  const call = (method: string, argument: string): string => `${field}.${method}(${literalText(argument)})`;
+  const quoted = shown(literalText(literal));
+  if (name === 'matches' && args[0] === node) {
+    // Without a flag or an anchor, "/api/" is part of a path.
+    const [, body, flags = ''] = /^\/(.+)\/([gimsu]+|(?<=^\/\^.*|\$\/))$/.exec(literal) ?? [];
+    const kept = flags.replaceAll(/[gu]/g, '');
+    const test = call('matches', (kept && `(?${kept})`) + body);
+    return body === undefined ? undefined : { fact: `the slashes in ${quoted} are part of the pattern`, test };
+  }
+  if (!(name in RELATIONS) || /^[<>]/.test(name)) return undefined;
+  const [not, fact] = [name === '!=' ? '!' : '', `${quoted} is compared as plain text, not as`];
+  if (/^[\da-f]*[.:][\da-f.:]+\/\d{1,3}$/i.test(literal))
+    return { fact: `${fact} a range of addresses`, test: `${not}cidr("${literal}").containsIP(${field})`, mark: '/' };
+  // "*/*" and "****1234" are ordinary values.
+  if (!literal.includes('*') || literal.includes('**') || !/[\p{L}\d]/u.test(literal)) return undefined;
+  const [, before, inner, after] = /^(\*?)([^*]+)(\*?)$/.exec(literal) ?? [];
+  const escaped = literal.replaceAll(/[$()+.?[\\\]^{|}]/g, '\\$&').replaceAll('*', '.*');
+  const test =
+    inner === undefined
+      ? call('matches', /^\^|^\.\*/.test(literal) ? literal : `^${escaped}$`)
+      : call(before && after ? 'contains' : after ? 'startsWith' : 'endsWith', inner);
+  return { fact: `${fact} a pattern`, test: not + test, mark: '*' };
+}
+
+function ofPattern(record: Specimen, site: Site, suspect: Suspect, { fact, test, mark }: PatternTest): Sighting {
+  const parent = site.parent as NodeOf<'call'>;
+  const isUnequal = parent.name === '!=';
+  const hasMark = (value: TermValue): boolean => typeof value === 'string' && value.includes(mark!);
+  if (site.valuesOf(record, parent).includes(!isUnequal)) return undefined;
+  if (mark !== undefined && site.valuesOf(record, site.node).some(hasMark)) return undefined;
+  const fixes = whole(edited(site, [parent, test])).filter((one) => changesResult(record, site, suspect, one));
+  if (fixes.length === 0 || !site.decides(record)) return NOTHING;
+  // A match of `a == "x*"` shows that the text is meant, but a match of `a != "x*"` shows nothing.
+  const isOfType = isUnequal === (suspect.wanted === MATCH);
+  return { symptom: { stage: 0, start: fact, isOfType, isAdvisory: true }, fixes };
+}
+
+/** True if the fix selects this record and the written condition doesn't, or if it rejects one that was selected. */
+function changesResult(record: Specimen, { text }: Site, { compile, wanted }: Suspect, { condition }: Fix): boolean {
+  const [written, fixed] = [text, condition].map((one) => {
+    const filter = one === undefined ? undefined : compile(one);
+    return filter && record.truthOf(filter);
+  });
+  return (fixed === MATCH || fixed === NO_MATCH) && (fixed === wanted) !== (written === wanted);
+}

@@ -1,0 +1,537 @@
+/** Finds the fields and conversions of an expression, and says what is wrong with each in a record. */
+import { childOf, plainOf, Typed, unwrapped, type Value } from '../../../../codec/value.js';
+import type { Path } from '../../../../../core/record/path.js';
+import { MATCH, negate, NO_MATCH, type Truth } from '../../../../../core/record/truth.js';
+import { refuseIn } from '../../../../../core/text-place.js';
+import {
+  FIXES_MAX,
+  type Form,
+  HINT_WORK_MAX,
+  type Specimen,
+  type Suspect,
+  SUSPECTS_MAX,
+} from '../../../advice/hints.js';
+import { parametersAt } from '../../../functions/call.js';
+import { calleeNamed, givesOnly, textTestOf } from '../../../functions/table.js';
+import type { LoweredFilter, Predicate, Span } from '../../../ir.js';
+import { isScaled } from '../../../term-decimals.js';
+import { nanosText, SECOND_NANOS } from '../../../term-times.js';
+import { atomText, isNanos, isNumber } from '../../../term-values.js';
+import { type ExpressionLeaf, loneSearchOf } from '../../../term.js';
+import type { RegexEngine } from '../../../text/regex.js';
+import { byName, isNamed, meantOf, readableJson, shownAs, type TermValue } from '../../../typed-values.js';
+import { shown } from '../../filter-reader.js';
+import { canonicalText, fieldText, literalText } from '../canonical.js';
+import { expressionLeaf } from '../lower-term.js';
+import { makeJsonCallsLenient } from '../lenient-json.js';
+import { lowerCel } from '../lower.js';
+import { parseCel } from '../parse.js';
+import { parseTextList } from '../text-list.js';
+import { Patterns } from '../patterns.js';
+import { type CelNode, childrenOf, isRecordKey, isRoot, type NodeOf, textOf } from '../tree.js';
+import { columnOf, CONVERSION, NUMERIC_SETTINGS, readingOf } from './connect-columns.js';
+import { keyFixes, ofSearch, otherEncodingOf } from './encodings.js';
+import {
+  areTimes,
+  caseFixes,
+  comparedWith,
+  compressionIn,
+  conversionFixes,
+  entryFixes,
+  innerPayloadFixes,
+  isLikelyTime,
+  isNoTime,
+  isStep,
+  kindFixes,
+  kindOf,
+  likelyUnitOf,
+  nameFixes,
+  nearName,
+  paddingFixes,
+  partsOf,
+  searchFixes,
+  type Site,
+  sizeFixes,
+  timeForms,
+  useOf,
+} from './fixes.js';
+import { FIX_LENGTH_MAX, validTree } from './habits.js';
+import { advisorySuspects } from './some-records.js';
+
+type Sighting = ReturnType<Suspect['symptomIn']>;
+
+/** What all conditions of a filter add to. */
+interface Gathered {
+  /** The fields that the filter treats as optional. */
+  readonly guards: Set<string>;
+  /** Each field with each kind of value that the filter expects in it. See `expectedKinds`. */
+  readonly expected: Set<string>;
+  readonly advisory: Suspect[];
+}
+
+/** The stages of a value that is there come after those of the longest path. */
+const [STAGE_NULL, STAGE_VALUE, STAGE_PADDED, STAGE_HIDING] = [100, 101, 102, 103];
+const NOTHING: Sighting = { symptom: { stage: -1 } };
+/** It is never told, but makes a search look on for a value. */
+const NULL_IN_COLUMN: Sighting = { symptom: { stage: STAGE_NULL, needsFix: true, isOfType: true } };
+const ANY_KIND = 'any';
+const KEYS_SHOWN = 8;
+/** The other conditions are tried on each record beside a column's, so they may cost what two fixes do. */
+const CONTEXT_LENGTH_MAX = 2 * FIX_LENGTH_MAX;
+const YEAR_NANOS = 365n * 86_400n * SECOND_NANOS;
+
+/** The base64 of 1 to 8 bytes that ends in padding, as that of most decimals does. */
+const SHORT_BASE64 = /^(?:[A-Za-z\d+/]{4}){0,2}[A-Za-z\d+/]{2}[A-Za-z\d+/=]=$/;
+
+/** A preview asks in every slice, and parsing a long filter takes longer than a slice. */
+const known = new WeakMap<LoweredFilter, readonly Suspect[]>();
+
+export function suspectsOf(filter: LoweredFilter, regex: RegexEngine): readonly Suspect[] {
+  if (known.has(filter)) return known.get(filter)!;
+  const suspects: Suspect[] = [];
+  const gathered: Gathered = { guards: new Set(), expected: new Set(), advisory: [] };
+  const written = (one: Predicate): string => {
+    if ('children' in one) return `(${one.children.map(written).join(one.node === 'all' ? ' && ' : ' || ')})`;
+    return one.node === 'not' ? `!${written(one.child)}` : `(${filter.spans!.get(one)!.text})`;
+  };
+  // `context` has what must hold of the other conditions for this one to matter.
+  const visit = (predicate: Predicate, wanted: Truth, context: () => string[]): void => {
+    if ('children' in predicate) {
+      const open = (one: Predicate): string => (predicate.node === 'all' ? '' : '!') + written(one);
+      for (const child of predicate.children)
+        visit(child, wanted, () => [...context(), ...predicate.children.filter((one) => one !== child).map(open)]);
+    } else if (predicate.node === 'not') visit(predicate.child, negate(wanted), context);
+    else if (suspects.length < SUSPECTS_MAX) {
+      const contextOf = cached(() => {
+        const text = context().join(' && ');
+        return text === '' || text.length > CONTEXT_LENGTH_MAX
+          ? undefined
+          : compiled(`(${text} ? 1 : 0) == 1`, filter, regex);
+      });
+      const decides = (record: Specimen): boolean => !contextOf(0) || record.truthOf(contextOf(0)!) !== NO_MATCH;
+      suspects.push(...searchSuspects(predicate, wanted, filter, regex));
+      suspects.push(...suspectsIn(filter.spans!.get(predicate)!, wanted, filter, regex, gathered, decides));
+    }
+  };
+  visit(filter.root, MATCH, () => []);
+  return known.set(filter, [...suspects, ...gathered.advisory].slice(0, SUSPECTS_MAX)).get(filter)!;
+}
+
+/** It needs only the lowered condition, so a list of any length has one. */
+function searchSuspects(leaf: Predicate, wanted: Truth, filter: LoweredFilter, regex: RegexEngine): Suspect[] {
+  const input = leaf.node === 'expression' && wanted === MATCH ? loneSearchOf(leaf) : undefined;
+  if (input === undefined) return [];
+  const compile = cached((condition: string) => compiled(condition, filter, regex));
+  const lower = cached((text: string) => expressionLeaf(parsed(text), new Patterns(text, regex, refuseIn(text))));
+  const symptomIn = (record: Specimen): Sighting => {
+    const holds = (one: LoweredFilter | undefined): boolean => one !== undefined && record.truthOf(one) === MATCH;
+    if (holds({ ...filter, root: leaf })) return undefined;
+    const read = (text: string): TermValue | undefined => record.valuesOf(lower(text))[0];
+    return ofSearch(record, input, read, (test) => holds(compile(test)));
+  };
+  const plain = { isOptional: false, root: undefined, within: undefined, mayMisread: false };
+  return [{ ...plain, span: filter.spans!.get(leaf)!, wanted, isSearch: true, symptomIn, compile }];
+}
+
+function suspectsIn(
+  span: Span,
+  wanted: Truth,
+  filter: LoweredFilter,
+  regex: RegexEngine,
+  { guards, expected, advisory }: Gathered,
+  decides: Site['decides'],
+): Suspect[] {
+  if (parseTextList(span.text, refuseIn(span.text)) !== undefined) return [];
+  // Fixes are made in the written text, because only that tells `a-b` from `a - b`. But they must fit on one line.
+  const oneLine = /[\t\n\f\r]/.test(span.text) ? canonicalText(parsed(span.text)) : span.text;
+  const text = oneLine.replace(/^("[^"\\]*"|'[^'\\]*')\s*in\s+headers$/, 'has(headers[$1])');
+  const suspects: Suspect[] = [];
+  const visit = (node: CelNode, above: readonly CelNode[], within: Suspect | undefined): void => {
+    const parent = above.at(-1);
+    const loops = above.filter(
+      (one, at): one is NodeOf<'loop'> => one.kind === 'loop' && one.where === (above[at + 1] ?? node),
+    );
+    const lower = cached((one: CelNode | string) =>
+      expressionLeaf(typeof one === 'string' ? parsed(one) : one, new Patterns(text, regex, refuseIn(text))),
+    );
+    const lists = (): ExpressionLeaf[] => loops.map(({ of }) => lower(of));
+    const variables = loops.map(({ variable }) => variable);
+    const keyOf = (owner: CelNode, path: Path): string => JSON.stringify([canonicalText(owner, variables), ...path]);
+    const guarded = guardedBy(node);
+    guarded?.path.forEach((_, at, path) => guards.add(keyOf(guarded.owner, path.slice(0, at + 1))));
+    const site: Site = {
+      text,
+      node,
+      parent,
+      above,
+      decides,
+      condition: [...above, node].findLast((one, at) => at === 0 || takesAsCondition(above[at - 1]!, one))!,
+      variables,
+      loops,
+      isGuarded: (owner, path) => guards.has(keyOf(owner, path)),
+      valuesOf: (record, one) => record.valuesOf(lower(one), typeof one === 'string' ? [] : lists()),
+    };
+    const isHyphenated = node.kind === 'call' && /^[\w.]+(?:-[\w.]+)+$/.test(text.slice(node.start, node.end));
+    const isConversion = node.kind === 'call' && convertsOneValue(node);
+    const isField = (isStep(node) || isRoot(node, 'payload')) && !(parent !== undefined && isStep(parent));
+    const symptomIn = isHyphenated ? ofSubtraction : isConversion ? ofConversion : isField ? ofField : undefined;
+    const suspect: Suspect | undefined = symptomIn && {
+      span,
+      wanted,
+      within,
+      isOptional: wanted !== MATCH && parent?.kind === 'call' && parent.name === 'has',
+      root: /^(?:headers\b|payload\b(?!\[)|record(?=\.))/.exec(text.slice(node.start, node.end))?.[0],
+      mayMisread: isField && mayMisread(site, wanted),
+      symptomIn: (record) => symptomIn(record, site, wanted),
+      compile: cached((condition: string) => compiled(condition, filter, regex)),
+    };
+    if (suspect !== undefined && !(isHyphenated && within !== undefined)) suspects.push(suspect);
+    if (isField && within === undefined) {
+      const { owner, path } = partsOf(node);
+      const keyFor = (kind: string, steps: Path = path): string => `${keyOf(owner, steps)} ${kind}`;
+      for (const kind of expectedKinds(site)) expected.add(keyFor(kind));
+      path.forEach((step, at) =>
+        expected.add(keyFor(typeof step === 'number' ? 'a list' : 'an object', path.slice(0, at))),
+      );
+      const expects = (kind: string): boolean => expected.has(keyFor(kind)) || expected.has(keyFor(ANY_KIND));
+      if (path.length > 0 && advisory.length < SUSPECTS_MAX)
+        advisory.push(...advisorySuspects(suspect!, site, expects));
+    }
+    for (const child of childrenOf(node))
+      visit(child, [...above, node], within ?? (isHyphenated ? suspect : undefined));
+  };
+  visit(parsed(text), [], undefined);
+  return suspects;
+}
+
+/** The kinds of value that this use of a field can handle. `7 in ids` can handle "a number in a list". */
+function expectedKinds(site: Site): string[] {
+  const { node, parent } = site;
+  // A loop whose variable has fields, as in `items.exists(i, i.sku == "A")`, isn't meant for the keys of an object.
+  if (parent?.kind === 'loop' && parent.of === node)
+    return readsFieldOf(parent.where, parent.level) ? ['a list'] : ['a list', 'an object'];
+  const { name = '', args: [first] = [] } = parent?.kind === 'call' ? parent : {};
+  if (/^(?:type|string|u?int|double|bool)$/.test(name)) return [ANY_KIND];
+  const inList = name === 'in' && first?.kind === 'literal' ? [`${kindOf(first.value)} in a list`] : [];
+  return name === 'json' ? ['text'] : [...useOf(site).kinds, ...inList];
+}
+
+function readsFieldOf(node: CelNode, level: number): boolean {
+  const isField = node.kind === 'member' && node.of.kind === 'variable' && node.of.level === level;
+  return isField || childrenOf(node).some((child) => readsFieldOf(child, level));
+}
+
+/** A misread value never equals a literal, so `a == 1` gives no wrong matches. */
+function mayMisread({ node, parent }: Site, wanted: Truth): boolean {
+  const use = parent?.kind === 'call' ? parent.name : '';
+  const isPlain = use === 'has' || (wanted === MATCH && (use === '==' || use === 'in'));
+  return use === 'timestamp' || (!isPlain && partsOf(node).path.includes('payload'));
+}
+
+/** Returns the field of `has(a.b)`, `"b" in a`, `a.b != null` or `a.b == null`. */
+function guardedBy(node: CelNode): { owner: CelNode; path: Path } | undefined {
+  if (node.kind !== 'call') return undefined;
+  const [left, right] = node.args as readonly [CelNode, CelNode];
+  if (node.name === 'has') return partsOf(left);
+  if (node.name === 'in') {
+    const [key, { owner, path }] = [textOf(left), partsOf(right)];
+    return key === undefined ? undefined : { owner, path: [...path, key] };
+  }
+  if (node.name !== '==' && node.name !== '!=') return undefined;
+  const isNull = (one: CelNode): boolean => one.kind === 'literal' && one.value === null;
+  return isNull(right) ? partsOf(left) : isNull(left) ? partsOf(right) : undefined;
+}
+
+/**
+ * True for a call such as `int(a)` or `timestamp(a, "ms")`, which can only fail because of its first argument. Tests, and
+ * functions that take whole lists and objects, are left to the hints on their fields.
+ */
+function convertsOneValue({ name, args: [first, ...others] }: NodeOf<'call'>): boolean {
+  const callee = calleeNamed(name);
+  if (callee === undefined || givesOnly(name, ['a condition'])) return false;
+  const takesContainer = parametersAt(callee.overloads, 0).some((one) => one.entriesWork ?? one.onlyCounts);
+  const isOfOneValue =
+    first !== undefined && first.kind !== 'literal' && others.every(({ kind }) => kind === 'literal');
+  return isOfOneValue && !takesContainer;
+}
+
+/** In `request-id`, the name goes on where the first field ends. */
+function ofSubtraction(record: Specimen, site: Site): Sighting {
+  const { text, node, valuesOf } = site;
+  let first = node;
+  while (first.kind === 'call') first = first.args[0]!;
+  const { owner, path } = partsOf(first);
+  if (path.length === 0 || valuesOf(record, node).length > 0) return undefined;
+  const name = [...path.slice(0, -1), ...`${path.at(-1)}${text.slice(first.end, node.end)}`.split('.')];
+  const start = `\`${shown(text.slice(node.start, node.end))}\` is read as a subtraction`;
+  return { symptom: { stage: 0, start, needsFix: true }, fixes: nameFixes(record, site, owner, name) };
+}
+
+function ofConversion(record: Specimen, site: Site): Sighting {
+  const { node, valuesOf, variables } = site;
+  const call = node as NodeOf<'call'>;
+  if (innerPayloadOf(record, site, call.args[0]!, call) !== undefined) return NOTHING;
+  const operands = valuesOf(record, call.args[0]!)
+    .filter((one) => one !== null)
+    .map((one) => (typeof plainOf(one) === 'number' ? shownAs(one as Value) : one));
+  const [operand] = operands;
+  if (operand === undefined || (call.name === 'timestamp' && operands.every(isNoTime))) return NOTHING;
+  let field = call.args[0]!;
+  while (field.kind === 'call' && CONVERSION.test(field.name)) field = field.args[0]!;
+  const kind = columnOf(record, site, field)?.meaning.kind;
+  const isOfColumn = CONVERSION.test(call.name) || call.name.startsWith('get') || (call.isMethod && kind === 'time');
+  // The hint about the field says more.
+  if (isOfColumn && kind !== undefined && kind !== 'timeText' && !isInBranch(site)) return NOTHING;
+  const results = valuesOf(record, node);
+  const [result] = results;
+  const isOfCount = call.name === 'timestamp' && operands.every(isNumber);
+  if (result !== undefined && (!isOfCount || results.some(isLikelyTime))) return undefined;
+  if (isNearEpoch(result) && isEpochMeant(record, site, operand)) return undefined;
+  const value = shown(valueText(operand));
+  const name = `\`${shown(canonicalText(node, variables))}\``;
+  const start = `${name} ${isNanos(result) ? 'gives an unlikely time' : 'fails'} in `;
+  const compression = compressionIn(operand);
+  if (compression !== undefined) {
+    const end = `, as for bytes that are compressed with ${compression}`;
+    return { symptom: { stage: STAGE_VALUE, start, records: 'all', end }, fixes: searchFixes(site) };
+  }
+  const example = isNanos(result) ? `, such as ${nanosText(result)} for ${value}` : `, as for ${value}`;
+  const end = record.mayQuote ? example : '';
+  const needsFix = result !== undefined && !isNearEpoch(result);
+  const form = /^(?:timestamp|get)/.test(call.name) ? timeFormOf(operand) : undefined;
+  const symptom = { stage: STAGE_VALUE, start, records: 'all', end, needsFix, isOfType: true } as const;
+  return { symptom, form, fixes: conversionFixes(site, operand) };
+}
+
+function isNearEpoch(value: TermValue | undefined): boolean {
+  return isNanos(value) && value.kind === 'time' && value.nanos > -YEAR_NANOS && value.nanos < YEAR_NANOS;
+}
+
+/** A count that is no time in any unit may be a time of day, or be compared with another such count. */
+function isEpochMeant(record: Specimen, { node, parent, valuesOf }: Site, count: TermValue): boolean {
+  if (parent?.kind !== 'call' || !isNumber(count) || likelyUnitOf(count) !== undefined) return false;
+  const isRelative = parent.args.some((one) => one !== node && !valuesOf(record, one).some(isFarFromEpoch));
+  return isRelative || /^get(?:Hours|Minutes|Seconds|Milliseconds)$/.test(parent.name);
+}
+
+function isFarFromEpoch(value: TermValue): boolean {
+  return !isNearEpoch(value);
+}
+
+/** Without a schema, only its size tells the unit of a time. */
+function timeFormOf(value: TermValue): Form | undefined {
+  const [test] = timeForms('', value);
+  return test === undefined ? undefined : { test, fit: 'wrong', decides: true };
+}
+
+/** A branch of `? :` may be meant for other records than this one. */
+function isInBranch({ above }: Site): boolean {
+  return above.some((one) => one.kind === 'call' && one.name === '?:');
+}
+
+/** Looks at a field to which Connect's schema gives a meaning. Returns undefined if that has no bearing on its test. */
+function ofColumn(record: Specimen, site: Site, value: TermValue, name: string): Sighting {
+  const column = isInBranch(site) ? undefined : columnOf(record, site, site.node);
+  if (column === undefined) return undefined;
+  const { fixes, ...reading } = readingOf(record, site, column, value) ?? {};
+  if (fixes === undefined) return value === null ? NULL_IN_COLUMN : undefined;
+  const form = { ...(reading as Form), test: fixes[0]?.text, decides: value !== null && site.decides(record) };
+  const symptom = {
+    stage: STAGE_VALUE,
+    kind: 'mismatch',
+    start: `${name} is `,
+    records: 'all',
+    isOfType: true,
+  } as const;
+  return { symptom, form, fixes };
+}
+
+/** SQL ignores the spaces that fill a `CHAR(n)`. Returns undefined unless the text may have some. */
+function ofPadding(record: Specimen, site: Site, value: TermValue, name: string): Sighting {
+  const literals =
+    site.parent?.kind === 'call' && /^[<>]/.test(site.parent.name) ? [] : comparedWith(site.node, site.parent);
+  const texts = literals.map(textOf);
+  if (typeof value !== 'string' || texts.includes(undefined)) return undefined;
+  if (!texts.some((one) => one !== '' && one!.length < value.length)) return undefined;
+  const fixes = value.endsWith(' ') && !texts.includes(value) ? paddingFixes(site, value, literals) : [];
+  if (fixes.length === 0 || !site.decides(record)) return NOTHING;
+  const symptom = { stage: STAGE_PADDED, start: `${name} is filled up with spaces`, isOfType: true };
+  return { symptom, form: { test: fixes[0]!.text, fit: 'wrong', decides: true }, fixes };
+}
+
+/** Returns the field `payload` if the node is the whole payload and hides it. `string(payload)` has its text too. */
+function innerPayloadOf(record: Specimen, { valuesOf }: Site, node: CelNode, parent?: CelNode): TermValue | undefined {
+  if (!isRoot(node, 'payload') || (parent?.kind === 'call' && parent.name === 'string')) return undefined;
+  // `payload == null` is the test for a tombstone, also where other records have Connect's envelope.
+  const isNullTest = parent?.kind === 'call' && ['==', '!='].includes(parent.name) && guardedBy(parent) !== undefined;
+  if (isNullTest && valuesOf(record, fieldText(['schema'])).length > 0) return undefined;
+  return valuesOf(record, fieldText(['payload']))[0];
+}
+
+/** True for the `payload` in `size(payload)`, if it is an object and the condition fails. */
+function countsFields(record: Specimen, { text, node, parent, valuesOf }: Site, wanted: Truth): boolean {
+  if (!isRoot(node, 'payload') || parent?.kind !== 'call' || parent.name !== 'size') return false;
+  return plainOf(valuesOf(record, node)[0]) instanceof Map && valuesOf(record, text)[0] !== (wanted === MATCH);
+}
+
+function ofField(record: Specimen, site: Site, wanted: Truth): Sighting {
+  const { node, valuesOf, variables, isGuarded } = site;
+  const inner = innerPayloadOf(record, site, node, site.parent);
+  if (inner !== undefined) {
+    const symptom = { stage: STAGE_HIDING, start: '`payload` is the whole payload, not its field of that name' };
+    return { symptom, fixes: innerPayloadFixes(site, inner) };
+  }
+  if (countsFields(record, site, wanted)) {
+    const symptom = { stage: STAGE_VALUE, start: "`size(payload)` counts the payload's fields" };
+    return { symptom, fixes: sizeFixes(site, site.parent!) };
+  }
+  const name = `\`${shown(canonicalText(node, variables))}\``;
+  const { owner, path } = partsOf(node);
+  const fixes = nameFixes(record, site, owner, path);
+  if (isRoot(owner, 'record') && path[0] !== 'key')
+    return { symptom: { stage: 0, start: `${name} doesn't read the payload`, needsFix: true }, fixes };
+  const values = valuesOf(record, node).filter((one) => one !== null || !isRecordKey(node));
+  if (values.length > 0) return ofValues(record, values, site, name, wanted);
+  if (isRoot(owner, 'headers') || isRoot(owner, 'record')) {
+    const what = isRoot(owner, 'headers') ? `the header \`${shown(String(path[0]))}\`` : name;
+    return { symptom: { stage: 0, records: 'none', end: ` has ${what}`, isExpected: isGuarded(owner, path) }, fixes };
+  }
+  let holder = valuesOf(record, owner)[0] as Value | undefined;
+  if (holder === undefined) return NOTHING;
+  const loop = owner.kind === 'variable' ? site.loops[owner.level] : undefined;
+  if (loop !== undefined && plainOf(unwrapped(valuesOf(record, loop.of)[0])) instanceof Map) {
+    const start = `\`${shown(loop.variable)}\` is a name in \`${shown(canonicalText(loop.of, variables))}\`, and has no fields`;
+    return { symptom: { stage: 0, start }, fixes: entryFixes(site, loop) };
+  }
+  let stage = 0;
+  for (; childOf(holder, path[stage]!) !== undefined; stage += 1) holder = childOf(holder, path[stage]!);
+  const plain = plainOf(holder);
+  const keys = plain instanceof Map ? [...plain.keys()] : [];
+  const top = canonicalText(owner, variables);
+  const some = keys.slice(0, KEYS_SHOWN).map((key) => fieldText([...path.slice(0, stage), key], top, variables));
+  const others = some.map((one) => `\`${shown(one)}\``).join(', ');
+  const more = keys.length > KEYS_SHOWN ? ` and ${keys.length - KEYS_SHOWN} more` : '';
+  const lacking = `${stage === 0 && top === 'payload' ? 'the payload' : 'its object'} has no \`${shown(String(path[stage]))}\``;
+  const detail = [lacking, `it has ${others}${more}`] as const;
+  const hasDetail = keys.length > 0 && (record.mayQuote || (stage === 0 && top === 'payload'));
+  // Where `a` is null, it is `a` that `a.b` lacks.
+  const lacked = path.slice(0, plain === null ? stage : stage + 1);
+  const isExpected = isGuarded(owner, lacked) && nearName(String(path[stage]), keys) === undefined;
+  return {
+    symptom: {
+      stage,
+      kind: 'missing',
+      records: 'none',
+      end: ` has the field ${name}`,
+      isExpected,
+      ...(hasDetail && { detail }),
+    },
+    fixes,
+  };
+}
+
+/** Looks at a field that is there: its kind, and then its letter case. */
+function ofValues(record: Specimen, values: TermValue[], site: Site, name: string, wanted: Truth): Sighting {
+  const { kinds, literals } = useOf(site);
+  const value = values.find((one) => one !== null) ?? null;
+  const operator = site.parent?.kind === 'call' ? site.parent.name : '';
+  const ofType = ofColumn(record, site, value, name);
+  if (ofType !== undefined) return ofType;
+  const compression = compressionIn(value);
+  if (compression !== undefined && (operator === 'string' || kinds.includes('text'))) {
+    // It starts as for other bytes, so that a record in which they aren't compressed doesn't clear it.
+    const [start, end] = [`${name} is binary in `, `, such as bytes that are compressed with ${compression}`];
+    return { symptom: { stage: STAGE_VALUE, start, records: 'all', end }, fixes: searchFixes(site) };
+  }
+  const [kind, plainKind] = kindsOf(value);
+  if (kinds.length === 0 || kind === undefined || values.some((one) => one !== null && kindsOf(one)[0] !== kind))
+    return undefined;
+  if (!kinds.includes(kind) && !kinds.includes(plainKind)) {
+    const end = `, but is ${literals.length > 0 ? 'compared with' : 'used as'} ${kinds[0]}`;
+    const stage = value === null ? STAGE_NULL : STAGE_VALUE;
+    const { owner, path } = partsOf(site.node);
+    const isExpected = value === null && site.isGuarded(owner, path);
+    const symptom = {
+      stage,
+      kind: 'mismatch',
+      start: `${name} is ${kind} in `,
+      records: 'all',
+      end,
+      isExpected,
+      isOfType: value !== null,
+    } as const;
+    const isBase64 = kinds[0] === 'a number' && typeof value === 'string' && SHORT_BASE64.test(value);
+    const remedy = `if it is a decimal in base64 from Kafka Connect, ${NUMERIC_SETTINGS}`;
+    const ofTime = areTimes(site, literals) ? timeFormOf(value) : undefined;
+    const form = isBase64 ? ({ remedy, test: undefined, fit: 'wrong', decides: true } as const) : ofTime;
+    const ofKey = value instanceof Uint8Array && kinds[0] === 'text' ? keyFixes(record, site, value, literals) : [];
+    return { symptom, form, fixes: chained(kindFixes(record, site, value, kinds[0]!, literals), ofKey) };
+  }
+  const encoding = typeof value === 'string' && wanted === MATCH ? otherEncodingOf(value, site, literals) : undefined;
+  if (encoding !== undefined) {
+    const [start, end] = [`${name} is ${encoding} in `, ', but is compared with text'];
+    const symptom = { stage: STAGE_VALUE, start, records: 'all', end } as const;
+    return { symptom, fixes: keyFixes(record, site, value, literals) };
+  }
+  const padding = ofPadding(record, site, value, name);
+  if (padding !== undefined && padding !== NOTHING) return padding;
+  const [literal] = literals;
+  const text = literal && textOf(literal);
+  const isPart = textTestOf(operator) !== undefined;
+  if (wanted !== MATCH || literals.length !== 1 || !text || !(isPart || operator === '==')) return padding;
+  const texts = values.map(byName).filter((one) => typeof one === 'string');
+  if (texts.some((one) => (isPart ? one.includes(text) : one === text))) return undefined;
+  if (values.some((one) => isNamed(one, text))) return undefined;
+  const end = ` has ${shown(JSON.stringify(text))} in ${name}`;
+  const fixes = caseFixes(record, site, texts, literal, isPart);
+  return { symptom: { stage: STAGE_VALUE, records: 'none', end, needsFix: true }, fixes };
+}
+
+function valueText(value: TermValue): string {
+  if (value instanceof Uint8Array) return literalText(value);
+  return isNanos(value) || isScaled(value) ? atomText(value) : readableJson(value);
+}
+
+/** The kinds of a value's meaning and of its plain reading. The first is undefined for a wrapper or a message. */
+function kindsOf(value: TermValue): [string | undefined, string] {
+  const meant = value instanceof Typed ? meantOf(value) : value;
+  return [meant === undefined ? undefined : kindOf(meant), kindOf(plainOf(value))];
+}
+
+function takesAsCondition(parent: CelNode, child: CelNode): boolean {
+  return parent.kind === 'loop'
+    ? parent.where === child && parent.quantifier !== 'map'
+    : parent.kind === 'call' && /^(?:&&|\|\||!)$/.test(parent.name);
+}
+
+function* chained<Item>(...lists: Iterable<Item>[]): Generator<Item> {
+  for (const list of lists) yield* list;
+}
+
+function parsed(text: string): CelNode {
+  return parseCel(text, refuseIn(text));
+}
+
+function compiled(text: string, filter: LoweredFilter, regex: RegexEngine): LoweredFilter | undefined {
+  const tree = validTree(text, filter.codec);
+  if (tree === undefined) return undefined;
+  const { root } = lowerCel(tree, new Patterns(text, regex, refuseIn(text)));
+  if (filter.codec === 'auto') makeJsonCallsLenient(root);
+  return { ...filter, root: withHintWork(root) };
+}
+
+function withHintWork(predicate: Predicate): Predicate {
+  if ('children' in predicate) return { ...predicate, children: predicate.children.map(withHintWork) };
+  if (predicate.node === 'not') return { ...predicate, child: withHintWork(predicate.child) };
+  return predicate.node === 'expression' ? { ...predicate, workMax: HINT_WORK_MAX } : predicate;
+}
+
+/** Keeps the results of a function, but no more than the fixes of a few previews need. */
+function cached<Key, Result>(make: (key: Key) => Result): (key: Key) => Result {
+  const results = new Map<Key, Result>();
+  return (key) => {
+    if (results.size > 4 * FIXES_MAX) results.clear();
+    if (!results.has(key)) results.set(key, make(key));
+    return results.get(key)!;
+  };
+}

@@ -1,0 +1,109 @@
+/**
+ * Rewrites CEL's optional fields to `has` and `? :` while the expression is parsed. For example,
+ * `user.?name.orValue("")` becomes `has(user) && has(user.name) ? user.name : ""`. So no later stage sees an optional:
+ * not the checker, the canonical text or an evaluator.
+ */
+import { CEL_LIMITS } from '../../../../core/limits/expression-limits.js';
+import type { RefuseAt } from '../../../../core/text-place.js';
+import { isMade } from './made-values.js';
+import {
+  type CelNode,
+  chainedBy,
+  childrenOf,
+  isRecordKey,
+  isRoot,
+  type NodeOf,
+  refuseOver,
+  textOf,
+  type TextSpan,
+} from './tree.js';
+
+/** A value that may be missing. It is there if all `tests` are true. */
+export interface Optional extends TextSpan {
+  readonly kind: 'optional';
+  readonly tests: readonly CelNode[];
+  readonly value: CelNode;
+}
+
+const WRITTEN_OUT = 'once its optional fields are written out with `has`';
+
+/** Serves one expression. */
+export class OptionalRewriter {
+  private readonly refuseAt: RefuseAt;
+  /** About the bytes of all rewritten text. A rewrite repeats its operands, so nested ones would grow exponentially. */
+  private size = 0;
+
+  constructor(refuseAt: RefuseAt) {
+    this.refuseAt = refuseAt;
+  }
+
+  /** Makes a field or an element optional, and with it every step of its path. */
+  select(owner: CelNode | Optional, member: NodeOf<'member'>): Optional {
+    const before = owner.kind === 'optional' ? owner.tests : testsOnPath(owner);
+    return { ...spanOf(member), kind: 'optional', tests: [...before, ...testsOfStep(member)], value: member };
+  }
+
+  or(first: Optional, second: Optional, place: TextSpan, depth: number): Optional {
+    const either = call(place, '||', [...chainedBy('||', allOf(first)), ...chainedBy('||', allOf(second))]);
+    const value = this.orValue(first, second.value, place, depth);
+    return { ...place, kind: 'optional', tests: [this.bounded(either, depth)], value };
+  }
+
+  orValue(optional: Optional, fallback: CelNode, place: TextSpan, depth: number): CelNode {
+    return this.bounded(call(place, '?:', [allOf(optional), optional.value, fallback]), depth);
+  }
+
+  /**
+   * The result is `TESTS ? true : false`, which is lowered to one condition. With a bare `&&`, each test would be a
+   * condition of its own, and hints and explanations would need a written text for each.
+   */
+  hasValue(optional: Optional, place: TextSpan, depth: number): CelNode {
+    const flag: Optional = { ...optional, value: { ...place, kind: 'literal', value: true } };
+    return this.orValue(flag, { ...place, kind: 'literal', value: false }, place, depth);
+  }
+
+  /** Refuses a rewrite that is too large or too deep. The canonical text must stay within the limits of any text. */
+  private bounded(node: CelNode, depth: number, at: number = node.at): CelNode {
+    this.size += node.kind === 'literal' ? node.end - node.start : 1;
+    refuseOver(this.refuseAt, at, this.size, CEL_LIMITS.source_bytes_max, `bytes ${WRITTEN_OUT}`);
+    refuseOver(this.refuseAt, at, depth, CEL_LIMITS.depth_max, `levels of nesting ${WRITTEN_OUT}`);
+    for (const child of childrenOf(node)) this.bounded(child, depth + 1, at);
+    return node;
+  }
+}
+
+/** For `a.b`, it returns `has(a)` and `has(a.b)`. */
+function testsOnPath(node: CelNode): CelNode[] {
+  return node.kind === 'member' ? [...testsOnPath(node.of), ...testsOfStep(node)] : [];
+}
+
+/** The conditions under which the last step of a path finds a value. `has` takes only names, so an index needs others. */
+function testsOfStep(member: NodeOf<'member'>): CelNode[] {
+  const { key } = member;
+  const place = spanOf(member);
+  const make = (name: string, ...args: CelNode[]): CelNode => call(place, name, args);
+  if (textOf(key) !== undefined) return [make('has', member)];
+  if (member.of.kind === 'map' || isRoot(member.of, 'headers')) return [make('in', key, member.of)];
+  const of = isRecordKey(member.of) ? make('decoded', member.of) : member.of;
+  const isOfType = (value: string): CelNode =>
+    make('==', make('type', of), { ...place, kind: 'literal', value, isType: true });
+  const isIndex = key.kind === 'literal' && typeof key.value === 'bigint' && key.value >= 0n;
+  if (isIndex && !isMade(of)) return [isOfType('list'), make('>', make('size', of), key)];
+  // The key may be a name or an index, and without `dyn` the checker would refuse a name beside `<`.
+  const index = make('dyn', key);
+  const isNotNegative = make('>=', index, { ...place, kind: 'literal', value: 0n });
+  const isInList = make('&&', isNotNegative, make('<', index, make('size', of)));
+  return [make('?:', isOfType('list'), isInList, make('&&', isOfType('map'), make('in', key, of)))];
+}
+
+function allOf(optional: Optional): CelNode {
+  return optional.tests.length === 1 ? optional.tests[0]! : call(spanOf(optional), '&&', optional.tests);
+}
+
+function call(place: TextSpan, name: string, args: readonly CelNode[]): CelNode {
+  return { ...place, kind: 'call', name, args };
+}
+
+function spanOf({ start, end, at }: TextSpan): TextSpan {
+  return { start, end, at };
+}

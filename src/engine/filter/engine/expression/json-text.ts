@@ -1,0 +1,100 @@
+/** Prints a list or an object for `string(x)`. The text is that of `readableJson` in `../../typed-values.ts`. */
+import { SLOT_STRING_ESCAPED } from '../../../../core/record/slots.js';
+import { BYTES, DOUBLE, FAULT_TOO_LARGE, IS_TOO_LARGE, LIST, NULL, OBJECT, Operand, TIME } from './operand.js';
+import type { TermCells } from './term-cells.js';
+import { printed, printWork, shownAs, shownText } from './term-conversions.js';
+import type { TermRun } from './term-run.js';
+import { TextRoom } from './term-texts.js';
+
+/** For each byte that JSON escapes, its escape. */
+const ESCAPES = Array.from({ length: 256 }, (_, byte) => {
+  const escape = JSON.stringify(String.fromCharCode(byte)).slice(1, -1);
+  return escape.length > 1 ? escape : undefined;
+});
+
+/** The text so far. The run's own room takes the pieces, such as decoded strings. */
+const json = new TextRoom();
+const piece = new Operand();
+
+export function jsonText(run: TermRun, container: Operand, out: Operand): Operand {
+  const text = write(run, container, 0) ? run.room.copy(json.bytes, 0, json.used, out) : IS_TOO_LARGE;
+  json.clear();
+  return text;
+}
+
+/** Returns false if the work is used up. The finished text will count as work too, so it stops when that is sure. */
+function write(run: TermRun, whole: Operand, depth: number): boolean {
+  const typed = run.counted(whole);
+  const value = shownAs(typed);
+  if (value.kind >= FAULT_TOO_LARGE || !run.spend(printWork(value)) || json.used > run.workLeft) return false;
+  if (value.kind === NULL) writeAscii('null');
+  else if (value.kind === BYTES) writeNumbers(value);
+  else if (value.kind < LIST) {
+    const isQuoted = value.kind >= TIME || (value.kind === DOUBLE && !Number.isFinite(value.number));
+    writeText(shownText(typed, value, piece, run.room), isQuoted);
+  } else return writeEntries(run, value, depth);
+  return true;
+}
+
+function writeEntries(run: TermRun, container: Operand, depth: number): boolean {
+  const cells = run.cellsOf(container);
+  const isObject = container.kind === OBJECT;
+  const fields = declaredOrder(cells, container);
+  // A fault makes the caller ask the record itself.
+  if (fields === 'lost') return false;
+  const { used } = run.room;
+  writeAscii(isObject ? '{' : '[');
+  for (let place = 0; place < container.entries; place++) {
+    const cell = fields?.[place] ?? cells.entry(container, place);
+    if (place > 0) writeAscii(',');
+    if (isObject) {
+      writeText(printed(cells.keyOf(cell, piece), piece, run.room), true);
+      writeAscii(':');
+    }
+    if (!write(run, cells.value(cell, run.spare(depth)), depth + 1)) return false;
+    run.room.used = used;
+  }
+  writeAscii(isObject ? '}' : ']');
+  return true;
+}
+
+/** Returns the cells of a container's entries if their order is not that of `cells.entry`, or says that it is lost. */
+export function declaredOrder(cells: TermCells, container: Operand): number[] | 'lost' | undefined {
+  const order = container.kind === OBJECT ? cells.texts?.walker.memberOrder : undefined;
+  if (order === 'lost') return order;
+  return order === 'by_name_start' ? fieldsOf(cells, container) : undefined;
+}
+
+/** Returns the fields of a message in their declared order, or undefined for a map. Allocates. */
+function fieldsOf(cells: TermCells, object: Operand): number[] | undefined {
+  const { keyKinds, keyStarts } = cells.tape;
+  const members = Array.from({ length: object.entries }, (_, place) => cells.entry(object, place));
+  const areFields = members.every((cell) => keyKinds[cell] === SLOT_STRING_ESCAPED && keyStarts[cell]! >= 0);
+  return areFields ? members.sort((a, b) => keyStarts[a]! - keyStarts[b]!) : undefined;
+}
+
+function writeText({ bytes, start, end }: Operand, isQuoted: boolean): void {
+  if (isQuoted) writeAscii('"');
+  for (let at = start; at < end; at++) {
+    const escape = ESCAPES[bytes[at]!];
+    if (escape === undefined) writeByte(bytes[at]!);
+    else writeAscii(escape);
+  }
+  if (isQuoted) writeAscii('"');
+}
+
+/** Bytes that a term has put into a container look like those of a payload. */
+function writeNumbers({ bytes, start, end }: Operand): void {
+  writeAscii('[');
+  for (let at = start; at < end; at++) writeAscii(at > start ? `,${bytes[at]}` : `${bytes[at]}`);
+  writeAscii(']');
+}
+
+function writeAscii(text: string): void {
+  for (let at = 0; at < text.length; at++) writeByte(text.charCodeAt(at));
+}
+
+function writeByte(byte: number): void {
+  const at = json.take(1);
+  json.bytes[at] = byte;
+}

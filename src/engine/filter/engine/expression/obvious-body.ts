@@ -1,0 +1,143 @@
+/**
+ * Lets the engine run a function that has no fast body. It copies the operands to the oracle's kind of values, calls
+ * the body in the function's declaration, and makes an operand of the result. All of that allocates.
+ */
+import { type PlainValue, Typed, type Value } from '../../../codec/value.js';
+import { COPY_WORK_FACTOR } from '../../../../core/limits/expression-limits.js';
+import {
+  SLOT_ARRAY,
+  SLOT_DOUBLE,
+  SLOT_FALSE,
+  SLOT_NULL,
+  SLOT_OBJECT,
+  SLOT_STRING,
+  SLOT_TRUE,
+} from '../../../../core/record/slots.js';
+import { Fault, TOO_DEEP, TOO_LARGE } from '../../../../core/record/verdict.js';
+import { type Call, parametersAt, resultOf } from '../../functions/call.js';
+import type { ContainedValue, Parameter, Result } from '../../functions/declaration.js';
+import { copyWork } from '../../functions/parameters.js';
+import { isContainer, type TermValue } from '../../typed-values.js';
+import { UNREAD_NUMBER } from './embedded-json.js';
+import { declaredOrder } from './json-text.js';
+import { booleanOf, IS_ABSENT, IS_MISMATCH, IS_TOO_DEEP, IS_TOO_LARGE, LIST, NULL, Operand } from './operand.js';
+import type { Body, TermRun } from './term-run.js';
+import { asBytes } from './typed-operands.js';
+
+export function obviousBody(run: TermRun, out: Operand, call: Call): Body {
+  const readers = call.overloads[0]!.takes.map((_, at) => readerOf(run, parametersAt(call.overloads, at)));
+  return (...args) => {
+    try {
+      const values = args.map((arg, at) => readers[at]!(asBytes(arg)));
+      const result = resultOf(call, values, run.spendOrThrow);
+      if (result !== undefined) return operandOf(run, result, out);
+      return args.some(({ kind }) => kind === NULL) ? IS_ABSENT : IS_MISMATCH;
+    } catch (thrown) {
+      if (thrown instanceof Fault) return thrown.reason === TOO_DEEP ? IS_TOO_DEEP : IS_TOO_LARGE;
+      throw thrown;
+    }
+  };
+}
+
+/** Returns what copies an argument, but no more of a list or an object than these parameters pay for. */
+function readerOf(run: TermRun, parameters: readonly Parameter[]): (argument: Operand) => TermValue {
+  const entriesWork = parameters.find((parameter) => parameter.entriesWork !== undefined)?.entriesWork;
+  const isCounted = parameters.some(({ onlyCounts }) => onlyCounts);
+  return (argument) => {
+    if (argument.kind < LIST || argument.typing?.meant) return valueOf(run, argument, true);
+    if (entriesWork === undefined && !isCounted) return argument.kind === LIST ? [] : new Map();
+    if (entriesWork === copyWork && !canPayForCopy(run, argument)) throw new Fault(TOO_LARGE);
+    return valueOf(run, argument, entriesWork !== undefined);
+  };
+}
+
+/** The copy is paid for once it exists. One that would use up the work must not be made. */
+function canPayForCopy(run: TermRun, container: Operand): boolean {
+  const { workLeft } = run;
+  run.workLeft = Math.floor(workLeft / COPY_WORK_FACTOR);
+  const canPay = run.spendOn(container, 0);
+  run.workLeft = canPay ? workLeft : -1;
+  return canPay;
+}
+
+/**
+ * Unless the function `looksInside`, it hasn't paid for what a list or an object holds, and gets null for each entry.
+ * A decimal or a time is always copied whole, because its entries are its value.
+ */
+function valueOf(run: TermRun, operand: Operand, looksInside: boolean): TermValue {
+  const { kind, typing } = operand;
+  const plain = kind < LIST ? operand.toConstant() : entriesOf(run, operand, looksInside || Boolean(typing?.meant));
+  if (typing === null) return plain;
+  // A meaning is worked out from the entries, so a stand-in has none.
+  return kind < LIST || looksInside || typing.meant !== null ? new Typed(plain as PlainValue, typing.meaning) : plain;
+}
+
+function entriesOf(run: TermRun, container: Operand, looksInside: boolean): PlainValue {
+  const cells = run.cellsOf(container);
+  const order = looksInside ? declaredOrder(cells, container) : undefined;
+  // A fault makes the caller ask the record itself.
+  if (order === 'lost') throw new Fault(TOO_LARGE);
+  const entries = order ?? Array.from({ length: container.entries }, (_, place) => cells.entry(container, place));
+  const { used } = run.room;
+  const entry = new Operand();
+  const valueAt = (cell: number): Value =>
+    looksInside ? (valueOf(run, cells.value(cell, entry), true) as Value) : null;
+  const keyAt = (cell: number): string => cells.keyOf(cell, entry).toConstant() as string;
+  const copy =
+    container.kind === LIST ? entries.map(valueAt) : new Map(entries.map((cell) => [keyAt(cell), valueAt(cell)]));
+  run.room.used = used;
+  return copy;
+}
+
+function operandOf(run: TermRun, result: Result, out: Operand): Operand {
+  if (typeof result === 'boolean') return booleanOf(result);
+  return isContainer(result)
+    ? run.embedded.value(writeCell(run, result as ContainedValue), out)
+    : out.setConstant(result);
+}
+
+/** Appends a value to the cells that `json(text)` uses too, and returns its cell. */
+function writeCell(run: TermRun, value: ContainedValue): number {
+  const { tape } = run.embedded;
+  const cell = tape.add();
+  if (Array.isArray(value)) for (const element of value) writeCell(run, element);
+  if (value instanceof Map) {
+    for (const [key, inner] of value) {
+      const member = writeCell(run, inner);
+      tape.keyKinds[member] = SLOT_STRING;
+      [tape.keyStarts[member], tape.keyEnds[member]] = writeText(run, key);
+    }
+  }
+  // Adding cells may have replaced the tape's columns.
+  const { slots, past } = tape;
+  past[cell] = tape.count;
+  slots.kinds[cell] = kindOf(value);
+  if (typeof value === 'number') slots.numbers[cell] = value;
+  if (typeof value === 'string' || typeof value === 'bigint')
+    [slots.starts[cell], slots.ends[cell]] = writeText(run, String(value));
+  return cell;
+}
+
+/** An integer is kept as its digits, as in `json(text)`. */
+function kindOf(value: ContainedValue): number {
+  switch (typeof value) {
+    case 'boolean':
+      return value ? SLOT_TRUE : SLOT_FALSE;
+    case 'bigint':
+      return UNREAD_NUMBER;
+    case 'number':
+      return SLOT_DOUBLE;
+    case 'string':
+      return SLOT_STRING;
+    default:
+      if (value === null) return SLOT_NULL;
+      return Array.isArray(value) ? SLOT_ARRAY : SLOT_OBJECT;
+  }
+}
+
+function writeText({ room }: TermRun, text: string): [start: number, end: number] {
+  const bytes = Buffer.from(text);
+  const start = room.take(bytes.length);
+  room.bytes.set(bytes, start);
+  return [start, room.used];
+}

@@ -1,0 +1,270 @@
+/**
+ * Looks for a text anywhere in the current record, for `search("…")` (docs/contract/expressions.md).
+ *
+ * JSON is searched where it lies, so a number counts as it is written. Other codecs are searched on the tape. The order
+ * of the parts decides which fault shows, so it is that of the oracle: headers, payload, key.
+ */
+import { FILTER_WORK_MAX, PRINT_WORK, TERM_WORK } from '../../../../core/limits/expression-limits.js';
+import { isCompressedField } from '../../../../core/record/compression.js';
+import { MARK_KEY_LAST } from '../../../../core/record/record-marks.js';
+import { SLOT_OBJECT, SLOT_STRING, type Slots } from '../../../../core/record/slots.js';
+import { MATCH, NO_MATCH, UNKNOWN } from '../../../../core/record/truth.js';
+import { MALFORMED, NO_REASON, type Reason, SCHEMA_PENDING, TOO_LARGE } from '../../../../core/record/verdict.js';
+import { isUtf8 } from '../../../../core/utf8.js';
+import { type LoweredFilter, mayBeBinaryId } from '../../ir.js';
+import { isInCompressed } from '../../text/compressed-fields.js';
+import type { SearchInput } from '../../term.js';
+import { SoughtText } from '../../text/sought-text.js';
+import type { ProgramDeps } from '../deps.js';
+import type { KeyValues } from '../key-values.js';
+import type { TestResult } from '../leaf-tests.js';
+import type { Payload } from '../payloads.js';
+import { FAULTED, type ProgramRecord } from '../record.js';
+import { BYTES, FAULT_TOO_LARGE, INTEGER, LIST, NO, Operand, TEXT, YES } from './operand.js';
+import { TapeSieve } from './tape-sieve.js';
+import { printed, printWork, shownAs, shownText } from './term-conversions.js';
+import { type CompiledTerm, runOn, type TermRun } from './term-run.js';
+import { asBytes } from './typed-operands.js';
+
+const SPACE = 0x20;
+const QUOTE = 0x22;
+const COLON = 0x3a;
+const BACKSLASH = 0x5c;
+const OPEN_OBJECT = 0x7b;
+
+/** Outside strings, only numbers begin with these bytes, and only they have the second set. */
+const BEGINS_NUMBER = byteSet(/[-\dNI]/);
+const IS_IN_NUMBER = byteSet(/[-+.\w]/);
+
+function byteSet(pattern: RegExp): Uint8Array {
+  return Uint8Array.from({ length: 256 }, (_, byte) => Number(pattern.test(String.fromCharCode(byte))));
+}
+
+/** The parts of a program that a search uses. */
+export interface SearchParts {
+  readonly record: ProgramRecord;
+  readonly payloadOf: (filter: LoweredFilter) => Payload;
+  readonly keyOf: (filter: LoweredFilter) => KeyValues;
+  readonly deps: Pick<ProgramDeps, 'regex' | 'tape' | 'recordKeyStart' | 'someHeader' | 'unpackPayload' | 'limits'>;
+}
+
+/** What gives the whole payload, its cell on the tape, and the whole decoded key. */
+export interface SearchedValues {
+  readonly payload: CompiledTerm;
+  readonly payloadCell: (keepsCells: boolean) => number;
+  readonly key: CompiledTerm;
+}
+
+export class RecordSearch {
+  private readonly sought: SoughtText;
+  private readonly workMax: number;
+  private readonly parts: SearchParts;
+  private readonly record: ProgramRecord;
+  private readonly payload: Payload;
+  private readonly mayBeJson: boolean;
+  private readonly key: KeyValues;
+  private readonly run: TermRun;
+  private readonly inPayload: CompiledTerm;
+  private readonly inKey: CompiledTerm;
+  private readonly out = new Operand();
+  /** Why a part of this record couldn't be read, so that "not found" would be a guess. */
+  private doubt: Reason = NO_REASON;
+  private workLeft = 0;
+  private sifts = true;
+  /** Copies of this record's fields of bytes that are compressed. */
+  private compressed: Uint8Array[] | null = null;
+
+  constructor(
+    filter: LoweredFilter,
+    input: SearchInput,
+    parts: SearchParts,
+    { payload, payloadCell, key }: SearchedValues,
+  ) {
+    this.sought = SoughtText.of(input);
+    this.workMax = input.workMax;
+    this.parts = parts;
+    this.record = parts.record;
+    this.payload = parts.payloadOf(filter);
+    this.mayBeJson = filter.codec === 'auto' || filter.codec === 'json';
+    this.key = parts.keyOf(filter);
+    this.run = runOn(parts.deps.tape);
+    const sieve = new TapeSieve(this.sought, this.run, (value) => this.isInValue(value, 0));
+    this.inPayload = () => {
+      const { workLeft } = this.run;
+      if (this.sifts && !sieve.mayHold(payloadCell(false)) && this.compressed === null) return NO;
+      this.run.workLeft = workLeft;
+      this.compressed = null;
+      return this.isInValue(payload(), 0) ? YES : NO;
+    };
+    this.inKey = () => (this.isInValue(key(), 0) ? YES : NO);
+  }
+
+  /** The whole header block must be valid. */
+  test(): TestResult {
+    this.sifts = true;
+    this.workLeft = 0;
+    const result = this.testOnce();
+    if (this.workLeft >= 0) return result;
+    // The sieve may spend more than the exact search, and only that decides whether a record is too large.
+    this.sifts = false;
+    return this.testOnce();
+  }
+
+  private testOnce(): TestResult {
+    const { record } = this;
+    const { source } = this.payload;
+    this.doubt = NO_REASON;
+    this.compressed = null;
+    if (!source.isReady && !source.load()) {
+      if (record.fault === SCHEMA_PENDING || record.fault === TOO_LARGE) return FAULTED;
+      if (record.fault !== MALFORMED || this.payload.named?.lacksSchemas() === true) this.doubt = record.fault;
+    }
+    this.workLeft = this.workMax;
+    const keyStart = this.keyStart();
+    const isFound = this.isInHeaders(keyStart) || this.isInPayload() || (this.workLeft >= 0 && this.isInKey(keyStart));
+    record.work = Math.min(record.work + this.workMax - this.workLeft, FILTER_WORK_MAX);
+    record.fault = this.workLeft < 0 ? TOO_LARGE : isFound ? NO_REASON : this.doubt;
+    if (record.fault !== NO_REASON) return FAULTED;
+    return isFound ? MATCH : this.compressed === null ? NO_MATCH : this.testCompressed(this.compressed);
+  }
+
+  private testCompressed(fields: readonly Uint8Array[]): TestResult {
+    const { record, deps } = this.parts;
+    const bytesMax = Math.min(this.workMax, deps.limits.maxPayloadBytes);
+    const result = isInCompressed(this.sought, fields, deps.unpackPayload, bytesMax);
+    if (typeof result === 'boolean') return result ? MATCH : NO_MATCH;
+    record.needsGuards = record.restsOnPacked = true;
+    return UNKNOWN;
+  }
+
+  /** Returns −1 if the record has no key. */
+  private keyStart(): number {
+    const { marks, bytes, headersStart, headersEnd } = this.record;
+    return (marks & MARK_KEY_LAST) === 0 ? -1 : this.parts.deps.recordKeyStart(bytes, headersStart, headersEnd);
+  }
+
+  private isInHeaders(keyStart: number): boolean {
+    const { bytes, headersStart, headersEnd } = this.record;
+    return this.parts.deps.someHeader(bytes, headersStart, headersEnd, keyStart, this.isInHeader);
+  }
+
+  private readonly isInHeader = (slots: Slots): boolean => {
+    const { sought, run, out } = this;
+    const kind = slots.kinds[0];
+    const isBytes = kind === SLOT_STRING || kind === SLOT_OBJECT;
+    // True ends the search, and the caller sees that the work is used up.
+    if (!this.spend(isBytes ? TERM_WORK + slots.ends[0]! - slots.starts[0]! : PRINT_WORK)) return true;
+    if (isBytes) return sought.isInBytes(this.record.bytes, slots.starts[0], slots.ends[0]);
+    if (!sought.mayBeInNumber) return false;
+    const { isNumber, typing } = run.taped.scalar(slots, 0, out);
+    if (!isNumber) return false;
+    // Replies show all digits of a 32-bit float, so both of its readings count.
+    if (this.isInText(printed(out, out, run.room), 0)) return true;
+    return typing !== null && this.isInText(printed(typing.meant!, out, run.room), 0);
+  };
+
+  private isInPayload(): boolean {
+    const { bytes, payloadStart, payloadEnd, isPayloadNull } = this.record;
+    const { source, values } = this.payload;
+    if (isPayloadNull) return false;
+    if (!source.isReady)
+      return this.spend(payloadEnd - payloadStart) && this.sought.isIn(bytes, payloadStart, payloadEnd);
+    const start = this.mayBeJson ? values.plainStart : -1;
+    if (start < 0) return this.isOnTape(this.inPayload);
+    return this.spend(payloadEnd - start) && this.isInJson(bytes, start, payloadEnd);
+  }
+
+  /** Decoding a key allocates, so the stored bytes are asked first. */
+  private mayBeInKey(start: number): boolean {
+    const { bytes, headersEnd: end } = this.record;
+    if (bytes[start] === OPEN_OBJECT) for (let at = start; at < end; at++) if (bytes[at] === BACKSLASH) return true;
+    return this.key.namesSchema(start, end) || this.sought.isInBytes(bytes, start, end);
+  }
+
+  private isInKey(start: number): boolean {
+    const { key } = this;
+    const { bytes, headersEnd: end } = this.record;
+    if (start < 0 || !this.spend(end - start) || !this.mayBeInKey(start)) return false;
+    const isNamed = key.namesSchema(start, end);
+    const fault = isNamed || bytes[start] === OPEN_OBJECT ? key.load() : MALFORMED;
+    if (fault === NO_REASON && key.state === 'structured') {
+      const { plainStart } = key.values;
+      return plainStart < 0 ? this.isOnTape(this.inKey) : this.isInJson(key.unpacked ?? bytes, plainStart, key.end);
+    }
+    if (isNamed && fault !== NO_REASON && !mayBeBinaryId(fault, bytes, start, end)) this.doubt = fault;
+    if (fault === SCHEMA_PENDING) return false;
+    return isNamed && key.unpacked ? this.sought.isInBytes(key.unpacked) : this.sought.isInBytes(bytes, start, end);
+  }
+
+  /** Takes valid JSON, for whose bytes the caller has paid. */
+  private isInJson(bytes: Uint8Array, start: number, end: number): boolean {
+    const { sought, run } = this;
+    for (let at = start; at < end;) {
+      const first = at++;
+      if (bytes[first] === QUOTE) {
+        let isEscaped = false;
+        for (let byte = bytes[at++]; byte !== QUOTE; byte = bytes[at++]) {
+          if (byte !== BACKSLASH) continue;
+          isEscaped = true;
+          at += 1;
+        }
+        const past = at;
+        while (at < end && bytes[at]! <= SPACE) at += 1;
+        if (at < end && bytes[at] === COLON) continue;
+        const isFound = isEscaped
+          ? this.isInText(run.parser.unescape(bytes, first + 1, past, this.out), 0)
+          : sought.isIn(bytes, first + 1, past - 1);
+        if (isFound) return true;
+      } else if (sought.mayBeInNumber && BEGINS_NUMBER[bytes[first]!] === 1) {
+        while (at < end && IS_IN_NUMBER[bytes[at]!] === 1) at += 1;
+        if (sought.isIn(bytes, first, at)) return true;
+      }
+    }
+    return false;
+  }
+
+  private isOnTape(term: CompiledTerm): boolean {
+    const { kind, number } = this.run.evaluate(term, this.payload.source.texts, this.workLeft);
+    this.workLeft = this.run.workLeft;
+    return kind < FAULT_TOO_LARGE && number === 1;
+  }
+
+  /** It goes on after a find, so that the work doesn't depend on the order of an object's members. */
+  private isInValue(whole: Operand, depth: number): boolean {
+    const { run, sought } = this;
+    const { used } = run.room;
+    const typed = run.counted(whole);
+    const value = shownAs(typed);
+    const meaning = typed.typing?.meaning;
+    if (value.kind < INTEGER || value.kind >= FAULT_TOO_LARGE) return false;
+    if (meaning?.kind === 'uuid') return sought.isInUuid(value.bytes, value.start, value.end);
+    if (value.kind === TEXT) return this.isInText(value, used);
+    if (value.kind < LIST) {
+      if (!sought.mayBeInNumber || !run.spend(printWork(value))) return false;
+      if (meaning?.isCountSought === true && this.isInText(printed(typed, this.out, run.room), used)) return true;
+      return this.isInText(shownText(typed, value, this.out, run.room), used);
+    }
+    const { kind, bytes, start, end } = asBytes(value);
+    let isFound = kind === BYTES && sought.isInBytes(bytes, start, end);
+    if (kind === BYTES && isCompressedField(bytes, start, end))
+      (this.compressed ??= []).push(Buffer.from(bytes.subarray(start, end)));
+    // Bytes that hold no text are also the numbers that they print as.
+    if (kind === BYTES && isUtf8(bytes, start, end)) return isFound;
+    const cells = run.cellsOf(value);
+    for (let place = 0; place < value.entries && run.workLeft >= 0; place++) {
+      if (this.isInValue(cells.value(cells.entry(value, place), run.spare(depth)), depth + 1)) isFound = true;
+      run.room.used = used;
+    }
+    return isFound;
+  }
+
+  /** Afterwards the room is free again from `used` on. */
+  private isInText({ bytes, start, end }: Operand, used: number): boolean {
+    this.run.room.used = used;
+    return this.sought.isIn(bytes, start, end);
+  }
+
+  private spend(work: number): boolean {
+    return (this.workLeft -= work) >= 0;
+  }
+}

@@ -1,0 +1,227 @@
+/**
+ * The state of one evaluation of an `expression` leaf: its texts, its containers and the work that is left
+ * (`core/limits/expression-limits.ts`). Leaves never run inside each other, so all programs on one tape share one.
+ */
+import { ENTRY_WORK, JSON_BYTE_WORK, MEMBER_WORK, TERM_WORK } from '../../../../core/limits/expression-limits.js';
+import { SLOT_STRING, SLOT_STRING_ESCAPED, SLOT_TYPED } from '../../../../core/record/slots.js';
+import { ValueTape } from '../../../../core/record/value-tape.js';
+import { Fault, TOO_LARGE } from '../../../../core/record/verdict.js';
+import { EQUAL } from '../../compare.js';
+import type { ComputedPatterns } from '../../text/computed-pattern.js';
+import { EmbeddedJson } from './embedded-json.js';
+import {
+  ABSENT,
+  areAlike,
+  BOOLEAN,
+  BYTES,
+  FAULT_TOO_LARGE,
+  INTEGER,
+  IS_TOO_LARGE,
+  isText,
+  LIST,
+  OBJECT,
+  Operand,
+  orderOf,
+  TEXT,
+} from './operand.js';
+import type { Texts } from '../record.js';
+import { TermCells } from './term-cells.js';
+import { TextRoom } from './term-texts.js';
+import { byName, comparedAs, isNamed, unwrap } from './typed-operands.js';
+import { NOWHERE } from '../values.js';
+
+/** Evaluates one term. The result is valid until the term is evaluated again. */
+export type CompiledTerm = () => Operand;
+
+/** Applies a function to its arguments, which are neither errors nor wrappers. */
+export type Body = (...args: Operand[]) => Operand;
+
+const runs = new WeakMap<ValueTape, TermRun>();
+
+export function runOn(tape: ValueTape): TermRun {
+  if (!runs.has(tape)) runs.set(tape, new TermRun(tape));
+  return runs.get(tape)!;
+}
+
+export class TermRun {
+  readonly room = new TextRoom();
+  readonly taped: TermCells;
+  readonly embedded = new TermCells(new ValueTape(), this.room);
+  /** True once an operand may refer to the tape, which must then not be cleared. */
+  holdsCells = false;
+  workLeft = 0;
+  /** Is made when an evaluation meets its first such pattern. */
+  patterns: ComputedPatterns | null = null;
+  readonly parser = new EmbeddedJson(this.embedded.tape, this.room);
+  /** Two operands for each level of the containers that are being compared. */
+  private readonly spares: Operand[] = [];
+  private readonly element = new Operand();
+
+  constructor(tape: ValueTape) {
+    this.taped = new TermCells(tape, this.room);
+  }
+
+  /** Evaluates a whole leaf. Only the kind of the result, and whether it is YES, may be used. */
+  evaluate(term: CompiledTerm, texts: Texts, workMax: number): Operand {
+    const { taped, embedded } = this;
+    this.workLeft = workMax;
+    this.holdsCells = false;
+    this.patterns = null;
+    taped.texts = texts;
+    try {
+      return this.counted(term());
+    } finally {
+      this.room.clear();
+      taped.clear();
+      embedded.clear();
+      if (embedded.tape.count > 0 || embedded.tape.hasGrown) embedded.tape.shrink();
+    }
+  }
+
+  /** Reads one typed value for a leaf that is no expression. The entries of a container can't be used afterwards. */
+  read(term: CompiledTerm, texts: Texts): Operand {
+    this.taped.texts = texts;
+    const value = unwrap(term());
+    this.room.clear();
+    this.taped.clear();
+    return value;
+  }
+
+  /**
+   * Counts the work of a term that gave this result. Returns the result, or the fault if the work is used up. For a
+   * wrapper, it returns what that stands for.
+   */
+  counted(result: Operand): Operand {
+    return unwrap(this.countedWrapped(result));
+  }
+
+  /** Like `counted`, for the few operations that see a wrapper's own fields. */
+  countedWrapped(result: Operand): Operand {
+    return this.spend(TERM_WORK + sizeWork(unwrap(result))) || result.kind >= FAULT_TOO_LARGE ? result : IS_TOO_LARGE;
+  }
+
+  /** Returns false if the work is used up. The caller may then return any value, because `counted` drops it. */
+  spend(work: number): boolean {
+    return (this.workLeft -= work) >= 0;
+  }
+
+  /** Like `spend`, for code that the oracle shares. It throws a `Fault`. */
+  readonly spendOrThrow = (work: number): void => {
+    if (!this.spend(work)) throw new Fault(TOO_LARGE);
+  };
+
+  cellsOf(container: Operand): TermCells {
+    return container.isEmbedded ? this.embedded : this.taped;
+  }
+
+  json(text: Operand, out: Operand, isLenient: boolean): Operand {
+    if (!this.spend(JSON_BYTE_WORK * (text.end - text.start))) return IS_TOO_LARGE;
+    const cell = this.embedded.tape.count;
+    return this.parser.writeTape(text, isLenient) ?? this.embedded.value(cell, out);
+  }
+
+  /** The term `bytes`. */
+  bytes(value: Operand, out: Operand): Operand {
+    if (value.kind === TEXT) return out.setBytes(BYTES, value.bytes, value.start, value.end);
+    if (value.kind !== LIST) return value;
+    const cells = this.cellsOf(value);
+    const start = this.room.take(value.entries);
+    for (let place = 0; place < value.entries; place++) {
+      const { kind, number } = cells.value(cells.entry(value, place), this.element);
+      if (kind !== INTEGER || number < 0 || number > 255) return value;
+      this.room.bytes[start + place] = number;
+    }
+    return out.setBytes(BYTES, this.room.bytes, start, start + value.entries);
+  }
+
+  equals(left: Operand, right: Operand): boolean {
+    const isDeep = left.kind >= LIST && left.kind === right.kind;
+    return (!isDeep || (this.spendOn(left, 0) && this.spendOn(right, 0))) && this.isEqual(left, right, 0);
+  }
+
+  /** Returns the cell of an object's member, or NOWHERE. An enum is sought by its name, and then by its number. */
+  memberCell(object: Operand, key: Operand): number {
+    const cells = this.cellsOf(object);
+    const name = byName(key);
+    const cell = name.kind === TEXT ? cells.member(object.cell, name) : NOWHERE;
+    const mayBeHeld = cell === NOWHERE && object.isEmbedded && (key.isNumber || key.kind === BOOLEAN);
+    return mayBeHeld ? cells.member(object.cell, key) : cell;
+  }
+
+  /** True if the item is an element of the list or a key of the object. */
+  contains(container: Operand, item: Operand): boolean {
+    if (container.kind === OBJECT) return this.memberCell(container, item) !== NOWHERE;
+    const cells = this.cellsOf(container);
+    const { used } = this.room;
+    for (let place = 0; place < container.entries && this.workLeft >= 0; place++) {
+      const cell = cells.entry(container, place);
+      const kind = cells.tape.slots.kinds[cell]!;
+      // Decoding a text is only paid for if the item is a text too, or one of the two is typed.
+      const areUntyped = kind < SLOT_TYPED && item.typing === null;
+      if (areUntyped && (kind === SLOT_STRING || kind === SLOT_STRING_ESCAPED) !== (item.kind === TEXT)) continue;
+      const element = unwrap(cells.value(cell, this.element));
+      if (element.kind === TEXT) this.spend(sizeWork(element));
+      if (this.equals(item, element)) return true;
+      this.room.used = used;
+    }
+    return false;
+  }
+
+  /** Spends the size of a value and of all keys and values in it. */
+  spendOn(value: Operand, depth: number): boolean {
+    if (!this.spend(sizeWork(value))) return false;
+    if (value.kind < LIST) return true;
+    const cells = this.cellsOf(value);
+    const { used } = this.room;
+    for (let place = 0; place < value.entries; place++) {
+      const cell = cells.entry(value, place);
+      if (value.kind === OBJECT) this.spend(sizeWork(cells.keyOf(cell, this.spare(depth))));
+      if (!this.spendOn(cells.value(cell, this.spare(depth)), depth + 1)) return false;
+      this.room.used = used;
+    }
+    return true;
+  }
+
+  private isEqual(left: Operand, right: Operand, depth: number): boolean {
+    if (left.typing === null && right.typing === null) return this.isSame(left, right, depth);
+    const first = unwrap(left);
+    const second = unwrap(right);
+    if (isNamed(first, second) || isNamed(second, first)) return true;
+    return this.isSame(comparedAs(first, second), comparedAs(second, first), depth);
+  }
+
+  private isSame(left: Operand, right: Operand, depth: number): boolean {
+    if (!areAlike(left, right)) return false;
+    if (left.kind < TEXT) return orderOf(left, right) === EQUAL;
+    if (left.kind < LIST) return isText(left, right.bytes, right.start, right.end);
+    return left.entries === right.entries && this.areEntriesEqual(left, right, depth);
+  }
+
+  private areEntriesEqual(left: Operand, right: Operand, depth: number): boolean {
+    const lefts = this.cellsOf(left);
+    const rights = this.cellsOf(right);
+    const first = this.spare(2 * depth);
+    const second = this.spare(2 * depth + 1);
+    const { used } = this.room;
+    let isEqual = true;
+    for (let place = 0; place < left.entries && isEqual; place++) {
+      const cell = lefts.entry(left, place);
+      const other =
+        left.kind === LIST ? rights.entry(right, place) : rights.member(right.cell, lefts.keyOf(cell, first));
+      isEqual = this.isEqual(lefts.value(cell, first), rights.value(other, second), depth + 1);
+      this.room.used = used;
+    }
+    return isEqual;
+  }
+
+  /** An operand for one level of a walk through containers. */
+  spare(index: number): Operand {
+    return (this.spares[index] ??= new Operand());
+  }
+}
+
+function sizeWork(value: Operand): number {
+  if (value.kind < TEXT || value.kind >= ABSENT) return 0;
+  if (value.kind < LIST) return value.end - value.start;
+  return (value.kind === LIST ? ENTRY_WORK : MEMBER_WORK) * value.entries;
+}

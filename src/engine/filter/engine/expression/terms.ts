@@ -1,0 +1,410 @@
+/**
+ * Compiles the terms of an expression into closures over operands. `term.ts` says what each term means.
+ *
+ * Invariant: whoever calls a term passes the result through `run.counted` or its like, so work is counted as in the oracle.
+ *
+ * Rejecting a record allocates only for the rare values in `term-operations.ts` and `term-conversions.ts`, and for:
+ * - `string()` of an integer beyond 2^53 or of a Protobuf message
+ * - `search` on a key that names a schema, or for a number in a binary payload
+ * - a number or duration in a string with very many digits
+ * - `contains` with a computed part of 4 KiB or more
+ */
+import { MATCH } from '../../../../core/record/truth.js';
+import { Fault } from '../../../../core/record/verdict.js';
+import { opCode, truthOfOrder } from '../../compare.js';
+import { ComputedPatterns } from '../../text/computed-pattern.js';
+import { subjectBytesMaxOf } from '../../text/pattern-bound.js';
+import type { RegexEngine } from '../../text/regex.js';
+import type { Relation } from '../../term-values.js';
+import { callWork, patternWork } from '../../term-work.js';
+import type { Term, TermOf } from '../../term.js';
+import { FAST_BODIES } from './fast-bodies.js';
+import { declaredOrder } from './json-text.js';
+import { finish, joined, keep, nextCell, put, putKey } from './made-containers.js';
+import { obviousBody } from './obvious-body.js';
+import {
+  ABSENT,
+  areAlike,
+  BOOLEAN,
+  booleanOf,
+  FAULT_TOO_LARGE,
+  INTEGER,
+  IS_ABSENT,
+  IS_MISMATCH,
+  IS_TOO_LARGE,
+  IS_UNSET,
+  LIST,
+  MISMATCH,
+  NO,
+  NULL,
+  OBJECT,
+  Operand,
+  orderOf,
+  refused,
+  TEXT,
+  YES,
+} from './operand.js';
+import { arithmetic } from './term-operations.js';
+import type { CompiledTerm, TermRun } from './term-run.js';
+import { byName, comparedAs, hasName, holderOf } from './typed-operands.js';
+import { NOWHERE } from '../values.js';
+
+export interface CompiledInput {
+  readonly value: CompiledTerm;
+  readonly isPresent: () => boolean;
+}
+
+type Binary = (left: Operand, right: Operand) => Operand;
+
+interface Loop {
+  range: Operand;
+  /** The cells of the entries, if the loop needs them in another order than they have. */
+  order: readonly number[] | undefined;
+  place: number;
+}
+
+export class TermCompiler {
+  private readonly run: TermRun;
+  private readonly inputs: readonly CompiledInput[];
+  private readonly regex: RegexEngine;
+  /** For each loop around the term that is being compiled: what gives its current element. */
+  private readonly variables: CompiledTerm[] = [];
+
+  constructor(run: TermRun, inputs: readonly CompiledInput[], regex: RegexEngine) {
+    this.run = run;
+    this.inputs = inputs;
+    this.regex = regex;
+  }
+
+  compile(term: Term): CompiledTerm {
+    const { run } = this;
+    const work = callWork(term);
+    const operation = this.operation(term);
+    return work === 0 ? operation : () => (run.spend(work) ? operation() : IS_TOO_LARGE);
+  }
+
+  private operation(term: Term): CompiledTerm {
+    const { run } = this;
+    const out = new Operand();
+    switch (term.term) {
+      case 'constant': {
+        const value = typeof term.value === 'boolean' ? booleanOf(term.value) : out.setConstant(term.value);
+        return () => value;
+      }
+      case 'input':
+        return this.inputs[term.index]!.value;
+      case 'present': {
+        const { isPresent } = this.inputs[term.index]!;
+        return () => booleanOf(isPresent());
+      }
+      case 'variable':
+        return this.variables[term.level]!;
+      case 'member':
+        return this.member(term, out);
+      case 'has':
+        return this.has(term.of, out.setConstant(term.key));
+      case 'bytes':
+        return this.unary(term.of, (of) => run.bytes(of, out));
+      case 'list':
+        return this.list(term.items, out);
+      case 'map':
+        return this.map(term.items, out);
+      case 'join':
+        return this.binary(term.left, term.right, (left, right) => joined(run, left, right, out));
+      case 'call':
+        return this.call(term, out);
+      case 'arithmetic':
+        return this.binary(term.left, term.right, (left, right) => arithmetic(term.op, left, right, out, run.room));
+      case 'relation':
+        return this.binary(term.left, term.right, relationOf(run, term.op));
+      case 'in':
+        return this.membership(term);
+      case 'among':
+        return this.among(term);
+      case 'matches':
+        return this.matches(term);
+      case 'matches_computed':
+        return this.binary(term.of, term.pattern, (text, pattern) => matchesComputed(run, this.regex, text, pattern));
+      case 'not':
+        return this.unary(term.of, (of) => (of.kind === BOOLEAN ? booleanOf(of === NO) : refused(of)));
+      case 'and':
+      case 'or':
+        return this.junction(term.operands, booleanOf(term.term === 'or'));
+      case 'choose':
+        return this.choose(term);
+      case 'quantify':
+        return this.quantify(term);
+      case 'collect':
+        return this.collect(term, out);
+    }
+  }
+
+  private unary(of: Term, apply: (value: Operand) => Operand): CompiledTerm {
+    const { run } = this;
+    const term = this.compile(of);
+    return () => {
+      const value = run.counted(term());
+      return value.kind >= ABSENT ? value : apply(value);
+    };
+  }
+
+  private binary(first: Term, second: Term, apply: Binary): CompiledTerm {
+    const { run } = this;
+    const leftTerm = this.compile(first);
+    const rightTerm = this.compile(second);
+    return () => {
+      const left = run.counted(leftTerm());
+      if (left.kind >= ABSENT) return left;
+      const right = run.counted(rightTerm());
+      return right.kind >= ABSENT ? right : apply(left, right);
+    };
+  }
+
+  private call(term: TermOf<'call'>, out: Operand): CompiledTerm {
+    const { run } = this;
+    const { args } = term;
+    const body = (FAST_BODIES.get(term.callee.name) ?? obviousBody)(run, out, term);
+    if (args.length === 1) return this.unary(args[0]!, body);
+    if (args.length === 2) return this.binary(args[0]!, args[1]!, body);
+    const terms = args.map((arg) => this.compile(arg));
+    const values = terms.map(() => IS_ABSENT);
+    return () => {
+      for (let at = 0; at < terms.length; at++) {
+        const value = run.counted(terms[at]!());
+        if (value.kind >= ABSENT) return value;
+        values[at] = value;
+      }
+      return body(...values);
+    };
+  }
+
+  private list(items: readonly Term[], out: Operand): CompiledTerm {
+    const { run } = this;
+    const terms = items.map((item) => this.compile(item));
+    return () => {
+      const list = nextCell(run);
+      for (let at = 0; at < terms.length; at++) {
+        const cell = nextCell(run);
+        const value = run.counted(terms[at]!());
+        if (value.kind >= ABSENT) return value;
+        if (!put(run, cell, value)) return IS_TOO_LARGE;
+      }
+      return finish(run, list, LIST, out);
+    };
+  }
+
+  private map(items: readonly Term[], out: Operand): CompiledTerm {
+    const { run } = this;
+    const terms = items.map((item) => this.compile(item));
+    return () => {
+      const map = nextCell(run);
+      for (let at = 0; at < terms.length; at += 2) {
+        const cell = nextCell(run);
+        const given = run.counted(terms[at]!());
+        const key = given.kind === LIST ? byName(given) : (given.typing?.plain ?? given);
+        if (key.kind !== TEXT && key.kind !== INTEGER && key.kind !== BOOLEAN) return refused(key);
+        putKey(run, cell, key);
+        const value = run.counted(terms[at + 1]!());
+        if (value.kind >= ABSENT) return value;
+        if (!put(run, cell, value)) return IS_TOO_LARGE;
+      }
+      return 2 * finish(run, map, OBJECT, out).entries === terms.length ? out : IS_MISMATCH;
+    };
+  }
+
+  private member({ of, key }: TermOf<'member'>, out: Operand): CompiledTerm {
+    const { run } = this;
+    const ofTerm = this.compile(of);
+    const keyTerm = this.compile(key);
+    return () => {
+      const whole = run.countedWrapped(ofTerm());
+      if (whole.kind >= ABSENT) return whole === IS_UNSET ? IS_ABSENT : whole;
+      const step = run.counted(keyTerm());
+      return step.kind >= ABSENT ? step : memberOf(run, holderOf(whole, step), step, out);
+    };
+  }
+
+  private has(of: Term, key: Operand): CompiledTerm {
+    const { run } = this;
+    const term = this.compile(of);
+    return () => {
+      const whole = run.countedWrapped(term());
+      if (whole.kind >= ABSENT) return whole === IS_UNSET ? IS_ABSENT : whole;
+      const holder = holderOf(whole, key);
+      return booleanOf(run.spend(key.end - key.start) && holder.kind === OBJECT && run.contains(holder, key));
+    };
+  }
+
+  private membership({ item, of }: TermOf<'in'>): CompiledTerm {
+    const { run } = this;
+    const term = this.compile(of);
+    return this.unary(item, (value) => {
+      const holder = holderOf(run.countedWrapped(term()), value);
+      if (holder.kind < LIST || holder.kind >= ABSENT) return refused(holder);
+      if (holder.kind === LIST) return booleanOf(run.contains(holder, value));
+      const key = byName(value);
+      return key.kind === NULL || key.kind >= LIST ? refused(key) : booleanOf(run.contains(holder, value));
+    });
+  }
+
+  private among({ item, among }: TermOf<'among'>): CompiledTerm {
+    const { run } = this;
+    const terms = among.map((one) => this.compile(one));
+    const values = terms.map(() => IS_ABSENT);
+    return this.unary(item, (value) => {
+      for (let at = 0; at < terms.length; at++) {
+        const other = run.counted(terms[at]!());
+        if (other.kind >= ABSENT) return other;
+        values[at] = other;
+      }
+      for (let at = 0; at < values.length; at++) if (run.equals(value, values[at]!)) return YES;
+      return NO;
+    });
+  }
+
+  private matches({ of, pattern }: TermOf<'matches'>): CompiledTerm {
+    const { run } = this;
+    const regex = this.regex.compile(pattern, false);
+    const bytesMax = this.regex.subjectBytesMax ?? subjectBytesMaxOf(pattern);
+    return this.unary(of, (text) => {
+      const { kind, bytes, start, end } = byName(text);
+      if (kind !== TEXT) return refused(text);
+      if (end - start > bytesMax || !run.spend(patternWork(end - start, bytesMax) | 0)) return IS_TOO_LARGE;
+      return booleanOf(regex.search(bytes, start, end));
+    });
+  }
+
+  private junction(operands: readonly Term[], decisive: Operand): CompiledTerm {
+    const { run } = this;
+    const terms = operands.map((one) => this.compile(one));
+    return () => {
+      let result = booleanOf(decisive === NO);
+      for (let at = 0; at < terms.length; at++) {
+        const holds = conditionOf(run, terms[at]!);
+        if (holds === decisive || holds.kind >= FAULT_TOO_LARGE) return holds;
+        if (holds.kind > result.kind) result = holds;
+      }
+      return result;
+    };
+  }
+
+  private choose({ condition, ifTrue, ifFalse }: TermOf<'choose'>): CompiledTerm {
+    const { run } = this;
+    const yes = this.compile(ifTrue);
+    const no = this.compile(ifFalse);
+    return this.unary(condition, (holds) =>
+      holds.kind === BOOLEAN ? run.countedWrapped(holds === YES ? yes() : no()) : refused(holds),
+    );
+  }
+
+  private quantify({ quantifier, level, of, where }: TermOf<'quantify'>): CompiledTerm {
+    const { run } = this;
+    const loop = this.loopAt(level);
+    const test = this.compile(where);
+    const isCounting = quantifier === 'exists_one';
+    const decisive = isCounting ? null : booleanOf(quantifier === 'exists');
+    const stopsAt = isCounting ? MISMATCH : FAULT_TOO_LARGE;
+    return this.unary(of, (container) => {
+      if (container.kind < LIST) return refused(container);
+      loop.range = container;
+      let result = booleanOf(decisive === NO);
+      let count = 0;
+      for (loop.place = 0; loop.place < container.entries; loop.place++) {
+        const holds = conditionOf(run, test);
+        if (holds === decisive || holds.kind >= stopsAt) return holds;
+        if (holds.kind > result.kind) result = holds;
+        if (holds === YES) count += 1;
+      }
+      return isCounting && result.kind === BOOLEAN ? booleanOf(count === 1) : result;
+    });
+  }
+
+  private collect({ collector, level, of, where }: TermOf<'collect'>, out: Operand): CompiledTerm {
+    const { run } = this;
+    const loop = this.loopAt(level);
+    const element = this.variables[level]!;
+    const body = this.compile(where);
+    return this.unary(of, (container) => {
+      if (container.kind < LIST) return refused(container);
+      const order = declaredOrder(run.cellsOf(container), container);
+      // A fault makes the caller ask the record itself.
+      if (order === 'lost') return IS_TOO_LARGE;
+      loop.range = container;
+      loop.order = order;
+      const list = nextCell(run);
+      for (loop.place = 0; loop.place < container.entries; loop.place++) {
+        const holds = collector === 'filter' ? conditionOf(run, body) : YES;
+        if (holds === NO) continue;
+        if (holds !== YES) return holds;
+        const cell = nextCell(run);
+        const value = run.counted(collector === 'filter' ? element() : body());
+        if (value.kind >= ABSENT) return value;
+        if (!(collector === 'filter' ? keep : put)(run, cell, value)) return IS_TOO_LARGE;
+      }
+      return finish(run, list, LIST, out);
+    });
+  }
+
+  /** Makes the variable of a loop. Its element is read on use, because only a use counts as work. */
+  private loopAt(level: number): Loop {
+    const { run } = this;
+    const out = new Operand();
+    const loop: Loop = { range: out, order: undefined, place: 0 };
+    this.variables[level] = () => {
+      const { range, order, place } = loop;
+      const cells = run.cellsOf(range);
+      const cell = order === undefined ? cells.entry(range, place) : order[place]!;
+      return range.kind === LIST ? cells.value(cell, out) : cells.keyOf(cell, out);
+    };
+    return loop;
+  }
+}
+
+/** Returns YES, NO or an error. The JSON that the term has read is dropped, because a boolean can't refer to it. */
+function conditionOf(run: TermRun, term: CompiledTerm): Operand {
+  const { count } = run.embedded.tape;
+  const result = run.counted(term());
+  run.embedded.truncate(count);
+  return result.kind === BOOLEAN ? result : refused(result);
+}
+
+/** Allocates. */
+function matchesComputed(run: TermRun, regex: RegexEngine, subject: Operand, written: Operand): Operand {
+  const [text, pattern] = [byName(subject), byName(written)];
+  if (text.kind !== TEXT || pattern.kind !== TEXT) return refused(text, pattern);
+  try {
+    run.patterns ??= new ComputedPatterns(regex, run.spendOrThrow);
+    const isFound = run.patterns.search(pattern.toConstant() as string, text.bytes.subarray(text.start, text.end));
+    return isFound === undefined ? IS_MISMATCH : booleanOf(isFound);
+  } catch (thrown) {
+    if (thrown instanceof Fault) return IS_TOO_LARGE;
+    throw thrown;
+  }
+}
+
+function relationOf(run: TermRun, relation: Relation): Binary {
+  if (relation === 'eq') return (left, right) => booleanOf(run.equals(left, right));
+  if (relation === 'ne') return (left, right) => booleanOf(!run.equals(left, right));
+  const op = opCode(relation);
+  return (first, second) => {
+    const left = comparedAs(first, second);
+    const right = comparedAs(second, first);
+    if (!areAlike(left, right) || left.kind === NULL || left.kind >= LIST) return refused(left, right);
+    return booleanOf(truthOfOrder(op, orderOf(left, right)) === MATCH);
+  };
+}
+
+function memberOf(run: TermRun, of: Operand, key: Operand, out: Operand): Operand {
+  const cells = run.cellsOf(of);
+  if (of.kind === OBJECT) {
+    const cell = run.memberCell(of, key);
+    const name = byName(key);
+    const meaning = cell === NOWHERE && name.kind === TEXT ? of.typing?.meaning : undefined;
+    return meaning?.kind === 'message' && hasName(meaning, name.bytes, name.start, name.end)
+      ? IS_UNSET
+      : cells.value(cell, out);
+  }
+  const place = key.number | 0;
+  const isElement = of.kind === LIST && key.isNumber && place === key.number && place >= 0 && place < of.entries;
+  return isElement ? cells.value(cells.entry(of, place), out) : IS_ABSENT;
+}

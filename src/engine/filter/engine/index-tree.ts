@@ -1,0 +1,311 @@
+/**
+ * Builds the tree that `equality-index.ts` walks. A *branch* looks up the value of a slot. A *gate* runs a test that its
+ * filters have in common (`shared-tests.ts`).
+ *
+ * Invariant: whichever way a record takes through the tree, it meets a filter at most once.
+ */
+import { SLOT_NULL, type Slots } from '../../../core/record/slots.js';
+import { MATCH } from '../../../core/record/truth.js';
+import { type LoweredFilter, readsKeysLeniently, type Scalar } from '../ir.js';
+import type { ExpressionLeaf } from '../term.js';
+import {
+  type ComputedEquality,
+  type Equality,
+  equalitiesOf,
+  type FilterEqualities,
+  type Hazard,
+  hazardKey,
+  literalKey,
+} from './equality.js';
+import type { ProgramParts } from './expression/expression-test.js';
+import { booleanOf, type Operand } from './expression/operand.js';
+import { lazyTest, type Test, type TypedReader } from './leaf-tests.js';
+import { ABSENT, type LiteralTable, literalTable, UNKNOWN_VALUE } from './literal-table.js';
+import { OperandTable } from './operand-table.js';
+import { payloadKey } from './payloads.js';
+import { FAULTED, type SlotSource } from './record.js';
+import { hazardTest, quickTest } from './shared-tests.js';
+
+/** The most second-level index entries for one filter: its header literals times its payload literals. */
+const PLACES_BELOW_MAX = 64;
+
+const NONE: readonly never[] = [];
+
+type BranchList = 'headers' | 'sure' | 'guarded';
+
+/**
+ * A node of the index: filters that can't be narrowed down further, and groups that narrow down the others.
+ *
+ * PERF: each literal has a node, most often with one filter and no groups. So all empty lists are the same array.
+ */
+export class IndexNode {
+  /** Evaluated whenever this node is reached. */
+  filters: readonly number[] = NONE;
+  headers: readonly Branch[] = NONE;
+  sure: readonly Branch[] = NONE;
+  guarded: readonly Branch[] = NONE;
+  gates: readonly Gate[] = NONE;
+  private gatesByKey: Map<string, Gate> | undefined;
+
+  get asksHeadersOnly(): boolean {
+    return this.sure.length === 0 && this.guarded.length === 0 && this.gates.length === 0;
+  }
+
+  addFilter(index: number): void {
+    this.filters = appended(this.filters, index);
+  }
+
+  gateOf<One extends Gate>(key: string, make: () => One): One {
+    const known = (this.gatesByKey ??= new Map<string, Gate>());
+    if (!known.has(key)) this.gates = appended(this.gates, known.set(key, make()).get(key)!);
+    return known.get(key) as One;
+  }
+}
+
+/** A first `push` would reserve room for 17 items. SAFETY: a list other than NONE was made here, and has one owner. */
+function appended<Item>(list: readonly Item[], item: Item): readonly Item[] {
+  if (list === NONE) return [item];
+  (list as Item[]).push(item);
+  return list;
+}
+
+const NO_FILTERS = new IndexNode();
+
+export interface Group {
+  /** All filters in it, and how many of them are active. */
+  readonly filters: number[];
+  active: number;
+}
+
+export interface Gate extends Group {
+  /** Returns the node for the current record, whose headers are valid, or null if all filters must be evaluated. */
+  next(): IndexNode | null;
+}
+
+/** Filters that compare one value with literals of one kind. Its tables are built on first use. */
+class Lookup implements Group {
+  readonly filters: number[] = [];
+  active = 0;
+  /** One node per literal. */
+  readonly nodes: IndexNode[] = [];
+  protected readonly literals: Scalar[] = [];
+  private readonly places = new Map<string, number>();
+  private operands: OperandTable | null = null;
+
+  nodeOf(literal: Scalar): IndexNode {
+    const key = literalKey(literal);
+    let place = this.places.get(key);
+    if (place === undefined) {
+      place = this.literals.push(literal) - 1;
+      this.places.set(key, place);
+      this.nodes.push(new IndexNode());
+    }
+    return this.nodes[place]!;
+  }
+
+  protected placeOf(value: Operand): number {
+    return (this.operands ??= new OperandTable(this.literals)).find(value);
+  }
+}
+
+export class Branch extends Lookup {
+  readonly source: SlotSource;
+  readonly slot: number;
+  readonly kind: Equality['kind'];
+  /** The node for a value that is missing or null, and that for a value of another kind. */
+  readonly whenEmpty = new IndexNode();
+  readonly whenMistyped = new IndexNode();
+  private readonly readTyped: TypedReader | undefined;
+  private built: LiteralTable | null = null;
+
+  constructor(source: SlotSource, slot: number, kind: Equality['kind'], readTyped: TypedReader | undefined) {
+    super();
+    this.source = source;
+    this.slot = slot;
+    this.kind = kind;
+    this.readTyped = kind === 'string' || kind === 'integer' ? readTyped : undefined;
+  }
+
+  get table(): LiteralTable {
+    return (this.built ??= literalTable(this.kind, this.literals));
+  }
+
+  /** A slower search, for a current value that `table` doesn't know. */
+  findTyped(): number {
+    return this.readTyped === undefined ? UNKNOWN_VALUE : this.placeOf(this.readTyped());
+  }
+
+  /** Returns the node for an equality that is undecided in the row of slots that starts at `base`. */
+  undecidedFor({ kinds }: Slots, base: number): IndexNode {
+    return kinds[base + this.slot]! <= SLOT_NULL ? this.whenEmpty : this.whenMistyped;
+  }
+}
+
+/** Looks up the subject of computed equalities. */
+class SubjectGate extends Lookup implements Gate {
+  private readonly test: Test;
+  private place = ABSENT;
+
+  constructor(filter: LoweredFilter, subject: ExpressionLeaf, parts: ProgramParts) {
+    super();
+    const isKnown = (value: Operand): Operand => booleanOf((this.place = this.placeOf(value)) !== UNKNOWN_VALUE);
+    this.test = lazyTest(() => quickTest(filter, subject, parts, isKnown));
+  }
+
+  next(): IndexNode | null {
+    if (this.test() !== MATCH) return null;
+    return this.place === ABSENT ? NO_FILTERS : this.nodes[this.place]!;
+  }
+}
+
+/** Leads to its node if none of the hazards faults. */
+class HazardGate implements Gate {
+  readonly filters: number[] = [];
+  active = 0;
+  readonly node = new IndexNode();
+  private readonly tests: readonly Test[];
+
+  constructor(filter: LoweredFilter, hazards: readonly Hazard[], parts: ProgramParts) {
+    this.tests = hazards.map((leaf) => lazyTest(() => hazardTest(filter, leaf, parts)));
+  }
+
+  next(): IndexNode | null {
+    for (let at = 0; at < this.tests.length; at++) if (this.tests[at]!() === FAULTED) return null;
+    return this.node;
+  }
+}
+
+type AnyEquality = Equality | ComputedEquality;
+
+/** Each filter goes under the equality whose literals it shares with the fewest other filters. */
+export class IndexBuilder {
+  readonly root = new IndexNode();
+  readonly groupsOf: (readonly Group[])[];
+  private readonly filters: readonly LoweredFilter[];
+  private readonly equalities: readonly FilterEqualities[];
+  private readonly parts: ProgramParts;
+  /** How many filters use each pair of value and literal. They are counted only if some filter has a choice. */
+  private crowds: Map<string, number> | undefined;
+
+  constructor(filters: readonly LoweredFilter[], parts: ProgramParts) {
+    this.filters = filters;
+    this.parts = parts;
+    this.groupsOf = filters.map(() => NONE);
+    this.equalities = filters.map(equalitiesOf);
+  }
+
+  place(index: number): void {
+    const facts = this.equalities[index]!;
+    const header = this.leastCrowded(index, facts.onHeaders);
+    const second = this.leastCrowded(index, [...facts.computed, ...facts.onPayload]);
+    const fitsBelow = (header?.literals.length ?? 0) * (second?.literals.length ?? 0) <= PLACES_BELOW_MAX;
+    // If only one of the two can be used, the header stays unless it would leave far more candidates.
+    if (
+      header === undefined ||
+      (!fitsBelow && this.crowdOf(index, header) > PLACES_BELOW_MAX * this.crowdOf(index, second!))
+    ) {
+      this.placeBelow(index, this.root, second, !facts.judgesHeaders);
+      return;
+    }
+    const below = fitsBelow && this.crowdOf(index, header) > 1 ? second : undefined;
+    const branch = this.joinBranch(index, this.root, 'headers', header, facts.headerUndecided);
+    for (const literal of header.literals)
+      this.placeBelow(index, branch.nodeOf(literal), below, facts.headerLeaves === 1);
+  }
+
+  private placeBelow(index: number, node: IndexNode, equality: AnyEquality | undefined, isSure: boolean): void {
+    if (equality === undefined) {
+      node.addFilter(index);
+      return;
+    }
+    let lookup: Lookup;
+    if ('subject' in equality) {
+      const filter = this.filters[index]!;
+      const make = (): SubjectGate => new SubjectGate(filter, equality.subject, this.parts);
+      const name = `${equality.kind} ${readsKeysLeniently(filter)} ${equality.subject.text}`;
+      lookup = this.join(index, node.gateOf(name, make));
+    } else {
+      const { earlyHazards, payloadUndecided } = this.equalities[index]!;
+      const below = this.joinHazards(index, node, earlyHazards);
+      const list = isSure && earlyHazards.length === 0 ? 'sure' : 'guarded';
+      lookup = this.joinBranch(index, below, list, equality, payloadUndecided);
+    }
+    for (const literal of equality.literals) lookup.nodeOf(literal).addFilter(index);
+  }
+
+  /** `hazards` may fault if the equality is undecided. */
+  private joinBranch(
+    index: number,
+    parent: IndexNode,
+    list: BranchList,
+    equality: Equality,
+    hazards: readonly Hazard[],
+  ): Branch {
+    const filter = this.filters[index]!;
+    const { source: from, kind, countsMismatch } = equality;
+    const [source, slot] = this.parts.placeOf(filter, from);
+    let branch = parent[list].find((one) => one.source === source && one.slot === slot && one.kind === kind);
+    if (branch === undefined) {
+      branch = new Branch(source, slot, kind, this.parts.typedOf(filter, from));
+      parent[list] = appended(parent[list], branch);
+    }
+    // The root is then at best unknown. Without a fault, that is a plain no, unless a mismatch passes or is counted.
+    for (const node of [branch.whenEmpty, branch.whenMistyped]) {
+      if (filter.mismatchPolicy === 'pass' || (countsMismatch && node === branch.whenMistyped)) node.addFilter(index);
+      else this.joinHazards(index, node, hazards);
+    }
+    return this.join(index, branch);
+  }
+
+  /** Makes the filter a candidate at `node` if one of the hazards faults. Returns the node that is reached otherwise. */
+  private joinHazards(index: number, node: IndexNode, hazards: readonly Hazard[]): IndexNode {
+    if (hazards.length === 0) return node;
+    const filter = this.filters[index]!;
+    const key = [payloadKey(filter), ...hazards.map(hazardKey)].join();
+    const gate = node.gateOf(key, () => new HazardGate(filter, hazards, this.parts));
+    return this.join(index, gate).node;
+  }
+
+  private join<One extends Group>(index: number, group: One): One {
+    group.filters.push(index);
+    this.groupsOf[index] = appended(this.groupsOf[index]!, group);
+    return group;
+  }
+
+  private leastCrowded<One extends AnyEquality>(index: number, equalities: readonly One[]): One | undefined {
+    let best: One | undefined;
+    for (const equality of equalities) {
+      if (best === undefined) {
+        best = equality;
+        continue;
+      }
+      const fewer = this.crowdOf(index, best) - this.crowdOf(index, equality);
+      // On a tie, prefer fewer literals, because fewer records will match them.
+      if (fewer > 0 || (fewer === 0 && equality.literals.length < best.literals.length)) best = equality;
+    }
+    return best;
+  }
+
+  private crowdOf(index: number, equality: AnyEquality): number {
+    const crowds = (this.crowds ??= this.countCrowds());
+    return Math.max(...this.crowdKeys(index, equality).map((key) => crowds.get(key)!));
+  }
+
+  private countCrowds(): Map<string, number> {
+    const crowds = new Map<string, number>();
+    for (const [index, { onHeaders, computed, onPayload }] of this.equalities.entries()) {
+      for (const equality of [...onHeaders, ...computed, ...onPayload]) {
+        for (const key of this.crowdKeys(index, equality)) crowds.set(key, (crowds.get(key) ?? 0) + 1);
+      }
+    }
+    return crowds;
+  }
+
+  private crowdKeys(index: number, equality: AnyEquality): string[] {
+    const value =
+      'subject' in equality
+        ? equality.subject.text
+        : `${equality.source.from} ${this.parts.placeOf(this.filters[index]!, equality.source)[1]}`;
+    return equality.literals.map((literal) => `${value} ${literalKey(literal)}`);
+  }
+}

@@ -1,0 +1,284 @@
+/**
+ * Hash tables that find a slot's value in constant time among the literals that many filters use for one path or
+ * header.
+ *
+ * A search allocates nothing. The hash only picks a chain; texts are then compared as bytes, and integers exactly. The
+ * hash is seeded at random, so that nobody can write a filter whose literals all land in one chain.
+ */
+import { randomBytes } from 'node:crypto';
+import type { PayloadWalker } from '../../codec/walker.js';
+import { meaningAt, type MeaningSource } from '../../../core/record/meaning.js';
+import {
+  SLOT_DOUBLE,
+  SLOT_FALSE,
+  SLOT_FLOAT,
+  SLOT_INTEGER,
+  SLOT_INTEGER_WIDE,
+  SLOT_NEGATIVE_WIDE,
+  SLOT_NULL,
+  SLOT_PLAIN,
+  Slots,
+  SLOT_STRING,
+  SLOT_STRING_ESCAPED,
+  SLOT_TRUE,
+  SLOT_TYPED,
+} from '../../../core/record/slots.js';
+import { CompareLiteral, FORM_SAFE } from '../compare.js';
+import type { Scalar } from '../ir.js';
+import { shortenFloat } from '../term-floats.js';
+import type { LiteralKind } from './equality.js';
+
+/** The part of a walker that decodes escaped text, and knows the meanings of typed values. */
+export type Unescaper = Pick<PayloadWalker, 'unescape' | 'unescaped' | 'memberOrder'> & MeaningSource;
+
+/** The value has the literals' kind but equals none of them. Every equality in the table gives no match. */
+export const ABSENT = -1;
+/** The value is missing, null or of another kind. Every equality in the table is undecided, and none matches. */
+export const UNDECIDED = -2;
+/** The table can't tell whether the value equals a literal. */
+export const UNKNOWN_VALUE = -3;
+
+const TYPED_INTEGER = SLOT_TYPED + SLOT_INTEGER;
+
+/** Holds the shortest decimal of a float. */
+const SHORTEST = new Slots(1);
+
+/** The answer for a value of another kind than the literals. A typed value may mean one of any kind. */
+function ofOtherKind(kind: number | undefined): number {
+  return kind! < SLOT_TYPED ? UNDECIDED : UNKNOWN_VALUE;
+}
+
+export interface LiteralTable {
+  /** Returns the index of the literal that equals `slots[index]`, or ABSENT, UNDECIDED or UNKNOWN_VALUE. */
+  find(bytes: Uint8Array, slots: Slots, index: number, walker: Unescaper): number;
+}
+
+/** Builds a table of distinct literals of one kind. Its results are indices into `literals`. */
+export function literalTable(kind: LiteralKind, literals: readonly Scalar[]): LiteralTable {
+  const prepared = literals.map((literal) => new CompareLiteral(literal, 'exact'));
+  switch (kind) {
+    case 'string':
+      return new TextTable(prepared.map(({ bytes }) => bytes));
+    case 'integer':
+      return new IntegerTable(prepared.map(({ number, numberForm }) => (numberForm === FORM_SAFE ? number : NaN)));
+    case 'double':
+      return new DoubleTable(prepared.map(({ number }) => number));
+    case 'boolean':
+      return new BooleanTable(prepared.map(({ boolean }) => boolean));
+    case 'null':
+      return {
+        find: (_bytes, slots, index) => (slots.kinds[index] === SLOT_NULL ? 0 : ofOtherKind(slots.kinds[index])),
+      };
+  }
+}
+
+/** Hash chains of literal indices. The caller compares the values. */
+class Chains {
+  readonly first: Int32Array;
+  readonly next: Int32Array;
+  readonly mask: number;
+
+  constructor(count: number) {
+    let size = 1;
+    while (size < count * 2) size *= 2;
+    this.first = new Int32Array(size).fill(ABSENT);
+    this.next = new Int32Array(count).fill(ABSENT);
+    this.mask = size - 1;
+  }
+
+  add(hash: number, place: number): void {
+    this.next[place] = this.first[hash & this.mask]!;
+    this.first[hash & this.mask] = place;
+  }
+}
+
+/** A hash table of UTF-8 texts. */
+export class TextTable implements LiteralTable {
+  private readonly texts: readonly Uint8Array[];
+  private readonly chains: Chains;
+  /** The length of the longest text. A longer value can't be in the table, so it is not hashed. */
+  private readonly lengthMax: number;
+
+  constructor(texts: readonly Uint8Array[]) {
+    this.texts = texts;
+    this.chains = new Chains(texts.length);
+    this.lengthMax = texts.reduce((longest, { length }) => Math.max(longest, length), 0);
+    for (const [place, text] of texts.entries()) this.chains.add(hashOf(text, 0, text.length), place);
+  }
+
+  find(bytes: Uint8Array, slots: Slots, index: number, walker: Unescaper): number {
+    const kind = slots.kinds[index]!;
+    // A typed text is compared with a text as it is written.
+    if ((kind & SLOT_PLAIN) === SLOT_STRING) return this.placeOf(bytes, slots.starts[index]!, slots.ends[index]!);
+    if (kind === TYPED_INTEGER) {
+      const { utf8 } = meaningAt(walker, slots, index);
+      if (utf8.length === 1) return this.placeOf(utf8[0]!, 0, utf8[0]!.length);
+    }
+    if (kind !== SLOT_STRING_ESCAPED) return ofOtherKind(kind);
+    const length = walker.unescape(bytes, slots.starts[index]!, slots.ends[index]!);
+    return this.placeOf(walker.unescaped, 0, length);
+  }
+
+  /** Returns the index of the text that equals `bytes[start, end)`, or ABSENT. */
+  placeOf(bytes: Uint8Array, start: number, end: number): number {
+    const length = end - start;
+    // PERF: with a single text, comparing is cheaper than hashing.
+    if (this.texts.length === 1) return isText(this.texts[0]!, bytes, start, length) ? 0 : ABSENT;
+    if (length > this.lengthMax) return ABSENT;
+    const { first, next, mask } = this.chains;
+    let place = first[hashOf(bytes, start, end) & mask]!;
+    while (place !== ABSENT) {
+      if (isText(this.texts[place]!, bytes, start, length)) return place;
+      place = next[place]!;
+    }
+    return ABSENT;
+  }
+}
+
+/** True if `bytes` hold `text` in the `length` bytes from `start`. */
+function isText(text: Uint8Array, bytes: Uint8Array, start: number, length: number): boolean {
+  if (text.length !== length) return false;
+  let at = 0;
+  while (at < length && text[at] === bytes[start + at]) at++;
+  return at === length;
+}
+
+const HASH_START = randomBytes(4).readInt32LE();
+const HASH_FACTOR = randomBytes(4).readInt32LE() | 1;
+
+/** Hashes byte by byte like FNV-1a, but with random constants. */
+export function hashOf(bytes: Uint8Array, start: number, end: number): number {
+  let hash = HASH_START;
+  for (let at = start; at < end; at++) hash = Math.imul(hash ^ bytes[at]!, HASH_FACTOR);
+  return spread(hash);
+}
+
+/** Mixes all bits into the low ones, which pick the chain. This makes up for a poor random factor. */
+function spread(hash: number): number {
+  const mixed = Math.imul(hash ^ (hash >>> 15), 0x85ebca6b);
+  return mixed ^ (mixed >>> 13);
+}
+
+/** A hash table of doubles. A NaN entry is a placeholder for a literal that a double can't represent. */
+export class NumberPlaces {
+  readonly hasOthers: boolean;
+  private readonly numbers: Float64Array;
+  private readonly chains: Chains;
+
+  constructor(numbers: readonly number[]) {
+    this.numbers = Float64Array.from(numbers);
+    this.chains = new Chains(numbers.length);
+    this.hasOthers = numbers.some(Number.isNaN);
+    for (const [place, number] of numbers.entries()) {
+      if (!Number.isNaN(number)) this.chains.add(hashOfNumber(number), place);
+    }
+  }
+
+  /** Returns the index of the number in `slots[index]`, or ABSENT. A wide integer is first rounded to a double. */
+  placeOf(slots: Slots, index: number): number {
+    const { first, next, mask } = this.chains;
+    const kind = slots.kinds[index];
+    let value = slots.numbers[index]!;
+    if (kind === SLOT_INTEGER_WIDE || kind === SLOT_NEGATIVE_WIDE) {
+      const high = slots.high[index]!;
+      value = (kind === SLOT_NEGATIVE_WIDE ? high - 0x1_0000_0000 : high) * 0x1_0000_0000 + slots.low[index]!;
+    }
+    let place = first[hashOfNumber(value) & mask]!;
+    while (place !== ABSENT) {
+      if (this.numbers[place] === value) return place;
+      place = next[place]!;
+    }
+    return ABSENT;
+  }
+
+  /** The same for a float, which equals two numbers. Returns UNKNOWN_VALUE if the table has both. */
+  placeOfFloat(slots: Slots, index: number): number {
+    SHORTEST.numbers[0] = slots.numbers[index]!;
+    if (this.hasOthers || !Number.isFinite(SHORTEST.numbers[0])) return UNKNOWN_VALUE;
+    shortenFloat(SHORTEST.numbers);
+    const exact = this.placeOf(slots, index);
+    const shortest = this.placeOf(SHORTEST, 0);
+    return exact === ABSENT || exact === shortest ? shortest : shortest === ABSENT ? exact : UNKNOWN_VALUE;
+  }
+}
+
+/** A table of double literals. An integer value can equal one of them. */
+class DoubleTable implements LiteralTable {
+  private readonly places: NumberPlaces;
+
+  constructor(doubles: readonly number[]) {
+    this.places = new NumberPlaces(doubles);
+  }
+
+  find(_bytes: Uint8Array, slots: Slots, index: number): number {
+    switch (slots.kinds[index]) {
+      case SLOT_INTEGER:
+      case TYPED_INTEGER:
+        return this.places.placeOf(slots, index);
+      case SLOT_FLOAT:
+        return this.places.placeOfFloat(slots, index);
+      case SLOT_DOUBLE:
+        return Number.isFinite(slots.numbers[index]!) ? this.places.placeOf(slots, index) : UNKNOWN_VALUE;
+      case SLOT_INTEGER_WIDE:
+      case SLOT_NEGATIVE_WIDE:
+        // Whether it equals a double depends on whether the language rounds integers.
+        return UNKNOWN_VALUE;
+      default:
+        return ofOtherKind(slots.kinds[index]);
+    }
+  }
+}
+
+/** A table of integer literals. It can't find those beyond ±(2^53−1), and returns UNKNOWN_VALUE if one might match. */
+class IntegerTable implements LiteralTable {
+  private readonly places: NumberPlaces;
+
+  constructor(integers: readonly number[]) {
+    this.places = new NumberPlaces(integers);
+  }
+
+  find(_bytes: Uint8Array, slots: Slots, index: number): number {
+    switch (slots.kinds[index]) {
+      case SLOT_INTEGER:
+      case TYPED_INTEGER:
+        break;
+      case SLOT_FLOAT:
+        return this.places.placeOfFloat(slots, index);
+      case SLOT_DOUBLE:
+        // A double may equal a wide literal, and NaN can't be ordered at all.
+        if (this.places.hasOthers || !Number.isFinite(slots.numbers[index]!)) return UNKNOWN_VALUE;
+        break;
+      case SLOT_INTEGER_WIDE:
+      case SLOT_NEGATIVE_WIDE:
+        return this.places.hasOthers ? UNKNOWN_VALUE : ABSENT;
+      default:
+        return ofOtherKind(slots.kinds[index]);
+    }
+    return this.places.placeOf(slots, index);
+  }
+}
+
+const double = new Float64Array(1);
+const words = new Int32Array(double.buffer);
+
+/** Hashes all bits of a double. Equal numbers get equal hashes, including −0 and 0. */
+function hashOfNumber(value: number): number {
+  double[0] = value + 0;
+  const hash = Math.imul(words[0]! ^ HASH_START, HASH_FACTOR);
+  return spread(Math.imul(hash ^ (hash >>> 15) ^ words[1]!, HASH_FACTOR));
+}
+
+class BooleanTable implements LiteralTable {
+  private readonly whenFalse: number;
+  private readonly whenTrue: number;
+
+  constructor(literals: readonly boolean[]) {
+    this.whenFalse = literals.includes(false) ? literals.indexOf(false) : ABSENT;
+    this.whenTrue = literals.includes(true) ? literals.indexOf(true) : ABSENT;
+  }
+
+  find(_bytes: Uint8Array, slots: Slots, index: number): number {
+    const kind = slots.kinds[index];
+    return kind === SLOT_TRUE ? this.whenTrue : kind === SLOT_FALSE ? this.whenFalse : ofOtherKind(kind);
+  }
+}

@@ -1,0 +1,226 @@
+/**
+ * Reads the payload of the current record for all filters (docs/contract/codecs.md §1 gives the order of the
+ * checks).
+ *
+ * A payload is walked once per codec, however many filters read it. But filters of one codec can disagree on whether a
+ * record is readable: they may allow other schema ids, sizes or depths, or ignore headers. Each such group gets its own
+ * `SlotSource`. Only another schema, or rules and limits that a walker has to check itself, can cost another walk.
+ * `auto` shares the walk and the slots of `json`, and copies the values of Avro and Protobuf into them.
+ */
+import { groupBy } from '../../../core/group-by.js';
+import { withinSmallHeap } from '../../codec/heap-budget.js';
+import type { PackedParts, SchemaFinder, ValueRead } from '../../codec/schema-source.js';
+import { needsSchema, type PlainCodec } from '../../../core/codecs.js';
+import { compressionOf } from '../../../core/record/compression.js';
+import { comparePaths, type Path, pathKey } from '../../../core/record/path.js';
+import { PAYLOAD_SCHEMA_HEADERS, type SchemaHeaders } from '../../../core/record/schema-headers.js';
+import { Slots } from '../../../core/record/slots.js';
+import { NO_REASON, type Reason, TOO_DEEP, TOO_LARGE } from '../../../core/record/verdict.js';
+import {
+  forEachLeaf,
+  limitsFor,
+  type LoweredFilter,
+  mayBeCompressed,
+  readsLeniently,
+  readsNames,
+  readsTyped,
+  sourcesOf,
+} from '../ir.js';
+import { wholePacked } from '../term-packed.js';
+import type { FamilySchema, ProgramDeps } from './deps.js';
+import { isTypedWithoutSchema, PayloadValues, plainCodecOf, type Walk, walkBy, walkersKey } from './payload-values.js';
+import { type ProgramRecord, SlotSource } from './record.js';
+import { SchemaReading } from './schema-reading.js';
+import { SchemaWalks } from './schema-walks.js';
+import { ANY_BYTE, hasFormat, type PayloadFormat } from './prefilter/payload-format.js';
+
+export interface Payload {
+  readonly source: SlotSource;
+  /** Slots by `pathKey`. */
+  readonly slots: ReadonlyMap<string, number>;
+  readonly values: PayloadValues;
+  /** Knows the schema of the loaded payload. Null if the filters don't look for one. */
+  readonly named: Pick<SchemaReading, 'id' | 'findId' | 'typeName' | 'lacksSchemas' | 'writer'> | null;
+  /** Returns null if the current record has no payload, is foreign, or has headers or a schema that can't be read. */
+  format(): PayloadFormat | null;
+  /** Returns the walk for the schema of a payload format. */
+  walkOf(schema: FamilySchema): Walk | null;
+  /** True if the payload is loaded, and has ciphertext there. */
+  isEncrypted(read: ValueRead): boolean;
+  /** True if the payload was read, and is compressed. */
+  isCompressed(): boolean;
+  /** Returns the parts that stayed packed, if the payload was read and has any. A compressed one is such a part. */
+  packed(): PackedParts | undefined;
+}
+
+const COMPRESSED = wholePacked('the payload is compressed');
+
+/** What the readings of one program have in common. */
+export interface ReadingSetting<Schema extends FamilySchema> {
+  readonly record: ProgramRecord;
+  readonly deps: ProgramDeps<Schema>;
+  readonly finder: SchemaFinder<Schema>;
+  /** The slots of headers, by their keys. */
+  readonly keySlots: ReadonlyMap<string, number>;
+  /** True if the payloads were compressed in the log. */
+  readonly isUnpacked: boolean;
+}
+
+/** Each leaf asks for its filter's key, in every program that has the filter. */
+const payloadKeys = new WeakMap<LoweredFilter, string>();
+
+/** Filters with the same key read the payload from the same source. */
+export function payloadKey(filter: LoweredFilter): string {
+  const known = payloadKeys.get(filter);
+  if (known !== undefined) return known;
+  const { codec, schemaRefs, readerSchema, payloadBytesMax, depthMax, heedsHeaders } = filter;
+  const rules = [heedsHeaders, readsLeniently(filter), readsTyped(filter), readsNames(filter) && filter.findsSchemas];
+  const key = [
+    codec,
+    payloadBytesMax,
+    depthMax,
+    rules,
+    readerSchema,
+    schemaRefs,
+    JSON.stringify(filter.entryLists),
+  ].join(' ');
+  payloadKeys.set(filter, key);
+  return key;
+}
+
+/** Returns one source per `payloadKey`. The filters of a codec share a walker over the union of their paths. */
+export function payloadSources<Schema extends FamilySchema>(
+  filters: readonly LoweredFilter[],
+  setting: ReadingSetting<Schema>,
+): ReadonlyMap<string, Payload> {
+  const { record, deps, finder } = setting;
+  const payloads = new Map<string, Payload>();
+  const headers = slotsOfHeaders(PAYLOAD_SCHEMA_HEADERS, setting.keySlots);
+  const hasAuto = filters.some(({ codec }) => codec === 'auto');
+  for (const readers of groupBy(filters, walkersKey).values()) {
+    const codec = plainCodecOf(readers[0]!);
+    if (codec === 'headers_only') continue;
+    const paths = wantedPaths(readers);
+    const slots = new Map(paths.map((path, slot) => [pathKey(path), slot]));
+    const isAlone = readers.length === filters.filter((filter) => plainCodecOf(filter) === codec).length;
+    const plain = needsSchema(codec) ? null : plainReadings(codec, readers, paths, isAlone, setting);
+    const views = groupBy(readers, (reader) => {
+      const { maxPayloadBytes, maxDepth, isTyped } = limitsFor(reader, deps.limits);
+      return `${maxPayloadBytes} ${maxDepth} ${isTyped} ${reader.readerSchema} ${JSON.stringify(reader.entryLists)}`;
+    });
+    for (const view of views.values()) {
+      const limits = limitsFor(view[0]!, deps.limits);
+      const walks = new SchemaWalks(view, paths, limits, deps, finder);
+      // Views can see different values, but their walkers share the kernel's slots. So each keeps a copy.
+      const shared = views.size === 1 && !hasAuto ? walks.first?.slots : undefined;
+      const values = plain?.values ?? new PayloadValues(record, deps.tape, shared ?? new Slots(paths.length));
+      for (const reader of view) {
+        const key = payloadKey(reader);
+        if (payloads.has(key)) continue;
+        const readJson = plain?.readingOf(reader) ?? null;
+        const parts = { record, finder, headers, isKey: false, values, walks, readJson };
+        const named = readsNames(reader)
+          ? new SchemaReading(reader, { ...parts, names: deps.makeNameReader(reader, finder) })
+          : null;
+        /** The serial number of the last record whose payload was compressed. */
+        let compressedSerial = 0;
+        const stored = (): Reason => {
+          const { payloadStart: start, payloadEnd: end } = record;
+          if (end - start > limits.maxPayloadBytes) return TOO_LARGE;
+          const reason = named === null ? readJson!(start, end) : named.read(start, end);
+          if (mayBeCompressed(codec, reason) && compressionOf(record.bytes, start, end) !== undefined) {
+            compressedSerial = record.serial;
+            record.needsGuards = true;
+          }
+          return reason;
+        };
+        const reading = setting.isUnpacked ? () => withinSmallHeap(stored) ?? TOO_LARGE : stored;
+        const contentType = reader.heedsHeaders ? (reader.codec as typeof codec) : null;
+        const source = new SlotSource(values.slots, values.texts, reading, contentType, values);
+        values.sources.push(source);
+        const format = (): PayloadFormat | null => {
+          const { bytes, payloadStart: datumStart, payloadEnd } = record;
+          if (!record.hasHeaders() || source.isForeign) return null;
+          const found = named === null ? { encoding: codec, datumStart, allows: ANY_BYTE } : named.format();
+          return found && hasFormat(found, bytes, payloadEnd) ? found : null;
+        };
+        const isEncrypted = (read: ValueRead): boolean =>
+          source.isReady && !record.isPayloadNull && named?.encrypted?.(read) !== undefined;
+        const isCompressed = (): boolean => compressedSerial === record.serial;
+        const packed = (): PackedParts | undefined =>
+          isCompressed() ? COMPRESSED : source.isReady && !record.isPayloadNull ? values.packed : undefined;
+        const walkOf = (schema: Schema): Walk | null => walks.of(schema);
+        payloads.set(key, { source, slots, values, named, format, walkOf, isEncrypted, isCompressed, packed });
+      }
+    }
+  }
+  return payloads;
+}
+
+export function slotsOfHeaders(
+  { confluent, globalId, contentId, messageType }: SchemaHeaders<string>,
+  keySlots: ReadonlyMap<string, number>,
+): SchemaHeaders<number> {
+  const slotOf = (key: string): number => keySlots.get(key) ?? -1;
+  return {
+    confluent: slotOf(confluent),
+    globalId: slotOf(globalId),
+    contentId: slotOf(contentId),
+    messageType: slotOf(messageType),
+  };
+}
+
+/**
+ * Sets up reading for a codec without schemas. A payload is walked once with the smallest depth limit and the
+ * strictest rules of all filters. It is walked again only if that fails and some filter allows more.
+ *
+ * Typed and plain readers of CBOR each have their own walk. Unless these readers are the codec's only ones (`isAlone`),
+ * they keep a copy of the kernel's slots.
+ */
+function plainReadings<Schema extends FamilySchema>(
+  codec: PlainCodec,
+  readers: readonly LoweredFilter[],
+  paths: readonly Path[],
+  isAlone: boolean,
+  { record, deps }: ReadingSetting<Schema>,
+) {
+  const depths = new Set(readers.map((reader) => limitsFor(reader, deps.limits).maxDepth));
+  const least = Math.min(...depths);
+  const areAllLenient = readers.every(readsLeniently);
+  const typing = isTypedWithoutSchema(readers[0]!) && { isTyped: true };
+  const walks = new Map<string, Walk>();
+  const walkOf = (maxDepth: number, isLenient: boolean): Walk => {
+    const key = `${maxDepth} ${isLenient}`;
+    // Of the readers of JSON, only `auto` is lenient.
+    const rules = isLenient && { isLenient, ...(codec === 'json' && { isLenientJson: true }) };
+    const limits = { maxPayloadBytes: deps.limits.maxPayloadBytes, maxDepth, ...rules, ...typing };
+    if (!walks.has(key)) walks.set(key, walkBy(deps.makeWalker(codec, paths, limits)));
+    return walks.get(key)!;
+  };
+  const first = walkOf(least, areAllLenient);
+  const slots = isAlone ? first.walker.slots : new Slots(paths.length);
+  const values = new PayloadValues(record, deps.tape, slots, first.walker);
+  const readingOf = (reader: LoweredFilter) => {
+    const { maxDepth } = limitsFor(reader, deps.limits);
+    const own =
+      maxDepth === least && readsLeniently(reader) === areAllLenient ? first : walkOf(maxDepth, readsLeniently(reader));
+    const hasOtherRules = readsLeniently(reader) !== areAllLenient;
+    return (start: number, end: number): Reason => {
+      const reason = values.read(first, start, end);
+      return reason === TOO_DEEP || (hasOtherRules && reason !== NO_REASON) ? values.read(own, start, end) : reason;
+    };
+  };
+  return { values, readingOf };
+}
+
+function wantedPaths(filters: readonly LoweredFilter[]): Path[] {
+  const paths: Path[] = [];
+  for (const { root } of filters) {
+    forEachLeaf(root, (leaf) => {
+      if (leaf.node === 'constant') return;
+      for (const source of sourcesOf(leaf)) if ('path' in source) paths.push(source.path);
+    });
+  }
+  paths.sort(comparePaths);
+  return paths.filter((path, index) => index === 0 || comparePaths(paths[index - 1]!, path) !== 0);
+}

@@ -1,0 +1,565 @@
+/**
+ * Compiles the filters of a scan into one program: closures over slots, which the scan loop runs (see
+ * docs/internals/architecture.md).
+ *
+ * The program extracts the union of all payload paths and header keys. For each record, the header block is read once
+ * and the payload is walked once per codec. Each filter still behaves as if it ran alone
+ * (docs/contract/codecs.md §1): it validates only as much of the header block as it reads, and if a header test
+ * decides, it never notices a broken payload.
+ *
+ * No code is generated from text, a record that doesn't match allocates nothing, and nothing throws after
+ * `compileProgram`. Tests check the program against the oracle, so the two share only the comparison, coercion and
+ * text code.
+ */
+import type { SchemaFinder } from '../../codec/schema-source.js';
+import { CONTENT_TYPE_KEY, SCHEMA_ID_KEY } from '../../../core/record/header-value.js';
+import type { FrameTable, Kernel, Prefilter } from '../../../core/kernel.js';
+import { pathKey } from '../../../core/record/path.js';
+import { MARK_RULED_OUT } from '../../../core/record/record-marks.js';
+import { MATCH, NO_MATCH, UNKNOWN } from '../../../core/record/truth.js';
+import {
+  FAULT,
+  isDataFault,
+  MALFORMED,
+  MISSING_SCHEMA,
+  MISSING_SCHEMA_FAULT,
+  NO_REASON,
+  type Outcome,
+  outcome,
+  PACKED,
+  type Reason,
+  reasonOf,
+  REJECTED,
+  SELECTED,
+  TYPE_MISMATCH,
+  verdictOf,
+} from '../../../core/record/verdict.js';
+import {
+  headerFirst,
+  judgesHeaders,
+  type Leaf,
+  type LoweredFilter,
+  type Predicate,
+  readsKeysLeniently,
+  readsPayload,
+  type RecordPolicy,
+  unpacks,
+  type ValueLeaf,
+} from '../ir.js';
+import { finderOf } from '../listed-schemas.js';
+import { requirementOf } from '../requirement.js';
+import { compareTest } from './compare-tests.js';
+import type { FamilySchema, ProgramDeps } from './deps.js';
+import { isQuickOnHeaders } from './equality.js';
+import { expressionTest, type ProgramParts } from './expression/expression-test.js';
+import { keyPathsOf, type KeyValues, keyValues } from './key-values.js';
+import { guardedTest } from './leaf-guards.js';
+import {
+  coerceTest,
+  constantTest,
+  lazyTest,
+  presenceTest,
+  type Test,
+  type TestResult,
+  textTest,
+} from './leaf-tests.js';
+import { allTest, anyTest, notTest } from './logic-tests.js';
+import { type LacksTenant, lacksTenantTest } from './other-tenants.js';
+import { type Payload, payloadKey, payloadSources } from './payloads.js';
+import { EqualityIndex } from './equality-index.js';
+import type { ProgramPlaces } from './value-reader.js';
+import { FAULTED, type LogEntry, ProgramRecord, SlotSource } from './record.js';
+import { rowImage } from './row-image.js';
+import { NOT_JUDGED, RowSelector } from './row-selector.js';
+import { ProgramPrefilters } from './prefilter/program-prefilters.js';
+import type { PassPrefilter } from './prefilter/prefilter.js';
+import { needsTape, TapeTests } from './tape-tests.js';
+import { UnpackedRecords } from './unpacked-records.js';
+import { wantedKeys } from './wanted-keys.js';
+
+/** Compiled filters that are evaluated on one record at a time. */
+export interface Program {
+  /** The number of filters. They are numbered in the order given to `compileProgram`. */
+  readonly count: number;
+  /** The partition of the records that follow, or −1 for none. Partitions share programs, so set it for each task. */
+  partition?: number;
+  /** Their topic, or '' for none. Topics share programs too. */
+  topic?: string;
+  /**
+   * Moves to a record. Its payload and its header block (empty if it has none) are half-open ranges of `bytes`. `marks`
+   * flags what the bytes can't show, such as a null payload (`core/record/record-marks.ts`), and defaults to none.
+   * Without `entry`, the record has no offset and no time.
+   */
+  begin(
+    bytes: Uint8Array,
+    payloadStart: number,
+    payloadEnd: number,
+    headersStart: number,
+    headersEnd: number,
+    marks?: number,
+    entry?: LogEntry,
+  ): void;
+  /**
+   * Evaluates filter `i` on the current record and returns the packed verdict and reason. With
+   * `validate: "candidates"`, a fault in a record that lacks the filter's probes (see `prefilter/`) is only the reason
+   * of a rejection.
+   */
+  evaluate(i: number): Outcome;
+  /** The work of the expressions in the last evaluation (`core/limits/expression-limits.ts`). */
+  readonly work: number;
+  /** Sets whether `select` considers filter `i`. All filters start inactive. */
+  setActive(i: number, isActive: boolean): void;
+  /**
+   * Finds the active filters that have to be evaluated on the current record, writes them into `candidates` in no
+   * particular order and returns their number. All other active filters say no: none leaves the record out for a
+   * reason that is counted.
+   */
+  select(): number;
+  readonly candidates: Int32Array;
+  /**
+   * Counts the consecutive rows of `frames`, starting at `from` and before `end`, that every active filter rejects
+   * without a reason. `bytes` is the kernel's read buffer. It may stop early, even at 0. Afterwards there is no current
+   * record until `begin` is called.
+   */
+  skipRejected(frames: FrameTable, bytes: Uint8Array, from: number, end: number): number;
+  /** How many evaluations the last `skipRejected` made on the records that it skipped. */
+  readonly evaluatedInSkipping: number;
+  /**
+   * Returns the prefilter for a pass in which only these filters are ever active (by default all), or null if they have
+   * none. `select` gives no candidates for a record that it ruled out. Call it for each task.
+   */
+  prefilterFor(filters?: readonly number[]): Prefilter | null;
+  /** How many records of the last `select` (0 or 1) or `skipRejected` the prefilter ruled out. */
+  readonly ruledOut: number;
+  /** How many of those were not validated. */
+  readonly unvalidated: number;
+}
+
+/** A program that also shows its values and truths, for columns. */
+export interface InspectableProgram extends Program {
+  readonly places: ProgramPlaces;
+  /**
+   * Returns the truth of filter `i`, which reads no headers, as one condition of a larger filter. FAULTED means that
+   * the larger filter might have a fault or a mismatch.
+   */
+  truthOf(i: number): TestResult;
+}
+
+export interface ProgramOptions<Schema extends FamilySchema = FamilySchema> {
+  /** Every writer schema that the filters refer to, by id. It is not needed with `finder`. */
+  readonly schemas?: ReadonlyMap<number, Schema>;
+  /** Finds the schemas that records name. Without it, there are only `schemas`. */
+  readonly finder?: SchemaFinder<Schema>;
+  /** If false, `select` returns every active filter. Defaults to true; tests compare both settings. */
+  readonly isIndexed?: boolean;
+  /** The kernel that its prefilters run in. Without one it has none. */
+  readonly kernel?: Kernel | undefined;
+  /**
+   * If true, a rejection has a reason only if `left_out` counts it (see `../requirement.ts`). Scans need that. By
+   * default the reason is the one that explanations show.
+   */
+  readonly isCounting?: boolean;
+  /** If given, the program judges what this record's compressed payload holds. It unpacks no further. */
+  readonly stored?: ProgramRecord;
+  /** These are never evaluated. The payload paths that they read get slots, for a `ValueReader`. */
+  readonly readers?: readonly LoweredFilter[];
+  /** Only so many filters, the first ones, are ever active. The others can still be evaluated. */
+  readonly selectable?: number;
+}
+
+/**
+ * Compiles validated filters into one program. A filter's closures are made when it is first evaluated, because the
+ * listener replaces a program of thousands whenever a view joins.
+ */
+export function compileProgram<Schema extends FamilySchema>(
+  filters: readonly LoweredFilter[],
+  deps: ProgramDeps<Schema>,
+  {
+    schemas = new Map(),
+    finder = finderOf(schemas),
+    isIndexed = true,
+    kernel,
+    isCounting = false,
+    stored,
+    readers = [],
+    selectable,
+  }: ProgramOptions<Schema> = {},
+): InspectableProgram {
+  const keyPaths = keyPathsOf(filters);
+  const keys = wantedKeys(filters, keyPaths.length > 0);
+  const keySlots = new Map(keys.map((key, slot) => [key, slot]));
+  const headers = deps.makeHeaders(keys);
+  const record = new ProgramRecord(
+    headers,
+    keys.indexOf(CONTENT_TYPE_KEY),
+    keys.indexOf(SCHEMA_ID_KEY),
+    filters.some(judgesHeaders),
+  );
+  record.stored = stored ?? record;
+  const isUnpacked = stored !== undefined;
+  const headerSource = new SlotSource(headers.slots, record.headerTexts, null, null);
+  const setting = { record, deps, finder, keySlots, isUnpacked };
+  const payloads = payloadSources([...filters, ...readers], setting);
+  const keyReadings: Partial<Record<'lenient' | 'strict', KeyValues>> = {};
+  const keyOf = (filter: LoweredFilter): KeyValues =>
+    (keyReadings[readsKeysLeniently(filter) ? 'lenient' : 'strict'] ??= keyValues(filter, keyPaths, setting));
+  const payloadOf = (filter: LoweredFilter): Payload => {
+    const payload = payloads.get(payloadKey(filter));
+    if (payload === undefined) throw new Error('a filter without a payload codec reads the payload');
+    return payload;
+  };
+  const placeOf: ProgramParts['placeOf'] = (filter, source) => {
+    if (source.from === 'header') return [headerSource, keySlots.get(source.key)!];
+    const payload = payloadOf(filter);
+    // A constant leaf reads no value, so it has no slot.
+    const slot = source.from === 'payload' ? payload.slots.get(pathKey(source.path)) : NO_SLOT;
+    return [payload.source, slot ?? NO_SLOT];
+  };
+  const tapeTests = new TapeTests(filters, payloadOf, record, deps);
+  const typedOf: ProgramParts['typedOf'] = (filter, source) =>
+    source.from === 'header'
+      ? tapeTests.headerReader(filter, ...placeOf(filter, source))
+      : tapeTests.typedReader(filter, source);
+  const parts = { record, placeOf, typedOf, payloadOf, keyOf, tapeTests, deps };
+  const compileFilter = (filter: LoweredFilter): RunnableFilter => {
+    const leafTest = (leaf: Leaf): Test => compileLeaf(filter, leaf, parts);
+    const compile = (node: Predicate) => compileNode(node, leafTest);
+    const guarded = lazyTest(() =>
+      compileNode(filter.root, (leaf) => guardedTest(filter, leaf, leafTest(leaf), parts)),
+    );
+    const mayHideMismatch = isCounting && filter.mismatchPolicy === 'reject';
+    const requirement = mayHideMismatch ? lazyTest(() => compile(requirementOf(filter.root))) : null;
+    const payload = unpacks(filter) && readsPayload(filter.root) ? payloadOf(filter) : null;
+    const lacksTenant = lacksTenantTest(filter, leafTest, parts);
+    return new RunnableFilter(filter, compile(filter.root), guarded, requirement, payload, lacksTenant);
+  };
+  const compiled = filters.map((): RunnableFilter | null => null);
+  const filterAt = (i: number): RunnableFilter => (compiled[i] ??= compileFilter(filters[i]!));
+  const compileUnpacked = (): Program => {
+    const validating = filters.map(({ validate: _validate, ...filter }) => filter);
+    const options = { finder, isIndexed: false, isCounting, stored: record };
+    return compileProgram(validating, { ...deps, ...deps.portable }, options);
+  };
+  const rejectsByHeaders = (filter: number, bytes: Uint8Array) => filterAt(filter).rejectsByHeaders(record, bytes);
+  const indexed = filters.slice(0, selectable);
+  const indexOf = (members: Iterable<number>) =>
+    new EqualityIndex(parts, headers, indexed, rejectsByHeaders, isIndexed, members);
+  const image = isIndexed ? rowImage(indexed, payloadOf, deps.limits) : null;
+  return new FilterProgram(
+    record,
+    [...payloads.values()].map(({ source }) => source),
+    filters.length,
+    filterAt,
+    indexOf(indexed.keys()),
+    image === null ? null : new RowSelector(record, image, indexed.length, indexOf),
+    new ProgramPrefilters(filters, parts, record, deps, kernel),
+    isUnpacked ? null : new UnpackedRecords(record, deps, compileUnpacked),
+    { tape: deps.tape, headers: headerSource, keySlots, payloadOf },
+  );
+}
+
+const NO_SLOT = -1;
+
+function compileNode(node: Predicate, leafTest: (leaf: Leaf) => Test): Test {
+  const compile = (child: Predicate) => compileNode(child, leafTest);
+  switch (node.node) {
+    case 'all':
+      return allTest(headerFirst(node.children).map(compile));
+    case 'any':
+      return anyTest(headerFirst(node.children).map(compile));
+    case 'not':
+      return notTest(compile(node.child));
+    default:
+      return leafTest(node);
+  }
+}
+
+function compileLeaf(filter: LoweredFilter, node: Leaf, parts: ProgramParts): Test {
+  const place = (leaf: ValueLeaf) => parts.placeOf(filter, leaf.source);
+  const onTape = (leaf: ValueLeaf) => parts.tapeTests.test(filter, leaf);
+  const typed = (leaf: ValueLeaf) => parts.typedOf(filter, leaf.source);
+  switch (node.node) {
+    case 'compare':
+      return needsTape(node) ? onTape(node) : compareTest(...place(node), node, typed(node));
+    case 'coerce':
+      return coerceTest(...place(node), node);
+    case 'presence':
+      return needsTape(node) ? onTape(node) : presenceTest(...place(node), node);
+    case 'text':
+      return textTest(...place(node), node, parts.deps.regex, typed(node));
+    case 'some':
+      return onTape(node);
+    case 'constant':
+      return constantTest(place(node)[0], node);
+    case 'expression':
+      return expressionTest(filter, node, parts);
+  }
+}
+
+class RunnableFilter {
+  readonly test: Test;
+  /** The same test for a record with ciphertext or a packed value. */
+  readonly guarded: Test;
+  /** Null unless the filter reads the payload, and unpacks one that is compressed. */
+  readonly payload: Payload | null;
+  readonly lacksTenant: LacksTenant | null;
+  /** Whether the filter validates the whole header block, or only needs the content type. */
+  readonly needsAllHeaders: boolean;
+  readonly needsContentType: boolean;
+  private readonly foreignPolicy: RecordPolicy;
+  private readonly mismatchOutcome: Outcome;
+  private readonly isQuickOnHeaders: boolean;
+  /** What a record has to meet for its mismatch to be reported, or null if it always is. */
+  private readonly requirement: Test | null;
+
+  constructor(
+    filter: LoweredFilter,
+    test: Test,
+    guarded: Test,
+    requirement: Test | null,
+    payload: Payload | null,
+    lacksTenant: LacksTenant | null,
+  ) {
+    this.lacksTenant = lacksTenant;
+    this.payload = payload;
+    this.guarded = guarded;
+    this.requirement = requirement;
+    this.test = test;
+    this.needsAllHeaders = judgesHeaders(filter);
+    this.isQuickOnHeaders = isQuickOnHeaders(filter.root);
+    this.needsContentType = filter.heedsHeaders && readsPayload(filter.root);
+    this.foreignPolicy = filter.foreignPolicy;
+    this.mismatchOutcome = outcome(filter.mismatchPolicy === 'pass' ? FAULT : REJECTED, TYPE_MISMATCH);
+  }
+
+  /** Returns true if the current header slots give no match. Always false for a filter that reads more. */
+  rejectsByHeaders(record: ProgramRecord, bytes: Uint8Array): boolean {
+    if (!this.isQuickOnHeaders) return false;
+    record.bytes = bytes;
+    return this.test() === NO_MATCH;
+  }
+
+  outcomeOf(truth: TestResult, record: ProgramRecord): Outcome {
+    switch (truth) {
+      case MATCH:
+        return outcome(SELECTED, NO_REASON);
+      case FAULTED:
+        return this.faultOutcome(record.fault);
+      default:
+        if (truth !== UNKNOWN || !record.mismatch) return outcome(REJECTED, NO_REASON);
+        return this.requirement === null || this.requirement() === MATCH
+          ? this.mismatchOutcome
+          : outcome(REJECTED, NO_REASON);
+    }
+  }
+
+  /** Like `outcomeOf`, for the result of `guarded`. */
+  guardedOutcomeOf(truth: TestResult, record: ProgramRecord): Outcome {
+    const passesMismatch = record.mismatch && verdictOf(this.mismatchOutcome) === FAULT;
+    const isOpen = truth === UNKNOWN ? !passesMismatch : truth === FAULTED && record.fault === MALFORMED;
+    return isOpen && record.restsOnPacked ? this.faultOutcome(PACKED) : this.outcomeOf(truth, record);
+  }
+
+  /** Bad data is always a fault; the caller applies `fault_policy`. A foreign record follows `foreign_policy`. */
+  faultOutcome(reason: Reason): Outcome {
+    if (reason === MISSING_SCHEMA_FAULT && this.foreignPolicy === 'pass') return outcome(FAULT, MISSING_SCHEMA);
+    return outcome(isDataFault(reason) || this.foreignPolicy === 'pass' ? FAULT : REJECTED, reason);
+  }
+}
+
+const MALFORMED_BLOCK = outcome(FAULT, MALFORMED);
+
+class FilterProgram implements InspectableProgram {
+  readonly places: ProgramPlaces;
+  readonly count: number;
+  private readonly record: ProgramRecord;
+  private readonly sources: readonly SlotSource[];
+  private readonly filterAt: (i: number) => RunnableFilter;
+  private readonly index: EqualityIndex;
+  private readonly rows: RowSelector | null;
+  private readonly prefilters: ProgramPrefilters;
+  private readonly unpacked: UnpackedRecords | null;
+  /** That of the current pass. */
+  private prefilter: PassPrefilter | null = null;
+  ruledOut = 0;
+  unvalidated = 0;
+
+  constructor(
+    record: ProgramRecord,
+    sources: readonly SlotSource[],
+    count: number,
+    filterAt: (i: number) => RunnableFilter,
+    index: EqualityIndex,
+    rows: RowSelector | null,
+    prefilters: ProgramPrefilters,
+    unpacked: UnpackedRecords | null,
+    places: ProgramPlaces,
+  ) {
+    this.unpacked = unpacked;
+    this.prefilters = prefilters;
+    this.places = places;
+    this.record = record;
+    this.sources = sources;
+    this.filterAt = filterAt;
+    this.index = index;
+    this.rows = rows;
+    this.count = count;
+  }
+
+  get topic(): string {
+    return this.record.topic;
+  }
+
+  set topic(topic: string) {
+    if (topic === this.record.topic) return;
+    this.record.topic = topic;
+    this.record.topicBytes = new TextEncoder().encode(topic);
+  }
+
+  get partition(): number {
+    return this.record.partition;
+  }
+
+  set partition(partition: number) {
+    this.record.partition = partition;
+  }
+
+  get candidates(): Int32Array {
+    return this.index.candidates;
+  }
+
+  setActive(i: number, isActive: boolean): void {
+    this.index.setActive(i, isActive);
+    this.rows?.setActive(i, isActive);
+  }
+
+  select(): number {
+    const { index, prefilter } = this;
+    if (prefilter !== null) {
+      if (this.ruleOut(prefilter, this.record.marks & MARK_RULED_OUT ? 1 : 0) > 0) return 0;
+      prefilter.letThrough();
+    }
+    const rows = this.usableRows();
+    const judged = rows === null ? NOT_JUDGED : rows.select(index.candidates);
+    const count = judged === NOT_JUDGED ? index.select() : judged;
+    // Both may have compared ciphertext, or missed a value that is packed.
+    return this.record.needsGuards ? index.selectAll() : count;
+  }
+
+  get work(): number {
+    return this.record.work;
+  }
+
+  prefilterFor(filters?: readonly number[]): Prefilter | null {
+    this.ruledOut = 0;
+    this.unvalidated = 0;
+    return (this.prefilter = this.prefilters.of(filters));
+  }
+
+  get evaluatedInSkipping(): number {
+    return this.index.evaluations;
+  }
+
+  skipRejected(frames: FrameTable, bytes: Uint8Array, from: number, end: number): number {
+    const { index, prefilter } = this;
+    if (prefilter !== null) {
+      // Take a run of rows that are ruled out, or a run of others.
+      const { marks } = frames;
+      const mark = marks[from]! & MARK_RULED_OUT;
+      let past = from + 1;
+      while (past < end && (marks[past]! & MARK_RULED_OUT) === mark) past += 1;
+      index.evaluations = 0;
+      if (this.ruleOut(prefilter, mark === 0 ? 0 : past - from) > 0) return past - from;
+      end = past;
+    }
+    const rows = this.usableRows();
+    if (!(rows ?? index).maySkipRejected) return 0;
+    if (rows === null && index.asksHeadersOnly) {
+      const count = index.skipRejected(frames, bytes, from, end) - from;
+      prefilter?.passed(count, 0);
+      return count;
+    }
+    const { payloadStarts, payloadEnds, frameEnds, marks } = frames;
+    let row = from;
+    for (; row < end; row++) {
+      frames.row = row;
+      this.begin(bytes, payloadStarts[row]!, payloadEnds[row]!, payloadEnds[row]!, frameEnds[row]!, marks[row]!);
+      if (this.select() > 0) break;
+      if (rows === null || prefilter?.isIdle === false) continue;
+      const skipped = rows.skipAlike(end - row - 1);
+      prefilter?.passed(skipped, 0);
+      row += skipped;
+    }
+    return row - from;
+  }
+
+  /** A prefilter lets single rows through, and for those one filter's closures are faster than a call of the kernel. */
+  private usableRows(): RowSelector | null {
+    const { rows } = this;
+    return rows?.isSingle === true && this.prefilter?.isIdle === false ? null : rows;
+  }
+
+  private ruleOut(prefilter: PassPrefilter, count: number): number {
+    this.ruledOut = count;
+    this.unvalidated = prefilter.validates ? 0 : count;
+    prefilter.passed(count, count);
+    return count;
+  }
+
+  begin(
+    bytes: Uint8Array,
+    payloadStart: number,
+    payloadEnd: number,
+    headersStart: number,
+    headersEnd: number,
+    marks = 0,
+    entry?: LogEntry,
+  ): void {
+    this.record.begin(bytes, payloadStart, payloadEnd, headersStart, headersEnd, marks, entry);
+    for (let index = 0; index < this.sources.length; index++) this.sources[index]!.begin();
+  }
+
+  truthOf(i: number): TestResult {
+    const { record } = this;
+    record.mismatch = false;
+    record.work = 0;
+    const truth = this.filterAt(i).test();
+    return record.mismatch ? FAULTED : truth;
+  }
+
+  evaluate(i: number): Outcome {
+    this.record.work = 0;
+    if (this.rows !== null && this.rows.selects(i) && !this.record.needsGuards) return outcome(SELECTED, NO_REASON);
+    const filter = this.filterAt(i);
+    const { record } = this;
+    if (filter.needsAllHeaders) {
+      if (!record.hasHeaders()) return MALFORMED_BLOCK;
+    } else if (filter.needsContentType) {
+      if (!record.isContentTypeJudged()) return MALFORMED_BLOCK;
+    }
+    record.mismatch = false;
+    // Whether the record needs guards may only show while the first test reads it.
+    const truth: TestResult = record.needsGuards ? FAULTED : filter.test();
+    if (record.needsGuards) return this.evaluateGuarded(i);
+    const result = filter.outcomeOf(truth, record);
+    return this.isExcused(i, result) ? outcome(REJECTED, reasonOf(result)) : result;
+  }
+
+  private evaluateGuarded(i: number): Outcome {
+    const filter = this.filterAt(i);
+    const { record } = this;
+    record.mismatch = record.restsOnPacked = false;
+    const stored = filter.guardedOutcomeOf(filter.guarded(), record);
+    const isCompressed = filter.payload?.isCompressed() === true;
+    const unpacked = isCompressed ? this.unpacked?.evaluate(i) : undefined;
+    if (unpacked !== undefined) return unpacked;
+    if (!this.isExcused(i, stored)) return stored;
+    // That compressed bytes lack a text says nothing, so the record isn't taken for a broken one that can't match.
+    return outcome(REJECTED, isCompressed ? PACKED : reasonOf(stored));
+  }
+
+  private isExcused(i: number, result: Outcome): boolean {
+    if (verdictOf(result) !== FAULT) return false;
+    return this.prefilters.excuses(i, reasonOf(result)) || this.filterAt(i).lacksTenant?.(reasonOf(result)) === true;
+  }
+}

@@ -1,0 +1,108 @@
+/**
+ * The walkers for Avro and Protobuf of the filters that have the same limits and reader schema. A smaller size limit
+ * needs its own walkers, because it also limits the number of values, and Avro values can take zero bytes.
+ *
+ * The listed schemas of a codec share one walker. Any other schema gets its own when a record first names it, so a new
+ * one never costs more than its own plan.
+ */
+import type { SchemaFinder, ValueRead } from '../../codec/schema-source.js';
+import type { SchemaFamily } from '../../codec/value.js';
+import type { DecoderLimits, PayloadWalker } from '../../codec/walker.js';
+import { Refusal } from '../../../core/error-codes.js';
+import { SCHEMA_WALKERS_MAX } from '../../../core/limits/schema-limits.js';
+import type { Path } from '../../../core/record/path.js';
+import type { LoweredFilter } from '../ir.js';
+import { payloadReadsOf } from '../term-reads.js';
+import type { FamilySchema, ProgramDeps } from './deps.js';
+import { type Walk, walkBy } from './payload-values.js';
+
+export type WalkerMakers<Schema extends FamilySchema> = Pick<
+  ProgramDeps<Schema>,
+  'makeSchemaWalker' | 'portable' | 'resolveSchema'
+>;
+
+export class SchemaWalks<Schema extends FamilySchema> {
+  /** A walker of listed schemas, if there are any. */
+  readonly first: PayloadWalker | undefined;
+  private readonly paths: readonly Path[];
+  private readonly filters: readonly LoweredFilter[];
+  private knownReads: readonly ValueRead[] | undefined;
+  private readonly limits: DecoderLimits;
+  private readonly makers: WalkerMakers<Schema>;
+  readonly reader: Schema | undefined;
+  private readonly listed = new Map<Schema, Walk>();
+  /** Weak, so that a program keeps no schema alive that its worker has forgotten. */
+  private met = new WeakMap<Schema, Walk | null>();
+  private metCount = 0;
+
+  constructor(
+    filters: readonly LoweredFilter[],
+    paths: readonly Path[],
+    limits: DecoderLimits,
+    makers: WalkerMakers<Schema>,
+    finder: SchemaFinder<Schema>,
+  ) {
+    this.paths = paths;
+    this.filters = filters;
+    this.limits = limits;
+    this.makers = makers;
+    const schemaOf = (id: number): Schema | null => {
+      const found = finder.named(id);
+      if (typeof found === 'number') throw new Error(`no writer schema ${id} was given`);
+      return found.schema;
+    };
+    const readerId = filters[0]?.readerSchema;
+    this.reader = readerId === undefined ? undefined : (schemaOf(readerId) ?? undefined);
+    const byFamily = new Map<SchemaFamily, Set<Schema>>();
+    for (const { codec, schemaRefs } of filters) {
+      for (const schema of schemaRefs.map(schemaOf)) {
+        if (schema === null || (codec !== 'auto' && codec !== schema.family)) continue;
+        byFamily.set(schema.family, (byFamily.get(schema.family) ?? new Set<Schema>()).add(schema));
+      }
+    }
+    for (const [family, schemas] of byFamily) {
+      const seen = Array.from(schemas, (writer) => this.asSeen(writer));
+      const walker = makers.makeSchemaWalker(family, paths, limits, seen, this.reads);
+      for (const [index, schema] of [...schemas].entries()) this.listed.set(schema, walkBy(walker, index));
+      this.first ??= walker;
+    }
+  }
+
+  /** Returns null if the reader schema can't read this writer's records. */
+  of(writer: Schema): Walk | null {
+    let walk = this.listed.get(writer) ?? this.met.get(writer);
+    if (walk !== undefined) return walk;
+    if (this.metCount++ === SCHEMA_WALKERS_MAX) {
+      this.met = new WeakMap();
+      this.metCount = 1;
+    }
+    const { makers, paths, limits } = this;
+    const seen = unlessRefused(() => [this.asSeen(writer)]);
+    // The kernel's plan for a schema can be too large. The adapter needs none.
+    const walker =
+      seen &&
+      (unlessRefused(() => makers.makeSchemaWalker(writer.family, paths, limits, seen, this.reads)) ??
+        makers.portable.makeSchemaWalker(writer.family, paths, limits, seen));
+    walk = walker && walkBy(walker, 0);
+    this.met.set(writer, walk);
+    return walk;
+  }
+
+  /** Found on first use, because a program that only meets JSON never needs them. */
+  private get reads(): readonly ValueRead[] {
+    return (this.knownReads ??= this.filters.flatMap(({ root }) => payloadReadsOf(root)));
+  }
+
+  private asSeen(writer: Schema): Schema {
+    return this.reader === undefined ? writer : this.makers.resolveSchema(writer, this.reader);
+  }
+}
+
+function unlessRefused<Made>(make: () => Made): Made | null {
+  try {
+    return make();
+  } catch (thrown) {
+    if (thrown instanceof Refusal) return null;
+    throw thrown;
+  }
+}

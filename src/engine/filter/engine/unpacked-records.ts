@@ -1,0 +1,59 @@
+/**
+ * Judges a record whose payload is compressed on what it holds (docs/contract/typed-values.md "Compressed payloads").
+ *
+ * That takes a second program, without the kernel, which is compiled for the first such record. So the record as it is
+ * stored stays as the other languages see it, and records that aren't compressed pay nothing.
+ */
+import { FILTER_WORK_MAX } from '../../../core/limits/expression-limits.js';
+import { FAULT, isDataFault, type Outcome, reasonOf, SCHEMA_PENDING, verdictOf } from '../../../core/record/verdict.js';
+import type { ProgramDeps } from './deps.js';
+import type { ProgramRecord } from './record.js';
+
+/** The part of a `Program` that judges one record. */
+export interface RecordJudge {
+  topic?: string;
+  partition?: number;
+  readonly work: number;
+  begin: ProgramRecord['begin'];
+  evaluate(filter: number): Outcome;
+}
+
+export class UnpackedRecords {
+  private readonly record: ProgramRecord;
+  private readonly deps: ProgramDeps;
+  private readonly compile: () => RecordJudge;
+  private program: RecordJudge | undefined;
+  /** The serial number of the record that was tried last. */
+  private serial = 0;
+  private isUnpacked = false;
+
+  constructor(record: ProgramRecord, deps: ProgramDeps, compile: () => RecordJudge) {
+    this.record = record;
+    this.deps = deps;
+    this.compile = compile;
+  }
+
+  /** Returns undefined if the current payload can't be unpacked, or if the filter has a fault on what it holds. */
+  evaluate(filter: number): Outcome | undefined {
+    const { record } = this;
+    if (this.serial !== record.serial) this.begin();
+    if (!this.isUnpacked) return undefined;
+    const result = this.program!.evaluate(filter);
+    record.work = Math.min(record.work + this.program!.work, FILTER_WORK_MAX);
+    const reason = reasonOf(result);
+    return verdictOf(result) === FAULT && isDataFault(reason) && reason !== SCHEMA_PENDING ? undefined : result;
+  }
+
+  private begin(): void {
+    const { serial, bytes, payloadStart, payloadEnd, headersStart, headersEnd, marks, entry, partition } = this.record;
+    const payload = this.deps.unpackPayload(bytes.subarray(payloadStart, payloadEnd), this.deps.limits.maxPayloadBytes);
+    this.serial = serial;
+    this.isUnpacked = payload instanceof Uint8Array;
+    if ('detail' in payload) return;
+    const whole = Buffer.concat([payload, bytes.subarray(headersStart, headersEnd)]);
+    this.program ??= this.compile();
+    this.program.topic = this.record.topic;
+    this.program.partition = partition;
+    this.program.begin(whole, 0, payload.length, payload.length, whole.length, marks, entry);
+  }
+}

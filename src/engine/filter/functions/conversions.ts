@@ -1,0 +1,153 @@
+/** The functions that make a number, a text, a boolean or bytes of a value. */
+import { OBVIOUS_CALL_WORK, PRINT_WORK } from '../../../core/limits/expression-limits.js';
+import { scaledOf, unitsAt } from '../term-decimals.js';
+import { secondsOf } from '../term-times.js';
+import { atomText, doubleOf, INT_MAX, INT_MIN, parseDouble, parseInteger, within } from '../term-values.js';
+import { shownWork } from '../term-work.js';
+import { readableJson, textInBytes } from '../typed-values.js';
+import { type Callee, type CelFunction, overload } from './declaration.js';
+import {
+  AS_BYTES,
+  BOOLEAN,
+  BYTES,
+  container,
+  DECIMAL,
+  DOUBLE,
+  DURATION,
+  INTEGER,
+  TEXT,
+  textFor,
+  TIME,
+  written,
+} from './parameters.js';
+import { FIELD_TYPES } from './value-types.js';
+
+/** The operator in `-a`. No filter calls it by name. */
+export const NEGATE: Callee = {
+  name: '-',
+  isConversion: true,
+  cost: { work: 0, score: 60, growth: 1 },
+  overloads: [
+    overload([INTEGER], 'an integer', (integer) => within(-integer)),
+    overload([DOUBLE], 'a double', (double) => -double),
+    overload([DECIMAL], 'a double', ({ units, scale }) => scaledOf(-units, scale)),
+  ],
+};
+
+/** `string` without the JSON text of lists and objects. It is used beside `<` and its like, because JSON has no order. */
+export const STRING_OF_ATOM: Callee = {
+  name: 'string of an atom',
+  isConversion: true,
+  cost: { work: PRINT_WORK, score: 60, growth: 1, printedBytes: 32 },
+  overloads: [
+    ...[TEXT, BOOLEAN, INTEGER, DOUBLE, DECIMAL, TIME, DURATION].map((one) => overload([one], 'a string', atomText)),
+    overload([BYTES], 'a string', textInBytes),
+  ],
+};
+
+const BOOLEAN_TEXT = textFor(parseBoolean, 'It takes true, True, TRUE, t and 1, and false in the same ways');
+
+export const CONVERSIONS: readonly CelFunction[] = [
+  {
+    name: 'int',
+    form: 'function',
+    description: 'an integer, without any fraction; of a time, its seconds since 1970',
+    example: { call: 'int(count)', payload: '{"count":"12"}', gives: '12' },
+    isConversion: true,
+    cost: { work: 0, score: 60, growth: 1 },
+    overloads: [
+      overload([INTEGER], 'an integer', signed),
+      // CEL excludes the double −2^63, because smaller numbers round to it.
+      overload([DOUBLE], 'an integer', (double) =>
+        double === Number(INT_MIN) ? undefined : signed(wholePart(double)),
+      ),
+      overload([DECIMAL], 'an integer', (decimal) => signed(unitsAt(decimal, 0))),
+      overload([TEXT], 'an integer', (text) => signed(parseInteger(text))),
+      overload([TIME], 'an integer', ({ nanos }) => secondsOf(nanos)),
+    ],
+  },
+  {
+    name: 'uint',
+    form: 'function',
+    description: 'an unsigned integer, without any fraction',
+    example: { call: 'uint(id)', payload: '{"id":"18446744073709551615"}', gives: '18446744073709551615u' },
+    isConversion: true,
+    cost: { work: 0, score: 60, growth: 1 },
+    overloads: [
+      overload([INTEGER], 'an integer', unsigned),
+      overload([DOUBLE], 'an integer', (double) => (double < 0 ? undefined : unsigned(wholePart(double)))),
+      overload([DECIMAL], 'an integer', (decimal) => (decimal.units < 0n ? undefined : unsigned(unitsAt(decimal, 0)))),
+      overload([TEXT], 'an integer', (text) => unsigned(parseInteger(text))),
+    ],
+  },
+  {
+    name: 'double',
+    form: 'function',
+    description: 'a number that may have a fraction',
+    example: { call: 'double(price)', payload: '{"price":"19.5"}', gives: '19.5' },
+    isConversion: true,
+    cost: { work: 64, score: 60, growth: 1 },
+    overloads: [
+      overload([INTEGER], 'a double', doubleOf),
+      overload([DOUBLE], 'a double', doubleOf),
+      overload([DECIMAL], 'a double', doubleOf),
+      overload([TEXT], 'a double', parseDouble),
+    ],
+  },
+  {
+    name: 'string',
+    form: 'function',
+    description: 'a value as a string; of bytes, their UTF-8; of a list or an object, its JSON',
+    example: { call: 'string(code)', payload: '{"code":404}', gives: '"404"' },
+    isConversion: true,
+    cost: STRING_OF_ATOM.cost,
+    overloads: [
+      ...STRING_OF_ATOM.overloads,
+      overload([container((value) => shownWork(value, true))], 'a string', readableJson),
+    ],
+  },
+  {
+    name: 'bool',
+    form: 'function',
+    description: 'true or false, from a string such as "true" or "0"',
+    example: { call: 'bool(paid)', payload: '{"paid":"True"}', gives: 'true' },
+    isConversion: true,
+    cost: { work: OBVIOUS_CALL_WORK, score: 250, growth: 1 },
+    overloads: [
+      overload([BOOLEAN], 'a condition', (value) => value),
+      overload([BOOLEAN_TEXT], 'a condition', parseBoolean),
+    ],
+  },
+  {
+    name: 'bytes',
+    form: 'function',
+    description: 'the UTF-8 of a string, or the bytes in a list of numbers',
+    example: { call: 'bytes(name)', payload: '{"name":"é"}', gives: String.raw`b"\xc3\xa9"` },
+    cost: { work: 0, score: 60, growth: 1 },
+    overloads: [overload([AS_BYTES], 'bytes', (bytes) => bytes)],
+  },
+  {
+    name: 'dyn',
+    form: 'function',
+    description: 'the value, without the check of its type',
+    example: { call: 'dyn(count)', payload: '{"count":12}', gives: '12' },
+    isMacro: true,
+    overloads: [{ takes: [written('value')], gives: FIELD_TYPES }],
+  },
+];
+
+function parseBoolean(text: string): boolean | undefined {
+  return /^(?:1|t|true|True|TRUE)$/.test(text) ? true : /^(?:0|f|false|False|FALSE)$/.test(text) ? false : undefined;
+}
+
+function signed(integer: bigint | undefined): bigint | undefined {
+  return within(integer, INT_MIN, INT_MAX);
+}
+
+function unsigned(integer: bigint | undefined): bigint | undefined {
+  return within(integer, 0n);
+}
+
+function wholePart(double: number): bigint | undefined {
+  return Number.isFinite(double) ? BigInt(Math.trunc(double)) : undefined;
+}

@@ -1,0 +1,278 @@
+/**
+ * CEL's extension for strings. An index counts code points, from 0 up to the text's size; any other is a mismatch.
+ *
+ * The bodies work on UTF-8. Both a text and its part may come from the record, and JavaScript's own searches are not
+ * linear in the worst case.
+ */
+import { OBVIOUS_CALL_WORK, PIECE_WORK } from '../../../core/limits/expression-limits.js';
+import { unwrapped, type Value } from '../../codec/value.js';
+import { LiteralSearch, SAME_BYTES } from '../text/text-search.js';
+import { type CelFunction, type Cost, overload } from './declaration.js';
+import { formatted, formatWork, TEMPLATE } from './format.js';
+import { INTEGER, LIST, TEXT } from './parameters.js';
+
+/** The cost of a body that is linear, and whose result is no longer than its text. */
+const LINEAR: Cost = { work: 2 * OBVIOUS_CALL_WORK, score: 500, growth: 1 };
+/** The cost of a body that says its own work. */
+const MEASURED: Cost = { work: 2 * OBVIOUS_CALL_WORK, score: 1000 };
+
+/** A text of single letters, or one that needs an escape for each, takes 60 ns a letter. */
+const LETTER_WORK = 8;
+
+const UPPER_ASCII = SAME_BYTES.map((byte) => (byte >= 0x61 && byte <= 0x7a ? byte - 0x20 : byte));
+
+/** Unicode's White_Space. JavaScript's `trim` also takes U+FEFF, and leaves U+0085. */
+const SPACES =
+  '\t\n\v\f\r \x85\xa0\u1680\u2000\u2001\u2002\u2003\u2004\u2005\u2006\u2007\u2008\u2009\u200a\u2028\u2029\u202f\u205f\u3000';
+const IS_SPACE = new Uint8Array(2 ** 16);
+for (const space of SPACES) IS_SPACE[space.charCodeAt(0)] = 1;
+
+const ESCAPES: ReadonlyMap<string, string> = new Map(
+  Array.from('\x07\b\f\n\r\t\v\\"', (letter, at) => [letter, `\\${'abfnrtv\\"'[at]}`]),
+);
+
+export const STRING_FUNCTIONS: readonly CelFunction[] = [
+  {
+    name: 'upperAscii',
+    form: 'method',
+    description: 'the string with a to z in upper case',
+    example: { call: 'name.upperAscii()', payload: '{"name":"Sat-é"}', gives: '"SAT-é"' },
+    isConversion: true,
+    cost: LINEAR,
+    overloads: [overload([TEXT], 'a string', upperAscii)],
+  },
+  {
+    name: 'trim',
+    form: 'method',
+    description: 'the string without white space at its ends',
+    example: { call: 'name.trim()', payload: '{"name":" a b "}', gives: '"a b"' },
+    cost: LINEAR,
+    overloads: [overload([TEXT], 'a string', trim)],
+  },
+  {
+    name: 'charAt',
+    form: 'method',
+    description: 'the character at an index',
+    example: { call: 'name.charAt(1)', payload: '{"name":"éa"}', gives: '"a"' },
+    cost: LINEAR,
+    overloads: [
+      overload([TEXT, INTEGER], 'a string', (text, at) => substring(text, at, at + 1n) ?? substring(text, at)),
+    ],
+  },
+  {
+    name: 'substring',
+    form: 'method',
+    description: 'the string from an index on, or up to before a second one',
+    example: { call: 'id.substring(4, 6)', payload: '{"id":"ord-eu-7"}', gives: '"eu"' },
+    cost: LINEAR,
+    overloads: [
+      overload([TEXT, INTEGER], 'a string', substring),
+      overload([TEXT, INTEGER, INTEGER], 'a string', substring),
+    ],
+  },
+  {
+    name: 'indexOf',
+    form: 'method',
+    description: 'where a string first begins in it, at or after an index, or -1',
+    example: { call: 'id.indexOf("-")', payload: '{"id":"ord-eu-7"}', gives: '3' },
+    cost: LINEAR,
+    overloads: [overload([TEXT, TEXT], 'an integer', indexOf), overload([TEXT, TEXT, INTEGER], 'an integer', indexOf)],
+  },
+  {
+    name: 'lastIndexOf',
+    form: 'method',
+    description: 'where a string last begins in it, at or before an index, or -1',
+    example: { call: 'id.lastIndexOf("-")', payload: '{"id":"ord-eu-7"}', gives: '6' },
+    cost: LINEAR,
+    overloads: [
+      overload([TEXT, TEXT], 'an integer', lastIndexOf),
+      overload([TEXT, TEXT, INTEGER], 'an integer', lastIndexOf),
+    ],
+  },
+  {
+    name: 'replace',
+    form: 'method',
+    description: 'the string with one part in place of another, everywhere or so many times',
+    example: { call: 'id.replace("-", "")', payload: '{"id":"ord-eu-7"}', gives: '"ordeu7"' },
+    cost: MEASURED,
+    overloads: [
+      overload([TEXT, TEXT, TEXT], 'a string', replace, replaceWork),
+      overload([TEXT, TEXT, TEXT, INTEGER], 'a string', replace, replaceWork),
+    ],
+  },
+  {
+    name: 'split',
+    form: 'method',
+    description: 'the parts between a separator, all or at most so many',
+    example: { call: 'ref.split("/")', payload: '{"ref":"tags/v1"}', gives: '["tags", "v1"]' },
+    cost: MEASURED,
+    overloads: [
+      overload([TEXT, TEXT], 'a list or an object', split, splitWork),
+      overload([TEXT, TEXT, INTEGER], 'a list or an object', split, splitWork),
+    ],
+  },
+  {
+    name: 'join',
+    form: 'method',
+    description: 'the strings of a list as one, with a separator or without',
+    example: { call: 'tags.join(",")', payload: '{"tags":["a","b"]}', gives: '"a,b"' },
+    cost: MEASURED,
+    overloads: [
+      overload([LIST, TEXT], 'a string', join, (list, separator) => list.length * Buffer.byteLength(separator)),
+      overload([LIST], 'a string', join),
+    ],
+  },
+  {
+    name: 'reverse',
+    form: 'method',
+    description: 'the string backwards',
+    example: { call: 'name.reverse()', payload: '{"name":"abé"}', gives: '"éba"' },
+    cost: MEASURED,
+    overloads: [overload([TEXT], 'a string', (text) => Array.from(text).reverse().join(''), letterWork)],
+  },
+  {
+    name: 'format',
+    form: 'method',
+    description: 'the string with values in place of %s, %d, %f, %e, %x, %X, %o and %b',
+    example: { call: '"%s: %.1f".format([id, kg])', payload: '{"id":"a","kg":2.26}', gives: '"a: 2.3"' },
+    completion: '[|]',
+    cost: MEASURED,
+    overloads: [overload([TEMPLATE, LIST], 'a string', formatted, formatWork)],
+  },
+  {
+    name: 'strings.quote',
+    form: 'function',
+    description: 'the string in quotes, with escapes',
+    example: { call: 'strings.quote(name)', payload: '{"name":"a"}', gives: `'"a"'` },
+    cost: MEASURED,
+    overloads: [overload([TEXT], 'a string', quote, letterWork)],
+  },
+];
+
+function upperAscii(text: string): string {
+  const bytes = Buffer.from(text);
+  for (let at = 0; at < bytes.length; at++) bytes[at] = UPPER_ASCII[bytes[at]!]!;
+  return bytes.toString();
+}
+
+function trim(text: string): string {
+  let start = 0;
+  let end = text.length;
+  while (start < end && IS_SPACE[text.charCodeAt(start)] === 1) start += 1;
+  while (start < end && IS_SPACE[text.charCodeAt(end - 1)] === 1) end -= 1;
+  return text.slice(start, end);
+}
+
+function quote(text: string): string {
+  return `"${Array.from(text, (letter) => ESCAPES.get(letter) ?? letter).join('')}"`;
+}
+
+function letterWork(text: string): number {
+  return LETTER_WORK * text.length;
+}
+
+function substring(text: string, from: bigint, to?: bigint): string | undefined {
+  const bytes = Buffer.from(text);
+  const start = positionOf(bytes, from);
+  const end = to === undefined ? bytes.length : positionOf(bytes, to);
+  return start === undefined || end === undefined || end < start ? undefined : bytes.toString('utf8', start, end);
+}
+
+function indexOf(text: string, part: string, from: bigint = 0n): bigint | undefined {
+  const [bytes, sought] = [Buffer.from(text), Buffer.from(part)];
+  const start = positionOf(bytes, from);
+  if (start === undefined) return undefined;
+  const end = new LiteralSearch(sought, SAME_BYTES).endOfFirst(bytes, start, bytes.length);
+  return end < 0 ? -1n : indexAt(bytes, end - sought.length);
+}
+
+/** The last occurrence is the first in the reversed bytes. */
+function lastIndexOf(text: string, part: string, upTo?: bigint): bigint | undefined {
+  const [bytes, sought] = [Buffer.from(text), Buffer.from(part)];
+  const latest = upTo === undefined ? bytes.length : positionOf(bytes, upTo);
+  if (latest === undefined) return undefined;
+  const reversed = Buffer.from(bytes.subarray(0, latest + sought.length)).reverse();
+  const end = new LiteralSearch(sought.reverse(), SAME_BYTES).endOfFirst(reversed, 0, reversed.length);
+  return end < 0 ? -1n : indexAt(bytes, reversed.length - end);
+}
+
+/** A negative count means all. The empty text occurs before each character, and at the end. */
+function replace(text: string, part: string, instead: string, count: bigint = -1n): string {
+  return piecesOf(text, part, count).join(instead);
+}
+
+function replaceWork(text: string, part: string, instead: string, count: bigint = -1n): number {
+  return countOf(text, part, count) * (PIECE_WORK + Buffer.byteLength(instead));
+}
+
+/** A negative count means all. Otherwise the last part is the rest. The empty separator gives the characters. */
+function split(text: string, separator: string, count: bigint = -1n): string[] {
+  if (count === 0n) return [];
+  return separator === ''
+    ? piecesOf(text, '', count).filter((piece) => piece !== '')
+    : piecesOf(text, separator, count - 1n);
+}
+
+function splitWork(text: string, separator: string, count: bigint = -1n): number {
+  return countOf(text, separator, count) * PIECE_WORK;
+}
+
+function join(list: readonly Value[], separator: string = ''): string | undefined {
+  const texts = list.map((element) => TEXT.read(unwrapped(element)));
+  return texts.includes(undefined) ? undefined : texts.join(separator);
+}
+
+/** The texts around the first `count` occurrences of a part. */
+function piecesOf(text: string, part: string, count: bigint): string[] {
+  const bytes = Buffer.from(text);
+  const pieces: string[] = [];
+  let from = 0;
+  forEachOccurrence(bytes, Buffer.from(part), count, (start, end) => {
+    pieces.push(bytes.toString('utf8', from, start));
+    from = end;
+  });
+  pieces.push(bytes.toString('utf8', from));
+  return pieces;
+}
+
+function countOf(text: string, part: string, count: bigint): number {
+  let found = 0;
+  forEachOccurrence(Buffer.from(text), Buffer.from(part), count, () => (found += 1));
+  return found;
+}
+
+/** Visits those that don't overlap, from the left. A negative count never runs out. */
+function forEachOccurrence(
+  bytes: Uint8Array,
+  part: Uint8Array,
+  count: bigint,
+  visit: (start: number, end: number) => void,
+): void {
+  const search = new LiteralSearch(part, SAME_BYTES);
+  for (let at = 0, left = Number(count); left !== 0 && at <= bytes.length; left--) {
+    const end = search.endOfFirst(bytes, at, bytes.length);
+    if (end < 0) return;
+    visit(end - part.length, end);
+    at = part.length > 0 ? end : pastCharacter(bytes, end);
+  }
+}
+
+/** Where the character with this index begins. The index after the last one is the end. */
+function positionOf(bytes: Uint8Array, index: bigint): number | undefined {
+  if (index < 0n) return undefined;
+  let at = 0;
+  for (let left = Number(index); left > 0 && at <= bytes.length; left--) at = pastCharacter(bytes, at);
+  return at <= bytes.length ? at : undefined;
+}
+
+function indexAt(bytes: Uint8Array, position: number): bigint {
+  let index = 0;
+  for (let at = 0; at < position; at = pastCharacter(bytes, at)) index += 1;
+  return BigInt(index);
+}
+
+function pastCharacter(bytes: Uint8Array, start: number): number {
+  let at = start + 1;
+  while (at < bytes.length && (bytes[at]! & 0xc0) === 0x80) at += 1;
+  return at;
+}

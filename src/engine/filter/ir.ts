@@ -1,0 +1,410 @@
+/**
+ * The intermediate representation (IR): the predicate tree that every dialect lowers to and both evaluators run.
+ *
+ * It has no surface syntax. Differences between the languages are stored in the leaves: each leaf states its result for
+ * a missing path, an explicit null, and a value whose type can't be compared.
+ *
+ * Invariants:
+ * - `all` and `any` have at least one child, except in `EVERYTHING` and `NOTHING`.
+ * - Children keep their written order. The contract fixes the evaluation order, because the mismatch flag depends on
+ *   it.
+ * - Integers are exact `bigint`s in −2^63 … 2^64−1, and doubles are finite.
+ */
+import type { SchemaName } from '../codec/schema-source.js';
+import type { DecoderLimits, NameRules } from '../codec/walker.js';
+import { type CodecName, needsSchema, takesSchemas } from '../../core/codecs.js';
+import type { TableForm } from '../../core/options/filter-options.js';
+import type { Diagnosis } from '../../core/record/diagnosis.js';
+import { binaryIdEnd } from '../../core/record/key-window.js';
+import type { Path } from '../../core/record/path.js';
+import type { Truth } from '../../core/record/truth.js';
+import {
+  MALFORMED,
+  NO_REASON,
+  type Reason,
+  SCHEMA_PENDING,
+  TOO_DEEP,
+  TOO_LARGE,
+  UNKNOWN_SCHEMA,
+} from '../../core/record/verdict.js';
+import type { ExpressionLeaf, TermInput } from './term.js';
+
+export type FaultPolicy = 'stop' | 'pass' | 'drop';
+export type RecordPolicy = 'reject' | 'pass';
+export type CompareOp = 'eq' | 'ne' | 'lt' | 'lte' | 'gt' | 'gte' | 'in' | 'contains' | 'prefix';
+export type TextKind = 'equals' | 'prefix' | 'suffix' | 'contains' | 'glob' | 'regex';
+export type TimestampFormat = 'rfc3339' | 'epoch_seconds' | 'epoch_millis' | 'epoch_micros';
+export type Coercion = { readonly kind: 'number' } | { readonly kind: 'timestamp'; readonly format: TimestampFormat };
+
+/** A literal without its surface type: 32- and 64-bit integers are one kind here, doubles another. */
+export type Scalar =
+  | { readonly kind: 'null' }
+  | { readonly kind: 'boolean'; readonly value: boolean }
+  | { readonly kind: 'integer'; readonly value: bigint }
+  | { readonly kind: 'double'; readonly value: number }
+  | { readonly kind: 'string'; readonly value: string };
+
+/** An array or object that a value is compared with as a whole; members of an object have distinct keys. */
+export type ContainerLiteral =
+  | { readonly kind: 'array'; readonly items: readonly Literal[] }
+  | { readonly kind: 'object'; readonly members: ReadonlyMap<string, Literal> };
+
+export type Literal = Scalar | ContainerLiteral;
+
+/**
+ * How a number is compared with a number literal:
+ *
+ * | rule | integers and doubles | languages |
+ * |---|---|---|
+ * | `exact` | equal where the integer is exactly a double, else undecided | `laser` |
+ * | `spelled` | never equal: `1` is not `1.0` | `net` |
+ * | `doubles` | integers are rounded to doubles first | `iii` |
+ */
+export type NumberRule = 'exact' | 'spelled' | 'doubles';
+
+/**
+ * A path segment that is used as a key in an object and as an index in an array, such as the `0` in `items.0`. `index`
+ * is −1 if the segment is not a valid index.
+ */
+export interface Step {
+  readonly key: string;
+  readonly index: number;
+}
+
+/**
+ * Where a leaf gets its value. `written` is the path as the user wrote it, for messages and labels. If it is omitted,
+ * they use the text form from docs/contract/laser-filter.md §2.
+ */
+export type ValueSource =
+  | { readonly from: 'payload'; readonly path: Path; readonly written?: string }
+  | { readonly from: 'header'; readonly key: string }
+  /** Inside the payload value at `path`, after one or more steps that a `Path` can't express. */
+  | { readonly from: 'within'; readonly path: Path; readonly steps: readonly Step[]; readonly written: string }
+  /** Inside the object `{"headers": {…}}` (docs/contract/iii-filter.md §1). The payload must be valid too. */
+  | { readonly from: 'metadata'; readonly steps: readonly Step[]; readonly written: string }
+  /** Inside the current element of the innermost `some`. Only valid below a `some`. */
+  | { readonly from: 'element'; readonly steps: readonly Step[]; readonly written: string };
+
+/**
+ * The results of a leaf if there is nothing to compare. With `flagsMismatch`, an incomparable value also marks the
+ * record as a mismatch (docs/contract/laser-filter.md §3). For a null literal the three truths cover every case:
+ * missing, null, and anything else.
+ */
+export interface Undecided {
+  /** The path or header is missing. */
+  readonly missing: Truth;
+  /** The value is an explicit null. */
+  readonly nullValue: Truth;
+  /** The value's type cannot be compared with the literal's. */
+  readonly incomparable: Truth;
+  readonly flagsMismatch: boolean;
+  /** The value is NaN and the literal is a number. Unknown if left out. */
+  readonly notANumber?: Truth;
+}
+
+/** Typed comparison with one literal, or with the items of `in`. Only `eq`, `ne` and `in` take container literals. */
+export interface CompareLeaf {
+  readonly node: 'compare';
+  readonly source: ValueSource;
+  readonly op: CompareOp;
+  readonly literals: readonly Literal[];
+  readonly numbers: NumberRule;
+  readonly undecided: Undecided;
+}
+
+/** Comparison of decimals or instants; the literals have been checked to parse under the coercion. */
+export interface CoerceLeaf {
+  readonly node: 'coerce';
+  readonly source: ValueSource;
+  readonly op: 'eq' | 'ne' | 'lt' | 'lte' | 'gt' | 'gte' | 'in';
+  readonly coercion: Coercion;
+  readonly literals: readonly Scalar[];
+  readonly undecided: Undecided;
+}
+
+/** `present` (`wanted` true) or `absent`: an explicit null is present. Always decided. */
+export interface PresenceLeaf {
+  readonly node: 'presence';
+  readonly source: ValueSource;
+  readonly wanted: boolean;
+}
+
+/** Text match (docs/contract/laser-filter.md §3 "Text matches"). */
+export interface TextLeaf {
+  readonly node: 'text';
+  readonly source: ValueSource;
+  readonly kind: TextKind;
+  readonly pattern: string;
+  readonly caseInsensitive: boolean;
+  readonly undecided: Undecided;
+}
+
+/**
+ * Matches if the value is an array with an element that satisfies `where`, or with any element if `where` is null.
+ * Every other value gives no match. `where` is two-valued, and all its leaves read from the element.
+ */
+export interface SomeLeaf {
+  readonly node: 'some';
+  readonly source: ValueSource;
+  readonly where: Predicate | null;
+}
+
+/** Has the same truth for every value, even a missing one. The record is still read, so it can still be a fault. */
+export interface ConstantLeaf {
+  readonly node: 'constant';
+  readonly source: ValueSource;
+  readonly truth: Truth;
+}
+
+/** A leaf that tests one value. */
+export type ValueLeaf = CompareLeaf | CoerceLeaf | PresenceLeaf | TextLeaf | SomeLeaf | ConstantLeaf;
+
+export type Leaf = ValueLeaf | ExpressionLeaf;
+
+/** Everything that a leaf reads. */
+export function sourcesOf(leaf: Leaf): readonly (ValueSource | TermInput)[] {
+  return leaf.node === 'expression' ? leaf.inputs : [leaf.source];
+}
+
+export type Predicate =
+  | { readonly node: 'all'; readonly children: readonly Predicate[] }
+  | { readonly node: 'any'; readonly children: readonly Predicate[] }
+  | { readonly node: 'not'; readonly child: Predicate }
+  | Leaf;
+
+/**
+ * A validated filter, ready for either evaluator. `digest` is its identity, lower-case hex
+ * (docs/contract/laser-filter.md §1).
+ */
+export interface LoweredFilter {
+  readonly digest: string;
+  readonly codec: CodecName;
+  readonly faultPolicy: FaultPolicy;
+  readonly foreignPolicy: RecordPolicy;
+  readonly mismatchPolicy: RecordPolicy;
+  /** If set, a record that can't match may be rejected without being validated. It is no part of the digest. */
+  readonly validate?: 'candidates';
+  /** Set with `validate` if its first condition names a view's tenant (`engine/other-tenants.ts`). */
+  readonly isOfTenant?: true;
+  /** Set for a view with `as_table`. The evaluators ignore it: `table/table-judge.ts` gives that view's verdict. */
+  readonly asTable?: TableForm;
+  readonly table?: TableTerms;
+  readonly schemaRefs: readonly number[];
+  /** The id of the Avro schema through which the filter sees every payload. */
+  readonly readerSchema?: number;
+  /**
+   * True if a record may name its schema in every way of docs/contract/schema-payloads.md, or in none. `schemaRefs` is
+   * then an allow-list, and allows every schema if it is empty.
+   */
+  readonly findsSchemas?: boolean;
+  /** True if its writer schemas may come from a schema registry. */
+  readonly usesRegistry?: boolean;
+  /** The largest payload in bytes that the filter reads, even if the caller allows more. */
+  readonly payloadBytesMax: number;
+  /** The deepest payload nesting that the filter reads, unless the caller sets its own limit. */
+  readonly depthMax: number;
+  /** If false, the filter ignores all headers, including the content type. */
+  readonly heedsHeaders: boolean;
+  /** If true, binary payloads are read as encoders write them. Otherwise the stricter rules of `laser` apply. */
+  readonly isLenient?: boolean;
+  /** The names of Protobuf fields that stay lists of entries even if typed values would make them maps. */
+  readonly entryLists?: readonly string[];
+  readonly root: Predicate;
+  /** Where each node is written, for a language that is not JSON. Filters with one digest may differ in this. */
+  readonly spans?: ReadonlyMap<Predicate, Span>;
+}
+
+/** What a table's verdict needs to know of its view. It is no part of any digest. */
+export interface TableTerms {
+  /** When the view got its filter. An older record may be from before a tested column was added. */
+  readonly sinceMicros: number;
+  readonly isPrivate: boolean;
+}
+
+/** A part of a filter as it was written. `start` and `end` count UTF-8 bytes of the filter's text. */
+export interface Span {
+  readonly start: number;
+  readonly end: number;
+  readonly text: string;
+}
+
+/**
+ * Selects every record without reading its headers or payload, so it never faults. No language can express it. It is
+ * only used if the catalog says that a group has no filter.
+ */
+export const EVERYTHING: LoweredFilter = {
+  digest: '',
+  codec: 'headers_only',
+  faultPolicy: 'stop',
+  foreignPolicy: 'reject',
+  mismatchPolicy: 'reject',
+  schemaRefs: [],
+  payloadBytesMax: 0,
+  depthMax: 0,
+  heedsHeaders: false,
+  isLenient: true,
+  root: { node: 'all', children: [] },
+};
+
+/** Rejects every record without reading it, so it never faults. It stands for a refused entry of a sparse scan. */
+export const NOTHING: LoweredFilter = { ...EVERYTHING, root: { node: 'not', child: EVERYTHING.root } };
+
+/** Returns the ids of all schemas that a filter needs: those of the writers, then that of the reader. */
+export function schemaIdsOf({
+  schemaRefs,
+  readerSchema,
+}: Pick<LoweredFilter, 'schemaRefs' | 'readerSchema'>): readonly number[] {
+  return readerSchema === undefined ? schemaRefs : [...schemaRefs, readerSchema];
+}
+
+/** True if the filter may use any schema of the request, the folder and the registry. */
+export function followsSchemas({ findsSchemas, codec, schemaRefs }: LoweredFilter): boolean {
+  return findsSchemas === true && takesSchemas(codec) && schemaRefs.length === 0;
+}
+
+/** True if the filter looks at how a payload names its schema. For `json`, that means stepping over a prefix. */
+export function readsNames({ codec, findsSchemas }: LoweredFilter): boolean {
+  return takesSchemas(codec) || (codec === 'json' && findsSchemas === true);
+}
+
+/** True if the filter sees what a packed value holds (docs/contract/typed-values.md). Only `cel` does. */
+export function unpacks({ findsSchemas }: LoweredFilter): boolean {
+  return findsSchemas === true;
+}
+
+/**
+ * True if a payload that looks compressed counts as such, given how the codec took its stored bytes. What decodes is not
+ * compressed, but `text` takes anything.
+ */
+export function mayBeCompressed(codec: CodecName, reason: Reason): boolean {
+  return reason === NO_REASON ? codec === 'text' : reason !== SCHEMA_PENDING;
+}
+
+/** True if the filter validates the whole header block, and false if it needs at most the content type. */
+export function judgesHeaders({ root, codec, schemaRefs }: LoweredFilter): boolean {
+  return needsSchema(codec) || schemaRefs.length > 0 || readsHeaders(root);
+}
+
+/** A key is read like the payload of a filter with these rules, whatever its own filter says. See also `keyLimitsFor`. */
+export const KEY_RULES: NameRules & Pick<LoweredFilter, 'entryLists'> = {
+  codec: 'auto',
+  schemaRefs: [],
+  isLenient: true,
+  findsSchemas: true,
+  entryLists: [],
+};
+
+/**
+ * True if a key that can't be read for this reason is a fault. Any other such key is just not structured. So is one that
+ * seems to name schema 0, as every small integer of 8 bytes does.
+ */
+export function isKeyFault(reason: Reason, name: SchemaName | undefined, hasRegistry: boolean): boolean {
+  if (reason === UNKNOWN_SCHEMA) return hasRegistry && (typeof name === 'string' || (name ?? 0) > 0);
+  return reason === SCHEMA_PENDING || reason === TOO_LARGE || reason === TOO_DEEP;
+}
+
+/** The fault of a compressed key that can't be unpacked. Nobody knows what it holds. */
+export function packedKeyFault({ cause }: Diagnosis): Reason {
+  return cause === 'compressed' ? TOO_LARGE : MALFORMED;
+}
+
+/**
+ * True if a key's schema is unknown, and the key has the size of a long or a UUID, or is a binary id with a window. Those
+ * often begin like a prefix, so a search takes the key as bytes.
+ */
+export function mayBeBinaryId(reason: Reason, bytes: Uint8Array, start: number, end: number): boolean {
+  return reason === UNKNOWN_SCHEMA && (end - start === 8 || end - start === 16 || binaryIdEnd(bytes, start, end) < end);
+}
+
+/** The caller's limits on payloads. Without `maxDepth`, the filter's own `depthMax` applies. */
+export interface EvaluationLimits {
+  readonly maxPayloadBytes: number;
+  readonly maxDepth?: number;
+}
+
+/** Combines the caller's limits with the filter's own. */
+export function limitsFor(filter: LoweredFilter, limits: EvaluationLimits): DecoderLimits {
+  return {
+    maxPayloadBytes: Math.min(limits.maxPayloadBytes, filter.payloadBytesMax),
+    maxDepth: limits.maxDepth ?? filter.depthMax,
+    ...(readsLeniently(filter) && { isLenient: true }),
+    ...(filter.codec === 'auto' && { isLenientJson: true }),
+    ...(readsTyped(filter) && { isTyped: true }),
+    ...(filter.entryLists && { entryLists: filter.entryLists }),
+  };
+}
+
+/** A key may have `NaN` with every codec, but an unpaired surrogate or a byte order mark only with `auto`. */
+export function readsKeysLeniently({ codec }: LoweredFilter): boolean {
+  return codec === 'auto';
+}
+
+export function keyLimitsFor(filter: LoweredFilter, limits: EvaluationLimits): DecoderLimits {
+  const isLenientJson = readsKeysLeniently(filter);
+  return { ...limitsFor({ ...filter, ...KEY_RULES }, limits), isLenientJson, allowsNonFinite: true };
+}
+
+/** True if the filter sees a 32-bit float in a header as it was written. Only `cel` does, whatever its codec. */
+export function readsTypedHeaders({ findsSchemas }: LoweredFilter): boolean {
+  return findsSchemas === true;
+}
+
+/** True if the filter sees typed values (docs/contract/typed-values.md). JSON and text have none. */
+export function readsTyped({ findsSchemas, codec }: LoweredFilter): boolean {
+  return findsSchemas === true && (takesSchemas(codec) || codec === 'cbor' || codec === 'msgpack');
+}
+
+/** The codec `json` has one set of rules, so filters of all languages share its walks and columns. */
+export function readsLeniently({ isLenient, codec }: LoweredFilter): boolean {
+  return isLenient === true && codec !== 'json';
+}
+
+/**
+ * Returns true if the subtree reads the payload. Children that don't are evaluated first
+ * (docs/contract/laser-filter.md §3).
+ */
+export function readsPayload(predicate: Predicate): boolean {
+  switch (predicate.node) {
+    case 'all':
+    case 'any':
+      return predicate.children.some(readsPayload);
+    case 'not':
+      return readsPayload(predicate.child);
+    default:
+      return sourcesOf(predicate).some(needsPayload);
+  }
+}
+
+function needsPayload(source: ValueSource | TermInput): boolean {
+  if (source.from === 'record') return source.field === 'schema' || source.field === 'schema_id';
+  return source.from !== 'header' && source.from !== 'headers' && source.from !== 'key';
+}
+
+/** Returns true if some leaf reads a single header or the whole header block. */
+export function readsHeaders(predicate: Predicate): boolean {
+  let found = false;
+  forEachLeaf(predicate, (leaf) => {
+    found ||= sourcesOf(leaf).some(({ from }) => ['header', 'headers', 'metadata', 'search'].includes(from));
+  });
+  return found;
+}
+
+/** Calls `visit` on every leaf in written order. A `some` counts as one leaf; its condition is not visited. */
+export function forEachLeaf(predicate: Predicate, visit: (leaf: Leaf) => void): void {
+  switch (predicate.node) {
+    case 'all':
+    case 'any':
+      for (const child of predicate.children) forEachLeaf(child, visit);
+      return;
+    case 'not':
+      forEachLeaf(predicate.child, visit);
+      return;
+    default:
+      visit(predicate);
+  }
+}
+
+/** The children in evaluation order: those that read no payload first, each group in written order. */
+export function headerFirst(children: readonly Predicate[]): readonly Predicate[] {
+  return [...children.filter((child) => !readsPayload(child)), ...children.filter(readsPayload)];
+}

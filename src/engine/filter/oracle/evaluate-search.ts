@@ -1,0 +1,100 @@
+/** Looks for a text anywhere in a record, the obvious way (`search` in docs/contract/expressions.md). */
+import type { RecordDecoders } from '../../codec/schema-decoders.js';
+import { Typed, unwrapped, type Value } from '../../codec/value.js';
+import { PRINT_WORK, TERM_WORK } from '../../../core/limits/expression-limits.js';
+import { isCompressedField } from '../../../core/record/compression.js';
+import type { HeaderValue } from '../../../core/record/header-value.js';
+import { Fault, MALFORMED, SCHEMA_PENDING, TOO_LARGE } from '../../../core/record/verdict.js';
+import { mayBeBinaryId } from '../ir.js';
+import { isInCompressed } from '../text/compressed-fields.js';
+import { shortestOf } from '../term-floats.js';
+import { isNumber } from '../term-values.js';
+import { shownWork } from '../term-work.js';
+import type { SearchInput } from '../term.js';
+import { SoughtText } from '../text/sought-text.js';
+import { isContainer, meantOf, shownAs, shownText, textInBytes } from '../typed-values.js';
+import type { Datum } from './decode-by-schema.js';
+
+/** What a search needs of `RecordValues`. */
+interface Searched {
+  readonly datum: Datum | null;
+  readonly mayBeJson: boolean;
+  readonly headerValues: readonly HeaderValue[];
+  readonly keyDatum: Datum | null;
+  readonly keyNamesSchema: boolean;
+  readonly isKeyFault: boolean;
+  readonly unpack: RecordDecoders['unpack'];
+  readonly maxPayloadBytes: number;
+}
+
+/** In valid JSON: a string, with the colon that follows a member's name, or a number. */
+const JSON_TOKEN = /("[^"\\]*(?:\\.[^"\\]*)*")(\s*:)?|[-\dNI][-+.\w]*/g;
+
+/**
+ * Returns whether the record has the text, or words about a compressed field that may have it. Throws a `Fault` if
+ * nobody can tell for another reason.
+ */
+export function searchRecord(
+  input: SearchInput,
+  reading: Searched,
+  payload: Uint8Array | null,
+  key?: Uint8Array | null,
+): boolean | string {
+  const sought = SoughtText.of(input);
+  const compressed: Uint8Array[] = [];
+  const has = (text: string | Uint8Array): boolean => sought.isIn(Buffer.from(text));
+  const hasInBytes = (bytes: string | Uint8Array): boolean => sought.isInBytes(Buffer.from(bytes));
+  let workLeft = input.workMax;
+  const spend = (work: number): void => {
+    if ((workLeft -= work) < 0) throw new Fault(TOO_LARGE);
+  };
+  const isInHeader = (header: HeaderValue): boolean => {
+    const { value } = header;
+    const isBytes = typeof value === 'string' || value instanceof Uint8Array;
+    spend(isBytes ? TERM_WORK + Buffer.byteLength(value) : PRINT_WORK);
+    if (header.kind === 'float' && header.is32Bit && has(String(shortestOf(header.value)))) return true;
+    return isBytes ? hasInBytes(value) : isNumber(value) && has(String(value));
+  };
+  const isInValue = (whole: Value): boolean => {
+    const value = shownAs(whole);
+    if (value === null || typeof value === 'boolean') return false;
+    const typed = unwrapped(whole);
+    const meant = meantOf(typed);
+    if (meant instanceof Uint8Array && hasInBytes(meant)) return true;
+    if (meant instanceof Uint8Array && isCompressedField(meant, 0, meant.length)) compressed.push(meant);
+    if (isContainer(value)) return textInBytes(typed) === undefined && [...value.values()].some(isInValue);
+    if (typed instanceof Typed && typed.meaning.isCountSought && isInValue(typed.plain)) return true;
+    if (typed instanceof Typed && typed.meaning.kind === 'uuid') return sought.isInUuid(Buffer.from(value as string));
+    return has(value instanceof Uint8Array ? value : shownText(typed, value));
+  };
+  const isInDatum = ({ decoded, writer, bytes }: Datum, stored: Uint8Array, mayBeJson: boolean): boolean => {
+    if (decoded.ok && (writer !== undefined || !mayBeJson)) {
+      spend(TERM_WORK + shownWork(decoded.value, sought.mayBeInNumber, true));
+      return isInValue(decoded.value);
+    }
+    // A key's bytes were paid for before it was decoded.
+    if (stored !== key) spend((decoded.ok ? bytes! : stored).length);
+    if (!decoded.ok) return has(stored);
+    return [...Buffer.from(bytes!).toString().matchAll(JSON_TOKEN)].some(
+      ([token, text, colon]) => colon === undefined && has(text === undefined ? token : (JSON.parse(text) as string)),
+    );
+  };
+
+  const { datum } = reading;
+  let doubt = datum?.decoded.ok === false ? datum.decoded.reason : undefined;
+  if (doubt === SCHEMA_PENDING || doubt === TOO_LARGE) throw new Fault(doubt);
+  if (doubt === MALFORMED && datum!.lacksSchemas !== true) doubt = undefined;
+  if (reading.headerValues.some(isInHeader) || (datum && isInDatum(datum, payload!, reading.mayBeJson))) return true;
+  if (key) {
+    spend(key.length);
+    const isNamed = reading.keyNamesSchema;
+    const decoded = isNamed || key[0] === '{'.charCodeAt(0) ? reading.keyDatum!.decoded : undefined;
+    if (decoded?.ok === false && isNamed && reading.isKeyFault && !mayBeBinaryId(decoded.reason, key, 0, key.length))
+      doubt = decoded.reason;
+    const held = (decoded && reading.keyDatum!.unpacked) ?? key;
+    if (doubt !== SCHEMA_PENDING && (decoded?.ok === true ? isInDatum(reading.keyDatum!, key, true) : hasInBytes(held)))
+      return true;
+  }
+  if (doubt !== undefined) throw new Fault(doubt);
+  return isInCompressed(sought, compressed, reading.unpack, Math.min(input.workMax, reading.maxPayloadBytes));
+}

@@ -1,0 +1,242 @@
+/**
+ * Judges one row of a table in three values: it matches, it doesn't, or the record can't tell (`columns.ts`).
+ *
+ * Most rows give no doubt. That takes one test, which views of the same columns share, and the filter's own verdict then
+ * stands. Only for other rows are the conditions asked one by one.
+ */
+import type { SchemaDecoder } from '../../codec/schema-decoders.js';
+import { onceForEach } from '../../../core/once-for-each.js';
+import { isRowTypeName } from '../../../core/record/change-feeds.js';
+import { type Path, pathKey } from '../../../core/record/path.js';
+import { FAULT, NO_REASON, OLDER_ROW, type Outcome, outcome, REJECTED } from '../../../core/record/verdict.js';
+import { SELECTED, TYPE_MISMATCH, verdictOf } from '../../../core/record/verdict.js';
+import type { LoweredFilter, Predicate } from '../ir.js';
+import {
+  CHANGED,
+  type Condition,
+  conditionsOf,
+  type Doubt,
+  type Logic,
+  suspicionOf,
+  UNAVAILABLE,
+  UNSURE,
+} from './columns.js';
+import { databaseRowTest, objectTest } from './event-tests.js';
+
+/** Evaluates one part on the current record. */
+export type Part = () => Outcome;
+
+export interface SchemaOutline {
+  readonly describe?: SchemaDecoder['describe'];
+  readonly rootNames?: SchemaDecoder['rootNames'];
+}
+
+/** How an evaluator runs the parts of one view. */
+export interface PartMaker {
+  /** If all of a view's triggers say a plain no to an ordinary record, so does the view. An index needs only these. */
+  trigger(filter: LoweredFilter): Part;
+  part(filter: LoweredFilter): Part;
+  /** Views that read payloads alike may share what is made under one name. */
+  shared<Made>(name: string, make: () => Made): Made;
+  /** Asks about the schema of the current payload, which a part must have read. Without one, the answer is no. */
+  ofSchema(question: (schema: SchemaOutline) => boolean): () => boolean;
+  /** The timestamp of the current record, or 0 if it has none. */
+  timeMicros(): number;
+}
+
+export function sharedIn(made: Map<string, unknown>): PartMaker['shared'] {
+  return <Made>(name: string, make: () => Made) => (made.get(name) ?? made.set(name, make()).get(name)) as Made;
+}
+
+export const YES = outcome(SELECTED, NO_REASON);
+export const NO = outcome(REJECTED, NO_REASON);
+const MISMATCH = outcome(REJECTED, TYPE_MISMATCH);
+export const OLDER = outcome(REJECTED, OLDER_ROW);
+
+/** The listener links a program anew whenever a view joins it. */
+const derivedOf = onceForEach((filter: LoweredFilter) => {
+  const { logic, conditions } = conditionsOf(filter.root, filter.asTable === 'debezium');
+  const doubts = [...new Map(conditions.flatMap((one) => one.doubts).map((one) => [one.name, one])).values()];
+  // In `any`, a mismatch is reported whatever the record's texts are (`../requirement.ts`).
+  const tests = conditions.map(({ test }) => validating(filter, { node: 'any', children: [test] }));
+  return {
+    logic,
+    conditions,
+    tests,
+    doubts,
+    name: `doubts ${filter.asTable} ${doubts.map(({ name }) => name).join()}`,
+  };
+});
+
+/** The same for filters that have the same doubts. */
+export function doubtsNameOf(filter: LoweredFilter): string {
+  return derivedOf(filter).name;
+}
+
+export class RowJudge {
+  /** A plain no unless the record may give a doubt. */
+  readonly suspect: Part;
+  private readonly filter: LoweredFilter;
+  private readonly maker: PartMaker;
+  private readonly logic: Logic;
+  private readonly conditions: readonly Condition[];
+  private readonly tests: readonly Part[];
+  private readonly doubts: readonly Doubt[];
+  /** By the doubt's name: whether it holds. */
+  private readonly holds: ReadonlyMap<string, () => boolean>;
+  /** By the condition's index: whether a mismatch there means another type. */
+  private readonly computes: readonly (() => boolean)[];
+  /** By the condition's index: whether it reads an infinite time. */
+  private readonly readsInfinity: readonly (() => boolean)[];
+
+  constructor(filter: LoweredFilter, maker: PartMaker) {
+    const { logic, conditions, tests, doubts, name } = derivedOf(filter);
+    this.filter = filter;
+    this.maker = maker;
+    this.logic = logic;
+    this.conditions = conditions;
+    this.doubts = doubts;
+    this.tests = tests.map((test, at) => maker.shared(conditions[at]!.name, () => maker.part(test)));
+    this.computes = conditions.map((one) => (one.computes ? this.retypeTest(one) : () => false));
+    this.readsInfinity = conditions.map((one) => this.infinityTest(one));
+    ({ suspect: this.suspect, holds: this.holds } = maker.shared(name, () => {
+      const suspect = doubts.length === 0 ? () => NO : maker.part(validating(filter, suspicionOf(doubts)));
+      return { suspect, holds: new Map(doubts.map((doubt) => [doubt.name, this.doubtTest(doubt)])) };
+    }));
+  }
+
+  /** With `isOld`, a changed column doesn't count. */
+  hasDoubt(isOld = false): boolean {
+    if (this.suspect() === NO) return false;
+    for (const doubt of this.doubts) if (!(isOld && doubt.result === CHANGED) && this.has(doubt)) return true;
+    return false;
+  }
+
+  /**
+   * Takes the filter's own verdict, and returns it or a better one. `other` is the other row of an update, and is given if
+   * a value that is left out here hasn't changed.
+   */
+  judge(plain: Outcome, other?: RowJudge): Outcome {
+    if (!isDecided(plain) || (plain !== MISMATCH && !this.hasDoubt())) return plain;
+    const found = this.resultOf(this.logic, other, false);
+    if (found === NO) return plain === YES ? NO : plain;
+    const { asTable, table: { sinceMicros = 0, isPrivate = false } = NO_TERMS } = this.filter;
+    // Deleting a row that the reader never had keeps its table right, and only shows that row.
+    if (found === UNSURE && plain === YES && !isPrivate) return YES;
+    if ((found !== CHANGED && found !== UNSURE) || !isBefore(this.maker, sinceMicros)) return found;
+    // An old record with an infinite time is no record from before the column was added.
+    for (let at = 0; at < this.tests.length; at++) if (this.failsAtInfinity(at)) return CHANGED;
+    // The column may not have been added yet, and the check has looked at such records.
+    if (found === UNSURE || (plain === YES && isPrivate)) return OLDER;
+    const needsColumn = asTable === 'upsert' && this.resultOf(this.logic, other, true) === NO;
+    return needsColumn && plain !== YES ? OLDER : plain;
+  }
+
+  /** Returns the columns that keep the current record's conditions from a verdict. It allocates. */
+  columnsInDoubt(): Path[] {
+    return this.conditions.flatMap(({ columns, doubts }, at) => {
+      const held = doubts.filter((doubt) => this.has(doubt)).map(({ column }) => column);
+      return held.length === 0 && this.valueOf(at, undefined) === CHANGED ? columns : held;
+    });
+  }
+
+  /** Returns the columns whose absence would count as "no", because nothing shows that the record is a row. It allocates. */
+  unguardedColumns(): Path[] {
+    return this.doubts.flatMap(({ kind, column }) =>
+      (kind === 'absent' || kind === 'lost') && !this.rowTest(column, true)() ? [column] : [],
+    );
+  }
+
+  /** With `atBest`, it says whether any row could match without the changed columns. */
+  private resultOf(logic: Logic, other: RowJudge | undefined, atBest: boolean): Outcome {
+    if (typeof logic === 'number') {
+      const value = this.valueOf(logic, other);
+      return atBest ? (value === CHANGED ? NO : YES) : value;
+    }
+    const [decisive, otherwise] = logic.isAny ? EITHER : BOTH;
+    let result = otherwise;
+    for (const child of logic.children) {
+      const value = this.resultOf(child, other, atBest);
+      if (value === decisive) return value;
+      if (value !== otherwise && verdictOf(result) !== FAULT) result = value;
+    }
+    return result;
+  }
+
+  private valueOf(at: number, other: RowJudge | undefined): Outcome {
+    const { doubts, columns } = this.conditions[at]!;
+    let doubt: Outcome = NO;
+    for (const one of doubts) if (doubt === NO && this.has(one)) doubt = one.result;
+    const ifUnchanged = doubt !== NO && columns.length === 1 ? other?.valueOf(at, undefined) : undefined;
+    if (doubt === UNAVAILABLE) return ifUnchanged ?? doubt;
+    if (doubt === CHANGED) return doubt;
+    let value = this.tests[at]!();
+    if (value === MISMATCH) value = this.computes[at]!() || this.readsInfinity[at]!() ? CHANGED : NO;
+    return doubt === UNSURE && ifUnchanged !== value ? doubt : value;
+  }
+
+  private failsAtInfinity(at: number): boolean {
+    return this.tests[at]!() === MISMATCH && this.readsInfinity[at]!();
+  }
+
+  private has({ name }: Doubt): boolean {
+    return this.suspect() !== NO && this.holds.get(name)!();
+  }
+
+  private doubtTest({ name, result, column, test, unlessDeclared }: Doubt): () => boolean {
+    const { maker, filter } = this;
+    const part = maker.shared(`doubt ${name}`, () => maker.part(validating(filter, test())));
+    const isRow = result === CHANGED ? this.rowTest(column, unlessDeclared.length > 0) : () => true;
+    const declared = unlessDeclared.map((path) => maker.ofSchema(({ describe }) => describe?.(path).kind === 'value'));
+    return () => part() === YES && isRow() && !declared.some(isTrue);
+  }
+
+  private retypeTest({ name, columns, misfit }: Condition): () => boolean {
+    const { maker, filter } = this;
+    const isRow = this.rowTest(columns[0]!);
+    if (misfit === undefined) return isRow;
+    const part = maker.shared(`misfit ${name}`, () => maker.part(validating(filter, misfit)));
+    return () => part() === YES && isRow();
+  }
+
+  private infinityTest({ name, infinity }: Condition): () => boolean {
+    if (infinity === undefined) return () => false;
+    const { maker, filter } = this;
+    const part = maker.shared(`infinity ${name}`, () => maker.part(validating(filter, infinity)));
+    return () => part() === YES;
+  }
+
+  private rowTest(column: Path, withNulls = false): () => boolean {
+    const { maker, filter } = this;
+    const row = column.slice(0, -1);
+    const partOf = (test: Predicate): Part => maker.part(validating(filter, test));
+    return maker.shared(`row ${filter.asTable} ${pathKey(row)} ${withNulls}`, () => {
+      // The form `debezium` takes nothing but database rows.
+      const bySigns = partOf(filter.asTable === 'debezium' ? objectTest(row) : databaseRowTest(row, withNulls));
+      if (row.length > 0) return () => bySigns() === YES;
+      const hasRowSchema = maker.ofSchema(({ rootNames = [] }) => rootNames.some(isRowTypeName));
+      const bySchema = partOf(databaseRowTest(row, withNulls, true));
+      return () => bySigns() === YES || (hasRowSchema() && bySchema() === YES);
+    });
+  }
+}
+
+const [EITHER, BOTH] = [[YES, NO] as const, [NO, YES] as const];
+const NO_TERMS: Partial<NonNullable<LoweredFilter['table']>> = {};
+const isTrue = (test: () => boolean): boolean => test();
+
+/** A record without a timestamp counts as new. */
+export function isBefore(maker: PartMaker, sinceMicros: number): boolean {
+  const timeMicros = maker.timeMicros();
+  return timeMicros > 0 && timeMicros < sinceMicros;
+}
+
+/** Returns a part that reports every fault, whatever the view's `validate` is. */
+export function validating({ validate: _validate, ...filter }: LoweredFilter, root: Predicate): LoweredFilter {
+  return { ...filter, root };
+}
+
+/** A document with a value of another type is in no table, so it is deleted like any that doesn't match. */
+export function isDecided(result: Outcome): boolean {
+  return result === YES || result === NO || result === MISMATCH;
+}

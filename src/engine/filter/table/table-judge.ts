@@ -1,0 +1,202 @@
+/**
+ * The verdict of a view with `as_table` (docs/guides/copy-part-of-a-table.md). It is put together from those of
+ * ordinary filters, the view's *parts*, so either evaluator can give it.
+ *
+ * Invariants: it depends on one record only, and on the view's terms. A row is deleted only if it is known not to match
+ * (`row-judge.ts`).
+ */
+import { onceForEach } from '../../../core/once-for-each.js';
+import type { Path } from '../../../core/record/path.js';
+import { MARK_KEY_LAST, MARK_NULL_PAYLOAD } from '../../../core/record/record-marks.js';
+import {
+  AS_CREATE,
+  AS_DELETE,
+  AS_TOMBSTONE,
+  FAULT,
+  isDataFault,
+  KEYLESS,
+  NO_OLD_ROW,
+  NOT_CHANGE_EVENT,
+  type Outcome,
+  outcome,
+  reasonOf,
+  REJECTED,
+  verdictOf,
+} from '../../../core/record/verdict.js';
+import type { LoweredFilter } from '../ir.js';
+import { CHANGED, textOf, UNAVAILABLE } from './columns.js';
+import { eventPathsOf, onOldRow, onTable, scopeOf } from './conditions.js';
+import { deleteTest, EVENT_KINDS, type EventKind, kindTest, sparseOldRowTest } from './event-tests.js';
+import { withInfiniteTimes } from './infinite-times.js';
+import {
+  doubtsNameOf,
+  isBefore,
+  isDecided,
+  NO,
+  OLDER,
+  type PartMaker,
+  RowJudge,
+  validating,
+  YES,
+} from './row-judge.js';
+
+/** Both functions take the marks of the current record. */
+export interface TableJudge {
+  /** False if the triggers can't tell whom the record concerns, as for a truncate. Many views have the same function. */
+  readonly isOrdinary: (marks: number) => boolean;
+  readonly judge: (marks: number) => Outcome;
+  /** For a record that `judge` has left out or stopped at: the columns that it couldn't judge. */
+  readonly columnsInDoubt: (marks: number) => Path[];
+  /** The columns without which the record would become a tombstone, as a document does. */
+  readonly unguardedColumns?: () => Path[];
+}
+
+/** The listener links a program anew whenever a view joins it. */
+const derivedOf = onceForEach((filter: LoweredFilter) => {
+  const { root } = filter;
+  const events = eventPathsOf(root);
+  const table = onTable(root, events[0]!);
+  const [kindsName, tableName] = [`kinds ${JSON.stringify(events)}`, `table ${textOf(table)}`];
+  return {
+    events,
+    kindsName,
+    whole: validating(filter, root),
+    scope: { ...filter, root: { node: 'all', children: scopeOf(root) } as const },
+    table: validating(filter, table),
+    tableName,
+    familyName: `${kindsName} ${tableName} ${doubtsNameOf(filter)}`,
+    oldRow: { ...filter, root: onOldRow(root, events[0]!) },
+  };
+});
+
+export function tableJudge(filter: LoweredFilter, maker: PartMaker): TableJudge {
+  return (filter.asTable === 'upsert' ? upsertJudge : debeziumJudge)(filter, {
+    ...maker,
+    trigger: (one) => maker.trigger(withInfiniteTimes(one)),
+    part: (one) => maker.part(withInfiniteTimes(one)),
+  });
+}
+
+function upsertJudge(filter: LoweredFilter, maker: PartMaker): TableJudge {
+  const scope = maker.trigger(derivedOf(filter).scope);
+  const whole = maker.part(derivedOf(filter).whole);
+  const row = new RowJudge(filter, maker);
+  const [event] = derivedOf(filter).events;
+  const isDelete = maker.shared(`delete ${event!.join()}`, () => maker.part(validating(filter, deleteTest(event!))));
+  const judge = (marks: number): Outcome => {
+    if (!hasKey(marks)) return outcome(REJECTED, KEYLESS);
+    const ofScope = scope();
+    if (ofScope !== YES) return ofScope;
+    const plain = whole();
+    // A header may have decided before anything read the payload.
+    if (isDecided(plain) && verdictOf(row.suspect()) === FAULT) return row.suspect();
+    const ofRow = row.judge(plain);
+    // A deleted row is in no table, whichever columns its record has.
+    if ((ofRow === CHANGED || ofRow === OLDER) && isDelete() === YES) return AS_TOMBSTONE;
+    return isDecided(ofRow) && ofRow !== YES ? AS_TOMBSTONE : ofRow;
+  };
+  return {
+    isOrdinary: hasKey,
+    judge,
+    columnsInDoubt: () => row.columnsInDoubt(),
+    unguardedColumns: () => row.unguardedColumns(),
+  };
+}
+
+function debeziumJudge(filter: LoweredFilter, maker: PartMaker): TableJudge {
+  const derived = derivedOf(filter);
+  const newRow = maker.trigger(filter);
+  const oldRow = maker.trigger(derived.oldRow);
+  const scope = maker.part(derived.scope);
+  const table = maker.shared(derived.tableName, () => maker.part(derived.table));
+  const { kindOf, isSparse } = maker.shared(derived.kindsName, () => kindsOf(filter, maker));
+  const [before, after] = [new RowJudge(derived.oldRow, maker), new RowJudge(filter, maker)];
+
+  const family = maker.shared(derived.familyName, () => ({
+    /** Records from before this time are old for all its views. */
+    sinceMicros: Infinity,
+    isOrdinary(marks: number): boolean {
+      const kind = kindOf(marks);
+      if (typeof kind !== 'string' || kind === 'truncate' || kind === 'withoutOldRow') return false;
+      if (kind === 'tombstone' || kind === 'message') return true;
+      const isOld = isBefore(maker, family.sinceMicros);
+      const hasDoubt = (kind !== 'create' && before.hasDoubt(isOld)) || (kind !== 'delete' && after.hasDoubt(isOld));
+      return !hasDoubt || table() === NO;
+    },
+  }));
+  family.sinceMicros = Math.min(family.sinceMicros, filter.table?.sinceMicros ?? 0);
+
+  const ofUpdate = (): Outcome => {
+    const plainWas = oldRow();
+    const plainIs = newRow();
+    if (!isDecided(plainWas) || !isDecided(plainIs)) return ofUndecided(plainWas, plainIs);
+    const was = before.judge(plainWas, before.hasDoubt() && isSparse() ? after : undefined);
+    const is = after.judge(plainIs);
+    // A create is right whatever the old row was, and doesn't show it.
+    if (is === YES) return was === YES ? YES : AS_CREATE;
+    // A placeholder in the new row is an unchanged value, so the row may be known to stay outside.
+    if (is === UNAVAILABLE && was === NO && after.judge(plainIs, before) === NO) return NO;
+    if (!isDecided(is)) return is;
+    return was === YES ? AS_DELETE : is === NO || !isDecided(was) ? was : is;
+  };
+
+  /** As in any view, a broken record that can't match is only counted. */
+  const ofUnread = (failure: Outcome): Outcome => {
+    const excused = outcome(REJECTED, reasonOf(failure));
+    return newRow() === excused && oldRow() === excused ? excused : failure;
+  };
+
+  const judge = (marks: number): Outcome => {
+    const kind = kindOf(marks);
+    if (kind === 'update') return ofUpdate();
+    if (kind === 'create') return after.judge(newRow());
+    if (kind === 'delete') return before.judge(oldRow());
+    if (kind === 'truncate') return table();
+    if (kind === 'tombstone' || kind === 'message') return NO;
+    const ofScope = scope();
+    if (ofScope !== YES) return ofScope;
+    if (kind !== 'withoutOldRow') return ofUnread(kind);
+    return table() === NO ? NO : outcome(FAULT, NO_OLD_ROW);
+  };
+  const columnsInDoubt = (marks: number): Path[] => [
+    ...(kindOf(marks) === 'delete' ? [] : after.columnsInDoubt()),
+    ...(kindOf(marks) === 'create' ? [] : before.columnsInDoubt()),
+  ];
+  return { isOrdinary: family.isOrdinary, judge, columnsInDoubt };
+}
+
+/** For an update of which the filter couldn't read a row. */
+function ofUndecided(was: Outcome, is: Outcome): Outcome {
+  if (verdictOf(was) === FAULT) return was;
+  if (verdictOf(is) === FAULT) return is;
+  if (was !== YES && is !== YES) return is === NO ? was : is;
+  const other = was === YES ? is : was;
+  return isDataFault(reasonOf(other)) ? outcome(FAULT, reasonOf(other)) : other;
+}
+
+interface Kinds {
+  /** An outcome says why the record is of no kind. */
+  readonly kindOf: (marks: number) => EventKind | 'tombstone' | Outcome;
+  /** True if a value that the old row leaves out is that of the new row. */
+  readonly isSparse: () => boolean;
+}
+
+function kindsOf(filter: LoweredFilter, maker: PartMaker): Kinds {
+  const tests = derivedOf(filter).events.flatMap((event) =>
+    EVENT_KINDS.map((kind) => ({ kind, test: maker.part(validating(filter, kindTest(kind, event))) })),
+  );
+  const kindOf: Kinds['kindOf'] = (marks) => {
+    if ((marks & MARK_NULL_PAYLOAD) !== 0) return 'tombstone';
+    for (let at = 0; at < tests.length; at++) {
+      const found = tests[at]!.test();
+      if (found !== NO) return found === YES ? tests[at]!.kind : found;
+    }
+    return outcome(FAULT, NOT_CHANGE_EVENT);
+  };
+  const sparse = maker.part(validating(filter, sparseOldRowTest(derivedOf(filter).events[0]!)));
+  return { kindOf, isSparse: () => sparse() === YES };
+}
+
+function hasKey(marks: number): boolean {
+  return (marks & MARK_KEY_LAST) !== 0;
+}

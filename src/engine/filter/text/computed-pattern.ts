@@ -1,0 +1,78 @@
+/**
+ * Runs `matches` with a pattern that comes from the record. A literal pattern is checked and compiled with its filter;
+ * here that happens during the evaluation, and counts as its work. Both evaluators use this.
+ */
+import { Refusal } from '../../../core/error-codes.js';
+import {
+  PATTERN_COMPILE_WORK,
+  PATTERN_FOLD_WORK,
+  PATTERN_LETTER_WORK,
+  PATTERN_PROGRAM_BYTE_WORK,
+  PATTERN_STEP_WORK,
+} from '../../../core/limits/expression-limits.js';
+import { PATTERN_BYTES_MAX, REGEX_PROGRAM_BYTES_MAX } from '../../../core/limits/limits.js';
+import { Fault, TOO_LARGE } from '../../../core/record/verdict.js';
+import { refuseIn } from '../../../core/text-place.js';
+import { flaggedProgramBytes, mayIgnoreCase, regexSteps } from './pattern-size.js';
+import { fromRe2 } from './re2.js';
+import type { RegexEngine } from './regex.js';
+
+interface Prepared {
+  readonly written: string;
+  /** In the engine's syntax. */
+  readonly pattern: string;
+  readonly programBytes: number;
+  readonly steps: number;
+  readonly foldedClasses: number;
+}
+
+/** What can make a class wide: a property, a negation, or a range that ends beyond ASCII. It may find too much. */
+const WIDE_CLASS = /\\[pP]|\[:?\^|-(?:\\x\{\p{AHex}{3}|\P{ASCII})/gu;
+
+/** Records often bring the same pattern. */
+let last: Prepared | undefined;
+
+/** The patterns of one evaluation. A pattern is paid for each time that it follows another one. */
+export class ComputedPatterns {
+  readonly #engine: RegexEngine;
+  readonly #spend: (work: number) => void;
+  #paid: string | undefined;
+
+  /** `spend` throws to end the search. */
+  constructor(engine: RegexEngine, spend: (work: number) => void) {
+    this.#engine = engine;
+    this.#spend = spend;
+  }
+
+  /** Returns undefined if the pattern is not RE2. One that is over the limits of a literal is a `too_large` fault. */
+  search(written: string, text: Uint8Array): boolean | undefined {
+    if (Buffer.byteLength(written) > PATTERN_BYTES_MAX) throw new Fault(TOO_LARGE);
+    const isNew = written !== this.#paid;
+    this.#paid = undefined;
+    if (isNew) this.#spend(PATTERN_COMPILE_WORK + PATTERN_LETTER_WORK * written.length);
+    try {
+      if (written !== last?.written) last = prepared(written);
+      const { pattern, programBytes, steps, foldedClasses } = last;
+      if (programBytes > REGEX_PROGRAM_BYTES_MAX) throw new Fault(TOO_LARGE);
+      if (isNew) this.#spend(PATTERN_PROGRAM_BYTE_WORK * programBytes + PATTERN_FOLD_WORK * foldedClasses);
+      this.#spend(PATTERN_STEP_WORK * steps * text.length);
+      const regex = this.#engine.compileBriefly(pattern);
+      this.#paid = written;
+      return regex.search(text, 0, text.length);
+    } catch (thrown) {
+      if (thrown instanceof Refusal && thrown.code === 'invalid_request') return undefined;
+      throw thrown;
+    }
+  }
+}
+
+function prepared(written: string): Prepared {
+  const pattern = fromRe2(written, refuseIn(written));
+  return {
+    written,
+    pattern,
+    programBytes: flaggedProgramBytes(pattern, refuseIn(pattern)),
+    steps: regexSteps(pattern),
+    foldedClasses: mayIgnoreCase(pattern) ? (pattern.match(WIDE_CLASS)?.length ?? 0) : 0,
+  };
+}

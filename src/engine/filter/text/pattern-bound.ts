@@ -1,0 +1,35 @@
+/**
+ * Bounds the text that a `regex` is matched against (docs/contract/laser-filter.md §3 "Text matches"). The bound
+ * depends only on the pattern, so every evaluator agrees on it.
+ */
+import { REGEX_SUBJECT_BYTES_FLOOR, REGEX_WORK_MAX } from '../../../core/limits/limits.js';
+import { forEachLeaf, type Predicate, type TextLeaf } from '../ir.js';
+import { regexSteps } from './pattern-size.js';
+import { forEachTerm } from '../term.js';
+
+/** Returns the longest text, in UTF-8 bytes, that a validated pattern reads. */
+export function subjectBytesMaxOf(pattern: string): number {
+  const bytes = Math.floor(REGEX_WORK_MAX / regexSteps(pattern));
+  return bytes > REGEX_SUBJECT_BYTES_FLOOR ? bytes : REGEX_SUBJECT_BYTES_FLOOR;
+}
+
+/** Returns the longest text that all regexes of a filter read, or the floor if it has none. */
+export function commonSubjectBytesMax(root: Predicate): number {
+  const bounds = regexesOf(root).map(({ pattern }) => subjectBytesMaxOf(pattern));
+  return bounds.length === 0 ? REGEX_SUBJECT_BYTES_FLOOR : Math.min(...bounds);
+}
+
+type Regex = Pick<TextLeaf, 'pattern' | 'caseInsensitive'>;
+
+/** Lists the regexes of a filter, including those inside expressions. */
+export function regexesOf(root: Predicate): readonly Regex[] {
+  const regexes: Regex[] = [];
+  forEachLeaf(root, (leaf) => {
+    if (leaf.node === 'text' && leaf.kind === 'regex') regexes.push(leaf);
+    if (leaf.node !== 'expression') return;
+    forEachTerm(leaf.term, (term) => {
+      if (term.term === 'matches') regexes.push({ pattern: term.pattern, caseInsensitive: false });
+    });
+  });
+  return regexes;
+}

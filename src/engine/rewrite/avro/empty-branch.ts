@@ -1,0 +1,58 @@
+/**
+ * Chooses the branch that a hidden union gets: null, or else the first that doesn't contain itself. If all do, it is the
+ * one that can end soonest.
+ *
+ * A list, a map and a union with null contain nothing here, because their empty values don't.
+ */
+import type { AvroType, AvroUnion } from '../../codec/avro/schema.js';
+import { DEPTH_CEILING } from '../../../core/limits/limits.js';
+import { onceForEach } from '../../../core/once-for-each.js';
+
+/** Returns the branch's index, or −1 if no branch has a value that any depth limit allows. */
+export function emptyBranchOf({ branches }: AvroUnion): number {
+  let index = branches.findIndex(isNull);
+  if (index < 0) index = branches.findIndex((branch) => endsWithin(branch, DEPTH_CEILING) && !containsItself(branch));
+  for (let levels = 0; index < 0 && levels <= DEPTH_CEILING; levels++)
+    index = branches.findIndex((branch) => endsWithin(branch, levels));
+  return index;
+}
+
+interface Answers {
+  containsItself?: boolean;
+  /** By the number of levels. */
+  readonly endsWithin: (boolean | undefined)[];
+}
+
+/** Types are shared, so without this the work could double with each level. */
+const answersOf = onceForEach<AvroType, Answers>(() => ({ endsWithin: [] }));
+
+function containsItself(type: AvroType): boolean {
+  return (answersOf(type).containsItself ??= leadsTo(type, type));
+}
+
+function leadsTo(from: AvroType, to: AvroType): boolean {
+  const reached = new Set(contentsOf(from));
+  for (const type of reached) {
+    if (type === to) return true;
+    for (const inner of contentsOf(type)) reached.add(inner);
+  }
+  return false;
+}
+
+const contentsOf = onceForEach((type: AvroType): readonly AvroType[] => {
+  if (type.kind === 'record') return type.fields.map((field) => field.type);
+  return type.kind === 'union' && !type.branches.some(isNull) ? type.branches : [];
+});
+
+/** True if the type has a value with at most so many levels below it. */
+function endsWithin(type: AvroType, levels: number): boolean {
+  if (levels < 0) return false;
+  if (type.kind === 'enum') return type.symbols.length > 0;
+  const ends = (inner: AvroType): boolean => endsWithin(inner, levels - 1);
+  const known = answersOf(type).endsWithin;
+  return (known[levels] ??= type.kind === 'union' ? type.branches.some(ends) : contentsOf(type).every(ends));
+}
+
+function isNull({ kind }: AvroType): boolean {
+  return kind === 'null';
+}

@@ -1,0 +1,67 @@
+/**
+ * Pairs the types of a writer's schema with the rules for their values.
+ *
+ * Invariants: a plan's parts are made when a datum first needs them, so a recursive type costs no recursion here. There
+ * is one plan for each type and rule, however many ways lead to them.
+ */
+import type { AvroType } from '../../codec/avro/schema.js';
+import { onceForEach } from '../../../core/once-for-each.js';
+import { type FieldAction, type FieldRule, KEPT } from '../field-rule.js';
+import { fittedToType } from './fit.js';
+
+/** PERF: types come in many shapes, which makes them slow to read. All plans have the same. */
+export class Plan {
+  readonly type: AvroType;
+  readonly rule: FieldRule;
+  readonly kind: AvroType['kind'];
+  readonly action: FieldAction;
+  /** The bytes of a `fixed`, or the symbols of an enum. */
+  readonly size: number;
+  private madeParts: readonly Plan[] | undefined;
+
+  constructor(type: AvroType, rule: FieldRule) {
+    this.type = type;
+    this.rule = rule;
+    this.kind = type.kind;
+    this.action = rule.action;
+    this.size = type.kind === 'fixed' ? type.size : type.kind === 'enum' ? type.symbols.length : 0;
+  }
+
+  /** A record's fields or a union's branches. A list has one part for its elements, and a map one for kept values. */
+  get parts(): readonly Plan[] {
+    return this.madeParts ?? this.makeParts();
+  }
+
+  private makeParts(): readonly Plan[] {
+    const parts = partsOf(this);
+    if (this.action === 'enter') this.rule.remember(parts.length, () => (this.madeParts = undefined));
+    return (this.madeParts = parts);
+  }
+}
+
+const plansOf = onceForEach<FieldRule, WeakMap<AvroType, Plan>>(() => new WeakMap());
+
+/** The plan has another rule if this one is lenient and doesn't fit the type. */
+export function planOf(type: AvroType, rule: FieldRule): Plan {
+  const plans = plansOf(rule);
+  let plan = plans.get(type);
+  if (plan === undefined) plans.set(type, (plan = new Plan(type, fittedToType(rule, type))));
+  return plan;
+}
+
+function partsOf({ type, rule }: Plan): Plan[] {
+  switch (type.kind) {
+    case 'record':
+      return type.fields.map(({ type: ofField, name, aliases = [] }) =>
+        planOf(ofField, rule.action === 'enter' ? rule.member(name, [...aliases]) : rule),
+      );
+    case 'union':
+      return type.branches.map((branch) => planOf(branch, rule));
+    case 'array':
+      return [planOf(type.items, rule)];
+    case 'map':
+      return [planOf(type.values, KEPT)];
+    default:
+      return [];
+  }
+}

@@ -1,0 +1,37 @@
+/** Says what `*` and flattened names mean for the schema in Connect's envelope, which is written before any value is seen. */
+import type { JsonNode } from '../../../core/json/json-node.js';
+import { type FieldRule, HIDDEN } from '../field-rule.js';
+import { memberOf, textIn } from './nodes.js';
+
+const DECIMAL = 'org.apache.kafka.connect.data.Decimal';
+
+/** Returns the rule for the values of this schema: the given one if they fit it, or what `FieldRule.ifUnfit` says. */
+export function fittedToSchema(rule: FieldRule, schema: JsonNode | undefined): FieldRule {
+  if (!rule.isLenient) return rule;
+  const type = textIn(schema, 'type');
+  if (type === 'string' || type === 'array') return rule;
+  if (type === 'struct' || type === 'map') return rule.action === 'enter' ? rule : rule.ifUnfit(true);
+  return rule.ifUnfit(type === 'bytes' && textIn(schema, 'name') !== DECIMAL);
+}
+
+/** True for a field that is removed or not by what its text holds. The converter must then be told that it is optional. */
+export function mayBeRemoved(rule: FieldRule, field: JsonNode): boolean {
+  return rule.action === 'enter' && textIn(field, 'type') === 'string' && rule.ifUnfit(true) === HIDDEN;
+}
+
+/**
+ * Returns the one rule that shapes the schema of a map's values, or undefined if there is none. All values share that
+ * schema, so the paths must treat those that stay alike. A map whose keys are no texts is written as a list of pairs.
+ */
+export function ruleOfMapValues(rule: FieldRule, map: JsonNode): FieldRule | undefined {
+  if (!(rule.hasWildcard || rule.isLenient) || textIn(memberOf(map, 'keys'), 'type') !== 'string') return undefined;
+  const values = memberOf(map, 'values');
+  const staying = [rule.unnamed, ...rule.names.map((name) => rule.member(name))]
+    .map((one) => fittedToSchema(one, values))
+    .filter(({ action }) => action !== 'hide');
+  const [first = HIDDEN] = staying;
+  if (staying.every((one) => one === first)) return first;
+  if (textIn(values, 'type') !== 'string') return undefined;
+  // A text stays a text, whatever is done to it.
+  return staying.find(({ action }) => action === 'hash') ?? staying.find(({ action }) => action === 'enter') ?? first;
+}

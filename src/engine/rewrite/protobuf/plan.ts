@@ -1,0 +1,185 @@
+/**
+ * Pairs the fields of the messages that paths enter with their rules.
+ *
+ * Invariants: plans form a tree that follows the paths, so a recursive message has one for each level. A plan is made
+ * when a record first needs it.
+ */
+import { TYPES, WIRE_BYTES } from '../../codec/protobuf/kernel-codes.js';
+import { meaningOfMessage } from '../../codec/protobuf/meanings.js';
+import type { ProtobufField, ProtobufMessage } from '../../codec/protobuf/message.js';
+import { onceForEach } from '../../../core/once-for-each.js';
+import { TOO_LARGE } from '../../../core/record/verdict.js';
+import { cannotEnter, cannotHash, RewriteFault } from '../fault.js';
+import type { FieldAction, FieldRule } from '../field-rule.js';
+import { inLowerCase } from '../listed-path.js';
+import { Oneof } from './oneofs.js';
+import { tagOf } from './reader.js';
+
+/** These stand for one value, such as a time. Their fields aren't what a path below them means. */
+const VALUE_MESSAGE = /^(google\.protobuf|confluent\.type)\./;
+const HASHED_WRAPPER = /^google\.protobuf\.(String|Bytes)Value$/;
+const TEXT_WRAPPER = /^google\.protobuf\.StringValue$/;
+const MAY_HOLD_FIELDS = /^google\.protobuf\.(Any|Struct|Value|ListValue|BytesValue|StringValue)$/;
+
+/**
+ * The plans for fields that are kept from one record to the next, at about 150 bytes each. Under `*`, a recursive message
+ * has far more ways than that, and records choose among them.
+ */
+const FIELD_PLANS_KEPT_MAX = 65_536;
+/** So one record can always make 200,000, which are 2,000 different places with 100 fields each. */
+const FIELD_PLANS_MAX = 4 * FIELD_PLANS_KEPT_MAX;
+
+/** The plans of one schema. */
+export class PlanTree {
+  private readonly message: ProtobufMessage;
+  private readonly rule: FieldRule;
+  private root: MessagePlan | undefined;
+  private fieldPlans = 0;
+
+  constructor(message: ProtobufMessage, rule: FieldRule) {
+    this.message = message;
+    this.rule = rule;
+  }
+
+  /** Call it once for each record. The tree never starts again within one, because its oneofs have a state. */
+  begin(): MessagePlan {
+    if (this.fieldPlans > FIELD_PLANS_KEPT_MAX) {
+      this.root = undefined;
+      this.fieldPlans = 0;
+    }
+    return (this.root ??= new MessagePlan(this.message, this.rule, this));
+  }
+
+  /** Counts the plan for a member of a value with this rule. Without wildcards, the paths alone bound the tree. */
+  count(around: FieldRule): void {
+    if ((around.isLenient || around.hasWildcard) && ++this.fieldPlans > FIELD_PLANS_MAX)
+      throw new RewriteFault(TOO_LARGE, 'the paths with `*` or `**` lead to too many places in its Protobuf message');
+  }
+}
+
+/** Its holes can take kilobytes, so all plans of a message share it. */
+const indexesOf = onceForEach(({ fields }: ProtobufMessage): (number | undefined)[] => {
+  const indexes: number[] = [];
+  for (const [index, { number }] of fields.entries()) indexes[number] = index;
+  return indexes;
+});
+
+export class MessagePlan {
+  readonly fields: FieldPlan[] = [];
+  /** The index in `fields` of each field's number. */
+  readonly indexes: readonly (number | undefined)[];
+  /** The required fields that are hidden. */
+  readonly emptied: ProtobufField[] = [];
+
+  /** Throws if the message can't be entered or hashed, as the rule asks. */
+  constructor(message: ProtobufMessage, rule: FieldRule, tree: PlanTree) {
+    if (!fitsMessage(rule, message)) {
+      if (rule.action === 'hash') cannotHash(rule, 'a message');
+      cannotEnter(rule, `a ${message.name}`);
+    }
+    this.indexes = indexesOf(message);
+    const isWrapper = VALUE_MESSAGE.test(message.name);
+    const oneofs: Oneof[] = [];
+    for (const field of message.fields) {
+      tree.count(rule);
+      const oneof = field.oneof < 0 ? null : (oneofs[field.oneof] ??= new Oneof());
+      const plan = new FieldPlan(field, isWrapper ? rule : rule.member(field.name), oneof, tree);
+      this.fields.push(plan);
+      if (plan.action === 'hide' && field.presence === 'required') this.emptied.push(field);
+    }
+  }
+}
+
+export class FieldPlan {
+  readonly type: ProtobufField['type'];
+  readonly rule: FieldRule;
+  readonly action: FieldAction;
+  readonly oneof: Oneof | null;
+  readonly isRepeated: boolean;
+  readonly tag: number;
+  /** Numbers in a list may come packed or not, whatever the schema says. For other fields this is `tag`. */
+  readonly packedTag: number;
+  /** Null unless the field is a map that is entered. */
+  readonly entries: EntryPlan | null;
+  private readonly messageType: ProtobufMessage | null;
+  private readonly tree: PlanTree;
+  private messagePlan: MessagePlan | undefined;
+
+  /** The plan has another rule if `listed` is lenient and doesn't fit the field. */
+  constructor(field: ProtobufField, listed: FieldRule, oneof: Oneof | null, tree: PlanTree) {
+    const { type, shape, number, message } = field;
+    const rule = fittedToField(listed, field);
+    this.type = type;
+    this.rule = rule;
+    this.action = rule.action;
+    this.oneof = oneof;
+    this.isRepeated = shape !== 'singular';
+    this.tag = ownTagOf(field);
+    this.packedTag = this.isRepeated ? tagOf(number, WIRE_BYTES) : this.tag;
+    // A registry serves a map as a list of its entries.
+    const isMap = shape === 'map' || (shape === 'repeated' && message?.isWrittenEntry === true);
+    this.entries = isMap && rule.action === 'enter' ? new EntryPlan(message!, rule, tree) : null;
+    this.messageType = message;
+    this.tree = tree;
+  }
+
+  /** Only for a field of the type `message`. */
+  get message(): MessagePlan {
+    return (this.messagePlan ??= new MessagePlan(this.messageType!, this.rule, this.tree));
+  }
+}
+
+export class EntryPlan {
+  /** That of the map. */
+  readonly rule: FieldRule;
+  readonly keyType: ProtobufField['type'];
+  readonly keyTag: number;
+  readonly valueTag: number;
+  /**
+   * Set if a path such as `tags.value` may mean that field of every entry, as it can in a filter. Taken as a map's key,
+   * it would hide nothing.
+   */
+  readonly ambiguous: FieldRule | undefined;
+  private readonly value: ProtobufField;
+  private readonly tree: PlanTree;
+  private readonly valuePlans = new WeakMap<FieldRule, FieldPlan>();
+
+  constructor({ byNumber, fields, isWrittenEntry }: ProtobufMessage, rule: FieldRule, tree: PlanTree) {
+    const key = byNumber.get(1)!;
+    this.tree = tree;
+    this.rule = rule;
+    this.value = byNumber.get(2)!;
+    this.keyType = key.type;
+    this.keyTag = ownTagOf(key);
+    this.valueTag = ownTagOf(this.value);
+    const ofFields = isWrittenEntry === true && rule.keepsUnlisted ? fields.map(({ name }) => name) : [];
+    const listed = ofFields.find((name) => rule.names.includes(inLowerCase(name)));
+    this.ambiguous = listed === undefined ? undefined : rule.member(listed);
+  }
+
+  valueUnder(rule: FieldRule): FieldPlan {
+    let plan = this.valuePlans.get(rule);
+    if (plan === undefined) {
+      this.tree.count(this.rule);
+      this.valuePlans.set(rule, (plan = new FieldPlan(this.value, rule, null, this.tree)));
+    }
+    return plan;
+  }
+}
+
+/** A lenient rule takes a `StringValue` for its text, so that such a field beside the messages is no fault. */
+function fitsMessage({ action, isLenient }: FieldRule, message: ProtobufMessage): boolean {
+  const wraps = (names: RegExp): boolean => names.test(message.name) && meaningOfMessage(message)?.kind === 'wrapper';
+  if (action === 'hash') return wraps(HASHED_WRAPPER);
+  return !VALUE_MESSAGE.test(message.name) || (isLenient && wraps(TEXT_WRAPPER));
+}
+
+function fittedToField(rule: FieldRule, { type, message }: ProtobufField): FieldRule {
+  if (!rule.isLenient || type === 'string') return rule;
+  if (message !== null) return fitsMessage(rule, message) ? rule : rule.ifUnfit(MAY_HOLD_FIELDS.test(message.name));
+  return type === 'bytes' && rule.action === 'hash' ? rule : rule.ifUnfit(type === 'bytes');
+}
+
+export function ownTagOf({ number, type }: ProtobufField): number {
+  return tagOf(number, TYPES[type].wireType);
+}

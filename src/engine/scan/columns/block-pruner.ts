@@ -1,0 +1,293 @@
+/**
+ * Finds a block's *candidates*: the rows that some filter may select, or may be unable to judge.
+ *
+ * Each condition is asked once per distinct value, or once per run of ranks (`ranked-rows.ts`), by the engine's own test.
+ * That puts the value in one of four classes: match, no match, unknown, or "ask the record". The classes of 32 rows at a
+ * time are then combined by bit operations.
+ *
+ * Invariant: every filter says no to a row that isn't a candidate. Candidates are evaluated on the record itself, so a
+ * column never selects anything, and never gives the reason for which a record is left out.
+ */
+import type { Clock } from '../../../core/clock.js';
+import { ANSWERS_KEPT_MAX, BLOCK_WORK_MS_MAX } from './limits.js';
+import { QUICK_WORK_MAX } from '../../../core/limits/expression-limits.js';
+import { EVALUATIONS_BETWEEN_CHECKS } from '../../../core/limits/limits.js';
+import { MATCH, NO_MATCH } from '../../../core/record/truth.js';
+import type { FamilySchema, ProgramDeps } from '../../filter/engine/deps.js';
+import { compileProgram, type InspectableProgram } from '../../filter/engine/program.js';
+import { FAULTED } from '../../filter/engine/record.js';
+import { unpackedSoFar } from '../../segment/compressed-payload.js';
+import { type Block, CODE_BROKEN_HEADERS, CODE_NOT_KEPT, startsOf } from './block.js';
+import { unpackIntegers } from './packed-integers.js';
+import type { ColumnPlan, ConditionTree } from './plan.js';
+import { RankedRows } from './ranked-rows.js';
+import { KeptValues } from './value-bytes.js';
+
+/** A set of rows. Row `r` is bit `r & 31` of word `r >> 5`. */
+export type RowSet = Int32Array;
+
+export interface Candidates {
+  readonly candidates: RowSet;
+  /** For each row: the filter that may select it while all others say no, or ANY_FILTER. */
+  readonly filters: Int16Array;
+  /** The share of the rows that are candidates of ANY_FILTER. */
+  readonly openShare: number;
+}
+
+export const ANY_FILTER = -1;
+
+/** Returns the first row of the set from `row` on, or `count` if there is none. */
+export function nextRow(rows: RowSet, row: number, count: number): number {
+  for (let word = row >> 5, mask = -1 << (row & 31); word < rows.length; word++, mask = -1) {
+    const bits = rows[word]! & mask;
+    if (bits !== 0) return word * 32 + 31 - Math.clz32(bits & -bits);
+  }
+  return count;
+}
+
+/** Returns how many adjacent rows from `row` on are in the set. It doesn't look beyond the row's word. */
+export function rowsInARow(rows: RowSet, row: number): number {
+  const others = row >> 5 < rows.length ? ~(rows[row >> 5]! >>> (row & 31)) : 1;
+  return others === 0 ? 32 : 31 - Math.clz32(others & -others);
+}
+
+/** Compiles the plan's conditions into a program whose records are kept values. */
+export function compileConditions<Schema extends FamilySchema>(
+  { conditions }: ColumnPlan,
+  deps: ProgramDeps<Schema>,
+): InspectableProgram {
+  const overValues = { ...deps, limits: { maxPayloadBytes: Infinity }, makeWalker: () => new KeptValues() };
+  return compileProgram(
+    conditions.map(({ filter }) => filter),
+    overValues,
+    { isIndexed: false },
+  );
+}
+
+/** Returns the candidates, or undefined if the block lacks a column. `program` is from `compileConditions`. */
+export function prune(
+  block: Block,
+  plan: ColumnPlan,
+  program: InspectableProgram,
+  clock: Clock,
+): Candidates | undefined {
+  const kept = plan.columns.map(({ name }) => block.columns.find((column) => column.name === name));
+  if (!kept.every((column) => column !== undefined)) return undefined;
+  const columns = kept.map(({ codes, values, valueLengths }) => ({
+    codes: unpackIntegers(codes),
+    // The engine is optimised for one class of arrays, and this may be a `Buffer`.
+    values: new Uint8Array(values.buffer, values.byteOffset, values.length),
+    starts: startsOf(valueLengths),
+  }));
+  return new BlockPruner(block.frameLengths.count, columns, plan, program, clock).run();
+}
+
+interface LoadedColumn {
+  readonly codes: Int32Array;
+  readonly values: Uint8Array;
+  readonly starts: Int32Array;
+  /** Made for the first condition with borders. */
+  ranking?: { readonly order: RankedRows; readonly all: RowSet };
+}
+
+/** The rows on which a node is true, and those on which it is false. */
+interface Truths {
+  readonly yes: RowSet;
+  readonly no: RowSet;
+}
+
+/** What is known of one condition so far. */
+interface Answers extends Truths {
+  /** The rows whose records have to be asked. */
+  readonly open: RowSet;
+  readonly tested: RowSet;
+  /** The class of each code, or UNASKED. Made for the first code that is asked about. */
+  classes?: Uint8Array;
+}
+
+const UNASKED = 255;
+const SETS_AT_ONCE = 32;
+
+class BlockPruner {
+  private readonly count: number;
+  private readonly everyRow: RowSet;
+  /** The rows that are candidates of every filter, so that no more is asked about them. */
+  private readonly candidates: RowSet;
+  private spare = new Int32Array(0);
+  private spareUsed = 0;
+  private readonly answers: (Answers | undefined)[] = [];
+  private readonly columns: readonly LoadedColumn[];
+  private readonly plan: ColumnPlan;
+  private readonly program: InspectableProgram;
+  private readonly clock: Clock;
+  private readonly endsAtMs: number;
+  private asked = 0;
+  private unpackedBefore = unpackedSoFar();
+  private isLate = false;
+
+  constructor(
+    count: number,
+    columns: readonly LoadedColumn[],
+    plan: ColumnPlan,
+    program: InspectableProgram,
+    clock: Clock,
+  ) {
+    this.count = count;
+    this.everyRow = new Int32Array(Math.ceil(count / 32)).fill(-1);
+    if (count % 32 !== 0) this.everyRow[count >> 5] = ~(-1 << (count % 32));
+    this.candidates = this.noRows();
+    this.columns = columns;
+    this.plan = plan;
+    this.program = program;
+    this.clock = clock;
+    this.endsAtMs = clock.nowMs() + BLOCK_WORK_MS_MAX;
+  }
+
+  run(): Candidates {
+    const { candidates } = this;
+    // A malformed header block is a fault before any condition is reached.
+    for (const { codes } of this.columns) {
+      let row = -1;
+      while ((row = codes.indexOf(CODE_BROKEN_HEADERS, row + 1)) >= 0) candidates[row >> 5]! |= 1 << (row & 31);
+    }
+    const filters = new Int16Array(this.count).fill(ANY_FILTER);
+    const selected = new Int32Array(candidates.length);
+    for (const [filter, tree] of this.plan.trees.entries()) {
+      if (this.isLate) return { candidates: this.everyRow, filters: filters.fill(ANY_FILTER), openShare: 1 };
+      const { yes } = this.truthsOf(tree, this.everyRow);
+      for (let word = 0; word < yes.length; word++) {
+        candidates[word]! |= selected[word]! & yes[word]!;
+        selected[word]! |= yes[word]!;
+        for (let bits = yes[word]!; bits !== 0; bits &= bits - 1)
+          filters[word * 32 + 31 - Math.clz32(bits & -bits)] = filter;
+      }
+      this.isLate ||= this.clock.nowMs() > this.endsAtMs;
+    }
+    let open = 0;
+    for (let row = -1; (row = nextRow(candidates, row + 1, this.count)) < this.count; open++) filters[row] = ANY_FILTER;
+    return {
+      candidates: selected.map((bits, word) => bits | candidates[word]!),
+      filters,
+      openShare: open / this.count,
+    };
+  }
+
+  /** The result holds for the rows in `reached` that aren't candidates. */
+  private truthsOf(tree: ConditionTree, reached: RowSet): Truths {
+    switch (tree.node) {
+      case 'condition':
+        return this.test(tree.index, reached);
+      case 'opaque':
+        for (let word = 0; word < reached.length; word++) this.candidates[word]! |= reached[word]!;
+        return { yes: this.noRows(), no: this.noRows() };
+      case 'not':
+        return negated(this.truthsOf(tree.child, reached));
+      case 'all':
+        return this.allOf(tree.children, reached, (truths) => truths);
+      case 'any':
+        return negated(this.allOf(tree.children, reached, negated));
+    }
+  }
+
+  /** As in the engine, a row doesn't reach the children after its first false one. */
+  private allOf(children: readonly ConditionTree[], reached: RowSet, turn: (truths: Truths) => Truths): Truths {
+    const [undecided, yes, no] = [this.noRows(), this.noRows(), this.noRows()];
+    undecided.set(reached);
+    yes.set(reached);
+    for (const child of children) {
+      const truths = turn(this.truthsOf(child, undecided));
+      for (let word = 0; word < undecided.length; word++) {
+        yes[word]! &= truths.yes[word]!;
+        no[word]! |= undecided[word]! & truths.no[word]!;
+        undecided[word]! &= ~truths.no[word]!;
+      }
+    }
+    return { yes, no };
+  }
+
+  private test(condition: number, reached: RowSet): Truths {
+    const { candidates } = this;
+    const column = this.columns[this.plan.conditions[condition]!.column]!;
+    const { codes } = column;
+    const answers = this.answers[condition] ?? this.firstAnswers(condition, column);
+    if (condition < ANSWERS_KEPT_MAX) this.answers[condition] = answers;
+    const { yes, no, open, tested } = answers;
+    for (let word = 0; word < reached.length; word++) {
+      let bits = reached[word]! & ~tested[word]! & ~candidates[word]!;
+      tested[word]! |= bits;
+      while (bits !== 0) {
+        const place = 31 - Math.clz32(bits);
+        const bit = 1 << place;
+        const code = codes[word * 32 + place]!;
+        const classes = (answers.classes ??= unasked(column));
+        if (classes[code] === UNASKED) classes[code] = this.classOf(condition, column, code);
+        const found = classes[code] ?? FAULTED;
+        if (found === NO_MATCH) no[word]! |= bit;
+        else if (found === MATCH) yes[word]! |= bit;
+        else if (found === FAULTED) open[word]! |= bit;
+        bits ^= bit;
+      }
+      candidates[word]! |= reached[word]! & open[word]!;
+    }
+    return answers;
+  }
+
+  /** Answers for all ranked rows at once, if the condition has borders. */
+  private firstAnswers(condition: number, column: LoadedColumn): Answers {
+    const answers = { yes: this.noRows(), no: this.noRows(), open: this.noRows(), tested: this.noRows() };
+    const { borders, column: at } = this.plan.conditions[condition]!;
+    if (borders === undefined) return answers;
+    if (column.ranking === undefined) {
+      const order = new RankedRows(this.plan.scales[at]!, column.codes, column.values, column.starts);
+      column.ranking = { order, all: flipped(this.noRows(), order.rows) };
+    }
+    const { order, all } = column.ranking;
+    answers.tested.set(all);
+    // PERF: all rows get the class of the longest run, and only those of other classes are touched one by one.
+    let usual: RowSet | undefined;
+    for (const [place, run] of order.runsOf(borders).entries()) {
+      const found = this.classOf(condition, column, column.codes[run[0]!]!);
+      const rows =
+        found === NO_MATCH ? answers.no : found === MATCH ? answers.yes : found === FAULTED ? answers.open : undefined;
+      if (place === 0) (usual = rows)?.set(all);
+      if (rows === usual) continue;
+      if (usual !== undefined) flipped(usual, run);
+      if (rows !== undefined) flipped(rows, run);
+    }
+    return answers;
+  }
+
+  private classOf(condition: number, { values, starts }: LoadedColumn, code: number): number {
+    const wasSlow = this.program.work > QUICK_WORK_MAX || unpackedSoFar() > this.unpackedBefore;
+    this.unpackedBefore = unpackedSoFar();
+    const isDue = ++this.asked % EVALUATIONS_BETWEEN_CHECKS === 0 || wasSlow;
+    if (isDue) this.isLate ||= this.clock.nowMs() > this.endsAtMs;
+    if (this.isLate) return FAULTED;
+    this.program.begin(values, starts[code]!, starts[code + 1]!, 0, 0);
+    return this.program.truthOf(condition);
+  }
+
+  /** PERF: a typed array of its own takes about a microsecond to make and collect. */
+  private noRows(): RowSet {
+    const words = this.everyRow.length;
+    if (this.spareUsed + words > this.spare.length) {
+      this.spare = new Int32Array(SETS_AT_ONCE * words);
+      this.spareUsed = 0;
+    }
+    return this.spare.subarray(this.spareUsed, (this.spareUsed += words));
+  }
+}
+
+function negated({ yes, no }: Truths): Truths {
+  return { yes: no, no: yes };
+}
+
+/** Flips the bits of `rows` in `set`, and returns it. */
+function flipped(set: RowSet, rows: Int32Array): RowSet {
+  for (let at = 0; at < rows.length; at++) set[rows[at]! >> 5]! ^= 1 << (rows[at]! & 31);
+  return set;
+}
+
+function unasked({ starts }: LoadedColumn): Uint8Array {
+  return new Uint8Array(starts.length - 1).fill(UNASKED).fill(FAULTED, 0, CODE_NOT_KEPT + 1);
+}

@@ -1,0 +1,116 @@
+/**
+ * The format of a block: a MessagePack map of the members of `Block`.
+ *
+ * Block `i` of a segment describes the records whose frame or batch starts in its `i`th span of bytes. So any worker
+ * finds the block for a position without a directory, and blocks are built, stored and dropped one by one.
+ *
+ * Invariant: the rows are the span's first records, in order, with none left out. A block ends early at damage or at a
+ * limit, and says nothing about what follows.
+ */
+import { BLOCK_ROWS_MAX } from './limits.js';
+import { decodeMsgpack, encodeMsgpack } from '../../../api/msgpack.js';
+import { isWhole, type PackedIntegers, unpackIntegers } from './packed-integers.js';
+
+/** Part of every segment's key. Raise it when this format changes, or what a reader or codec makes of some bytes. */
+export const BLOCK_FORMAT = 3;
+
+/** The code of a record whose header block is malformed. */
+export const CODE_BROKEN_HEADERS = 0;
+/**
+ * The code of a value that is too long, that found the dictionary full, or whose payload couldn't be read. Scans read
+ * such a record, so a block never says that a schema is unknown.
+ */
+export const CODE_NOT_KEPT = 1;
+
+export interface Column {
+  readonly name: string;
+  /** One for each row. */
+  readonly codes: PackedIntegers;
+  /** The dictionary: the value of each code (`value-bytes.ts`), back to back. The two codes above have no bytes. */
+  readonly values: Uint8Array;
+  readonly valueLengths: PackedIntegers;
+}
+
+export interface Block {
+  readonly firstOffset: number;
+  readonly firstPosition: number;
+  /** For each row after the first, its distance from the row before. Rows of one batch have the same position. */
+  readonly offsetSteps: PackedIntegers;
+  readonly positionSteps: PackedIntegers;
+  readonly frameLengths: PackedIntegers;
+  /** Newest first. */
+  readonly columns: readonly Column[];
+}
+
+/** Where the records of a block are. `frameStarts` and `frameEnds` count frame bytes from the first row on. */
+export interface BlockRows {
+  readonly count: number;
+  readonly offsets: Float64Array;
+  readonly positions: Float64Array;
+  readonly frameStarts: Int32Array;
+  readonly frameEnds: Int32Array;
+}
+
+export function encodeBlock(block: Block): Uint8Array {
+  return encodeMsgpack(block);
+}
+
+/** Returns undefined if the bytes aren't a block. The store has already checked them for damage. */
+export function decodeBlock(bytes: Uint8Array): Block | undefined {
+  try {
+    const block = decodeMsgpack(bytes) as Block;
+    return hasWholeParts(block) ? block : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+function hasWholeParts({ offsetSteps, positionSteps, frameLengths, columns }: Block): boolean {
+  const rows = frameLengths.count;
+  const has = (packed: PackedIntegers, count: number): boolean =>
+    packed.count === count && isWhole(packed, BLOCK_ROWS_MAX);
+  return (
+    has(frameLengths, rows) &&
+    [offsetSteps, positionSteps].every((steps) => has(steps, Math.max(0, rows - 1))) &&
+    columns.every(({ codes, valueLengths }) => has(codes, rows) && isWhole(valueLengths, rows + 2))
+  );
+}
+
+export function rowsOf(block: Block): BlockRows {
+  const frameStarts = startsOf(block.frameLengths);
+  return {
+    count: block.frameLengths.count,
+    offsets: sums(block.firstOffset, block.offsetSteps),
+    positions: sums(block.firstPosition, block.positionSteps),
+    frameStarts,
+    frameEnds: frameStarts.subarray(1),
+  };
+}
+
+/** Turns the lengths 3, 4 into the starts 0, 3, 7. */
+export function startsOf(packed: PackedIntegers): Int32Array {
+  const lengths = unpackIntegers(packed);
+  const starts = new Int32Array(lengths.length + 1);
+  for (let at = 0; at < lengths.length; at++) starts[at + 1] = starts[at]! + lengths[at]!;
+  return starts;
+}
+
+function sums(first: number, packed: PackedIntegers): Float64Array {
+  const steps = unpackIntegers(packed);
+  const values = new Float64Array(steps.length + 1);
+  values[0] = first;
+  for (let at = 0; at < steps.length; at++) values[at + 1] = values[at]! + steps[at]!;
+  return values;
+}
+
+/** Returns the first of `count` rows from which on `isReached` is true, or `count`. */
+export function firstRow(count: number, isReached: (row: number) => boolean): number {
+  let low = 0;
+  let high = count;
+  while (low < high) {
+    const middle = (low + high) >> 1;
+    if (isReached(middle)) high = middle;
+    else low = middle + 1;
+  }
+  return low;
+}

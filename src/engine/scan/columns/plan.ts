@@ -1,0 +1,190 @@
+/**
+ * Says which columns the filters of a scan need, and rewrites each filter as a tree of conditions on columns.
+ *
+ * A column's name has everything that its values depend on, and nothing else. So `mode == "safe"` and `mode != "idle"`
+ * share a column, but filters with different size limits, schemas or registries don't.
+ */
+import { BLOCK_COLUMNS_MAX, UNRANKED_CONDITIONS_MAX } from './limits.js';
+import { NO_REGISTRY, type SchemaOptions } from '../../codec/schema-source.js';
+import { takesSchemas } from '../../../core/codecs.js';
+import { domainDigest } from '../../../core/digest.js';
+import { CONTENT_TYPE_KEY } from '../../../core/record/header-value.js';
+import type { ReadSource } from '../../filter/engine/value-reader.js';
+import { needsTape } from '../../filter/engine/tape-tests.js';
+import {
+  type EvaluationLimits,
+  followsSchemas,
+  headerFirst,
+  type Leaf,
+  limitsFor,
+  type LoweredFilter,
+  type Predicate,
+  readsHeaders,
+  readsTypedHeaders,
+  schemaIdsOf,
+  sourcesOf,
+} from '../../filter/ir.js';
+import { type Border, bordersOf, type Scale, scaleOf } from './ranked-rows.js';
+import type { Detail } from './value-bytes.js';
+
+export interface PlannedColumn {
+  readonly name: string;
+  readonly filter: LoweredFilter;
+  readonly source: ReadSource;
+  readonly detail: Detail;
+}
+
+/** One distinct leaf, as a filter whose whole payload is a value of `column`. */
+export interface ColumnCondition {
+  readonly column: number;
+  readonly filter: LoweredFilter;
+  /** Undefined if it has to be asked about every value. */
+  readonly borders: readonly Border[] | undefined;
+}
+
+/** Children are in the order of evaluation. `opaque` is a leaf that no single column can answer. */
+export type ConditionTree =
+  | { readonly node: 'all' | 'any'; readonly children: readonly ConditionTree[] }
+  | { readonly node: 'not'; readonly child: ConditionTree }
+  | { readonly node: 'condition'; readonly index: number }
+  | { readonly node: 'opaque' };
+
+export interface ColumnPlan {
+  readonly columns: readonly PlannedColumn[];
+  /** One for each column. */
+  readonly scales: readonly Scale[];
+  readonly columnsKey: string;
+  readonly conditions: readonly ColumnCondition[];
+  readonly trees: readonly ConditionTree[];
+}
+
+/** Where the schemas that records name are found. What a registry has under a name never changes. */
+export interface SchemaPlaces {
+  readonly options: SchemaOptions;
+  /** Identifies the schemas of the request and the folder, also across restarts. */
+  readonly localKey: string;
+}
+
+/**
+ * Returns null if columns can't help: the filters need too many or too costly ones, or one of them has to see every
+ * record.
+ */
+export function planColumns(
+  filters: readonly LoweredFilter[],
+  limits: EvaluationLimits,
+  schemaHash: (id: number) => string,
+  { options, localKey }: SchemaPlaces = { options: NO_REGISTRY, localKey: '' },
+): ColumnPlan | null {
+  const columns = new Distinct<PlannedColumn>();
+  const conditions = new Distinct<ColumnCondition>();
+
+  function schemasOf(filter: LoweredFilter): unknown {
+    const listed = [filter.schemaRefs, schemaIdsOf(filter).map((id) => schemaHash(id))];
+    if (filter.findsSchemas !== true || !takesSchemas(filter.codec)) return listed;
+    return [listed, options.hasRegistry, options.origin, options.idBytes, followsSchemas(filter) && localKey];
+  }
+
+  function columnOf(filter: LoweredFilter, source: ReadSource, detail: Detail): number {
+    const what =
+      source?.from === 'header'
+        ? [source.key, detail !== 'presence' && readsTypedHeaders(filter)]
+        : [source?.path, filter.codec, limitsFor(filter, limits), filter.heedsHeaders, schemasOf(filter)];
+    const name = domainDigest('winnow.column', JSON.stringify([what, detail])).slice(0, 32);
+    return columns.indexOf(name, { name, filter, source, detail });
+  }
+
+  function treeOf(filter: LoweredFilter, node: Predicate): ConditionTree {
+    if (node.node === 'not') return { node: 'not', child: treeOf(filter, node.child) };
+    if (node.node === 'all' || node.node === 'any') {
+      return { node: node.node, children: headerFirst(node.children).map((child) => treeOf(filter, child)) };
+    }
+    const source = sourceToRead(node);
+    if (source === undefined) {
+      // Such a leaf makes a malformed header block a fault even where it isn't reached. Any header's column shows that.
+      if (readsHeaders(node)) columnOf(filter, { from: 'header', key: CONTENT_TYPE_KEY }, 'presence');
+      return { node: 'opaque' };
+    }
+    const column = columnOf(filter, source, detailOf(node));
+    const root = onWholePayload(node);
+    const key = JSON.stringify([column, root], asJson);
+    const { readerSchema: _applied, ...rest } = filter;
+    return {
+      node: 'condition',
+      index: conditions.indexOf(key, {
+        column,
+        filter: { ...rest, ...OVER_KEPT_VALUES, root },
+        borders: bordersOf(root),
+      }),
+    };
+  }
+
+  const trees = filters.map((filter) => treeOf(filter, filter.root));
+  const unranked = conditions.items.filter(({ borders }) => borders === undefined);
+  const isSmall = columns.items.length <= BLOCK_COLUMNS_MAX && unranked.length <= UNRANKED_CONDITIONS_MAX;
+  if (!isSmall || !trees.every(startsWithCondition)) return null;
+  return {
+    columns: columns.items,
+    scales: columns.items.map((_, at) =>
+      scaleOf(conditions.items.flatMap(({ column, borders = [] }) => (column === at ? borders : []))),
+    ),
+    columnsKey: columns.items
+      .map(({ name }) => name)
+      .toSorted()
+      .join(''),
+    conditions: conditions.items,
+    trees,
+  };
+}
+
+/** Headers, schemas and limits were applied when the value was kept. The codec only has to be one without schemas. */
+const OVER_KEPT_VALUES = {
+  codec: 'json',
+  schemaRefs: [],
+  findsSchemas: false,
+  heedsHeaders: false,
+  payloadBytesMax: Infinity,
+  depthMax: 1,
+} as const;
+
+/** Returns the one value that decides the leaf, or undefined if there is no such value. */
+function sourceToRead(leaf: Leaf): ReadSource | undefined {
+  const [source, second] = sourcesOf(leaf);
+  if (source === undefined || second !== undefined) return undefined;
+  if (source.from === 'header') return source;
+  if (source.from !== 'payload' && source.from !== 'within') return undefined;
+  return leaf.node === 'constant' ? null : { from: 'payload', path: source.path };
+}
+
+function detailOf(leaf: Leaf): Detail {
+  if (leaf.node === 'constant') return 'presence';
+  if (needsTape(leaf)) return 'whole';
+  return leaf.node === 'presence' ? 'presence' : 'scalar';
+}
+
+function onWholePayload(leaf: Leaf): Leaf {
+  if (leaf.node === 'expression') return { ...leaf, inputs: [{ from: 'payload', path: [] }] };
+  return {
+    ...leaf,
+    source: leaf.source.from === 'within' ? { ...leaf.source, path: [] } : { from: 'payload', path: [] },
+  };
+}
+
+function startsWithCondition(tree: ConditionTree): boolean {
+  if ('children' in tree) return tree.children.length > 0 && startsWithCondition(tree.children[0]!);
+  return tree.node === 'not' ? startsWithCondition(tree.child) : tree.node === 'condition';
+}
+
+function asJson(_key: string, value: unknown): unknown {
+  return typeof value === 'bigint' ? String(value) : value instanceof Map ? [...value] : value;
+}
+
+/** A list that keeps the first item of each key. */
+class Distinct<Item> {
+  readonly items: Item[] = [];
+  private readonly indexes = new Map<string, number>();
+
+  indexOf(key: string, item: Item): number {
+    if (!this.indexes.has(key)) this.indexes.set(key, this.items.push(item) - 1);
+    return this.indexes.get(key)!;
+  }
+}

@@ -1,0 +1,107 @@
+/**
+ * Sorts the rows of a column by where their values lie among the literals that the filters compare them with.
+ *
+ * `n < 5` has one answer for all integers below 5, one for 5 and one for all above. So it is asked about three values,
+ * however many the column has. Integers, doubles and texts are ranked apart, because a language may tell them apart.
+ * With the literals 5 and 9, the ranks of a kind are: below 5, 5, between them, 9, and above 9.
+ */
+import { SLOT_DOUBLE, SLOT_INTEGER, SLOT_STRING } from '../../../core/record/slots.js';
+import { needsTape } from '../../filter/engine/tape-tests.js';
+import type { Leaf } from '../../filter/ir.js';
+import { CODE_NOT_KEPT, firstRow } from './block.js';
+import { KeptValues } from './value-bytes.js';
+
+/** A number, or UTF-8 with one character for each byte, so that `<` orders texts as the engine does. */
+export type Border = number | string;
+
+/** The borders of all conditions on a column, ascending. */
+export interface Scale {
+  readonly numbers: readonly Border[];
+  readonly texts: readonly Border[];
+}
+
+const KINDS: readonly number[] = [SLOT_INTEGER, SLOT_DOUBLE, SLOT_STRING];
+
+/** Returns the only values at which the leaf's answer may change within a kind, or undefined if it has no such list. */
+export function bordersOf(leaf: Leaf): Border[] | undefined {
+  if (leaf.node === 'text' && (leaf.kind === 'equals' || leaf.kind === 'prefix') && !leaf.caseInsensitive)
+    return textBorders(leaf.pattern);
+  if (leaf.node !== 'compare' || leaf.op === 'contains' || needsTape(leaf)) return undefined;
+  return leaf.literals.flatMap((literal): Border[] => {
+    if (literal.kind === 'string') return textBorders(literal.value);
+    // Rounding a wide integer moves it past no double.
+    return literal.kind === 'integer' || literal.kind === 'double' ? [Number(literal.value)] : [];
+  });
+}
+
+/** The texts that start with `text` lie between these two. */
+function textBorders(text: string): Border[] {
+  const bytes = Buffer.from(text).toString('latin1');
+  return [bytes, `${bytes}\u0100`];
+}
+
+export function scaleOf(borders: readonly Border[]): Scale {
+  const distinct = [...new Set(borders)];
+  return {
+    numbers: distinct.filter((one): one is number => typeof one === 'number' && !isNaN(one)).sort((a, b) => a - b),
+    texts: distinct.filter((one) => typeof one === 'string').sort(),
+  };
+}
+
+export class RankedRows {
+  /** The rows whose values have a rank, in its order. NaN, null, containers and typed values have none. */
+  readonly rows: Int32Array;
+  /** Where each rank starts in `rows`. */
+  private readonly starts: Int32Array;
+  private readonly scale: Scale;
+  private readonly ranksPerKind: number;
+
+  /** The value of code `c` is `values[valueStarts[c], valueStarts[c + 1])`. */
+  constructor(scale: Scale, codes: Int32Array, values: Uint8Array, valueStarts: Int32Array) {
+    this.scale = scale;
+    this.ranksPerKind = 2 * Math.max(scale.numbers.length, scale.texts.length) + 1;
+    const unranked = KINDS.length * this.ranksPerKind;
+    const ranks = new Int32Array(valueStarts.length - 1).fill(unranked);
+    const reader = new KeptValues();
+    const { kinds, numbers, starts, ends } = reader.slots;
+    const text = Buffer.from(values.buffer, values.byteOffset, values.length);
+    for (let code = CODE_NOT_KEPT + 1; code < ranks.length; code++) {
+      reader.walk(values, valueStarts[code]!, valueStarts[code + 1]!);
+      const kind = KINDS.indexOf(kinds[0]!);
+      if (kinds[0] === SLOT_STRING) ranks[code] = this.rankOf(kind, text.toString('latin1', starts[0], ends[0]));
+      else if (kind >= 0 && !isNaN(numbers[0]!)) ranks[code] = this.rankOf(kind, numbers[0]!);
+    }
+    // A counting sort. Each rank is filled from its end, which leaves its start.
+    const places = (this.starts = new Int32Array(unranked + 1));
+    const sorted = new Int32Array(codes.length);
+    for (let row = 0; row < codes.length; row++) places[ranks[codes[row]!]!]! += 1;
+    for (let rank = 1; rank <= unranked; rank++) places[rank]! += places[rank - 1]!;
+    for (let row = 0; row < codes.length; row++) sorted[--places[ranks[codes[row]!]!]!] = row;
+    this.rows = sorted.subarray(0, places[unranked]);
+  }
+
+  /** Splits `rows` into runs, in each of which a condition with these borders has one answer. Longest first. */
+  runsOf(borders: readonly Border[]): Int32Array[] {
+    const { starts, rows } = this;
+    const cuts = [rows.length];
+    for (let kind = 0; kind < KINDS.length; kind++) {
+      cuts.push(starts[kind * this.ranksPerKind]!);
+      for (const border of borders) {
+        if ((typeof border === 'string') !== (KINDS[kind] === SLOT_STRING)) continue;
+        const rank = this.rankOf(kind, border);
+        cuts.push(starts[rank]!, starts[rank + 1]!);
+      }
+    }
+    cuts.sort((a, b) => a - b);
+    const runs: Int32Array[] = [];
+    for (let at = 1; at < cuts.length; at++)
+      if (cuts[at]! > cuts[at - 1]!) runs.push(rows.subarray(cuts[at - 1], cuts[at]));
+    return runs.sort((a, b) => b.length - a.length);
+  }
+
+  private rankOf(kind: number, value: Border): number {
+    const borders = typeof value === 'string' ? this.scale.texts : this.scale.numbers;
+    const below = firstRow(borders.length, (at) => borders[at]! >= value);
+    return kind * this.ranksPerKind + 2 * below + Number(borders[below] === value);
+  }
+}

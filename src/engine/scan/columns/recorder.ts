@@ -1,0 +1,125 @@
+/** Collects the rows of one block from a program, record by record. */
+import { BLOCK_COLUMNS_MAX, BLOCK_FRAME_BYTES_MAX, BLOCK_ROWS_MAX } from './limits.js';
+import type { SchemaFinder } from '../../codec/schema-source.js';
+import { MATCH } from '../../../core/record/truth.js';
+import { NO_REASON } from '../../../core/record/verdict.js';
+import type { FamilySchema, ProgramDeps } from '../../filter/engine/deps.js';
+import { compileProgram, type InspectableProgram } from '../../filter/engine/program.js';
+import { BROKEN_HEADERS, type ProgramPlaces, ValueReader } from '../../filter/engine/value-reader.js';
+import type { Leaf } from '../../filter/ir.js';
+import type { Frame } from '../../segment/frame.js';
+import { type Block, CODE_BROKEN_HEADERS, CODE_NOT_KEPT, encodeBlock } from './block.js';
+import { Dictionary } from './dictionary.js';
+import { IntegerList } from './packed-integers.js';
+import type { ColumnPlan, PlannedColumn } from './plan.js';
+import { type Detail, ValueWriter } from './value-bytes.js';
+
+interface RecordedColumn {
+  readonly name: string;
+  readonly detail: Detail;
+  readonly reader: ValueReader;
+  readonly dictionary: Dictionary;
+  readonly codes: IntegerList;
+}
+
+/** The largest step between offsets that can be packed. */
+const OFFSET_STEP_MAX = 2 ** 31 - 1;
+
+/**
+ * Compiles the program whose values are recorded. The scan's own won't do: it unpacks only what its filters look into,
+ * and a column serves other filters too.
+ */
+export function compileRecording<Schema extends FamilySchema>(
+  { columns }: ColumnPlan,
+  deps: ProgramDeps<Schema>,
+  finder: SchemaFinder<Schema>,
+): InspectableProgram {
+  const filters = columns.map((column) => ({ ...column.filter, root: leafThatReads(column) }));
+  return compileProgram(filters, deps, { finder, isIndexed: false });
+}
+
+/** The leaf is never evaluated. */
+function leafThatReads({ source, detail }: PlannedColumn): Leaf {
+  if (source === null) return { node: 'constant', source: { from: 'payload', path: [] }, truth: MATCH };
+  if (source.from === 'header' || detail === 'presence') return { node: 'presence', source, wanted: true };
+  return { node: 'expression', inputs: [source], term: { term: 'input', index: 0 }, workMax: 0, text: '' };
+}
+
+export class BlockRecorder {
+  private lastOffset = -1;
+  private lastPosition = 0;
+  private firstOffset = 0;
+  private firstPosition = 0;
+  private frameBytes = 0;
+  private readonly offsetSteps = new IntegerList();
+  private readonly positionSteps = new IntegerList();
+  private readonly frameLengths = new IntegerList();
+  private readonly columns: readonly RecordedColumn[];
+  private readonly writer = new ValueWriter();
+
+  /** `places` are those of the program from `compileRecording`. */
+  constructor(plan: ColumnPlan, places: ProgramPlaces) {
+    this.columns = plan.columns.map(({ name, detail, filter, source }) => {
+      const reader = new ValueReader(places, filter, source);
+      return { name, detail, reader, dictionary: new Dictionary(), codes: new IntegerList() };
+    });
+  }
+
+  get count(): number {
+    return this.frameLengths.count;
+  }
+
+  /** Adds the program's current record. Returns false if the block has to end before it. */
+  add(frame: Frame, position: number): boolean {
+    const { count } = this;
+    const length = frame.frameEnd - frame.frameStart;
+    if (count === BLOCK_ROWS_MAX || this.frameBytes > BLOCK_FRAME_BYTES_MAX) return false;
+    if (count > 0 && frame.offset - this.lastOffset > OFFSET_STEP_MAX) return false;
+    this.addCodes();
+    if (count === 0) {
+      this.firstOffset = frame.offset;
+      this.firstPosition = position;
+    } else {
+      this.offsetSteps.push(frame.offset - this.lastOffset);
+      this.positionSteps.push(position - this.lastPosition);
+    }
+    this.frameLengths.push(length);
+    this.frameBytes += length;
+    this.lastOffset = frame.offset;
+    this.lastPosition = position;
+    return true;
+  }
+
+  /** Encodes the block. It takes over the other columns of the `earlier` one, if that has the same rows. */
+  finish(earlier: Block | undefined): Uint8Array {
+    const made = this.columns.map(({ name, codes, dictionary }) => ({
+      name,
+      codes: codes.pack(),
+      ...dictionary.pack(),
+    }));
+    const others = earlier?.frameLengths.count === this.count ? earlier.columns : [];
+    const kept = others.filter(({ name }) => made.every((column) => column.name !== name));
+    return encodeBlock({
+      firstOffset: this.firstOffset,
+      firstPosition: this.firstPosition,
+      offsetSteps: this.offsetSteps.pack(),
+      positionSteps: this.positionSteps.pack(),
+      frameLengths: this.frameLengths.pack(),
+      columns: [...made, ...kept].slice(0, BLOCK_COLUMNS_MAX),
+    });
+  }
+
+  private addCodes(): void {
+    const { columns, writer } = this;
+    for (let at = 0; at < columns.length; at++) {
+      const { reader, detail, dictionary, codes } = columns[at]!;
+      const result = reader.read();
+      if (result === NO_REASON) {
+        writer.write(reader, detail);
+        codes.push(dictionary.codeOf(writer.bytes, writer.length));
+      } else {
+        codes.push(result === BROKEN_HEADERS ? CODE_BROKEN_HEADERS : CODE_NOT_KEPT);
+      }
+    }
+  }
+}

@@ -1,0 +1,52 @@
+/** The options of a filter that continuations and saved definitions are bound to. */
+import { FILTER_OPTION_LIST, type OptionName } from '../../../core/options/filter-options.js';
+import { savedValues } from '../../filter/dialect/filter-options.js';
+import type { LoweredFilter } from '../../filter/ir.js';
+import type { FilterTextSpec } from '../plan/spec.js';
+import type { SeenSchemas } from './schema-cache.js';
+
+/**
+ * The text of {@link optionsOf} is stored, so these options keep their places in it, and this list never grows.
+ * `validate` has no place, because it doesn't change which records match.
+ */
+const OPTIONS_BY_PLACE: readonly OptionName[] = [
+  'codec',
+  'fault_policy',
+  'foreign_policy',
+  'mismatch_policy',
+  'schema_refs',
+  'reader_schema',
+  'net_compat',
+  'document',
+  'validate',
+];
+
+/** Any other is added with its name, and only if it is set. So a new option leaves saved filters and tokens valid. */
+const OPTIONS_BY_NAME = FILTER_OPTION_LIST.filter(
+  ({ name, saved }) => saved !== 'never' && !OPTIONS_BY_PLACE.includes(name),
+);
+
+/**
+ * Returns everything other than the digest that decides which records are selected
+ * (docs/contract/scan-protocol.md §1 "Continuation"). Continuations and saved definitions are bound to its JSON.
+ * `schemas` must contain every schema that the filter refers to.
+ */
+export function optionsOf(filter: FilterTextSpec, lowered: LoweredFilter, schemas: SeenSchemas): unknown[] {
+  const { codec, faultPolicy, foreignPolicy, mismatchPolicy, schemaRefs } = lowered;
+  const hashes = schemaRefs.map((id) => [id, schemas.find(id)?.hash ?? 'json']);
+  if (lowered.readerSchema !== undefined) hashes.push(['reader', schemas.find(lowered.readerSchema)!.hash]);
+  return [
+    codec === 'auto' ? 'json' : codec,
+    faultPolicy,
+    foreignPolicy,
+    mismatchPolicy,
+    hashes,
+    ...ownOptions(filter),
+    ...savedValues(filter, OPTIONS_BY_NAME),
+  ];
+}
+
+/** Returns the options that only some dialects have. Empty if the dialect keeps all options inside the filter. */
+function ownOptions({ filterOptions }: FilterTextSpec): readonly unknown[] {
+  return filterOptions === undefined ? [] : [filterOptions.netCompat, filterOptions.document];
+}

@@ -1,0 +1,87 @@
+/**
+ * Estimates the memory of compiled filters and programs, for the bounds of a worker's caches. It counts a filter's
+ * parts, because its text says little: `in [1,2,3]` takes many times the memory of a string of the same length.
+ * `test/scan/compile/memory-estimates.long.test.ts` compares the estimates with the heap.
+ */
+import type { Problem } from '../../../core/error-codes.js';
+import { forEachLeaf, type Leaf, type Literal } from '../../filter/ir.js';
+import { forEachTerm } from '../../filter/term.js';
+import type { OutputRules } from '../output.js';
+import type { FilterSetSpec, FilterSpec } from '../plan/spec.js';
+
+export interface FilterMemory {
+  readonly compiledBytes: number;
+  /** What the filter adds to each program that it is part of, once it has been evaluated there. */
+  readonly linkedBytes: number;
+}
+
+const COMPILED = { filter: 1700, leaf: 1200, term: 170, literal: 100, character: 5, rewriter: 8000 };
+const LINKED = { program: 32_000, filter: 1500, leaf: 1200, term: 350, literal: 450, character: 5, table: 4500 };
+const DECODED = { entry: 500, packedByte: 2 };
+
+/** A compiled schema takes about this many times the size of its source. */
+const SCHEMA_FACTOR = 20;
+
+export const NO_MEMORY: FilterMemory = { compiledBytes: 0, linkedBytes: LINKED.filter };
+
+export function filterMemory({ text }: FilterSpec, { lowered, rewriter, table }: OutputRules): FilterMemory {
+  let [leaves, terms, literals] = [0, 0, 0];
+  const count = (leaf: Leaf): void => {
+    leaves += 1;
+    if (leaf.node === 'expression') forEachTerm(leaf.term, () => void (terms += 1));
+    else if (leaf.node === 'some' && leaf.where !== null) forEachLeaf(leaf.where, count);
+    else if ('literals' in leaf) literals += literalCount(leaf.literals);
+  };
+  forEachLeaf(lowered.root, count);
+  const bytesBy = (cost: typeof COMPILED | typeof LINKED): number =>
+    cost.filter + leaves * cost.leaf + terms * cost.term + literals * cost.literal + text.length * cost.character;
+  const rewriters = (rewriter === undefined ? 0 : 1) + (table === undefined ? 0 : 1);
+  return {
+    compiledBytes: bytesBy(COMPILED) + rewriters * COMPILED.rewriter,
+    linkedBytes: bytesBy(LINKED) + (table === undefined ? 0 : LINKED.table),
+  };
+}
+
+/** Counts the values inside arrays and objects too. */
+function literalCount(literals: Iterable<Literal>): number {
+  let count = 0;
+  for (const literal of literals) {
+    count += 1;
+    if (literal.kind === 'array') count += literalCount(literal.items);
+    else if (literal.kind === 'object') count += literalCount(literal.members.values());
+  }
+  return count;
+}
+
+/** A problem may quote parts of the text, and V8 keeps the whole text for such a substring. */
+export function problemMemory({ text }: FilterSpec, problem: Problem): FilterMemory {
+  return { ...NO_MEMORY, compiledBytes: COMPILED.filter + 2 * (text.length + JSON.stringify(problem).length) };
+}
+
+/** A program keeps its filters and schemas alive, also after their own caches have dropped them. So it counts them. */
+export function programBytes(
+  spec: FilterSetSpec,
+  results: readonly ({ readonly memory: FilterMemory } | undefined)[],
+): number {
+  return results.reduce(
+    (sum, result) => {
+      const { compiledBytes, linkedBytes } = result?.memory ?? NO_MEMORY;
+      return sum + compiledBytes + linkedBytes;
+    },
+    LINKED.program + schemaBytes(spec),
+  );
+}
+
+export function schemaBytes({ schemas }: FilterSetSpec): number {
+  return SCHEMA_FACTOR * schemas.reduce((sum, { bytes }) => sum + bytes, 0);
+}
+
+/** The memory of a spec or a list of filters after decoding, without `entriesBytes`. */
+export function decodedBytes(packed: SharedArrayBuffer): number {
+  return packed.byteLength * DECODED.packedByte;
+}
+
+/** The memory of the decoded and the compiled entries of a list, beside their texts and filters. */
+export function entriesBytes(count: number): number {
+  return count * DECODED.entry;
+}

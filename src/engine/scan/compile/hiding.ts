@@ -1,0 +1,145 @@
+/** Checks that a filter can have its `keep`, `hide` and `hash`, and makes its rewriter (docs/contract/hidden-fields.md). */
+import { randomBytes } from 'node:crypto';
+import type { CodecName } from '../../../core/codecs.js';
+import { refuse } from '../../../core/error-codes.js';
+import type { Kernel } from '../../../core/kernel.js';
+import { HASH_CONTEXT_LENGTH_MAX, HASH_SECRET_BYTES_MIN } from '../../../core/limits/rewrite-limits.js';
+import { FIELD_LIST_NAMES, hidesFields } from '../../../core/options/filter-options.js';
+import { secretOption, secretProblem } from '../../../core/options/secret-mark.js';
+import { RecentlyUsed } from '../../../core/recently-used.js';
+import { OPTION_FIELD } from '../../filter/dialect/compiled-filter.js';
+import type { EvaluationLimits, LoweredFilter } from '../../filter/ir.js';
+import type { RecordRules } from '../../rewrite/field-rule.js';
+import { Hasher } from '../../rewrite/hash.js';
+import { RecordRewriter } from '../../rewrite/record-rewriter.js';
+import type { FilterTextSpec } from '../plan/spec.js';
+import type { HashSecrets } from '../task.js';
+import { pathsOf, type RecordPath, refuseList, rulesOf } from '../plan/field-lists.js';
+import type { SeenSchemas } from './schema-cache.js';
+
+export const REWRITTEN_CODECS: readonly CodecName[] = ['auto', 'json', 'avro', 'protobuf'];
+
+const SETTING = 'views.hash_secret (WINNOW_VIEWS_HASH_SECRET)';
+
+/** Half of a surrogate pair has no UTF-8, so two such contexts would share their hashes. */
+const UNFIT_FOR_CONTEXT = /[\p{Control}\p{Surrogate}]/u;
+
+/** The parsed lists that a worker keeps, and their paths in all. A path takes about a kilobyte. */
+const LISTS_CACHED_MAX = 64;
+const PATHS_CACHED_MAX = 8192;
+
+export interface ParsedLists {
+  readonly paths: readonly RecordPath[];
+  readonly rules: RecordRules;
+}
+
+export class Hiding {
+  private readonly lists = new RecentlyUsed<ParsedLists>(LISTS_CACHED_MAX, PATHS_CACHED_MAX);
+  private readonly secrets: HashSecrets;
+  private readonly kernel: Kernel | undefined;
+  private readonly limits: EvaluationLimits;
+
+  constructor(
+    limits: EvaluationLimits,
+    kernel: Kernel | undefined,
+    secrets: HashSecrets = { ofTrials: randomBytes(HASH_SECRET_BYTES_MIN) },
+  ) {
+    this.limits = limits;
+    this.kernel = kernel;
+    this.secrets = secrets;
+  }
+
+  /** Refuses lists that the filter can't have. */
+  check(filter: FilterTextSpec, lowered: LoweredFilter): void {
+    checkContext(filter);
+    if (!hidesFields(filter)) return;
+    const { paths, rules } = this.listsOf(filter);
+    const { list } = paths[0]!;
+    const { codec, readerSchema } = lowered;
+    const passing = passProblem(filter, lowered);
+    if (passing !== undefined) refuseList(list, passing);
+    if (readerSchema !== undefined)
+      refuseList(
+        list,
+        "can't go with `reader_schema`, because its paths name the writer's fields. Remove one of them.",
+      );
+    if (rules.payload.action !== 'keep' && !REWRITTEN_CODECS.includes(codec)) {
+      const inner = paths.find(({ part, steps }) => part === 'payload' && steps.length > 0);
+      const limit = `with the codec ${codec}. Only payloads of JSON, Avro and Protobuf can be rewritten.`;
+      if (inner !== undefined) refuseList(inner.list, `can't take the path \`${inner.text}\` ${limit}`);
+      refuseList('keep', `must list \`payload\` ${limit}`);
+    }
+    if (hashes(filter) && this.secrets.ofViews === undefined)
+      refuseList(
+        'hash',
+        `needs a secret of at least ${HASH_SECRET_BYTES_MIN} bytes, and the service has none. Make one with "openssl rand -hex 32", put it in ${SETTING}, and restart the service.`,
+      );
+  }
+
+  /** Refuses a saved view whose hashes would differ from those that its consumers have got so far. */
+  checkSecret(filter: FilterTextSpec): void {
+    const { savedOptions, pointer } = filter;
+    const problem = savedOptions && hashes(filter) ? secretProblem(savedOptions, this.secrets.ofViews) : undefined;
+    if (problem !== undefined) refuse('conflict', problem, { field: pointer });
+  }
+
+  /** Takes a filter that was checked. Returns what its `options` say about the secret. */
+  secretOptions(filter: FilterTextSpec): unknown[] {
+    return hashes(filter) ? [secretOption(this.secrets.ofViews!)] : [];
+  }
+
+  /** Takes a filter that was checked. Returns undefined if it hides nothing. */
+  rewriterOf(filter: FilterTextSpec, lowered: LoweredFilter, finder: SeenSchemas): RecordRewriter | undefined {
+    if (!hidesFields(filter)) return undefined;
+    const { ofViews, ofTrials } = this.secrets;
+    const hasher = new Hasher(filter.isOfView === true && hashes(filter) ? ofViews! : ofTrials, filter.hashContext);
+    return new RecordRewriter({
+      rules: this.listsOf(filter).rules,
+      filter: lowered,
+      finder,
+      limits: this.limits,
+      kernel: this.kernel,
+      hasher,
+    });
+  }
+
+  /** Views with the same lists share their rules. A thousand tenants that keep 200 columns would take half the heap. */
+  listsOf(filter: FilterTextSpec): ParsedLists {
+    const key = JSON.stringify(FIELD_LIST_NAMES.map((name) => filter[name]));
+    let parsed = this.lists.get(key);
+    if (parsed === undefined) {
+      const paths = pathsOf(filter);
+      this.lists.set(key, (parsed = { paths, rules: rulesOf(paths) }), paths.length);
+    }
+    return parsed;
+  }
+}
+
+/** Returns the end of a refusal if a policy is `pass`, which no view that rewrites records can have. */
+export function passProblem(filter: FilterTextSpec, lowered: LoweredFilter): string | undefined {
+  const { faultPolicy, foreignPolicy, mismatchPolicy } = lowered;
+  const policies = { fault_policy: faultPolicy, foreign_policy: foreignPolicy, mismatch_policy: mismatchPolicy };
+  const [passing] = Object.entries(policies).find(([, policy]) => policy === 'pass') ?? [];
+  if (passing === undefined || filter.passesToReport === true) return undefined;
+  const other = passing === 'fault_policy' ? '"stop" or "drop"' : '"reject"';
+  return `can't go with the ${passing} "pass", which delivers records that can't be read. Use ${other}.`;
+}
+
+function checkContext(filter: FilterTextSpec): void {
+  const { hashContext = '' } = filter;
+  if (hashContext === '') return;
+  if (!hashes(filter)) refuseContext('does nothing without `hash`. List the fields to hash, or leave the context out.');
+  const { length } = [...hashContext];
+  if (length > HASH_CONTEXT_LENGTH_MAX)
+    refuseContext(`has ${length} characters, but the limit is ${HASH_CONTEXT_LENGTH_MAX}. Shorten it.`);
+  if (UNFIT_FOR_CONTEXT.test(hashContext))
+    refuseContext('has a control character, such as a line break, or half of a surrogate pair. Remove it.');
+}
+
+function refuseContext(problem: string): never {
+  refuse('invalid_request', `\`hash_context\` ${problem}`, { field: `${OPTION_FIELD}hash_context` });
+}
+
+function hashes({ hash = [] }: FilterTextSpec): boolean {
+  return hash.length > 0;
+}

@@ -1,0 +1,124 @@
+/**
+ * The linked programs of one worker. Scans and the Kafka proxy share one bound on their memory.
+ *
+ * Most programs of scans are never used again, because their list of filters has changed. So they start in a small
+ * share of the memory. A program that was evicted and has to be linked again is evidently in use, and may use all of it.
+ * So programs that fit together are linked twice at most, while the old versions of a list stay within the small share.
+ */
+import {
+  EVICTED_KEYS_MAX,
+  NEW_PROGRAMS_BYTES_MAX,
+  PROGRAMS_BYTES_MAX,
+  SCANS_CACHED_MAX,
+} from '../../../core/limits/compiled-limits.js';
+import { SHARED_TOPICS_MAX } from '../../../core/limits/fetch-filter-limits.js';
+import { RecentlyUsed } from '../../../core/recently-used.js';
+
+/** How many of a cached program's filters are looked up in a new list, to tell whether that is its next version. */
+const SAMPLE_SIZE = 16;
+
+interface Entry<Program> {
+  readonly key: string;
+  readonly program: Program;
+  readonly bytes: number;
+  /** Keys of some of its filters. Empty for the proxy, which names the programs that it replaces. */
+  readonly sample: readonly string[];
+  /** True if it isn't limited to the share of new programs. */
+  readonly isEstablished: boolean;
+  /** True if a newer program has most of its filters, and this one hasn't been used since. */
+  isSuperseded: boolean;
+  /** The value of `uses` at its last use. */
+  lastUse: number;
+}
+
+type Entries<Program> = Map<string, Entry<Program>>;
+
+export class ProgramCache<ScanProgram, FetchProgram> {
+  private readonly scans: Entries<ScanProgram> = new Map();
+  private readonly fetches: Entries<FetchProgram> = new Map();
+  private readonly evictedScans = new RecentlyUsed<true>(EVICTED_KEYS_MAX, Infinity);
+  private uses = 0;
+  private usesAtSweep = 0;
+
+  getScan(key: string): ScanProgram | undefined {
+    return this.use(this.scans.get(key));
+  }
+
+  getFetch(key: string): FetchProgram | undefined {
+    return this.use(this.fetches.get(key));
+  }
+
+  /** Makes room for `bytes`, and only then calls `link`, so that the heap needn't hold the evicted programs too. */
+  addScan(key: string, filterKeys: readonly string[], bytes: number, link: () => ScanProgram): ScanProgram {
+    // A list that comes back is no new version of another list.
+    const isEstablished = this.evictedScans.has(key) || this.supersede(filterKeys);
+    const inSmallShare = [...this.scans.values()].filter((entry) => !entry.isEstablished || entry.isSuperseded);
+    this.evict(inSmallShare, Infinity, NEW_PROGRAMS_BYTES_MAX - (isEstablished ? 0 : bytes));
+    this.makeRoom(this.scans, SCANS_CACHED_MAX, bytes);
+    const step = Math.ceil(filterKeys.length / SAMPLE_SIZE);
+    const sample = filterKeys.filter((_key, i) => i % step === 0);
+    const program = link();
+    this.scans.set(key, { key, program, bytes, sample, isEstablished, isSuperseded: false, lastUse: ++this.uses });
+    return program;
+  }
+
+  /** Like `addScan`. A round of fetches uses all programs in turn, so each is established from the start. */
+  addFetch(key: string, bytes: number, link: () => FetchProgram): FetchProgram {
+    this.makeRoom(this.fetches, SHARED_TOPICS_MAX, bytes);
+    const program = link();
+    const lastUse = ++this.uses;
+    this.fetches.set(key, { key, program, bytes, sample: [], isEstablished: true, isSuperseded: false, lastUse });
+    return program;
+  }
+
+  deleteFetch(key: string): void {
+    this.fetches.delete(key);
+  }
+
+  /** Drops the programs that nobody has used since the last call. */
+  dropUnused(): void {
+    for (const entries of [this.scans, this.fetches])
+      for (const { key, lastUse } of entries.values()) if (lastUse <= this.usesAtSweep) entries.delete(key);
+    this.usesAtSweep = this.uses;
+  }
+
+  private use<Program>(entry: Entry<Program> | undefined): Program | undefined {
+    if (entry === undefined) return undefined;
+    entry.lastUse = ++this.uses;
+    entry.isSuperseded = false;
+    return entry.program;
+  }
+
+  /** Marks the earlier versions of a list. Returns true if one was established, which the new version inherits. */
+  private supersede(filterKeys: readonly string[]): boolean {
+    const listed = new Set(filterKeys);
+    let wasEstablished = false;
+    for (const entry of this.scans.values()) {
+      if (entry.isSuperseded) continue;
+      entry.isSuperseded = 2 * entry.sample.filter((key) => listed.has(key)).length > entry.sample.length;
+      wasEstablished ||= entry.isSuperseded && entry.isEstablished;
+    }
+    return wasEstablished;
+  }
+
+  private makeRoom(entries: Entries<unknown>, countMax: number, bytes: number): void {
+    if (entries.size >= countMax) this.evict([...entries.values()], countMax - 1, Infinity);
+    this.evict([...this.scans.values(), ...this.fetches.values()], Infinity, PROGRAMS_BYTES_MAX - bytes);
+  }
+
+  /** Evicts until the rest of `entries` is within both bounds: superseded ones first, then the least recently used. */
+  private evict(entries: readonly Entry<unknown>[], countMax: number, bytesMax: number): void {
+    let count = entries.length;
+    let bytes = entries.reduce((sum, entry) => sum + entry.bytes, 0);
+    const fits = (): boolean => count <= countMax && bytes <= bytesMax;
+    if (fits()) return;
+    for (const entry of entries.toSorted((a, b) => +b.isSuperseded - +a.isSuperseded || a.lastUse - b.lastUse)) {
+      const isOfScan = this.scans.get(entry.key) === entry;
+      (isOfScan ? this.scans : this.fetches).delete(entry.key);
+      if (isOfScan) this.evictedScans.set(entry.key, true, 0);
+      count -= 1;
+      bytes -= entry.bytes;
+      if (fits()) return;
+    }
+  }
+}

@@ -1,0 +1,96 @@
+/**
+ * Finds the warnings for the reply of a scan (docs/contract/scan-protocol.md §2 "Warnings").
+ *
+ * Only a filter that the request itself sends gets them, and not when it continues. So paging costs nothing, and a
+ * group's readers learn nothing about its filter. The registry isn't asked: a scan waits for it only if a record needs it.
+ *
+ * The first warning about a segment goes to every filter, since it concerns the records of all.
+ */
+import { RecentlyUsed } from '../../../core/recently-used.js';
+import { hintWarning } from '../../../api/findings.js';
+import type { Warning } from '../../../api/warnings.js';
+import type { FilterHints } from '../hints/scan-hint.js';
+import type { FilterPolicy, ScanCursorState } from '../task.js';
+import { base64Warnings } from './base64-warnings.js';
+import type { CompiledScan, ScanCompiler } from './compile.js';
+import { validateFilter } from './filter-tasks.js';
+
+/** A scan with more filters gets no warnings. Each filter is compiled once more for them, within the first slice. */
+export const WARNED_FILTERS_MAX = 8;
+
+/** The filters whose warnings a worker keeps, and their total text. A reader that polls by offset sends the same ones. */
+const KEPT_MAX = 1024;
+const KEPT_TEXTS_MAX = 2 * 1024 * 1024;
+
+export class ScanWarnings {
+  private readonly compiler: ScanCompiler;
+  private readonly kept = new RecentlyUsed<Warning[]>(KEPT_MAX, KEPT_TEXTS_MAX);
+
+  constructor(compiler: ScanCompiler) {
+    this.compiler = compiler;
+  }
+
+  /** Returns each filter's policy with its warnings, and these hints, for `SliceReply.begin`. */
+  policiesAtStart(scan: CompiledScan, hints: FilterHints | undefined): FilterPolicy[] {
+    const { spec, entries } = scan;
+    if (spec.isSparse !== true)
+      return entries.map(({ policy }, filter) => ({ ...policy, ...this.atStart(scan, filter, hints) }));
+    const isAuditedByFilter = spec.segments.some(({ place }) => !('inline' in place));
+    const policies = isAuditedByFilter ? entries.map(({ policy }) => policy) : [];
+    const mayWarn = entries.length <= WARNED_FILTERS_MAX || spec.segments.some((one) => one.warning ?? one.doubted);
+    if (!mayWarn && !hints?.size) return policies;
+    // A warning about a segment concerns every filter, and must not make a sparse reply grow with their number.
+    for (let filter = 0, warned = 0; filter < entries.length && warned < WARNED_FILTERS_MAX; filter++) {
+      const { policy, refusal } = entries[filter]!;
+      const isWarned = (mayWarn && refusal === undefined) || hints?.has(filter);
+      const { warnings } = isWarned ? this.atStart(scan, filter, hints) : {};
+      if (warnings === undefined) continue;
+      policies[isAuditedByFilter ? filter : warned] = { ...policy, warnings };
+      warned += 1;
+    }
+    return policies;
+  }
+
+  /** Returns the warnings that are known before the pass begins. A stream has them in its first frame. */
+  atStart(scan: CompiledScan, index: number, hints?: FilterHints): Pick<FilterPolicy, 'warnings'> {
+    if (scan.spec.warns !== true) return {};
+    const ofSegment = scan.spec.segments.find(({ warning }) => warning !== undefined)?.warning;
+    // A caller that reads only through its groups must not learn what their filters test.
+    const doubted = scan.spec.isRestricted === true ? [] : scan.spec.segments.flatMap((one) => one.doubted ?? []);
+    const ofText = base64Warnings(scan.entries[index]!.lowered, doubted);
+    const warnings = this.ofFilter(scan, index).concat(
+      ofSegment ?? [],
+      ofText,
+      hints?.get(index)?.map(hintWarning) ?? [],
+    );
+    return warnings.length === 0 ? {} : { warnings };
+  }
+
+  /** Takes the filter's hints out of `hints`, so that only one page has them. */
+  ofPage(
+    scan: CompiledScan,
+    index: number,
+    opened: ScanCursorState['opened'],
+    hints: FilterHints | undefined,
+  ): Pick<FilterPolicy, 'warnings'> {
+    const ofHints = hints?.has(index) === true ? { warnings: hints.get(index)!.map(hintWarning) } : {};
+    const known = scan.spec.framed ? ofHints : this.atStart(scan, index, hints);
+    hints?.delete(index);
+    const segment = opened.findIndex((one) => one?.hasWrongChecksum);
+    if (segment < 0) return known;
+    const hint =
+      `A record of segment ${segment} doesn't fit its checksum, so it may be damaged. It was scanned anyway. To stop at ` +
+      'such a record, set `verify_checksums` to true. Set it to false if you edit records, or if Iggy 0.8 decrypts them.';
+    return { warnings: [...(known.warnings ?? []), { pointer: '', reason: 'wrong_checksum', hint }] };
+  }
+
+  private ofFilter({ spec, schemas }: CompiledScan, index: number): Warning[] {
+    const filter = spec.filters[index]!;
+    if (spec.filters.length > WARNED_FILTERS_MAX) return [];
+    if (filter.resolved !== undefined || filter.start.at === 'continue') return [];
+    const key = JSON.stringify([schemas.key, filter.dialect, filter.filterOptions, filter.text]);
+    const warnings = this.kept.get(key) ?? validateFilter(this.compiler, { filter, schemas: spec.schemas }).warnings;
+    this.kept.set(key, warnings, key.length);
+    return warnings;
+  }
+}

@@ -1,0 +1,39 @@
+/** A row as one text, under which it is counted. */
+import { stringOf } from '../../../core/json/text-at.js';
+
+/** A value as JSON text for each field. Undefined if the record doesn't have it. */
+export type Row = readonly (string | undefined)[];
+
+/** Parts a row's values in its text. No JSON text has it, and none is empty, as a missing value is there. */
+const BETWEEN = '\0';
+
+/** Returns a text that equal rows share, even if their strings were written with different escapes. */
+export function rowText(row: Row): string {
+  return row.length === 1 ? valueText(row[0]) : row.map(valueText).join(BETWEEN);
+}
+
+function valueText(json: string = ''): string {
+  return json[0] === '"' && json.includes('\\') ? JSON.stringify(stringOf(json)) : json;
+}
+
+export function rowOfText(text: string): Row {
+  return text.split(BETWEEN).map((json) => json || undefined);
+}
+
+export function hasNoValue(text: string): boolean {
+  for (let at = 0; at < text.length; at++) if (text[at] !== BETWEEN) return false;
+  return true;
+}
+
+/** Returns a row as the member `values` of a frame, written as JSON. With `isText` it is `values_json`. */
+export function valuesMember(names: readonly string[], row: Row, isText: boolean): Record<string, string> {
+  const members = row.flatMap((json, at) =>
+    json === undefined ? [] : `${JSON.stringify(names[at])}:${isText ? JSON.stringify(json) : json}`,
+  );
+  return { [isText ? 'values_json' : 'values']: `{${members.join(',')}}` };
+}
+
+/** Returns a copy that lets go of the longer text that a row's text was cut from. */
+export function keptText(text: string): string {
+  return Buffer.from(text).toString();
+}

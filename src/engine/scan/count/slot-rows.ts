@@ -1,0 +1,179 @@
+/**
+ * Finds a record's row from the slots of the program that has judged it, so the payload is walked once and never
+ * decoded. The slots are encoded as a column's values are, and a dictionary knows the row of each encoding.
+ *
+ * It declines a record whose slots don't say all that is printed: a list, an object, a JSON number with a fraction
+ * (`1.0` is not `1.00`), a part of a typed value, and whatever is packed or encrypted.
+ *
+ * Invariants:
+ * - Records that get the same row here have the same row in `row.ts`, and no misses.
+ * - A row that it knows allocates nothing. A lookup visits a bounded number of cells, whatever the values are.
+ */
+import { TYPE_MEMBER } from '../../../core/record/any.js';
+import { bufferOf } from '../../../core/record/buffer-of.js';
+import { type Meaning, meaningAt } from '../../../core/record/meaning.js';
+import type { Path } from '../../../core/record/path.js';
+import {
+  SLOT_ARRAY,
+  SLOT_DOUBLE,
+  SLOT_FALSE,
+  SLOT_INTEGER,
+  SLOT_MISSING,
+  SLOT_NULL,
+  SLOT_PLAIN,
+  SLOT_STRING,
+  SLOT_STRING_ESCAPED,
+  SLOT_TRUE,
+  SLOT_TYPED,
+  SLOT_UNSET,
+} from '../../../core/record/slots.js';
+import { NO_REASON } from '../../../core/record/verdict.js';
+import type { PayloadValues } from '../../filter/engine/payload-values.js';
+import { type ProgramPlaces, ValueReader } from '../../filter/engine/value-reader.js';
+import type { Leaf, LoweredFilter } from '../../filter/ir.js';
+import { CODE_NOT_KEPT } from '../columns/block.js';
+import { Dictionary } from '../columns/dictionary.js';
+import { COLUMN_VALUE_BYTES_MAX } from '../columns/limits.js';
+import { ValueWriter } from '../columns/value-bytes.js';
+import type { RowSpec } from '../plan/spec.js';
+import { KNOWN_BYTES_MAX, KNOWN_ROWS_MAX } from './limits.js';
+import { rowText } from './row-text.js';
+
+export interface CountedRow {
+  /** Its `rowText`. For a typed value it is undefined, until the caller has decoded one record with that value. */
+  text: string | undefined;
+  /** Its matches in the open run. */
+  count: number;
+}
+
+interface FieldSlots {
+  readonly value: ValueReader;
+  readonly parents: readonly ValueReader[];
+  /** The member `type_url` of each parent. */
+  readonly typeUrls: readonly ValueReader[];
+}
+
+/** The lists and objects that are printed as one number or text. */
+const SCALAR_MEANINGS: readonly Meaning['kind'][] = ['decimal', 'Decimal', 'Timestamp', 'Duration', 'uuid'];
+
+/** A walker puts this in place of half a surrogate pair, which is printed as it was written. */
+const REPLACEMENT = '\uFFFD';
+
+/** Returns a filter that reads all the slots that the rows need, or undefined if slots can't give them. */
+export function readerOf(filter: LoweredFilter, { fields, each = [] }: RowSpec): LoweredFilter | undefined {
+  if (fields.length === 0 || each.length > 0 || fields.some(({ inner }) => inner !== undefined)) return undefined;
+  // An `Any` is printed with other members than a filter sees.
+  const haveSlots = fields.every(
+    ({ root, path }) => root === 'payload' && !path.includes('type_url') && !path.includes(TYPE_MEMBER),
+  );
+  if (!haveSlots || filter.codec === 'headers_only') return undefined;
+  const children = fields
+    .flatMap(({ path }) => [path, ...parentsOf(path), ...typeUrlsOf(path)])
+    .map((path): Leaf => ({ node: 'presence', source: { from: 'payload', path }, wanted: true }));
+  return { ...filter, root: { node: 'all', children } };
+}
+
+export class SlotRows {
+  private readonly payload: ValueReader;
+  private readonly values: PayloadValues;
+  private readonly fields: readonly FieldSlots[];
+  private readonly writer = new ValueWriter();
+  private readonly ofTombstones: CountedRow = { text: undefined, count: 0 };
+  private dictionary = new Dictionary(KNOWN_BYTES_MAX);
+  /** By their codes in the dictionary. Null for an encoding that different rows may have. */
+  private known: (CountedRow | null)[] = [];
+
+  /** `reader` is from `readerOf`, and the program must have it. */
+  constructor(places: ProgramPlaces, reader: LoweredFilter, { fields }: RowSpec) {
+    const slotOf = (path: Path): ValueReader => new ValueReader(places, reader, { from: 'payload', path });
+    this.payload = new ValueReader(places, reader, null);
+    this.values = places.payloadOf(reader).values;
+    this.fields = fields.map(({ path }) => ({
+      value: slotOf(path),
+      parents: parentsOf(path).map(slotOf),
+      typeUrls: typeUrlsOf(path).map(slotOf),
+    }));
+  }
+
+  /** Returns the row of the program's current record, or null if the record has to be decoded. */
+  current(): CountedRow | null {
+    const { payload, fields, writer } = this;
+    const { record } = payload.texts;
+    if (record.isPayloadNull) return this.ofTombstones;
+    if (payload.read() !== NO_REASON || record.needsGuards) return null;
+    writer.length = 0;
+    for (let at = 0; at < fields.length; at++) {
+      if (!this.saysAll(fields[at]!)) return null;
+      writer.append(fields[at]!.value, 'whole');
+      if (writer.length > COLUMN_VALUE_BYTES_MAX) return null;
+    }
+    const code = this.dictionary.codeOf(writer.bytes, writer.length);
+    const row = this.known[code];
+    return row === undefined ? this.learn(code) : row;
+  }
+
+  private saysAll({ value, parents, typeUrls }: FieldSlots): boolean {
+    for (let at = 0; at < parents.length; at++) if (!isPrintedAsSeen(parents[at]!)) return false;
+    const { kind } = value;
+    const plain = kind & SLOT_PLAIN;
+    if (plain === SLOT_MISSING) return typeUrls.every(isMissing);
+    if (plain === SLOT_DOUBLE) return this.values.plainStart < 0;
+    return plain < SLOT_ARRAY || (kind >= SLOT_TYPED && SCALAR_MEANINGS.includes(meaningOf(value)));
+  }
+
+  private learn(code: number): CountedRow | null {
+    const cells = this.fields.map(({ value }) => plainJson(value));
+    const text = cells.every((json) => json !== null) ? rowText(cells) : undefined;
+    const row = cells.some((json) => json?.includes(REPLACEMENT)) ? null : { text, count: 0 };
+    if (code !== CODE_NOT_KEPT && code < KNOWN_ROWS_MAX) {
+      this.known[code] = row;
+    } else {
+      this.dictionary = new Dictionary(KNOWN_BYTES_MAX);
+      this.known = [];
+    }
+    return row;
+  }
+}
+
+function parentsOf(path: Path): Path[] {
+  return path.map((_, depth) => path.slice(0, depth));
+}
+
+function typeUrlsOf(path: Path): Path[] {
+  return parentsOf(path).map((parent) => [...parent, 'type_url']);
+}
+
+function isMissing({ kind }: ValueReader): boolean {
+  return kind === SLOT_MISSING;
+}
+
+/** False for a value such as a `Timestamp`, whose `seconds` a filter sees although it is printed as a text. */
+function isPrintedAsSeen(parent: ValueReader): boolean {
+  const { kind } = parent;
+  return kind < SLOT_TYPED || (kind !== SLOT_UNSET && meaningOf(parent) === 'message');
+}
+
+function meaningOf({ texts, slots, index }: ValueReader): Meaning['kind'] {
+  return meaningAt(texts.walker, slots, index).kind;
+}
+
+/** Returns undefined for a missing value, and null for one that only the decoder can print. */
+function plainJson({ kind, texts, slots, index }: ValueReader): string | undefined | null {
+  switch (kind) {
+    case SLOT_MISSING:
+      return undefined;
+    case SLOT_NULL:
+      return 'null';
+    case SLOT_FALSE:
+      return 'false';
+    case SLOT_TRUE:
+      return 'true';
+    case SLOT_INTEGER:
+      return String(slots.numbers[index]);
+    case SLOT_STRING:
+    case SLOT_STRING_ESCAPED:
+      return JSON.stringify(bufferOf(texts.ofValue(slots, index)).toString('utf8', texts.start, texts.end));
+    default:
+      return null;
+  }
+}

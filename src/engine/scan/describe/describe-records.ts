@@ -1,0 +1,168 @@
+/**
+ * The worker's side of `POST /v1/search`: writes its `record` frames, and the `problem` frames of bad records
+ * (docs/contract/search.md §3). It also counts the matches that a scan has delivered instead of counting them.
+ *
+ * Invariant: a member is whole or is in `cut`, so the start of a value is never taken for the value.
+ */
+import type { Clock } from '../../../core/clock.js';
+import { base64Of } from '../../segment/header-reply.js';
+import type { ScanCompiler } from '../compile/compile.js';
+import { OpenRun } from '../count/open-run.js';
+import { valuesMember } from '../count/row-text.js';
+import { allFields, needsKey, needsPayload, RecordRows, UNREAD } from '../count/row.js';
+import type { DescribeReply, DescribeTask, FoundRecord } from '../task.js';
+import { type ReadableKey, type RecordDecoder, undecodedOf } from './record-decoder.js';
+import { objectText, type WrittenMembers } from '../../../core/json/object-text.js';
+import { describe, storedMembers } from './record-text.js';
+import { decoderOfTask } from './task-decoder.js';
+
+/** The most bytes of UTF-8 for one unit of a string's length. */
+const UNIT_BYTES_MAX = 3;
+
+/**
+ * Writes frames until the time is up, or until a record names a schema that must be fetched first. Keys are decoded
+ * apart from payloads: binary keys can look like prefixes, and a flood of those must not leave payloads undecoded.
+ */
+export function describeRecords(compiler: ScanCompiler, task: DescribeTask, clock: Clock): DescribeReply {
+  const { select, countBy, padsTimes = false } = task;
+  const decoder = decoderOfTask(compiler, task);
+  const fields = countBy === undefined ? select?.fields : allFields(countBy);
+  const run = countBy && new OpenRun(countBy);
+  const hasRoom = (): boolean => run?.isFull !== true;
+  /** Reads up to `most` records, and keeps what was read without a schema being wanted. */
+  const pass = <T>(
+    part: keyof DescribeTask['told'],
+    most: number,
+    read: (found: Found, at: number) => T,
+    keep: (one: T) => void,
+  ): Pick<DescribeReply, 'count' | 'wanted'> => {
+    const endsAtMs = clock.nowMs() + task.timeMaxMs / 2;
+    let count = 0;
+    compiler.schemaCache.learn(task.told[part]);
+    do {
+      const one = read(foundOf(task.records[count]!, task.topic), count);
+      const names = compiler.schemaCache.takeWanted();
+      if (names.length > 0 && !task.isRegistryDown) return { count, wanted: { part, names } };
+      keep(one);
+      count += 1;
+    } while (count < most && clock.nowMs() < endsAtMs && hasRoom());
+    return { count };
+  };
+
+  const keys: (ReadableKey | undefined)[] = [];
+  const keyOf = (found: Found) =>
+    fields?.some(needsKey) === false ? undefined : decoder.readableKey(found, padsTimes);
+  const { wanted } = pass('keys', task.records.length, keyOf, (key) => keys.push(key));
+  if (keys.length === 0) return { text: '', count: 0, wanted };
+  const rowsOf = (found: Found, at: number): RecordRows => {
+    const { json, names } = fields!.some(needsPayload) ? decoder.readable(found, padsTimes) : UNREAD;
+    return new RecordRows(found, { payload: json, names, key: keys[at]?.json }, padsTimes);
+  };
+
+  if (run !== undefined) {
+    let undecoded = 0;
+    const done = pass('payloads', keys.length, rowsOf, (rows) => {
+      run.add(rows);
+      if (rows.isUndecoded) undecoded += 1;
+    });
+    return { text: '', wanted, ...done, counted: { ...run.end(), undecoded } };
+  }
+  const write = (found: Found, at: number): string =>
+    select === undefined || found.fault !== undefined
+      ? frameOf(found, keys[at], decoder, task)
+      : selectedFrame(found, rowsOf(found, at), task);
+  const lines: string[] = [];
+  const done = pass('payloads', keys.length, write, (frame) => lines.push(`${frame}\n`));
+  return { text: lines.join(''), wanted, ...done };
+}
+
+export type Found = ReturnType<typeof foundOf>;
+
+export function foundOf(delivered: FoundRecord, topic?: string) {
+  const { record, payload } = undecodedOf(delivered);
+  return { record, payload, topic: delivered.topic ?? topic, partition: delivered.partition, fault: delivered.fault };
+}
+
+export function frameOf(
+  found: Found,
+  readableKey: ReadableKey | undefined,
+  decoder: RecordDecoder,
+  task: Pick<DescribeTask, 'valueBytesMax' | 'hasRaw' | 'isText' | 'isRegistryDown' | 'namesTopics' | 'padsTimes'>,
+): string {
+  const { partition, fault } = found;
+  const { offset, key } = found.record;
+  const topic = task.namesTopics === true ? found.topic : undefined;
+  if (fault !== undefined)
+    return JSON.stringify({
+      frame: 'problem',
+      topic,
+      partition,
+      offset,
+      ...decoder.faultOf(found, fault, task.isRegistryDown),
+    });
+  const { members, written } = describe(found, decoder.readable(found, task.padsTimes), readableKey, partition);
+  const short: Record<string, unknown> = Object.assign({ frame: 'record', topic }, members);
+  short['payload_bytes'] = found.payload?.length;
+  // The members whose length a record's producer chooses.
+  const long: WrittenMembers = {
+    key: takeJson(short, 'key'),
+    key_text: takeJson(short, 'key_text'),
+    headers: takeJson(short, 'headers'),
+    headers_text: takeJson(short, 'headers_text'),
+    header_block: takeJson(short, 'header_block'),
+  };
+  Object.assign(long, written);
+  if (task.hasRaw && found.payload !== null) long['payload_base64'] = `"${found.payload.toString('base64')}"`;
+  if (task.hasRaw && key) long['key'] = `"${base64Of(key)}"`;
+  const cut: Record<string, string> = {};
+  for (const name in long) {
+    const json = long[name];
+    if (json === undefined || fits(json, task.valueBytesMax)) continue;
+    cut[name] = startOf(json, task.valueBytesMax);
+    long[name] = undefined;
+  }
+  if (Object.keys(cut).length > 0) short['cut'] = cut;
+  if (!task.isText) return objectText(short, long);
+  const { payload: payload_json, key_value: key_json, ...others } = long;
+  return objectText(Object.assign(short, { key_json, payload_json }), others);
+}
+
+function selectedFrame(found: Found, rows: RecordRows, task: DescribeTask): string {
+  const { names, fields } = task.select!;
+  const cut: [name: string, start: string][] = [];
+  const row = rows.selected(fields).map((json, at) => {
+    if (json === undefined || fits(json, task.valueBytesMax)) return json;
+    cut.push([names[at]!, startOf(json, task.valueBytesMax)]);
+    return undefined;
+  });
+  const { offset, timestamp, time } = storedMembers({ ...found.record, key: undefined, headerBlock: undefined });
+  const members = {
+    frame: 'record',
+    topic: task.namesTopics === true ? found.topic : undefined,
+    partition: found.partition,
+    offset,
+    timestamp,
+    time,
+    payload_bytes: found.payload?.length,
+    is_undecoded: rows.isUndecoded || undefined,
+    cut: cut.length > 0 ? Object.fromEntries(cut) : undefined,
+  };
+  return objectText(members, valuesMember(names, row, task.isText));
+}
+
+/** Takes a member out, and returns it as JSON. */
+function takeJson(members: Record<string, unknown>, name: string): string | undefined {
+  const value = members[name];
+  if (value === undefined) return undefined;
+  members[name] = undefined;
+  return JSON.stringify(value);
+}
+
+function fits(text: string, bytes: number): boolean {
+  return text.length * UNIT_BYTES_MAX <= bytes || Buffer.byteLength(text) <= bytes;
+}
+
+/** Returns the whole characters that fit in `bytes` of UTF-8. */
+function startOf(text: string, bytes: number): string {
+  return text.slice(0, new TextEncoder().encodeInto(text, new Uint8Array(bytes)).read);
+}

@@ -1,0 +1,93 @@
+/**
+ * Writes a record as one JSON object, for `--json` and for the frames of a search (docs/reference/grep.md "Output").
+ *
+ * Invariant: decoded payloads and keys are put in as the JSON text that they are, so no number loses a digit.
+ *
+ * PERF: Node 20 takes microseconds to add a member to a copy, as in `{ ...members, more }`. So one object grows here.
+ */
+import type { WrittenMembers } from '../../../core/json/object-text.js';
+import { isUtf8 } from 'node:buffer';
+import { bufferOf } from '../../../core/record/buffer-of.js';
+import type { HeaderValue } from '../../../core/record/header-value.js';
+import { base64Of, replyValue } from '../../segment/header-reply.js';
+import { headersOf, JSON_NOTATION, recordMembers } from '../../segment/record-parts.js';
+import type { LogRecord, Readable, ReadableKey, Undecoded } from './record-decoder.js';
+
+/** The start of the year 10000, which RFC 3339 can't write. */
+export const TIME_END_US = 253_402_300_800_000_000;
+
+/** Returns what describes a record: its `members` as values, and its payload and decoded key as `written`. */
+export function describe(
+  found: Undecoded,
+  { json, names }: Readable,
+  key: ReadableKey | undefined,
+  partition?: number,
+): { members: Record<string, unknown>; written: WrittenMembers } {
+  const stored = 'line' in found ? { line: found.line } : storedMembers(found.record, partition);
+  return {
+    members: Object.assign(stored, names, windowMember(key)),
+    written: {
+      key_value: key?.json,
+      payload: json,
+      payload_base64: json === undefined ? `"${found.payload!.toString('base64')}"` : undefined,
+    },
+  };
+}
+
+/** Returns the member `key_window` if the key has a window. */
+export function windowMember(key: ReadableKey | undefined): object {
+  if (key?.window === undefined) return {};
+  const { startMs, endMs } = key.window;
+  const end = endMs === undefined ? undefined : new Date(endMs).toISOString();
+  return { key_window: { start: new Date(startMs).toISOString(), end } };
+}
+
+/** Returns the members that a page has for a record, with its key as text, and with `time` and `headers_text`. */
+export function storedMembers(record: LogRecord, partition?: number): Record<string, unknown> {
+  const members = recordMembers(record.offset, { ...record, key: undefined }, JSON_NOTATION);
+  if (record.decodedHeaders !== undefined) Object.assign(members, { headers: record.decodedHeaders.list });
+  if (partition !== undefined) Object.assign(members, { partition });
+  if (record.key !== undefined) Object.assign(members, bytesAs('key', record.key));
+  return Object.assign(members as object, {
+    time: timeOf(record.timestamp),
+    headers_text: members.headers?.length ? headersByName(record) : undefined,
+  });
+}
+
+/** Returns the member `NAME_text` for UTF-8. Other bytes become the member `NAME`, in base64. */
+export function bytesAs(name: 'key' | 'payload', bytes: Uint8Array | null): Record<string, string | null> {
+  if (bytes === null) return { [name]: null };
+  const text = textOf(bytes);
+  if (text === undefined) return { [name]: base64Of(bytes) };
+  return name === 'key' ? { key_text: text } : { payload_text: text };
+}
+
+/** Returns undefined if the bytes aren't UTF-8. */
+export function textOf(bytes: Uint8Array): string | undefined {
+  return isUtf8(bytes) ? bufferOf(bytes).toString() : undefined;
+}
+
+/** RFC 3339 in UTC, with three decimals, or six if it needs them. 0 means no time. */
+export function timeOf(micros: bigint): string | undefined {
+  if (micros <= 0n || micros >= TIME_END_US) return undefined;
+  const rest = micros % 1000n === 0n ? '' : String(micros % 1000n).padStart(3, '0');
+  return new Date(Number(micros / 1000n)).toISOString().replace('Z', `${rest}Z`);
+}
+
+/** A name that is repeated gets the list of its values. Bytes that aren't UTF-8 become `{"base64": …}`. */
+export function headersByName(record: LogRecord): object {
+  if (record.decodedHeaders !== undefined) return record.decodedHeaders.byName;
+  const byName = new Map<string, unknown[]>();
+  for (const { key, value } of headersOf(record)) {
+    const name = typeof key === 'string' ? key : `base64:${base64Of(key)}`;
+    if (!byName.has(name)) byName.set(name, []);
+    byName.get(name)!.push(shownValue(value));
+  }
+  return Object.fromEntries(Array.from(byName, ([name, values]) => [name, values.length === 1 ? values[0] : values]));
+}
+
+function shownValue(header: HeaderValue): unknown {
+  if (header.kind === 'null') return null;
+  if (header.kind !== 'raw') return replyValue(header);
+  return textOf(header.value) ?? { base64: base64Of(header.value) };
+}

@@ -1,0 +1,25 @@
+/** The decoder for a task of a search. Making one compiles the filter again, which is too slow for every task. */
+import { domainDigest } from '../../../core/digest.js';
+import { RecentlyUsed } from '../../../core/recently-used.js';
+import type { ScanCompiler } from '../compile/compile.js';
+import type { DescribeTask } from '../task.js';
+import { decoderOfMatches, type RecordDecoder } from './record-decoder.js';
+
+/** As many as there are scans at once in the whole service by default. */
+const DECODERS_MAX = 64;
+
+/** A decoder holds its filter and its last payload, which nothing weighs, so it may be collected at any time. */
+const caches = new WeakMap<ScanCompiler, RecentlyUsed<WeakRef<RecordDecoder>>>();
+
+/** Like programs, decoders are shared only by callers who see the same schemas. */
+export function decoderOfTask(
+  compiler: ScanCompiler,
+  { filter, schemas }: Pick<DescribeTask, 'filter' | 'schemas'>,
+): RecordDecoder {
+  if (!caches.has(compiler)) caches.set(compiler, new RecentlyUsed(DECODERS_MAX, Infinity));
+  const decoders = caches.get(compiler)!;
+  const key = domainDigest('winnow.decoder', `${compiler.schemaCache.seenBy(schemas).key}\n${JSON.stringify(filter)}`);
+  const decoder = decoders.get(key)?.deref() ?? decoderOfMatches(compiler, filter, schemas);
+  decoders.set(key, new WeakRef(decoder), 0);
+  return decoder;
+}

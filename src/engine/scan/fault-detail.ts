@@ -1,0 +1,111 @@
+/**
+ * Finds out what is wrong with a record that stopped a filter. The kernel only says "malformed", so the plain decoder
+ * reads that one payload again. Records that are passed or dropped don't pay for this.
+ */
+import { fittingCodec, hasOtherShape } from '../codec/fitting-codec.js';
+import type { SchemaName } from '../codec/schema-source.js';
+import { Refusal } from '../../core/error-codes.js';
+import type { Cause } from '../../core/record/diagnosis.js';
+import { maySkip, schemaMembers } from '../../core/record/fault-advice.js';
+import { MALFORMED } from '../../core/record/verdict.js';
+import type { EvaluationLimits, LoweredFilter } from '../filter/ir.js';
+import { faultCauseOf } from '../filter/oracle/fault-cause.js';
+import { type EvaluatedRecord, type RecordValues, readRecord } from '../filter/oracle/record-values.js';
+import type { RecordPart } from '../rewrite/field-rule.js';
+import type { Frame } from '../segment/frame.js';
+import type { PageFault } from '../../api/page.js';
+import type { SliceControl } from './control.js';
+import { sharedDecoders } from './compile/payload-decoders.js';
+import type { SeenSchemas } from './compile/schema-cache.js';
+import { explainedRecord } from './preview/explained-record.js';
+
+/** The largest payload whose fault gets a `detail` in a scan. Decoding it takes up to 40 ms, on every retry. */
+const FAULT_DETAIL_BYTES_MAX = 128 * 1024;
+
+/** More than any prefix takes. */
+const NAME_BYTES_MAX = 1024;
+
+/** What is wrong with a record, and the schema that it names. */
+export interface FaultFacts {
+  readonly detail?: string | undefined;
+  readonly cause?: Cause | undefined;
+  readonly schema?: SchemaName | undefined;
+}
+
+/** Returns the facts as a reply carries them. */
+export function faultMembers({
+  detail,
+  cause,
+  schema,
+}: FaultFacts): Pick<PageFault, 'detail' | 'cause' | 'schema_id' | 'schema_guid'> {
+  return { ...(detail && { detail }), ...(cause && { cause }), ...schemaMembers(schema) };
+}
+
+/** `part` is where the fault is, if the filter's rewriter has found it. The filter itself may not read that. */
+export type FactsOfFault = (filter: LoweredFilter, bytes: Uint8Array, frame: Frame, part?: RecordPart) => FaultFacts;
+
+/** Finds the facts for one slice. Filters that stop at the same record share its decoding. */
+export function faultFacts(
+  schemas: SeenSchemas,
+  limits: EvaluationLimits,
+  control?: Pick<SliceControl, 'checkSoon'>,
+): FactsOfFault {
+  let decodersOf: ReturnType<typeof sharedDecoders> | undefined;
+  let last: { readonly offset: number; readonly record: EvaluatedRecord } | undefined;
+  return (filter, bytes, { offset, payloadStart, payloadEnd, headersStart, headersEnd, marks }, part) => {
+    // The name of a schema is in the first bytes, so a large payload still gets it.
+    const isLarge = payloadEnd - payloadStart > FAULT_DETAIL_BYTES_MAX;
+    const end = isLarge ? payloadStart + NAME_BYTES_MAX : payloadEnd;
+    if (last?.offset !== offset) {
+      const ranges = [payloadStart, end, headersStart, headersEnd] as const;
+      last = { offset, record: explainedRecord(limits.maxPayloadBytes, bytes, ...ranges, marks) };
+    }
+    control?.checkSoon();
+    decodersOf ??= sharedDecoders(schemas);
+    try {
+      const reading = readRecord(filter, decodersOf(filter), last.record, limits);
+      const found = faultCauseOf(reading, part);
+      const { detail, cause, schema } = found;
+      if (detail === undefined) return { schema };
+      const facts: FaultFacts = !isLarge || holdsForWhole(cause, reading!) ? found : { schema };
+      const isUnexplained = schema === undefined && facts.cause === undefined && isMalformed(reading!);
+      if (isUnexplained && hasOtherShape(bytes.subarray(payloadStart, payloadEnd), filter.codec))
+        return withOtherFormat(facts);
+      // Only the detail of a small payload under CEL has said so already.
+      const isUntold = schema === undefined && (isLarge || filter.findsSchemas !== true);
+      return isUntold && isOfOtherFormat(reading!, filter, last.record) ? withOtherFormat(facts) : facts;
+    } catch (thrown) {
+      // A payload with too many values for the plain decoder is still just a fault.
+      if (thrown instanceof Refusal) return {};
+      throw thrown;
+    }
+  };
+}
+
+/** True if a detail that comes from the start of a payload is true of all of it. */
+function holdsForWhole(cause: Cause | undefined, reading: RecordValues): boolean {
+  return (
+    cause === 'not_looked_up' ||
+    cause === 'encrypted' ||
+    cause === 'stricter_rules' ||
+    (cause === 'no_registry' && isMalformed(reading))
+  );
+}
+
+function isMalformed({ decoded }: RecordValues): boolean {
+  return decoded?.ok === false && decoded.reason === MALFORMED;
+}
+
+function withOtherFormat({ detail, cause }: FaultFacts): FaultFacts {
+  const guess = 'the payload seems to be in another format';
+  return {
+    detail: detail === undefined ? guess : `${detail}; ${guess}`,
+    cause: cause === 'compressed' ? cause : 'other_format',
+  };
+}
+
+/** True if a malformed payload looks like one of another codec. Nobody must be told to drop such records. */
+function isOfOtherFormat(reading: RecordValues, { codec }: LoweredFilter, { payload }: EvaluatedRecord): boolean {
+  if (payload === null || !isMalformed(reading)) return false;
+  return !maySkip({ reason: 'malformed', cause: fittingCodec(payload, codec)?.cause });
+}

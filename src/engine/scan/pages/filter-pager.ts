@@ -1,0 +1,391 @@
+/**
+ * Builds the pages of one filter. A pager is created only when its filter delivers a record, faults or stops.
+ *
+ * It keeps the records that the filter's `Output` delivers, closes pages and writes their continuations
+ * (docs/contract/scan-protocol.md §1 "A page", docs/contract/scan-protocol.md §1 "Stops"). It never reads a segment.
+ * Its counts are a row of the progress table, which `scan/active-filters.ts` updates before every call.
+ *
+ * Invariants:
+ * - Every stop closes a page.
+ * - The totals of the response are the sum over its pages.
+ * - A record that stops a page isn't counted.
+ * - The offsets and the token in a `FilterChange` belong to the last closed page.
+ */
+import { identityMembers, identityOfStamp } from '../../../core/log-identity.js';
+import { kafkaIdentityAt } from '../../../core/same-log.js';
+import { NO_REASON, type Outcome, REASON_NAMES, SCHEMA_PENDING, TOO_LARGE } from '../../../core/record/verdict.js';
+import type { EvaluationLimits } from '../../filter/ir.js';
+import type { FrameFormat } from '../../segment/formats.js';
+import type { Frame } from '../../segment/frame.js';
+import { writeContinuation, type ContinuationHint } from '../../../api/continuation.js';
+import type { StopName } from '../../../core/stop-names.js';
+import type { PageFault } from '../../../api/page.js';
+import type { ScanBudgets } from '../budgets.js';
+import { bindingOf } from '../compile/binding.js';
+import type { CompiledFilterEntry } from '../compile/compile.js';
+import { runBytes } from './plain-page.js';
+import type { Counter } from '../count/counter.js';
+import { addTo } from '../counters.js';
+import { type FactsOfFault, faultMembers } from '../fault-detail.js';
+import { Output } from '../output.js';
+import type { PageBuffers } from './page-buffers.js';
+import { writePage } from './page-encode.js';
+import { OpenPage, type PageBatches, replyBytesOf } from './page.js';
+import { type CountColumn, DROPPED, MATCHED, type ProgressTable, UNEVALUATED } from '../progress-table.js';
+import type { ScanSpec } from '../plan/spec.js';
+import type { SparseReply } from '../sparse-reply.js';
+import type { FilterChange, FilterPolicy, OpenPageState, PageOut, SliceCounters } from '../task.js';
+
+/** State shared by all pagers of a slice. */
+export interface SliceContext {
+  readonly spec: ScanSpec;
+  readonly limits: EvaluationLimits;
+  readonly budgets: ScanBudgets;
+  readonly frameFormat: FrameFormat;
+  readonly batches: PageBatches;
+  readonly signingKey: Uint8Array;
+  readonly counters: SliceCounters;
+  /** Finished pages of this slice, in the order they closed. */
+  readonly pages: PageOut[];
+  readonly buffers: PageBuffers;
+  /** Set if the scan has `countBy`, and so only one filter. */
+  readonly counter: Counter | undefined;
+  /** Set if the reply is sparse. */
+  readonly sparse: SparseReply | undefined;
+  readonly faultFacts: FactsOfFault;
+  /** Highest offset known so far, −1 if none. */
+  frontier: number;
+  /** How many offsets after the frontier an open transaction hides, if any. */
+  readonly heldBack?: number | undefined;
+  /** Called with the memory that each delivered record takes. Ends the slice when the scan's limit is reached. */
+  kept(bytes: number): void;
+  /** Returns the member `warnings` for a filter's page, if it gets one. */
+  warningsOf(filter: number): Pick<FilterPolicy, 'warnings'>;
+  /** True if the filter's next page in a stream gets a warning. */
+  hasPageWarnings(filter: number): boolean;
+  /** Returns the proof that the hinted frame has `offset`, if its format needs one. */
+  proofOf(hint: ContinuationHint, offset: number): number | undefined;
+  /** The current time in ms, for timing the encoding of pages. */
+  nowMs(): number;
+}
+
+/** The location of the current frame. Continuations carry it as a hint. */
+export interface FramePlace {
+  readonly segment: number;
+  readonly position: number;
+  /** The frame's fingerprint, if the log is identified by its records (`core/log-identity.ts`). */
+  readonly fingerprint: number;
+}
+
+/** A stop and its details. `budget: pages` appears only in the end frame. */
+export interface Ending {
+  readonly stop: StopName;
+  readonly budget?: 'examined' | 'examined_bytes' | 'pages';
+  readonly filled_by?: 'count' | 'reply_bytes';
+  readonly fault?: PageFault;
+  readonly torn_bytes?: number;
+}
+
+/** A pager does nothing with a record that its `Output` rejects after all, or can't rewrite until a schema is fetched. */
+export type Taken = 'taken' | 'rejected' | 'pending';
+
+export class FilterPager {
+  private readonly index: number;
+  private readonly entry: CompiledFilterEntry;
+  private readonly output: Output;
+  private readonly context: SliceContext;
+  private readonly table: ProgressTable;
+  private readonly change: { -readonly [K in keyof FilterChange]: FilterChange[K] };
+  private isChanged = false;
+  private readonly matchedBefore: number;
+  private page: OpenPage | null;
+
+  /** `page` is the non-empty page that an earlier slice left open, if any. */
+  constructor(
+    index: number,
+    entry: CompiledFilterEntry,
+    context: SliceContext,
+    table: ProgressTable,
+    page: OpenPageState | null,
+  ) {
+    this.index = index;
+    this.entry = entry;
+    this.output = new Output(entry, context.faultFacts, context.counter);
+    this.context = context;
+    this.table = table;
+    this.change = { filter: index };
+    this.matchedBefore = table.responseCount(index, MATCHED);
+    this.page = this.openPage(page);
+  }
+
+  get isRunning(): boolean {
+    return this.page !== null;
+  }
+
+  /** Returns what this slice changed about the filter, or null. */
+  changed(): FilterChange | null {
+    return this.isChanged ? this.change : null;
+  }
+
+  /** Returns the open page for the next slice, or null if it is empty. Don't use the pager afterwards. */
+  save(): OpenPageState | null {
+    this.endRun();
+    return this.page === null || this.page.isEmpty ? null : this.page.save(this.index);
+  }
+
+  /** Handles a match or a fault for the record at `place`. Rejections never get here. */
+  take(outcome: Outcome, bytes: Uint8Array, frame: Frame, place: FramePlace): Taken {
+    const fate = this.output.take(outcome, bytes, frame);
+    const { reason } = this.output;
+    if (reason === SCHEMA_PENDING) return 'pending';
+    if (fate === 'reject') return 'rejected';
+    if (fate === 'stop') {
+      this.countFault(REASON_NAMES[reason]);
+      const fault = { offset: frame.offset, reason: REASON_NAMES[reason], ...faultMembers(this.output.facts()) };
+      this.stopAt(frame, place, { stop: 'fault', fault });
+    } else if (fate === 'drop') {
+      this.countFault(REASON_NAMES[reason]);
+      this.classify(DROPPED, frame, place);
+      this.table.leaveOut(this.index, reason);
+      this.context.sparse?.noteLeftOut(this.index, frame.offset, reason);
+      if (reason === TOO_LARGE) (this.page!.tooLargeOffsets ??= []).push(frame.offset);
+      this.context.counters.dropped += 1;
+      addTo(this.context.counters.leftOut, REASON_NAMES[reason], 1);
+    } else if (this.output.isCounted) {
+      this.noteCounted(frame, place);
+    } else {
+      this.endRun();
+      this.deliver(frame, place);
+    }
+    return 'taken';
+  }
+
+  /** Closes the page with this stop and takes the filter out of the scan. */
+  stop(ending: Ending): void {
+    this.close(ending, -1);
+    this.leave(ending);
+  }
+
+  /** Takes the filter out of the scan without a page. Used if the scan breaks off before its first record. */
+  abandon(ending: Ending): void {
+    this.leave(ending);
+  }
+
+  /** True if the first match of the response was found in this slice and its page is still open. */
+  get holdsFirstMatch(): boolean {
+    const { page, table, index } = this;
+    const matched = table.responseCount(index, MATCHED);
+    return page !== null && this.matchedBefore === 0 && matched > 0 && table.pageCount(index, MATCHED) === matched;
+  }
+
+  /** The offsets of the records on the open page. */
+  offsets(): number[] {
+    return this.page!.offsets();
+  }
+
+  get openRuns(): number {
+    return this.page?.runs.length ?? 0;
+  }
+
+  /** Closes the open page before it is full and opens the next one. */
+  flush(): void {
+    this.close({ stop: 'flushed' }, -1);
+    this.page = this.openPage(null);
+  }
+
+  /** Opens a new page, or reopens the one that an earlier slice left open. */
+  private openPage(state: OpenPageState | null): OpenPage {
+    const { spec, buffers, batches } = this.context;
+    return new OpenPage(spec.reply, state, buffers, batches);
+  }
+
+  /** A run counts toward the budgets of its page like one record. The last one may exceed them. */
+  private noteCounted(stored: Frame, place: FramePlace): void {
+    const { counter, counters, budgets } = this.context;
+    this.classify(MATCHED, stored, place);
+    counters.matched += 1;
+    if (counter!.isFull) this.endRun();
+    if (this.delivered >= budgets.count) this.fill('count');
+    else if (this.table.pageReplyBytes(this.index) >= budgets.replyBytes) this.fill('reply_bytes');
+  }
+
+  /** Moves the counter's open run to the page. */
+  private endRun(): void {
+    const run = this.context.counter?.endRun();
+    if (run === undefined) return;
+    this.page!.runs.push(run);
+    this.table.addReplyBytes(this.index, runBytes(run));
+    this.context.kept(runBytes(run) + OVERHEAD_PER_RECORD);
+  }
+
+  /** What the open page has of the budget `count`. */
+  private get delivered(): number {
+    if (this.context.counter === undefined) return this.table.pageDelivered(this.index);
+    return this.page!.recordCount + this.page!.runs.length;
+  }
+
+  /** Puts the output's record on the page. `stored` is the frame that was read for it. */
+  private deliver(stored: Frame, place: FramePlace): void {
+    const { context, table, index, output } = this;
+    const { frame, reason } = output;
+    const { spec, counters, budgets } = context;
+    const { offset } = frame;
+    const replyBytes = replyBytesOf(spec.reply, frame);
+    // The batch overhead that the record would have alone on a page.
+    const batchBytes = context.batches === 'none' ? 0 : context.batches.writer.moreBytes;
+    const isLarge = replyBytes + batchBytes > budgets.replyBytes;
+    if (isLarge && !this.mayExceedPage(frame)) {
+      const fault = { offset, reason: 'oversized_record', bytes: frame.frameEnd - frame.frameStart + batchBytes };
+      this.stopAt(stored, place, { stop: 'oversized_record', fault });
+      return;
+    }
+    const pageBytes = table.pageReplyBytes(index) + replyBytes + this.page!.batchBytes(offset);
+    if (pageBytes > budgets.replyBytes && table.pageDelivered(index) > 0 && !this.fill('reply_bytes')) return;
+    const page = this.page!;
+    this.classify(reason === NO_REASON ? MATCHED : UNEVALUATED, stored, place);
+    table.addReplyBytes(index, replyBytes + page.batchBytes(offset));
+    page.keep(output.bytes, frame);
+    if (!output.isAsStored) page.catchUp();
+    context.kept(replyBytes + OVERHEAD_PER_RECORD);
+    if (reason === NO_REASON) {
+      counters.matched += 1;
+    } else {
+      counters.unevaluated += 1;
+      page.noteUnevaluated(offset, reason);
+      this.countFault(REASON_NAMES[reason]);
+    }
+    if (spec.reply === 'records' || spec.reply === 'headers') counters.bytesReturned += replyBytes;
+    if (this.delivered >= budgets.count) this.fill('count');
+    else if (isLarge) this.fill('reply_bytes');
+  }
+
+  /** True if a record that exceeds `max_reply_bytes` gets a page to itself. */
+  private mayExceedPage({ payloadStart, payloadEnd }: Frame): boolean {
+    const { spec, limits } = this.context;
+    return spec.largeRecords === true && payloadEnd - payloadStart <= limits.maxPayloadBytes;
+  }
+
+  /** Counts a stopped, passed or dropped record for the metrics. */
+  private countFault(reason: string): void {
+    addTo(this.context.counters.faults, reason, 1);
+  }
+
+  /** Closes a full page and opens the next one. Returns false if the filter has used up its pages. */
+  private fill(filledBy: 'count' | 'reply_bytes'): boolean {
+    const { budgets } = this.context;
+    this.close({ stop: 'filled', filled_by: filledBy }, -1);
+    if (this.table.countFilled(this.index) < budgets.pages) {
+      this.page = this.openPage(null);
+      return true;
+    }
+    this.change.filled_by = filledBy;
+    this.leave({ stop: 'budget', budget: 'pages' });
+    return false;
+  }
+
+  /** Stops before a record without counting it. A continuation will stop at the same record again. */
+  private stopAt(frame: Frame, place: FramePlace, ending: Ending): void {
+    this.table.goOnAt(this.index, frame.offset);
+    this.table.hintAt(this.index, place.segment, place.position);
+    this.close(ending, frame.offset);
+    this.leave(ending);
+  }
+
+  /** Counts one record. */
+  private classify(column: CountColumn, frame: Frame, place: FramePlace): void {
+    const { table, index, context } = this;
+    const frameBytes = frame.frameEnd - frame.frameStart;
+    table.classify(index, column, 1, frameBytes, frame.offset);
+    table.hintAt(index, place.segment, place.position);
+    const timestamp = frame.timestampHigh * 2 ** 32 + frame.timestampLow;
+    table.stampAt(index, frame.offset, place.position, place.fingerprint, timestamp);
+    context.counters.bytesExamined += frameBytes;
+  }
+
+  /** Writes the page. `stoppedAt` is the offset of the record that stopped it, −1 where none did. */
+  private close(ending: Ending, stoppedAt: number): void {
+    const { context, change, table, index, entry } = this;
+    const { spec, frontier, heldBack, counters } = context;
+    const startedAtMs = context.nowMs();
+    this.endRun();
+    const { stop, budget, torn_bytes: unfinishedBytes = 0, ...rest } = ending;
+    const tornBytes = unfinishedBytes + table.pageTorn(index, stoppedAt >= 0 || ending.stop === 'end_of_visible');
+    const last = table.pageLast(index);
+    const nextScanOffset = stoppedAt >= 0 ? stoppedAt : last + 1;
+    const offsets: { next_scan_offset?: number; safe_ack_offset?: number } = {};
+    if (stoppedAt >= 0 || last >= 0) offsets.next_scan_offset = nextScanOffset;
+    if (last >= 0 && !spec.diagnostic) offsets.safe_ack_offset = last;
+    table.proveHint(index, (hint) => context.proofOf(hint, Math.max(stoppedAt, last)));
+    const continuation = continuationOf(spec, table, index, entry, context.signingKey);
+    const logIdentity = offsets.safe_ack_offset === undefined ? undefined : logIdentityOf(spec, table, index);
+    const skipped = table.pageSkipped(index);
+    const torn = tornBytes === 0 ? {} : { torn_bytes: tornBytes };
+    Object.assign(change, offsets, torn, { continuation });
+    this.isChanged = true;
+    const counts = table.pageCounts(index);
+    const written = writePage(context, entry, context.frameFormat, this.page!, counts, {
+      stop,
+      ...rest,
+      ...torn,
+      ...(budget === undefined || budget === 'pages' ? {} : { budget }),
+      ...offsets,
+      ...identityMembers(logIdentity),
+      ...(skipped === 0 ? {} : { skipped_offsets: skipped }),
+      ...(frontier < 0 ? {} : { frontier }),
+      ...(heldBack === undefined ? {} : { held_back: heldBack }),
+      ...context.warningsOf(index),
+      continuation,
+    });
+    table.closePage(index, offsets.next_scan_offset ?? -1);
+    const end = logIdentity === undefined ? {} : { end: { offset: last, logIdentity } };
+    const { examined, unvalidated, left_out: leftOut } = counts;
+    const tally = { examined, ...(unvalidated && { unvalidated }), ...(leftOut && { leftOut }) };
+    const delivered = counts.matched + counts.unevaluated_count;
+    const { fault } = ending;
+    context.pages.push({ filter: index, ...written, stop, fault, delivered, counts: tally, ...end });
+    counters.stagesMs.encode += context.nowMs() - startedAtMs;
+  }
+
+  private leave(ending: Ending): void {
+    const { change, context } = this;
+    this.page = null;
+    this.isChanged = true;
+    this.table.stop(this.index);
+    change.stop = ending.stop;
+    if (ending.budget !== undefined) change.budget = ending.budget;
+    if (ending.fault !== undefined) change.fault = ending.fault;
+    if (context.frontier >= 0) change.frontier = context.frontier;
+    if (context.heldBack !== undefined) change.held_back = context.heldBack;
+  }
+}
+
+/** The memory that a record takes on an open page besides its bytes: its offset, its position and its fault reason. */
+export const OVERHEAD_PER_RECORD = 64;
+
+/** Returns the token from which a filter resumes. If it hasn't classified a record yet, that is its original start. */
+export function continuationOf(
+  spec: ScanSpec,
+  table: ProgressTable,
+  filter: number,
+  entry: CompiledFilterEntry,
+  signingKey: Uint8Array,
+): string {
+  if (spec.search?.resumesByOffset === true) return '';
+  const start = table.continuationStart(filter);
+  const hint = table.hint(filter);
+  return writeContinuation(signingKey, bindingOf(spec, entry), {
+    start,
+    hint: hint.segment < 0 ? undefined : hint,
+    logIdentity: logIdentityOf(spec, table, filter),
+  });
+}
+
+/** Returns the identity of the log as far as a filter has read it. Segments named in a request have none. */
+function logIdentityOf({ log }: ScanSpec, table: ProgressTable, filter: number): string | undefined {
+  if (log?.stamps === undefined) {
+    const start = table.continuationStart(filter);
+    return log && kafkaIdentityAt(log, start.at === 'offset' ? start.offset - 1 : -1);
+  }
+  const stamp = table.stamp(filter);
+  return stamp === undefined ? undefined : identityOfStamp(stamp);
+}

@@ -1,0 +1,155 @@
+/**
+ * Writes a closed page in the form and encoding that the scan asks for (docs/contract/scan-protocol.md §1 "A page").
+ *
+ * The main thread writes an encoded page to the socket unchanged. It is either one JSON or MessagePack page object, or
+ * a frame with its `frame` member (and, in NDJSON, its newline). A plain page isn't encoded at all.
+ */
+import type { EvaluationLimits, LoweredFilter } from '../../filter/ir.js';
+import { copyBytes } from '../../../core/copy-bytes.js';
+import { REGEX_SUBJECT_BYTES_FLOOR } from '../../../core/limits/limits.js';
+import { commonSubjectBytesMax } from '../../filter/text/pattern-bound.js';
+import { type FrameFormat, REPLY_FORMATS } from '../../segment/formats.js';
+import { JSON_NOTATION, MSGPACK_NOTATION, type Notation, recordMembers } from '../../segment/record-parts.js';
+import { pageHead, pageTail, type RecordLists } from '../../../api/msgpack-page.js';
+import { packed } from '../../../api/msgpack.js';
+import type { StopName } from '../../../core/stop-names.js';
+import type { Page, PageFault } from '../../../api/page.js';
+import type { CompiledFilterEntry } from '../compile/compile.js';
+import type { PageBuffers } from './page-buffers.js';
+import type { OpenPage } from './page.js';
+import type { PageFacts, PlainPage } from './plain-page.js';
+import type { ScanSpec } from '../plan/spec.js';
+import type { FilterTotals, PageOut } from '../task.js';
+
+/** The members of a page other than its counts and records. */
+export interface PageEnding {
+  readonly stop: StopName;
+  readonly budget?: 'examined' | 'examined_bytes';
+  readonly filled_by?: 'count' | 'reply_bytes';
+  readonly fault?: PageFault;
+  readonly next_scan_offset?: number;
+  readonly safe_ack_offset?: number;
+  readonly frontier?: number;
+  readonly torn_bytes?: number;
+  readonly continuation: string;
+}
+
+/** Returns the evaluation limits, which a page reports if it has unevaluated records. */
+function evaluationLimits(
+  { payloadBytesMax, depthMax, root }: LoweredFilter,
+  limits: EvaluationLimits,
+  page: OpenPage,
+): NonNullable<Page['evaluation_limits']> {
+  return {
+    max_payload_bytes: Math.min(payloadBytesMax, limits.maxPayloadBytes),
+    max_depth: depthMax,
+    regex_subject_bytes_max: hasOnlyShortRecords(page) ? REGEX_SUBJECT_BYTES_FLOOR : commonSubjectBytesMax(root),
+  };
+}
+
+/**
+ * True if the page's records are too short to reach any regex bound. Such a page reports the floor, which gives the
+ * same verdicts and is the only value that the guard of 0.1.0 accepts.
+ */
+function hasOnlyShortRecords(page: OpenPage): boolean {
+  if (page.form !== 'records') return false;
+  for (let at = 0; at < page.recordCount; at += 1) {
+    if (page.position(at + 1) - page.position(at) > REGEX_SUBJECT_BYTES_FLOOR) return false;
+  }
+  return true;
+}
+
+/** Writes a page of a filter, with the page's own counts, and closes it. Its bytes are shared or may be transferred. */
+export function writePage(
+  {
+    spec,
+    limits,
+    buffers,
+  }: { readonly spec: ScanSpec; readonly limits: EvaluationLimits; readonly buffers: PageBuffers },
+  { policy, lowered }: Pick<CompiledFilterEntry, 'policy' | 'lowered'>,
+  frameFormat: FrameFormat,
+  page: OpenPage,
+  counts: Omit<FilterTotals, 'pages'>,
+  ending: PageEnding,
+): Pick<PageOut, 'bytes' | 'plain'> {
+  const { continuation, ...end } = ending;
+  const unevaluated = page.unevaluated();
+  const facts = {
+    id: policy.id,
+    partition_id: spec.partitionId,
+    generation: spec.generation,
+    policy: policy.policy,
+    ...counts,
+    ...end,
+    ...(page.tooLargeOffsets && { too_large_offsets: page.tooLargeOffsets }),
+    unevaluated,
+    ...(unevaluated.length > 0 ? { evaluation_limits: evaluationLimits(lowered, limits, page) } : {}),
+  };
+  if (spec.encoding === 'plain') return plainPage({ continuation, ...facts }, frameFormat, page);
+  const head = spec.framed ? { frame: 'page' } : { request_id: spec.requestId, budgets: spec.budgets };
+  return { bytes: encodedPage(spec, buffers, { ...head, v: 1, ...facts }, continuation, frameFormat, page) };
+}
+
+function plainPage(facts: PageFacts, format: FrameFormat, page: OpenPage): { bytes: Uint8Array; plain: PlainPage } {
+  const offsets: number[] = [];
+  const ends = new Float64Array(page.recordCount);
+  for (let at = 0; at < page.recordCount; at += 1) {
+    offsets.push(page.offset(at));
+    ends[at] = page.position(at + 1);
+  }
+  // The open page's buffer may be much larger than its records, and the next page can use it again.
+  const bytes = new Uint8Array(page.bytes.subarray(0, page.bytesUsed));
+  page.close();
+  const plain = { offsets, ...facts, ...(page.runs.length > 0 && { runs: page.runs }) };
+  if (page.form === 'count' || page.form === 'offsets') return { bytes, plain };
+  const frames = { format, hasPayloads: page.form === 'records', bytes, ends };
+  return { bytes, plain: { frames, ...plain } };
+}
+
+function encodedPage(
+  spec: ScanSpec,
+  buffers: PageBuffers,
+  members: Record<string, unknown>,
+  continuation: string,
+  frameFormat: FrameFormat,
+  page: OpenPage,
+): Uint8Array {
+  if (page.form === 'records' && spec.encoding === 'msgpack' && REPLY_FORMATS[frameFormat].timestampsOf) {
+    const tail = pageTail(sealRecords(frameFormat, page), continuation);
+    return buffers.join(pageHead(members, frameFormat, page.bytesUsed), page.bytes, page.bytesUsed, tail);
+  }
+  const object = Object.assign(members, deliveredOf(spec, frameFormat, page), { continuation });
+  const encoded = spec.encoding === 'msgpack' ? packed(object) : JSON.stringify(object) + (spec.framed ? '\n' : '');
+  page.close();
+  const bytes = buffers.forEncoded(Buffer.byteLength(encoded));
+  if (typeof encoded === 'string') Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).write(encoded);
+  else copyBytes(encoded, bytes, 0);
+  return bytes;
+}
+
+function deliveredOf(spec: ScanSpec, format: FrameFormat, page: OpenPage): Record<string, unknown> {
+  if (page.form === 'count') return {};
+  const offsets = page.offsets();
+  if (page.form === 'offsets') return { offsets };
+  const notation: Notation<unknown, unknown> = spec.encoding === 'json' ? JSON_NOTATION : MSGPACK_NOTATION;
+  const { bytes } = page;
+  // This parses the stored bytes again, a cost that only delivered records pay.
+  const records = offsets.map((offset, at) => {
+    const frame = bytes.subarray(page.position(at), page.position(at + 1));
+    return recordMembers(offset, REPLY_FORMATS[format].partsOf(frame, page.form === 'records'), notation);
+  });
+  return { records };
+}
+
+/** Finishes records that are sent as raw bytes (stored frames, or batches), and lists where each starts. */
+function sealRecords(format: FrameFormat, page: OpenPage): RecordLists {
+  const positions: number[] = [];
+  const offsets: number[] = [];
+  for (let at = 0; at < page.recordCount; at += 1) {
+    positions.push(page.position(at));
+    offsets.push(page.offset(at));
+  }
+  const reply = REPLY_FORMATS[format];
+  reply.batches?.seal(page.bytes, page.bytesUsed);
+  return { positions, offsets, timestamps: reply.timestampsOf!(page.bytes, positions) };
+}

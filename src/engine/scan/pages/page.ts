@@ -1,0 +1,262 @@
+/**
+ * The records on one filter's open page (docs/contract/scan-protocol.md §1 "A page"). The page's counts are in the
+ * progress table, and `page-encode.ts` encodes it when it closes.
+ *
+ * Delivered frames are copied here byte for byte. The copy waits until a gap follows or the read buffer is about to
+ * change, so that adjacent frames take one copy together. If a format replies with batches, as Kafka does, records are
+ * written into batches instead.
+ *
+ * Between slices a page travels as an `OpenPageState`, whose buffers are shared or transferred. What it knows of each
+ * record is in a typed array, because a plain array is cloned number by number (55 µs for 500).
+ *
+ * Invariant: nothing is allocated for a record that isn't delivered.
+ */
+import { PAGE_BYTES_FIRST } from '../../../core/limits/limits.js';
+import { type Reason, REASON_NAMES } from '../../../core/record/verdict.js';
+import { copyToPage } from '../../segment/copy-chunk.js';
+import { type FrameFormat, REPLY_FORMATS } from '../../segment/formats.js';
+import type { Frame } from '../../segment/frame.js';
+import type { ReplyBatches } from '../../segment/reply-format.js';
+import type { CountedRun } from './plain-page.js';
+import type { PageBuffers } from './page-buffers.js';
+import type { ReplyForm, ScanSpec } from '../plan/spec.js';
+import type { OpenPageState } from '../task.js';
+
+/**
+ * The initial capacity of an open page's record list, at 16 bytes each. It grows fourfold when it is full. PERF: V8 keeps
+ * a typed array of up to 64 bytes on the heap, which is far cheaper when hundreds of filters have one match each.
+ */
+const PAGE_RECORDS_FIRST = 4;
+
+/** Bytes that an `offsets` reply counts for each record. */
+const OFFSET_REPLY_BYTES = 8;
+
+/** Cells of a record in `places`. */
+const PLACE_CELLS = 2;
+
+/** Cells of a record in `faults`. */
+const FAULT_CELLS = 2;
+
+/**
+ * How a page builds batches. If `isWritten` is false, no batches are written but their overhead still counts, so a page
+ * has the same records in every encoding.
+ */
+export type PageBatches = 'none' | { readonly writer: ReplyBatches; readonly isWritten: boolean };
+
+/** Decides whether the pages of a scan use batches, given the format of its frames. */
+export function pageBatches({ reply, encoding }: ScanSpec, format: FrameFormat): PageBatches {
+  const writer = REPLY_FORMATS[format].batches;
+  return writer === undefined || reply !== 'records' ? 'none' : { writer, isWritten: encoding === 'msgpack' };
+}
+
+/** Returns how much a record counts toward `max_reply_bytes`. Stored bytes count, not encoded ones. */
+export function replyBytesOf(form: ReplyForm, frame: Frame): number {
+  switch (form) {
+    case 'records':
+      return frame.frameEnd - frame.frameStart;
+    case 'headers':
+      return frame.frameEnd - frame.frameStart - (frame.payloadEnd - frame.payloadStart);
+    case 'offsets':
+      return OFFSET_REPLY_BYTES;
+    case 'count':
+      return 0;
+  }
+}
+
+export class OpenPage {
+  readonly form: ReplyForm;
+  private readonly batches: PageBatches;
+  private buffer: Uint8Array;
+  bytesUsed: number;
+  /** Delivered records; 0 for `count`, which keeps none. */
+  recordCount: number;
+  /** The matches that were counted in place of being kept. */
+  readonly runs: CountedRun[];
+  /** The records that were dropped as `too_large`, if any. */
+  tooLargeOffsets: number[] | undefined;
+  /** Two cells per record: its offset, and where it starts in `bytes`. */
+  private places: Float64Array<ArrayBuffer>;
+  /** The index of the first record of the last batch. */
+  private batchFirst: number;
+  private readonly buffers: PageBuffers;
+  /** Two cells per unevaluated record: its offset and its reason. Null before the first. */
+  private faults: Float64Array<ArrayBuffer> | null;
+  private faultCount: number;
+  /** The last `spanBytes` of `bytesUsed` aren't copied yet. They end at `spanEnd` in `source`. */
+  private source: Uint8Array | null = null;
+  private spanEnd = 0;
+  private spanBytes = 0;
+
+  /** A new page, or the one that an earlier slice left open. */
+  constructor(form: ReplyForm, state: OpenPageState | null, buffers: PageBuffers, batches: PageBatches = 'none') {
+    this.form = form;
+    this.batches = batches;
+    this.buffers = buffers;
+    // Even an empty page needs its own buffer, because a buffer can be transferred only once.
+    this.buffer = state?.bytes ?? new Uint8Array(0);
+    this.bytesUsed = state?.bytesUsed ?? 0;
+    this.recordCount = state?.recordCount ?? 0;
+    this.runs = state?.runs ?? [];
+    this.tooLargeOffsets = state?.tooLargeOffsets;
+    this.places = state?.places ?? new Float64Array(0);
+    this.batchFirst = state?.batchFirst ?? 0;
+    this.faults = state?.unevaluated?.cells ?? null;
+    this.faultCount = state?.unevaluated?.count ?? 0;
+  }
+
+  /** The bytes of the delivered records, back to back. Empty for `offsets` and `count`. */
+  get bytes(): Uint8Array {
+    this.copySpan();
+    return this.buffer;
+  }
+
+  /** Lists the records that are delivered without a verdict. */
+  unevaluated(): { readonly offset: number; readonly reason: string }[] {
+    return Array.from({ length: this.faultCount }, (_, i) => ({
+      offset: this.faults![i * FAULT_CELLS]!,
+      reason: REASON_NAMES[this.faults![i * FAULT_CELLS + 1] as Reason],
+    }));
+  }
+
+  noteUnevaluated(offset: number, reason: Reason): void {
+    const at = this.faultCount++ * FAULT_CELLS;
+    this.faults = withRoom(this.faults ?? new Float64Array(0), at, FAULT_CELLS);
+    this.faults[at] = offset;
+    this.faults[at + 1] = reason;
+  }
+
+  /** True if the page has nothing to carry to the next slice. */
+  get isEmpty(): boolean {
+    return (
+      this.recordCount === 0 && this.faultCount === 0 && this.runs.length === 0 && this.tooLargeOffsets === undefined
+    );
+  }
+
+  /** Offset of delivered record `at`. */
+  offset(at: number): number {
+    return this.places[at * PLACE_CELLS]!;
+  }
+
+  /** The offsets of all delivered records. */
+  offsets(): number[] {
+    const offsets: number[] = [];
+    for (let at = 0; at < this.recordCount; at += 1) offsets.push(this.offset(at));
+    return offsets;
+  }
+
+  /** Returns where record `at` starts in `bytes`. For `at = recordCount`, returns where the last record ends. */
+  position(at: number): number {
+    return at < this.recordCount ? this.places[at * PLACE_CELLS + 1]! : this.bytesUsed;
+  }
+
+  /** Returns the state for the next slice. The buffers go with it, so don't use the page afterwards. */
+  save(filter: number): OpenPageState {
+    const { bytes, bytesUsed, recordCount, places, batchFirst, faults, runs, tooLargeOffsets } = this;
+    const unevaluated = faults === null ? null : { cells: faults, count: this.faultCount };
+    const rare = { ...(runs.length > 0 && { runs }), ...(tooLargeOffsets && { tooLargeOffsets }) };
+    return { filter, bytes, bytesUsed, recordCount, places, batchFirst, unevaluated, ...rare };
+  }
+
+  /** Gives the buffer back. The page has been encoded and must not be used any more. */
+  close(): void {
+    this.buffers.give(this.bytes);
+  }
+
+  /** Copies the records that are still only in the read buffer, and lets go of it. */
+  catchUp(): void {
+    this.copySpan();
+    this.source = null;
+  }
+
+  /** Returns the batch overhead that the record with this offset adds toward `max_reply_bytes`. */
+  batchBytes(offset: number): number {
+    const { batches } = this;
+    return batches !== 'none' && this.beginsBatch(batches.writer, offset) ? batches.writer.moreBytes : 0;
+  }
+
+  private beginsBatch(writer: ReplyBatches, offset: number): boolean {
+    return this.recordCount === 0 || writer.needsNewBatch(this.offset(this.batchFirst), offset);
+  }
+
+  /** Keeps the parts of the record that the reply form needs. The caller updates the counts. */
+  keep(source: Uint8Array, frame: Frame): void {
+    if (this.form === 'count') return;
+    const { batches } = this;
+    if (batches !== 'none' && this.beginsBatch(batches.writer, frame.offset)) {
+      this.batchFirst = this.recordCount;
+      if (batches.isWritten) this.beginBatch(batches.writer, source, frame);
+    }
+    this.note(frame.offset);
+    if (batches !== 'none' && batches.isWritten) {
+      this.addToBatch(batches.writer, source, frame);
+      return;
+    }
+    if (this.form === 'offsets') return;
+    if (this.form === 'records') {
+      this.append(source, frame.frameStart, frame.frameEnd);
+    } else {
+      this.append(source, frame.frameStart, frame.payloadStart);
+      this.append(source, frame.payloadEnd, frame.frameEnd);
+    }
+  }
+
+  private beginBatch(writer: ReplyBatches, source: Uint8Array, { frameStart }: Frame): void {
+    this.reserve(this.bytesUsed, writer.headerBytes);
+    this.bytesUsed = writer.begin(this.buffer, this.bytesUsed, source, frameStart);
+  }
+
+  private addToBatch(writer: ReplyBatches, source: Uint8Array, { frameStart, frameEnd }: Frame): void {
+    const batchAt = this.position(this.batchFirst) - writer.headerBytes;
+    // A record is shorter in a batch than in its frame.
+    this.reserve(this.bytesUsed, frameEnd - frameStart);
+    this.bytesUsed = writer.add(this.buffer, this.bytesUsed, batchAt, source, frameStart, frameEnd);
+  }
+
+  private note(offset: number): void {
+    const at = this.recordCount * PLACE_CELLS;
+    this.places = withRoom(this.places, at, PLACE_CELLS);
+    this.places[at] = offset;
+    this.places[at + 1] = this.bytesUsed;
+    this.recordCount += 1;
+  }
+
+  private append(source: Uint8Array, start: number, end: number): void {
+    if (source !== this.source || start !== this.spanEnd) {
+      this.copySpan();
+      if (this.source === null) this.buffers.noteLate(this);
+      this.source = source;
+    }
+    this.spanEnd = end;
+    this.spanBytes += end - start;
+    this.bytesUsed += end - start;
+  }
+
+  private copySpan(): void {
+    const { spanBytes } = this;
+    if (spanBytes === 0) return;
+    const at = this.bytesUsed - spanBytes;
+    this.reserve(at, spanBytes);
+    copyToPage(this.source!, this.spanEnd - spanBytes, spanBytes, this.buffer, at);
+    this.spanBytes = 0;
+  }
+
+  /** Makes room for `length` bytes after the first `written`. */
+  private reserve(written: number, length: number): void {
+    const { buffer, buffers } = this;
+    const wanted = written + length;
+    if (wanted <= buffer.length) return;
+    // Start small: with many filters, most pages never grow.
+    const used = wanted > PAGE_BYTES_FIRST ? buffers.take(wanted) : null;
+    this.buffer = used ?? new Uint8Array(Math.max(wanted, buffer.length * 2, PAGE_BYTES_FIRST));
+    copyToPage(buffer, 0, written, this.buffer, 0);
+    buffers.give(buffer);
+  }
+}
+
+/** Returns `cells`, or a longer copy if all of them are used. */
+function withRoom(cells: Float64Array<ArrayBuffer>, used: number, cellsEach: number): Float64Array<ArrayBuffer> {
+  if (used < cells.length) return cells;
+  const grown = new Float64Array(Math.max(used * 4, cellsEach * PAGE_RECORDS_FIRST));
+  grown.set(cells);
+  return grown;
+}

@@ -1,0 +1,120 @@
+/**
+ * A page for a caller inside the process. Its counts are values, and its records are their frames in one buffer, which
+ * is transferred. So nothing is encoded in the worker, and nothing is parsed on the main thread.
+ *
+ * A record's bytes are views of that buffer. Whoever keeps a few records for long must copy their frames, or the whole
+ * page stays in memory.
+ */
+import { type FrameFormat, REPLY_FORMATS } from '../../segment/formats.js';
+import type { RecordParts } from '../../segment/record-parts.js';
+import type { PageFrame } from '../../../api/page.js';
+
+/** The counts, the stop and the continuation of a page (docs/contract/scan-protocol.md §1 "A page"). */
+export type PageFacts = Omit<PageFrame, 'frame' | 'v' | 'records' | 'offsets'>;
+
+export interface PlainPage extends PageFacts {
+  /** The offsets of the delivered records. Empty for `reply: count`. */
+  readonly offsets: readonly number[];
+  /** Set for `reply: records` and `reply: headers`. Read it with {@link recordsOf}. */
+  readonly frames?: PageFrames;
+  /** The matches that a scan with `countBy` has counted, if any. They are in `matched`, and not in `offsets`. */
+  readonly runs?: readonly CountedRun[];
+}
+
+interface PageFrames {
+  readonly format: FrameFormat;
+  readonly hasPayloads: boolean;
+  readonly bytes: Uint8Array;
+  /** Where each frame ends in `bytes`. The next one starts there. */
+  readonly ends: Float64Array;
+}
+
+/** A record that a scan has delivered. It is plain data, so it can go to a worker as it is. */
+export interface DeliveredRecord {
+  readonly offset: number;
+  readonly format: FrameFormat;
+  /** False for `reply: headers`, which cuts the payload out of the frame. */
+  readonly hasPayload: boolean;
+  /** Read it with {@link partsOf}. */
+  readonly frame: Uint8Array;
+  /** Why the filter couldn't judge the record. Undefined for a match. */
+  readonly fault?: string | undefined;
+}
+
+/** Returns the records of a page in the order of their offsets. */
+export function recordsOf({ offsets, frames, unevaluated }: PlainPage): DeliveredRecord[] {
+  if (frames === undefined) return [];
+  const { format, hasPayloads: hasPayload, ends } = frames;
+  const { buffer, byteOffset } = frames.bytes;
+  const records: DeliveredRecord[] = [];
+  let start = 0;
+  let faultsSeen = 0;
+  for (let at = 0; at < offsets.length; at += 1) {
+    const offset = offsets[at]!;
+    const fault = unevaluated[faultsSeen]?.offset === offset ? unevaluated[faultsSeen++]!.reason : undefined;
+    const frame = Buffer.from(buffer, byteOffset + start, ends[at]! - start);
+    records.push({ offset, format, hasPayload, frame, fault });
+    start = ends[at]!;
+  }
+  return records;
+}
+
+/** Returns a record's key, payload and headers as views of its frame, and its exact times. */
+export function partsOf({ format, hasPayload, frame }: DeliveredRecord): RecordParts {
+  return REPLY_FORMATS[format].partsOf(frame, hasPayload);
+}
+
+/** Returns a record's time in microseconds, or 0 if it has none. Beyond 2^53 it is rounded. */
+export function timestampOf({ format, frame }: DeliveredRecord): number {
+  return REPLY_FORMATS[format].timestampOf(frame);
+}
+
+/** The rows that lack a field's value for a reason that the user should hear of. */
+export interface FieldMisses {
+  /** The path leads into an `Any` that stayed packed. */
+  packed: number;
+  /** The path is like `headers.error.class`, and a header has those dots in its name. */
+  dotted: number;
+  /** The path has `[]`, and the record has more rows than are counted. */
+  cut: number;
+}
+
+export interface RowCounts {
+  /** A line with the `rowText` of each row. One text crosses threads faster than many. A row may come twice. */
+  readonly rows: string;
+  /** The count of each of those lines. */
+  readonly counts: Float64Array;
+}
+
+/** Some matches, counted as a `RowSpec` says. */
+export interface CountedRows extends RowCounts {
+  /** For each of its `fields`. */
+  readonly misses: readonly FieldMisses[];
+  /** For each field of its `each`: the values, the matches that have one, and whether some values are left out. */
+  readonly each: readonly (RowCounts & { readonly present: number; readonly isPartial: boolean })[];
+}
+
+/**
+ * What a scan that counts gives in place of its matches.
+ *
+ * Invariant: a run has all the matches from `from` to `to`, and no record in between is delivered. So a search treats
+ * it like one match: it can hold it, drop it and read its offsets again, and still counts each record once.
+ */
+export interface CountedRun extends CountedRows {
+  /** A half-open range of offsets. */
+  readonly from: number;
+  readonly to: number;
+  /** The times of its matches. */
+  readonly lowestUs: number;
+  readonly highestUs: number;
+  readonly matched: number;
+}
+
+export function runBytes(run: CountedRows): number {
+  return [run, ...run.each].reduce((sum, { rows, counts }) => sum + rows.length + counts.byteLength, 0);
+}
+
+export function forEachRow({ rows, counts }: RowCounts, take: (text: string, count: number) => void): void {
+  const texts = rows.split('\n');
+  counts.forEach((count, at) => take(texts[at]!, count));
+}

@@ -1,0 +1,241 @@
+/** A planned scan: what to read, with which filters and budgets. It is plain data, and the same for every slice. */
+import type { DoubtedMember } from '../../../core/record/unencoded-text.js';
+import type { TableTerms } from '../../filter/ir.js';
+import type { Warning } from '../../../api/warnings.js';
+import type { SchemaSource } from '../../codec/schema-source.js';
+import type { NestedField } from '../../../core/record/path.js';
+import type { SegmentFormatName } from '../../segment/formats.js';
+import type { AbortedTransaction } from '../../segment/frame.js';
+import type { StoreGrants } from '../../source/files/links.js';
+import type { OpenedBefore } from '../../source/segment-source.js';
+import type { FilterOptions, OutsideOptions } from '../../filter/dialect/compiled-filter.js';
+import type { ResolvedPolicy } from '../../../api/policy.js';
+import type { Problem } from '../../../core/error-codes.js';
+import type { LogState } from '../../../core/same-log.js';
+
+export type ReplyForm = 'records' | 'headers' | 'offsets' | 'count';
+/** An encoding of HTTP replies. A stream of `json` frames is NDJSON. */
+export type WireEncoding = 'json' | 'msgpack';
+/** How workers hand over pages: encoded for HTTP, or `plain` for a caller in the process (`pages/plain-page.ts`). */
+export type ReplyEncoding = WireEncoding | 'plain';
+
+/** The effective budgets of a response, as the reply announces them (docs/reference/http.md "Budgets"). */
+export interface Budgets {
+  readonly count: number;
+  readonly max_reply_bytes: number;
+  readonly max_examined: number;
+  readonly max_examined_bytes: number;
+  readonly deadline_ms: number;
+  /** 0 means no limit: the scan goes on until a stop other than `filled`. */
+  readonly pages: number;
+  readonly progress_ms: number;
+}
+
+/** Where a filter starts; `pointer` is the member of the request that says so. */
+export type StartSpec = { readonly pointer: string } & (
+  | { readonly at: 'first' }
+  | { readonly at: 'last' }
+  | { readonly at: 'offset'; readonly offset: number }
+  /** Microseconds as decimal text, u64. */
+  | { readonly at: 'timestamp'; readonly timestamp: string }
+  | { readonly at: 'continue'; readonly token: string }
+);
+
+/** One filter, from the request or the catalog. It stays text, because the main thread never parses filters. */
+export interface FilterSpec extends OutsideOptions {
+  /** The catalog's answer, if the entry names a group or a revision. */
+  readonly resolved?: ResolvedPolicy;
+  /**
+   * For a saved filter: its `Definition.options` at the time it was saved. If it now compiles to different options, it
+   * is refused.
+   */
+  readonly savedOptions?: string;
+  /** The name of a supported dialect. Empty, like `text`, for a group without a filter. */
+  readonly dialect: string;
+  /** JSON text of the filter document. */
+  readonly text: string;
+  /** The options given next to the filter. Absent if the dialect keeps them inside. */
+  readonly filterOptions?: FilterOptions;
+  /** True if a `pass` policy only brings broken records to a command that reports them. It doesn't imply `all` then. */
+  readonly passesToReport?: true;
+  /** As in `CompileOptions`. Only a search sets it. */
+  readonly takesTextList?: true;
+  /** True if it runs as the filter of its saved view, on that view's base. Only then does `hash` use the real secret. */
+  readonly isOfView?: true;
+  /** True if that view is a tenant's. */
+  readonly isOfTenant?: true;
+  /** Set if that view has `as_table`. */
+  readonly table?: TableTerms;
+  /** True if its faults are delivered as they are stored, in place of its matches. */
+  readonly deliversFaults?: true;
+  /** JSON pointer of the text in the request: `/filters/0/filter` or `/filters/0/filter_text`. */
+  readonly pointer: string;
+  /** True when the user sent `filter_text`: faults then carry `position` and `filter_field`. */
+  readonly asText: boolean;
+  readonly expectDigest?: string;
+  readonly strict: boolean;
+}
+
+/** A filter as one entry of a scan. */
+export interface FilterEntrySpec extends FilterSpec {
+  readonly id: string;
+  readonly start: StartSpec;
+  /** Only in a sparse scan: why the planner has refused this entry. Its `text` and `dialect` are empty then. */
+  readonly refusal?: Problem;
+}
+
+/** A writer schema from the request's `/schemas`. Only workers compile it. */
+export interface SchemaSpec {
+  readonly id: number;
+  /** Null for a JSON Schema. Only a schema registry gives those, and GUIDs. */
+  readonly source: SchemaSource | null;
+  readonly guid?: string;
+  /** The size of the source in bytes, as counted against the limit. */
+  readonly bytes: number;
+  /** True if it comes from a schema registry instead. */
+  readonly isFetched?: boolean;
+}
+
+export interface SegmentSpec {
+  /** The format that the request names. If absent, it is recognised from the first bytes. */
+  readonly format?: SegmentFormatName;
+  /** For a listed segment: the first offset of the next one. Used to skip segments, never to hide records. */
+  readonly endsBefore?: number;
+  /** True if the segment comes from a listing rather than from the request. */
+  readonly isListed?: boolean;
+  /** The file's identity and the length to read, if they were fixed before the scan, as by a listing. */
+  readonly listed?: OpenedBefore;
+  /** For a path from the request: where its links may lead. */
+  readonly grants?: StoreGrants;
+  /** For a broker's own file: the first offset, according to the file name. */
+  readonly firstOffset?: number;
+  /** True if the broker leaves no gap between offsets, so that a missing one is damage. */
+  readonly isGapless?: boolean;
+  /** If Iggy has left a gap before this file on purpose: the last offset before that gap. */
+  readonly followsOffset?: number;
+  /** See `ReaderOptions.numbersLines`. Only a command sets it. */
+  readonly numbersLines?: boolean | undefined;
+  /** The position of the frame or batch to begin at. Only for a scan's first segment. Defaults to 0. */
+  readonly startsAt?: number;
+  /** An index into `SliceTask.inline`, a path under a store's root, or a broker that sends the log in chunks. */
+  readonly place:
+    | { readonly inline: number }
+    | { readonly store: string; readonly path: string }
+    | { readonly broker: string };
+  readonly baseOffset: number;
+  /** True for a list in which no record has a time. */
+  readonly lacksTimes?: boolean;
+  readonly lastOffset?: number;
+  /** The last visible offset of the log, if `lastOffset` only ends a window of it. */
+  readonly lastVisible?: number;
+  readonly sealed: boolean;
+  readonly verifyChecksums: boolean;
+  /** See `ReaderOptions.mayLackChecksums`. */
+  readonly mayLackChecksums?: boolean;
+  /** What the caller should know about a segment that it has sent. */
+  readonly warning?: Warning;
+  /** The members of a list that may be text, although they were read as base64. */
+  readonly doubted?: readonly DoubtedMember[];
+  /** The log's start offset. Records below it count as deleted, even if the segment still has them. */
+  readonly logStart?: number;
+  /** Transactions whose records are left out. */
+  readonly aborted?: readonly AbortedTransaction[];
+}
+
+export type RowField = NestedField;
+
+/** Says which values of a record make its row (`scan/count/row.ts`). */
+export interface RowSpec {
+  readonly fields: readonly RowField[];
+  /** True if all times of a type have one width. */
+  readonly padsTimes: boolean;
+  /** With it, a counted row begins with the interval of this length in which the record's time lies. */
+  readonly everyMs?: number | undefined;
+  /** More fields, each of which is counted by itself in the same pass. */
+  readonly each?: readonly RowField[] | undefined;
+}
+
+/** All that a worker needs to compile the filters of one pass. A fetch of the Kafka listener sends only this. */
+export interface FilterSetSpec {
+  readonly filters: readonly FilterSpec[];
+  readonly schemas: readonly SchemaSpec[];
+  /** The same for all versions of one program of the listener. A worker keeps only the last that it got. */
+  readonly series?: string;
+  /** See `ScanQuery`. */
+  readonly countBy?: RowSpec;
+}
+
+export interface SearchSpec {
+  readonly isInverted: boolean;
+  /** True if the next window starts by its offset, so that this one's continuations may be empty. */
+  readonly resumesByOffset?: boolean;
+  /** The scan stops with `budget` after the record at which its work reaches this (`SliceControl.work`). */
+  readonly workMax?: number;
+  /** With it, the scan makes a histogram. */
+  readonly bucketUs?: number | undefined;
+  /** Records with a time outside this half-open range are rejected without being judged. */
+  readonly sinceUs?: number | undefined;
+  readonly untilUs?: number | undefined;
+  /** True if all records are rejected that way, because only their times are wanted. */
+  readonly readsOnlyTimes?: boolean;
+  /** The same if only their keys are wanted. */
+  readonly readsOnlyKeys?: boolean;
+  /** Records with another key are rejected that way too. */
+  readonly onlyKey?: string | undefined;
+  /** So are those at other offsets. These are the bytes of ascending doubles. */
+  readonly onlyOffsets?: Uint8Array | undefined;
+}
+
+export interface HintReader {
+  /** Scans share their samples only if this is equal. It stands for a caller with its grants, or for one search. */
+  readonly caller: string;
+  /** The indexes of the entries that name a group whose filter the caller may read. */
+  readonly readableGroups: readonly number[];
+}
+
+export interface ScanSpec extends FilterSetSpec {
+  readonly requestId: string;
+  readonly stream: string;
+  readonly topic: string;
+  readonly generation: string;
+  readonly partitionId: number;
+  readonly segments: readonly SegmentSpec[];
+  /** Absent for the default schema registry. */
+  readonly registry?: string | undefined;
+  /** Set only if a whole partition is read, from a store or a broker. */
+  readonly log?: LogState;
+  readonly filters: readonly FilterEntrySpec[];
+  /**
+   * Set if the request's list of filters is remembered. Equal keys mean equal `filters` within the process, so a worker
+   * unpacks and compiles the list only once (`SliceTask.packedFilters`).
+   */
+  readonly filtersKey?: string;
+  /** Set with `filtersKey`: the request's `start`. It applies to each entry that has no start of its own. */
+  readonly start?: StartSpec;
+  /** Filters stop before their first record of this time or later. Microseconds as decimal text. */
+  readonly until?: string;
+  /** Set if the scan belongs to a search (`scan/search-program.ts`). */
+  readonly search?: SearchSpec;
+  readonly reply: ReplyForm;
+  readonly encoding: ReplyEncoding;
+  /** True: frames with a `frame` member (NDJSON lines or MessagePack back to back); false: one bare page object. */
+  readonly framed: boolean;
+  /** True if pages may be sent before they are full (`flushed`). Streams do so unless asked for whole pages. */
+  readonly flushes: boolean;
+  /** True if the reply sums up the filters that have nothing unusual to report (`scan/sparse-reply.ts`). */
+  readonly isSparse?: true;
+  readonly diagnostic: boolean;
+  /** True if the caller may read these records only through its groups (`scan/compile/restricted-scan.ts`). */
+  readonly isRestricted?: boolean;
+  /** True if the reply has warnings (`scan/compile/scan-warnings.ts`). */
+  readonly warns?: boolean;
+  /** Set if the reply has hints from the first records (`scan/hints/sampler.ts`). */
+  readonly hintsFor?: HintReader;
+  /** If set, the reply begins with the bounds of the records that have this verdict. */
+  readonly boundsOf?: 'selected' | 'rejected' | undefined;
+  /** True if one record may exceed `max_reply_bytes`. */
+  readonly largeRecords?: boolean;
+  readonly budgets: Budgets;
+}
+
+export type FilterTextSpec = Omit<FilterSpec, 'resolved'>;

@@ -1,0 +1,353 @@
+/**
+ * Moves a scan through its segments for the length of one slice. `record-loop.ts` reads the records of each segment.
+ * All filters share this one pass, which begins at the lowest start.
+ *
+ * - A broker's log is a single segment that arrives in chunks. When a chunk is used up, the slice ends, and `wanted`
+ *   tells the main thread which one to fetch next.
+ * - If a filter starts at the last record, the pass has two phases. `locate` reads to the end without judging, to find
+ *   that record. `scan` then goes back and judges.
+ *
+ * Stops are checked in this order (docs/contract/scan-protocol.md §1 "Stops"): cancellation and deadline (every N
+ * records), the end of the visible records, budgets, then the record itself. Damage ends the scan on the spot; later
+ * segments aren't read.
+ */
+import { type Problem, Refusal } from '../../core/error-codes.js';
+import { OFFSET_MAX } from '../../core/limits/limits.js';
+import { type CursorMark, startMark } from '../source/cursor-place.js';
+import { CURSOR_DAMAGED, CURSOR_SKIPPED, CURSOR_TORN } from '../source/cursor-status.js';
+import type { ChunkWanted, LogChunk } from '../source/log-chunk.js';
+import type { SegmentSource } from '../source/segment-source.js';
+import { type CheckResult, CHECK_CANCELLED, CHECK_DEADLINE, CHECK_GO_ON } from './control.js';
+import { type DamagePlace, damageProblem } from './damage-problem.js';
+import { openCursor } from './open-segment.js';
+import { NONE, RecordLoop, type RecordLoopDeps } from './record-loop.js';
+import { SegmentBlocks, type SliceColumns } from './columns/segment-blocks.js';
+import type { ScanSpec } from './plan/spec.js';
+import { firstMark, isBelow } from './start.js';
+import type { OpenedSegment, ScanCursorState } from './task.js';
+
+export interface PassDeps extends RecordLoopDeps {
+  /** Opens the segment at an index of the request; the pass closes it. */
+  openSegment(index: number): SegmentSource;
+  /** The current chunk of the log, if the scan reads from a broker. */
+  readonly chunk: LogChunk | undefined;
+  /** The filters were moved past the offsets below this one before the slice began. */
+  readonly logStart: number;
+  readonly columns: SliceColumns | undefined;
+}
+
+/** The `ordinal` of a mark in a batch whose first records were read already. */
+const INSIDE_A_BATCH = 1;
+
+export class ScanPass {
+  /** Set if damage was found after some filter had examined a record. */
+  damage: Problem | undefined;
+  private readonly deps: PassDeps;
+  private readonly records: RecordLoop;
+  private phase: ScanCursorState['phase'];
+
+  /** Each segment as the first slice found it, or null if it isn't needed. */
+  private readonly opened: ScanCursorState['opened'];
+  /** The index of the current segment. */
+  private segment: number;
+  /** Its bytes, while it is open. */
+  private source: SegmentSource | null = null;
+  /** Where the next record is read. While a segment is open, the cursor is ahead of this. */
+  private mark: CursorMark;
+
+  /** True if the only segment is a broker's log, which arrives in chunks. */
+  private readonly isInChunks: boolean;
+  /** The chunk being read. Undefined once it is used up and the next one must be fetched. */
+  private chunk: LogChunk | undefined;
+  /** The stored bytes that the filters' budgets still allow, as far as that is known. */
+  private nextChunkBytesMax = Infinity;
+
+  constructor(deps: PassDeps, state: ScanCursorState) {
+    this.deps = deps;
+    this.isInChunks = isInChunks(deps.context.spec);
+    this.chunk = deps.chunk;
+    this.opened = state.opened;
+    this.phase = state.phase;
+    this.segment = state.segment;
+    this.mark = { ...state.mark };
+    this.records = new RecordLoop(deps, state.last);
+    // No filter is active while the last record is being located.
+    if (this.phase === 'scan') deps.activeFilters.gather(this.mark.previousOffset);
+  }
+
+  /**
+   * Runs until the slice is over or every filter has stopped. Throws a `Refusal` if the store fails, and
+   * `source_corrupt` if damage comes before any filter has examined a record.
+   */
+  run(): void {
+    try {
+      let goesOn = true;
+      while (goesOn && this.isRunning) {
+        const hasSegment = this.source !== null || this.openNextSegment();
+        goesOn = hasSegment ? this.readSegment() : this.handleNoSegment();
+      }
+      if (this.source !== null) this.markWhereToResume();
+    } finally {
+      this.closeSegment();
+    }
+  }
+
+  /** Returns where the next slice resumes. Call it after `run`. */
+  save(): ScanCursorState {
+    const { phase, segment, mark, opened } = this;
+    const { last } = this.records;
+    return {
+      phase,
+      segment,
+      mark,
+      opened,
+      last: last.offset === NONE ? null : last,
+      frontier: this.deps.context.frontier,
+    };
+  }
+
+  /** The chunk to fetch for the next slice, if this one used up its chunk of a broker's log. Read it after `run`. */
+  get wanted(): ChunkWanted | undefined {
+    if (!this.needsChunk || !this.isRunning) return undefined;
+    const from = this.mark.previousOffset + 1;
+    // A broker can tell where its log ends, so the search for the last record begins there.
+    if (this.phase === 'locate' && from === 0) return { offset: Infinity, isLast: true, bytesMax: Infinity };
+    return { ...this.deps.activeFilters.wantedFrom(from), bytesMax: this.nextChunkBytesMax };
+  }
+
+  /** True if the slice ended at a record whose schema has to be fetched. */
+  get awaitsSchema(): boolean {
+    return this.records.awaitsSchema;
+  }
+
+  /** True while some filter has not stopped. */
+  get isRunning(): boolean {
+    return this.deps.activeFilters.isRunning;
+  }
+
+  private get needsChunk(): boolean {
+    return this.isInChunks && this.chunk === undefined;
+  }
+
+  /**
+   * Reads records of the open segment until something else comes up (a gap, damage, the end), and handles that too.
+   * Returns false when the slice is over.
+   */
+  private readSegment(): boolean {
+    const { cursor } = this.deps;
+    const skippedBefore = cursor.skippedBytes;
+    const check = this.records.run(this.phase === 'locate');
+    if (check !== CHECK_GO_ON) {
+      this.stopFiltersOn(check);
+      return false;
+    }
+    if (!this.isRunning) return false;
+    if (this.phase === 'scan' && !this.isBeforeLogStart) this.records.reach();
+    switch (this.records.cursorStatus) {
+      case CURSOR_SKIPPED:
+        this.handleGap(cursor.skippedBytes - skippedBefore);
+        break;
+      case CURSOR_DAMAGED:
+        this.handleDamage();
+        break;
+      case CURSOR_TORN:
+        this.leaveSegment();
+        this.handleEndOfLog(cursor.tornBytes);
+        break;
+      default:
+        this.leaveSegment();
+    }
+    return true;
+  }
+
+  /** No segment can be opened: a chunk must be fetched, or the log has ended. Returns false when the slice is over. */
+  private handleNoSegment(): boolean {
+    const check = this.deps.control.check();
+    if (check !== CHECK_GO_ON) {
+      this.stopFiltersOn(check);
+      return false;
+    }
+    if (this.needsChunk || this.hasLogStartMoved) return false;
+    this.handleEndOfLog(0);
+    return true;
+  }
+
+  /** Stops all filters if the scan was cancelled or is past its deadline. If only the slice is over, they go on. */
+  private stopFiltersOn(check: CheckResult): void {
+    if (check === CHECK_CANCELLED) this.deps.activeFilters.stopAll({ stop: 'cancelled' });
+    else if (check === CHECK_DEADLINE) this.deps.activeFilters.stopAll({ stop: 'deadline' });
+  }
+
+  /** The next slice reads the current record again if some filter has yet to judge it. */
+  private markWhereToResume(): void {
+    if (this.records.isMidRecord) this.deps.cursor.saveFrame(this.mark);
+    else this.deps.cursor.saveNext(this.mark);
+  }
+
+  /**
+   * True while the cursor is among deleted records. A filter that starts at `first` must not follow it there, or the
+   * next slice would report the remaining deleted offsets as missed.
+   */
+  private get isBeforeLogStart(): boolean {
+    return this.deps.cursor.reachedOffset + 1 < this.deps.logStart;
+  }
+
+  /** True if retention went on between two of a caller's segments. The next slice then counts what the filters miss. */
+  private get hasLogStartMoved(): boolean {
+    const { context, logStart } = this.deps;
+    return this.phase === 'scan' && (context.spec.segments[this.segment]?.logStart ?? 0) > logStart;
+  }
+
+  /** Opens the next segment that may contain wanted records. Returns false if there is none. */
+  private openNextSegment(): boolean {
+    if (this.needsChunk) return false;
+    const { cursor, context, program } = this.deps;
+    const lowestWanted = this.lowestWantedOffset();
+    this.skipUnwantedSegments(lowestWanted);
+    const opened = this.opened[this.segment] ?? null;
+    if (opened === null || this.hasLogStartMoved) return false;
+
+    const source = this.deps.openSegment(this.segment);
+    this.source = source;
+    this.records.begin(this.segment, source, this.isInChunks);
+    openCursor(cursor, context.spec, this.segment, source, opened, this.mark, lowestWanted);
+    cursor.prefilter = program.prefilterFor();
+    this.records.blocks = this.columnBlocksOf(source, opened);
+    context.frontier = Math.max(context.frontier, cursor.announcedOffset);
+    return true;
+  }
+
+  private skipUnwantedSegments(lowestWanted: number): void {
+    const { segments } = this.deps.context.spec;
+    while (this.segment < segments.length && this.maySkipSegment(lowestWanted)) {
+      // Move the offset past a skipped segment of a listing, so that skipping it isn't mistaken for a gap.
+      const lastOffset = (segments[this.segment]!.endsBefore ?? 0) - 1;
+      this.moveToNextSegment(Math.max(this.mark.previousOffset, lastOffset));
+    }
+  }
+
+  /**
+   * True if no filter wants a record of the current segment. But if the slice before ended right after its last record,
+   * the rest is still read, because damage or the remains of a crash may follow.
+   */
+  private maySkipSegment(lowestWanted: number): boolean {
+    if (!this.opened[this.segment]) return true;
+    const { context, activeFilters } = this.deps;
+    const segment = context.spec.segments[this.segment]!;
+    const isAfterLastRecord = this.mark.previousOffset + 1 === segment.endsBefore && activeFilters.someHasExamined;
+    return !isAfterLastRecord && isBelow(segment, lowestWanted);
+  }
+
+  /** Returns null if the segment that was just opened can't have columns, or if nothing is judged yet. */
+  private columnBlocksOf(source: SegmentSource, opened: OpenedSegment): SegmentBlocks | null {
+    const { columns, context, cursor } = this.deps;
+    if (columns === undefined || this.phase === 'locate') return null;
+    const keyed = columns.keyed(context.spec, this.segment, source, opened);
+    return keyed ? new SegmentBlocks(columns, keyed, cursor, this.mark, source.length) : null;
+  }
+
+  /** Closes a fully read segment or chunk. The next one continues after its last offset. */
+  private leaveSegment(): void {
+    const { cursor, activeFilters } = this.deps;
+    const { chunk, mark } = this;
+    cursor.saveNext(mark);
+    this.closeSegment();
+    if (chunk !== undefined) {
+      this.nextChunkBytesMax = activeFilters.worthReading(cursor.averageFrameBytes);
+      if (chunk.nextOffset < chunk.end) {
+        this.askForChunkAfter(mark.previousOffset);
+        return;
+      }
+      // That was the last chunk. The log may end in offsets without records, so move the filters past those too.
+      mark.previousOffset = Math.max(mark.previousOffset, chunk.end - 1);
+      if (this.phase === 'scan') activeFilters.reach(chunk.end - 1, this.records.place);
+    }
+    this.moveToNextSegment(mark.previousOffset);
+  }
+
+  private moveToNextSegment(previousOffset: number): void {
+    this.segment += 1;
+    this.mark = { ...startMark(), previousOffset };
+  }
+
+  /** Brokers send whole batches, so the next chunk may begin with records that were read already. */
+  private askForChunkAfter(previousOffset: number): void {
+    this.chunk = undefined;
+    this.segment = 0;
+    this.mark = { position: 0, ordinal: INSIDE_A_BATCH, previousOffset };
+  }
+
+  /** Returns the segment with this index if the pass has it open. Opening a file again takes a dozen system calls. */
+  openSourceOf(segment: number): SegmentSource | null {
+    return segment === this.segment ? this.source : null;
+  }
+
+  private closeSegment(): void {
+    if (this.source === null) return;
+    this.source.close();
+    this.source = null;
+  }
+
+  /** The cursor stepped over bytes without records. `tornBytes` of them were left by a crash, and pages report those. */
+  private handleGap(tornBytes: number): void {
+    const { control, cursor, activeFilters } = this.deps;
+    control.skipped();
+    if (this.phase === 'locate' || tornBytes <= 0) return;
+    const nextOffset = Math.max(cursor.reachedOffset + 1, cursor.options.firstOffset ?? 0);
+    activeFilters.passTorn(tornBytes, nextOffset);
+  }
+
+  /** No visible record is left. The log ends in `tornBytes` of an unfinished record. */
+  private handleEndOfLog(tornBytes: number): void {
+    const { context, activeFilters } = this.deps;
+    context.frontier = Math.max(context.frontier, this.mark.previousOffset);
+    if (this.phase === 'locate') this.beginScanPhase();
+    else activeFilters.stopAll({ stop: 'end_of_visible', torn_bytes: tornBytes });
+  }
+
+  /** The last record is known now. Goes back to it, or further if another filter starts earlier. */
+  private beginScanPhase(): void {
+    const { activeFilters, context } = this.deps;
+    const { last } = this.records;
+    const hasFoundLast = last.offset !== NONE;
+    this.phase = 'scan';
+    if (this.chunk === undefined) {
+      activeFilters.startAtLast(hasFoundLast ? last.offset : 0);
+      const allStartAtLast = hasFoundLast && this.lowestWantedOffset() >= last.offset;
+      this.segment = allStartAtLast ? last.segment : 0;
+      this.mark = allStartAtLast ? { ...last.mark } : firstMark(context.spec);
+    } else {
+      activeFilters.startAtLast(hasFoundLast ? last.offset : Math.max(this.chunk.end - 1, 0));
+      this.askForChunkAfter(this.lowestWantedOffset() - 1);
+    }
+    activeFilters.gather(this.mark.previousOffset);
+  }
+
+  private handleDamage(): void {
+    const { cursor, activeFilters, context } = this.deps;
+    cursor.saveNext(this.mark);
+    // The filters that wanted this segment have stopped. A new slice would skip it, and the reply must be the same.
+    if (this.maySkipSegment(this.lowestWantedOffset())) {
+      this.closeSegment();
+      return;
+    }
+    const place: DamagePlace = {
+      segment: this.segment,
+      position: cursor.damagePosition,
+      ...(this.mark.previousOffset < 0 ? {} : { offset_before: this.mark.previousOffset }),
+    };
+    const problem = damageProblem(context.spec.segments[this.segment]!, cursor.fault, this.source!, place);
+    if (!activeFilters.someHasExamined) throw new Refusal(problem);
+    activeFilters.breakOff({ stop: 'corrupt', fault: { reason: problem.code, ...place } });
+    this.damage = problem;
+  }
+
+  private lowestWantedOffset(): number {
+    return this.deps.activeFilters.lowestWanted(OFFSET_MAX);
+  }
+}
+
+/** True for a scan of a broker's log, which is its only segment. */
+export function isInChunks({ segments }: ScanSpec): boolean {
+  return segments.length === 1 && 'broker' in segments[0]!.place;
+}

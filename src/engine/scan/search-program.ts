@@ -1,0 +1,220 @@
+/**
+ * Wraps the program of a scan that belongs to a search (`search/`). It rejects the records outside the search's times,
+ * offsets or key, inverts the verdicts on the others if asked to, and notes the times of all. Other scans don't run through
+ * it, so they pay nothing for that.
+ */
+import { Histogram } from '../../core/histogram.js';
+import type { FrameTable, Prefilter } from '../../core/kernel.js';
+import { FAULT, type Outcome, REJECTED, SELECTED, verdictOf } from '../../core/record/verdict.js';
+import { latenessOf, type TimeOrder } from '../../core/time-order.js';
+import type { Program } from '../filter/engine/program.js';
+import type { LogEntry } from '../filter/engine/record.js';
+import type { FrameFormat } from '../segment/formats.js';
+import type { CompiledFilterEntry } from './compile/compile.js';
+import { KeyCollector, KeyTest, OffsetMask } from './latest.js';
+import type { SearchSpec } from './plan/spec.js';
+import { type ExaminedTimes, RUN_RECORDS } from './task.js';
+
+type TimeRun = ExaminedTimes['runs'][number];
+
+export class SearchProgram implements Program {
+  readonly count = 1;
+  /** The one filter. */
+  readonly candidates = new Int32Array(1);
+  readonly #program: Program;
+  readonly #isInverted: boolean;
+  readonly #readsOnlyTimes: boolean;
+  readonly #sinceUs: number;
+  readonly #untilUs: number;
+  readonly #histogram: Histogram | undefined;
+  readonly #keys: KeyCollector | undefined;
+  readonly #key: KeyTest | undefined;
+  readonly #mask: OffsetMask | undefined;
+  /** True if a record from `sinceUs` on changes nothing but its run. */
+  readonly #needsOnlyRuns: boolean;
+  readonly #order: TimeOrder = { lowestUs: Infinity, highestUs: 0, lateUs: 0, lastOlder: -1 };
+  #outside = 0;
+  /** How many records of the last `select` (0 or 1) or `skipRejected` the filter was to judge. */
+  #judged = 0;
+  readonly #runs: TimeRun[] = [];
+  /** The current record. It is noted only once the scan is past it, because a record that stops a page isn't counted. */
+  readonly #record = { offset: Infinity, timeUs: 0, matched: 0, isCandidate: false };
+
+  constructor(program: Program, spec: SearchSpec, format: FrameFormat) {
+    const { isInverted, bucketUs, sinceUs = 0, untilUs = Infinity, readsOnlyTimes, readsOnlyKeys, onlyOffsets } = spec;
+    this.#program = program;
+    this.#isInverted = isInverted;
+    this.#readsOnlyTimes = readsOnlyTimes === true;
+    this.#sinceUs = sinceUs;
+    this.#untilUs = untilUs;
+    this.#histogram = bucketUs === undefined ? undefined : new Histogram(bucketUs);
+    this.#keys = readsOnlyKeys === true ? new KeyCollector(format) : undefined;
+    this.#key = spec.onlyKey === undefined ? undefined : new KeyTest(spec.onlyKey, format);
+    this.#mask = onlyOffsets && new OffsetMask(onlyOffsets);
+    this.#needsOnlyRuns =
+      bucketUs === undefined && untilUs === Infinity && !this.#readsOnlyTimes && onlyOffsets === undefined;
+  }
+
+  /** Returns the filter with policies that stop at no record. */
+  entry(entry: CompiledFilterEntry): CompiledFilterEntry {
+    const faultPolicy = entry.lowered.faultPolicy === 'drop' ? 'drop' : 'pass';
+    return { ...entry, lowered: { ...entry.lowered, faultPolicy, usesRegistry: false } };
+  }
+
+  get work(): number {
+    return this.#program.work;
+  }
+
+  get evaluatedInSkipping(): number {
+    return this.#readsOnlyTimes ? 0 : this.#program.evaluatedInSkipping;
+  }
+
+  get ruledOut(): number {
+    return Math.min(this.#program.ruledOut, this.#judged);
+  }
+
+  get unvalidated(): number {
+    return Math.min(this.#program.unvalidated, this.#judged);
+  }
+
+  prefilterFor(): Prefilter | null {
+    return this.#program.prefilterFor(this.#needsEveryRecord || this.#readsOnlyTimes ? [] : undefined);
+  }
+
+  setActive(filter: number, isActive: boolean): void {
+    this.#program.setActive(filter, isActive);
+  }
+
+  begin(
+    bytes: Uint8Array,
+    payloadStart: number,
+    payloadEnd: number,
+    headersStart: number,
+    headersEnd: number,
+    marks?: number,
+    entry?: LogEntry,
+  ): void {
+    const record = this.#record;
+    if (record.offset < entry!.offset) this.#note();
+    record.offset = entry!.offset;
+    record.timeUs = entry!.timestampHigh * 2 ** 32 + entry!.timestampLow;
+    this.#judged = this.#isInside() ? 1 : 0;
+    if (this.#judged === 0) return;
+    this.#keys?.add(bytes, headersStart, headersEnd, marks ?? 0, record.offset);
+    const isOther = this.#key?.holds(bytes, headersStart, headersEnd, marks ?? 0) === false;
+    if (this.#keys !== undefined || isOther || this.#mask?.has(record.offset) === false) this.#judged = 0;
+    else this.#program.begin(bytes, payloadStart, payloadEnd, headersStart, headersEnd, marks, entry);
+  }
+
+  select(): number {
+    if (this.#judged === 0) return 0;
+    this.#record.isCandidate = this.#program.select() > 0;
+    return this.#record.isCandidate || this.#isInverted ? 1 : 0;
+  }
+
+  evaluate(): Outcome {
+    let outcome = this.#record.isCandidate ? this.#program.evaluate(0) : REJECTED;
+    if (this.#isInverted && verdictOf(outcome) !== FAULT)
+      outcome = verdictOf(outcome) === SELECTED ? REJECTED : SELECTED;
+    if (verdictOf(outcome) === SELECTED) this.#record.matched = 1;
+    return outcome;
+  }
+
+  skipRejected(frames: FrameTable, bytes: Uint8Array, from: number, end: number): number {
+    const count = this.#rejectedRows(frames, bytes, from, end);
+    this.#judged = 0;
+    if (count === 0) return 0;
+    if (this.#record.offset < frames.offsets[from]!) this.#note();
+    const outsideBefore = this.#outside;
+    for (let row = from; row < from + count;) row = this.#noteRows(frames, row, from + count);
+    this.#record.offset = Infinity;
+    this.#judged = count - (this.#outside - outsideBefore);
+    return count;
+  }
+
+  /** Call it once, at the end of the slice. The scan goes on at `nextOffset`. */
+  timesBelow(nextOffset: number, work: number): ExaminedTimes {
+    if (this.#record.offset < nextOffset) this.#note();
+    return {
+      runs: this.#runs,
+      histogram: this.#histogram?.counts(),
+      outside: this.#outside,
+      work,
+      order: this.#order,
+      ...(this.#keys && { keys: this.#keys.finish() }),
+      ...(this.#mask && { offsetsMet: this.#mask.met }),
+    };
+  }
+
+  /** True if it needs the bytes of records that the filter would rule out. */
+  get #needsEveryRecord(): boolean {
+    return this.#isInverted || this.#keys !== undefined || this.#key !== undefined;
+  }
+
+  #rejectedRows(frames: FrameTable, bytes: Uint8Array, from: number, end: number): number {
+    if (this.#readsOnlyTimes) return end - from;
+    return this.#needsEveryRecord ? 0 : this.#program.skipRejected(frames, bytes, from, end);
+  }
+
+  /** True if the filter is to judge the current record. One without a time has only its offset to place it. */
+  #isInside(): boolean {
+    const { timeUs } = this.#record;
+    return !this.#readsOnlyTimes && ((timeUs >= this.#sinceUs && timeUs < this.#untilUs) || timeUs === 0);
+  }
+
+  /** Notes as many of the rejected rows `from`…`end` as one run has room for. Returns the row after them. */
+  #noteRows({ offsets, timestampHigh, timestampLow }: FrameTable, from: number, end: number): number {
+    const run = this.#runWithRoom();
+    const past = Math.min(end, from + RUN_RECORDS - run.records);
+    let lowestUs = Infinity;
+    let highestUs = 0;
+    for (let row = from; row < past; row++) {
+      const timeUs = timestampHigh[row]! * 2 ** 32 + timestampLow[row]!;
+      if (timeUs < lowestUs) lowestUs = timeUs;
+      if (timeUs > highestUs) highestUs = timeUs;
+    }
+    if (this.#needsOnlyRuns && lowestUs >= this.#sinceUs) {
+      run.records += past - from;
+      run.lowestUs = Math.min(run.lowestUs, lowestUs);
+      run.highestUs = Math.max(run.highestUs, highestUs);
+      return past;
+    }
+    for (let row = from; row < past; row++) {
+      this.#record.offset = offsets[row]!;
+      this.#record.timeUs = timestampHigh[row]! * 2 ** 32 + timestampLow[row]!;
+      this.#note();
+    }
+    return past;
+  }
+
+  /** The caller must add a record to it. */
+  #runWithRoom(): TimeRun {
+    const runs = this.#runs;
+    if (runs.length === 0 || runs[runs.length - 1]!.records === RUN_RECORDS)
+      runs.push({ records: 0, lowestUs: Infinity, highestUs: -Infinity });
+    return runs[runs.length - 1]!;
+  }
+
+  /** PERF: as an argument, the time would be allocated on the heap in every call. */
+  #note(): void {
+    const { timeUs, matched } = this.#record;
+    this.#record.matched = 0;
+    this.#mask?.pass(this.#record.offset);
+    const run = this.#runWithRoom();
+    run.records += 1;
+    if (timeUs < run.lowestUs) run.lowestUs = timeUs;
+    if (timeUs > run.highestUs) run.highestUs = timeUs;
+    if (this.#isInside()) this.#histogram?.add(timeUs, 1, matched);
+    else this.#outside += 1;
+    if (this.#untilUs < Infinity && timeUs > 0) this.#noteOrder();
+  }
+
+  #noteOrder(): void {
+    const { offset, timeUs } = this.#record;
+    const order = this.#order;
+    if (timeUs >= order.highestUs) order.highestUs = timeUs;
+    else order.lateUs = Math.max(order.lateUs, latenessOf(order.highestUs, timeUs, this.#untilUs));
+    if (timeUs < order.lowestUs) order.lowestUs = timeUs;
+    if (timeUs < this.#untilUs) order.lastOlder = offset;
+  }
+}

@@ -1,0 +1,578 @@
+/**
+ * Runs one slice of a scan: takes a task, and returns finished pages and the next state
+ * (docs/internals/architecture.md). Workers call it, but it doesn't depend on threads.
+ *
+ * The first slice compiles the filters, checks the continuations and opens every segment once, so a bad request is
+ * refused before the first byte of the reply. A later slice may run on another worker, so the task carries all it
+ * needs.
+ *
+ * Invariants:
+ * - Errors are returned as plain data. Only running out of memory throws, which ends the thread.
+ * - A segment's length is taken once, by the first slice.
+ * - Every file opened here is closed here.
+ */
+import type { IdentifiedSchema, SchemaOptions } from '../codec/schema-source.js';
+import type { Clock } from '../../core/clock.js';
+import { INTERNAL_FAULT, type Problem, Refusal } from '../../core/error-codes.js';
+import type { Kernel } from '../../core/kernel.js';
+import { OFFSET_MAX, OPEN_PAGES_BYTES_MAX, READ_BUFFER_BYTES } from '../../core/limits/limits.js';
+import { isMemoryExhausted } from '../../core/limits/memory-exhausted.js';
+import { HELD_PAGES_BYTES_MAX } from '../../core/limits/page-limits.js';
+import { SLICE_BYTES_DEFAULT, SLICE_RECORDS_DEFAULT } from '../../core/limits/service-limits.js';
+import type { PageMemory } from '../../core/page-memory.js';
+import { boundsOf } from '../filter/advice/bounds.js';
+import type { Program } from '../filter/engine/program.js';
+import type { RegexEngine } from '../filter/text/regex.js';
+import type { FrameFormat } from '../segment/formats.js';
+import { FrameCursor } from '../source/frame-cursor.js';
+import type { OpenedBefore, SegmentSource } from '../source/segment-source.js';
+import { ReadBuffer } from '../source/read-buffer.js';
+import { buildBlock } from './columns/build-block.js';
+import { type CompiledFilterEntry, type CompiledScan, ScanCompiler } from './compile/compile.js';
+import { ScanWarnings } from './compile/scan-warnings.js';
+import { SliceControl } from './control.js';
+import { Counter } from './count/counter.js';
+import { OPEN_RUNS_MAX } from './count/limits.js';
+import { decoderOfScan } from './count/scan-decoder.js';
+import { noCounters, addTo } from './counters.js';
+import { faultFacts } from './fault-detail.js';
+import { continuationOf, type SliceContext } from './pages/filter-pager.js';
+import { ScanBudgets } from './budgets.js';
+import { checkRestricted } from './compile/restricted-scan.js';
+import { needsProof, proofOf, provenMark } from './hint-proof.js';
+import { dropVoidHints, HintSampler, type SampledSlice } from './hints/sampler.js';
+import { frameFormatOf, identifySegment, openCursor } from './open-segment.js';
+import { PageBuffers } from './pages/page-buffers.js';
+import { pageBatches } from './pages/page.js';
+import { ActiveFilters } from './active-filters.js';
+import { type RowStart, ProgressTable } from './progress-table.js';
+import { isInChunks, ScanPass } from './scan-loop.js';
+import { SearchProgram } from './search-program.js';
+import { SliceColumns } from './columns/segment-blocks.js';
+import type { ScanSpec, SegmentSpec } from './plan/spec.js';
+import type { FilterHints } from './hints/scan-hint.js';
+import { SliceSources } from './slice-sources.js';
+import { SparseReply } from './sparse-reply.js';
+import type { RefusedFilter } from './sparse-slice.js';
+import { checkStartTimes, findStarts, firstMark, givenFrontier, isBelow, logStartAt } from './start.js';
+import { hasLongSlices } from './task.js';
+import type {
+  FilterChange,
+  HashSecrets,
+  ScanCursorState,
+  ScanState,
+  PageOut,
+  SliceBounds,
+  SliceCounters,
+  SliceReply,
+  SliceTask,
+  WorkerReply,
+  BlockReply,
+  BlockTask,
+} from './task.js';
+import { type ColumnDeps, WorkerColumns } from './columns/worker-columns.js';
+
+/** What a slice needs from outside: the clock, keys, the regex engine and a way to open segments. */
+export interface SliceDeps {
+  readonly clock: Clock;
+  readonly regex: RegexEngine;
+  /** The worker's kernel; absent if the adapter does the work. */
+  readonly kernel?: Kernel | undefined;
+  readonly pageMemory?: PageMemory | undefined;
+  /** The writer schemas of the folder; default none. */
+  readonly schemas?: readonly IdentifiedSchema[];
+  /** Those of the registry, until a task names another. */
+  readonly schemaOptions?: SchemaOptions | undefined;
+  /** As `WorkerSetup.batchBytesMax`. */
+  readonly batchBytesMax?: number;
+  /** As `WorkerSetup.payloadBytesMax`. */
+  readonly payloadBytesMax?: number | undefined;
+  readonly hashSecrets?: HashSecrets | undefined;
+  /** Newest first. The first key signs, all of them verify. */
+  readonly continuationKeys: readonly Uint8Array[];
+  /**
+   * Opens segment `index` of a task; `before` is what an earlier slice saw of it. Throws a `Refusal` whose `field`
+   * points at the segment.
+   */
+  openSegment(
+    segment: SegmentSpec,
+    index: number,
+    task: Pick<SliceTask, 'inline' | 'chunk'>,
+    before: OpenedBefore | null,
+  ): SegmentSource;
+  /** Called with any exception other than a `Refusal`. That is a bug of ours, and is answered as `backend`. */
+  onFault(fault: unknown): void;
+  /**
+   * Returns true while another task waits for a worker. If none does, slices with nothing to send are merged, up to four
+   * times the time bound. Without this callback they are never merged.
+   */
+  readonly isAwaited?: () => boolean;
+  /**
+   * Returns true while one of the waiting tasks is urgent. If none is, slices are still merged, up to the time bound
+   * (`hasLongSlices`). Without this callback every waiting task is urgent.
+   */
+  readonly isUrgentlyAwaited?: () => boolean;
+  /** Lets the operating system run another thread. A long slice calls it wherever a short slice would have ended. */
+  readonly yieldCore?: () => void;
+  /** The CPU time used so far, by this thread or by its whole process. Without it, all time counts as work. */
+  readonly cpuMs?: () => number;
+  /** Absent if columns are turned off. */
+  readonly columns?: ColumnDeps | undefined;
+  /** For tests; see `SliceControl`. */
+  readonly recordsBetweenChecks?: number;
+  /** False: every filter is evaluated on every record. Default true; tests and benchmarks compare the two. */
+  readonly isIndexed?: boolean;
+}
+
+/**
+ * Lets a preview or diff replace the compiled program of a one-filter scan. The pass, its stops and its counts stay the
+ * same, so it reads exactly as far as a scan would.
+ */
+export interface SliceExplainer {
+  /** Called once per slice. While the program evaluates a record, `cursor.frame` describes that record. */
+  program(scan: CompiledScan, cursor: FrameCursor): Program;
+  /** Returns the filter as the scan should treat it. Its policies decide where the pass stops. */
+  entry(entry: CompiledFilterEntry): CompiledFilterEntry;
+}
+
+/** A slice whose filters are compiled. */
+interface BegunSlice {
+  readonly scan: CompiledScan;
+  readonly sources: SliceSources;
+  readonly counters: SliceCounters;
+  readonly startedAtMs: number;
+}
+
+/** Runs slices one at a time. Each worker has one, which owns the worker's read buffer and caches. */
+export class SliceRunner {
+  readonly compiler: ScanCompiler;
+  readonly deps: SliceDeps;
+  readonly cursor: FrameCursor;
+  readonly sampler: HintSampler = new HintSampler(this);
+  private readonly columns: WorkerColumns | undefined;
+  private readonly buffers: PageBuffers;
+  private readonly warnings: ScanWarnings;
+  /** That of the current slice. */
+  private counter: Counter | undefined;
+  /** The memory of a progress table that has stayed in this worker. */
+  private spareTable: ArrayBuffer | undefined;
+
+  constructor(deps: SliceDeps) {
+    this.deps = deps;
+    this.buffers = new PageBuffers(deps.pageMemory);
+    const readBuffer = new ReadBuffer(READ_BUFFER_BYTES, deps.kernel);
+    readBuffer.beforeChange = () => this.buffers.catchUp();
+    this.cursor = new FrameCursor(readBuffer, deps.batchBytesMax);
+    this.columns = deps.columns && new WorkerColumns(deps.columns, deps.clock, this.cursor.batchBytesMax);
+    this.compiler = new ScanCompiler(
+      deps.regex,
+      deps.clock,
+      deps.isIndexed ?? true,
+      deps.kernel,
+      deps.schemas,
+      deps.payloadBytesMax,
+      deps.schemaOptions,
+      deps.hashSecrets,
+    );
+    this.warnings = new ScanWarnings(this.compiler);
+  }
+
+  /** Runs one slice, with `explainer` if given. `adapt` may point the scan elsewhere. Throws only if memory runs out. */
+  run(
+    task: SliceTask,
+    explainer?: SliceExplainer,
+    adapt = (scan: CompiledScan): CompiledScan => scan,
+  ): WorkerReply<SliceReply> {
+    let sources: SliceSources | undefined;
+    this.buffers.begin(task.pageHolder);
+    try {
+      const startedAtMs = this.deps.clock.nowMs();
+      const counters = noCounters();
+      const scan = adapt(this.compiler.compiled(task.scanKey, task.spec, counters, task.packedFilters));
+      sources = new SliceSources((index, before) =>
+        scan.stages.timedSource(this.deps.openSegment(scan.spec.segments[index]!, index, task, before)),
+      );
+      return { ok: this.runSlice(task, { scan, sources, counters, startedAtMs }, explainer) };
+    } catch (thrown) {
+      return { problem: problemFrom(thrown, this.deps) };
+    } finally {
+      this.buffers.end();
+      this.counter?.endRun();
+      this.counter = undefined;
+      sources?.close();
+      this.compiler.tape.release();
+    }
+  }
+
+  /** Builds one block of columns. Throws a `Refusal` if the filters or the segment are refused. */
+  build(task: BlockTask): BlockReply {
+    const { columns, cursor, deps } = this;
+    if (columns === undefined) return {};
+    const scan = this.compiler.compiled(task.scanKey, task.spec, noCounters(), task.packedFilters);
+    const source = deps.openSegment(scan.spec.segments[task.segment]!, task.segment, { inline: [] }, null);
+    try {
+      return buildBlock({ columns, cursor, clock: deps.clock }, scan, source, task);
+    } finally {
+      source.close();
+      this.compiler.tape.release();
+    }
+  }
+
+  private runSlice(task: SliceTask, begun: BegunSlice, explainer: SliceExplainer | undefined): SliceReply {
+    const { clock, continuationKeys } = this.deps;
+    const { scan, sources, counters, startedAtMs } = begun;
+    scan.stages.reset();
+    const { state, refused } = task.state === null ? this.firstState(sources, scan) : { state: task.state };
+    const sparse = scan.spec.isSparse && new SparseReply(scan.spec);
+    // An error frame of a sparse reply has no continuation for a filter without a page.
+    const atStart = task.state === null && sparse === undefined ? new ProgressTable(state.table.slice()) : null;
+    const table = new ProgressTable(state.table);
+    if (sparse !== undefined && task.state !== null) checkStillCompiles(scan, table);
+    const spec = specOfChunk(scan.spec, task);
+    const logStart = task.chunk?.logStart ?? logStartAt(spec, state.cursor.phase === 'scan' ? state.cursor.segment : 0);
+    table.skipDeleted(logStart);
+    const { search } = scan.spec;
+    const sampled = this.sampleOnce(task, begun, spec, state, table);
+    // A search tells its hints at its end, and a stream in its first frame if it can. The others wait for a page.
+    const beginHints = task.state === null && spec.framed && !search ? sampled : undefined;
+    const pageHints: FilterHints | undefined = sampled && (search || beginHints) ? new Map() : (sampled ?? state.hints);
+    const sampledForHints = new Map<number, number>();
+    const hasWrongChecksum = (): boolean => state.cursor.opened.some((segment) => segment?.hasWrongChecksum);
+    const { work: workBefore = 0 } = state;
+    // Explaining a record can cost as much as a thousand checks, so check before each one.
+    const control = new SliceControl({
+      clock,
+      ...task,
+      ...(search && { workMax: (search.workMax ?? Infinity) - workBefore }),
+      isInBatch: () => this.cursor.isInBatch && (search !== undefined || this.cursor.readsFile),
+      ...(explainer === undefined
+        ? {
+            ...checkInterval(this.deps),
+            mayGoOn: (isInTime) => this.mayGoOn(context, activeFilters, task.bounds, isInTime),
+            isCutShort: hasLongSlices(spec) ? this.deps.isUrgentlyAwaited : undefined,
+          }
+        : EVERY_RECORD),
+    });
+    let bufferedBytes = 0;
+    const frameFormat = frameFormatOf(state.cursor.opened, scan.spec.segments);
+    this.counter = this.counterOf(scan, frameFormat, control);
+    const context: SliceContext = {
+      spec,
+      limits: this.compiler.limits,
+      budgets: new ScanBudgets(scan.spec.budgets),
+      frameFormat,
+      batches: pageBatches(scan.spec, frameFormat),
+      signingKey: continuationKeys[0]!,
+      counters,
+      pages: [],
+      buffers: this.buffers,
+      counter: this.counter,
+      sparse,
+      frontier: Math.max(state.cursor.frontier, (task.chunk?.end ?? 0) - 1),
+      heldBack: task.chunk?.heldBack ?? spec.log?.heldBack,
+      kept: (bytes) => {
+        bufferedBytes += bytes;
+        if (bufferedBytes >= OPEN_PAGES_BYTES_MAX) control.endSlice();
+      },
+      faultFacts: faultFacts(scan.schemas, this.compiler.limits, control),
+      warningsOf: (filter) => {
+        const hint = dropVoidHints(pageHints, table)?.get(filter)?.[0];
+        if (hint !== undefined) sampledForHints.set(filter, hint.records);
+        return this.warnings.ofPage(scan, filter, state.cursor.opened, pageHints);
+      },
+      hasPageWarnings: (filter) => pageHints?.has(filter) === true || hasWrongChecksum(),
+      proofOf: this.prover(sources, scan, state.cursor.opened, (segment) => pass.openSourceOf(segment)),
+      nowMs: () => clock.nowMs(),
+    };
+    const inner = explainer?.program(scan, this.cursor) ?? scan.program;
+    inner.topic = spec.topic;
+    inner.partition = spec.partitionId;
+    const searching = spec.search && new SearchProgram(inner, spec.search, frameFormat);
+    const program = searching ?? inner;
+    const treatment = searching ?? explainer;
+    const entries = treatment === undefined ? scan.entries : scan.entries.map((entry) => treatment.entry(entry));
+    const activeFilters = new ActiveFilters(entries, context, program, table, state.pages);
+    // Pages left open by earlier slices count toward the memory limit too. Matches that are counted take none.
+    if (this.counter === undefined) bufferedBytes = activeFilters.bufferedBytes;
+    // An explainer has to see the rejected records too, and a search and `until` their times, which columns don't have.
+    const mayJump = treatment === undefined && spec.until === undefined;
+    const columns = mayJump && this.columns !== undefined ? new SliceColumns(this.columns, scan.columns) : undefined;
+    const pass: ScanPass = new ScanPass(
+      {
+        program,
+        activeFilters,
+        context,
+        control,
+        cursor: this.cursor,
+        openSegment: (index) => sources.take(index, state.cursor.opened[index] ?? null),
+        chunk: task.chunk,
+        logStart,
+        columns,
+      },
+      state.cursor,
+    );
+    const examinedBefore = entries.map((_, filter) => table.examined(filter));
+    if (task.isBrokenOff === true) activeFilters.breakOff({ stop: 'flushed' });
+    pass.run();
+    if (control.isOverworked && activeFilters.someHasExamined) activeFilters.stopAll(OVERWORKED);
+    // Columns and explanations read more than verdicts need. A scan must not depend on the registry for that.
+    if (!pass.awaitsSchema) this.compiler.schemaCache.takeWanted();
+    if (scan.spec.flushes && pass.isRunning) activeFilters.flush(OPEN_PAGES_BYTES_MAX);
+    if (this.counter !== undefined && pass.isRunning) activeFilters.flushRuns(OPEN_RUNS_MAX);
+    activeFilters.settleAll();
+    entries.forEach(({ lowered }, filter) => {
+      const examined = table.examined(filter) - examinedBefore[filter]!;
+      if (examined > 0) addTo(counters.examined, lowered.codec, examined);
+    });
+    const { wanted } = pass;
+    const changes = activeFilters.changes();
+    countSlice(counters, control, scan, clock.nowMs() - startedAtMs);
+    for (const [filter, [hint]] of dropVoidHints(beginHints, table) ?? []) sampledForHints.set(filter, hint!.records);
+    return {
+      pages: context.pages,
+      ...(sampledForHints.size > 0 && { sampledForHints }),
+      ...(task.state === null && { begin: this.beginOf(scan, beginHints) }),
+      ...(sparse && { sparse: sparse.result(refused) }),
+      ...(searching && {
+        times: {
+          ...searching.timesBelow(table.wantsFrom(0), control.work),
+          ...(sampled?.has(0) && { hints: sampled.get(0) }),
+        },
+      }),
+      state: {
+        ...(sparse !== undefined && task.state === null && !pass.isRunning
+          ? this.withoutTable(changes, table)
+          : { changes: atStart === null ? changes : this.withStartTokens(changes, scan, atStart), table: table.cells }),
+        cursor: pass.save(),
+        pages: activeFilters.savePages(),
+        ...(pageHints && pass.isRunning && { hints: pageHints }),
+        ...(search && { work: workBefore + control.work }),
+      },
+      done: !pass.isRunning,
+      ...(wanted === undefined ? {} : { wanted }),
+      ...(pass.damage === undefined ? {} : { damage: pass.damage }),
+      ...(columns === undefined ? {} : { columns: columns.report }),
+      counters,
+    };
+  }
+
+  /** Returns undefined unless this is the scan's first slice with records. A broker's records come with a chunk. */
+  private sampleOnce(
+    { chunk, deadlineAtMs }: SliceTask,
+    { scan, sources }: BegunSlice,
+    spec: ScanSpec,
+    { cursor, hints }: ScanState,
+    table: ProgressTable,
+  ): FilterHints | undefined {
+    if (spec.hintsFor === undefined || hints !== undefined || (isInChunks(spec) && !chunk)) return undefined;
+    const look: SampledSlice['look'] = (index, use) => sources.look(index, cursor.opened[index] ?? null, use);
+    return this.sampler.hintsFor({ scan, spec, table, cursor, deadlineAtMs, look });
+  }
+
+  private beginOf(scan: CompiledScan, hints: FilterHints | undefined): NonNullable<SliceReply['begin']> {
+    const { boundsOf: verdict } = scan.spec;
+    const policies = this.warnings.policiesAtStart(scan, hints);
+    if (verdict === undefined) return policies;
+    return policies.map((policy, filter) =>
+      Object.assign(policy, { bounds: boundsOf(scan.entries[filter]!.lowered, verdict === 'rejected') }),
+    );
+  }
+
+  private counterOf(scan: CompiledScan, format: FrameFormat, control: SliceControl): Counter | undefined {
+    const { spec, slotRows } = scan;
+    if (spec.countBy === undefined) return undefined;
+    const { compiler } = this;
+    return new Counter({
+      spec: spec.countBy,
+      slots: slotRows,
+      makeDecoder: () => decoderOfScan(compiler, scan),
+      schemaCache: compiler.schemaCache,
+      format,
+      topic: spec.topic || undefined,
+      partition: spec.partitionId,
+      control,
+    });
+  }
+
+  /**
+   * Returns the state after the only slice of a sparse scan, and keeps the table for the next scan. PERF: the table of
+   * 1,000 filters has 400 kB. A new one for each request makes both threads spend half their time collecting garbage.
+   */
+  private withoutTable(changes: FilterChange[], table: ProgressTable): Pick<ScanState, 'changes' | 'table'> {
+    this.spareTable = table.cells.buffer;
+    const withTotals = changes.map((change) => ({ ...change, totals: table.totals(change.filter) }));
+    return { changes: withTotals, table: new Float64Array(0) };
+  }
+
+  /** Adds a continuation at its start for each filter that closed no page in the first slice. */
+  private withStartTokens(
+    changes: FilterChange[],
+    { spec, entries }: CompiledScan,
+    table: ProgressTable,
+  ): FilterChange[] {
+    const signed = new Set(
+      changes.filter(({ continuation }) => continuation !== undefined).map(({ filter }) => filter),
+    );
+    const key = this.deps.continuationKeys[0]!;
+    const starts = entries.flatMap((entry, filter) =>
+      signed.has(filter) ? [] : { filter, continuation: continuationOf(spec, table, filter, entry, key) },
+    );
+    return [...starts, ...changes];
+  }
+
+  /** True if returning to the main thread would be pointless: no task needs the worker yet, and no page has to leave yet. */
+  private mayGoOn(
+    { spec, pages }: SliceContext,
+    activeFilters: ActiveFilters,
+    bounds: SliceBounds,
+    isInTime: boolean,
+  ): boolean {
+    const { isAwaited, isUrgentlyAwaited, yieldCore } = this.deps;
+    const isAlone = isAwaited?.() === false;
+    const mayKeepWorker = isAlone || (isInTime && hasLongSlices(spec) && isUrgentlyAwaited?.() === false);
+    if (!mayKeepWorker) return false;
+    if (pages.length > 0 && !(isInTime && isAlone && mayHoldPages(spec, pages, bounds))) return false;
+    if (spec.flushes && activeFilters.holdsFirstMatch) return false;
+    // All workers are busy. Without this, the main thread may wait for a core before it even sees a quiet shard's request.
+    if (!isAlone) yieldCore?.();
+    return true;
+  }
+
+  /** Checks the continuations, opens every segment that may be read, and finds where to start. */
+  private firstState(sources: SliceSources, scan: CompiledScan): { state: ScanState; refused?: RefusedFilter[] } {
+    const { starts, refused } = findStarts(scan, this.deps.continuationKeys);
+    const table = ProgressTable.startingAt(starts, scan.spec.isSparse && this.spareTable);
+    if (table.cells.buffer === this.spareTable) this.spareTable = undefined;
+    const seeksLast = starts.some(({ start }) => start.at === 'last');
+    const lowest = starts.reduce((low, _, i) => Math.min(low, table.wantsFrom(i)), OFFSET_MAX);
+    const opened = scan.spec.segments.map((segment, index) =>
+      isBelow(segment, lowest)
+        ? null
+        : sources.look(index, null, (source) => identifySegment(source, scan.spec, index)),
+    );
+    if (scan.spec.isRestricted === true) checkRestricted(scan, opened);
+    checkStartTimes(scan.spec, starts, opened, refused);
+    for (const { filter } of refused) table.stop(filter);
+    const placed =
+      seeksLast || isInChunks(scan.spec) ? undefined : this.placeByHint(sources, scan, starts, lowest, opened);
+    const state: ScanState = {
+      changes: [],
+      cursor: {
+        phase: seeksLast ? 'locate' : 'scan',
+        ...(placed ?? { segment: 0, mark: firstMark(scan.spec) }),
+        opened,
+        last: null,
+        frontier: givenFrontier(scan.spec.segments),
+      },
+      table: table.cells,
+      pages: [],
+    };
+    return { state, refused };
+  }
+
+  /**
+   * Returns the position hinted at by the continuation with the lowest start, if the frame there is the last classified
+   * one or the next to read.
+   */
+  private placeByHint(
+    sources: SliceSources,
+    scan: CompiledScan,
+    starts: readonly RowStart[],
+    lowest: number,
+    opened: ScanCursorState['opened'],
+  ): Pick<ScanCursorState, 'segment' | 'mark'> | undefined {
+    const hint = starts.find(({ start }) => start.at === 'offset' && start.offset === lowest)?.hint;
+    const segment = hint === undefined ? null : (opened[hint.segment] ?? null);
+    if (hint === undefined || segment === null) return undefined;
+    return sources.look(hint.segment, segment, (source) => {
+      if (needsProof(segment, hint.position)) {
+        const mark = provenMark(source, scan.spec.segments[hint.segment]!, hint, lowest);
+        return mark && { segment: hint.segment, mark };
+      }
+      const { cursor } = this;
+      cursor.readAheadBytes = 0;
+      const mark = { position: hint.position, ordinal: -1, previousOffset: -1 };
+      openCursor(cursor, scan.spec, hint.segment, source, segment, mark, lowest);
+      return cursor.startsAtOrBefore(lowest, mark) ? { segment: hint.segment, mark } : undefined;
+    });
+  }
+
+  /** Makes the proofs of a slice. Each is made once, because many filters may stop at the same record. */
+  private prover(
+    sources: SliceSources,
+    scan: CompiledScan,
+    opened: ScanCursorState['opened'],
+    openSourceOf: (segment: number) => SegmentSource | null,
+  ): SliceContext['proofOf'] {
+    const proofs = new Map<number, number>();
+    return ({ segment, position }, offset) => {
+      const before = opened[segment] ?? null;
+      if (before === null || !needsProof(before, position)) return undefined;
+      if (proofs.has(offset)) return proofs.get(offset);
+      const prove = (source: SegmentSource): number => proofOf(source, scan.spec.segments[segment]!, position, offset);
+      const open = openSourceOf(segment);
+      const proof = open === null ? sources.look(segment, before, prove) : prove(open);
+      proofs.set(offset, proof);
+      return proof;
+    };
+  }
+}
+
+/**
+ * True if a stream's finished pages may wait for the end of the slice's time. With short records, a page fills every few
+ * milliseconds, and a trip to the main thread for each would take a tenth of the scan's CPU time.
+ */
+function mayHoldPages(spec: ScanSpec, pages: readonly PageOut[], { recordsMax, bytesMax }: SliceBounds): boolean {
+  if (spec.encoding === 'plain' || !hasLongSlices(spec)) return false;
+  // An operator who has lowered a bound wants short waits.
+  if (recordsMax < SLICE_RECORDS_DEFAULT || bytesMax < SLICE_BYTES_DEFAULT) return false;
+  const heldBytes = pages.reduce((sum, { bytes }) => sum + bytes.length, 0);
+  return heldBytes < HELD_PAGES_BYTES_MAX && pages.every(({ stop }) => stop === 'filled');
+}
+
+/** If this worker refuses a filter that the worker of the first slice has started, the filter must not just match nothing. */
+function checkStillCompiles({ entries }: CompiledScan, table: ProgressTable): void {
+  entries.forEach(({ refusal }, filter) => {
+    if (refusal !== undefined && table.isRunning(filter)) throw new Refusal(refusal);
+  });
+}
+
+/** Copies the log's start, end and aborted transactions from a broker's chunk into the spec's segment. */
+function specOfChunk(planned: ScanSpec, { chunk, epochs }: Pick<SliceTask, 'chunk' | 'epochs'>): ScanSpec {
+  const spec = epochs === undefined ? planned : { ...planned, log: { ...planned.log, epochs } };
+  if (chunk === undefined) return spec;
+  const { logStart, end, aborted } = chunk;
+  const ofChunk = { logStart, lastOffset: end - 1, aborted };
+  return { ...spec, segments: spec.segments.map((log) => Object.assign({}, log, ofChunk)) };
+}
+
+/** Only a search has a bound on work. It goes on from there as from any other budget of a window. */
+const OVERWORKED = { stop: 'budget', budget: 'examined_bytes' } as const;
+
+const EVERY_RECORD = { recordsBetweenChecks: 1 };
+
+function checkInterval({ recordsBetweenChecks }: SliceDeps): { recordsBetweenChecks?: number } {
+  return recordsBetweenChecks === undefined ? {} : { recordsBetweenChecks };
+}
+
+function countSlice(counters: SliceCounters, control: SliceControl, { stages }: CompiledScan, sliceMs: number): void {
+  counters.recordsScanned = control.records;
+  counters.bytesScanned = control.bytes;
+  counters.sliceMs = sliceMs;
+  const { stagesMs } = counters;
+  stagesMs.read = stages.readMs;
+  stagesMs.decode = stages.decodeMs;
+  // The rest went to frames, header blocks and programs. On tiny slices the sampled decode time may overshoot.
+  stagesMs.evaluate = Math.max(0, sliceMs - counters.compileMs - stagesMs.read - stagesMs.decode - stagesMs.encode);
+}
+
+/**
+ * Turns an exception into a problem, and reports it to `onFault` unless it is a `Refusal`. Out-of-memory errors are
+ * rethrown, because the worker must be replaced.
+ */
+export function problemFrom(thrown: unknown, deps: Pick<SliceDeps, 'onFault'>): Problem {
+  if (thrown instanceof Refusal) return thrown.problem;
+  if (isMemoryExhausted(thrown)) throw thrown;
+  deps.onFault(thrown);
+  return INTERNAL_FAULT;
+}

@@ -1,0 +1,31 @@
+/** What a slice of a sparse scan reports to the main thread. `sparse-reply.ts` collects it. */
+import type { Problem } from '../../core/error-codes.js';
+import type { LeftOut } from '../../api/page.js';
+import type { LeftOutFrame, OtherFilters } from '../../api/reply-frames.js';
+
+export type LeftOutRecord = LeftOutFrame['records'][number];
+
+/** A filter that doesn't run. `filter` is its index in the request. */
+export interface RefusedFilter {
+  readonly filter: number;
+  readonly problem: Problem;
+}
+
+/** The filters that have ended without a page. */
+export interface OtherFiltersEnd extends Omit<OtherFilters, 'matches'> {
+  /** `filter` is the index in the request. */
+  readonly matches: { readonly filter: number; readonly matched: number; readonly offsets?: number[] }[];
+  /** The index of one of these filters. */
+  readonly anyFilter: number;
+  /** Summed over these filters, for the log and the metrics. */
+  readonly counts: { examined: number; leftOut?: LeftOut };
+}
+
+export interface SparseSlice {
+  /** In the order of their offsets. */
+  readonly leftOut: readonly LeftOutRecord[];
+  /** Set only by the first slice. */
+  readonly refused?: readonly RefusedFilter[];
+  /** Set only by the slice that reaches the end of the records. */
+  readonly others?: OtherFiltersEnd;
+}

@@ -1,0 +1,75 @@
+/**
+ * Unpacks a payload that its producer compressed, with the codecs of Kafka's batches
+ * (docs/contract/typed-values.md "Compressed payloads").
+ */
+import { type Inflate, inflateSync } from 'node:zlib';
+import { UNPACKED_PAYLOAD_BYTES_MAX } from '../../core/limits/limits.js';
+import { compressedStart, type Compression, compressionOf } from '../../core/record/compression.js';
+import type { Diagnosis } from '../../core/record/diagnosis.js';
+import { GLUE_HEAD_BYTES, GLUE_PLAIN, isGlueFrame } from '../../core/record/glue-frame.js';
+import type { FrameFault } from './frame.js';
+import { unpackRecords } from './kafka/codecs.js';
+import { UnpackedBytes } from './unpacked-bytes.js';
+
+const KAFKA_CODECS: Partial<Record<Compression, number>> = { gzip: 1, snappy: 2, lz4: 3, zstd: 4 };
+
+/** What is too large is unpacked up to the limit, but not decoded. That takes about this share of the time. */
+const UNDECODED_SHARE = 1 / 32;
+
+interface Inflated {
+  readonly buffer: Buffer;
+  readonly engine: Inflate;
+}
+
+/** Apart from the worker's own, which holds the batch that the payload is in. */
+const unpacked = new UnpackedBytes();
+
+let unpackedTotal = 0;
+
+/**
+ * How many bytes this thread has unpacked from payloads, keys and fields. Read it like a clock, before and after: the
+ * difference covers filters, counting and rewriting alike.
+ */
+export function unpackedSoFar(): number {
+  return unpackedTotal;
+}
+
+/**
+ * Takes a payload that `compressionOf` recognises. Returns new bytes, with the prefix if it has one, or else why it
+ * can't. The cause is then `compressed`, unless the bytes are damaged. Glue's frame becomes a plain one. With `isKey`,
+ * the bytes after its zlib stay: they may be a window.
+ */
+export function unpackPayload(payload: Uint8Array, maxPayloadBytes: number, isKey = false): Uint8Array | Diagnosis {
+  const name = compressionOf(payload, 0, payload.length)!;
+  const codec = KAFKA_CODECS[name];
+  const isGlue = name === "Glue's zlib" && isGlueFrame(payload, 0, payload.length);
+  const part = isKey ? 'the frame' : 'the payload';
+  const compressed = `${part} is compressed with ${name}`;
+  if (codec === undefined && name !== 'zlib' && !isGlue)
+    return { detail: `${compressed}, which Winnow can't decompress`, cause: 'compressed' };
+  const start = isGlue ? GLUE_HEAD_BYTES : compressedStart(payload, 0, payload.length);
+  const bytesMax = Math.min(maxPayloadBytes, UNPACKED_PAYLOAD_BYTES_MAX);
+  const fault =
+    codec === undefined
+      ? unpackZlib(payload.subarray(start), bytesMax - start, isKey)
+      : unpackRecords(codec, payload, start, payload.length, bytesMax - start, unpacked);
+  if (fault === '') unpackedTotal += unpacked.end - unpacked.start;
+  else unpackedTotal += fault === 'unpacked_size' ? Math.ceil(bytesMax * UNDECODED_SHARE) : payload.length;
+  if (fault === 'unpacked_size')
+    return { detail: `${compressed}, and decompresses to over ${bytesMax} bytes`, cause: 'compressed' };
+  if (fault !== '') return { detail: `${part} begins like ${name}, but is damaged or cut off` };
+  const whole = Buffer.concat([payload.subarray(0, start), unpacked.bytes.subarray(unpacked.start, unpacked.end)]);
+  if (isGlue) whole[1] = GLUE_PLAIN;
+  return whole;
+}
+
+function unpackZlib(bytes: Uint8Array, bytesMax: number, keepsRest: boolean): FrameFault {
+  try {
+    // Node's types don't know that `info` changes the result.
+    const { buffer, engine } = inflateSync(bytes, { maxOutputLength: bytesMax, info: true }) as unknown as Inflated;
+    unpacked.take(keepsRest ? Buffer.concat([buffer, bytes.subarray(engine.bytesWritten)]) : buffer);
+    return '';
+  } catch (thrown) {
+    return (thrown as NodeJS.ErrnoException).code === 'ERR_BUFFER_TOO_LARGE' ? 'unpacked_size' : 'compressed';
+  }
+}

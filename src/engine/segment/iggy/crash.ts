@@ -1,0 +1,188 @@
+/**
+ * Distinguishes the remains of a crash from damage in Iggy's files.
+ *
+ * If the server dies during a write, the file ends in a partial record. Iggy 0.8 then appends after it, and reuses the
+ * lost record's offset:
+ *
+ *   | record 41 | record 4… | record 42 | record 43 |
+ *                 torn        whole, and the first of this offset
+ *
+ * So after a broken record 42, the reader searches for the next intact one. Iggy's offsets have no gaps, so:
+ * - Record 42 means a crash. The bytes in between are skipped and counted in `torn_bytes`.
+ * - Record 43 means that record 42 is damaged.
+ * - A lower offset is ignored. It is part of a payload, for example of a log stored in a log.
+ *
+ * If no intact record follows, the broken one must be the last: it reaches the end of the file, or only zeros follow.
+ * In an unsealed file it is not yet written. After a sealed file, the next file's first offset is checked. Anything
+ * else is damage, including a file with an unknown layout.
+ *
+ * Outside the broker's folder, offsets may have gaps, so the broken record's own header says which offset to look for.
+ * Checksums needn't be verified there, and a torn record parses, with the start of the next as its end. So a checksum
+ * is still compared unless the next record follows on at once (`followsOn`), which it can't across a restart.
+ */
+import { FRAME_BYTES_MAX } from '../../../core/limits/limits.js';
+import {
+  FRAME_CORRUPT,
+  FRAME_NEEDS_BYTES,
+  FRAME_OK,
+  FRAME_SKIPPED,
+  FRAME_TORN,
+  type FrameFault,
+  type FrameStatus,
+  type ReaderOptions,
+} from '../frame.js';
+import { readU53 } from '../little-endian.js';
+import { isTime } from './layout.js';
+
+/** A partial record is shorter than this. If no intact record starts within this distance, it wasn't a crash. */
+const SEARCHED_BYTES_MAX = FRAME_BYTES_MAX;
+/** Size of the first search after a broken record. Each further search doubles it. */
+const SEARCHED_BYTES_FIRST = 64 * 1024;
+/**
+ * Limits the bytes hashed in one search, counting each hash as at least HASH_BYTES_MIN. A real record costs one hash,
+ * but crafted input could cost a hash of up to 64 MiB at every byte.
+ */
+const HASHED_BYTES_MAX = 4 * FRAME_BYTES_MAX;
+const HASH_BYTES_MIN = 4 * 1024;
+
+/** No server restarts and gets its next record within this time. `workers/kernel/frames.ts` has the same number. */
+const RESTART_MICROS_MIN = 50_000;
+
+/** How one layout's records are found among other bytes. */
+export interface RecordFinder {
+  readonly headerBytes: number;
+  /** Where the header has the server's timestamp. */
+  readonly timeAt: number;
+  /** The offset that follows the record that was parsed last. */
+  readonly offsetAfter: number;
+  /** Returns the size claimed by the header at `at`, or 0 if no record can begin there. */
+  sizeAt(view: DataView, at: number): number;
+  /** True if the record in `bytes[at, end)` has correct checksums. */
+  isWhole(view: DataView, bytes: Uint8Array, at: number, end: number): boolean;
+  /** First offset of the record that begins at `at`. */
+  offsetAt(view: DataView, at: number): number;
+}
+
+/** The fields of `Frame` and `Batch` that describe a broken record. */
+interface Place {
+  readonly expectedOffset: number;
+  next: number;
+  needed: number;
+  tornBytes: number;
+  fault: FrameFault;
+}
+
+/** Results of `findNext` other than a position: no record, a later offset than expected, a partial last record. */
+const NOTHING = 0;
+const DAMAGE = -1;
+const BEGUN = -2;
+
+/** True if the record at `at` is followed, before `end`, by the header of the next offset, written right after it. */
+export function followsOn(finder: RecordFinder, view: DataView, at: number, end: number, place: Place): boolean {
+  const { next } = place;
+  if (next + finder.headerBytes > end || finder.offsetAt(view, next) !== finder.offsetAfter) return false;
+  const micros = readU53(view, next + finder.timeAt) - readU53(view, at + finder.timeAt);
+  return micros >= 0 && micros < RESTART_MICROS_MIN;
+}
+
+/** For a record that parses but fails a checksum nobody asked for: CORRUPT if another write begins in it, else OK. */
+export function judgeChanged(
+  finder: RecordFinder,
+  view: DataView,
+  at: number,
+  end: number,
+  left: number,
+  place: Place,
+): FrameStatus {
+  const { headerBytes, timeAt, offsetAfter } = finder;
+  place.needed = Math.min(left, place.next - at + 2 * headerBytes);
+  if (place.needed > end - at) return FRAME_NEEDS_BYTES;
+  place.fault = 'checksum';
+  const hasHeader = finder.sizeAt(view, at) > 0;
+  if (hasHeader && place.next < at + left && place.next + headerBytes > at + left) return FRAME_CORRUPT;
+  for (let next = at + 1; next + headerBytes <= at + place.needed; next += 1) {
+    if (finder.sizeAt(view, next) === 0) continue;
+    const offset = finder.offsetAt(view, next);
+    const isInside = offset === finder.offsetAt(view, at) || (offset === offsetAfter && next < place.next);
+    // A header that was cut has no valid offset. The origin timestamp tells the next header from chance.
+    if (hasHeader ? isInside : next - at < headerBytes && isTime(view, next + timeAt + 8)) return FRAME_CORRUPT;
+  }
+  return FRAME_OK;
+}
+
+/**
+ * Decides whether the broken record at `at` is torn, damaged or to be skipped. `place.fault` says what is wrong with
+ * it. The other arguments are those of `FrameReader.read`.
+ */
+export function judgeBroken(
+  finder: RecordFinder,
+  view: DataView,
+  bytes: Uint8Array,
+  at: number,
+  end: number,
+  left: number,
+  { sealed, isGapless }: ReaderOptions,
+  place: Place,
+): FrameStatus {
+  const searched = Math.min(left, SEARCHED_BYTES_MAX);
+  const seenEnd = at + Math.min(end - at, searched);
+  const next = findNext(finder, view, bytes, at, seenEnd, at + left, place.expectedOffset);
+  if (next > 0) return skip(place, at, next);
+  if (next === DAMAGE && place.fault === 'torn') place.fault = 'length';
+  if (next === DAMAGE) return FRAME_CORRUPT;
+  if (seenEnd < at + searched) {
+    place.needed = Math.min(searched, Math.max(SEARCHED_BYTES_FIRST, 2 * (end - at)));
+    return FRAME_NEEDS_BYTES;
+  }
+  const isTorn = place.fault === 'torn' || (next === BEGUN && finder.sizeAt(view, at) > 0);
+  if (isGapless !== true) return isTorn ? FRAME_TORN : FRAME_CORRUPT;
+  if (left > searched || (next !== BEGUN && !isLast(finder, view, bytes, at, seenEnd))) return FRAME_CORRUPT;
+  return sealed ? skip(place, at, seenEnd) : FRAME_TORN;
+}
+
+function skip(place: Place, at: number, next: number): FrameStatus {
+  place.next = next;
+  place.tornBytes = next - at;
+  return FRAME_SKIPPED;
+}
+
+/** True if the broken record at `at` can be the last of the segment, which ends at `end`. */
+function isLast(finder: RecordFinder, view: DataView, bytes: Uint8Array, at: number, end: number): boolean {
+  if (end - at < finder.headerBytes) return true;
+  for (let behind = at + finder.sizeAt(view, at); behind < end; behind += 1) {
+    if (bytes[behind] !== 0) return false;
+  }
+  return true;
+}
+
+/** Returns the position of the intact record with the expected offset, or NOTHING, DAMAGE or BEGUN. */
+function findNext(
+  finder: RecordFinder,
+  view: DataView,
+  bytes: Uint8Array,
+  broken: number,
+  end: number,
+  segmentEnd: number,
+  expectedOffset: number,
+): number {
+  let hashed = 0;
+  let found = NOTHING;
+  for (let at = broken + 1; at + finder.headerBytes <= end; at += 1) {
+    const size = finder.sizeAt(view, at);
+    if (size === 0) continue;
+    const offset = finder.offsetAt(view, at);
+    const wanted = expectedOffset < 0 ? finder.offsetAt(view, broken) : expectedOffset;
+    if (at + size >= segmentEnd && offset === wanted) found = BEGUN;
+    if (at + size > end) continue;
+    if (finder.isWhole(view, bytes, at, at + size)) {
+      // Less than a header was never a record, and may not have its offset.
+      if (offset === wanted || (expectedOffset < 0 && at - broken < finder.headerBytes)) return at;
+      if (offset > wanted) return DAMAGE;
+      at += size - 1;
+    }
+    hashed += Math.max(size, HASH_BYTES_MIN);
+    // Too many candidates to check in time count as damage.
+    if (hashed > HASHED_BYTES_MAX) return DAMAGE;
+  }
+  return found;
+}

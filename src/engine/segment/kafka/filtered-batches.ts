@@ -1,0 +1,307 @@
+/**
+ * Writes the batches that a consumer gets in place of the fetched ones (docs/contract/kafka-progress.md).
+ *
+ * A batch runs from its first kept record to its last, and has the leader epoch and timestamp type of the fetched one.
+ * It has no producer and belongs to no transaction, because the markers that end transactions are left out. Messages of
+ * magic 0 and 1 become batches of magic 2.
+ *
+ * A few records compress badly. So a *joined* batch has the matches of several compressed batches.
+ *
+ * A marker is a transactional COMMIT of 78 bytes, with a producer id that nobody has. librdkafka's has no record.
+ */
+import {
+  AUTO_PACKED_BYTES_MIN,
+  JOINED_BYTES_MAX,
+  PACKED_BYTES_MIN,
+  SPARE_BATCH_BYTES_MAX,
+  WHOLE_BATCH_BYTES_MIN,
+} from '../../../core/limits/fetch-filter-limits.js';
+import { crc32cOf } from '../checksum.js';
+import { BATCH_MORE_BYTES, BatchWriter } from './batch-writer.js';
+import {
+  BASE_TIMESTAMP_AT,
+  BATCH_ATTRIBUTES_AT,
+  BATCH_CRC_AT,
+  CODEC_BITS,
+  CONTROL_BIT,
+  LAST_OFFSET_DELTA_AT,
+  LEADER_EPOCH_AT,
+  LENGTH_AT,
+  LENGTH_COUNTS_FROM,
+  LOG_APPEND_TIME_BIT,
+  MAGIC_AT,
+  MAX_TIMESTAMP_AT,
+  MESSAGE_ATTRIBUTES_AT,
+  PRODUCER_EPOCH_AT,
+  PRODUCER_ID_AT,
+  readLong,
+  RECORD_COUNT_AT,
+  RECORDS_AT,
+  TRANSACTIONAL_BIT,
+  writeLong,
+} from './layout.js';
+import { GZIP, LZ4, type Packed, packRecords, packWithin, SNAPPY } from './pack.js';
+
+/**
+ * | value       | a batch whose records were stored compressed is                                             |
+ * |-------------|---------------------------------------------------------------------------------------------|
+ * | `none`      | plain                                                                                       |
+ * | `keep`      | in the same codec                                                                           |
+ * | `auto`      | in the same codec, unless it is small and the batches so far are smaller than those stored  |
+ * | `auto_gzip` | the same, for a client that may lack every other codec than gzip                            |
+ * | `auto_lz4`  | the same, but LZ4 stands in for gzip and zstd, which some builds of librdkafka lack         |
+ */
+export type Compression = 'none' | 'keep' | 'auto' | 'auto_gzip' | 'auto_lz4';
+
+/**
+ * Batches whose timestamps are further apart aren't joined. Some clients read a record's delta as 32 bits, or add it to
+ * another time than −1 if the first record has no timestamp.
+ */
+const JOINED_MS_MAX = 2 ** 30;
+
+const NO_BATCH = -1;
+const NOTHING = new Uint8Array(0);
+const NO_VIEW = new DataView(NOTHING.buffer);
+
+/** PERF: memory that earlier passes of this thread have written to. New memory costs several percent of a pass. */
+const spares: DataView<ArrayBuffer>[] = [];
+let spareBytes = 0;
+/** All share it, because it knows nothing of a batch between two calls. */
+const writer = new BatchWriter();
+
+export class FilteredBatches {
+  /** The bytes written so far. The open batch isn't compressed yet. */
+  length = 0;
+  readonly #fetched: DataView;
+  readonly #compression: Compression;
+  #bytes = NOTHING;
+  #view = NO_VIEW;
+  #batchAt = NO_BATCH;
+  /** The position of the fetched batch that has the open batch's first record. */
+  #fetchedAt = 0;
+  /** True while all records of the open batch are from there, and unchanged. */
+  #isAsStored = true;
+
+  constructor(fetched: DataView, compression: Compression) {
+    this.#fetched = fetched;
+    this.#compression = compression;
+  }
+
+  /** Returns the most that `length` can be after a plain frame of this size was added. */
+  lengthWith(frameBytes: number): number {
+    return this.length + frameBytes + BATCH_MORE_BYTES;
+  }
+
+  /** True if the open batch can't hold this offset. Only a compacted log has such gaps. */
+  isTooFar(offset: number): boolean {
+    return this.#batchAt !== NO_BATCH && writer.needsNewBatch(readLong(this.#view, this.#batchAt), offset);
+  }
+
+  /** The size of the open batch's records if they were stored compressed and may be compressed again, or else 0. */
+  get packableBytes(): number {
+    if (this.#batchAt === NO_BATCH || this.#compression === 'none') return 0;
+    const isCompressed = (attributesOf(this.#fetched, this.#fetchedAt) & CODEC_BITS) !== 0;
+    return isCompressed ? this.length - this.#batchAt - RECORDS_AT : 0;
+  }
+
+  /** True if the open batch would gain from the matches of further fetched batches. */
+  get wantsMore(): boolean {
+    const bytes = this.packableBytes;
+    if (bytes === 0 || bytes >= JOINED_BYTES_MAX) return false;
+    return bytes < WHOLE_BATCH_BYTES_MIN || this.#storedRecords() === undefined;
+  }
+
+  /** True if the open batch's header also holds for the fetched batch at `at`, and that is within `spanMax` bytes. */
+  canJoin(at: number, spanMax: number): boolean {
+    const fetched = this.#fetched;
+    const first = this.#fetchedAt;
+    if (at - first > spanMax || !isBatch(fetched, first) || !isBatch(fetched, at)) return false;
+    const attributes = attributesOf(fetched, at);
+    // With LogAppendTime, consumers give all records the header's time.
+    const apartMsMax = (attributes & LOG_APPEND_TIME_BIT) === 0 ? JOINED_MS_MAX : 0;
+    return (
+      ((attributes ^ attributesOf(fetched, first)) & (CODEC_BITS | LOG_APPEND_TIME_BIT)) === 0 &&
+      leaderEpochOf(fetched, at) === leaderEpochOf(fetched, first) &&
+      Math.abs(timestampOf(fetched, at) - readLong(this.#view, this.#batchAt + BASE_TIMESTAMP_AT)) <= apartMsMax
+    );
+  }
+
+  /**
+   * Adds the plain frame `frames[start, end)` to the open batch, or opens one. It is from the fetched batch at `fetchedAt`,
+   * and `isAsStored` is false if it was changed.
+   */
+  add(frames: Uint8Array, start: number, end: number, fetchedAt: number, isAsStored: boolean): void {
+    this.#reserve(this.lengthWith(end - start));
+    if (this.#batchAt === NO_BATCH) {
+      this.#batchAt = this.length;
+      this.#fetchedAt = fetchedAt;
+      this.#isAsStored = true;
+      this.length = writer.begin(this.#bytes, this.length, frames, start);
+    }
+    if (!isAsStored || fetchedAt !== this.#fetchedAt) this.#isAsStored = false;
+    this.length = writer.add(this.#bytes, this.length, this.#batchAt, frames, start, end);
+  }
+
+  /** Closes the open batch, if there is one. `storedBytes` are the fetched bytes that are judged so far, match or not. */
+  close(storedBytes: number): void {
+    const at = this.#batchAt;
+    if (at === NO_BATCH) return;
+    const attributes = attributesOf(this.#fetched, this.#fetchedAt);
+    const packed = this.#packed(attributes & CODEC_BITS, storedBytes);
+    this.#batchAt = NO_BATCH;
+    if (packed !== undefined) {
+      this.#bytes.set(packed.bytes, at + RECORDS_AT);
+      this.length = at + RECORDS_AT + packed.bytes.length;
+    }
+    this.#view.setInt32(at + LEADER_EPOCH_AT, leaderEpochOf(this.#fetched, this.#fetchedAt));
+    this.#view.setInt16(at + BATCH_ATTRIBUTES_AT, (attributes & LOG_APPEND_TIME_BIT) | (packed?.codec ?? 0));
+    seal(this.#bytes, this.#view, at, this.length);
+  }
+
+  /** Close the last batch first. */
+  get bytes(): Uint8Array {
+    return this.#bytes.subarray(0, this.length);
+  }
+
+  /** Gives its memory to the next pass, so `bytes` must have been copied. */
+  release(): void {
+    const { length } = this.#bytes;
+    if (length === 0 || spareBytes + length > SPARE_BATCH_BYTES_MAX) return;
+    spares.push(this.#view);
+    spareBytes += length;
+  }
+
+  /** Returns the records of the open batch, if they are to be compressed. `codec` is the stored one. */
+  #packed(codec: number, storedBytes: number): Packed | undefined {
+    const plainBytes = this.packableBytes;
+    if (plainBytes === 0) return undefined;
+    const isKept = this.#compression === 'keep';
+    const start = this.length - plainBytes;
+    // With `auto`, a view is no larger than its topic. A marker may follow.
+    const bytesMax = isKept ? Infinity : storedBytes - PROGRESS_BATCH_BYTES - start;
+    if (plainBytes < (isKept ? PACKED_BYTES_MIN : AUTO_PACKED_BYTES_MIN) && plainBytes <= bytesMax) return undefined;
+    const records = this.#bytes.subarray(start, this.length);
+    const stored = this.#storedRecords();
+    if (this.#compression === 'auto_lz4') {
+      const builtIn = codec === SNAPPY ? SNAPPY : LZ4;
+      if (builtIn !== codec || stored === undefined) {
+        const bytes = packRecords(builtIn, records);
+        // Also if that is larger than what is stored: matches come in bursts, so even a sparse view has whole batches.
+        return bytes && { codec: builtIn, bytes };
+      }
+    }
+    if (stored !== undefined) return stored.length < plainBytes ? { codec, bytes: stored } : undefined;
+    return packWithin(this.#compression === 'auto_gzip' ? GZIP : codec, records, bytesMax);
+  }
+
+  /** Returns the fetched batch's records as they are stored, if those can stand for the open batch's. */
+  #storedRecords(): Uint8Array | undefined {
+    const [fetched, fetchedAt, view, at] = [this.#fetched, this.#fetchedAt, this.#view, this.#batchAt];
+    const isSame =
+      this.#isAsStored &&
+      (this.#compression !== 'auto_gzip' || (attributesOf(fetched, fetchedAt) & CODEC_BITS) === GZIP) &&
+      isBatch(fetched, fetchedAt) &&
+      fetched.getInt32(fetchedAt + RECORD_COUNT_AT) === view.getInt32(at + RECORD_COUNT_AT) &&
+      readLong(fetched, fetchedAt) === readLong(view, at) &&
+      readLong(fetched, fetchedAt + BASE_TIMESTAMP_AT) === readLong(view, at + BASE_TIMESTAMP_AT);
+    if (!isSame) return undefined;
+    const start = fetched.byteOffset + fetchedAt + RECORDS_AT;
+    return new Uint8Array(fetched.buffer, start, sizeOf(fetched, fetchedAt) - RECORDS_AT);
+  }
+
+  #reserve(length: number): void {
+    if (length <= this.#bytes.length) return;
+    const spare = this.length === 0 ? spares.pop() : undefined;
+    spareBytes -= spare?.byteLength ?? 0;
+    this.#view = spare !== undefined && spare.byteLength >= length ? spare : new DataView(new ArrayBuffer(4 * length));
+    const bytes = new Uint8Array(this.#view.buffer);
+    bytes.set(this.#bytes.subarray(0, this.length));
+    this.#bytes = bytes;
+  }
+}
+
+/** One record. Its key is version 0 and type 1 (COMMIT); its value is version 0 and coordinator epoch 0. */
+const COMMIT_RECORD = Uint8Array.of(32, 0, 0, 0, 8, 0, 0, 0, 1, 12, 0, 0, 0, 0, 0, 0, 0);
+/** Brokers count producer ids up from 0. */
+const NOBODY = Number.MAX_SAFE_INTEGER;
+
+export const PROGRESS_BATCH_BYTES = RECORDS_AT + COMMIT_RECORD.length;
+
+/** A control batch with a COMMIT record, or with no record, as compaction leaves it. */
+export type Marker = 'commit' | 'empty';
+
+/** Returns the marker that moves a consumer past `offset`. Give it the epoch and time of the batch that reached that. */
+export function progressBatch(marker: Marker, offset: number, leaderEpoch: number, timestamp: number): Uint8Array {
+  const bytes = Buffer.allocUnsafe(marker === 'commit' ? PROGRESS_BATCH_BYTES : RECORDS_AT).fill(0);
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+  writeLong(view, 0, offset);
+  view.setInt32(LEADER_EPOCH_AT, leaderEpoch);
+  view.setInt8(MAGIC_AT, 2);
+  view.setInt16(BATCH_ATTRIBUTES_AT, TRANSACTIONAL_BIT | CONTROL_BIT);
+  writeLong(view, BASE_TIMESTAMP_AT, timestamp);
+  writeLong(view, MAX_TIMESTAMP_AT, timestamp);
+  writeLong(view, PRODUCER_ID_AT, NOBODY);
+  // A marker has no base sequence.
+  view.setInt32(PRODUCER_EPOCH_AT + 2, -1);
+  if (marker === 'commit') {
+    view.setInt32(RECORD_COUNT_AT, 1);
+    bytes.set(COMMIT_RECORD, RECORDS_AT);
+  }
+  seal(bytes, view, 0, bytes.length);
+  return bytes;
+}
+
+function seal(bytes: Uint8Array, view: DataView, at: number, end: number): void {
+  view.setInt32(at + LENGTH_AT, end - at - LENGTH_COUNTS_FROM);
+  view.setUint32(at + BATCH_CRC_AT, crc32cOf(bytes, at + BATCH_ATTRIBUTES_AT, end));
+}
+
+function sizeOf(fetched: DataView, at: number): number {
+  return LENGTH_COUNTS_FROM + fetched.getInt32(at + LENGTH_AT);
+}
+
+/**
+ * Returns the share of a fetched batch that its offsets `first` to `last` stand for. A message of magic 0 or 1 names only
+ * its last offset, so all of it counts there.
+ */
+export function storedBytesOf(fetched: DataView, at: number, first: number, last: number): number {
+  const base = readLong(fetched, at);
+  const count = isBatch(fetched, at) ? fetched.getInt32(at + LAST_OFFSET_DELTA_AT) + 1 : 1;
+  const covered = Math.min(last + 1, base + count) - Math.max(first, base);
+  return covered > 0 ? (sizeOf(fetched, at) * covered) / count : 0;
+}
+
+function isBatch(fetched: DataView, at: number): boolean {
+  return fetched.getUint8(at + MAGIC_AT) === 2;
+}
+
+function attributesOf(fetched: DataView, at: number): number {
+  return isBatch(fetched, at)
+    ? fetched.getInt16(at + BATCH_ATTRIBUTES_AT)
+    : fetched.getUint8(at + MESSAGE_ATTRIBUTES_AT);
+}
+
+/** A message of magic 0 or 1 has none, which is −1. */
+export function leaderEpochOf(fetched: DataView, at: number): number {
+  return isBatch(fetched, at) ? fetched.getInt32(at + LEADER_EPOCH_AT) : -1;
+}
+
+/** The latest timestamp of a batch, or −1 for a message of magic 0 or 1. */
+export function timestampOf(fetched: DataView, at: number): number {
+  return isBatch(fetched, at) ? readLong(fetched, at + MAX_TIMESTAMP_AT) : -1;
+}
+
+/**
+ * Returns the offsets from `from` on of the batch at `at`, and the most records that they can have. The header of a
+ * compressed message of magic 0 or 1 tells only its last offset.
+ */
+export function recordsFrom(
+  fetched: DataView,
+  at: number,
+  from: number,
+): { first: number; last: number; count: number } {
+  const offset = readLong(fetched, at);
+  if (!isBatch(fetched, at)) return { first: from, last: offset, count: offset + 1 - from };
+  const [first, last] = [Math.max(from, offset), offset + fetched.getInt32(at + LAST_OFFSET_DELTA_AT)];
+  return { first, last, count: Math.min(last + 1 - first, fetched.getInt32(at + RECORD_COUNT_AT)) };
+}

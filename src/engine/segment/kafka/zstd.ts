@@ -1,0 +1,80 @@
+/**
+ * Unpacks and packs zstd. Node's native library, which came with 22.15, does the ordinary cases through a reused handle.
+ * WebAssembly does all that the handle declines.
+ *
+ * The native library's fast Huffman decoder doesn't check where its input ends. So it turns some flipped bits into wrong
+ * bytes, where the WebAssembly build reports damage. It therefore gets only bytes that have passed a checksum.
+ */
+import type { Transform } from 'node:stream';
+import { lazyModule } from '../../../core/lazy-module.js';
+import type { FrameFault } from '../frame.js';
+import { KEPT_BYTES_MAX, type UnpackedBytes } from '../unpacked-bytes.js';
+import { DECLINED, ZlibHandle } from './zlib-handle.js';
+import { ordinaryFrameBound } from './zstd-frame.js';
+import { dropOversizedWasm, packZstdInWasm, unpackZstdInWasm } from './zstd-wasm.js';
+
+/** The parts of `node:zlib` that Node 20 lacks. */
+interface NodeZstd {
+  readonly constants: { readonly ZSTD_e_end: number; readonly ZSTD_c_compressionLevel: number };
+  createZstdDecompress(): Transform;
+  createZstdCompress(options: { params: Record<number, number> }): Transform;
+}
+
+/** The word "sample", packed with a checksum. */
+const SAMPLE = '28b52ffd240631000073616d706c6547db4211';
+
+const nodeZlib = lazyModule<NodeZstd>('node:zlib');
+
+const unpacker = handleOf((zlib) => zlib.createZstdDecompress());
+/** By level. */
+const packers: ZlibHandle[] = [];
+
+/** True if Node has zstd, and the handle for unpacking has passed its self-test. */
+export function isZstdDirect(): boolean {
+  return unpacker.isUsable;
+}
+
+/** Unpacks all frames of `bytes[start, end)`, to `bytesMax` bytes at most. `isIntact` says that they passed a checksum. */
+export function unpackZstd(
+  bytes: Uint8Array,
+  start: number,
+  end: number,
+  bytesMax: number,
+  unpacked: UnpackedBytes,
+  isIntact = false,
+): FrameFault {
+  const bound = isIntact && unpacker.isUsable ? ordinaryFrameBound(bytes, start, end) : Infinity;
+  if (bound < KEPT_BYTES_MAX && bound <= bytesMax) {
+    const into = unpacked.reserve(bound + 1);
+    const length = unpacker.run(bytes, start, end, into);
+    if (length !== DECLINED) {
+      unpacked.fill(into, length);
+      dropOversizedWasm();
+      return '';
+    }
+  }
+  return unpackZstdInWasm(bytes, start, end, bytesMax, unpacked);
+}
+
+/** Returns one frame, which is valid until the next use of a codec, or undefined if it would be larger than `bytes`. */
+export function packZstd(bytes: Uint8Array, level: number): Uint8Array | undefined {
+  const packer = (packers[level] ??= handleOf((zlib) =>
+    zlib.createZstdCompress({ params: { [zlib.constants.ZSTD_c_compressionLevel]: level } }),
+  ));
+  const packed = packer.pack(bytes) ?? packZstdInWasm(bytes, level);
+  return packed !== undefined && packed.length <= bytes.length ? packed : undefined;
+}
+
+function handleOf(open: (zlib: NodeZstd) => Transform): ZlibHandle {
+  return new ZlibHandle(() => {
+    const zlib = nodeZlib();
+    if (zlib.createZstdDecompress === undefined) return undefined;
+    // A context is ready for the next frame as soon as one has ended.
+    return {
+      open: () => open(zlib),
+      finish: zlib.constants.ZSTD_e_end,
+      needsReset: false,
+      sample: Buffer.from(SAMPLE, 'hex'),
+    };
+  });
+}

@@ -1,0 +1,35 @@
+/**
+ * Decides whether a caller may follow a link that stays inside a store (docs/operating/access-control.md "Grants").
+ *
+ * Its grants were checked against the name that it asked for. If that name leads elsewhere, they must cover that too.
+ */
+import { relative, sep } from 'node:path';
+import { storeGrantFor } from '../../../core/access/advice.js';
+import { type GrantPattern, isGranted } from '../../../core/access/grant-pattern.js';
+import { refuse } from '../../../core/error-codes.js';
+
+/** A caller's `store:` grants. Undefined if nothing limits it. */
+export type StoreGrants = readonly GrantPattern[] | undefined;
+
+/**
+ * Kubernetes keeps the files of a volume in a folder such as `..2026_01_31_08_00_00.1`, and links to them through `..data`.
+ * Neither is a part of their names.
+ */
+const VOLUME_FOLDERS = /(?<=^|\/)\.\.(data|\d{4}(_\d\d){5}\.\d+)(\/|$)/g;
+
+/** Returns a real path as it is known in the store at `realRoot`. */
+export function nameInStore(realRoot: string, real: string): string {
+  return relative(realRoot, real).replaceAll(sep, '/').replace(VOLUME_FOLDERS, '').replace(/\/$/, '');
+}
+
+/** Throws `forbidden` unless the name that was `asked` for has `reached` itself, or a place that the grants cover. */
+export function checkLink(grants: StoreGrants, store: string, asked: string, reached: string, field: string): void {
+  if (grants === undefined || reached === asked.replace(VOLUME_FOLDERS, '') || isGranted(grants, store, reached))
+    return;
+  refuse(
+    'forbidden',
+    'A link in the store leads to a place that your API key or token may not read. It needs a store grant for ' +
+      `the link's target, and ${storeGrantFor(store, '')}* covers all.`,
+    { field },
+  );
+}

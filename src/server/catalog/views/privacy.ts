@@ -1,0 +1,44 @@
+/**
+ * What makes a view private in the catalog (docs/contract/views.md, "Private views").
+ *
+ * A replica of 0.3.0 can give a view any filter, without the checks that a private one needs. So the catalog stores no
+ * flag, but a *seal* that names the binding which was checked. Any change of the binding breaks the seal, unless this
+ * release makes it and seals the view again.
+ */
+import { refuse } from '../../../core/error-codes.js';
+import { viewDeletion } from '../../../core/remedy.js';
+import type { Definition } from '../catalog.js';
+import type { GroupRow } from '../rows.js';
+import { passPolicyOf } from '../selection.js';
+import type { StoredView } from './view.js';
+
+/** A view that is created again has a new identity. A deleted one has no binding, and stays private so that its readers wait. */
+export function sealOf({ identity, group: { binding } }: GroupRow): string {
+  return [identity, ...(binding ? [binding.filter_id, binding.revision, binding.bound_at_micros] : [])].join(' ');
+}
+
+export function checkSamePrivacy({ name, topic, private: was }: StoredView, isPrivate: boolean): void {
+  if (isPrivate === (was ?? false)) return;
+  const { command, button } = viewDeletion(name);
+  const again = 'and create it again, with the filter and options that';
+  const remedy = {
+    cli: `run \`${command}\` ${again} \`winnow view show\` prints now`,
+    console: `press ${button} ${again} the page shows now`,
+  };
+  const detail =
+    `The view ${name} is ${was ? 'private' : 'not private'}. To make it ${was ? 'an ordinary one' : 'private'}, ` +
+    `${remedy.cli}. Its groups keep their offsets.`;
+  const readers = was
+    ? `Let its readers read ${topic} first.`
+    : `Then take the permission to read ${topic} from its readers.`;
+  refuse('conflict', `${detail} ${readers}`, { remedy });
+}
+
+export function checkPrivateFilter({ options }: Definition): void {
+  const policy = passPolicyOf(options);
+  if (policy === undefined) return;
+  const detail =
+    `A private view can't have the ${policy} "pass", which delivers records that its filter hasn't evaluated. ` +
+    `Use ${policy === 'fault_policy' ? '"stop" or "drop"' : '"reject"'}.`;
+  refuse('invalid_request', detail);
+}

@@ -1,0 +1,205 @@
+/**
+ * The mutations of views: create or change, pause, resume, limit and delete (docs/contract/catalog.md §9).
+ *
+ * Invariants:
+ * - Every view has a current identity under its key, so `catalog.group_identities` bounds views too.
+ * - A view is bound unless it is deleted.
+ * - A view keeps its base while its empty topic exists, because that topic holds the offsets of its groups.
+ * - No base is a view.
+ * - A view is private or not from its creation to its deletion, and a private one has no `pass` policy.
+ * - A view stops hiding fields only by a request that names a list, and loses its hash context only by one that names that.
+ * - A view changes its `as_table` only by a request that names it, and its tenant only by one with `leave_tenant`.
+ *
+ * Under `views.strict`, `put_view` carries the identity and revision that it was compared with, and its transaction confirms
+ * them. If the name has had another filter or view since, it gets `unavailable` and has no outcome. A pause doesn't count.
+ */
+import { refuse } from '../../../core/error-codes.js';
+import { FIELD_LIST_NAMES } from '../../../core/options/filter-options.js';
+import { viewDeletion } from '../../../core/remedy.js';
+import { viewKey } from '../../../core/view-key.js';
+import type { OffsetSnapshot } from '../../../api/view-history.js';
+import type { Mutation, ViewUse } from '../catalog.js';
+import type { Change } from '../change.js';
+import type { Sql } from '../db/database.js';
+import { chooseFilter, deleteGroup, deleteGroupFilter, setBinding } from '../groups/group-mutations.js';
+import { beginIdentity, checkRoom, findGroupRow, groupRow } from '../groups/groups.js';
+import { checkView } from '../naming.js';
+import { readRevision } from '../revisions.js';
+import { textOf } from '../rows.js';
+import { haveSameProperties } from './definition.js';
+import { checkFollowable, checkSameKind, followedIn } from './fault-views.js';
+import { renewFollowers } from './following.js';
+import { checkListsNamed } from './hiding.js';
+import { dropHistory, noteChange } from './history.js';
+import { rememberDelivery } from './last-delivery.js';
+import { checkPrivateFilter, checkSamePrivacy, sealOf } from './privacy.js';
+import { checkSameForm } from './table-form.js';
+import { dropDriftNote } from '../groups/drift-notes.js';
+import { dropTopicNotes } from './topic-notes.js';
+import type { ViewName, StoredView, ViewTopics } from './view.js';
+import { findView, livingOf, readView, refuseMissingView } from './views.js';
+
+type Asked<Kind extends Mutation['kind']> = Extract<Mutation, { kind: Kind }>;
+
+type SavedView = Omit<StoredView, 'policy_generation' | 'changed_at' | 'byte_rate'> & Pick<ViewUse, 'byte_rate'>;
+
+const SAVE_VIEW = `INSERT INTO views (stream, name, base, base_id, topic_id, state, private_seal, tenant, byte_rate)
+  VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)
+  ON CONFLICT (stream, name) DO UPDATE
+  SET base = excluded.base, base_id = excluded.base_id, topic_id = excluded.topic_id, state = excluded.state,
+    private_seal = excluded.private_seal, tenant = excluded.tenant, byte_rate = excluded.byte_rate`;
+
+export async function putView(
+  change: Change,
+  asked: Asked<'put_view'>,
+  snapshot: OffsetSnapshot | undefined,
+): Promise<StoredView> {
+  checkView(asked);
+  const { sql } = change;
+  const before = await findView(sql, asked);
+  const living = before?.state === 'deleted' ? undefined : before;
+  if (asked.replace && living === undefined) refuseMissingView(asked.name);
+  if (before !== undefined) checkSameTopics(before, asked);
+  if (living !== undefined) checkSamePrivacy(living, asked.private ?? false);
+  // The route has checked the filter, so this is a view that has got its tenant since.
+  if (before?.tenant && before.tenant.name !== asked.tenant?.name && !asked.leave_tenant)
+    refuse('conflict', `The view ${asked.name} now belongs to the tenant ${before.tenant.name}. Look at it again.`);
+  await checkNotNested(sql, asked);
+  await checkFilter(sql, living, asked);
+  const key = viewKey(asked.stream, asked.name);
+  const current = await findGroupRow(sql, key);
+  if (current === undefined) await checkRoom(change, key);
+  const kept = living && current;
+  const chosen = await chooseFilter(change, key, kept, asked);
+  const { byte_rate = living?.byte_rate ?? null } = asked;
+  const view = { ...asked, byte_rate, state: living?.state ?? 'active' };
+  if (chosen === undefined) return setProperties(change, living!, view, snapshot);
+  const row = kept ?? (await beginIdentity(change, key, '', current));
+  const bound = await setBinding(change, row, chosen);
+  const saved = await saveView(change, view);
+  await noteChange(change, { row, view: living }, { group: bound, view: saved }, snapshot);
+  await renewFollowers(change, asked);
+  return saved;
+}
+
+/** For a view that keeps its filter. */
+async function setProperties(
+  change: Change,
+  before: StoredView,
+  wanted: SavedView,
+  snapshot: OffsetSnapshot | undefined,
+): Promise<StoredView> {
+  const { byte_rate, ...others } = wanted;
+  if (haveSameProperties(before, { ...others, ...(byte_rate && { byte_rate }) })) return before;
+  const row = await groupRow(change.sql, viewKey(before.stream, before.name));
+  const saved = await saveView(change, wanted);
+  await noteChange(change, { row, view: before }, { group: row.group, view: saved }, snapshot);
+  return saved;
+}
+
+async function checkFilter(sql: Sql, living: StoredView | undefined, asked: Asked<'put_view'>): Promise<void> {
+  const { stream, name, use } = asked;
+  const definition = 'definition' in use ? use.definition : await readRevision(sql, use.filter_id, use.revision);
+  const followed = followedIn(definition);
+  if (asked.private) checkPrivateFilter(definition);
+  if (living !== undefined) checkSameKind(living, followed);
+  if (followed !== undefined) checkFollowable(asked, livingOf(await readView(sql, { stream, name: followed })));
+  // Without `replace`, other lists are another selection, and refused as that.
+  if (living?.binding === undefined || !asked.replace) return;
+  const bound = await readRevision(sql, living.binding.filter_id, living.binding.revision);
+  // A definition has no empty lists, so only the request shows that it has emptied one.
+  const emptied = {
+    ...(asked.names_list && Object.fromEntries(FIELD_LIST_NAMES.map((list) => [list, []]))),
+    ...(asked.names_context && { hash_context: '' }),
+  };
+  checkListsNamed(name, bound.beside, { ...emptied, ...definition.beside });
+  if (!asked.names_table) checkSameForm(name, bound.beside, definition.beside);
+}
+
+export async function setViewPaused(change: Change, asked: Asked<'set_view_paused'>): Promise<StoredView> {
+  const view = livingOf(await readView(change.sql, asked));
+  const state = asked.paused ? 'paused' : 'active';
+  return view.state === state ? view : saveView(change, { ...view, state });
+}
+
+export async function setViewRate(
+  change: Change,
+  asked: Asked<'set_view_rate'>,
+  snapshot: OffsetSnapshot | undefined,
+): Promise<StoredView> {
+  const view = livingOf(await readView(change.sql, asked));
+  return setProperties(change, view, { ...view, byte_rate: asked.byte_rate }, snapshot);
+}
+
+/** Drops the view's own filter and its history, remembers what it delivered, and returns the view's last state. */
+export async function deleteView(change: Change, asked: Asked<'delete_view'>): Promise<StoredView> {
+  let view = await readView(change.sql, asked);
+  const group = viewKey(view.stream, view.name);
+  if (view.state !== 'deleted') {
+    change.make();
+    await rememberDelivery(change.sql, view);
+    await dropHistory(change.sql, view);
+    await dropDriftNote(change.sql, (await groupRow(change.sql, group)).identity);
+    await deleteGroupFilter(change, { group });
+    view = await saveView(change, { ...view, state: 'deleted', byte_rate: null });
+  }
+  if (!asked.forget) return view;
+  await deleteGroup(change, { kind: 'delete_group', group });
+  await change.sql.run('DELETE FROM views WHERE stream = ? AND name = ?', view.stream, view.name);
+  await dropTopicNotes(change.sql, view.topic_id);
+  return view;
+}
+
+async function saveView(change: Change, view: SavedView): Promise<StoredView> {
+  const { stream, name, topic, base_id, topic_id, state } = view;
+  await change.sql.run(
+    `UPDATE group_identities SET changed_at = ? WHERE stream = ? AND topic = ? AND group_name = '' AND is_current = 1`,
+    change.make(),
+    stream,
+    name,
+  );
+  const seal = view.private ? sealOf(await groupRow(change.sql, viewKey(stream, name))) : null;
+  await change.sql.run(
+    SAVE_VIEW,
+    stream,
+    name,
+    topic,
+    base_id,
+    topic_id,
+    state,
+    seal,
+    view.tenant ? JSON.stringify(view.tenant) : null,
+    view.byte_rate ?? null,
+  );
+  return readView(change.sql, view);
+}
+
+/** Throws `conflict` unless a view with these topics may take the place of `before`. */
+export function checkSameTopics(before: StoredView, { topic, base_id, topic_id }: ViewTopics): void {
+  const { name } = before;
+  if (before.topic_id !== topic_id) {
+    if (before.state === 'deleted') return;
+    const { command, button } = viewDeletion(name);
+    const remedy = { cli: `run \`${command}\``, console: `press ${button}` };
+    refuse('conflict', `The view ${name} exists with another empty topic. First ${remedy.cli}.`, { remedy });
+  }
+  if (before.topic === topic && before.base_id === base_id) return;
+  const old = before.topic === topic ? `an earlier topic ${topic}` : before.topic;
+  const { command, button } = viewDeletion(name, '--delete-topic');
+  const remedy = { cli: `\`${command}\``, console: `press ${button}` };
+  const detail =
+    `The groups of the view ${name} have offsets of ${old}, which would mean other records in ${topic}. ` +
+    `Choose another name, or first delete the view with those offsets: ${remedy.cli}.`;
+  refuse('conflict', detail, { field: '/topic', remedy });
+}
+
+async function checkNotNested(sql: Sql, { stream, name, topic }: ViewName & { readonly topic: string }): Promise<void> {
+  const base = await findView(sql, { stream, name: topic });
+  if (base !== undefined) {
+    const detail = `The topic ${topic} belongs to a view, and has no records. Use its base, ${base.topic}.`;
+    refuse('conflict', detail, { field: '/topic' });
+  }
+  const [user] = await sql.rows('SELECT name FROM views WHERE stream = ? AND base = ? LIMIT 1', stream, name);
+  if (user !== undefined)
+    refuse('conflict', `The topic ${name} is the base of the view ${textOf(user, 'name')}. Choose another name.`);
+}

@@ -1,0 +1,104 @@
+/** Reads views, and indexes them for the Kafka listener (docs/contract/catalog.md §9). */
+import { refuse } from '../../../core/error-codes.js';
+import type { StreamTopics } from '../catalog.js';
+import { GROUP_COLUMNS } from '../db/columns.js';
+import type { Sql, SqlRow } from '../db/database.js';
+import { groupRowOf, integerOf, refuseDamage, textOf } from '../rows.js';
+import { sealOf } from './privacy.js';
+import { VIEW_STATES, type ViewName, type StoredView } from './view.js';
+
+/** What the Kafka listener must know about the topics of a stream. It is one snapshot, and no call searches. */
+export interface KafkaTopics {
+  /** By name, deleted ones too. A view is the same object in later snapshots until it or its policy changes. */
+  readonly views: readonly StoredView[];
+  viewNamed(name: string): StoredView | undefined;
+  /** Finds a view by the id of its empty topic. */
+  viewWithId(topicId: string): StoredView | undefined;
+  /** True if any group has a filter on this topic. */
+  hasGroupFilter(topic: string): boolean;
+}
+
+/**
+ * A view that has lost its identity is damage. An inner join would hide it, and its topic would pass as ordinary.
+ * `beside` is read only for a view of faults, because that of another can hold long lists.
+ */
+const SELECT_VIEWS = `SELECT ${GROUP_COLUMNS}, v.base, v.base_id, v.topic_id, v.state, v.private_seal, v.tenant,
+  v.byte_rate, r.beside FROM views v
+  LEFT JOIN group_identities g ON g.stream = v.stream AND g.topic = v.name AND g.group_name = '' AND g.is_current = 1
+  LEFT JOIN filter_revisions r ON r.filter_id = g.filter_id AND r.revision = g.revision AND r.beside LIKE '%"faults_of":%'
+  WHERE v.stream = ?`;
+
+/** The first condition on `beside` is that of the index `fault_revisions`, word for word, so that the index is used. */
+const SELECT_FOLLOWERS = `SELECT topic FROM group_identities WHERE filter_id IN
+  (SELECT filter_id FROM filter_revisions WHERE beside LIKE '%"faults_of":%' AND beside LIKE ?)`;
+
+/** Returns the views of a stream by name, deleted ones too. */
+export async function readViews(sql: Sql, stream: string): Promise<StoredView[]> {
+  return inNameOrder((await sql.rows(SELECT_VIEWS, stream)).map(viewOf));
+}
+
+/** PostgreSQL would sort by its locale. */
+export function inNameOrder(views: readonly StoredView[]): StoredView[] {
+  return views.toSorted((a, b) => (a.name < b.name ? -1 : 1));
+}
+
+/** Returns the views that deliver the faults of this one. */
+export async function readFollowers(sql: Sql, { stream, name }: ViewName): Promise<StoredView[]> {
+  // This finds too many: those of other streams and earlier revisions, and those of `a-b` for `a_b`.
+  const rows = await sql.rows(SELECT_FOLLOWERS, `%"faults_of":"${name}"%`);
+  const names = new Set(rows.map((row) => textOf(row, 'topic')));
+  const views = await Promise.all(Array.from(names, (one) => findView(sql, { stream, name: one })));
+  return views.filter((view): view is StoredView => view?.faults_of === name);
+}
+
+export async function findView(sql: Sql, { stream, name }: ViewName): Promise<StoredView | undefined> {
+  const [row] = await sql.rows(`${SELECT_VIEWS} AND v.name = ?`, stream, name);
+  return row && viewOf(row);
+}
+
+/** Returns a view, even a deleted one. Throws `not_found` if there is none. */
+export async function readView(sql: Sql, view: ViewName): Promise<StoredView> {
+  return (await findView(sql, view)) ?? refuseMissingView(view.name);
+}
+
+export function livingOf(view: StoredView): StoredView {
+  return view.state === 'deleted' ? refuseMissingView(view.name, 'It was deleted, with its history.') : view;
+}
+
+export function refuseMissingView(name: string, advice = 'Check the name.'): never {
+  refuse('not_found', `There is no view ${JSON.stringify(name)}. ${advice}`, { given: name });
+}
+
+export function indexTopics({ views, filtered }: Pick<StreamTopics, 'views' | 'filtered'>): KafkaTopics {
+  const byName = new Map(views.map((view) => [view.name, view]));
+  const byId = new Map(views.map((view) => [view.topic_id, view]));
+  return {
+    views,
+    viewNamed: (name) => byName.get(name),
+    viewWithId: (topicId) => byId.get(topicId),
+    hasGroupFilter: (topic) => filtered.has(topic),
+  };
+}
+
+function viewOf(row: SqlRow): StoredView {
+  const groupRow = groupRowOf(row);
+  const { stream, topic: name, binding, policy_generation, changed_at } = groupRow.group;
+  const tenant = row['tenant'] === null ? undefined : (JSON.parse(textOf(row, 'tenant')) as SqlRow);
+  return {
+    stream,
+    name,
+    topic: textOf(row, 'base'),
+    base_id: textOf(row, 'base_id'),
+    topic_id: textOf(row, 'topic_id'),
+    state: VIEW_STATES.find((known) => known === row['state']) ?? refuseDamage('state'),
+    ...(row['private_seal'] === sealOf(groupRow) && { private: true }),
+    ...(tenant && { tenant: { name: textOf(tenant, 'name'), condition: textOf(tenant, 'condition') } }),
+    ...(binding && row['byte_rate'] !== null && { byte_rate: integerOf(row, 'byte_rate') }),
+    ...(row['beside'] !== null && {
+      faults_of: textOf(JSON.parse(textOf(row, 'beside')) as SqlRow, 'faults_of'),
+    }),
+    ...(binding && { binding }),
+    policy_generation,
+    changed_at,
+  };
+}

@@ -1,0 +1,143 @@
+/**
+ * The dependencies of the HTTP server, and the properties that we add to Fastify's requests and routes.
+ */
+import type { Audit } from '../audit/audit.js';
+import type { Catalog } from '../catalog/catalog.js';
+import type { StoredView } from '../catalog/views/view.js';
+import type { KafkaTopics } from '../catalog/views/views.js';
+import type { ListenerSettings } from '../../config/listener-settings.js';
+import type { Config } from '../../config/load.js';
+import type { Clock, WallClock } from '../../core/clock.js';
+import type { EngineName } from '../../core/engine.js';
+import type { ColumnIndex } from '../column-cache/column-index.js';
+import type { Cluster } from '../../connectors/kafka/client/cluster.js';
+import type { Metrics } from '../metrics/metrics.js';
+import type { Balanced } from '../../core/balancer-check.js';
+import type { CatalogGrace } from '../run/groups/catalog-grace.js';
+import type { GroupMonitor } from '../status/group-monitor.js';
+import type { FateFinder, ResolvedEntry } from '../../views/status/record-fate.js';
+import type { DriftWatch } from '../../views/drift/drift-watch.js';
+import type { MatchLag } from '../../views/status/match-lag.js';
+import type { RemoteView } from '../run/logs/logs.js';
+import type { Runner } from '../run/runner.js';
+import type { KnownAccess } from '../../views/topics/known-access.js';
+import type { OffsetAges } from '../../views/positions/ages.js';
+import type { OffsetWatch } from '../../views/positions/watch.js';
+import type { PrivateProblems } from '../../views/topics/private-problems.js';
+import type { TopicAdmin } from '../../views/topics/topic-admin.js';
+import type { ViewReconciler } from '../../views/topics/view-reconciler.js';
+import type { DialectDetails } from '../../api/capabilities.js';
+import type { LoadReport } from '../../api/kafka-load.js';
+import type { SchemaList } from '../../api/schema-list.js';
+import type { IdentityProvider } from './auth/identity-provider.js';
+import type { KeyRing } from './auth/key-ring.js';
+import type { Logger } from './log.js';
+import type { Access } from './auth/access.js';
+import type { TlsPort } from './tls-port.js';
+import type { RequestTrace } from './trace.js';
+
+/** The part of a route's declaration that the hooks of all routes read. */
+export interface RouteConfig {
+  /** The value of `route` in metrics and logs. Routes may share one. */
+  readonly label: string;
+  readonly access: Access;
+  /** If true, the route also answers a provider's token whose groups give nothing. */
+  readonly needsNoRights?: true;
+  /** If true, an empty body counts as `{}`, whatever its content type. */
+  readonly mayLackBody?: true;
+  /** If true, the route keeps answering during shutdown. */
+  readonly isOperation?: true;
+  /** If true, machines ask every few seconds, so requests are logged at debug level. */
+  readonly isPolled?: true;
+}
+
+declare module 'fastify' {
+  interface FastifyInstance {
+    /** Present with single sign-on. */
+    identityProvider: IdentityProvider | undefined;
+  }
+  interface FastifyRequest {
+    trace: RequestTrace;
+  }
+  interface FastifyContextConfig {
+    /** Without it, a route needs the scope `admin` and has the label `other`. */
+    route?: RouteConfig;
+  }
+}
+
+export interface KafkaSide {
+  readonly settings: ListenerSettings;
+  /** The broker behind the listener, with Winnow's own login. */
+  readonly cluster: Cluster;
+  readonly admin: TopicAdmin;
+  readonly privateProblems: PrivateProblems;
+  readonly knownAccess: KnownAccess;
+  readonly reconciler: ViewReconciler;
+  readonly ages: OffsetAges;
+  readonly watch: OffsetWatch;
+  /** Returns the `HOST:PORT` that clients are told. */
+  address(): string;
+  load(): LoadReport;
+  topics(): Promise<KafkaTopics>;
+  /** The latest answer of `topics`, which may be out of date. */
+  lastTopics(): KafkaTopics | undefined;
+  /** Present with `catalog.grace`. */
+  readonly grace: CatalogGrace | undefined;
+  readonly matchLag: MatchLag;
+  readonly drift: DriftWatch;
+  /** True if a service with another catalog is likely to take these views over. */
+  readonly isTrial: boolean;
+  /** Returns a view as a log, for one request. Throws `conflict` if it is paused or deleted. */
+  openView(view: StoredView, reader: ViewReader): Promise<RemoteView>;
+  /** Returns any revision as the listener would run it on `base`. */
+  filterOf(entry: ResolvedEntry, base: string, shard: string): Promise<FateFinder>;
+}
+
+/** What routes ask of `group-gauges.ts`. */
+export interface GaugeRounds {
+  refresh(): Promise<void>;
+  refreshMatchLags(isLaterPage: boolean): Promise<void>;
+}
+
+export interface ViewReader {
+  readonly shard: string;
+  readonly mayReadBase: boolean;
+}
+
+export interface AppOptions {
+  readonly config: Config;
+  /** Present with `http.tls_cert`. */
+  readonly tls: TlsPort | undefined;
+  /** The API keys and the rights of groups. They can be replaced while the service runs. */
+  readonly keys: KeyRing;
+  /** Absent if it is turned off. */
+  readonly audit: Audit | undefined;
+  readonly version: string;
+  /** The engine that the workers use to read records. */
+  readonly engine: EngineName;
+  /** The filter languages, the default first. */
+  readonly dialects: readonly DialectDetails[];
+  /** The reply of `GET /v1/schemas`. */
+  readonly schemas: SchemaList;
+  readonly metrics: Metrics;
+  readonly clock: Clock;
+  readonly wallClock: WallClock;
+  readonly log: Logger;
+  /** Stores saved filters and groups. Without a catalog, their routes answer `unsupported`. */
+  readonly catalog?: Catalog;
+  /** Present with a catalog. */
+  readonly groupMonitor: GroupMonitor | undefined;
+  /** Present with a catalog. Asks it, and takes 2 s at most. */
+  readonly isCatalogUp?: (() => Promise<boolean>) | undefined;
+  /** Present with a Kafka listener. */
+  readonly kafka: KafkaSide | undefined;
+  /** A function, because the routes are built before the runner exists (`service.ts` explains why). */
+  readonly runner: () => Runner;
+  readonly index: () => ColumnIndex;
+  /** Answers `/readyz`: returns why the service isn't ready, or undefined if it is. */
+  readonly whyNotReady: () => Promise<string | undefined>;
+  /** True once `http.drain_time` has begun. */
+  readonly isDraining: () => boolean;
+  /** Returns undefined while no Kafka listener is open. */
+  readonly handover?: () => Balanced | undefined;
+}

@@ -1,0 +1,66 @@
+/** Notes the pages of a scan as they are sent, for each of its filters. */
+import type { PreparedScan, ScanQuery } from '../../run/run-request.js';
+import type { PlannedScan } from '../../run/slice-driver.js';
+import type { PagePolicy } from '../../../api/policy.js';
+import { type Place, type PlaceRequest, placesOf } from './places.js';
+import { digestOf, type RequestAudit, type Subject } from './request-audit.js';
+
+export class ScanAudit {
+  readonly #audit: RequestAudit;
+  readonly #places: readonly Place[];
+  /** By the index of the filter. */
+  #filters: readonly Pick<Subject, 'group' | 'filter_digest'>[];
+  /**
+   * True if lines don't tell the filters apart. A request may have a thousand filters and as many files, and must not
+   * become a million lines. Nor does a sparse scan of the caller's own records need a line for each subscriber.
+   */
+  readonly #isJoint: boolean;
+
+  /** Make it before the grants are checked. It doesn't keep the request. */
+  constructor(audit: RequestAudit, place: PlaceRequest, filters: ScanQuery['filters'], isSparse = false) {
+    this.#audit = audit;
+    this.#places = placesOf(place);
+    this.#isJoint =
+      (this.#places.length > 1 && filters.length > 1) || (isSparse && this.#places.every(({ inline }) => inline));
+    this.#filters = this.#isJoint ? [] : filters.map(({ group }) => ({ group }));
+    const groups = this.#isJoint ? [undefined] : [...new Set(filters.map(({ group }) => group))];
+    audit.asks(this.#places.flatMap((one) => groups.map((group) => ({ ...one, group }))));
+  }
+
+  watched(prepared: PreparedScan): PreparedScan {
+    const { framed, reply } = prepared.planned.spec;
+    const hasRecords = reply === 'records' || reply === 'headers';
+    const onSend: PlannedScan['onSend'] = ({ begin, pages, sparse, sampledForHints = [] }) => {
+      if (begin !== undefined)
+        this.#filters = this.#filters.map((one, at) => ({ ...one, filter_digest: digestOf(begin[at]?.policy) }));
+      // A stream tells of matches in its progress, before any page is full.
+      const matches = new Map<number, number>(framed ? begin?.map((_, at) => [this.#isJoint ? 0 : at, 0]) : []);
+      if (begin?.length === 0) matches.set(0, 0);
+      const add = (filter: number, count: number): void => {
+        const at = this.#isJoint ? 0 : filter;
+        matches.set(at, (matches.get(at) ?? 0) + count);
+      };
+      for (const { filter, delivered } of pages) add(filter, delivered);
+      for (const { filter, matched } of sparse?.others?.matches ?? []) add(filter, matched);
+      for (const [at, count] of matches) this.#note(at, hasRecords ? count : 0, hasRecords ? 0 : count);
+      // A hint can quote any record of its sample, also one that the filter rejects.
+      for (const [at, count] of sampledForHints) this.#note(at, 0, count);
+    };
+    return { ...prepared, planned: { ...prepared.planned, onSend } };
+  }
+
+  #note(filter: number, records: number, counted: number): void {
+    for (const place of this.#places)
+      this.#audit.note(this.#isJoint ? place : { ...place, ...this.#filters[filter] }, records, counted);
+  }
+}
+
+/** Notes a page of a group's filter, of which the caller learns only the offsets. Returns that page. */
+export function notedOffsets<Page extends { readonly policy: PagePolicy; readonly offsets: readonly number[] }>(
+  audit: RequestAudit,
+  { place }: ScanQuery,
+  page: Page,
+): Page {
+  audit.note({ ...placesOf(place)[0], filter_digest: digestOf(page.policy) }, 0, page.offsets.length);
+  return page;
+}

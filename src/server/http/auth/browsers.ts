@@ -1,0 +1,73 @@
+/**
+ * Keeps foreign web pages away from a service that asks for no key (docs/operating/access-control.md "Browsers").
+ *
+ * A page can send requests to another origin, which then carry its `Origin`. Or it can point its own DNS name at the
+ * service, and only `Host` shows that. Programs use any name, so `Host` counts only if a browser sent it.
+ */
+import type { IncomingHttpHeaders } from 'node:http';
+import { isIP } from 'node:net';
+import type { Config } from '../../../config/load.js';
+import { shown } from '../../../config/setting.js';
+import { refuse } from '../../../core/error-codes.js';
+import { isGuarded } from './access.js';
+
+/** Throws `forbidden` for a browser's request whose `Host` or `Origin` is neither the service's own nor allowed. */
+export function refuseForeignPage(headers: IncomingHttpHeaders, { http, auth }: Config): void {
+  // A page has no key. Whoever has a proxy add one can list the names.
+  if (!isFromBrowser(headers) || (isGuarded(auth) && http.allowed_hosts.length === 0)) return;
+  const { host = '', origin } = headers;
+  const isListed = (place: string): boolean => http.allowed_hosts.some((entry) => covers(entry, place));
+  const asked = placeOf(host);
+  if (!isListed(asked) && !isOwn(nameOf(asked), http.host)) refuseHeader('Host', host, asked);
+  if (origin === undefined) return;
+  // Another port is another site, also on localhost. `null` names no site, and an extension has its own scheme.
+  const page = placeOf(/^[\w+.-]+:\/\/(.+)$/.exec(origin)?.[1] ?? '');
+  if (!(page === asked && /^https?:/i.test(origin)) && !isListed(page)) refuseHeader('Origin', origin, page);
+}
+
+/**
+ * Over plain HTTP, a page's GET of its own site has neither `Origin` nor `Sec-Fetch-*`, and some browsers let the page
+ * choose `User-Agent`. It always has `Accept-Language`, which a page can change but not remove. Two programs send that
+ * too: Node's fetch adds `Sec-Fetch-Mode` alone, and Deno's sends no `Connection`. No page can imitate either, but a
+ * proxy replaces `Connection`.
+ */
+function isFromBrowser(headers: IncomingHttpHeaders): boolean {
+  if (headers.origin !== undefined || headers['sec-fetch-site'] !== undefined) return true;
+  if (headers['sec-fetch-mode'] !== undefined) return false;
+  if (/^Mozilla\/.*Gecko/.test(headers['user-agent'] ?? '')) return true;
+  const language = headers['accept-language'];
+  return language !== undefined && (language !== '*' || headers.connection?.toLowerCase() === 'keep-alive');
+}
+
+/** True for the names that no stranger's DNS server decides. Any port will do, since a tunnel changes it. */
+function isOwn(name: string, listening: string): boolean {
+  return (
+    /(^|\.)localhost$/.test(name) || isIP(name.replace(/^\[(.*)\]$/, '$1')) > 0 || name === listening.toLowerCase()
+  );
+}
+
+/** An entry without a port covers all ports. */
+function covers(entry: string, place: string): boolean {
+  const compared = entry === nameOf(entry) ? nameOf(place) : place;
+  return entry.startsWith('*') ? compared.endsWith(entry.slice(1)) : compared === entry;
+}
+
+/** Returns `NAME` or `NAME:PORT` as the setting has it: in lower case, and without the dot that may end a name. */
+function placeOf(text: string): string {
+  return text.toLowerCase().replace(/\.(:\d+)?$/, '$1');
+}
+
+function nameOf(place: string): string {
+  return place.replace(/:\d+$/, '');
+}
+
+function refuseHeader(header: string, value: string, place: string): never {
+  // `shown` would cut a long name. DNS allows 253 characters, and a port takes 6.
+  const isEntry = /^[\w.:[\]-]{1,259}$/.test(place);
+  const advice = isEntry ? `add "${place}"` : 'load it from a web server, and add the name of that server';
+  refuse(
+    'forbidden',
+    `This service doesn't answer browsers with the ${header} ${shown(value)}. If the page is yours, ${advice} to ` +
+      'the setting http.allowed_hosts.',
+  );
+}

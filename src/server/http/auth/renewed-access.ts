@@ -1,0 +1,206 @@
+/**
+ * Keeps `auth.keys`, `auth.groups`, `auth.clients` and `auth.jwt_key` current while the service runs
+ * (docs/operating/access-control.md "Renew certificates and keys").
+ *
+ * Invariants:
+ * - A fault in one of them doesn't hold back the others, and a faulty key doesn't keep a removed key alive.
+ * - A file that is still being overwritten never widens rights.
+ * - A table of rights is never used with another provider or claim than it was meant for.
+ * - A key is never used with another algorithm than it was meant for. As an HS256 secret, a public key would let
+ *   anybody sign tokens.
+ */
+import { FollowedFiles } from '../../../config/followed-files.js';
+import type { GivenSettings } from '../../../config/given.js';
+import { type ApiKey, keyLines, narrowedLastEntry, usableApiKeys } from '../../../config/grant.js';
+import { type Config, HS256_BYTES_MIN } from '../../../config/load.js';
+import type { Renewals } from '../../../config/renewals.js';
+import { hasOnlyComments, readSecretFile, secretIn } from '../../../config/secret-file.js';
+import { isFault, itemsOf, type SettingFault } from '../../../config/setting.js';
+import { SETTINGS } from '../../../config/settings.js';
+import type { WallClock } from '../../../core/clock.js';
+import { refuse } from '../../../core/error-codes.js';
+import type { Logger } from '../log.js';
+import { isGuarded } from './access.js';
+import type { KeyRing } from './key-ring.js';
+import { TokenReader } from './tokens.js';
+
+type Secret = 'keys' | 'jwt_key';
+
+const KEPT = {
+  keys: 'the keys of callers stay as they were',
+  groups: 'the rights of groups stay as they were',
+  clients: 'the rights of clients stay as they were',
+  jwt_key: 'the keys of tokens stay as they were',
+} as const;
+
+const LEFT_OUT = 'some keys are left out';
+const NOT_LOADED = 'Nothing was loaded, so the old keys still work.';
+const NOT_GUARDED = 'This service was started without keys. Restart it to switch authentication on.';
+
+export interface AccessDeps {
+  /** As it was at the start. */
+  readonly auth: Config['auth'];
+  readonly keys: KeyRing;
+  readonly renewals: Renewals;
+  readonly clock: WallClock;
+  readonly log: Logger;
+}
+
+export class RenewedAccess {
+  readonly #deps: AccessDeps;
+  #apiKeys: readonly ApiKey[] = [];
+
+  constructor(deps: AccessDeps) {
+    this.#deps = deps;
+  }
+
+  /** Follows the files that the settings of the start name. Refuses if one has become unusable since. */
+  async start(given: GivenSettings): Promise<void> {
+    for (const name of ['keys', 'jwt_key'] as const) {
+      const file = given.fileOf('auth', name);
+      const known = name === 'jwt_key' ? this.#deps.keys.tokens?.fault : undefined;
+      const fault = file === undefined ? known : await this.#follow(name, file);
+      if (fault !== undefined) this.#deps.log.warn({ fault }, LEFT_OUT);
+    }
+  }
+
+  /** Takes all four from the settings as they are now, and logs what came of it. Never rejects. */
+  async reload(readGiven: () => Promise<GivenSettings>): Promise<void> {
+    const { auth, renewals, log } = this.#deps;
+    const reading = readGiven().then((given) => {
+      // After a misspelt name, or in a file that isn't TOML, a setting would only look empty.
+      if (given.faults.length > 0) refuse('invalid_request', `configuration refused: ${given.faults.join('; ')}`);
+      return given;
+    });
+    for (const name of ['keys', 'groups', 'clients', 'jwt_key'] as const) {
+      if (name !== 'keys' && !(name === 'jwt_key' ? auth.jwt : auth.oidc)) continue;
+      try {
+        const fault = await this.#reloadOne(name, await reading);
+        renewals.faults.set(`auth.${name}`, fault);
+        if (fault !== undefined) log.error({ fault }, LEFT_OUT);
+      } catch (thrown) {
+        const fault = (thrown as Error).message;
+        renewals.faults.set(`auth.${name}`, fault);
+        log.error({ fault }, KEPT[name]);
+      }
+    }
+  }
+
+  /** Refuses if the service was started without authentication. */
+  replaceKeys(keys: readonly ApiKey[]): void {
+    this.#useKeys(keys);
+    this.#deps.log.info({ keys: keys.length }, 'API keys replaced');
+  }
+
+  /** Like the other loaders here, it refuses if nothing was replaced, and returns a fault if keys were left out. */
+  async #reloadOne(name: keyof typeof KEPT, given: GivenSettings): Promise<string | undefined> {
+    const { auth, keys, renewals, log } = this.#deps;
+    const file = given.fileOf('auth', name);
+    const written =
+      file === undefined
+        ? (given.value('auth', name) ?? SETTINGS.auth[name].fallback)
+        : accepted(name, readSecretFile(file));
+    if (name === 'groups' || name === 'clients') {
+      const table = accepted(name, SETTINGS.auth[name].read(written));
+      // An empty table gives nothing, so taking single sign-on out of the settings works at once.
+      if (table.size > 0) this.#checkUnchanged(given, ['oidc_issuer', 'oidc_audience', 'oidc_groups_claim']);
+      if (name === 'groups') keys.replaceGroups(table);
+      else keys.replaceClients(table);
+      return void log.info({ [name]: table.size }, `rights of ${name} replaced`);
+    }
+    if (name === 'jwt_key') this.#checkUnchanged(given, ['jwt_algorithm', 'jwt_issuer', 'jwt_audience']);
+    let fault: string | undefined;
+    if (file !== undefined) fault = await this.#follow(name, file);
+    else if (name === 'keys') fault = this.#useKeyList(written);
+    else fault = await this.#useTokenKey(accepted(name, SETTINGS.auth.jwt_key.read(written, name)));
+    if (file === undefined) renewals.remove(`auth.${name}`);
+    if (name === 'jwt_key') log.info({}, 'keys of tokens replaced');
+    else if (isGuarded(auth)) log.info({ keys: this.#apiKeys.length }, 'API keys replaced');
+    return fault;
+  }
+
+  #checkUnchanged(given: GivenSettings, names: readonly (keyof typeof SETTINGS.auth)[]): void {
+    const { auth } = this.#deps;
+    const changed = names.find((name) => (given.value('auth', name) ?? SETTINGS.auth[name].fallback) !== auth[name]);
+    if (changed !== undefined) refuse('invalid_request', `auth.${changed} has changed, which needs a restart.`);
+  }
+
+  async #follow(name: Secret, file: string): Promise<string | undefined> {
+    const use = async (content: Buffer, mayBeCut: boolean): Promise<string | undefined> =>
+      name === 'keys'
+        ? this.#useKeysFile(content, file, mayBeCut)
+        : this.#useTokenKey(accepted(name, secretIn(content, file)), file);
+    const files: FollowedFiles<Buffer> = new FollowedFiles(
+      (read) => read(`auth.${name}`, file),
+      async (content) => {
+        const fault = await use(content, !files.wasSwapped);
+        if (fault !== undefined) refuse('invalid_request', fault);
+      },
+    );
+    // The file may have changed since the settings were read.
+    const fault = await use(files.value, false);
+    this.#deps.renewals.add(`auth.${name}`, files);
+    return fault;
+  }
+
+  #useKeyList(written: unknown): string | undefined {
+    const entries = [itemsOf(written)].flat().map(String);
+    const { keys, faults } = usableApiKeys(entries, (place) => `entry ${place}`);
+    return this.#useKeys(keys, faults, entries.join());
+  }
+
+  #useKeysFile(content: Buffer, file: string, mayBeCut: boolean): string | undefined {
+    const text = content.toString();
+    if (text.trim() === '')
+      refuse(
+        'invalid_request',
+        `auth.keys: the file ${file} is empty. ${NOT_LOADED} To revoke every key, write a comment in it.`,
+      );
+    const lines = keyLines(text);
+    const last = lines.at(-1);
+    // A key's denials are on its own line. So only a last line without a line end can give more than was meant.
+    if (mayBeCut) lines[lines.length - 1] = narrowedLastEntry(lines, this.#apiKeys);
+    const { keys, faults } = usableApiKeys(lines, (place) => `line ${place + 1} of ${file}`);
+    if (lines.at(-1) !== last) {
+      const isInUse = usableApiKeys(lines.slice(-1), String).keys.length > 0;
+      const effect = isInUse ? 'gets no new permissions' : "doesn't work";
+      faults.unshift(
+        `the file ${file} has no line end after its last key, which may be cut off. ` +
+          `That key ${effect} until you add one, or send SIGUSR2`,
+      );
+    }
+    const decoded = secretIn(content, file);
+    return this.#useKeys(keys, isFault(decoded) ? [decoded.fault, ...faults] : faults, text);
+  }
+
+  #useKeys(keys: readonly ApiKey[], faults: readonly string[] = [], text = ''): string | undefined {
+    // Some other text in their place mustn't lock everybody out.
+    if (faults.length > 0 && !text.includes('sha256:') && !hasOnlyComments(text))
+      refuse('invalid_request', `auth.keys: ${faults[0]}. ${NOT_LOADED}`);
+    // A service without keys gets the signal too, for its certificates.
+    if (keys.length > 0 && !isGuarded(this.#deps.auth)) refuse('invalid_request', NOT_GUARDED);
+    this.#deps.keys.replace((this.#apiKeys = keys));
+    if (faults.length === 0) return undefined;
+    const more = faults.length === 1 ? '' : ` (and ${faults.length - 1} more)`;
+    return `auth.keys: ${faults[0]}${more}. ${keys.length === 0 ? 'No API key works now' : `Keys in use: ${keys.length}`}.`;
+  }
+
+  async #useTokenKey(key: string, keyFile?: string): Promise<string | undefined> {
+    const { auth, keys, clock } = this.#deps;
+    const jwt = auth.jwt!;
+    if (jwt.algorithm === 'HS256' && key !== jwt.key) checkSecret(key);
+    keys.tokens = await TokenReader.open({ ...jwt, key, keyFile }, clock, true);
+    return keys.tokens.fault;
+  }
+}
+
+function checkSecret(key: string): void {
+  if (Buffer.byteLength(key) < HS256_BYTES_MIN)
+    refuse('invalid_request', `auth.jwt_key: the secret must have at least ${HS256_BYTES_MIN} bytes`);
+  if (/-----BEGIN (RSA )?(PUBLIC KEY|CERTIFICATE)/.test(key))
+    refuse('invalid_request', 'auth.jwt_key: a public key is no secret for HS256. A new algorithm needs a restart.');
+}
+
+function accepted<Value>(name: string, value: Value | SettingFault): Value {
+  return isFault(value) ? refuse('invalid_request', `auth.${name}: ${value.fault}`) : value;
+}

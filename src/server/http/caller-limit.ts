@@ -1,0 +1,45 @@
+/**
+ * Counts a request for `admission.scans_per_caller` (docs/contract/scan-protocol.md §4).
+ *
+ * Invariants:
+ * - A route is counted unless it is known to hold nothing, so a new route is bounded from the start.
+ * - A request has its place before it waits in any shared queue, and gives it back when its reply closes for any reason.
+ */
+import type { FastifyRequest } from 'fastify';
+import type { CallerCount } from '../admission/callers.js';
+import { DEADLINE_MS_DEFAULT } from '../../core/limits/limits.js';
+import { SMALL_BODY_BYTES_MAX } from '../../core/limits/service-limits.js';
+import { refuseClientGone } from '../run/acquire.js';
+import type { CallerLimits } from '../run/caller-limits.js';
+import type { RouteConfig } from './app-options.js';
+
+export interface CountedRoute extends RouteConfig {
+  /**
+   * How it counts for its caller. `scan` is for a request that may stay open for long. `nothing` is for one that must
+   * not wait behind the caller's others, and holds only while its body needs no upload slot.
+   */
+  readonly countsAs?: 'scan' | 'nothing';
+}
+
+/** Throws `capacity_exhausted` if the caller has no place for the request. */
+export async function enterCaller(route: CountedRoute, request: FastifyRequest, limits: CallerLimits): Promise<void> {
+  const count = countOf(route, request);
+  if (count === undefined) return;
+  const { trace, socket } = request;
+  trace.callerId = trace.caller?.identity ?? `address:${socket.remoteAddress}`;
+  const leave = await limits.enter(count, trace.callerId, trace.arrivedAtMs + DEADLINE_MS_DEFAULT, trace.gone);
+  // The reply may have closed just after the place was granted. Nothing else would give it back then.
+  if (trace.gone.aborted) leave?.();
+  if (leave === null || trace.gone.aborted) refuseClientGone();
+  trace.whenClosed(leave);
+}
+
+function countOf(
+  { countsAs, access, isOperation }: CountedRoute,
+  { headers }: FastifyRequest,
+): CallerCount | undefined {
+  if (countsAs === 'scan') return 'scans';
+  if (isOperation === true || access === 'open' || access === 'known') return undefined;
+  const mayBeLarge = 'transfer-encoding' in headers || Number(headers['content-length']) > SMALL_BODY_BYTES_MAX;
+  return countsAs === 'nothing' && !mayBeLarge ? undefined : 'requests';
+}

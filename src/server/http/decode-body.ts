@@ -1,0 +1,126 @@
+/**
+ * Decodes a body that has arrived: on the main thread if that is cheap, and otherwise in a worker, on its shard's turn.
+ *
+ * Invariant: afterwards a request has borrowed at most one piece of memory, which has all its inline segments.
+ */
+import { Refusal, refuse } from '../../core/error-codes.js';
+import {
+  SMALL_BODY_BYTES_MAX,
+  WORKER_BODY_BYTES_MIN,
+  WORKER_LIST_BYTES_MIN,
+  WORKER_SEGMENTS_BYTES_MIN,
+} from '../../core/limits/service-limits.js';
+import type { BodyMemory } from '../run/body-memory.js';
+import type { Runner } from '../run/runner.js';
+import { type BodyTask, readJsonBody } from '../../engine/body/body.js';
+import type { FilterListRange } from '../../api/filter-list-range.js';
+import { readJsonFast } from '../../engine/body/json-body.js';
+import { readMsgpackInPlace } from '../../engine/body/msgpack-body.js';
+import { bytesIn, SegmentRoom } from '../../engine/body/segment-room.js';
+import { JSON_TYPE, MSGPACK_TYPE } from './accept.js';
+import type { KnownFilters } from './known-filters.js';
+import type { RequestTrace } from './trace.js';
+
+/** A frame has up to 60 bytes more than its record in a list. So this fits records of 240 bytes or more. */
+const ROOM_PER_LIST_BYTE = 1.25;
+const ROOM_PER_BASE64_BYTE = 0.75;
+
+const BYTES_NAME = Buffer.from('"bytes"');
+
+/** The name is also a form of reply, and a generated client sends an empty list beside `bytes`. */
+const LIST_NAME = Buffer.from('"records"');
+const LIST_START = /^"records"\s*:\s*\[\s*\{/;
+const LIST_GUESSES_MAX = 4;
+
+/** How a body begins, read as Latin-1: with an object, or with a map whose first key is a short text. */
+const JSON_START = /^\s*\{\s*["}]/;
+const MSGPACK_START = /^(?:[\x81-\x8f]|\xde..|\xdf....)[\xa1-\xbf]/s;
+const START_BYTES = 64;
+
+/** With `knownFilters`, a list of filters that the caller has sent before is skipped, and counts towards no size here. */
+export async function decodeBody(
+  bytes: Buffer,
+  isMsgpack: boolean,
+  { shard, gone, bodyMemory, caller }: RequestTrace,
+  runner: Runner,
+  knownFilters?: KnownFilters,
+): Promise<unknown> {
+  try {
+    checkType(bytes, isMsgpack);
+    const sender = { identity: caller?.identity, isMsgpack };
+    const found = knownFilters?.find(bytes, sender);
+    const filtersHint = knownFilters && { known: found?.range };
+    const inPlace = isMsgpack ? readMsgpackInPlace(bytes, filtersHint) : undefined;
+    if (inPlace !== undefined) {
+      knownFilters?.resolve(inPlace, bytes, sender, found);
+      return inPlace;
+    }
+    const parts = partsAround(bytes, found?.range);
+    const unknownBytes = bytes.length - (found?.range.length ?? 0);
+    const mayBeList = isMsgpack || parts.some(seemsJsonList);
+    const roomPerByte = mayBeList ? ROOM_PER_LIST_BYTE : parts.some(mayHaveBase64) ? ROOM_PER_BASE64_BYTE : 0;
+    const room = roomPerByte > 0 ? bodyMemory.take(Math.ceil(unknownBytes * roomPerByte)) : undefined;
+    const task: BodyTask = { kind: 'body', bytes, isMsgpack, room, filtersHint };
+    const needsWorker = isMsgpack || unknownBytes >= (mayBeList ? WORKER_LIST_BYTES_MIN : WORKER_SEGMENTS_BYTES_MIN);
+    let body = needsWorker ? undefined : readJsonIfCheap(task, unknownBytes);
+    if (body === undefined) body = await runner.parseBody(task, shard, gone);
+    knownFilters?.resolve(body, bytes, sender, found);
+    bodyMemory.giveBack(bytes);
+    gatherSegments(body, room, bodyMemory);
+    return body;
+  } catch (thrown) {
+    // After any other failure no memory goes back: a worker that is being killed may still write to it.
+    if (thrown instanceof Refusal && ['invalid_request', 'too_large'].includes(thrown.code)) bodyMemory.release();
+    throw thrown;
+  }
+}
+
+/** Refuses a body in the other encoding, whose syntax error wouldn't point at the cause. */
+function checkType(bytes: Buffer, isMsgpack: boolean): void {
+  if (!(isMsgpack ? JSON_START : MSGPACK_START).test(bytes.toString('latin1', 0, START_BYTES))) return;
+  const [given, found, right] = isMsgpack
+    ? [MSGPACK_TYPE, 'JSON', JSON_TYPE]
+    : [JSON_TYPE, 'MessagePack', MSGPACK_TYPE];
+  const detail = `The body looks like ${found}, but its Content-Type is ${given}. Send Content-Type: ${right}.`;
+  refuse('invalid_request', detail, { position: 0 });
+}
+
+function partsAround(bytes: Buffer, skipped: FilterListRange | undefined): Buffer[] {
+  if (skipped === undefined) return [bytes];
+  return [bytes.subarray(0, skipped.position), bytes.subarray(skipped.position + skipped.length)];
+}
+
+function mayHaveBase64(bytes: Buffer): boolean {
+  // PERF: searching 8 MiB with many quotes would stop the main thread for 50 to 125 ms.
+  return bytes.length >= WORKER_BODY_BYTES_MIN || bytes.includes(BYTES_NAME);
+}
+
+/** A wrong guess costs only time. The search is as short as the bodies that the main thread would otherwise parse. */
+function seemsJsonList(bytes: Buffer): boolean {
+  const start = bytes.subarray(0, WORKER_BODY_BYTES_MIN);
+  for (let guess = 0, at = -1; guess < LIST_GUESSES_MAX; guess += 1) {
+    at = start.indexOf(LIST_NAME, at + 1);
+    if (at < 0) break;
+    if (LIST_START.test(bytes.toString('latin1', at, at + START_BYTES))) return true;
+  }
+  return false;
+}
+
+/** Returns undefined if a worker must read the body. */
+function readJsonIfCheap({ bytes, room, filtersHint }: BodyTask, unknownBytes: number): unknown {
+  const workBytesMax = unknownBytes < WORKER_BODY_BYTES_MIN ? WORKER_BODY_BYTES_MIN : SMALL_BODY_BYTES_MAX;
+  const body = readJsonFast(bytes, new SegmentRoom(room), filtersHint, workBytesMax);
+  // The ordinary reader is several times slower, and skips nothing.
+  if (body !== undefined || bytes.length > SMALL_BODY_BYTES_MAX) return body;
+  return new SegmentRoom(room).takeSegments(readJsonBody(bytes));
+}
+
+/** Exchanges a room that was too small for one that fits. One without segments goes back, since nothing would count it. */
+function gatherSegments(body: unknown, room: Buffer | undefined, memory: BodyMemory): void {
+  const segments = bytesIn(body);
+  if (segments.length === 0) return memory.release();
+  if (segments.every(({ bytes }) => bytes.buffer === room?.buffer)) return;
+  const fitting = new SegmentRoom(memory.take(segments.reduce((sum, { bytes }) => sum + bytes.length, 0)));
+  for (const segment of segments) segment.bytes = fitting.copyOf(segment.bytes);
+  if (room !== undefined) memory.giveBack(room);
+}

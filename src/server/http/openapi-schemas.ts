@@ -1,0 +1,100 @@
+/**
+ * Writes the schemas of `src/api/` for `/openapi.json`, in the forms from which generators make working clients
+ * (docs/reference/http.md "Generate a client").
+ *
+ * Invariant: the result allows every reply in JSON, but for a tombstone's null (see `api/page.ts`). Of a request it may
+ * show only the plainest form.
+ */
+import type { FastifyInstance } from 'fastify';
+import type { Schema } from '../../api/check.js';
+
+/** The keywords that matter here. */
+interface Keywords {
+  readonly $id?: string;
+  readonly description?: string;
+  readonly type?: string | readonly string[];
+  readonly const?: unknown;
+  readonly required?: readonly string[];
+  readonly properties?: Readonly<Record<string, Keywords>>;
+  readonly patternProperties?: Readonly<Record<string, Keywords>>;
+  readonly anyOf?: readonly Keywords[];
+  readonly discriminator?: { readonly propertyName: string; readonly mapping?: object };
+  readonly [keyword: string]: unknown;
+}
+
+/** These hold a schema, or a list of them. */
+const NESTING = ['items', 'additionalProperties', 'anyOf', 'contentSchema', 'x-msgpack'];
+
+/** Without a format, a generator takes 32 bits. */
+const FORMATS = new Map([
+  ['integer', 'int64'],
+  ['number', 'double'],
+]);
+
+/** A schema with an `$id` is added to `app`, and appears once, under `components.schemas`. Any other stays in place. */
+export function published(app: FastifyInstance, schema: Schema): Keywords {
+  const { $id, ...rest } = schema as Keywords;
+  if ($id === undefined) return inPlace(app, rest);
+  if (app.getSchema($id) === undefined) app.addSchema({ $id, ...inPlace(app, rest) });
+  return { $ref: `${$id}#` };
+}
+
+function inPlace(app: FastifyInstance, schema: Keywords): Keywords {
+  const { description, anyOf, discriminator, properties, patternProperties } = schema;
+  const said = description === undefined ? {} : { description };
+  if ('x-published' in schema) return inPlace(app, { ...(schema['x-published'] as Keywords), ...said });
+  if (anyOf?.length === 2 && anyOf[1]!.type === 'null') return { ...orNull(published(app, anyOf[0]!)), ...said };
+  if (discriminator !== undefined) return { ...discriminated(app, anyOf!, discriminator.propertyName), ...said };
+  if ('const' in schema) return { ...constantOf(schema.const), ...said };
+  const format = FORMATS.get([schema.type].flat()[0] ?? '');
+  const result: Record<string, unknown> = { ...schema, ...(format && { format }) };
+  for (const keyword of NESTING) {
+    const inner = schema[keyword];
+    if (Array.isArray(inner)) result[keyword] = inner.map((one: Schema) => published(app, one));
+    else if (typeof inner === 'object') result[keyword] = published(app, inner as Schema);
+  }
+  // A map's one pattern allows every name.
+  const [value] = Object.values(patternProperties ?? {});
+  if (value !== undefined) return { type: 'object', additionalProperties: published(app, value), ...said };
+  return properties === undefined ? result : { ...result, properties: membersOf(app, schema) };
+}
+
+/**
+ * Keeps generated clients from sending a request's members that were never set:
+ * - Java's send `[]` for a list, unless it may be null. `"hide": []` would make a view show its hidden fields.
+ * - Go's send null wherever they may, unless told to omit it. `"byte_rate": null` would remove a view's rate.
+ */
+function membersOf(app: FastifyInstance, { properties = {}, required = [], additionalProperties }: Keywords) {
+  return Object.fromEntries(
+    Object.entries(properties).map(([name, schema]) => {
+      const plain = published(app, schema);
+      if (additionalProperties !== false || required.includes(name)) return [name, plain];
+      const member = plain.type === 'array' ? orNull(plain) : plain;
+      return [name, Array.isArray(member.type) ? { ...member, 'x-omitempty': true } : member];
+    }),
+  );
+}
+
+/** Only a text stays a constant. It becomes an enum, and Java's enum of `true` doesn't compile. */
+function constantOf(value: unknown): Keywords {
+  if (typeof value === 'number') return { type: 'integer', format: 'int64', minimum: value, maximum: value };
+  return typeof value === 'string' ? { type: 'string', const: value } : { type: 'boolean' };
+}
+
+function orNull(schema: Keywords): Keywords {
+  return typeof schema.type === 'string'
+    ? { ...schema, type: [schema.type, 'null'] }
+    : { anyOf: [schema, { type: 'null' }] };
+}
+
+/** Each variant has an `$id`, and a constant in the member `propertyName`. */
+function discriminated(app: FastifyInstance, variants: readonly Keywords[], propertyName: string): Keywords {
+  const names = variants.map(({ $id, properties }) => [
+    properties![propertyName]!.const,
+    `#/components/schemas/${$id}`,
+  ]);
+  return {
+    oneOf: variants.map((one) => published(app, one)),
+    discriminator: { propertyName, mapping: Object.fromEntries(names) },
+  };
+}

@@ -1,0 +1,78 @@
+/**
+ * Decides whether a load balancer should send clients to this replica (docs/operating/deploy.md "Health checks").
+ *
+ * A catalog that is only down doesn't count. All replicas may share the outage, and they can still serve what needs no
+ * catalog. But `catalog.grace` says how long a replica may do without it, so it counts from then on.
+ */
+import { setTimeout as pause } from 'node:timers/promises';
+import type { Catalog } from '../catalog/catalog.js';
+import type { Clock } from '../../core/clock.js';
+import { Refusal } from '../../core/error-codes.js';
+import { OUTLINE } from '../../connectors/kafka/client/questions.js';
+import type { KafkaSide } from './app-options.js';
+
+/**
+ * How long an answer is used again, in ms. Anyone may ask, so this bounds what the broker and the catalog are asked.
+ */
+const ANSWER_AGE_MS_MAX = 1_000;
+
+/** How long a request waits for a new answer before it takes the last one, in ms. Kubernetes waits for 1 s. */
+const WAIT_MS_MAX = 500;
+
+/** A question that is open for this long has failed, in ms. A distant broker with TLS and a login takes under 1 s. */
+const SILENCE_MS_MAX = 3_000;
+
+type BrokerSide = Pick<KafkaSide, 'cluster' | 'settings' | 'grace'>;
+
+/** Returns why the replica isn't ready, or undefined if it is. */
+type ReadinessCheck = () => Promise<string | undefined>;
+
+/** `isRunning` is true if the workers are up and have run a slice, and the service isn't shutting down. */
+export function readinessOf(
+  isRunning: () => boolean,
+  catalog: Pick<Catalog, 'position'> | undefined,
+  kafka: BrokerSide | undefined,
+  clock: Clock,
+): ReadinessCheck {
+  const checks: ReadinessCheck[] = [];
+  if (catalog !== undefined) checks.push(shared(clock, () => catalog.position().then(() => undefined, lastingFault)));
+  const grace = kafka?.grace;
+  if (grace !== undefined) checks.push(async () => (grace.isOver ? grace.trouble : undefined));
+  if (kafka?.settings.ready_needs_broker)
+    checks.push(shared(clock, () => brokerFault(kafka), "Broker kafka.broker doesn't answer."));
+  return async () => {
+    const faults = isRunning() ? await Promise.all(checks.map((check) => check())) : [];
+    if (isRunning()) return faults.find((fault) => fault !== undefined);
+    return 'The service is not ready for scans. It is starting, shutting down or has no running workers.';
+  };
+}
+
+/** Lets all requests share one question at a time. `silence` is the result while there is no answer. */
+function shared(clock: Clock, ask: ReadinessCheck, silence?: string): ReadinessCheck {
+  let last = { fault: silence, atMs: -Infinity };
+  let open: { readonly answered: Promise<void>; readonly sinceMs: number } | undefined;
+  const renew = async (): Promise<void> => {
+    last = { fault: await ask(), atMs: clock.nowMs() };
+    open = undefined;
+  };
+  return async () => {
+    if (clock.nowMs() - last.atMs >= ANSWER_AGE_MS_MAX) open ??= { answered: renew(), sinceMs: clock.nowMs() };
+    if (open !== undefined) await Promise.race([open.answered, pause(WAIT_MS_MAX, undefined, { ref: false })]);
+    return open !== undefined && clock.nowMs() - open.sinceMs >= SILENCE_MS_MAX ? silence : last.fault;
+  };
+}
+
+/** Only a catalog that a later release has taken over refuses for good. */
+function lastingFault(thrown: unknown): string | undefined {
+  return thrown instanceof Refusal && thrown.problem.retryable === false ? thrown.problem.detail : undefined;
+}
+
+/** One broker is enough. The question has its own line, so it never waits behind a slow one. */
+async function brokerFault({ cluster }: BrokerSide): Promise<string | undefined> {
+  try {
+    await cluster.ask(undefined, OUTLINE, 'readiness');
+    return undefined;
+  } catch (thrown) {
+    return `Broker ${cluster.name} ${(thrown as Error).message}.`;
+  }
+}

@@ -1,0 +1,95 @@
+/** Finds the log that a group reads, for the routes and gauges that need more than its stored offsets. */
+import type { Catalog, GroupKey, LogPlace, Progress } from '../../catalog/catalog.js';
+import type { Config } from '../../../config/load.js';
+import { hasStreams } from '../../../config/remote-url.js';
+import { refuse } from '../../../core/error-codes.js';
+import { LagMeasurement, type LagOptions } from '../../status/group-lag.js';
+import type { WantedPlace } from '../../run/groups/locate-offset.js';
+import type { ResetOffsetRequest } from '../../../api/groups.js';
+import type { AppOptions } from '../app-options.js';
+import type { RequestTrace } from '../trace.js';
+
+export type Named = Pick<ResetOffsetRequest, 'store' | 'broker'>;
+
+/**
+ * Chooses where to read the log: the place in the request, else the broker or store named like the stream, else the
+ * only one that has streams of its own.
+ */
+export function logOf({ store, broker }: Named, stream: string, config: Config): WantedPlace['log'] {
+  if (store !== undefined && broker !== undefined) {
+    refuse('invalid_request', 'Both "store" and "broker" are given. Send only one of them.', { field: '/broker' });
+  }
+  if (store !== undefined) return { store };
+  if (broker !== undefined) return { broker };
+  return (
+    defaultLogOf(stream, config) ??
+    refuse(
+      'invalid_request',
+      Object.keys(config.stores).length === 0
+        ? 'This service has no store in which to find the topic. Set "broker". A reset to an explicit offset needs neither.'
+        : 'This service has several stores or brokers. Set "store" or "broker" to the one that contains the partition.',
+      { field: '/store' },
+    )
+  );
+}
+
+export function defaultLogOf(stream: string, { stores, brokers }: Config): WantedPlace['log'] | undefined {
+  if (Object.hasOwn(brokers, stream)) return { broker: stream };
+  if (Object.hasOwn(stores, stream)) return { store: stream };
+  const [only, ...others] = [
+    ...Object.keys(stores).map((store) => ({ store })),
+    ...Object.entries(brokers).flatMap(([broker, settings]) => (hasStreams(settings) ? { broker } : [])),
+  ];
+  return others.length === 0 ? only : undefined;
+}
+
+/**
+ * True if the group last read through the Kafka listener. So does a new group under the listener's stream, unless a broker
+ * or store has that name too.
+ */
+export function isInKafka(
+  { group: { stream }, place, offsets }: Progress,
+  { config }: Pick<AppOptions, 'config'>,
+): boolean {
+  if (place !== undefined) return place === 'listener';
+  const isNamed = Object.hasOwn(config.brokers, stream) || Object.hasOwn(config.stores, stream);
+  return config.kafka?.stream === stream && offsets.size === 0 && !isNamed;
+}
+
+/** Returns where the group last read, or else where it would. The listener's broker has the name of its stream. */
+export async function lastPlaceOf(
+  { catalog, config, groupMonitor }: Pick<AppOptions, 'config' | 'groupMonitor'> & { catalog(): Catalog },
+  key: GroupKey,
+): Promise<LogPlace> {
+  await groupMonitor?.saved();
+  const progress = await catalog().progress.of(key);
+  if (progress !== undefined && isInKafka(progress, { config })) return { broker: key.stream };
+  return typeof progress?.place === 'object' ? progress.place : logOf({}, key.stream, config);
+}
+
+export function lagMeasurementOf(
+  options: Pick<AppOptions, 'runner' | 'clock' | 'config' | 'kafka' | 'groupMonitor' | 'metrics'> & {
+    catalog(): Catalog;
+    trace?: RequestTrace;
+  },
+  more: Pick<LagOptions, 'gone' | 'groupMsMax' | 'isEstimating' | 'checkAccess' | 'kafkaGroups'>,
+): LagMeasurement {
+  const { runner, clock, config, kafka, groupMonitor, metrics } = options;
+  const defaultPlace: LagOptions['defaultPlace'] = (stream) =>
+    defaultLogOf(stream, config) ??
+    refuse('not_found', "The group's log is not known until it reads from a store or a broker.");
+  return new LagMeasurement({
+    runner: runner(),
+    clock,
+    kafka: kafka && { cluster: kafka.cluster, stream: kafka.settings.stream, keepsPlace: kafka.settings.keep_place },
+    starts: () => options.catalog().starts,
+    withExpiry: (status, topic, group) => kafka?.ages.addTo(status, topic, group) ?? status,
+    tallies: groupMonitor?.tallies,
+    fetches: metrics.fetches,
+    isInKafka: (progress) => isInKafka(progress, { config }),
+    defaultPlace,
+    rights: options.trace?.rights,
+    callerId: options.trace?.callerId,
+    ...more,
+  });
+}

@@ -1,0 +1,96 @@
+/**
+ * Finds the view that a request names as its topic, and checks what the caller needs beside the grants on that name
+ * (docs/contract/search.md §5). A route that doesn't ask here meets the view's empty topic, which is refused.
+ */
+import type { StoredView } from '../../catalog/views/view.js';
+import type { KafkaTopics } from '../../catalog/views/views.js';
+import { roleFor } from '../../../core/access/role.js';
+import { topicAccess, type WantedLog } from '../../../core/access/scan-access.js';
+import { asRefusal, isAllowed, Refusal, refuse } from '../../../core/error-codes.js';
+import type { RemoteView } from '../../run/logs/logs.js';
+import type { RouteCall } from '../route.js';
+
+/** Without `kafka`, no name is a view's. */
+export type ViewCall = Pick<RouteCall, 'trace' | 'runner'> & Partial<Pick<RouteCall, 'kafka'>>;
+
+export interface NamedView {
+  readonly log: RemoteView;
+  /** False once the caller has lost a grant on the base that it needs. */
+  mayRead(): boolean;
+}
+
+interface ViewRequest extends WantedLog {
+  readonly schemas?: readonly unknown[] | undefined;
+  readonly group?: string | undefined;
+}
+
+/** Returns undefined for any other topic. Check the grants on the request's own name first. */
+export async function namedView(call: ViewCall, request: ViewRequest): Promise<NamedView | undefined> {
+  const view = await findView(call, request);
+  if (view === undefined) return undefined;
+  if (!mayReadView(call, view)) {
+    // The caller hasn't named the base, and may not be meant to know it.
+    const role = roleFor('searcher', { stream: view.stream, topic: 'BASE' });
+    const detail =
+      `The view ${view.name} isn't private here, so your API key or token also needs the stream: and broker: ` +
+      `grants of its base. Ask its owner for the role ${role} with the base's name in place of BASE.`;
+    refuse('forbidden', detail, { field: '/source' });
+  }
+  if (request.schemas !== undefined) {
+    const detail = "A view is read with the schemas of the registry and the service's folder. Remove `schemas`.";
+    refuse('invalid_request', detail, { field: '/schemas' });
+  }
+  if (request.group !== undefined)
+    refuse('invalid_request', "A view isn't read through a group. Send a filter instead.", { field: '/group' });
+  const log = await openView(call, view);
+  call.trace.audit.opens(view.stream, view.name, log);
+  return { log, mayRead: () => mayReadView(call, view) };
+}
+
+/** Returns the views that a broker has. Other topics can be read while the catalog is down, so that finds none. */
+export async function viewsOn({ kafka }: ViewCall, broker: string | undefined): Promise<KafkaTopics | undefined> {
+  if (kafka === undefined || broker !== kafka.settings.stream) return undefined;
+  const topics = await kafka.topics().catch(asRefusal);
+  return topics instanceof Refusal ? undefined : topics;
+}
+
+/** Returns the view that a name stands for. Pass `views` to look up many. */
+export async function findView(
+  call: ViewCall,
+  { broker, source }: WantedLog,
+  views?: KafkaTopics,
+): Promise<StoredView | undefined> {
+  const view = (views ?? (await viewsOn(call, broker)))?.viewNamed(source.topic);
+  if (view === undefined || view.stream !== source.stream) return undefined;
+  if (broker === call.trace.listenersBroker) return view;
+  // An entry of `[brokers]` has taken the name. It may be another cluster, where this topic has records of its own.
+  const { remote } = call.runner().logs.broker(view.stream);
+  return (await remote.isViewTopic?.(view.name, true, call.trace.gone)) === true ? view : undefined;
+}
+
+export function mayReadView(call: ViewCall, view: StoredView): boolean {
+  const isPublished = view.private === true && call.kafka!.privateProblems.whyUnlisted(view.topic) === undefined;
+  return isPublished || mayReadBase(call, view);
+}
+
+export function openView(call: ViewCall, view: StoredView): Promise<RemoteView> {
+  return call.kafka!.openView(view, { shard: call.trace.shard, mayReadBase: mayReadBase(call, view) });
+}
+
+/**
+ * Returns the base of a view, if the caller's filter may be checked against that topic's latest schema. Hints name its
+ * fields, so a view that hides some keeps it from those who may not read the base.
+ */
+export async function baseForWarnings(call: ViewCall, source: WantedLog['source']): Promise<string | undefined> {
+  const log = { source, broker: source.stream };
+  if (!isAllowed(() => topicAccess(call.trace, log))) return undefined;
+  const view = await findView(call, log).catch(asRefusal);
+  if (view === undefined || view instanceof Refusal || !mayReadView(call, view)) return undefined;
+  if (mayReadBase(call, view)) return view.topic;
+  const opened = await openView(call, view).catch(asRefusal);
+  return opened instanceof Refusal || opened.hidesFields ? undefined : view.topic;
+}
+
+function mayReadBase({ trace }: ViewCall, { stream, topic }: StoredView): boolean {
+  return isAllowed(() => topicAccess(trace, { source: { stream, topic }, broker: stream }));
+}

@@ -1,0 +1,89 @@
+/**
+ * Adds the warnings of `validate` to the replies of the other routes that take a filter
+ * (docs/contract/scan-protocol.md §2 "Warnings").
+ *
+ * Invariant: warnings never fail a request, which may already have changed the catalog.
+ */
+import { Refusal } from '../../../core/error-codes.js';
+import type { ValidateReply, ValidateRequest } from '../../../api/filter-request.js';
+import type { DiffReply, DiffRequest, RangeRequest } from '../../../api/preview.js';
+import { notChecked } from '../../../api/not-checked.js';
+import type { Warning } from '../../../api/warnings.js';
+import { grantOnRegistry } from '../../../core/access/registry-access.js';
+import type { RegistryChoice } from '../../run/registries.js';
+import { mayReadTopic } from '../../../core/access/scan-access.js';
+import { baseForWarnings, type ViewCall } from './named-view.js';
+
+type Filter = ValidateRequest & RegistryChoice;
+
+/** Where the filter will read, as far as the request tells. */
+interface Source {
+  readonly stream?: string;
+  readonly topic?: string;
+  readonly group?: string;
+}
+
+/**
+ * Validates a filter. Hints name the fields of the topic's schema, so it is used only if the caller may read the topic.
+ */
+export async function validated(call: ViewCall, filter: Filter, source: Source): Promise<ValidateReply> {
+  const { runner, trace } = call;
+  const { stream = '', topic, group } = source;
+  const request = { ...filter, ...(stream !== '' && { stream }) };
+  if (topic === undefined) return runner().validate(request, trace, trace.gone);
+  const { caller } = trace;
+  const grant = caller && grantOnRegistry(caller.grant, runner().registries.choose(request, trace.rights));
+  const mayRead =
+    caller === undefined ||
+    (grant !== undefined && mayReadTopic({ ...caller, grant }, { stream, topic, group }, runner().logs));
+  const base = await baseForWarnings(call, { stream, topic });
+  return runner().validate({ ...request, topic }, trace, trace.gone, mayRead, base);
+}
+
+/** Returns undefined if there are no warnings. */
+async function warningsOf(call: ViewCall, filter: Filter, source: Source = {}): Promise<Warning[] | undefined> {
+  try {
+    const { warnings } = await validated(call, filter, source);
+    return warnings.length === 0 ? undefined : warnings;
+  } catch (thrown) {
+    if (!(thrown instanceof Refusal)) throw thrown;
+    return [notChecked('for mistakes', thrown.problem.detail)];
+  }
+}
+
+/** Drops a request's segments. Their store stays, because it tells the registry. */
+export function withoutSegments<Request extends RangeRequest>({
+  segments,
+  ...rest
+}: Request): Omit<Request, 'segments'> {
+  const store = segments?.find((one) => one.store !== undefined)?.store;
+  return store === undefined ? rest : { ...rest, store };
+}
+
+/** Adds the warnings once the reply is there. `filter` is kept until then, so it must not hold a request's segments. */
+export async function withWarnings<Reply extends object>(
+  call: ViewCall,
+  replying: Reply | Promise<Reply>,
+  filter: Filter,
+  source?: Source,
+): Promise<Reply> {
+  const reply = await replying;
+  return withMoreWarnings(reply, await warningsOf(call, filter, source));
+}
+
+export function withMoreWarnings<Reply extends object>(reply: Reply, warnings: readonly Warning[] = []): Reply {
+  const own = (reply as { warnings?: Warning[] }).warnings ?? [];
+  return warnings.length === 0 ? reply : { ...reply, warnings: [...own, ...warnings] };
+}
+
+export async function withWarningsOfBoth(
+  call: ViewCall,
+  replying: Promise<DiffReply>,
+  request: Omit<DiffRequest, 'segments'>,
+): Promise<DiffReply> {
+  const reply = await replying;
+  const { schemas = [], source, a: _a, b: _b, ...range } = request;
+  const a = await warningsOf(call, { ...range, ...request.a, schemas }, source);
+  const b = await warningsOf(call, { ...range, ...request.b, schemas }, source);
+  return (a ?? b) ? { ...reply, warnings: { ...(a && { a }), ...(b && { b }) } } : reply;
+}

@@ -1,0 +1,83 @@
+/**
+ * Sums up the pages of one `POST /v1/scan`, for its line in the log and for the alerts on a broker's readers
+ * (docs/operating/monitoring.md). Those readers have no group in the catalog, so nothing else watches them.
+ *
+ * Invariant: it holds names and counts, and nothing of a record or a filter.
+ */
+import { isStuckStop, type StopName } from '../../core/stop-names.js';
+import type { Metrics } from '../metrics/metrics.js';
+import type { PreparedScan } from '../run/run-request.js';
+import type { PageOut, SparseSlice } from '../run/sink.js';
+import type { PlannedScan } from '../run/slice-driver.js';
+import type { PageFault } from '../../api/page.js';
+import type { ScanRequest } from '../../api/scan-request.js';
+
+/** The members that a scan adds to its request's line. */
+interface LoggedScan {
+  readonly stream: string;
+  readonly topic: string;
+  readonly partition: number;
+  examined?: number;
+  delivered?: number;
+  left_out?: Record<string, number>;
+  refused_filters?: number;
+  /** That of the last page, unless a reader got stuck before. */
+  stop?: StopName;
+  /** Without the detail, which may quote the record. */
+  fault?: Omit<PageFault, 'detail' | 'cause'>;
+}
+
+export class ScanSummary {
+  readonly logged: LoggedScan;
+  readonly #metrics: Metrics;
+  readonly #shard: string;
+  /** By the index of the filter. Groups have their own alerts. */
+  readonly #isOfGroup: readonly boolean[];
+
+  /** It doesn't keep the request. */
+  constructor({ source, partition_id, filters }: ScanRequest, metrics: Metrics, shard: string) {
+    this.logged = { stream: source.stream, topic: source.topic, partition: Number(partition_id) };
+    this.#metrics = metrics;
+    this.#shard = shard;
+    this.#isOfGroup = filters.map(({ group }) => group !== undefined);
+  }
+
+  watched(prepared: PreparedScan): PreparedScan {
+    const onPage = (page: PageOut): void => {
+      prepared.planned.onPage?.(page);
+      this.#note(page);
+    };
+    const onSend: PlannedScan['onSend'] = (reply) => {
+      prepared.planned.onSend?.(reply);
+      if (reply.sparse !== undefined) this.#noteSparse(reply.sparse);
+    };
+    return { ...prepared, planned: { ...prepared.planned, onPage, onSend } };
+  }
+
+  /** The filters that have ended without a page count as one page. */
+  #noteSparse({ refused = [], others }: SparseSlice): void {
+    if (refused.length > 0) {
+      this.logged.refused_filters = refused.length;
+      this.#metrics.recordRefusedFilters(this.#shard, refused.length);
+    }
+    if (others === undefined) return;
+    const delivered = others.matches.reduce((sum, { matched }) => sum + matched, 0);
+    this.#note({ filter: others.anyFilter, stop: 'end_of_visible', delivered, counts: others.counts });
+  }
+
+  #note({ filter, stop, fault, delivered, counts: { examined, leftOut = {} } }: Omit<PageOut, 'bytes'>): void {
+    const { logged } = this;
+    if (!this.#isOfGroup[filter]) this.#metrics.recordScanPage(this.#shard, stop, leftOut);
+    logged.examined = (logged.examined ?? 0) + examined;
+    logged.delivered = (logged.delivered ?? 0) + delivered;
+    for (const [reason, count] of Object.entries(leftOut)) {
+      logged.left_out ??= {};
+      logged.left_out[reason] = (logged.left_out[reason] ?? 0) + count;
+    }
+    if (logged.stop !== undefined && isStuckStop(logged.stop)) return;
+    logged.stop = stop;
+    if (fault === undefined) return;
+    const { detail: _detail, cause: _cause, ...place } = fault;
+    logged.fault = place;
+  }
+}

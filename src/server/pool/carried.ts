@@ -1,0 +1,85 @@
+/**
+ * Lists the buffers that are transferred with a task or a reply instead of being copied
+ * (docs/internals/architecture.md). Cloning a page of 64 MiB takes 876 ms; transferring it takes 16. The sender's views
+ * are empty afterwards. Pages in shared memory stay where they are.
+ */
+import { FETCH_TRANSFER_BYTES_MIN } from '../../core/limits/fetch-filter-limits.js';
+import type { ChunksReply, ScanState, SliceReply, WorkerReply, WorkerTask } from '../../engine/scan/task.js';
+import type { FetchTaskReply } from '../../views/tasks/fetch/fetch-task.js';
+import type { ViewTaskReply } from '../../views/tasks/fetch/view-task.js';
+import { bytesIn } from '../../engine/body/segment-room.js';
+
+/** Returns a task's buffers: the progress table and the open pages, or a request's body. */
+export function taskBuffers(task: WorkerTask): ArrayBuffer[] {
+  if (task.kind === 'body') return [task.bytes.buffer].filter(isMovable);
+  const state = task.kind === 'slice' ? task.state : task.kind === 'chunks' ? task.jobs[0]!.state : null;
+  return state === null ? [] : stateBuffers(state);
+}
+
+/** Returns the shared memory in which a task brings a request's body, or its segments. */
+export function sharedBodyOf(task: WorkerTask): SharedArrayBuffer[] {
+  const parts = task.kind === 'body' ? [task.bytes, task.room] : 'inline' in task ? task.inline : [];
+  return parts
+    .map((part) => (ArrayBuffer.isView(part) ? part.buffer : part))
+    .filter((memory) => memory instanceof SharedArrayBuffer);
+}
+
+/** Returns a reply's buffers: the finished pages, the progress table and the open pages, or filtered batches. */
+export function replyBuffers({ kind }: WorkerTask, reply: WorkerReply<unknown>): ArrayBuffer[] {
+  // The caller chose a body's members, so it may look like any other reply.
+  if (kind === 'body') return 'ok' in reply ? bodyBuffers(reply.ok) : [];
+  if ('ok' in reply && isFetchTaskReply(reply.ok)) return fetchBuffers(reply.ok);
+  if ('ok' in reply && isViewTaskReply(reply.ok)) return viewBuffers(reply.ok);
+  if ('ok' in reply && isChunksReply(reply.ok)) return reply.ok.slices.flatMap((one) => (one ? sliceBuffers(one) : []));
+  return 'ok' in reply && isSliceReply(reply.ok) ? sliceBuffers(reply.ok) : [];
+}
+
+function bodyBuffers(body: unknown): ArrayBuffer[] {
+  return [...new Set(bytesIn(body).map(({ bytes }) => bytes.buffer))].filter(isMovable);
+}
+
+function sliceBuffers({ pages, state }: SliceReply): ArrayBuffer[] {
+  return [...pages.map(({ bytes }) => bytes.buffer).filter(isMovable), ...stateBuffers(state)];
+}
+
+function stateBuffers({ table, pages }: ScanState): ArrayBuffer[] {
+  const ofPages = pages.flatMap(({ bytes, places, unevaluated }) => [
+    bytes.buffer,
+    places.buffer,
+    unevaluated?.cells.buffer,
+  ]);
+  return [table.buffer, ...ofPages.filter(isMovable)];
+}
+
+function fetchBuffers({ passes }: FetchTaskReply): ArrayBuffer[] {
+  const buffers = passes.flatMap((pass) => ('bytes' in pass ? [pass.bytes.buffer, pass.cells.buffer] : []));
+  return buffers.filter(isWorthMoving);
+}
+
+function viewBuffers({ cells, small, large }: ViewTaskReply): ArrayBuffer[] {
+  return [cells, small, ...large].map(({ buffer }) => buffer).filter(isWorthMoving);
+}
+
+function isWorthMoving({ byteLength }: ArrayBuffer): boolean {
+  return byteLength >= FETCH_TRANSFER_BYTES_MIN;
+}
+
+function isChunksReply(value: unknown): value is ChunksReply {
+  return typeof value === 'object' && value !== null && 'slices' in value;
+}
+
+function isViewTaskReply(value: unknown): value is ViewTaskReply {
+  return typeof value === 'object' && value !== null && 'small' in value && 'large' in value;
+}
+
+function isFetchTaskReply(value: unknown): value is FetchTaskReply {
+  return typeof value === 'object' && value !== null && 'passes' in value;
+}
+
+function isMovable(buffer: ArrayBufferLike | undefined): buffer is ArrayBuffer {
+  return buffer instanceof ArrayBuffer;
+}
+
+function isSliceReply(value: unknown): value is SliceReply {
+  return typeof value === 'object' && value !== null && 'pages' in value && 'state' in value;
+}

@@ -1,0 +1,75 @@
+/**
+ * Decides when a task has run too long (docs/contract/scan-protocol.md §4). What counts is its worker's CPU time,
+ * so that a busy machine or Ctrl-Z kills nothing.
+ *
+ * The bounds on work are made for payloads of 1 MiB, and work grows in step with the payload. So a task gets
+ * `slice.kill_after` for each MiB of its largest record, up to the payload limit. Otherwise an allowed record could get
+ * a worker killed on every try. Tasks with ordinary records get no extra time, whatever the limit.
+ */
+import { FETCHED_PAYLOAD_BYTES, PAYLOAD_BYTES_MAX } from '../../core/limits/limits.js';
+import { CONTROL_LARGE_RECORD, type WorkerTask } from '../../engine/scan/task.js';
+
+export interface KillTimes {
+  readonly killAfterMs: number;
+  readonly compileMs: number;
+  readonly payloadBytesMax: number;
+}
+
+export interface TimedWorker {
+  /** The CPU time that it has used since it started, or NaN if that is unknown just now. */
+  cpuMs(): number;
+  kill(): void;
+}
+
+/** Most tasks are over by then, so they never pay for reading the CPU time. It is taken as spent. */
+const FIRST_LOOK_MS = 50;
+
+/**
+ * A task that uses no CPU time at all for this many times its limit is given up. It waits for something, such as a dead
+ * disk. On a busy machine a task gets little CPU time, but each bit of it starts this wait anew.
+ */
+const WAITING_TIMES_MAX = 30;
+
+export class KillTimer {
+  /** The CPU time that the task has been given so far. */
+  allowedMs: number;
+  /** Set if the task was given up because it used no CPU time for this long. */
+  stalledMs: number | undefined;
+  private timer: NodeJS.Timeout;
+
+  constructor(task: WorkerTask, { killAfterMs, compileMs, payloadBytesMax }: KillTimes, worker: TimedWorker) {
+    this.allowedMs = killAfterMs + compileMs;
+    // The sum of the timer's delays since the CPU time last grew. Unlike a clock, it leaves out the time for which the
+    // process was stopped.
+    let waitedMs = Math.min(FIRST_LOOK_MS, this.allowedMs);
+    let [startMs, lastMs] = [Number.NaN, Number.NaN];
+    const isFetched = task.kind === 'fetch' || task.kind === 'views';
+    const bytesMax = Math.max(payloadBytesMax, isFetched ? FETCHED_PAYLOAD_BYTES : 0);
+    const look = (): void => {
+      const shares = Math.ceil(Math.min(largeRecordBytes(task), bytesMax) / PAYLOAD_BYTES_MAX);
+      this.allowedMs = Math.max(1, shares) * killAfterMs + compileMs;
+      const cpuMs = worker.cpuMs();
+      if (Number.isNaN(startMs)) startMs = cpuMs - Math.min(waitedMs, FIRST_LOOK_MS);
+      if (cpuMs > lastMs) waitedMs = 0;
+      if (!Number.isNaN(cpuMs)) lastMs = cpuMs;
+      const leftMs = this.allowedMs - (cpuMs - startMs || 0);
+      if (waitedMs >= this.allowedMs * WAITING_TIMES_MAX) this.stalledMs = waitedMs;
+      if (leftMs <= 0 || this.stalledMs !== undefined) return worker.kill();
+      waitedMs += leftMs;
+      this.timer = setTimeout(look, leftMs);
+    };
+    this.timer = setTimeout(look, waitedMs);
+  }
+
+  stop(): void {
+    clearTimeout(this.timer);
+  }
+}
+
+function largeRecordBytes(task: WorkerTask): number {
+  if (task.kind === 'test') return Buffer.byteLength(task.record);
+  // Only the first of its records can be large.
+  if (task.kind === 'describe') return task.records[0]?.frame.length ?? 0;
+  if ('slice' in task) return largeRecordBytes(task.slice);
+  return 'control' in task ? Atomics.load(new Int32Array(task.control), CONTROL_LARGE_RECORD) : 0;
+}

@@ -1,0 +1,460 @@
+/**
+ * Looks up the filters of entries that name a group or a revision (docs/contract/catalog.md §3). This happens once,
+ * when the request starts; the filters are then planned as if they had been sent.
+ *
+ * Answers are cached, because groups are read far more often than they change. A cached answer is used only after
+ * confirming that the catalog's position hasn't moved. One confirmation serves a whole request, and all
+ * others that ask before it begins. A view's answer outlasts changes that don't concern that view.
+ *
+ * Invariants:
+ * - A group runs unfiltered only if the catalog said so at its current position.
+ * - If a lookup fails, times out or isn't understood, the request is refused.
+ */
+import type {
+  Catalog,
+  GroupKey,
+  GroupPolicy,
+  ListenerStops,
+  NotedReader,
+  Revision,
+  StoredOffset,
+  StreamTopics,
+} from '../../catalog/catalog.js';
+import { ownerKey } from '../../catalog/filter-use.js';
+import type { StoredView } from '../../catalog/views/view.js';
+import { indexTopics, type KafkaTopics, refuseMissingView } from '../../catalog/views/views.js';
+import { LIST_PAGE_MAX } from '../../../core/limits/catalog-limits.js';
+import { SOURCE_NAME_BYTES_MAX } from '../../../core/limits/limits.js';
+import type { Clock } from '../../../core/clock.js';
+import { type Problem, Refusal, refuse } from '../../../core/error-codes.js';
+import { JointRequests } from '../../../core/joint-requests.js';
+import { identityOfTopic } from '../../../core/log-identity.js';
+import { LoopShare } from '../../../core/loop-share.js';
+import { onceForEach } from '../../../core/once-for-each.js';
+import { rewritesRecords } from '../../../core/options/filter-options.js';
+import { commandText } from '../../../core/shell-word.js';
+import type { Metrics } from '../../metrics/metrics.js';
+import { type ResolvedEntry, catalogNameOf, startInputOf } from '../../../engine/scan/plan/plan-resolved.js';
+import { isRefusalOfEntry, refuseWithoutCatalog } from '../../../engine/scan/plan/plan-entries.js';
+import type { QueryFilter, ScanQuery } from '../../../engine/scan/plan/query.js';
+import { checkStoredOffset, identityAt, type LogState } from '../../../core/same-log.js';
+import { isViewKey, viewKey } from '../../../core/view-key.js';
+import type { ResolvedRevision } from '../../../api/policy.js';
+import { CatalogReads, type CatalogReadsOptions, checkPosition } from './catalog-reads.js';
+import { type Answer, PolicyCache, type PolicyCacheBounds } from './policy-cache.js';
+
+export interface PoliciesOptions extends CatalogReadsOptions {
+  readonly metrics: Pick<Metrics, 'recordCatalogRead' | 'recordPolicy'>;
+  readonly clock: Clock;
+  readonly cache: PolicyCacheBounds;
+}
+
+/** By index of the filter in the request. */
+export type ResolvedEntries = ReadonlyMap<number, ResolvedEntry>;
+
+/** Throws if the caller may not run a saved filter with this owner. The owner is a group, or undefined. */
+export type CheckOwner = (owner: ResolvedEntry['owner']) => void;
+
+/** Returns the catalog's position as of its first call, or null if the catalog didn't answer. */
+export type Confirmation = () => Promise<number | null>;
+
+export interface KafkaGroup {
+  readonly entry: ResolvedEntry;
+  readonly reader: NotedReader;
+}
+
+/** Stands for a group that the catalog doesn't have. It is cached as long as one without a filter, and never handed out. */
+const NO_GROUP: ResolvedEntry = { policy: { group: { group_id: 0, policy_generation: 0 } }, definition: null };
+
+/** Stands in for `Policies.resolve` in a service without a catalog. Throws `unsupported` if the request needs one. */
+export function resolveWithoutCatalog(query: ScanQuery): ResolvedEntries {
+  if (query.catalogPositionMin !== undefined) refuseWithoutCatalog('/min_catalog_position');
+  // Entries that name a group or a revision are refused by the planner, which finds no answer for them.
+  return alreadyResolved(query);
+}
+
+function alreadyResolved({ filters }: ScanQuery): Map<number, ResolvedEntry> {
+  const entries = new Map<number, ResolvedEntry>();
+  for (let index = 0; index < filters.length; index += 1) {
+    const { resolved } = filters[index]!;
+    if (resolved !== undefined) entries.set(index, resolved);
+  }
+  return entries;
+}
+
+export class Policies {
+  private readonly clock: Clock;
+  private readonly metrics: PoliciesOptions['metrics'];
+  private readonly reads: CatalogReads;
+  private readonly cache: PolicyCache;
+  /** By stream: the running lookup of its topics with the position that it was begun at, and the latest answer. */
+  private readonly topicLookups = new Map<string, { position: number; topics: Promise<KafkaTopics> }>();
+  private readonly lastTopics = new Map<string, { snapshot: StreamTopics; topics: KafkaTopics }>();
+  /** Each lives as long as its view's object, so the catalog's limits bound them. */
+  private readonly viewAnswers = new WeakMap<StoredView, KafkaGroup>();
+  private readonly stopLookups = new JointRequests<string, ListenerStops>((names) => names.length < LIST_PAGE_MAX);
+  /** All who shared a confirmation that failed also share the second try. */
+  private readonly positionAfter = onceForEach((_failed: ReturnType<Confirmation>) =>
+    this.reads.lookUp('', (catalog) => catalog.position()),
+  );
+
+  constructor(options: PoliciesOptions) {
+    this.clock = options.clock;
+    this.metrics = options.metrics;
+    this.reads = new CatalogReads(options);
+    this.cache = new PolicyCache(options.cache, options.clock);
+  }
+
+  /** For the lookups of one request to share. */
+  confirmation(): Confirmation {
+    let position: ReturnType<Confirmation> | undefined;
+    return () => (position ??= this.reads.confirm());
+  }
+
+  /**
+   * Resolves the groups and revisions of a request. A refusal points at the member that caused it: `not_found`,
+   * `source_changed`, `revision_disabled`, `conflict` for an archived filter, or `catalog_unavailable` if the catalog
+   * times out or is behind `min_catalog_position`. With `refusals`, the refusal of one entry is put there and not thrown.
+   */
+  async resolve(
+    query: ScanQuery,
+    checkOwner: CheckOwner = () => undefined,
+    refusals?: Map<number, Problem>,
+  ): Promise<ResolvedEntries> {
+    const resolved = alreadyResolved(query);
+    const confirmed = this.confirmation();
+    const { catalogPositionMin: least } = query;
+    if (least !== undefined) checkPosition(await confirmed(), least);
+    // Thousands of entries may name the same group. Look it up once.
+    const known = new Map<string, ResolvedEntry>();
+    let unfiltered: string | undefined;
+    const share = new LoopShare(this.clock);
+    const lookUp = async (entry: QueryFilter, field: string): Promise<ResolvedEntry> => {
+      const name = catalogNameOf(entry, field)!;
+      const needsOffset = needsStoredOffset(query, entry);
+      const asked = JSON.stringify([name, needsOffset]);
+      let answer = known.get(asked);
+      if (answer !== undefined) return answer;
+      await share.yieldIfDue();
+      answer =
+        'revision' in name
+          ? await this.ofRevision(name.revision, `${field}/revision`, confirmed, checkOwner)
+          : await this.ofGroup(name.group, needsOffset, query, `${field}/group`, confirmed);
+      if ('revision' in name) checkOwner(answer.owner);
+      known.set(asked, answer);
+      return answer;
+    };
+    for (let index = 0; index < query.filters.length; index += 1) {
+      const entry = query.filters[index]!;
+      if ((entry.group ?? entry.revision) === undefined || resolved.has(index)) continue;
+      let answer: ResolvedEntry;
+      try {
+        answer = await lookUp(entry, `/filters/${index}`);
+      } catch (thrown) {
+        if (refusals === undefined || !isRefusalOfEntry(thrown, index)) throw thrown;
+        refusals.set(index, thrown.problem);
+        continue;
+      }
+      resolved.set(index, answer);
+      // A continuation is valid only under the policy that it was issued for, so it can't widen.
+      if (answer.definition === null && !isContinued(query, entry)) unfiltered ??= entry.group;
+    }
+    if (unfiltered !== undefined) await this.reads.checkKept(least ?? 0, unfiltered);
+    return resolved;
+  }
+
+  /**
+   * Refuses `source_changed` if the stored offset of a group doesn't fit the log. An offset that fits takes on the
+   * log's identity, for example one that an older release stored, unless the caller may only read.
+   */
+  async checkLog(
+    { place: { source, partition_id }, filters }: ScanQuery,
+    resolved: ResolvedEntries,
+    log: LogState,
+    consumes: (group: GroupKey) => boolean = () => true,
+  ): Promise<void> {
+    const checked = new Set<string>();
+    for (const [index, { stored = null }] of resolved) {
+      const { group } = filters[index]!;
+      if (stored === null || group === undefined || checked.has(group)) continue;
+      checked.add(group);
+      const field = `/filters/${index}/group`;
+      checkStoredOffset(log, stored, group, field);
+      const log_identity = identityAt(log, stored.offset);
+      if (log_identity === undefined || log_identity === stored.log_identity) continue;
+      // The stored one already has a leader epoch. It only lacks something if the topic has been given an id since.
+      if (stored.log_identity?.startsWith(`${identityOfTopic(log.topicId ?? '')}/`)) continue;
+      const finding = {
+        group: { stream: source.stream, topic: source.topic, group },
+        partition_id,
+        stored,
+        log_identity,
+      };
+      if (!consumes(finding.group)) continue;
+      await this.reads.lookUp(field, (catalog) => catalog.adoptIdentity(finding));
+    }
+  }
+
+  /**
+   * Resolves a group that reads through the Kafka listener, or returns undefined if the catalog has no such group. A
+   * Kafka client names no source generation, so the group's own counts. `reader` stays the same object while it is
+   * cached.
+   *
+   * The key of a view always resolves to a filter. A missing or deleted view is `not_found`.
+   */
+  async ofKafkaGroup(key: GroupKey, confirmed = this.confirmation()): Promise<KafkaGroup | undefined> {
+    const { entry, reader } = await this.answer(JSON.stringify([key.stream, key.topic, key.group]), confirmed, () =>
+      this.kafkaGroup(key, confirmed),
+    );
+    return reader && { entry, reader };
+  }
+
+  /**
+   * Resolves what a view of {@link kafkaTopics} delivers. The entry must run only on that view's base. Throws `conflict`
+   * if the view is paused or deleted, or is a view of faults with nothing to follow.
+   */
+  async ofView(view: StoredView, confirmed = this.confirmation()): Promise<KafkaGroup> {
+    const { name, state, binding } = view;
+    if (state === 'deleted') refuse('conflict', `The view ${name} is deleted.`);
+    if (state === 'paused') {
+      const remedy = { cli: commandText('winnow view resume', [name]), console: `press "Resume" on the view's page.` };
+      refuse('conflict', `The view ${name} is paused. To resume it: ${remedy.cli}`, { remedy });
+    }
+    const current = (await this.kafkaTopics(view.stream, confirmed)).viewNamed(name) ?? refuseMissingView(name);
+    const kept = this.lastOfView(current);
+    const found = kept ?? (await this.lookUpView(current));
+    this.metrics.recordPolicy('filtered', kept === undefined ? 'catalog' : 'cache');
+    const { policy, definition } = found.entry;
+    const isNewer = policy.revision!.filter_id !== binding?.filter_id || policy.revision!.revision !== binding.revision;
+    // A filter is looked up after its view. A newer one may be that of a view that isn't private, or has another base.
+    if (isNewer && (view.private || rewritesRecords(definition!.beside)))
+      refuse('conflict', 'The view has just changed. The next read has its new filter.');
+    return found;
+  }
+
+  /** Returns what {@link ofView} has found for this object, without asking the catalog whether the view has changed. */
+  lastOfView(view: StoredView): KafkaGroup | undefined {
+    return this.viewAnswers.get(view);
+  }
+
+  /**
+   * Returns the views and filtered topics of a stream as they are now, or throws `catalog_unavailable`. It is the same
+   * object until the catalog changes, and all callers then share one lookup.
+   */
+  async kafkaTopics(stream: string, confirmed = this.confirmation()): Promise<KafkaTopics> {
+    const position = await this.position(confirmed);
+    const last = this.lastTopics.get(stream);
+    if (last !== undefined && last.snapshot.position >= position) return last.topics;
+    const known = this.topicLookups.get(stream);
+    if (known !== undefined && known.position >= position) return known.topics;
+    const lookup = { position, topics: this.lookUpTopics(stream, last?.snapshot) };
+    this.topicLookups.set(stream, lookup);
+    try {
+      return await lookup.topics;
+    } finally {
+      if (this.topicLookups.get(stream) === lookup) this.topicLookups.delete(stream);
+    }
+  }
+
+  /** Gives a catalog that hasn't confirmed its position the longer time of a lookup. Throws `catalog_unavailable`. */
+  async position(confirmed: Confirmation): Promise<number> {
+    const confirmation = confirmed();
+    return (await confirmation) ?? this.positionAfter(confirmation);
+  }
+
+  /** Returns the latest answer of {@link kafkaTopics} without asking the catalog. It may be out of date. */
+  lastKafkaTopics(stream: string): KafkaTopics | undefined {
+    return this.lastTopics.get(stream)?.topics;
+  }
+
+  /** Resolves the latest revision of a saved filter. */
+  async ofFilterNamed(name: string, confirmed: Confirmation): Promise<ResolvedEntry> {
+    const { entry } = await this.answer(JSON.stringify(name), confirmed, async () => {
+      // Take the position first, as `revision` does.
+      await confirmed();
+      const latest = await this.reads.lookUp('', (catalog) => latestRevision(catalog, name));
+      return this.revision(latest, '', confirmed, () => undefined);
+    });
+    return entry;
+  }
+
+  /** Views share a lookup, because thousands of readers that have started together ask together. */
+  listenerStops(key: GroupKey): Promise<ListenerStops> {
+    if (!isViewKey(key)) return this.reads.lookUp('', ({ progress }) => progress.listenerStops(key));
+    return this.stopLookups.ask(key.stream, key.topic, (names) =>
+      this.reads.lookUp('', ({ progress }) => progress.stopsOfViews(key.stream, names)),
+    );
+  }
+
+  /** Gives work on the notes of groups' starts the timeout of a lookup. Throws nothing but refusals. */
+  withStarts<Result>(work: (starts: Catalog['starts']) => Promise<Result>): Promise<Result> {
+    return this.reads.lookUp('', ({ starts }) => work(starts));
+  }
+
+  /** Lookups can overtake each other, so the higher position wins. */
+  private async lookUpTopics(stream: string, known: StreamTopics | undefined): Promise<KafkaTopics> {
+    const snapshot = await this.reads.lookUp('', (catalog) => catalog.kafkaTopics(stream, known));
+    if (snapshot.position > (this.lastTopics.get(stream)?.snapshot.position ?? -1))
+      this.lastTopics.set(stream, { snapshot, topics: indexTopics(snapshot) });
+    return this.lastKafkaTopics(stream)!;
+  }
+
+  /** The answer must be at least as new as the view's object, so it never comes from the cache of groups. */
+  private async lookUpView(view: StoredView): Promise<KafkaGroup> {
+    const group = await this.groupWithReader(viewKey(view.stream, view.name), '');
+    const entry = view.private ? ofPrivate(group.entry) : group.entry;
+    const found = { ...group, entry: view.tenant === undefined ? entry : ofTenant(entry) };
+    if (this.cache.isOn && !this.viewAnswers.has(view)) this.viewAnswers.set(view, found);
+    return this.lastOfView(view) ?? found;
+  }
+
+  private async ofRevision(
+    revision: ResolvedRevision,
+    field: string,
+    confirmed: Confirmation,
+    checkOwner: CheckOwner,
+  ): Promise<ResolvedEntry> {
+    const { entry } = await this.answer(JSON.stringify(revision), confirmed, () =>
+      this.revision(revision, field, confirmed, checkOwner),
+    );
+    return entry;
+  }
+
+  /** The policy of a group, with its stored offset if that is needed. */
+  private async ofGroup(
+    group: string,
+    needsOffset: boolean,
+    query: ScanQuery,
+    field: string,
+    confirmed: Confirmation,
+  ): Promise<ResolvedEntry> {
+    const { stream, topic, generation = '' } = query.place.source;
+    const key = { stream, topic, group };
+    const least = query.catalogPositionMin ?? 0;
+    const { entry } = await this.answer(JSON.stringify([key, generation]), confirmed, () =>
+      this.group(key, generation, field, least),
+    );
+    if (!needsOffset) return entry;
+    // The offset is never cached, because every acknowledgment moves it.
+    const stored = await this.reads.lookUp(field, (catalog) => catalog.offset(key, query.place.partition_id));
+    return { ...entry, stored };
+  }
+
+  /** Returns the cached answer if it is still valid, and otherwise looks it up. */
+  private async answer(name: string, confirmed: Confirmation, lookUp: () => Promise<Answer>): Promise<Answer> {
+    const at = this.cache.has(name) ? await confirmed() : null;
+    const kept = at === null ? undefined : this.cache.take(name, at);
+    const askedAtMs = this.clock.nowMs();
+    const answer = kept ?? (await lookUp());
+    if (kept === undefined) this.cache.keep(name, answer, askedAtMs);
+    if (answer.entry === NO_GROUP) return answer;
+    this.metrics.recordPolicy(
+      answer.entry.definition === null ? 'unfiltered' : 'filtered',
+      kept === undefined ? 'catalog' : 'cache',
+    );
+    return answer;
+  }
+
+  private async kafkaGroup(key: GroupKey, confirmed: Confirmation): Promise<Answer> {
+    // A refusal has no position, so take it first. A client's name of 32 KiB, which no group can have, isn't cached.
+    const position = this.cache.isOn && key.group.length <= SOURCE_NAME_BYTES_MAX ? await confirmed() : null;
+    try {
+      return await this.groupWithReader(key, '');
+    } catch (thrown) {
+      const code = thrown instanceof Refusal ? thrown.code : undefined;
+      if (code === 'not_found' && !isViewKey(key)) return { entry: NO_GROUP, position };
+      if (code !== 'source_changed') throw thrown;
+      const { identity } = await this.reads.lookUp('', (catalog) => catalog.group(key));
+      return this.groupWithReader(key, identity.source_generation);
+    }
+  }
+
+  private async groupWithReader(key: GroupKey, generation: string): Promise<Answer & KafkaGroup> {
+    const answer = await this.group(key, generation, '', 0);
+    const { group: policy, revision } = answer.entry.policy;
+    return { ...answer, reader: { group: key, generation, policy, revision } };
+  }
+
+  private async group(key: GroupKey, generation: string, field: string, least: number): Promise<Answer> {
+    const policy = await this.reads.lookUp(field, (catalog) => catalog.policy(key, generation));
+    checkPosition(policy.catalog_position, least);
+    return { entry: entryOfPolicy(key, policy, field), position: policy.catalog_position };
+  }
+
+  private async revision(
+    { filter_id: id, revision: number }: ResolvedRevision,
+    field: string,
+    confirmed: Confirmation,
+    checkOwner: CheckOwner,
+  ): Promise<Answer> {
+    // Take the position first. If the catalog changes during the lookup, the cached answer then fails confirmation.
+    const position = this.cache.isOn ? await confirmed() : null;
+    const filter = await this.reads.lookUp(field, (catalog) => catalog.filter(id));
+    const [state, owner] = [filter.state, ownerKey(filter)];
+    // The refusals below tell the filter's state, which only its owner's readers may know.
+    checkOwner(owner);
+    if (state === 'dropped') refuse('not_found', `Filter ${id} was dropped. Use another filter.`, { field });
+    if (state === 'archived') {
+      refuse(
+        'conflict',
+        `Filter ${id} is archived, so only groups that are already bound to it can run it. Read through such a group, or use another filter.`,
+        { field },
+      );
+    }
+    const revision = await this.reads.lookUp(field, (catalog) => catalog.revision(id, number));
+    const policy = { revision: resolvedRevision(revision, field) };
+    return { entry: { policy, definition: revision, ...(owner === undefined ? {} : { owner }) }, position };
+  }
+}
+
+/**
+ * A read needs its group's offset to start after it, or to check it against the log. A continuation has its own check.
+ */
+function needsStoredOffset(query: ScanQuery, entry: QueryFilter): boolean {
+  return startInputOf(query, entry) === 'next' || (query.place.segments === undefined && !isContinued(query, entry));
+}
+
+function isContinued(query: ScanQuery, entry: QueryFilter): boolean {
+  const start = startInputOf(query, entry);
+  return typeof start === 'object' && 'continue' in start;
+}
+
+/** The offsets that the groups of a request have stored. */
+export function storedOffsets(resolved: ResolvedEntries): StoredOffset[] {
+  return [...resolved.values()].flatMap(({ stored }) => stored ?? []);
+}
+
+async function latestRevision(catalog: Catalog, name: string): Promise<ResolvedRevision> {
+  for (let before_id = Number.MAX_SAFE_INTEGER; ;) {
+    const page = await catalog.listFilters({ page_size: LIST_PAGE_MAX, name_contains: name, before_id });
+    const filter = page.find((one) => one.name === name);
+    if (filter !== undefined) return { filter_id: filter.id, revision: filter.revision };
+    if (page.length < LIST_PAGE_MAX) refuse('not_found', `No saved filter is called ${JSON.stringify(name)}.`);
+    before_id = page.at(-1)!.id;
+  }
+}
+
+/** Refuses a paused revision. */
+export function entryOfPolicy(key: GroupKey, policy: GroupPolicy, field: string): ResolvedEntry {
+  const group = { group_id: policy.identity.group_id, policy_generation: policy.policy_generation };
+  if (policy.mode === 'unfiltered') return { policy: { group }, definition: null };
+  const { revision, followed } = policy;
+  return {
+    policy: { revision: resolvedRevision(revision, field), group },
+    definition: followed ?? revision,
+    ...(isViewKey(key) && { view: followed === undefined ? 'matches' : 'faults' }),
+  };
+}
+
+/** Returns the id and number of a revision. Refuses a paused one. */
+function resolvedRevision({ filter_id, revision, enabled }: Revision, field: string): ResolvedRevision {
+  if (!enabled)
+    refuse('revision_disabled', 'This revision of the filter is paused. Try again once it has been enabled.', {
+      field,
+    });
+  return { filter_id, revision };
+}
+
+/** The listener knows a filter again by its entry, so each has one copy. */
+const ofTenant = onceForEach((entry: ResolvedEntry): ResolvedEntry => ({ ...entry, isOfTenant: true }));
+export const ofPrivate = onceForEach((entry: ResolvedEntry): ResolvedEntry => ({ ...entry, isPrivate: true }));

@@ -1,0 +1,15 @@
+/** The segments that a request brings or names, as a {@link Log}. They stand for whichever partition the caller says. */
+import { planSegments } from '../../../engine/scan/plan/plan-segments.js';
+import type { SegmentInput } from '../../../api/scan-request.js';
+import type { Log } from './log.js';
+
+export function givenSegments(segments: readonly SegmentInput[], partition: number): Log {
+  return {
+    title: 'The request',
+    lacksIndex: true,
+    neverHoldsBack: true,
+    topics: async () => [],
+    partitions: async () => [partition],
+    open: async ({ place }) => planSegments(segments, place.isolation),
+  };
+}

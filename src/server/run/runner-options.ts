@@ -1,0 +1,43 @@
+/** What a runner is made of. */
+import type { Admission } from '../admission/admission.js';
+import type { LoopDelayGuard } from '../admission/loop-delay.js';
+import type { Clock } from '../../core/clock.js';
+import type { TaskPool } from '../pool/scan-pool.js';
+import type { Budgets } from '../../engine/scan/plan/spec.js';
+import type { SliceBounds } from '../../engine/scan/task.js';
+import type { RemoteLog } from '../../connectors/remote/remote-log.js';
+import type { SchemaInput } from '../../api/scan-request.js';
+import type { Policies } from './groups/policies.js';
+import type { InPlaceOfStores } from './logs/logs.js';
+import type { Registries } from './registries.js';
+import type { RunMetrics } from './run-metrics.js';
+import type { ScanDeps } from './slice-driver.js';
+
+export interface RunnerOptions extends Pick<ScanDeps, 'pageMemory' | 'onSlice'> {
+  readonly pool: Pick<TaskPool, 'run'> & { collectGarbage?(): void };
+  readonly admission: Admission;
+  readonly metrics: RunMetrics;
+  readonly clock: Clock;
+  readonly bounds: SliceBounds;
+  /** Caps of the request's budgets. A command has no cap on `deadline_ms`, and then waits for stores and turns. */
+  readonly caps: Budgets;
+  readonly inlineBytesMax: number;
+  readonly scansPerShard: number;
+  /** Newest first. The first key signs, all of them verify. */
+  readonly continuationKeys: readonly Uint8Array[];
+  /** By their configured names; default none. */
+  readonly brokers?: ReadonlyMap<string, RemoteLog>;
+  /** Resolves groups and revisions. Absent without a catalog; they are then refused. */
+  readonly policies?: Policies;
+  readonly registries: Registries;
+  /** Detects an overloaded event loop. If absent, no load is shed. */
+  readonly loopDelay?: LoopDelayGuard;
+  /** The files that a command shows as topics. */
+  readonly inputs?: CommandInputs | undefined;
+}
+
+export interface CommandInputs {
+  readonly asLog: InPlaceOfStores;
+  /** Returns the schemas of the files that were read last, for a tested record that doesn't say where it is from. */
+  recentSchemas(): SchemaInput[];
+}

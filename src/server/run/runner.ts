@@ -1,0 +1,592 @@
+/**
+ * Everything between a request and the workers: slots, turns, cancellation and draining
+ * (docs/internals/architecture.md). Both HTTP and the command line run their scans through it.
+ *
+ * Invariants:
+ * - The owner of a `ScanSlot` releases it exactly once, on every path.
+ * - Draining cancels running scans and refuses new ones, so `drain` takes one slice plus the time its receivers need.
+ * - Nothing here parses a record, a filter or a page.
+ */
+import { setMaxListeners } from 'node:events';
+import type { FairSemaphore, Permit } from '../admission/fair-semaphore.js';
+import { SHED_RETRY_AFTER_S } from '../admission/loop-delay.js';
+import type { Definition } from '../catalog/catalog.js';
+import { type Problem, Refusal, refuse } from '../../core/error-codes.js';
+import { DEADLINE_MS_DEFAULT } from '../../core/limits/limits.js';
+import { SHORT_PARSE_BYTES_MAX } from '../../core/limits/service-limits.js';
+import { collectingHeapGrowth } from '../../core/shared-garbage.js';
+import type { Gain } from '../../api/view-gain.js';
+import type { FetchJob, FetchPassReply, FetchTaskReply } from '../../views/tasks/fetch/fetch-task.js';
+import type { PlainPage } from '../../engine/scan/pages/plain-page.js';
+import { planCompare } from '../../views/tasks/plan-compare.js';
+import {
+  type DefineRequest,
+  followsRegistry,
+  planDefine,
+  planTest,
+  planValidate,
+} from '../../engine/scan/plan/plan-filter.js';
+import type { ExplainPlan, RangeInput } from '../../engine/scan/plan/plan-preview.js';
+import { withSchemas } from '../../engine/scan/plan/plan-schemas.js';
+import { plannedStarts } from '../../engine/scan/plan/plan-entries.js';
+import { planScan, type ScanPlan } from '../../engine/scan/plan/plan.js';
+import type { FilterTextSpec } from '../../engine/scan/plan/spec.js';
+import type { DefinedFilter, ExplainJob, ListTask, TopicTask, WorkerReply } from '../../engine/scan/task.js';
+import { CONTROL_CELLS } from '../../engine/scan/task.js';
+import { readingUpTo } from '../../connectors/remote/log-reading.js';
+import { type BodyTask, withOwnRoom } from '../../engine/body/body.js';
+import type { TestReply, TestRequest, ValidateReply, ValidateRequest } from '../../api/filter-request.js';
+import { notChecked } from '../../api/not-checked.js';
+import { BodyBudget, checkInlineSize } from './body-budget.js';
+import { CallerLimits } from './caller-limits.js';
+import { runChunks, type ScannedChunk, type WantedChunk } from './chunks-run.js';
+import { type OneTask, oneTaskCompileMs } from './compile-time.js';
+import { definitionOf, type DefinePlace } from './definition.js';
+import { type FetchedSchemas, metSchemas } from './fetched-schemas.js';
+import type { LogCall } from './logs/log.js';
+import { Logs } from './logs/logs.js';
+import { type PermitRequest, acquire, acquireOrRefuse, refusePermit, refuseClientGone } from './acquire.js';
+import {
+  hintReaderOf,
+  type ScanSlot,
+  type RunRequest,
+  type Asker,
+  type PreparedScan,
+  type ReadRequest,
+  type UnadmittedRequest,
+} from './run-request.js';
+import { resolveWithoutCatalog, storedOffsets } from './groups/policies.js';
+import { type RecordForm, RecordDescriber } from './record-describer.js';
+import type { Registries, Registry, RegistryChoice } from './registries.js';
+import type { RunnerOptions } from './runner-options.js';
+import { runScan, type ScanOutcome } from './scan-run.js';
+import { ScanWaits } from './scan-waits.js';
+import { checkNamedSchemas } from './schema-rights.js';
+import type { PlainSink, ScanSink } from './sink.js';
+import { inSharedMemory, type ScanDeps, type ScanSignals } from './slice-driver.js';
+import { fetchSchemasByEntry, refuseOtherRegistries } from './sparse-schemas.js';
+import { type Explained, runExplain } from './explain-run.js';
+
+/**
+ * Who asks the registry on behalf of `test`. No topic has this name, so made-up records can't use up a topic's share.
+ */
+const TESTED_RECORDS = '';
+
+/** Who asks about one filter. */
+type TaskAsker = Pick<Asker, 'shard' | 'arrivedAtMs' | 'rights'>;
+
+type Success<T> = Extract<WorkerReply<T>, { ok: unknown }>;
+
+export class Runner {
+  readonly logs: Logs;
+  readonly registries: Registries;
+  readonly waits: ScanWaits;
+  readonly callers: CallerLimits;
+  private readonly options: RunnerOptions;
+  /** The running scans, keyed by the controller that cancels each. */
+  private readonly running = new Map<AbortController, Promise<unknown>>();
+  private readonly stopping = new AbortController();
+  private scans = 0;
+
+  constructor(options: RunnerOptions) {
+    this.options = options;
+    this.registries = options.registries;
+    this.callers = new CallerLimits(options.admission.callers, options.clock, options.metrics);
+    this.waits = new ScanWaits(this, options.clock, options.admission.waitingBytes);
+    this.logs = new Logs({
+      clock: options.clock,
+      brokers: options.brokers,
+      inPlaceOfStores: options.inputs?.asLog,
+      continuationKeys: options.continuationKeys,
+      stopped: this.stopped,
+      timeMaxMs: options.bounds.timeMaxMs,
+      isPatient: this.isPatient,
+      waitEndsAtMs: (call) => this.waitEndsAtMs(call),
+      askWorker: async <Answer>(task: ListTask | TopicTask, call: LogCall) =>
+        (await this.onTurn<Answer>(task, call.shard, this.waitEndsAtMs(call), call.signal)).ok,
+      readPage: (query, asker, gone) => this.readPage({ query, isCounted: false }, asker, gone),
+    });
+    // Every request body that is still arriving adds a listener.
+    setMaxListeners(0, this.stopping.signal);
+  }
+
+  /** The settings that a search needs. */
+  get settings(): Pick<RunnerOptions, 'scansPerShard' | 'continuationKeys'> {
+    return this.options;
+  }
+
+  /** Aborts when draining begins: bodies that are still arriving give up their slot. */
+  get stopped(): AbortSignal {
+    return this.stopping.signal;
+  }
+
+  /**
+   * Runs a scan from its admission to its end, and hands `sink` its counts and records as values. It throws what each
+   * of the steps below throws. The HTTP route takes those one by one, because it admits a scan before it reads the
+   * body.
+   */
+  read(request: ReadRequest, asker: Asker, sink: PlainSink, gone: AbortSignal): Promise<ScanOutcome> {
+    const plain = { ...request, encoding: 'plain', framed: true } as const;
+    return this.withPrepared(plain, asker, gone, (prepared) => this.scan(prepared, sink, gone));
+  }
+
+  /** Like {@link read}, for a query of one filter and one page. Damage after its first record is the page's `stop`. */
+  async readPage(request: ReadRequest, asker: Asker, gone: AbortSignal): Promise<PlainPage> {
+    const pages: PlainPage[] = [];
+    const sink: PlainSink = { page: (page) => void pages.push(page) };
+    const plain = { ...request, encoding: 'plain', framed: false } as const;
+    const outcome = await this.withPrepared(plain, asker, gone, (prepared) => this.scan(prepared, sink, gone));
+    return outcome === 'client_gone' ? refuseClientGone() : pages[0]!;
+  }
+
+  /** Admits and prepares a scan, and keeps its slot until `use` is done. */
+  async withPrepared<T>(
+    request: UnadmittedRequest,
+    { shard, callerId, arrivedAtMs, requestId, rights, baseOfView }: Asker,
+    gone: AbortSignal,
+    use: (prepared: PreparedScan) => Promise<T>,
+  ): Promise<T> {
+    const slot = (await this.admit(shard, arrivedAtMs, gone, callerId)) ?? refuseClientGone();
+    try {
+      return await use(await this.prepare({ ...request, slot, requestId, rights, baseOfView }, gone));
+    } finally {
+      slot.release();
+    }
+  }
+
+  /**
+   * Takes a slot for a scan that arrived at `arrivedAtMs`, before its body is read (docs/contract/scan-protocol.md §4).
+   * Throws `capacity_exhausted` with `retry_after_s` (also while the event loop is overloaded), or `unavailable` while
+   * draining; resolves with `null` when `signal` aborted first.
+   */
+  async admit(shard: string, arrivedAtMs: number, signal: AbortSignal, callerId?: string): Promise<ScanSlot | null> {
+    const { admission, clock, metrics } = this.options;
+    this.shed(shard);
+    // The body with the scan's own deadline has not been read, so waiting is bounded by the default one.
+    const deadlineAtMs = this.waitEndsAtMs({ arrivedAtMs });
+    const leave = await this.callers.enter('slots', callerId, deadlineAtMs, signal);
+    if (leave === null) return null;
+    const entry = await acquire(admission.slots, { shard, units: 1, deadlineAtMs }, clock, signal);
+    if (entry === null || 'refusal' in entry) {
+      leave();
+      if (entry === null) return null;
+      metrics.recordRefusal(entry.refusal.reason);
+      return refusePermit(entry.refusal);
+    }
+    metrics.recordAdmissionWait(clock.nowMs() - arrivedAtMs);
+    const ended = metrics.scanStarted(shard);
+    return {
+      shard,
+      callerId,
+      arrivedAtMs,
+      release: () => {
+        if (entry.permit.release(clock.nowMs())) ended();
+        leave();
+      },
+    };
+  }
+
+  /** Counts a search as open until its slot is released. Throws `capacity_exhausted` if too many are. */
+  openSearch({ shard, arrivedAtMs }: Asker): ScanSlot {
+    const { admission, clock, metrics } = this.options;
+    this.shed(shard);
+    const nowMs = clock.nowMs();
+    const entry = admission.searches.take({ shard, units: 1, nowMs, deadlineAtMs: nowMs }, () => undefined);
+    if (entry.state !== 'refused')
+      return { shard, arrivedAtMs, release: () => void entry.permit.release(clock.nowMs()) };
+    const { reason, retryAfterS } = entry.refusal;
+    metrics.recordRefusal(reason);
+    const who = reason === 'shard_full' ? 'This shard' : 'The service';
+    return refuse(
+      'capacity_exhausted',
+      `${who} has reached its limit of open searches. Try again when one has ended.`,
+      {
+        retry_after_s: retryAfterS,
+      },
+    );
+  }
+
+  /** Waits for a slot for a large body. It isn't a scan's, because the request may go on to run scans. */
+  async admitUpload({ shard, arrivedAtMs }: Asker, gone: AbortSignal): Promise<ScanSlot> {
+    const { admission, clock } = this.options;
+    const deadlineAtMs = this.waitEndsAtMs({ arrivedAtMs });
+    const permit = await this.takePermit(admission.uploads, { shard, units: 1, deadlineAtMs }, gone);
+    return { shard, arrivedAtMs, release: () => void permit.release(clock.nowMs()) };
+  }
+
+  /**
+   * Has a worker parse a JSON body, which may leave its bytes empty. The caller holds a slot. Like a slice, it waits for
+   * its turn without a limit: the request's deadline is in the body.
+   */
+  async parseBody(task: BodyTask, shard: string, gone: AbortSignal): Promise<unknown> {
+    const { admission, clock } = this.options;
+    const ask = { shard, units: 1, deadlineAtMs: Infinity };
+    const permit =
+      task.bytes.length > SHORT_PARSE_BYTES_MAX && (await this.takePermit(admission.largeBodies, ask, gone));
+    try {
+      const parse = (): Promise<Success<unknown>> => this.onTurn(task, shard, Infinity, gone);
+      const { ok: body } = await (permit ? collectingHeapGrowth(parse) : parse());
+      return gone.aborted ? refuseClientGone() : withOwnRoom(body, task);
+    } finally {
+      if (permit) permit.release(clock.nowMs());
+    }
+  }
+
+  /** Returns what counts one request's body against `admission.inline_bytes_max`. Its owner must release it. */
+  newBodyBudget(shard: string, waitEndsAtMs: number, gone: AbortSignal): BodyBudget {
+    return new BodyBudget(this.options, shard, waitEndsAtMs, gone);
+  }
+
+  /** Returns what writes the frames of one search's records. */
+  recordDescriber(form: RecordForm, topic: string, shard: string, gone: AbortSignal): RecordDescriber {
+    const { clock, bounds } = this.options;
+    const { fetched } = this.registries.of(form.registry);
+    const metIn = (name: string) =>
+      fetched && { payloads: fetched.metIn(name), keys: fetched.metIn(`keys of ${name}`) };
+    const deps = { topic, metIn, clock, timeMaxMs: bounds.timeMaxMs, gone, stopped: this.stopped };
+    return new RecordDescriber(form, { ...deps, run: (task) => this.onTurn(task, shard, Infinity, gone) });
+  }
+
+  /** Waits for a turn and filters fetched batches. Its caller holds a scan's slot, and the signal has its deadline. */
+  async runPass(shard: string, job: FetchJob, compileMs: number, signal: AbortSignal): Promise<FetchPassReply> {
+    const pass = (await this.runPasses(shard, [job], compileMs, signal)).passes[0]!;
+    if ('problem' in pass) throw new Refusal(pass.problem);
+    return pass;
+  }
+
+  /** Like {@link runPass}, for as many of `jobs` as one turn gets to. Throws only if the whole turn fails. */
+  async runPasses(
+    shard: string,
+    jobs: readonly FetchJob[],
+    compileMs: number,
+    signal: AbortSignal,
+  ): Promise<FetchTaskReply> {
+    const { admission, clock, pool, bounds } = this.options;
+    const control = new SharedArrayBuffer(CONTROL_CELLS * Int32Array.BYTES_PER_ELEMENT);
+    const turn = await this.takePermit(admission.turns, { shard, units: 1, deadlineAtMs: Infinity }, signal);
+    try {
+      const reply = await pool.run<FetchTaskReply>({ kind: 'fetch', jobs, control, bounds }, compileMs);
+      if ('problem' in reply) throw new Refusal(reply.problem);
+      return reply.ok;
+    } finally {
+      turn.release(clock.nowMs());
+    }
+  }
+
+  /**
+   * Resolves groups and revisions, opens the partition in its log, and plans the scan for {@link scan}.
+   *
+   * Throws the request's refusal, or `too_large` if its inline segments exceed `admission.inline_bytes_max`.
+   */
+  async prepare(run: RunRequest, gone: AbortSignal): Promise<PreparedScan> {
+    const { slot, query, span, search, mayRead, isCounted, rights, baseOfView, requestId } = run;
+    const { policies, caps } = this.options;
+    const { place } = query;
+    const refusals = query.isSparse ? new Map<number, Problem>() : undefined;
+    const resolved =
+      policies === undefined ? resolveWithoutCatalog(query) : await policies.resolve(query, run.checkOwner, refusals);
+    const log = this.logs.of(place);
+    const stored = storedOffsets(resolved).concat(run.known ?? []);
+    const call = { shard: slot.shard, arrivedAtMs: slot.arrivedAtMs, requestId, rights, baseOfView, signal: gone };
+    // Only a whole partition is opened at its filters' starts, and a sparse scan never reads one.
+    const starts = query.isSparse ? [] : plannedStarts(query, resolved);
+    const partition = await log.open({ place, starts, stored }, call);
+    const plan = planScan({
+      query: withSchemas(query, await log.schemasOf?.(place.source)),
+      partition,
+      requestId,
+      arrivedAtMs: slot.arrivedAtMs,
+      caps,
+      encoding: run.encoding,
+      framed: run.framed,
+      wantsWholePages: run.wantsWholePages ?? false,
+      resolved,
+      ...(refusals && { refusals }),
+      isRestricted: rights?.isRestricted(place),
+    });
+    const choice = { ...(query.meantFor ?? place), registry: query.registry };
+    const registry = this.registries.choose(choice, rights, query.isSparse ? [] : plan.spec.filters);
+    const ofRegistry = query.isSparse
+      ? refuseOtherRegistries(plan.spec, registry, (entry) => this.registries.choose(choice, rights, [entry]))
+      : plan.spec;
+    const fetching = await partition.connect?.(run.fetching);
+    const listed = span && { length: span.end, identity: span.identity };
+    const part = listed && { startsAt: span.start, listed, numbersLines: span.numbersLines };
+    const segments = plan.spec.segments.map((segment) => (part ? { ...segment, ...part } : segment));
+    const more = {
+      ...(fetching && { log: fetching.state }),
+      ...(search && { search }),
+      ...(run.wantsWarnings && { warns: true }),
+      ...(run.wantsHints && { hintsFor: hintReaderOf(run)! }),
+    };
+    const spec = { ...ofRegistry, segments, ...more };
+    if (spec.log !== undefined) await policies?.checkLog(query, resolved, spec.log, rights?.consumes);
+    const { planned } = await this.place(
+      { ...plan, spec },
+      registry,
+      { shard: slot.shard, rights, bodyMemory: run.bodyMemory, bodyBudget: run.bodyBudget },
+      gone,
+    );
+    const reading = fetching && readingUpTo(query.end, fetching.reading);
+    return { planned: { ...planned, mayRead, isCounted, log: reading } };
+  }
+
+  /**
+   * Runs one scan to its last frame. Throws a `Refusal` if nothing has been sent yet; later faults become an error
+   * frame and are returned as the outcome. `gone` aborts when the receiver disconnects. Doesn't release the slot.
+   */
+  async scan({ planned }: PreparedScan, sink: ScanSink, gone: AbortSignal): Promise<ScanOutcome> {
+    return this.cancellable(gone, (deps, signals) => runScan(planned, deps, sink, signals));
+  }
+
+  /** In place of {@link scan}: runs its filter over chunks that were fetched already. */
+  scanChunks(scan: PreparedScan, wanted: WantedChunk[], gone: AbortSignal): Promise<(ScannedChunk | undefined)[]> {
+    const { caps } = this.options;
+    return this.cancellable(gone, (...given) => runChunks(scan.planned, wanted, caps, ...given));
+  }
+
+  /**
+   * `POST /v1/filters/validate` (docs/contract/scan-protocol.md §2). Throws the filter's refusal. The schema of the
+   * request's topic is used only if the caller `mayReadTopic`. If that is a view, pass the `base` that has its schema.
+   */
+  async validate(
+    request: ValidateRequest & RegistryChoice,
+    asker: TaskAsker,
+    signal: AbortSignal,
+    mayReadTopic = true,
+    base?: string,
+  ): Promise<ValidateReply> {
+    const task = planValidate(request);
+    const registry = this.registries.choose(request, asker.rights, [task.filter]);
+    const { fetched } = registry;
+    const { topic } = request;
+    if (fetched === undefined || topic === undefined || !followsRegistry(task.filter))
+      return this.task(task, registry, asker, signal);
+    const { schema: latest, failure } = mayReadTopic
+      ? await fetched.latest(base ?? topic, [signal, this.stopped])
+      : { failure: 'Your API key or token does not allow reading this topic from Kafka.' };
+    const reply = await this.task<ValidateReply>({ ...task, latest }, registry, asker, signal);
+    // The registry's own words can name the base.
+    const told = failure && base !== undefined ? "The schema registry didn't give it." : failure;
+    const why = latest?.source === null ? 'It is a JSON Schema, and only Avro and Protobuf are checked.' : told;
+    if (why !== undefined && reply.reads_payload) reply.warnings.push(notChecked("against the topic's schema", why));
+    return reply;
+  }
+
+  /** Returns a topic's latest schema, or why that isn't known. With the `part` that it is for, also its earlier versions. */
+  async latestSchema(
+    log: RegistryChoice,
+    topic: string,
+    gone: AbortSignal,
+    part?: string,
+  ): ReturnType<FetchedSchemas['versions']> {
+    const [{ fetched }, signals] = [this.registries.choose(log), [gone, this.stopped]];
+    return (part ? fetched?.versions(`${topic}-${part}`, signals) : fetched?.latest(topic, signals)) ?? {};
+  }
+
+  /** Compiles a filter that is to be saved (docs/contract/catalog.md §2). Throws the filter's refusal. */
+  async define(request: DefineRequest & DefinePlace, asker: TaskAsker, signal: AbortSignal): Promise<Definition> {
+    const task = { ...planDefine(request), isPrivate: request.isPrivate };
+    const registry = this.registries.choose(request, asker.rights, [task.filter]);
+    return definitionOf(task, await this.task<DefinedFilter>(task, registry, asker, signal));
+  }
+
+  /** Returns what a view's readers gain if `after` replaces `before`, which is undefined if it isn't known. */
+  async compare(before: Definition | undefined, after: Definition, asker: Asker, gone: AbortSignal): Promise<Gain[]> {
+    return (await this.onTurn<Gain[]>(planCompare(before, after), asker.shard, this.waitEndsAtMs(asker), gone)).ok;
+  }
+
+  /** `POST /v1/filters/test` (docs/contract/scan-protocol.md §2). Throws the filter's or the record's refusal. */
+  test(request: TestRequest & RegistryChoice, asker: TaskAsker, signal: AbortSignal): Promise<TestReply> {
+    const task = planTest(withSchemas(request, this.options.inputs?.recentSchemas()));
+    return this.task(task, this.registries.choose(request, asker.rights, [task.filter]), asker, signal);
+  }
+
+  /**
+   * Plans a preview or diff of `segments`. The result must be passed to {@link explain}. Throws the request's refusal.
+   */
+  prepareExplain(
+    plan: (input: RangeInput) => ExplainPlan,
+    choice: RegistryChoice,
+    asker: Asker,
+    gone: AbortSignal,
+  ): Promise<{ prepared: PreparedScan; job: ExplainJob }> {
+    this.shed(asker.shard);
+    const { scan, job } = plan({ ...asker, caps: this.options.caps });
+    const more = 'other' in job ? [job.other] : [];
+    const registry = this.registries.choose(choice, asker.rights, [...scan.spec.filters, ...more]);
+    // This function doesn't wait, because that would keep the request's body alive.
+    return this.place(scan, registry, asker, gone, ...more).then((prepared) => ({ prepared, job }));
+  }
+
+  /** Runs a preview or diff (docs/contract/scan-protocol.md §2). Draining cancels it like a scan. */
+  explain<Answer>({ planned }: PreparedScan, job: ExplainJob, gone: AbortSignal): Promise<Explained<Answer>> {
+    const { admission, clock } = this.options;
+    const { shard, deadlineAtMs } = planned;
+    return this.cancellable(gone, async (deps, signals) => {
+      const permit = await this.takePermit(admission.tasks, { shard, units: 1, deadlineAtMs }, gone);
+      try {
+        return await runExplain<Answer>(planned, deps, signals, job);
+      } finally {
+        permit.release(clock.nowMs());
+      }
+    });
+  }
+
+  /**
+   * Stops everything: waiters are refused, running scans end their page with `cancelled`. Resolves when the last one
+   * has written its last frame.
+   */
+  async drain(): Promise<void> {
+    const { admission, clock } = this.options;
+    this.stopping.abort();
+    this.callers.drain();
+    admission.slots.drain(clock.nowMs());
+    admission.uploads.drain(clock.nowMs());
+    admission.inlineBytes.drain(clock.nowMs());
+    admission.overdrafts.drain(clock.nowMs());
+    for (const stop of this.running.keys()) stop.abort();
+    await Promise.allSettled(this.running.values());
+  }
+
+  /** Fetches a plan's schemas and those of `more`, and puts its inline bytes in shared memory. */
+  private async place(
+    plan: ScanPlan,
+    registry: Registry,
+    {
+      shard,
+      rights,
+      bodyMemory,
+      bodyBudget,
+    }: Pick<Asker, 'shard' | 'rights' | 'bodyBudget'> & Pick<RunRequest, 'bodyMemory'>,
+    gone: AbortSignal,
+    ...more: FilterTextSpec[]
+  ): Promise<PreparedScan> {
+    const { deadlineAtMs } = plan;
+    bodyBudget?.checkDeadline(deadlineAtMs);
+    const limited = rights && plan.spec.segments.map((one) => (one.isListed ? one : { ...one, grants: rights.stores }));
+    const spec = limited ? { ...plan.spec, segments: limited } : plan.spec;
+    const patience = { deadlineAtMs, signals: [gone, this.stopped] };
+    const { name, fetched } = registry;
+    const named = { filters: [...spec.filters, ...more], schemas: spec.schemas, isAllSent: plan.inline.length > 0 };
+    const ownSchemas = await checkNamedSchemas(named, rights, registry, patience);
+    const withFetched =
+      fetched &&
+      (spec.isSparse
+        ? await fetchSchemasByEntry(spec, fetched, patience)
+        : { ...spec, schemas: await fetched.completeScan(spec, more, patience) });
+    checkInlineSize(plan.inline, this.options.inlineBytesMax);
+    this.scans += 1;
+    const planned = {
+      spec: withFetched === undefined ? spec : { ...withFetched, ...(name !== undefined && { registry: name }) },
+      scanKey: String(this.scans),
+      inline: inSharedMemory(plan.inline),
+      bodyMemory,
+      deadlineAtMs,
+      bounds: this.options.bounds,
+      shard,
+      ownSchemas,
+    };
+    return { planned };
+  }
+
+  /** Starts a run that draining or a disconnect can cancel. */
+  private async cancellable<T>(
+    gone: AbortSignal,
+    start: (deps: ScanDeps, signals: ScanSignals) => Promise<T>,
+  ): Promise<T> {
+    const { admission, clock, pool, metrics, pageMemory, onSlice, registries } = this.options;
+    const stop = new AbortController();
+    const onGone = (): void => stop.abort();
+    gone.addEventListener('abort', onGone, { once: true });
+    if (gone.aborted || this.stopped.aborted) stop.abort();
+    const deps = { pool, turns: admission.turns, metrics, clock, pageMemory, onSlice, registries };
+    const run = start(deps, { gone, stop: stop.signal });
+    this.running.set(stop, run);
+    try {
+      return await run;
+    } finally {
+      this.running.delete(stop);
+      gone.removeEventListener('abort', onGone);
+    }
+  }
+
+  /**
+   * Refuses new work while the event loop is overloaded, so that running scans can finish. With none running it refuses
+   * nothing, or a slow machine, whose loop is always late, would never scan. Nor does it refuse a shard that has
+   * nothing running, since others cause the load.
+   */
+  private shed(shard: string): void {
+    const { admission, clock, metrics, loopDelay } = this.options;
+    if (loopDelay?.isOverloaded(clock.nowMs()) !== true || admission.slots.used === 0) return;
+    if (admission.slots.holdersOf(shard) + admission.tasks.holdersOf(shard) === 0) return;
+    metrics.recordRefusal('event_loop');
+    refusePermit({ reason: 'event_loop', retryAfterS: SHED_RETRY_AFTER_S });
+  }
+
+  /** Runs a task about one filter. If its record names a schema that the worker lacks, it runs again with that. */
+  async task<T>(
+    task: Exclude<Extract<OneTask, { filter: unknown }>, { kind: 'describe' }>,
+    registry: Registry,
+    { shard, arrivedAtMs, rights }: TaskAsker,
+    signal: AbortSignal,
+  ): Promise<T> {
+    const { admission, clock } = this.options;
+    const { name, fetched } = registry;
+    this.shed(shard);
+    const deadlineAtMs = this.waitEndsAtMs({ arrivedAtMs });
+    const permit = await this.takePermit(admission.tasks, { shard, units: 1, deadlineAtMs }, signal);
+    try {
+      const patience = { deadlineAtMs: this.defaultDeadlineAtMs(arrivedAtMs), signals: [signal, this.stopped] };
+      const named = { filters: [task.filter], schemas: task.schemas, isAllSent: true };
+      const ownSchemas = await checkNamedSchemas(named, rights, registry, patience);
+      const schemas = (await fetched?.complete(task.schemas, [task.filter], patience)) ?? task.schemas;
+      const met = metSchemas(fetched, TESTED_RECORDS, ownSchemas);
+      for (;;) {
+        const told = { ...task, schemas, registry: name, answers: met?.answers };
+        const { ok, wanted } = await this.onTurn<T>(told, shard, deadlineAtMs, signal);
+        if (met === undefined || wanted === undefined) return ok;
+        await met.fetch(wanted, patience);
+      }
+    } finally {
+      permit.release(clock.nowMs());
+    }
+  }
+
+  /** True in a command. It keeps nobody else waiting, and a second try would start from nothing. */
+  private get isPatient(): boolean {
+    return this.options.caps.deadline_ms === Infinity;
+  }
+
+  /** Returns when to stop waiting for a store or a permit, if the request's own deadline isn't known. */
+  private waitEndsAtMs({ arrivedAtMs }: Pick<ScanSlot, 'arrivedAtMs'>): number {
+    return this.isPatient ? Infinity : this.defaultDeadlineAtMs(arrivedAtMs);
+  }
+
+  private defaultDeadlineAtMs(arrivedAtMs: number): number {
+    return arrivedAtMs + Math.min(DEADLINE_MS_DEFAULT, this.options.caps.deadline_ms);
+  }
+
+  /** Waits for a turn and runs one task. Throws if the semaphore or the worker refuses. */
+  private async onTurn<T>(
+    task: OneTask,
+    shard: string,
+    deadlineAtMs: number,
+    signal: AbortSignal,
+  ): Promise<Success<T>> {
+    const { admission, clock, pool } = this.options;
+    const turn = await this.takePermit(admission.turns, { shard, units: 1, deadlineAtMs }, signal);
+    try {
+      const reply = await pool.run<T>(task, oneTaskCompileMs(task));
+      if ('problem' in reply) refuse(reply.problem.code, reply.problem.detail, reply.problem);
+      return reply;
+    } finally {
+      turn.release(clock.nowMs());
+    }
+  }
+
+  /** Waits for a permit. Throws if the semaphore refuses. */
+  private takePermit(semaphore: FairSemaphore, ask: PermitRequest, signal: AbortSignal): Promise<Permit> {
+    return acquireOrRefuse(semaphore, ask, this.options, signal);
+  }
+}

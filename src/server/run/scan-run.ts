@@ -1,0 +1,295 @@
+/**
+ * The main thread's loop for one scan: run a slice, send its frames, then do all the waiting that must not occupy a
+ * worker (docs/contract/scan-protocol.md §1, §4).
+ *
+ * Invariants:
+ * - Nothing is sent before the first slice has answered, so its refusals can be HTTP statuses. A single page is sent
+ *   whole.
+ * - Between slices the scan waits for its receiver and for its turn. Shards take turns in rotation.
+ * - After the first frame a timer sends progress frames, so waits and long slices don't silence the stream. A receiver
+ *   that isn't reading gets none.
+ * - The next chunk is fetched from a broker once the previous one is used up and the receiver is ready, never during a
+ *   turn. A refusal of the first fetch can still be an HTTP status.
+ * - If a schema can't be fetched, one more slice closes the pages, so that what was found is delivered.
+ * - If the receiver disconnects, the scan ends after the current slice. A cancelled scan runs one more slice, which
+ *   closes the pages with `cancelled`.
+ * - If the caller loses permission, the scan stops and unsent pages are dropped.
+ * - If a worker is lost, the last frame carries the progress of the last successful slice.
+ * - Shared page buffers that weren't lent to the sink are freed at the end, but not while a lost worker still runs.
+ */
+import { Refusal, type ErrorCode, type Problem } from '../../core/error-codes.js';
+import { isShared } from '../../core/page-memory.js';
+import { ScanProgress } from '../../engine/scan/progress.js';
+import type {
+  FilterProgress,
+  PageOut,
+  ScanState,
+  SchemaName,
+  SliceReply,
+  SliceTask,
+  WorkerReply,
+} from '../../engine/scan/task.js';
+import { reuseReplyMemory } from '../../connectors/remote/reply-memory.js';
+import type { LeftOutFrame } from '../../api/reply-frames.js';
+import type { FilterEnd, ScanSink } from './sink.js';
+import { SparseFrames } from './sparse-frames.js';
+import {
+  driveSlices,
+  type PlannedScan,
+  type ScanDeps,
+  type ScanSignals,
+  type SliceDriver,
+  widened,
+} from './slice-driver.js';
+
+/** How a reply ended: complete, with an error frame, or without a receiver. */
+export type ScanOutcome = 'ok' | ErrorCode | 'client_gone';
+
+/**
+ * A broker's chunk is in memory and takes a worker a few ms, while each slice costs the main thread two messages. With
+ * this many times the records and bytes, one slice usually reads a whole chunk. The time bound keeps it fair.
+ */
+const CHUNK_SLICE_FACTOR = 4;
+
+/** Runs a scan. Throws a `Refusal` only if nothing has been sent yet. */
+export function runScan(scan: PlannedScan, deps: ScanDeps, sink: ScanSink, signals: ScanSignals): Promise<ScanOutcome> {
+  return driveSlices(scan, deps, signals, (driver) => new ScanRun(scan, deps, sink, signals, driver).toTheEnd());
+}
+
+class ScanRun {
+  private readonly scan: PlannedScan;
+  private readonly deps: ScanDeps;
+  private readonly sink: ScanSink;
+  private readonly signals: ScanSignals;
+  private readonly driver: SliceDriver;
+  private readonly pageHolder: number | undefined;
+  private readonly dialects: readonly string[];
+  private readonly scanned = { recordsScanned: 0, bytesScanned: 0 };
+  /** The filters' progress as of the last successful slice. */
+  private readonly filters: ScanProgress;
+  /** Only in a sparse scan. */
+  private readonly sparse: SparseFrames | undefined;
+  private hasExamined = false;
+  /** Why the scan can't go on. The next slice is its last. */
+  private brokenOffBy: Problem | undefined;
+  private epochs: SliceTask['epochs'];
+  /** When the stream began or was last sent a progress frame. */
+  private progressAtMs = 0;
+  /** Set from the first frame of a stream to its last. */
+  private progressTimer: NodeJS.Timeout | undefined;
+
+  constructor(scan: PlannedScan, deps: ScanDeps, sink: ScanSink, signals: ScanSignals, driver: SliceDriver) {
+    this.scan = scan;
+    this.deps = deps;
+    this.sink = sink;
+    this.signals = signals;
+    this.driver = driver;
+    this.pageHolder = 'borrowPage' in sink ? deps.pageMemory?.newHolder() : undefined;
+    this.sparse = scan.spec.isSparse && new SparseFrames(scan.spec.filters);
+    this.dialects = dialectsOf(scan.spec.filters);
+    this.filters = new ScanProgress(
+      scan.spec.filters.map(({ id }) => id),
+      scan.spec.isSparse,
+    );
+  }
+
+  async toTheEnd(): Promise<ScanOutcome> {
+    try {
+      return await this.slices();
+    } finally {
+      clearTimeout(this.progressTimer);
+      const { lostWorker } = this.driver;
+      if (lostWorker === undefined) this.freePages();
+      else void lostWorker.then(() => this.freePages());
+    }
+  }
+
+  private freePages(): void {
+    if (this.pageHolder !== undefined) this.deps.pageMemory!.freeAll(this.pageHolder);
+  }
+
+  /** Pages hold copies of their records, so nothing points into a chunk that is used up. */
+  private freeChunk(): void {
+    const { chunk } = this.driver;
+    if (chunk?.isExclusive !== true) return;
+    this.driver.chunk = undefined;
+    reuseReplyMemory(chunk.bytes);
+  }
+
+  private async slices(): Promise<ScanOutcome> {
+    let state: ScanState | null = null;
+    for (;;) {
+      const answer = await this.slice(state);
+      if (this.signals.gone.aborted || answer === null) return 'client_gone';
+      if ('problem' in answer) return this.fail(answer.problem, state);
+      const reply: SliceReply = answer.ok;
+      if (reply.done || reply.wanted !== undefined) this.freeChunk();
+      const isFirst = state === null;
+      this.hasExamined ||= Object.keys(reply.counters.examined).length > 0;
+      // While there is nothing to deliver, a failed fetch can still be an HTTP status.
+      const fetchesEarly = isFirst && !this.hasExamined;
+      const early = fetchesEarly ? await this.fetch(reply, answer.wanted) : undefined;
+      if (early !== undefined) return this.fail(early, state);
+      this.filters.apply(reply.state, reply.done);
+      this.count(reply);
+      if (reply.times !== undefined) this.scan.onTimes?.(reply.times);
+      this.send(reply, isFirst);
+      state = reply.state;
+      this.driver.hasSentPages = reply.pages.length > 0;
+      if (reply.done) return this.finish(reply);
+      await this.receiver();
+      this.sendProgress();
+      const problem = fetchesEarly ? undefined : await this.fetch(reply, answer.wanted);
+      if (problem !== undefined) return this.fail(problem, state);
+    }
+  }
+
+  /** Runs one slice. Returns `null` if the receiver disconnected while it waited for its turn. */
+  private async slice(state: ScanState | null): Promise<WorkerReply<SliceReply> | null> {
+    const { driver, pageHolder } = this;
+    const { chunk } = driver;
+    const epochs = (this.epochs = chunk?.epochs ?? this.epochs);
+    const isBrokenOff = this.brokenOffBy !== undefined;
+    // A search has set its own bounds.
+    const bounds = chunk?.isExclusive ? widened(this.scan.bounds, CHUNK_SLICE_FACTOR) : this.scan.bounds;
+    const task = { ...driver.first, state, chunk, bounds, epochs, pageHolder, isBrokenOff };
+    const reply = await driver.run<SliceReply>(task);
+    if (reply !== null && 'ok' in reply) this.deps.onSlice?.(this.scan, driver.first, reply.ok.columns);
+    if (reply === null || !('refusal' in reply)) return reply;
+    const detail = 'All workers are busy. Try again later.';
+    return { problem: { code: 'capacity_exhausted', detail, retry_after_s: reply.refusal.retryAfterS } };
+  }
+
+  /** Fetches what the next slice needs. Returns a problem if the scan ends here. */
+  private async fetch(reply: SliceReply, names: readonly SchemaName[] | undefined): Promise<Problem | undefined> {
+    const problem = await this.driver.fetchSchemas(names);
+    if (problem === undefined) return this.driver.fetchChunk(reply.wanted);
+    if (!this.hasExamined) return problem;
+    // Past the deadline, the next slice closes the pages anyway.
+    if (this.deps.clock.nowMs() < this.scan.deadlineAtMs) this.brokenOffBy = problem;
+    return undefined;
+  }
+
+  private count({ counters, pages }: SliceReply): void {
+    const { metrics } = this.deps;
+    if (this.scan.isCounted !== false) {
+      metrics.recordSlice(counters, this.dialects);
+      for (const page of pages) metrics.recordPage(page.stop);
+    }
+    this.scanned.recordsScanned += counters.recordsScanned;
+    this.scanned.bytesScanned += counters.bytesScanned;
+  }
+
+  private send(reply: SliceReply, isFirst: boolean): void {
+    const { framed, requestId, budgets, isSparse } = this.scan.spec;
+    const { begin = [], sparse } = reply;
+    this.scan.onSend?.(reply);
+    if (framed && isFirst)
+      this.sink.begin?.({ requestId, budgets, filters: isSparse ? begin.filter(({ warnings }) => warnings) : begin });
+    if (sparse !== undefined) this.sendLeftOut(this.sparse!.takeSlice(sparse, reply.done));
+    for (const page of reply.pages) {
+      this.scan.onPage?.(page);
+      this.sendPage(page);
+    }
+    if (!framed || reply.done || !isFirst) return;
+    this.progressAtMs = this.deps.clock.nowMs();
+    this.awaitProgress();
+  }
+
+  private sendLeftOut(records: LeftOutFrame['records']): void {
+    if (records.length > 0) this.sink.leftOut?.(records);
+  }
+
+  private sendPage({ bytes, plain }: PageOut): void {
+    const { sink } = this;
+    if ('page' in sink !== (plain !== undefined)) throw new Error("the sink doesn't take the scan's encoding");
+    if ('page' in sink) sink.page(plain!);
+    else if (isShared(bytes)) sink.borrowPage!(bytes, this.deps.pageMemory!.lend(this.pageHolder!, bytes));
+    else sink.encodedPage(bytes);
+  }
+
+  /** Sends a progress frame if none was sent for `progress_ms` and the receiver is reading. */
+  private sendProgress(): void {
+    const { budgets, framed, isSparse } = this.scan.spec;
+    const nowMs = this.deps.clock.nowMs();
+    if (!framed || nowMs - this.progressAtMs < budgets.progress_ms || this.sink.isDrained === false) return;
+    this.sink.progress?.({ ...this.scanned, filters: isSparse ? this.filters.withMatches() : this.filters.all() });
+    this.progressAtMs = nowMs;
+  }
+
+  /** Keeps a timer running for the next progress frame, even during a slice or a wait. */
+  private awaitProgress(): void {
+    const dueInMs = this.progressAtMs + this.scan.spec.budgets.progress_ms - this.deps.clock.nowMs();
+    // If a frame is overdue, the receiver isn't reading. Try again after a full period.
+    const pauseMs = dueInMs > 0 ? dueInMs : this.scan.spec.budgets.progress_ms;
+    this.progressTimer = setTimeout(() => {
+      this.sendProgress();
+      this.awaitProgress();
+    }, pauseMs);
+  }
+
+  private finish({ damage: problem = this.brokenOffBy }: SliceReply): ScanOutcome {
+    // A single page says `corrupt` or `flushed`, and the next request gets the problem.
+    if (!this.scan.spec.framed) return 'ok';
+    if (problem === undefined) {
+      this.sink.end?.({ filters: this.filters.all().map(endOf), ...this.sparse?.endMembers() });
+      return 'ok';
+    }
+    this.sink.error?.({ problem, filters: this.resumableFilters() });
+    return problem.code;
+  }
+
+  /** Ends a failed scan. Throws if nothing has been sent yet, and otherwise sends the error frame. */
+  private fail(problem: Problem, state: ScanState | null): ScanOutcome {
+    const named = problem.code === 'backend' ? { ...problem, detail: `${problem.detail} ${this.where()}` } : problem;
+    if (state === null || !this.scan.spec.framed) throw new Refusal(named);
+    this.sendLeftOut(this.sparse?.takeHeldBack() ?? []);
+    this.sink.error?.({ problem: named, filters: this.resumableFilters() });
+    return named.code;
+  }
+
+  /** Returns the filters for an `error` frame. In a sparse scan, only those that have had a page have a continuation. */
+  private resumableFilters(): readonly FilterProgress[] {
+    const filters = this.filters.all();
+    return this.scan.spec.isSparse ? filters.filter(({ totals }) => totals.pages > 0) : filters;
+  }
+
+  /** Says for an error message what was running. Nobody knows which of several filters was at fault, so none is named. */
+  private where(): string {
+    const [first, ...others] = this.filters.running();
+    if (first === undefined) return '';
+    if (others.length > 0)
+      return `${others.length + 1} filters were running. If this happens again, scan half of them at a time to find the cause.`;
+    const next = first.next_scan_offset;
+    return `Filter ${JSON.stringify(first.id)} ${next === undefined ? 'at its start' : `at offset ${next}`}.`;
+  }
+
+  /** Waits for the receiver, but not past the deadline or a stop: then a last slice closes the pages. */
+  private async receiver(): Promise<void> {
+    if (this.sink.isDrained !== false) return;
+    const leftMs = this.scan.deadlineAtMs - this.deps.clock.nowMs();
+    if (leftMs <= 0 || this.signals.stop.aborted) return;
+    await new Promise<void>((resolve) => {
+      const done = (): void => {
+        clearTimeout(timer);
+        this.signals.stop.removeEventListener('abort', done);
+        resolve();
+      };
+      const timer = setTimeout(done, leftMs);
+      this.signals.stop.addEventListener('abort', done, { once: true });
+      void this.sink.drained?.().then(done);
+    });
+  }
+}
+
+/** A group without a filter has no dialect, and neither has a refused entry. */
+function dialectsOf(filters: PlannedScan['spec']['filters']): string[] {
+  const dialects: string[] = [];
+  for (const { dialect } of filters) if (dialect !== '' && !dialects.includes(dialect)) dialects.push(dialect);
+  return dialects;
+}
+
+function endOf({ stop, ...filter }: FilterProgress): FilterEnd {
+  if (stop === undefined) throw new Error(`filter ${filter.id} has not stopped`);
+  return { ...filter, stop };
+}

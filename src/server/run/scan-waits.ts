@@ -1,0 +1,102 @@
+/**
+ * Holds a scan with `wait_ms` back until its log has a record to examine (docs/contract/scan-protocol.md §1).
+ *
+ * A scan that counts at most one record looks first. The real scan runs after the wait, so it gets the group's filter
+ * and the caller's grants of that moment.
+ *
+ * Invariant: a waiting scan holds no slot and no worker.
+ */
+import { setTimeout as pause } from 'node:timers/promises';
+import type { FairSemaphore } from '../admission/fair-semaphore.js';
+import type { Clock } from '../../core/clock.js';
+import { abortedBy } from './abort.js';
+import { refuseClientGone } from './acquire.js';
+import type { CallerLimits } from './caller-limits.js';
+import type { Logs } from './logs/logs.js';
+import type { PreparedScan, RunRequest, ScanSlot } from './run-request.js';
+import type { FilterEnd, ScanEnd, ScanSink } from './sink.js';
+
+/** What a wait needs of the runner. */
+interface Runner {
+  readonly logs: Logs;
+  readonly callers: Pick<CallerLimits, 'mayWait'>;
+  readonly stopped: AbortSignal;
+  admit(shard: string, arrivedAtMs: number, signal: AbortSignal, callerId?: string): Promise<ScanSlot | null>;
+  prepare(run: RunRequest, gone: AbortSignal): Promise<PreparedScan>;
+  scan(prepared: PreparedScan, sink: ScanSink, gone: AbortSignal): Promise<unknown>;
+}
+
+export interface Wait {
+  readonly waitMs: number;
+  /** Other partitions of the topic. The wait also ends once one of them has a record at its offset here. */
+  readonly others: ReadonlyMap<number, number>;
+  /** The memory that the scan holds meanwhile. */
+  readonly heldBytes: number;
+}
+
+/** A log that can't wait for its records, such as a store, is looked at this often. */
+const POLL_MS = 250;
+
+/** A waiting scan also holds a socket. At this size 2,048 may wait, and 512 more of quiet shards. */
+const WAITING_BYTES_MIN = 32 * 2 ** 10;
+
+export class ScanWaits {
+  readonly #runner: Runner;
+  readonly #clock: Clock;
+  readonly #waitingBytes: FairSemaphore;
+
+  constructor(runner: Runner, clock: Clock, waitingBytes: FairSemaphore) {
+    this.#runner = runner;
+    this.#clock = clock;
+    this.#waitingBytes = waitingBytes;
+  }
+
+  /** Returns the slot with which to run the scan. If it throws what a scan throws, it has released `run.slot`. */
+  async wait(run: RunRequest, { waitMs, others, heldBytes }: Wait, gone: AbortSignal): Promise<ScanSlot> {
+    const [runner, clock] = [this.#runner, this.#clock];
+    const { place } = run.query;
+    let { slot } = run;
+    if (waitMs === 0) return slot;
+    const [units, nowMs] = [Math.max(heldBytes, WAITING_BYTES_MIN), clock.nowMs()];
+    const room = this.#waitingBytes.take({ shard: slot.shard, units, nowMs, deadlineAtMs: nowMs }, () => undefined);
+    if (room.state === 'refused') return slot;
+    try {
+      const over = abortedBy([gone, runner.stopped], waitMs);
+      const ending = over.signal;
+      try {
+        while (!ending.aborted && runner.callers.mayWait(slot.callerId)) {
+          const end = await idleEnd(runner, { ...run, slot }, gone);
+          if (end === undefined) break;
+          slot.release();
+          const log = runner.logs.of(place);
+          if (log.wait === undefined) await pause(POLL_MS, undefined, { signal: ending }).catch(() => undefined);
+          else {
+            await log.wait(place, new Map(others).set(place.partition_id, end), ending);
+            over.abort();
+          }
+          slot = (await runner.admit(slot.shard, clock.nowMs(), gone, slot.callerId)) ?? refuseClientGone();
+        }
+      } finally {
+        over.abort();
+      }
+      return slot;
+    } catch (thrown) {
+      slot.release();
+      throw thrown;
+    } finally {
+      room.permit.release(clock.nowMs());
+    }
+  }
+}
+
+/** Returns the log's end if every filter is there already, and so has nothing to examine or report. */
+async function idleEnd(runner: Runner, run: RunRequest, gone: AbortSignal): Promise<number | undefined> {
+  const query = { ...run.query, reply: 'count', budgets: { ...run.query.budgets, max_examined: 1, pages: 1 } } as const;
+  const prepared = await runner.prepare({ ...run, query, encoding: 'plain', framed: true, isCounted: false }, gone);
+  let ends: readonly FilterEnd[] = [];
+  const end = ({ filters }: ScanEnd): void => void (ends = filters);
+  await runner.scan(prepared, { page: () => undefined, end }, gone);
+  const isIdle =
+    ends.length > 0 && ends.every(({ stop, totals }) => stop === 'end_of_visible' && totals.examined === 0);
+  return isIdle ? (ends[0]!.frontier ?? -1) + 1 : undefined;
+}

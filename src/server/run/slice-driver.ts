@@ -1,0 +1,274 @@
+/**
+ * Hands the slices of one run to the workers. Scans, previews and diffs all go through it, and the warm-up scan builds
+ * its task here. They differ only in what they do with a slice's reply.
+ *
+ * Invariants:
+ * - Each slice waits for a turn and gives it back when the worker answers. A run has no worker between slices.
+ * - Permission is checked after that wait, right before the slice starts.
+ * - Schemas are fetched between slices, and every later slice carries the answers.
+ * - A busy worker reads no messages, so a run is cancelled through a flag in shared memory.
+ */
+import type { FairSemaphore, SemaphoreRefusal } from '../admission/fair-semaphore.js';
+import type { Clock } from '../../core/clock.js';
+import { copyBytes } from '../../core/copy-bytes.js';
+import { type Problem, Refusal } from '../../core/error-codes.js';
+import { onceForEach } from '../../core/once-for-each.js';
+import type { PageMemory } from '../../core/page-memory.js';
+import type { TaskPool } from '../pool/scan-pool.js';
+import type { ScanSpec } from '../../engine/scan/plan/spec.js';
+import { distrustsSchemas } from '../../engine/scan/plan/plan-schemas.js';
+import { schemasOf } from '../../views/tasks/plan-trial.js';
+import {
+  type BlockTask,
+  type ChunksTask,
+  CONTROL_CANCEL,
+  CONTROL_CELLS,
+  type ExaminedTimes,
+  hasLongSlices,
+  type PageOut,
+  type SchemaName,
+  type SliceBounds,
+  type SliceReply,
+  type SliceTask,
+  type ExplainTask,
+  type WorkerReply,
+} from '../../engine/scan/task.js';
+import type { InlineBytes } from '../../engine/source/inline.js';
+import type { ChunkWanted, LogChunk } from '../../engine/source/log-chunk.js';
+import type { LogReading } from '../../connectors/remote/log-reading.js';
+import { packedForThread } from '../../api/msgpack.js';
+import { abortedBy } from './abort.js';
+import type { BodyMemory } from './body-memory.js';
+import { compileMsOf, schemaCompileMs } from './compile-time.js';
+import { acquire } from './acquire.js';
+import { metSchemas, type OwnSchemas } from './fetched-schemas.js';
+import type { Registries } from './registries.js';
+import type { RunMetrics } from './run-metrics.js';
+
+/** A scan that is ready for its first slice. */
+export interface PlannedScan {
+  readonly spec: ScanSpec;
+  /** Unique in the process. Workers cache the compiled scan under this key. */
+  readonly scanKey: string;
+  readonly inline: readonly InlineBytes[];
+  /** It is abandoned if a worker is lost, whose thread may go on reading `inline`. */
+  readonly bodyMemory?: BodyMemory | undefined;
+  /** Fetches chunks of the log, if the scan reads from a broker. */
+  readonly log?: Pick<LogReading, 'next'> | undefined;
+  /** The log's first chunk, if it was fetched ahead. */
+  readonly chunk?: LogChunk | undefined;
+  readonly deadlineAtMs: number;
+  readonly bounds: SliceBounds;
+  readonly shard: string;
+  /** Returns false once the caller has lost permission. If absent, permission isn't checked. */
+  readonly mayRead?: (() => boolean) | undefined;
+  /** The schemas that its inline bytes may name, if not all. */
+  readonly ownSchemas?: OwnSchemas | undefined;
+  /** Called for each page before it is sent. */
+  readonly onPage?: (page: PageOut) => void;
+  /** Called with what each slice has for the receiver, before that is sent. */
+  readonly onSend?: (reply: Pick<SliceReply, 'begin' | 'pages' | 'sparse' | 'sampledForHints'>) => void;
+  /** Called after each slice of a search's scan. */
+  readonly onTimes?: (times: ExaminedTimes) => void;
+  /** If false, the scan's records and pages stay out of the metrics. */
+  readonly isCounted?: boolean | undefined;
+}
+
+/** The parts of the runtime that a run uses. */
+export interface ScanDeps {
+  readonly pool: Pick<TaskPool, 'run'>;
+  readonly turns: FairSemaphore;
+  readonly metrics: RunMetrics;
+  readonly clock: Clock;
+  readonly pageMemory?: PageMemory | undefined;
+  readonly registries?: Registries;
+  /** Called after each slice of a scan, with what the slice did with columns. */
+  readonly onSlice?: ((scan: PlannedScan, task: SliceTask, report: SliceReply['columns']) => void) | undefined;
+}
+
+/** The two ways to stop a run from outside. */
+export interface ScanSignals {
+  /** The receiver has disconnected. The run ends after the current slice. */
+  readonly gone: AbortSignal;
+  /** The run must close its pages with `cancelled` now. Also aborts when the receiver disconnects. */
+  readonly stop: AbortSignal;
+}
+
+export interface SliceDriver {
+  /** The task of the first slice. Later slices differ from it only in `state` and `chunk`. */
+  readonly first: SliceTask;
+  /** The chunk of a broker's log for the next slice. */
+  chunk: LogChunk | undefined;
+  /** True if the last slice has sent a page. */
+  hasSentPages?: boolean;
+  /** Set if a slice lost its worker. Resolves when that thread has really stopped. */
+  lostWorker?: Promise<void>;
+  /**
+   * Waits for a turn and runs one slice. Returns the worker's reply, the semaphore's refusal, or `null` if the receiver
+   * disconnected during the wait. By default the wait has no limit: a slice past the deadline still has pages to close.
+   */
+  run<T>(
+    task: SliceTask | ChunksTask | ExplainTask | BlockTask,
+    waitEndsAtMs?: number,
+  ): Promise<WorkerReply<T> | { readonly refusal: SemaphoreRefusal } | null>;
+  /**
+   * Call it with the `wanted` of every reply. Returns a problem if the registry is down or hasn't answered by the
+   * deadline. After a stop it returns none, because the next slice only closes the pages.
+   */
+  fetchSchemas(wanted: readonly SchemaName[] | undefined): Promise<Problem | undefined>;
+  /**
+   * Replaces `chunk` if a slice wants the next one, and returns a problem if the broker refuses. After a stop or the
+   * deadline there is no chunk, and the next slice only closes the pages.
+   */
+  fetchChunk(wanted: ChunkWanted | undefined): Promise<Problem | undefined>;
+}
+
+/** The caller lost permission, before the scan or during it (docs/operating/access-control.md). */
+export const REVOKED: Problem = {
+  code: 'forbidden',
+  detail: 'Your API key or token no longer allows reading this source. It may have expired or been revoked.',
+};
+
+/** Without a reason, each abort would build an exception with its stack. */
+const FETCH_OVER = new Error('The fetch is over.');
+
+/** The tasks of a search share one spec. */
+const PACKED_SPECS = new WeakMap<ScanSpec, SharedArrayBuffer>();
+
+/** All scans with a remembered list of filters share its plan, and so what follows from the plan. */
+const packedFiltersOf = onceForEach((filters: ScanSpec['filters']) => sharedCopyOf(packedForThread(filters)));
+
+const compileMsOfFilters = onceForEach((filters: ScanSpec['filters']) => ({
+  ms: compileMsOf({ filters, schemas: [] }),
+}));
+
+const FLOODED: Problem = {
+  code: 'unavailable',
+  detail: 'Too many records that were sent inline name unknown schemas. Scan the stored segments without them.',
+};
+
+/** Calls `use` with a driver for the scan. Until `use` is done, `signals.stop` sets the workers' cancel flag. */
+export async function driveSlices<Result>(
+  scan: PlannedScan,
+  { pool, turns, clock, registries }: ScanDeps,
+  signals: ScanSignals,
+  use: (driver: SliceDriver) => Promise<Result>,
+): Promise<Result> {
+  const compileMs = compileMsOfFilters(scan.spec.filters).ms + schemaCompileMs(scan.spec.schemas);
+  const { topic, segments, registry, isRestricted = false } = scan.spec;
+  const fetched = registries?.of(registry).fetched;
+  // In a flood of unknown ids, the policy `pass` delivers records unjudged. A group's reader must not cause one.
+  const mayFlood = isRestricted && segments.some(({ place }) => 'inline' in place);
+  const met = metSchemas(fetched, mayFlood ? `bytes sent for ${topic}` : topic, scan.ownSchemas);
+  const driver: SliceDriver = {
+    first: firstSliceTask(scan),
+    chunk: scan.chunk,
+    async run<T>(task: SliceTask | ChunksTask | ExplainTask | BlockTask, waitEndsAtMs = Infinity) {
+      // A first slice is always urgent. A short scan may share its shard with long ones, and on an overloaded machine a
+      // quiet shard's turns take so long that it can look busy.
+      // A scan that sends pages has short slices, and would fall behind if it waited for the long slices of others.
+      const isDeferrable =
+        task.kind === 'slice' && task.state !== null && !driver.hasSentPages && hasLongSlices(scan.spec);
+      const ask = { shard: scan.shard, units: 1, deadlineAtMs: waitEndsAtMs, isDeferrable };
+      const turn = await acquire(turns, ask, clock, signals.gone);
+      if (turn === null || 'refusal' in turn) return turn;
+      try {
+        if (scan.mayRead?.() === false) return { problem: REVOKED };
+        const told = met === undefined ? task : { ...task, registry, answers: met.answers };
+        const extraMs = (met?.compileMs ?? 0) + (task.kind === 'trial' ? schemaCompileMs(schemasOf(task)) : 0);
+        return await pool.run<T>(told, compileMs + extraMs, (silent) => {
+          driver.lostWorker = silent;
+          scan.bodyMemory?.abandon();
+        });
+      } finally {
+        turn.permit.release(clock.nowMs());
+      }
+    },
+    async fetchSchemas(wanted) {
+      try {
+        await met?.fetch(wanted, { deadlineAtMs: scan.deadlineAtMs, signals: [signals.stop] });
+      } catch (thrown) {
+        if (!(thrown instanceof Refusal)) throw thrown;
+        if (!signals.stop.aborted) return thrown.problem;
+      }
+      return mayFlood && met?.answers?.isFlooded && distrustsSchemas(scan.spec) ? FLOODED : undefined;
+    },
+    async fetchChunk(wanted) {
+      if (wanted === undefined) return undefined;
+      driver.chunk = undefined;
+      try {
+        driver.chunk = await nextChunk(scan.log!, wanted, scan.deadlineAtMs - clock.nowMs(), signals.stop);
+      } catch (thrown) {
+        if (!(thrown instanceof Refusal)) throw thrown;
+        return thrown.problem;
+      }
+      return undefined;
+    },
+  };
+  const cancel = (): void => {
+    Atomics.store(new Int32Array(driver.first.control), CONTROL_CANCEL, 1);
+  };
+  signals.stop.addEventListener('abort', cancel, { once: true });
+  if (signals.stop.aborted) cancel();
+  try {
+    return await use(driver);
+  } finally {
+    signals.stop.removeEventListener('abort', cancel);
+  }
+}
+
+/** Returns undefined if the time runs out or `stop` aborts first. Throws the broker's refusal. */
+export async function nextChunk(
+  log: NonNullable<PlannedScan['log']>,
+  wanted: ChunkWanted,
+  leftMs: number,
+  stop: AbortSignal,
+): Promise<LogChunk | undefined> {
+  const ending = abortedBy([stop], Math.max(0, Math.ceil(leftMs)));
+  try {
+    return await log.next(wanted, ending.signal);
+  } catch (thrown) {
+    if (thrown instanceof Refusal || !ending.signal.aborted) throw thrown;
+    return undefined;
+  } finally {
+    ending.abort(FETCH_OVER);
+  }
+}
+
+/** Allows a slice `factor` times the records and bytes, in the same time. */
+export function widened({ recordsMax, bytesMax, timeMaxMs }: SliceBounds, factor: number): SliceBounds {
+  return { recordsMax: recordsMax * factor, bytesMax: bytesMax * factor, timeMaxMs };
+}
+
+/** Builds the task of a scan's first slice. The spec goes into shared memory, so it isn't copied for every slice. */
+export function firstSliceTask({ spec, scanKey, inline, bounds, deadlineAtMs }: Omit<PlannedScan, 'shard'>): SliceTask {
+  const isRemembered = spec.filtersKey !== undefined;
+  if (!PACKED_SPECS.has(spec))
+    PACKED_SPECS.set(spec, sharedCopyOf(packedForThread(isRemembered ? { ...spec, filters: [] } : spec)));
+  return {
+    kind: 'slice',
+    scanKey,
+    spec: PACKED_SPECS.get(spec)!,
+    ...(isRemembered && { packedFilters: packedFiltersOf(spec.filters) }),
+    control: new SharedArrayBuffer(CONTROL_CELLS * Int32Array.BYTES_PER_ELEMENT),
+    inline,
+    state: null,
+    bounds,
+    deadlineAtMs,
+  };
+}
+
+/** Copies bytes into memory that all workers can read. */
+export function sharedCopyOf(bytes: Uint8Array): SharedArrayBuffer {
+  const memory = new SharedArrayBuffer(bytes.byteLength);
+  copyBytes(bytes, new Uint8Array(memory), 0);
+  return memory;
+}
+
+/** Makes a plan's inline segments visible to all workers. A segment is copied only if its memory isn't shared yet. */
+export function inSharedMemory(views: readonly Uint8Array[]): InlineBytes[] {
+  return views.map((view) => {
+    const { buffer, byteOffset, byteLength } = view;
+    return buffer instanceof SharedArrayBuffer ? new Uint8Array(buffer, byteOffset, byteLength) : sharedCopyOf(view);
+  });
+}

@@ -1,0 +1,64 @@
+/**
+ * Joins what the slices of a sparse scan report (`scan/sparse-reply.ts`) into the contents of its frames.
+ *
+ * Invariant: a record appears once for each reason, even if a slice has ended between two filters of that record.
+ */
+import { LEFT_OUT_IDS_MAX } from '../../core/limits/page-limits.js';
+import type { ScanSpec } from '../../engine/scan/plan/spec.js';
+import type { RefusedFilter, SparseSlice } from '../../engine/scan/sparse-slice.js';
+import type { LeftOutFrame } from '../../api/reply-frames.js';
+import type { ScanEnd } from './sink.js';
+
+type LeftOutRecords = LeftOutFrame['records'];
+
+export class SparseFrames {
+  readonly #filters: ScanSpec['filters'];
+  #refused: readonly RefusedFilter[] = [];
+  #others: SparseSlice['others'];
+  /** The entries for the newest record that was left out. The next slice may add filters to them. */
+  #heldBack: LeftOutRecords = [];
+
+  constructor(filters: ScanSpec['filters']) {
+    this.#filters = filters;
+  }
+
+  /** Takes the report of a slice, and returns the records for a `left_out` frame. */
+  takeSlice({ leftOut, refused, others }: SparseSlice, isLast: boolean): LeftOutRecords {
+    this.#refused = refused ?? this.#refused;
+    this.#others = others;
+    const earlier = this.takeHeldBack();
+    const records = [...earlier];
+    for (const record of leftOut) {
+      const same = earlier.find(({ offset, reason }) => offset === record.offset && reason === record.reason);
+      if (same === undefined) records.push(record);
+      else addFilters(same, record);
+    }
+    if (isLast) return records;
+    const newestOffset = records.at(-1)?.offset;
+    this.#heldBack = records.filter(({ offset }) => offset === newestOffset);
+    return records.filter(({ offset }) => offset !== newestOffset);
+  }
+
+  /** Returns the records that no frame has yet. Call it before an `error` frame. */
+  takeHeldBack(): LeftOutRecords {
+    return this.#heldBack.splice(0);
+  }
+
+  /** Returns the members that the `end` frame has beside `filters`. */
+  endMembers(): Pick<ScanEnd, 'others' | 'refused'> {
+    const idOf = (filter: number): string => this.#filters[filter]!.id;
+    const refused = this.#refused.map(({ filter, problem }) => ({ id: idOf(filter), problem }));
+    if (this.#others === undefined) return { others: { count: 0, matches: [] }, refused };
+    const { anyFilter: _anyFilter, counts: _counts, matches, ...progress } = this.#others;
+    const named = matches.map(({ filter, matched, offsets }) =>
+      offsets === undefined ? { id: idOf(filter), matched } : { id: idOf(filter), matched, offsets },
+    );
+    return { others: { ...progress, matches: named }, refused };
+  }
+}
+
+function addFilters(record: LeftOutRecords[number], more: LeftOutRecords[number]): void {
+  record.filter_count += more.filter_count;
+  if (record.filter_count <= LEFT_OUT_IDS_MAX) record.ids = record.ids!.concat(more.ids!);
+  else delete record.ids;
+}

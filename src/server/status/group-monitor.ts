@@ -1,0 +1,223 @@
+/**
+ * Tells the catalog what the reads of groups run into, and reports when a group gets stuck or goes on
+ * (docs/contract/catalog.md §8).
+ *
+ * Invariants:
+ * - No page waits for this, and no scan fails by it. A page without news costs one lookup in a map.
+ * - Over HTTP, only the reads of callers who may store the group's offsets count.
+ */
+import type { FaultEvent, GroupKey, GroupProgress, LogPlace, NotedReader, ReadNote } from '../catalog/catalog.js';
+import type { Clock } from '../../core/clock.js';
+import { problemOf, Refusal, type Problem } from '../../core/error-codes.js';
+import { onceForEach } from '../../core/once-for-each.js';
+import { RecentlyUsed } from '../../core/recently-used.js';
+import { FAULT_CHECK_MS, NOTES_KEPT, NOTES_PER_WRITE, PLACE_REPEAT_MS } from '../../core/limits/status-limits.js';
+import { isViewKey } from '../../core/view-key.js';
+import type { PageOut } from '../../engine/scan/task.js';
+import type { ScanQuery, TopicPlace } from '../../engine/scan/plan/query.js';
+import type { PreparedScan, Rights } from '../run/run-request.js';
+import { BaseReads } from '../../views/status/base-reads.js';
+import { ByteRates } from '../../views/status/byte-rates.js';
+import { Gaps, type GapsOptions } from '../../views/status/gaps.js';
+import { GroupTallies, type ReadCounts, type Warn } from './group-tallies.js';
+import { NamedReads } from '../../views/status/named-reads.js';
+import { SentIdentities } from './sent-identities.js';
+import { UNJUDGED_REASONS } from '../../views/status/unjudged-rows.js';
+import { WaitingClients } from '../../views/status/waiting-clients.js';
+
+export interface GroupMonitorOptions extends Pick<GapsOptions, 'leaders'> {
+  readonly progress: GroupProgress;
+  readonly clock: Clock;
+  onEvent(event: FaultEvent): void;
+  /** Logs the records that are left out. */
+  readonly warn?: Warn;
+  /** Called with any exception other than a `Refusal`. */
+  onFault(fault: unknown): void;
+}
+
+/** Never rejects. */
+export type RefusalListener = (thrown: unknown) => Promise<void>;
+
+/** Returns a text that is the same for equal readers. */
+export const keyOfReader = onceForEach((reader: NotedReader) => JSON.stringify(reader));
+
+export class GroupMonitor {
+  readonly sent = new SentIdentities();
+  readonly namedReads = new NamedReads();
+  readonly gaps: Gaps;
+  readonly tallies: GroupTallies;
+  readonly baseReads: BaseReads;
+  readonly byteRates: ByteRates;
+  /** The listener's clients that wait because their group is unknown. */
+  readonly unknownReaders: WaitingClients;
+  /** Those that wait for a view that the catalog doesn't have. */
+  readonly lostViewReaders: WaitingClients;
+  readonly #options: GroupMonitorOptions;
+  /** When each note is news again. */
+  readonly #dueAtMs = new RecentlyUsed<number>(NOTES_KEPT, Infinity);
+  readonly #scanners = new RecentlyUsed<true>(NOTES_KEPT, Infinity);
+  readonly #queue: ReadNote[] = [];
+  #timer: NodeJS.Timeout | undefined;
+  #saving: Promise<void> | undefined;
+
+  constructor(options: GroupMonitorOptions) {
+    this.#options = options;
+    this.gaps = new Gaps(options);
+    this.tallies = new GroupTallies(options.clock, options.warn ?? (() => undefined));
+    this.baseReads = new BaseReads(options.clock);
+    this.byteRates = new ByteRates(options.clock);
+    this.unknownReaders = new WaitingClients(options.clock);
+    this.lostViewReaders = new WaitingClients(options.clock);
+  }
+
+  start(): void {
+    this.#timer = setInterval(() => this.#wake(), FAULT_CHECK_MS).unref();
+  }
+
+  stop(): void {
+    clearInterval(this.#timer);
+    this.#timer = undefined;
+  }
+
+  /** Resolves when the catalog has the notes taken so far, or has failed. */
+  async saved(): Promise<void> {
+    await this.#saving;
+  }
+
+  /** Returns the scan with a listener for the pages of its groups. The listener doesn't keep the request alive. */
+  monitored(query: ScanQuery, prepared: PreparedScan, rights?: Rights): PreparedScan {
+    const { spec } = prepared.planned;
+    const { stream, topic, generation, partitionId, filters, diagnostic } = spec;
+    const names = consumedGroups(query, rights);
+    if (diagnostic || names.every((group) => group === undefined)) return prepared;
+    const place = placeOf(query.place);
+    if (place === undefined)
+      for (const group of names) this.#scanners.set(JSON.stringify([stream, topic, group]), true, 0);
+    const source = JSON.stringify([stream, topic, generation, place]);
+    const note = ({ filter, fault, counts }: Pick<PageOut, 'filter' | 'fault' | 'counts'>): void => {
+      const { group: policy, revision } = filters[filter]!.resolved ?? {};
+      const group = names[filter];
+      if (policy === undefined || group === undefined) return;
+      const key = `${source}${policy.group_id} ${policy.policy_generation} ${group}`;
+      const reader = { group: { stream, topic, group }, generation, policy };
+      if (place !== undefined) this.#take(key, PLACE_REPEAT_MS, { place, ...reader });
+      this.tallies.count(reader, counts);
+      if (fault === undefined) return;
+      const offset = fault.offset ?? (fault.offset_before === undefined ? undefined : fault.offset_before + 1);
+      this.takeFault({ ...reader, revision, fault: { ...fault, partition_id: partitionId, offset } });
+    };
+    // A group that has read everything before the damage gets a refusal instead of a page.
+    const onRefusal = ({ code: reason, segment, offset_before }: Problem): void => {
+      if (segment === undefined) return;
+      const fault = { reason, ...(offset_before === undefined ? {} : { offset_before }) };
+      for (const filter of names.keys()) note({ filter, fault, counts: { examined: 0 } });
+    };
+    const onPage = (page: PageOut): void => {
+      if (names[page.filter] !== undefined) this.sent.note(spec, page);
+      note(page);
+    };
+    return { ...prepared, onRefusal, planned: { ...prepared.planned, onPage } };
+  }
+
+  /** True if this replica has scanned segments that a request named for the group. That leaves no place in the catalog. */
+  hasScanned({ stream, topic, group }: GroupKey): boolean {
+    return this.#scanners.get(JSON.stringify([stream, topic, group])) ?? false;
+  }
+
+  /**
+   * Returns what to call if the scan is refused. It takes note if a group's stored offset doesn't fit its log.
+   *
+   * The refusal can't tell: a continuation is checked in place of the stored offset, and it may be stale while that is
+   * sound. So `prepare` gets a scan that starts at the stored offsets. The result doesn't keep the request alive.
+   */
+  refusalListener(
+    query: ScanQuery,
+    rights: Rights | undefined,
+    prepare: (query: ScanQuery) => Promise<void>,
+  ): RefusalListener | undefined {
+    const { place, isDiagnostic } = query;
+    if (isDiagnostic === true || place.segments !== undefined) return undefined;
+    const groups = [...new Set(consumedGroups(query, rights))].filter((group) => group !== undefined);
+    if (groups.length === 0) return undefined;
+    return async (thrown) => {
+      if (problemOf(thrown).code !== 'source_changed') return;
+      const filters = groups.map((group, index) => ({ id: String(index), group }));
+      await prepare({ place, filters, start: 'next' }).catch((refusal: unknown) => {
+        const { code, field } = problemOf(refusal);
+        const group = groups.find((_, index) => field === `/filters/${index}/group`);
+        if (code !== 'source_changed' || group === undefined) return;
+        const { stream, topic, generation = '' } = place.source;
+        const fault = { partition_id: place.partition_id, offset: undefined, reason: code };
+        this.takeFault({ group: { stream, topic, group }, generation, policy: undefined, fault });
+      });
+    };
+  }
+
+  /** Takes note that a group reads through the Kafka listener. */
+  takeListenerRead(reader: NotedReader): void {
+    // A view has no other place, so it needs no note.
+    if (isViewKey(reader.group)) return;
+    this.#take(keyOfReader(reader), PLACE_REPEAT_MS, { place: 'listener', ...reader });
+  }
+
+  /** Counts what the listener has served to a group or a view. */
+  takeServed(reader: NotedReader, counts: ReadCounts): void {
+    this.tallies.count(reader, counts);
+    for (const unjudged of UNJUDGED_REASONS)
+      if (counts.leftOut?.[unjudged])
+        this.#take(keyOfReader(reader) + unjudged, PLACE_REPEAT_MS, { ...reader, unjudged });
+  }
+
+  /** Takes note that a group has met a fault, or has passed one. */
+  takeFault(note: ReadNote): void {
+    if ('fault' in note) this.tallies.noteFault(note.group, note.fault);
+    this.#take(JSON.stringify(note), FAULT_CHECK_MS, note);
+  }
+
+  #take(key: string, repeatMs: number, note: ReadNote): void {
+    const nowMs = this.#options.clock.nowMs();
+    if (nowMs < (this.#dueAtMs.get(key) ?? -Infinity) || this.#queue.length >= NOTES_KEPT) return;
+    this.#dueAtMs.set(key, nowMs + repeatMs, 0);
+    this.#queue.push(note);
+    this.#wake();
+  }
+
+  #wake(): void {
+    this.#saving ??= this.#save();
+  }
+
+  /** If the catalog fails, the notes stay queued for the next time. */
+  async #save(): Promise<void> {
+    const { progress, onEvent, onFault } = this.#options;
+    try {
+      let events: FaultEvent[];
+      do {
+        // An embedded catalog works on this thread, so let pages go out first.
+        await new Promise((resolve) => setImmediate(resolve));
+        if (this.#timer === undefined) return;
+        const notes = this.#queue.slice(0, NOTES_PER_WRITE);
+        events = await (notes.length > 0 ? progress.note(notes) : progress.closePassed());
+        this.#queue.splice(0, notes.length);
+        for (const event of events) onEvent({ ...event, fault: this.tallies.withFacts(event.group, event.fault) });
+      } while (this.#queue.length > 0 || events.length > 0);
+    } catch (thrown) {
+      if (!(thrown instanceof Refusal)) onFault(thrown);
+    } finally {
+      this.#saving = undefined;
+    }
+  }
+}
+
+/** Returns, for each filter of a scan, its group if the caller is one of that group's consumers. */
+function consumedGroups({ place, filters }: ScanQuery, rights?: Rights): (string | undefined)[] {
+  const { stream, topic } = place.source;
+  return filters.map(({ group }) =>
+    group && rights?.consumes({ stream, topic, group }) === false ? undefined : group,
+  );
+}
+
+function placeOf({ store, broker, isolation }: TopicPlace): LogPlace | undefined {
+  const more = isolation === 'uncommitted' ? { isolation } : {};
+  if (broker !== undefined) return { broker, ...more };
+  return store === undefined ? undefined : { store, ...more };
+}

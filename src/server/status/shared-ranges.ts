@@ -1,0 +1,57 @@
+/** Lets the groups of one list or scrape share the ranges of the logs that they read, because many read the same topic. */
+import type { LogState } from '../../core/same-log.js';
+import type { TopicPlace } from '../../engine/scan/plan/query.js';
+import type { Range } from '../../connectors/remote/remote-log.js';
+import type { Log, LogCall, MeasuredTopic, MeasureTopic } from '../run/logs/log.js';
+import type { Logs } from '../run/logs/logs.js';
+
+/** A topic's ranges as one group sees them. */
+export interface GroupRanges {
+  readonly ids: readonly number[];
+  /** True if each range takes scans. A broker has told them all at once. */
+  readonly isScanned: boolean;
+  /** `done` is the offset at which the group goes on. `state` is what its stored offset must fit, if the log tells that. */
+  rangeOf(partition: number, done: number): Promise<Range & { readonly state: LogState | undefined }>;
+}
+
+export class SharedRanges {
+  readonly #logs: Logs;
+  readonly #call: LogCall;
+  /** One for each log, so that a broker that is down delays the list only once. */
+  readonly #measures = new Map<Log, MeasureTopic>();
+  readonly #topics = new Map<string, Promise<MeasuredTopic>>();
+
+  constructor(logs: Logs, call: LogCall) {
+    this.#logs = logs;
+    this.#call = call;
+  }
+
+  async of(topic: TopicPlace): Promise<GroupRanges> {
+    const log = this.#logs.of(topic);
+    const key = JSON.stringify(topic);
+    let isOfOtherGroup = this.#topics.has(key);
+    let measured = await kept(this.#topics, key, () => this.#measure(log, topic));
+    const rangeOf: GroupRanges['rangeOf'] = async (partition, done) => {
+      // The group may have read records that arrived after the range was found for another group.
+      if (isOfOtherGroup && done > (await measured.rangeOf(partition)).end) {
+        isOfOtherGroup = false;
+        this.#topics.delete(key);
+        measured = await kept(this.#topics, key, () => this.#measure(log, topic));
+      }
+      return { ...(await measured.rangeOf(partition)), state: measured.state };
+    };
+    return { ids: measured.ids, isScanned: log.measure === undefined, rangeOf };
+  }
+
+  async #measure(log: Log, topic: TopicPlace): Promise<MeasuredTopic> {
+    const measure = kept(this.#measures, log, () => this.#logs.measure(log, this.#call));
+    const measured = await measure(topic);
+    const ranges = new Map<number, Promise<Range>>();
+    return { ...measured, rangeOf: (partition) => kept(ranges, partition, () => measured.rangeOf(partition)) };
+  }
+}
+
+function kept<Key, Value>(known: Map<Key, Value>, key: Key, find: () => Value): Value {
+  if (!known.has(key)) known.set(key, find());
+  return known.get(key)!;
+}

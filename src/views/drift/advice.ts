@@ -1,0 +1,101 @@
+/** Says what a drift means for one view or group. */
+import { tableFormOf } from '../../core/options/filter-options.js';
+import { commandText, shellWord } from '../../core/shell-word.js';
+import type { DriftMembers, PastDrift, SchemaDrift } from '../../api/group-status.js';
+import { changeSteps, rewindSteps, timeText } from './repair-steps.js';
+import { isLeak, isOpen, type StoredDrift } from './stored-drift.js';
+import type { WatchedFilter } from './watched-filters.js';
+
+const WITHHELD: SchemaDrift = {
+  detail: 'The newest records have changed in a field that is tested or hidden.',
+  steps: ['To see which, you need filter:read here, and a permission on the topic that has the records.'],
+};
+
+export const WHY_WITHHELD =
+  'To see why, you need filter:read here, and a permission on the topic that has the records.';
+
+/** The changes that a status names. An envelope changes every field. */
+const CHANGES_SHOWN = 4;
+
+const ENDINGS: Readonly<Record<PastDrift['ended_by'], string>> = {
+  repair: 'a change of the definition',
+  producer: "the producer's return to the old form",
+  acceptance: 'its acceptance',
+};
+
+/** Without `isTold`, the members name no field, place or time. `filter` is undefined if it can't be compiled now. */
+export function driftMembersOf(
+  filter: WatchedFilter | undefined,
+  drifts: readonly StoredDrift[],
+  isTold: boolean,
+): DriftMembers {
+  if (filter === undefined)
+    return drifts.some(({ end }) => !end) ? { schema_drift: { detail: WITHHELD.detail, steps: [] } } : {};
+  const open = drifts.filter((drift) => isOpen(filter, drift));
+  if (!isTold) return open.length > 0 ? { schema_drift: WITHHELD } : {};
+  const past = drifts.filter((drift) => !open.includes(drift)).map((drift) => pastDriftOf(filter, drift));
+  const warning = warningOf(filter, open);
+  return { ...(warning && { schema_drift: warning }), ...(past.length > 0 && { past_drifts: past }) };
+}
+
+function pastDriftOf(filter: WatchedFilter, drift: StoredDrift): PastDrift {
+  const { topic, binding } = filter;
+  const { field, change, timeMs, ranges, hasMoreRanges } = drift;
+  // Only the next round stores a repair.
+  const { by, atMs } = drift.end ?? { by: 'repair', atMs: binding.bound_at_micros / 1000 };
+  const places = ranges.map(
+    ({ partition_id, offset, end_offset }) =>
+      `${offset} ${end_offset === undefined ? 'and later' : `to ${end_offset - 1}`} of partition ${partition_id}`,
+  );
+  const harm = isLeak(drift) ? 'The hidden field may have been delivered' : 'Matches may have been missed';
+  // A repair prints its own rewind. The producer's return doesn't, and leaves the changed records in the log.
+  const [rewind] = by === 'producer' ? rewindSteps(filter, timeMs) : [];
+  const recovery = rewind ? ` A filter finds those matches only if it reads both forms. ${rewind}` : '';
+  return {
+    field,
+    detail:
+      `${timeMs > 0 ? `From ${timeText(timeMs)}, records` : 'Records'} of ${topic} were found to ${change.replace(/^can't be/, 'not be')}. ` +
+      `The warning ended at ${timeText(atMs)} with ${ENDINGS[by]}. ` +
+      `${harm} at offsets ${places.join(', ')}${hasMoreRanges ? ', and in more partitions' : ''}.${recovery}`,
+    ended_by: by,
+    ...(timeMs > 0 && { at_micros: timeMs * 1000 }),
+    ended_at_micros: Math.round(atMs * 1000),
+    ranges,
+  };
+}
+
+function acceptCommand({ key, view }: WatchedFilter, fields: readonly string[]): string {
+  const flags = fields.map((field) => `--field ${shellWord(field)}`);
+  return view
+    ? commandText('winnow view accept-drift', [view.name], ...flags)
+    : commandText('winnow group accept-drift', [key.stream, key.topic, key.group], ...flags);
+}
+
+function warningOf(filter: WatchedFilter, open: readonly StoredDrift[]): SchemaDrift | undefined {
+  const [tested, hidden] = [open.filter((drift) => !isLeak(drift)), open.filter(isLeak)];
+  const drifts = [...hidden, ...tested];
+  const [first] = drifts.toSorted((a, b) => a.timeMs - b.timeMs);
+  if (first === undefined) return undefined;
+  const { partition, offset, timeMs } = first;
+  const changes = [...new Set(drifts.map(({ change }) => change))].slice(0, CHANGES_SHOWN);
+  const fields = [...new Set(drifts.map(({ field }) => field))];
+  const sentences = [
+    `The newest records of ${filter.topic} ${changes.join('; and they ')}.`,
+    `That began near offset ${offset} of partition ${partition}${timeMs > 0 ? `, at ${timeText(timeMs)}` : ''}.`,
+    hidden.length > 0 && 'A hidden field may now be delivered under another name.',
+    tested.length > 0 && 'The filter may miss matches, or select wrong records.',
+    tested.length > 0 &&
+      tableFormOf(filter.revision.beside) === 'upsert' &&
+      'Readers may get tombstones for valid rows.',
+  ];
+  return {
+    detail: sentences.filter(Boolean).join(' '),
+    steps: [...changeSteps(filter, tested, hidden), ...(tested.length > 0 ? rewindSteps(filter, timeMs) : [])],
+    fields,
+    ...(tested.length === 0 && { only_hidden: true }),
+    partition_id: partition,
+    offset,
+    ...(timeMs > 0 && { at_micros: timeMs * 1000 }),
+    accept_command: acceptCommand(filter, fields),
+  };
+}

@@ -1,0 +1,259 @@
+/**
+ * Notices when the records of a topic change under its views and filtered groups (docs/operating/monitoring.md "Schema
+ * drift"). All filters that read a topic alike share one look at each partition that has new records.
+ *
+ * Invariants:
+ * - It has no part in any fetch. A round stores what it finds in the catalog, and a status reads only that.
+ * - It reads a topic only where the operator has agreed, by `kafka.fetch_once` or `kafka.private_bases`.
+ */
+import type { Catalog, GroupKey } from '../../server/catalog/catalog.js';
+import type { KafkaTopics } from '../../server/catalog/views/views.js';
+import type { ListenerSettings } from '../../config/listener-settings.js';
+import type { Clock } from '../../core/clock.js';
+import { asRefusal, Refusal } from '../../core/error-codes.js';
+import { groupBy } from '../../core/group-by.js';
+import * as limits from '../../core/limits/drift-limits.js';
+import { LOOKUP_ANSWER_MS_MAX } from '../../core/limits/status-limits.js';
+import { RecentlyUsed } from '../../core/recently-used.js';
+import { abortedBy } from '../../server/run/abort.js';
+import type { DriftReply, SampledRecord, WatchedField } from '../tasks/drift/drift-task.js';
+import type { LogChunk } from '../../engine/source/log-chunk.js';
+import type { Range, TopicRanges } from '../../connectors/remote/remote-log.js';
+import { repeat } from '../topics/repeat.js';
+import type { Binding } from '../../api/catalog.js';
+import type { DriftMembers } from '../../api/group-status.js';
+import { driftMembersOf, WHY_WITHHELD } from './advice.js';
+import { DriftStore, nameOf } from './drift-store.js';
+import { bytesOf, driftKey, PartitionWatch } from './partition-watch.js';
+import { ANY_TOPIC, type RunTask, type WatchedFilter, WatchedFilters } from './watched-filters.js';
+
+export interface DriftWatchOptions {
+  readonly settings: Pick<ListenerSettings, 'stream' | 'fetch_once' | 'drift_interval'>;
+  readonly catalog: Pick<Catalog, 'progress' | 'revision' | 'driftNotes'>;
+  readonly clock: Clock;
+  readonly stopped: AbortSignal;
+  readonly run: RunTask;
+  unixMs(): number;
+  topics(): Promise<KafkaTopics>;
+  isPrivateBase(topic: string): boolean;
+  /** Returns a lookup whose questions share their requests. */
+  lookup(): { ranges(name: { topic: string; isCommitted: boolean }): Promise<TopicRanges> };
+  read(topic: string, partition: number, from: number, bytesMax: number, signal: AbortSignal): Promise<LogChunk>;
+  onWork(bytes: number, workerMs: number): void;
+  warn(fields: object, message: string): void;
+  onFault(fault: unknown): void;
+}
+
+/** One topic, as some filters read it. */
+interface Base {
+  readonly name: string;
+  readonly topic: string;
+  filters: WatchedFilter[];
+  fields: Map<string, WatchedField>;
+  /** Those of `fields`. It is the same list until they change. */
+  keys: readonly string[];
+  id?: string | undefined;
+  /** The number of its last look among all. */
+  turn: number;
+  partitions: PartitionWatch[];
+  /** By partition, as of this round. Undefined if the round couldn't find them out. */
+  endOffsets?: readonly (number | undefined)[] | undefined;
+  failure?: { readonly detail: string; readonly retryAtMs: number } | undefined;
+}
+
+export class DriftWatch {
+  readonly stored: DriftStore;
+  readonly #options: DriftWatchOptions;
+  readonly #filters: WatchedFilters;
+  readonly #samples = new RecentlyUsed<readonly SampledRecord[]>(
+    limits.DRIFT_SAMPLES_KEPT,
+    limits.DRIFT_SAMPLES_BYTES_MAX,
+  );
+  #listed: readonly WatchedFilter[] = [];
+  #bases = new Map<string, Base>();
+  /** By {@link nameOf} the view or group. */
+  #users = new Map<string, readonly [WatchedFilter, Base]>();
+  #turns = 0;
+  #spent = { bytes: 0, workerMs: 0 };
+
+  constructor(options: DriftWatchOptions) {
+    this.#options = options;
+    this.#filters = new WatchedFilters(options.catalog, options.settings.stream, options.run);
+    this.stored = new DriftStore(options, this.#filters);
+  }
+
+  async run(): Promise<void> {
+    const { stopped, settings, onFault } = this.#options;
+    const overrun = (): number => Math.min(this.#spent.workerMs / limits.DRIFT_ROUND.workerMs, limits.DRIFT_RESTS_MAX);
+    const restMs = (): number => settings.drift_interval * Math.max(overrun(), 1);
+    if (settings.drift_interval > 0) await repeat(stopped, () => this.round(), restMs, onFault);
+    // The gauges of a replica that doesn't watch still show what the others have found.
+    else
+      await repeat(
+        stopped,
+        () => this.stored.refresh(),
+        () => limits.DRIFT_REFRESH_MS,
+        onFault,
+      );
+  }
+
+  /** For the status of a view or group on `topic`. Without `isTold`, it names no field, place or time. */
+  membersOf(key: GroupKey, { topic, binding }: { topic: string; binding?: Binding }, isTold: boolean): DriftMembers {
+    if (binding === undefined) return {};
+    const stored = this.stored.of(key);
+    const why = this.#whyUnwatched(key, topic, isTold);
+    return {
+      ...(stored && driftMembersOf(stored.filter, stored.drifts, isTold)),
+      ...(why && { drift_not_watched: why }),
+    };
+  }
+
+  #whyUnwatched(key: GroupKey, topic: string, isTold: boolean): string | undefined {
+    const { stream, drift_interval } = this.#options.settings;
+    if (drift_interval === 0) return undefined;
+    if (key.stream !== stream) return `Winnow watches only the listener's stream, ${stream}.`;
+    if (!this.#mayRead(topic))
+      return `Winnow reads ${topic} for that only with kafka.fetch_once = true, or if kafka.private_bases has it.`;
+    const user = this.#users.get(nameOf(key));
+    const why = user && whyUnwatched(...user);
+    return why && (isTold ? why : WHY_WITHHELD);
+  }
+
+  /** Returns true if it had to leave partitions to the next round. Calls must not overlap. */
+  async round(): Promise<boolean> {
+    const { topics, lookup, clock, onWork } = this.#options;
+    await this.stored.refresh();
+    // The store needs the filters of all topics, and shares the list.
+    this.#regroup(await this.#filters.of(await topics(), this.stored.isEmpty ? this.#mayRead : ANY_TOPIC));
+    for (const base of this.#bases.values()) base.endOffsets = undefined;
+    const offsets = lookup();
+    const isTried = ({ keys, failure }: Base): boolean => keys.length > 0 && clock.nowMs() >= (failure?.retryAtMs ?? 0);
+    const dueIn = async (base: Base) => {
+      const ranges = await offsets.ranges({ topic: base.topic, isCommitted: true }).catch(asRefusal);
+      // The status has a problem of its own for a base that is missing or unreachable.
+      if (ranges instanceof Refusal) return [];
+      if (ranges.id !== base.id) Object.assign(base, { id: ranges.id, partitions: [] });
+      base.endOffsets = ranges.partitions.map((range) => (range instanceof Refusal ? undefined : range.end));
+      const waiting = ranges.partitions.flatMap((range, partition) => {
+        const watch = (base.partitions[partition] ??= new PartitionWatch(partition));
+        return range instanceof Refusal || !watch.isDue(range, base.keys) ? [] : { base, watch, range };
+      });
+      return waiting.sort((a, b) => a.watch.turn - b.watch.turn).map((one, rank) => ({ ...one, rank }));
+    };
+    const due = (await Promise.all([...this.#bases.values()].filter(isTried).map(dueIn))).flat();
+    const turnsBefore = this.#turns;
+    const spent = (this.#spent = { bytes: 0, workerMs: 0 });
+    const { partitions, bytes, workerMs } = limits.DRIFT_ROUND;
+    // Bases take turns, so that one with hundreds of partitions doesn't keep the others waiting.
+    due.sort((a, b) => a.rank - b.rank || a.base.turn - b.base.turn);
+    for (const { base, watch, range } of due.slice(0, partitions)) {
+      if (spent.bytes >= bytes || spent.workerMs >= workerMs) break;
+      if (!isTried(base)) continue;
+      base.turn = watch.turn = ++this.#turns;
+      const refusal = await this.#look(base, watch, range).catch(asRefusal);
+      const retryAtMs = clock.nowMs() + (refusal?.problem.retryable ? 0 : limits.DRIFT_RETRY_MS);
+      base.failure = refusal && { detail: refusal.problem.detail, retryAtMs };
+      // A broker that is down would take its time for each partition.
+      if (refusal?.problem.retryable) break;
+    }
+    onWork(spent.bytes, spent.workerMs);
+    for (const base of this.#bases.values()) await this.#save(base);
+    return due.some(({ watch }) => watch.turn <= turnsBefore);
+  }
+
+  readonly #mayRead = (topic: string): boolean =>
+    this.#options.settings.fetch_once || this.#options.isPrivateBase(topic);
+
+  #regroup(filters: readonly WatchedFilter[]): void {
+    if (filters === this.#listed) return;
+    const bases = new Map<string, Base>();
+    this.#listed = filters;
+    this.#users = new Map();
+    for (const filter of filters) {
+      const { topic, reading } = filter;
+      if (!this.#mayRead(topic)) continue;
+      const name = `${topic} ${reading}`;
+      const known = this.#bases.get(name) ?? { name, topic, keys: [], partitions: [], turn: 0 };
+      const base: Base = bases.get(name) ?? { ...known, filters: [], fields: new Map() };
+      bases.set(name, base);
+      base.filters.push(filter);
+      for (const [key, field] of filter.fields)
+        if (base.fields.size < limits.DRIFT_FIELDS_MAX) base.fields.set(key, field);
+      this.#users.set(nameOf(filter.key), [filter, base]);
+    }
+    for (const base of bases.values()) {
+      if (base.keys.length !== base.fields.size || base.keys.some((key) => !base.fields.has(key)))
+        base.keys = [...base.fields.keys()];
+    }
+    this.#bases = bases;
+  }
+
+  async #look(
+    { name, topic, id, keys, fields, filters }: Base,
+    watch: PartitionWatch,
+    range: Range,
+  ): Promise<undefined> {
+    const { read, run, stopped, unixMs } = this.#options;
+    const kinds = [...fields.values()].flatMap((field) => ('place' in field && field.isKind ? [field.place] : []));
+    const task = { kind: 'drift', filter: filters[0]!.spec, schemas: [], kinds } as const;
+    const sampleKey = `${name} ${id} ${watch.partition}`;
+    const sample = await watch.look(
+      {
+        range,
+        keys,
+        unixMs: unixMs(),
+        read: async (from) => {
+          const ending = abortedBy([stopped], LOOKUP_ANSWER_MS_MAX);
+          const reading = read(topic, watch.partition, from, limits.DRIFT_WINDOW_BYTES, ending.signal);
+          const { bytes, aborted, nextOffset } = await reading.finally(() => ending.abort());
+          this.#spent.bytes += bytes.length;
+          return { bytes, aborted, nextOffset, from };
+        },
+        compare: async (terms) => {
+          for (let verdicts: DriftReply['verdicts'] = []; ;) {
+            const left = keys.slice(verdicts.length).map((key) => fields.get(key)!);
+            const reply = await run<DriftReply>({ ...task, ...terms, fields: left });
+            this.#spent.workerMs += reply.spentMs;
+            verdicts = [...verdicts, ...reply.verdicts];
+            if (verdicts.length === keys.length) return { ...reply, verdicts };
+          }
+        },
+      },
+      this.#samples.get(sampleKey),
+    );
+    this.#samples.set(sampleKey, sample, bytesOf(sample));
+  }
+
+  /** Stores the findings, and logs each new drift once, however many filters and partitions it concerns. */
+  async #save({ topic, id, filters, partitions, endOffsets }: Base): Promise<void> {
+    if (endOffsets === undefined) return;
+    const { clock, unixMs, warn } = this.#options;
+    const found = partitions.flatMap(({ drifts }) => [...drifts.values()]).sort((a, b) => a.timeMs - b.timeMs);
+    const added = await this.stored.save(filters, {
+      topicId: id,
+      unixMs: unixMs(),
+      drifts: groupBy(found, ({ fieldKey, tenant }) => driftKey(fieldKey, tenant)),
+      endOffsets,
+      returnOffset: (key, range) => partitions[range.partition_id]?.returnOffset(key, range.offset, clock.nowMs()),
+    });
+    for (const [field, concerned] of groupBy(added, ([, drift]) => drift.field)) {
+      const { change, partition, offset } = concerned[0]![1];
+      const users = [...new Set(concerned.map(([filter]) => filter))];
+      const views = users.filter(({ view }) => view).length;
+      const facts = { topic, field, partition, offset, views, groups: users.length - views };
+      const advice = '"winnow kafka check" names the views and groups, and says what to do.';
+      warn({ ...facts, detail: `The newest records ${change}.`, advice }, 'schema drift');
+    }
+  }
+}
+
+function whyUnwatched(filter: WatchedFilter, { topic, fields, failure, partitions }: Base): string | undefined {
+  if (failure) return failure.detail;
+  if ([...filter.fields.keys()].some((key) => !fields.has(key)))
+    return `The filters of ${topic} have more than ${limits.DRIFT_FIELDS_MAX} fields in all.`;
+  const blind = partitions.find(({ isBlind }) => isBlind);
+  return (
+    blind &&
+    `The newest records of partition ${blind.partition} have over ${limits.DRIFT_RECORD_BYTES_MAX / 1024} KiB each.`
+  );
+}

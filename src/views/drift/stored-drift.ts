@@ -1,0 +1,198 @@
+/**
+ * A schema drift as the catalog stores it for one view or group, and the rules by which it begins and ends
+ * (docs/operating/monitoring.md "Schema drift").
+ *
+ * Invariants:
+ * - Only evidence ends a drift: a repaired filter, records in the old form, or an acceptance. Silence never does.
+ * - Records never end the drift of a hidden field, because those that have leaked stay in the log.
+ * - The same findings applied twice change nothing, so a lasting drift causes no writes.
+ */
+import { createHash } from 'node:crypto';
+import { DRIFT_STORED } from '../../core/limits/drift-limits.js';
+import type { WatchedField } from '../tasks/drift/drift-task.js';
+import { driftKey, type FoundDrift } from './partition-watch.js';
+import type { PastDrift } from '../../api/group-status.js';
+import { covers, pathsOf, touches } from '../../engine/scan/plan/field-lists.js';
+import type { WatchedFilter } from './watched-filters.js';
+
+/** The members of `FoundDrift` describe the partition in which it began first. */
+export interface StoredDrift extends FoundDrift {
+  /** Kafka's id of the topic, which tells a recreated topic apart. */
+  readonly topicId: string | undefined;
+  readonly watched: WatchedField;
+  /** See {@link usageOf}. */
+  readonly usage: string;
+  readonly ranges: PastDrift['ranges'];
+  /** True if more partitions have drifted than `ranges` has room for. */
+  readonly hasMoreRanges?: true;
+  readonly end?: { readonly by: PastDrift['ended_by']; readonly atMs: number } | undefined;
+}
+
+/** What this replica's watch knows of a topic after a round. */
+export interface Findings {
+  readonly topicId: string | undefined;
+  readonly unixMs: number;
+  /** By `driftKey`: the drift in each partition that has it, the earliest first. */
+  readonly drifts: ReadonlyMap<string, readonly FoundDrift[]>;
+  /** The end of each partition's log. */
+  readonly endOffsets: readonly (number | undefined)[];
+  /** Returns the offset from which the old form has been back for long enough, if it has. */
+  returnOffset(key: string, range: StoredDrift['ranges'][number]): number | undefined;
+}
+
+/** True if the drift is a warning under this filter. An undo brings back the warning that a repair has ended. */
+export function isOpen(filter: WatchedFilter, drift: StoredDrift): boolean {
+  if (drift.end !== undefined && drift.end.by !== 'repair') return false;
+  if ('hidden' in drift.watched) return !allowsFor(filter, drift.watched, drift);
+  const [, field] = presentField(filter, drift) ?? [];
+  return field !== undefined && !allowsFor(filter, field, drift) && usageOf(filter, field, drift) === drift.usage;
+}
+
+/** Returns the drifts of a view or group after a round. */
+export function withFindings(stored: readonly StoredDrift[], filter: WatchedFilter, findings: Findings): StoredDrift[] {
+  const { topicId } = findings;
+  const drifts = stored.filter((one) => one.topicId === topicId).map((one) => withEnd(one, filter, findings));
+  for (const [key, watched] of filter.fields) {
+    for (const found of foundFor(filter, key, findings).map(bounded)) {
+      if (drifts.some((one) => includes(one, found)) || allowsFor(filter, watched, found)) continue;
+      const ofField = drifts.filter((one) => one.field === found.field && isLeak(one) === 'hidden' in watched);
+      if (ofField.some((one) => isSettledBy(one, found))) continue;
+      // Each new name of a hidden field is a leak of its own.
+      const open = ofField.find((one) => !one.end && !(isLeak(one) && haveOtherSuccessors(one, found)));
+      if (open === undefined && mayBeAllowedFor(filter, watched, found)) continue;
+      const fresh = { ...found, topicId, watched, ranges: [] };
+      const drift = merged(open, { ...fresh, usage: usageOf(filter, watched, fresh) });
+      if (open === undefined) drifts.push(drift);
+      else drifts[drifts.indexOf(open)] = drift;
+    }
+  }
+  // The oldest ended drifts make room first, and accepted ones only after those.
+  const rank = ({ end }: StoredDrift): number => (end === undefined ? 2 : end.by === 'acceptance' ? 1 : 0);
+  const ended = drifts.filter(({ end }) => end).sort((a, b) => rank(a) - rank(b));
+  const dropped = ended.slice(0, Math.max(drifts.length - DRIFT_STORED.drifts, 0));
+  return drifts.filter((one) => !dropped.includes(one)).slice(0, DRIFT_STORED.drifts);
+}
+
+export function isLeak({ watched }: StoredDrift): boolean {
+  return 'hidden' in watched;
+}
+
+/** True if the filter tests the field's new name too, or keeps a hidden field's new name from its readers. */
+function allowsFor({ fields, spec }: WatchedFilter, field: WatchedField, { successor }: FoundDrift): boolean {
+  if (!('hidden' in field)) return [...fields.values()].some((one) => isAt(one, successor?.place));
+  const paths = pathsOf(spec);
+  const kept = paths.filter(({ list }) => list === 'keep');
+  const [now] = pathsOf({ hide: [successor?.listed ?? field.hidden] });
+  if (successor && paths.some((path) => path.list !== 'keep' && covers(path, now!))) return true;
+  // `keep` lets a new name through only inside an object that it keeps whole.
+  return kept.length > 0 && !kept.some((path) => touches(now!, path) && path.steps.length < now!.steps.length);
+}
+
+/** True if no definition shows whether it allows for the change, and this one was written after the change. */
+function mayBeAllowedFor({ binding }: WatchedFilter, field: WatchedField, found: FoundDrift): boolean {
+  const isUnknowable = found.isOpenEnded && !('hidden' in field && found.successor);
+  return isUnknowable && binding.bound_at_micros / 1000 > found.arrivedAtMs;
+}
+
+/**
+ * A digest of how the filter reads a tested field. A change of the view that keeps the digest is no repair. For a new
+ * time format in `at`, it covers `at > 5` of the filter `at > 5 && total > 6`.
+ */
+function usageOf({ reading, spec }: WatchedFilter, field: WatchedField, drift: FoundDrift): string {
+  if ('hidden' in field) return '';
+  const conditions = spec.text.split(/&&|\|\|/).filter((text) => text.includes(drift.field));
+  const tests = conditions.length > 0 ? conditions.map((text) => text.trim()) : spec.text;
+  const usage = drift.successor ? [] : [field.types, field.isOptional, drift.isOpenEnded && tests];
+  return createHash('sha256')
+    .update(JSON.stringify([reading, usage]))
+    .digest('base64url')
+    .slice(0, 16);
+}
+
+function withEnd(drift: StoredDrift, filter: WatchedFilter, findings: Findings): StoredDrift {
+  if (drift.end !== undefined && drift.end.by !== 'repair') return drift;
+  const ended = (end: StoredDrift['end'], offsets: readonly (number | undefined)[]): StoredDrift => ({
+    ...drift,
+    ranges: drift.ranges.map(({ partition_id, offset }, at) => {
+      return { partition_id, offset, ...(offsets[at] !== undefined && { end_offset: offsets[at] }) };
+    }),
+    end,
+  });
+  if (!isOpen(filter, drift)) {
+    const offsets = drift.ranges.map(({ partition_id }) => findings.endOffsets[partition_id]);
+    return drift.end ? drift : ended({ by: 'repair', atMs: filter.binding.bound_at_micros / 1000 }, offsets);
+  }
+  const [key] = presentField(filter, drift) ?? [];
+  if (key === undefined || foundFor(filter, key, findings).length > 0) return ended(undefined, []);
+  const offsets = drift.ranges.map((range) => findings.returnOffset(driftKey(key, drift.tenant), range));
+  return offsets.includes(undefined) ? ended(undefined, []) : ended({ by: 'producer', atMs: findings.unixMs }, offsets);
+}
+
+/** True if an open drift already says all that `found` does. That is the usual case, and must be cheap. */
+function includes(stored: StoredDrift, found: FoundDrift): boolean {
+  const { end, fieldKey, change, timeMs, ranges, hasMoreRanges = false } = stored;
+  if (end || fieldKey !== found.fieldKey || change !== found.change || found.timeMs < timeMs) return false;
+  const range = ranges.find(({ partition_id }) => partition_id === found.partition);
+  return (range ? range.offset <= found.offsetBefore + 1 : hasMoreRanges) && !(found.either && !stored.either);
+}
+
+/** True if somebody has accepted this change, or if another replica has already seen the old form come back. */
+function isSettledBy({ end, change, ranges }: StoredDrift, found: FoundDrift): boolean {
+  // "lack `a`, which may now be `b`" includes "lack `a`".
+  if (end?.by === 'acceptance') return change.startsWith(found.change);
+  const range = ranges.find(({ partition_id }) => partition_id === found.partition);
+  return end?.by === 'producer' && found.offset < (range?.end_offset ?? 0);
+}
+
+/** Members only ever get earlier or better known, so replicas with different samples don't overwrite each other. */
+function merged(open: StoredDrift | undefined, found: StoredDrift): StoredDrift {
+  const known = open ?? found;
+  const order = found.timeMs - known.timeMs || found.partition - known.partition || found.offset - known.offset;
+  const { partition, offsetBefore, offset, timeMs } = order < 0 ? found : known;
+  const others = known.ranges.filter(({ partition_id }) => partition_id !== found.partition);
+  const own = known.ranges.find(({ partition_id }) => partition_id === found.partition);
+  const range = { partition_id: found.partition, offset: Math.min(own?.offset ?? Infinity, found.offsetBefore + 1) };
+  const isFull = others.length >= DRIFT_STORED.partitions;
+  const isBetter = (found.successor && !known.successor) || (found.either && !known.either);
+  return {
+    ...known,
+    ...(isBetter && found),
+    partition,
+    offsetBefore,
+    offset,
+    timeMs,
+    ranges: isFull ? others : [...others, range].sort((a, b) => a.partition_id - b.partition_id),
+    ...(isFull && { hasMoreRanges: true }),
+  };
+}
+
+function foundFor({ view }: WatchedFilter, key: string, { drifts }: Findings): readonly FoundDrift[] {
+  const ofTenant = view?.tenant && drifts.get(driftKey(key, view.tenant.name));
+  return [...(ofTenant ?? []), ...(drifts.get(key) ?? [])].flatMap(({ otherLeaks = [], ...found }) => [
+    found,
+    ...otherLeaks.map((leak) => ({ ...found, successor: undefined, either: undefined, ...leak })),
+  ]);
+}
+
+/** Finds a tested field in today's filter. It has another key there if the filter tests it in another way. */
+function presentField(
+  { fields }: WatchedFilter,
+  { watched, fieldKey }: StoredDrift,
+): [string, WatchedField] | undefined {
+  if (!('place' in watched)) return undefined;
+  return fields.has(fieldKey) ? [fieldKey, watched] : [...fields].find(([, one]) => isAt(one, watched.place));
+}
+
+function isAt(field: WatchedField, place: unknown): boolean {
+  return 'place' in field && JSON.stringify(field.place) === JSON.stringify(place);
+}
+
+function haveOtherSuccessors({ successor: a }: FoundDrift, { successor: b }: FoundDrift): boolean {
+  return a !== undefined && b !== undefined && a.listed !== b.listed;
+}
+
+/** A producer chooses the new name, which can be as long as a record. */
+function bounded(found: FoundDrift): FoundDrift {
+  const isLong = (found.successor?.listed.length ?? 0) > DRIFT_STORED.successorLength;
+  return isLong ? { ...found, successor: undefined, either: undefined } : found;
+}

@@ -1,0 +1,55 @@
+/** Finds the topics that the consumers of a group or a saved filter read (docs/contract/filter-check.md "Request"). */
+import type { Action } from '../../../core/access/permission.js';
+import { refuse } from '../../../core/error-codes.js';
+import type { Finding } from '../../../api/filter-request.js';
+import { note } from '../../../api/findings.js';
+import type { RouteCall } from '../../../server/http/route.js';
+import type { Reading } from './filter-findings.js';
+import { type CheckedTopic, findLog } from './topic-findings.js';
+
+export const PLANS_BINDING: readonly Action[] = ['filter:read', 'filter:admin'];
+const PLANS_REVISION: readonly Action[] = ['filter:read', 'filter:write'];
+
+/** What they read, and what there is to say if that isn't known. */
+export interface Consumers {
+  readonly readings: readonly Reading[];
+  readonly findings?: readonly Finding[];
+}
+
+export async function consumersOfGroup(call: RouteCall, source: CheckedTopic, group: string): Promise<Consumers> {
+  call.trace.permit(PLANS_BINDING, { ...source, group });
+  await call.groupMonitor?.saved();
+  const progress = await call.catalog().progress.of({ ...source, group });
+  const last = progress?.place === 'listener' ? { broker: source.stream } : progress?.place;
+  if (last === undefined && progress !== undefined && progress.offsets.size > 0) {
+    // Its names have proved right, but it may read segments that its requests carry or name.
+    const found = await findLog(call, source);
+    if ('level' in found && found.level === 'mistake')
+      return {
+        readings: [],
+        findings: [note('no_records', "The service doesn't know where the group's records are.")],
+      };
+  }
+  return { readings: [{ source, group, place: last }] };
+}
+
+/** Groups and views keep their revision. Only the clients in `kafka.clients` run the latest. */
+export function consumersOfSaved(call: RouteCall, name: string, topic: string | undefined): Consumers {
+  call.trace.permit(PLANS_REVISION, undefined);
+  const isNamed = [...(call.config.kafka?.clients.values() ?? [])].includes(name);
+  const topics = topic === undefined ? (call.groupMonitor?.namedReads.topicsOf(name) ?? []) : [topic];
+  const readings = topics.map((one): Reading => {
+    const stream = listenersStream(call);
+    return { source: { stream, topic: one }, place: { broker: stream } };
+  });
+  if (readings.length > 0 || !isNamed) return { readings };
+  const hint =
+    `The clients that kafka.clients gives ${name} get it at once. None has read through this replica yet, so the ` +
+    "filter wasn't tried on records. To try it, name their topic.";
+  return { readings, findings: [note('no_records', hint)] };
+}
+
+export function listenersStream({ config }: RouteCall): string {
+  const advice = 'Set kafka.listen, kafka.broker and a catalog, or give winnow serve --kafka and --catalog.';
+  return config.kafka?.stream ?? refuse('unsupported', `That needs the Kafka listener. ${advice}`);
+}

@@ -1,0 +1,103 @@
+/**
+ * Checks a filter against the topics that its consumers read (docs/contract/filter-check.md).
+ *
+ * Invariants: it changes nothing, and a check that couldn't be made is a finding too.
+ */
+import type { LogPlace } from '../../../server/catalog/catalog.js';
+import { withoutLists } from '../../../server/catalog/views/hiding.js';
+import { askForAction } from '../../../core/access/advice.js';
+import { type GivenOptions, tableFormOf } from '../../../core/options/filter-options.js';
+import type { CheckSample, FilterCheck, Finding, ValidateReply, ValidateRequest } from '../../../api/filter-request.js';
+import { unchecked } from '../../../api/findings.js';
+import type { RouteCall } from '../../../server/http/route.js';
+import { visibleEntry } from '../../../server/http/routes/groups.js';
+import type { WantedFilter } from '../routes/view-filter.js';
+import { validated } from '../../../server/http/routes/warnings.js';
+import { checkRecords } from './record-findings.js';
+import { checkAsTenant } from './tenant-findings.js';
+import { type CheckedTopic, compactionFindings, findLog, viewFinding } from './topic-findings.js';
+
+/**
+ * The warnings of `validate` that mean a condition can't do what its author wants.
+ */
+const MISTAKES: ReadonlySet<string> = new Set([
+  'path_not_in_schema',
+  'path_never_there',
+  'type_never_compares',
+  'never_true',
+  'unknown_member',
+]);
+
+/** The warnings of `validate` about a test that is often a mistake, but can be right. `--strict` accepts them. */
+const NOTES: ReadonlySet<string> = new Set([
+  'null_not_missing',
+  'time_as_text',
+  'default_not_read',
+  'control_character',
+]);
+
+/** A topic whose records the consumers read. */
+export interface Reading {
+  readonly source: CheckedTopic;
+  readonly group?: string;
+  /** Where the topic is, if that is known. */
+  readonly place?: LogPlace | undefined;
+  readonly sample?: CheckSample | undefined;
+  /** Present if they read it through a view. */
+  readonly view?: { readonly isPrivate: boolean };
+}
+
+/** `wanted` must have proved valid. Without it, only the topics are checked. */
+export async function checkFilter(
+  call: RouteCall,
+  wanted: WantedFilter | undefined,
+  readings: readonly Reading[],
+): Promise<FilterCheck> {
+  const filter = wanted && (await visibleEntry(call, wanted));
+  const checks: FilterCheck[] = [];
+  if (wanted !== undefined && filter === undefined)
+    checks.push({
+      findings: [
+        unchecked(
+          'saved_not_checked',
+          'the saved filter',
+          `That needs filter:read on it. ${askForAction(['filter:read'], undefined)}`,
+        ),
+      ],
+    });
+  if (filter !== undefined && readings.length === 0)
+    checks.push({ findings: findingsIn(await validated(call, filter, {})) });
+  for (const reading of readings) checks.push(await checkOn(call, filter, reading));
+  const findings = checks.flatMap((one) => one.findings);
+  // Only a view has `records`, and it reads one topic.
+  return { ...checks.at(-1), findings: [...new Map(findings.map((one) => [JSON.stringify(one), one])).values()] };
+}
+
+async function checkOn(
+  call: RouteCall,
+  filter: (ValidateRequest & GivenOptions<'as_table'>) | undefined,
+  reading: Reading,
+): Promise<FilterCheck> {
+  const { source, group, place, sample, view } = reading;
+  const found = await findLog(call, source, place);
+  const log = 'level' in found ? found : ((await viewFinding(call, found)) ?? found);
+  if (filter === undefined) return { findings: 'level' in log ? [log] : [] };
+  const request = { ...withoutLists(filter), ...('level' in found ? {} : found) };
+  const summary = await validated(call, request, { ...source, ...(group !== undefined && { group }) });
+  if ('level' in log) return { findings: [...findingsIn(summary), log] };
+  const tableForm = tableFormOf(filter);
+  const mayMissDeletes = tableForm ? tableForm === 'debezium' : summary.reads_payload || summary.reads_headers;
+  const ofTopic = mayMissDeletes ? await compactionFindings(call, log, view && { ...view, tableForm }) : [];
+  const check = (tried: ValidateRequest): Promise<FilterCheck> => checkRecords(call, tried, summary, log, sample, view);
+  const ofRecords = await (view && !sample ? checkAsTenant(call, filter, log, view.isPrivate, check) : check(filter));
+  // The records may suggest `debezium`, which compaction rules out.
+  const hasOffer = tableForm === undefined && ofTopic.some(({ reason }) => reason === 'topic_compacted');
+  const others = ofRecords.findings.filter(({ reason }) => !(hasOffer && reason === 'stale_rows'));
+  return { ...ofRecords, findings: [...findingsIn(summary), ...ofTopic, ...others] };
+}
+
+function findingsIn({ warnings }: ValidateReply): Finding[] {
+  return warnings
+    .filter(({ reason }) => MISTAKES.has(reason) || NOTES.has(reason))
+    .map((warning) => ({ level: NOTES.has(warning.reason) ? 'note' : 'mistake', ...warning }));
+}

@@ -1,0 +1,34 @@
+/** Warns whoever creates a group that its topic doesn't exist (docs/contract/catalog.md §2). */
+import { mayDo } from '../../../core/access/caller.js';
+import { Refusal } from '../../../core/error-codes.js';
+import { abortedBy } from '../../../server/run/abort.js';
+import type { Warning } from '../../../api/warnings.js';
+import type { GroupCall } from '../../../server/http/route.js';
+import { findLog } from './topic-findings.js';
+
+/** Programs create their groups at each start, so a broker that is away must not hold them up for long. */
+const TOPIC_LOOKUP_MS_MAX = 2000;
+
+/** A lookup that fails gives no warning, and no error, because the group is there by now. */
+export async function missingTopicWarnings(call: GroupCall): Promise<Warning[]> {
+  const { trace, group } = call;
+  const { caller } = trace;
+  if (caller !== undefined && !mayDo(caller, 'filter:admin', group)) return [];
+  const ending = abortedBy([trace.gone], TOPIC_LOOKUP_MS_MAX);
+  try {
+    // The names of a group that has read have proved right.
+    const progress = await call.catalog().progress.of(group);
+    if (progress !== undefined && (progress.place !== undefined || progress.offsets.size > 0)) return [];
+    const found = await findLog(call, { stream: group.stream, topic: group.topic }, undefined, ending.signal);
+    return 'level' in found && found.level === 'mistake' ? [withoutLevel(found)] : [];
+  } catch (thrown) {
+    if (thrown instanceof Refusal || ending.signal.aborted) return [];
+    throw thrown;
+  } finally {
+    ending.abort();
+  }
+}
+
+function withoutLevel({ level: _level, ...rest }: Warning): Warning {
+  return rest;
+}

@@ -1,0 +1,181 @@
+/**
+ * Tries a filter on the newest records of a topic. A misspelt field matches nothing and is no fault, so only records
+ * show it. The findings quote the records' fields, so the caller needs the grants of a preview. For a view that
+ * hides fields, they quote no value.
+ */
+import { withoutLists } from '../../../server/catalog/views/hiding.js';
+import { grantsToSearch } from '../../../core/access/advice.js';
+import { asRefusal, Refusal } from '../../../core/error-codes.js';
+import { FETCHED_PAYLOAD_BYTES } from '../../../core/limits/limits.js';
+import {
+  type FieldLists,
+  type GivenOptions,
+  hidesFields,
+  readingOptionsOf,
+  tableFormOf,
+} from '../../../core/options/filter-options.js';
+import { causeOf, faultAdvice, faultText, maySkip, type NamedFault } from '../../../core/record/fault-advice.js';
+import { pathsOf } from '../../../server/run/definition.js';
+import type { Runner } from '../../../server/run/runner.js';
+import type { CheckSample, FilterCheck, Finding, ValidateReply, ValidateRequest } from '../../../api/filter-request.js';
+import { mistake, note, unchecked } from '../../../api/findings.js';
+import type { PreviewReply } from '../../../api/preview.js';
+import type { Trial } from '../../../api/trial.js';
+import type { RouteCall } from '../../../server/http/route.js';
+import { explained } from '../../../server/http/routes/filters.js';
+import { PartitionCounts } from './idle-partitions.js';
+import { gapOf, RECORDS_MIN, trialGapOf } from './sample-gap.js';
+import type { FoundLog } from './topic-findings.js';
+
+/** As many fields as the hints of a preview follow. */
+const PATHS_MAX = 32;
+
+/** The names with which a path begins, up to its end or its first index. */
+const LEADING_NAMES = /^[A-Za-z_][\w-]*(\.[A-Za-z_][\w-]*)*(?=$|\[|\.\d)/;
+
+const VIEWS_READ_MORE = `This check reads payloads up to limits.max_payload_bytes, but the view's filter reads at least ${FETCHED_PAYLOAD_BYTES / 2 ** 20} MiB.`;
+
+type Filter = Omit<ValidateRequest, 'stream' | 'topic'> & GivenOptions<keyof FieldLists>;
+
+type SubjectSchemas = Awaited<ReturnType<Runner['latestSchema']>>;
+type TrialSchemas = Record<'latest' | 'ofKeys', SubjectSchemas>;
+
+/** The fields that a filter reads, as its language spells them. */
+type Paths = Pick<ValidateReply, 'paths' | 'optional_paths'>;
+
+export async function checkRecords(
+  call: RouteCall,
+  filter: Filter & GivenOptions<'as_table'>,
+  paths: Paths,
+  log: FoundLog,
+  sample: CheckSample | undefined,
+  view: { readonly isPrivate: boolean } | undefined,
+): Promise<FilterCheck> {
+  const isPrivate = view?.isPrivate === true;
+  const tableForm = tableFormOf(filter);
+  const what = `the filter against recent records of ${log.source.topic}`;
+  const notChecked = (why: string): Finding => unchecked('records_not_checked', what, why);
+  const preview = async (tried: Filter): Promise<PreviewReply & { counts: PartitionCounts }> => {
+    const counts = new PartitionCounts();
+    const request = { ...withoutLists(tried), ...log, ...sample, max_records: 0 };
+    return { ...(await explained<PreviewReply>({ ...call, onPart: counts.add }, ['preview', request])), counts };
+  };
+  const tryOn = async (range: CheckSample | undefined): Promise<Trial> =>
+    explained(call, ['trial', { ...filter, ...log, ...range, ...(await schemasFor(call, filter, log)), isPrivate }]);
+  try {
+    // Only a record that stops the filter comes with the cause, and only a filter that goes on counts them all.
+    const hasPolicy = call.dialects.some(
+      ({ name, beside }) => name === filter.dialect && beside.includes('fault_policy'),
+    );
+    const first = await preview(hasPolicy ? { ...filter, fault_policy: 'stop' } : filter);
+    const whole = first.fault && hasPolicy ? await preview({ ...filter, fault_policy: 'drop' }) : first;
+    const trial = hidesFields(filter) || sample || tableForm ? await tryOn(sample) : undefined;
+    // These findings follow from the filter and the kind of topic, so a short trial will do.
+    const short =
+      view && !trial ? await tryOn({ max_records: 0, max_examined: RECORDS_MIN }).catch(asRefusal) : undefined;
+    const older = tableForm && sample?.from_offset === undefined ? await oldestRowNotes(trial!, tryOn) : [];
+    const presence = filter.dialect === 'cel' ? undefined : presenceTest(filter, paths);
+    const {
+      hints = [],
+      optional_hints: optional = [],
+      advisory_hints: advisory = [],
+    } = presence === undefined ? (trial ?? whole) : await preview(presence);
+    const gap = gapOf(whole) ?? (trial && trialGapOf(trial));
+    const findings = [
+      ...(gap === undefined ? [] : [notChecked(gap)]),
+      ...hints.map((hint, at) => {
+        if (optional.includes(at)) return note('optional_field_absent', hint);
+        return advisory.includes(at) ? note('no_record_fits', hint) : mistake('no_record_fits', hint);
+      }),
+      ...faultFindings(first, whole, view !== undefined),
+      // With `upsert`, a partition without matches still has tombstones.
+      ...(view && tableForm !== 'upsert' ? whole.counts.idleFindings() : []),
+      // Without its records, the trial would cast doubt on paths that are right.
+      ...(trial?.findings ?? []).filter((one) => gap === undefined || !isDoubtAboutPath(one)),
+      ...(short instanceof Refusal ? [] : ((trial ?? short)?.ofReaders ?? [])),
+      ...older,
+      // Any other view could have got only notes from it.
+      ...(short instanceof Refusal && isPrivate ? [notChecked(short.problem.detail)] : []),
+    ];
+    if (whole.examined === 0 && whole.fault === undefined && gap === undefined) {
+      const hint = `The topic ${log.source.topic} has no records yet, so the filter wasn't tried on any.`;
+      findings.push(note('no_records', hint));
+    }
+    if (trial?.stop === 'deadline' && gap === undefined)
+      findings.push(note('few_records', `The time ran out, so the view was tried on only ${trial.examined} records.`));
+    if (sample === undefined) return { findings };
+    return { findings, records: trial!.records, ...(filter.hash?.length && { has_random_secret: true }) };
+  } catch (thrown) {
+    const { code, detail } = asRefusal(thrown).problem;
+    call.trace.audit.fails(code);
+    return {
+      findings: [
+        notChecked(code === 'forbidden' ? `That needs these grants: ${grantsToSearch(log).join(' ')}` : detail),
+      ],
+    };
+  }
+}
+
+/** A rebuild begins with the oldest records. The partitions of a table have the same columns, so one will do. */
+async function oldestRowNotes(newest: Trial, tryOn: (range: CheckSample) => Promise<Trial>): Promise<Finding[]> {
+  const isOfColumns = ({ reason }: Finding): boolean => reason === 'column_changed' || reason === 'older_rows';
+  if (newest.stop === 'end_of_visible' || newest.ofReaders.some(isOfColumns)) return [];
+  const range = { partition_id: 0, from_offset: 0, max_records: 0, max_examined: RECORDS_MIN };
+  const oldest = await tryOn(range).catch(asRefusal);
+  return oldest instanceof Refusal ? [] : [...oldest.ofOldest];
+}
+
+async function schemasFor(call: RouteCall, filter: Filter, log: FoundLog): Promise<TrialSchemas> {
+  const of = (part: string): Promise<SubjectSchemas> =>
+    call.runner().latestSchema(log, log.source.topic, call.trace.gone, part);
+  const entersKey = pathsOf(filter).some(({ part, steps }) => part === 'key' && steps.length > 0);
+  const [latest, ofKeys] = await Promise.all([of('value'), entersKey ? of('key') : {}]);
+  return { latest, ofKeys };
+}
+
+function isDoubtAboutPath({ level, reason }: Finding): boolean {
+  return level === 'note' && reason === 'path_not_found';
+}
+
+/** Only CEL has hints. So for another language, they come from an expression that asks for the same fields. */
+function presenceTest(
+  { document, schemas, ...options }: Filter,
+  { paths, optional_paths: optional = [] }: Paths,
+): Filter | undefined {
+  const tests = paths.flatMap((path) => {
+    const inPayload = document === 'input' ? (/^input\.(.+)/.exec(path)?.[1] ?? '') : path;
+    const names = LEADING_NAMES.exec(inPayload)?.[0].split('.');
+    if (names === undefined) return [];
+    const field = `payload${names.map((name) => `["${name}"]`).join('')}`;
+    // Both take a value of any type, but only `has` says that the field may be missing.
+    return optional.includes(path) ? `has(${field})` : `!(${field} in [null])`;
+  });
+  if (tests.length === 0) return undefined;
+  const reading = { ...readingOptionsOf(options), ...(schemas && { schemas }) };
+  const filter_text = [...new Set(tests)].slice(0, PATHS_MAX).join(' && ');
+  return { ...reading, dialect: 'cel', filter_text, fault_policy: 'drop' };
+}
+
+/**
+ * A few broken records are the producer's mistake, not the filter's. `first` ended at the first record that stops it.
+ */
+function faultFindings(first: PreviewReply, whole: PreviewReply, isView: boolean): Finding[] {
+  const { unjudged } = whole.funnel;
+  const count = unjudged.reduce((sum, { records }) => sum + records, whole.fault ? 1 : 0);
+  const total = whole.examined + (whole.fault ? 1 : 0);
+  const stop = whole.fault ?? first.fault;
+  const reason = stop?.reason ?? unjudged.toSorted((a, b) => b.records - a.records)[0]?.reason;
+  if (reason === undefined || reason === 'schema_pending') return [];
+  const fault: NamedFault = { ...stop, reason };
+  const others = unjudged.filter((one) => one.reason !== reason);
+  const causes = [faultText(fault), ...others.map((one) => `${one.records} of them ${one.reason}`)].join('; ');
+  const isSomeLarge = isView && [fault, ...others].some((one) => one.reason === 'too_large');
+  const reach = isSomeLarge ? ` ${VIEWS_READ_MORE}` : '';
+  const fact = `The filter can't evaluate ${count} of ${total} recent records (${causes}).${reach}`;
+  const hint = `${fact} ${faultAdvice(fault)}`.trimEnd();
+  if (causeOf(fault) === 'no_registry') return [mistake('registry_missing', hint)];
+  // A sample that a record has cut short says nothing about their share.
+  const isMost = whole.fault === undefined && count > total / 2;
+  const isMisread = reason === 'unknown_schema' || (whole.fault !== undefined && !maySkip(fault));
+  return [isMost || isMisread ? mistake('records_unreadable', hint) : note('some_records_unreadable', fact)];
+}

@@ -1,0 +1,27 @@
+/** Decides whether a check has read enough of its sample to count as one. */
+import { faultText, maySkip } from '../../../core/record/fault-advice.js';
+import type { RangeRead } from '../../../api/preview.js';
+
+/** A trial that ends sooner is no check. This many show a leak in one of 30 records with a chance of 97 %. */
+export const RECORDS_MIN = 100;
+
+const TRY_AGAIN = 'Try again when the service and the broker are less busy.';
+
+/** Says why the sample has less than it should. */
+export function gapOf({ sample, stop, fault, examined }: RangeRead): string | undefined {
+  const [problem] = sample?.problems ?? [];
+  if (problem !== undefined) return `Partition ${problem.partition}: ${problem.detail}`;
+  if (fault?.reason === 'schema_pending')
+    return `A schema is missing (${faultText({ ...fault, reason: fault.reason })}).`;
+  if (examined > 0 || stop === 'end_of_visible') return undefined;
+  if (fault !== undefined)
+    return maySkip({ ...fault, reason: fault.reason ?? '' }) ? 'The first one stops it.' : undefined;
+  return `None was read in time. ${TRY_AGAIN}`;
+}
+
+/** The same for a trial, which looks for what only some records have. */
+export function trialGapOf(trial: RangeRead): string | undefined {
+  const { stop, examined } = trial;
+  const isCutShort = (stop === 'deadline' || stop === 'cancelled') && examined < RECORDS_MIN;
+  return gapOf(trial) ?? (isCutShort ? `The time ran out after only ${examined} of them. ${TRY_AGAIN}` : undefined);
+}

@@ -1,0 +1,22 @@
+/**
+ * Says what a change of a view does to its readers' tables (docs/guides/copy-part-of-a-table.md "Change the filter").
+ */
+import { REBUILD } from '../../../server/catalog/views/table-form.js';
+import { tableFormOf } from '../../../core/options/filter-options.js';
+import type { Finding } from '../../../api/filter-request.js';
+import { mistake, note } from '../../../api/findings.js';
+import type { ViewChange } from './view-change.js';
+
+export function tableChangeFindings({ last, definition, isStrict }: ViewChange): Finding[] {
+  const before = last.delivery?.definition;
+  if (before === undefined) return [];
+  const [old, next] = [tableFormOf(before.beside), tableFormOf(definition.beside)];
+  if (old === next && (old === undefined || before.digest === definition.digest)) return [];
+  if (next === undefined)
+    return [note('table_changed', "Without as_table, rows that stop matching stay in readers' tables.")];
+  if (old === undefined || before.digest === definition.digest)
+    return [note('table_changed', `Rows that have left the view earlier may still be in readers' tables. ${REBUILD}`)];
+  // `views.strict` guards against leaks, and nothing could waive a mistake there.
+  const hint = `Readers' tables keep the rows that only the old filter selects, and lack those that only the new one does. ${REBUILD}`;
+  return [(isStrict ? note : mistake)('table_changed', hint)];
+}

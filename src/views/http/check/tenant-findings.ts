@@ -1,0 +1,101 @@
+/**
+ * Tries the views of many tenants on one sample. It tries their filter with any tenant in place of one, so a leak in
+ * the records of a single tenant is found too.
+ *
+ * Invariants:
+ * - The service itself derives that filter from the view's, so a request can't borrow the findings of another.
+ * - Where a finding depends on the tenant, it comes from that tenant's counts, or its view is tried alone.
+ *
+ * A view is tried alone if the sample has its tenant only in another letter case, or if it has matches while up to half of
+ * all matches are `not_rewritable`. A tenant without matches then gets only a note, so that another's odd record doesn't
+ * keep it from joining.
+ */
+import { withoutLists } from '../../../server/catalog/views/hiding.js';
+import { topicAccess } from '../../../core/access/scan-access.js';
+import { asRefusal, Refusal } from '../../../core/error-codes.js';
+import type { GivenOptions } from '../../../core/options/filter-options.js';
+import { tenantIn } from '../../../server/run/definition.js';
+import type { FilterCheck, Finding, ValidateRequest } from '../../../api/filter-request.js';
+import { note } from '../../../api/findings.js';
+import type { PreviewReply } from '../../../api/preview.js';
+import { TENANT_LENGTH_MAX, type TenantMatches } from '../../../api/tenant-sample.js';
+import type { RouteCall } from '../../../server/http/route.js';
+import { explained } from '../../../server/http/routes/filters.js';
+import { PartitionCounts } from './idle-partitions.js';
+import { gapOf } from './sample-gap.js';
+import { namesSample, oncePerSample } from './shared-sample.js';
+import type { FoundLog } from './topic-findings.js';
+
+interface SampledTenants {
+  readonly matches: TenantMatches;
+  readonly hasMatches: boolean;
+  readonly inLowerCase: ReadonlySet<string>;
+  readonly partitions: PartitionCounts;
+  /** True if the sample is whole, and no record has the field with the tenants' type. */
+  readonly lacksField: boolean;
+}
+
+/** `check` tries a filter on the records. Without a named sample or a tenant, it just gets the view's own. */
+export async function checkAsTenant(
+  call: RouteCall,
+  filter: ValidateRequest & GivenOptions<'as_table'>,
+  log: FoundLog,
+  isPrivate: boolean,
+  check: (tried: ValidateRequest) => Promise<FilterCheck>,
+): Promise<FilterCheck> {
+  const tenant = namesSample(call) ? tenantIn(filter) : undefined;
+  if (tenant === undefined || String(tenant.value).length > TENANT_LENGTH_MAX) return check(filter);
+  const ofAll = { ...filter, filter_text: tenant.ofAnyTenant };
+  const sampled = await sampledTenants(call, withoutLists(ofAll), tenant.field, log).catch(asRefusal);
+  if (sampled instanceof Refusal) return check(filter);
+  const name = String(tenant.value);
+  const matches = sampled.matches.get(name);
+  const isInOtherCase = matches === undefined && sampled.inLowerCase.has(name.toLowerCase());
+  if (isInOtherCase) return check(filter);
+  const sharedFindings = async (policy?: { fault_policy: 'drop' }): Promise<readonly Finding[]> => {
+    // Without the field, all tenants fare alike, and the hints should quote a filter that somebody has.
+    const tried = { ...(sampled.lacksField ? filter : ofAll), ...policy };
+    const question = ['findings', log, isPrivate, { ...ofAll, ...policy, hash_context: undefined }];
+    return (await oncePerSample(call, question, () => check(tried))).findings;
+  };
+  const findings = await sharedFindings();
+  // Under `drop`, a few unfit matches are only a note. They may be most of this tenant's, or none of them.
+  const unfit = findings.some(isUnfit) ? (await sharedFindings({ fault_policy: 'drop' })).filter(isUnfit) : [];
+  const areFew = sampled.hasMatches && unfit.length > 0 && unfit.every(({ level }) => level === 'note');
+  if (areFew && matches?.length) return check(filter);
+  const own = findings
+    .filter(({ reason }) => reason !== 'idle_partitions')
+    .map((one) =>
+      areFew && isUnfit(one) ? note('not_rewritable', `This concerns only other tenants so far. ${one.hint}`) : one,
+    );
+  if (filter.as_table === 'upsert') return { findings: own };
+  return { findings: [...own, ...sampled.partitions.withMatchesIn(matches ?? []).idleFindings()] };
+}
+
+function isUnfit({ reason }: Finding): boolean {
+  return reason === 'not_rewritable';
+}
+
+async function sampledTenants(
+  call: RouteCall,
+  filter: ValidateRequest,
+  tenantField: string,
+  log: FoundLog,
+): Promise<SampledTenants> {
+  // The caller may have lost a grant since the sample was read.
+  topicAccess(call.trace, log);
+  const request = { ...filter, ...log, fault_policy: 'drop', max_records: 0, tenantField } as const;
+  return oncePerSample(call, request, async () => {
+    const partitions = new PartitionCounts();
+    const counting = { ...call, onPart: partitions.add };
+    const reply = await explained<PreviewReply & { tenants: TenantMatches }>(counting, ['preview', request]);
+    const { root } = reply.funnel;
+    return {
+      matches: reply.tenants,
+      hasMatches: reply.matched > 0,
+      inLowerCase: new Set(Array.from(reply.tenants.keys(), (name) => name.toLowerCase())),
+      partitions,
+      lacksField: (root.children?.[0] ?? root).match === 0 && gapOf(reply) === undefined,
+    };
+  });
+}

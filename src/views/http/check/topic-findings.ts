@@ -1,0 +1,111 @@
+/**
+ * Checks the topic that a filter is for: that it exists, is no view's, and isn't compacted. Winnow asks with its own
+ * login, so whoever may give a filter to a topic's consumers learns this, even without the right to read its records.
+ */
+import type { LogPlace } from '../../../server/catalog/catalog.js';
+import { readableBrokers } from '../../../config/load.js';
+import { asRefusal, Refusal } from '../../../core/error-codes.js';
+import type { TableForm } from '../../../core/options/filter-options.js';
+import { isCompacted } from '../../../connectors/kafka/client/topic-storage.js';
+import { Cluster } from '../../../connectors/kafka/client/cluster.js';
+import type { FoundTopic } from '../../../server/run/logs/logs.js';
+import { refuseMissing } from '../../../server/samples/ranges.js';
+import type { Finding } from '../../../api/filter-request.js';
+import { mistake, note, unchecked } from '../../../api/findings.js';
+import type { RouteCall } from '../../../server/http/route.js';
+import { ifThere } from '../../../server/http/routes/catalog-change.js';
+
+export interface CheckedTopic {
+  readonly stream: string;
+  readonly topic: string;
+}
+
+interface CheckedView {
+  readonly isPrivate: boolean;
+  readonly tableForm: TableForm | undefined;
+}
+
+/** A topic with the broker or store that has it. */
+export type FoundLog = LogPlace & { readonly source: CheckedTopic };
+
+/** Looks for the topic in `place`, or else wherever its stream can be. Returns a finding if it isn't there. */
+export async function findLog(
+  call: RouteCall,
+  source: CheckedTopic,
+  place?: LogPlace,
+  signal = call.trace.gone,
+): Promise<FoundLog | Finding> {
+  const { config, runner, trace } = call;
+  const { stream, topic } = source;
+  const brokers = Object.keys(readableBrokers(config));
+  const possible = brokers.filter((name) => name === stream || runner().logs.hasStreams(name));
+  const logs: LogPlace[] = place
+    ? [place]
+    : [...possible.map((broker) => ({ broker })), ...Object.keys(config.stores).map((store) => ({ store }))];
+  const list = (log: LogPlace, wanted: Partial<CheckedTopic>): Promise<FoundTopic[]> =>
+    runner().logs.topics(log, wanted, { ...trace, signal });
+  let failure: Refusal | undefined;
+  for (const log of logs) {
+    const found = await list(log, source).catch(asRefusal);
+    if (found instanceof Refusal) failure ??= found;
+    else if (found.length > 0) return { ...log, source };
+  }
+  if (failure) return unchecked('topic_not_checked', 'that the topic exists', failure.problem.detail);
+
+  let hasTopics = brokers.length > 0;
+  for (const log of logs) {
+    const isNamed = 'broker' in log && log.broker === stream;
+    const others = isNamed ? [] : await list(log, {}).catch((): FoundTopic[] => []);
+    hasTopics ||= others.length > 0;
+    if (!isNamed && !others.some((one) => one.stream === stream)) continue;
+    const { problem } = await refuseMissing(runner(), { ...log, source }, trace, signal).catch(asRefusal);
+    return mistake('topic_missing', `${problem.detail} A filter for a misspelt topic leaves the real one unfiltered.`);
+  }
+  // Groups can also read segments that their requests carry or name.
+  if (!hasTopics) return note('no_records', `The service has no topics, so the filter wasn't tried on ${topic}.`);
+  const advice = config.kafka ? ` The stream of the Kafka listener is ${config.kafka.stream}.` : '';
+  return mistake('stream_missing', `No broker or store of the service has the stream ${stream}.${advice}`);
+}
+
+/** Returns a finding if the topic is a view's empty one. The broker also knows those that the catalog has lost. */
+export async function viewFinding(call: RouteCall, log: FoundLog): Promise<Finding | undefined> {
+  if (!('broker' in log)) return undefined;
+  const { remote } = call.runner().logs.broker(log.broker);
+  const { stream, topic } = log.source;
+  const isListed = (await ifThere(() => call.catalog().view(stream, topic))) !== undefined;
+  // If the broker fails, the checks of the records say so.
+  const isView = isListed || (await remote.isViewTopic?.(topic, false, call.trace.gone).catch(asRefusal));
+  if (isView !== true) return undefined;
+  const whose = isListed ? 'a view' : "a view that this catalog doesn't have";
+  const fact = `${topic} is the empty topic of ${whose}, so a filter on it gets no records.`;
+  return mistake('topic_is_view', `${fact} Name the topic that has the records, which is that view's base.`);
+}
+
+/** For a filter that reads more than the key. Only Kafka's brokers can say whether they compact a topic. */
+export async function compactionFindings(
+  { runner, trace }: RouteCall,
+  log: FoundLog,
+  view?: CheckedView,
+): Promise<Finding[]> {
+  const remote = 'broker' in log && runner().logs.broker(log.broker).remote;
+  const { topic } = log.source;
+  const answer = remote instanceof Cluster && (await isCompacted(remote, topic, trace.gone).catch(asRefusal));
+  if (answer instanceof Refusal)
+    return [unchecked('compaction_not_checked', `whether ${topic} is compacted`, answer.problem.detail)];
+  return answer ? [mistake('topic_compacted', compactionHint(topic, view))] : [];
+}
+
+function compactionHint(topic: string, view: CheckedView | undefined): string {
+  const scope = view?.isPrivate ? ' Its tombstones show keys, so the filter must also test record.key.' : '';
+  const upsert = `as_table = "upsert" (--as-table upsert), which turns rejected records into tombstones.${scope}`;
+  if (view?.tableForm === 'debezium')
+    return (
+      `The topic ${topic} is compacted. A reader that lags by more than min.compaction.lag.ms can miss the event ` +
+      `that removes a row, and keeps that row. Use ${upsert}`
+    );
+  return (
+    `The topic ${topic} is compacted, and the filter reads more than the key. Consumers miss a key's tombstone and ` +
+    "its later versions that don't match, so they keep old values. Filter such a topic only by record.key, or " +
+    `${view ? 'add' : 'use a view with'} ${upsert}`
+  );
+}

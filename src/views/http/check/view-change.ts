@@ -1,0 +1,114 @@
+/**
+ * Compares a view's next definition with what its name last delivered (docs/contract/views.md "Showing more").
+ * The check route and `PUT` both ask here. It reads no record, so it needs no grant and no broker.
+ */
+import { isDeepStrictEqual } from 'node:util';
+import type { Definition, Delivery, LastDelivery } from '../../../server/catalog/catalog.js';
+import { listsIn } from '../../../server/catalog/views/hiding.js';
+import type { ViewName } from '../../../server/catalog/views/view.js';
+import { mayDo } from '../../../core/access/caller.js';
+import { asRefusal, Refusal } from '../../../core/error-codes.js';
+import { hidesFields } from '../../../core/options/filter-options.js';
+import { secretMarkIn } from '../../../core/options/secret-mark.js';
+import { type Gain, plainGain } from '../../../api/view-gain.js';
+import { viewKey } from '../../../core/view-key.js';
+import type { Finding } from '../../../api/filter-request.js';
+import type { RouteCall } from '../../../server/http/route.js';
+import type { WantedFilter } from '../routes/view-filter.js';
+import { twinNotes } from './twin-views.js';
+
+/** A view as a request wants it, but for its filter. */
+export interface PlannedView extends ViewName, Omit<Delivery, 'definition'> {}
+
+export interface ViewRequest {
+  readonly view: PlannedView;
+  /** The filter as it was sent, which shows what the request leaves out. */
+  readonly given: WantedFilter;
+  /** The same with the text that a request may leave out. */
+  readonly wanted: WantedFilter;
+  readonly widen: boolean;
+  /** False for a creation, which leaves a view that exists as it is. */
+  readonly isReplacing: boolean;
+}
+
+export interface ViewChange extends ViewRequest {
+  readonly definition: Definition;
+  readonly last: LastDelivery;
+  /** Empty if the view shows no more, or if it neither is nor was one that keeps something from its readers. */
+  readonly gains: readonly Gain[];
+  /** True if `views.strict` applies to this change. */
+  readonly isStrict: boolean;
+  /** True if the caller may see the earlier definition. */
+  readonly mayRead: boolean;
+  /** About another private view with the same base and filter. */
+  readonly twinNotes: readonly Finding[];
+}
+
+export async function compareChange(
+  call: RouteCall,
+  request: ViewRequest,
+  definition: Definition,
+): Promise<ViewChange> {
+  const { stream, name } = request.view;
+  const { caller } = call.trace;
+  const last = await call.catalog().lastDelivery(stream, name);
+  const next = { ...request.view, definition };
+  const isAsked = (isGuarded(next) || wasGuarded(last)) && !repeats(last, next);
+  return {
+    ...request,
+    definition,
+    ...(isAsked && last.state !== 'unused' ? await compared(call, last, next) : { last, gains: [] }),
+    isStrict: isAsked && call.config.views.strict,
+    mayRead: caller === undefined || mayDo(caller, 'filter:read', viewKey(stream, name)),
+    twinNotes: await twinNotes(call, next),
+  };
+}
+
+/**
+ * An ordinary view gives nothing to readers who can't read its base, and its filter can change unasked. So a name that
+ * becomes private again is also compared with what those readers last got.
+ */
+async function compared(
+  call: RouteCall,
+  last: LastDelivery,
+  next: Delivery,
+): Promise<Pick<ViewChange, 'last' | 'gains'>> {
+  const delivery = next.private ? last.privateDelivery : undefined;
+  const gains = delivery === undefined ? [] : await gainsOf(call, delivery, next);
+  if (gains.length > 0) return { last: { ...last, delivery }, gains };
+  return { last, gains: await gainsOf(call, last.delivery, next) };
+}
+
+function isGuarded(delivery: Delivery): boolean {
+  return delivery.private || hidesFields(listsIn(delivery.definition.beside));
+}
+
+function wasGuarded({ state, delivery }: LastDelivery): boolean {
+  return state !== 'unused' && (delivery === undefined || isGuarded(delivery));
+}
+
+/** True if a living view gets the definition that it has. The secret may differ, because that is how it takes a new one. */
+function repeats({ state, delivery }: LastDelivery, next: Delivery): boolean {
+  return state === 'living' && delivery !== undefined && isDeepStrictEqual(essenceOf(delivery), essenceOf(next));
+}
+
+/** `validate` is left out, because it never selects another record. */
+function essenceOf({ topic, private: isPrivate, definition }: Delivery): unknown[] {
+  const { dialect, digest, options, beside } = definition;
+  const parts = JSON.parse(options) as unknown[];
+  const withoutSecret = secretMarkIn(options) === undefined ? parts : parts.slice(0, -1);
+  return [topic, isPrivate, dialect, digest, beside['codec'], withoutSecret];
+}
+
+async function gainsOf(call: RouteCall, before: Delivery | undefined, after: Delivery): Promise<Gain[]> {
+  const { runner, trace, config } = call;
+  const ofBase =
+    before === undefined || before.topic === after.topic
+      ? []
+      : [plainGain('records', `Readers get the records of another base, ${after.topic}.`)];
+  const gains = await runner().compare(before?.definition, after.definition, trace, trace.gone).catch(asRefusal);
+  if (!(gains instanceof Refusal)) return [...ofBase, ...gains];
+  // The service is busy. Where the answer decides, the caller should try again, and not be told to widen.
+  if (config.views.strict) throw gains;
+  return [...ofBase, plainGain('unknown', `The definitions couldn't be compared. ${gains.problem.detail}`)];
+}

@@ -1,0 +1,62 @@
+/** Puts together all findings about a view's next filter and lists (docs/contract/filter-check.md). */
+import { listsIn } from '../../../server/catalog/views/hiding.js';
+import { asRefusal, Refusal } from '../../../core/error-codes.js';
+import type { CheckSample, FilterCheck, Finding } from '../../../api/filter-request.js';
+import { isWaivable, unchecked } from '../../../api/findings.js';
+import type { RouteCall } from '../../../server/http/route.js';
+import { checkFilter, type Reading } from './filter-findings.js';
+import {
+  droppedListFindings,
+  droppedPathFindings,
+  hiddenHashFindings,
+  listFindings,
+  secretFindings,
+} from './list-findings.js';
+import { resetOptionFindings } from './reset-options.js';
+import { showsMoreFindings } from './shows-more.js';
+import { tableChangeFindings } from './table-change.js';
+import type { PlannedView, ViewChange } from './view-change.js';
+
+export async function checkViewChange(call: RouteCall, change: ViewChange, sample?: CheckSample): Promise<FilterCheck> {
+  const { view, wanted, definition, last, mayRead } = change;
+  const present = last.state === 'living' ? last.delivery?.definition : undefined;
+  // A view of faults has no filter to try.
+  const filter = wanted.faults_of === undefined ? wanted : undefined;
+  const tried = await checkFilter(call, filter, [readingOf(view, sample)]).catch(asRefusal);
+  const ofBase = tried instanceof Refusal ? { findings: [busyFinding(tried)] } : tried;
+  const findings = [
+    // Only a view's own revision has lists that the request doesn't name.
+    ...hiddenHashFindings(mayRead ? listsIn(definition.beside) : wanted),
+    ...(present ? secretFindings(view.name, present.options, wanted, call.config.views.hash_secret) : []),
+    ...ofBase.findings,
+    ...changeFindings(change),
+  ];
+  return { ...ofBase, findings };
+}
+
+/** Returns the findings that follow from the catalog alone. `PUT` always has them as warnings. */
+export function changeFindings(change: ViewChange): Finding[] {
+  const { view, wanted, definition, last, gains, widen } = change;
+  const present = last.state === 'living' ? listsIn(last.delivery?.definition.beside) : {};
+  const next = { ...listsIn(wanted), ...listsIn(definition.beside) };
+  const findings = [
+    ...showsMoreFindings(change),
+    ...droppedPathFindings(change),
+    ...droppedListFindings(present, next, gains.length > 0),
+    ...listFindings(view, present, next),
+    ...resetOptionFindings(change),
+    ...tableChangeFindings(change),
+    ...change.twinNotes,
+  ];
+  return findings.map((finding) => (widen && isWaivable(finding) ? { ...finding, level: 'note' } : finding));
+}
+
+export function readingOf({ stream, topic, private: isPrivate }: PlannedView, sample?: CheckSample): Reading {
+  return { source: { stream, topic }, place: { broker: stream }, sample, view: { isPrivate } };
+}
+
+/** A busy service must not lose the findings that it has, nor keep an owner from showing less. */
+function busyFinding(refusal: Refusal): Finding {
+  if (refusal.code !== 'unavailable' && refusal.code !== 'capacity_exhausted') throw refusal;
+  return unchecked('filter_not_checked', 'the filter', refusal.problem.detail);
+}

@@ -1,0 +1,74 @@
+/** The route that tells `winnow kafka check` about the listener (docs/guides/kafka-listener.md). */
+import { asRefusal, Refusal, refuse } from '../../../core/error-codes.js';
+import { certificateRights } from '../../topics/proxy-rights.js';
+import type { TopicAdmin } from '../../topics/topic-admin.js';
+import { type KafkaSummary, KafkaSummarySchema } from '../../../api/capabilities.js';
+import { route } from '../../../server/http/route.js';
+import { flagOf } from '../../../server/http/routes/catalog-request.js';
+
+/** Enough to show where the broker could be spared. */
+const CLIENT_READS_MAX = 64;
+
+export const KAFKA_ROUTE = route({
+  id: 'getKafkaListener',
+  method: 'GET',
+  url: '/v1/kafka',
+  label: 'kafka',
+  access: ['filter:read'],
+  summary: "Get the Kafka listener's address, how it fetches, and the clients that wait for their group or view",
+  query: { old_floors: { type: 'boolean', description: 'If true, asks the brokers for floors of 0.6.0.' } },
+  reply: {
+    description: 'The listener of the replica that answers.',
+    schema: KafkaSummarySchema,
+    example: {
+      address: '127.0.0.1:9192',
+      tls: false,
+      stream: 'kafka',
+      require_filter: false,
+      clients: [],
+      unknown_readers: [],
+      lost_view_readers: [],
+      fetch_once: true,
+      is_strict: false,
+      has_private_bases: false,
+      bytes_spared: 0,
+      client_reads: [],
+    },
+  },
+  handle: async ({ kafka, config, groupMonitor, trace, query }): Promise<KafkaSummary> => {
+    // The reply names clients of any topic.
+    trace.permit(['filter:read'], undefined);
+    if (kafka === undefined)
+      return refuse('unsupported', 'This service has no Kafka listener. Start it with winnow serve --kafka HOST:PORT.');
+    const { tls, server_names, stream, require_filter, clients, fetch_once, private_bases } = kafka.settings;
+    const bases = groupMonitor?.baseReads.list() ?? [];
+    const certificate_rights = certificateRights(kafka.settings);
+    return {
+      address: kafka.address(),
+      tls: tls !== undefined,
+      ...(server_names !== '' && { server_names }),
+      stream,
+      require_filter,
+      clients: Array.from(clients, ([client_id, filter]) => ({ client_id, ...(filter !== null && { filter }) })),
+      unknown_readers: groupMonitor?.unknownReaders.list() ?? [],
+      lost_view_readers: groupMonitor?.lostViewReaders.list() ?? [],
+      fetch_once,
+      is_strict: config.views.strict,
+      has_private_bases: private_bases.length > 0,
+      ...(certificate_rights && { certificate_rights }),
+      bytes_spared: bases.reduce((sum, { bytesSpared }) => sum + bytesSpared, 0),
+      client_reads: bases
+        .flatMap(({ topic, clientReaders }) => (clientReaders.length > 0 ? { topic, readers: [...clientReaders] } : []))
+        .sort((a, b) => b.readers.length - a.readers.length || (a.topic < b.topic ? -1 : 1))
+        .slice(0, CLIENT_READS_MAX),
+      ...(flagOf('old_floors', query.old_floors) && { old_floors: await oldFloorsOf(kafka.admin) }),
+    };
+  },
+});
+
+async function oldFloorsOf(admin: TopicAdmin): Promise<NonNullable<KafkaSummary['old_floors']>> {
+  const readers = await admin.offsetLookup().readers().catch(asRefusal);
+  if (readers instanceof Refusal) return { groups: [], problem: readers.problem.detail };
+  const groups = [...readers.hasOldFloor].flatMap(([group, has]) => (has() ? group : [])).toSorted();
+  return { groups, ...(readers.refusal && { problem: readers.refusal.problem.detail }) };
+}

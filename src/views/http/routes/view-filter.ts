@@ -1,0 +1,87 @@
+/** Reads the filter in a request that creates or changes a view (docs/contract/hidden-fields.md). */
+import type { ViewUse } from '../../../server/catalog/catalog.js';
+import { checkTopicName } from '../../../server/catalog/naming.js';
+import { checkOnlyFaults, NO_RECORD } from '../../../server/catalog/views/fault-views.js';
+import * as hiding from '../../../server/catalog/views/hiding.js';
+import type { StoredView } from '../../../server/catalog/views/view.js';
+import { livingOf } from '../../../server/catalog/views/views.js';
+import { listenersCluster } from '../../../config/registries.js';
+import { MANAGE_VIEW } from '../../../core/access/caller.js';
+import { hidesFields, tableFormOf } from '../../../core/options/filter-options.js';
+import { viewKey } from '../../../core/view-key.js';
+import { expressionEntry, withTenantFirst } from '../../../server/run/definition.js';
+import type { PutViewRequest } from '../../../api/views.js';
+import type { RouteCall } from '../../../server/http/route.js';
+import { ifThere } from '../../../server/http/routes/catalog-change.js';
+import { filterUseOf } from '../../../server/http/routes/groups.js';
+
+export type WantedFilter = Omit<
+  PutViewRequest,
+  'operation_id' | 'topic' | 'private' | 'widen' | 'leave_tenant' | 'tenant_condition' | 'byte_rate'
+>;
+
+/**
+ * Adds the text that a request may leave out. A new view with only lists has every record. A replacement must say so,
+ * or it would widen the view by accident.
+ */
+export function withText(wanted: WantedFilter, isReplacing: boolean): WantedFilter {
+  const { faults_of, ...others } = wanted;
+  if (faults_of !== undefined) {
+    checkOnlyFaults(others);
+    return { ...expressionEntry(NO_RECORD), faults_of };
+  }
+  const hasOnlyLists = !namesFilter(wanted) && hidesFields(wanted);
+  return hasOnlyLists && !isReplacing ? { ...expressionEntry(hiding.EVERY_RECORD), ...wanted } : wanted;
+}
+
+/** A new text keeps the `as_table` of the view that it replaces. A revision has its own, which the catalog compares. */
+export async function withTableForm(
+  call: RouteCall,
+  wanted: WantedFilter,
+  replaced: StoredView | undefined,
+): Promise<WantedFilter> {
+  const binding = replaced?.binding;
+  if (binding === undefined || (wanted.as_table ?? wanted.filter_id ?? wanted.faults_of) !== undefined) return wanted;
+  const revision = await ifThere(() => call.catalog().revision(binding.filter_id, binding.revision));
+  const as_table = revision && tableFormOf(revision.beside);
+  return as_table === undefined ? wanted : { ...wanted, as_table };
+}
+
+export function namesFilter({ filter, filter_text, filter_id, revision }: WantedFilter): boolean {
+  return (filter ?? filter_text ?? filter_id ?? revision) !== undefined;
+}
+
+/** `condition` is that of the view's tenant. It moves to the front of the view's own filter. */
+export async function viewUseOf(
+  call: RouteCall,
+  wanted: WantedFilter,
+  isPrivate: boolean,
+  condition: string | undefined,
+): Promise<ViewUse> {
+  const isSaved = wanted.filter_id !== undefined;
+  if (isSaved) hiding.checkListsOfSaved(wanted);
+  const place = { broker: listenersCluster(call.config), isPrivate };
+  let use = await filterUseOf(call, isSaved ? hiding.withoutLists(wanted) : wanted, place);
+  if (condition !== undefined && 'definition' in use.use) {
+    const filter_text = withTenantFirst(use.use.definition, condition);
+    const { filter: _filter, ...options } = wanted;
+    if (filter_text !== use.use.definition.filter_text)
+      use = await filterUseOf(call, { ...options, filter_text }, place);
+  }
+  return {
+    ...use,
+    ...(hiding.namesList(wanted) && { names_list: true }),
+    ...(wanted.hash_context !== undefined && { names_context: true }),
+  };
+}
+
+/** The faults of a view tell something about its filter. */
+export function permitFollowing({ trace }: RouteCall, stream: string, followed: string): void {
+  trace.permit(MANAGE_VIEW, viewKey(stream, followed));
+}
+
+export async function viewToFollow(call: RouteCall, stream: string, name: string): Promise<StoredView> {
+  checkTopicName(name, 'faults_of');
+  permitFollowing(call, stream, name);
+  return livingOf(await call.catalog().view(stream, name));
+}

@@ -1,0 +1,179 @@
+/** Puts the status of views together, from the catalog, the broker and this replica. */
+import type { GroupKey, ViewProgress } from '../../../server/catalog/catalog.js';
+import { inView, validationOf } from '../../../server/catalog/selection.js';
+import { notPrivateWarning } from '../../../server/catalog/views/hiding.js';
+import type { KnownGroup, StoredView, TopicHistory, ViewName } from '../../../server/catalog/views/view.js';
+import { MANAGE_VIEW, mayDo, SEE_VIEW } from '../../../core/access/caller.js';
+import type { Action } from '../../../core/access/permission.js';
+import { STATUS_LIST_MS } from '../../../core/limits/status-limits.js';
+import { hidesFields } from '../../../core/options/filter-options.js';
+import { viewKey } from '../../../core/view-key.js';
+import type { LagOptions } from '../../../server/status/group-lag.js';
+import { unjudgedRowProblems } from '../../status/unjudged-rows.js';
+import type { AskedBases } from '../../topics/acls.js';
+import { fallOf } from '../../positions/falls.js';
+import { deletionWarning } from '../../topics/other-winnow.js';
+import type { DriftMembers, ViewFigures } from '../../../api/group-status.js';
+import type { ViewStatus } from '../../../api/views.js';
+import type { Warning } from '../../../api/warnings.js';
+import type { KafkaSide } from '../../../server/http/app-options.js';
+import type { RouteCall } from '../../../server/http/route.js';
+import { fetchingOf, loginFactsOf } from './base-fetching.js';
+import { lagMeasurementOf } from '../../../server/http/routes/group-log.js';
+import { accessInStatus } from './private-views.js';
+import { withSharedStops } from './view-stops.js';
+import { tenantWarnings } from './view-tenant.js';
+
+interface StatusOptions extends Pick<LagOptions, 'kafkaGroups'> {
+  readonly hasMembers?: boolean;
+  readonly hasMatchLag?: boolean;
+  /** True if `kafkaGroups` has its answers from an earlier request. */
+  readonly isReused?: boolean;
+}
+
+/** All views share their questions to the broker and the catalog. */
+export async function statusesOf(
+  call: RouteCall,
+  kafka: KafkaSide,
+  views: readonly StoredView[],
+  { hasMembers = false, hasMatchLag = false, kafkaGroups, isReused = false }: StatusOptions = {},
+): Promise<ViewStatus[]> {
+  const { admin, reconciler, address, settings } = kafka;
+  const isAnyMeasured = hasMatchLag && views.some((view) => kafka.matchLag.whyOff(view) === undefined);
+  if (isAnyMeasured) await call.groupGauges.refreshMatchLags(isReused);
+  const lags = lagMeasurementOf(call, { gone: call.trace.gone, groupMsMax: STATUS_LIST_MS, kafkaGroups });
+  await call.groupMonitor?.saved();
+  const measured = async (
+    view: StoredView,
+    progress: ViewProgress | undefined,
+    { isTakenOver, origin }: TopicHistory,
+  ) => {
+    const runs = view.faults_of === undefined && progress?.revision && inView(progress.revision);
+    const figures = await lags.ofView(progress, view);
+    const names = hasMembers ? figures.groups.map(({ group }) => group) : [];
+    const members = await lags.kafkaMembers(view.stream, view.name, names);
+    const unread = await lags.unreadOf(view.stream, view.topic, hasMatchLag ? figures.groups : [], view.name);
+    const groups = figures.groups.map((reader, at) => {
+      const ranges = unread.get(reader.group);
+      return { ...reader, ...members[at], ...(ranges && kafka.matchLag.membersOf(view, reader.group, ranges)) };
+    });
+    const topic_warning = deletionWarning(
+      view.name,
+      origin ?? (isTakenOver ? 'made' : undefined),
+      figures,
+      kafka.isTrial,
+    );
+    return {
+      ...view,
+      address: address(),
+      ...(isTakenOver && origin !== 'found' && { taken_over: true as const }),
+      ...(topic_warning && { topic_warning }),
+      ...(progress?.revision &&
+        may(call, 'filter:read', view) && {
+          revision: progress.revision,
+          ...(progress.savedFilter && { saved_filter: progress.savedFilter }),
+        }),
+      ...(runs && { validate: validationOf(runs.options, runs.beside['validate']) }),
+      ...figures,
+      groups,
+    };
+  };
+  const mayManage = (topic: ViewName): boolean => MANAGE_VIEW.some((action) => may(call, action, topic));
+  const askedBases: AskedBases = new Map();
+  const accessIfShown = async (view: StoredView) =>
+    mayManage(view) ? accessInStatus(kafka, view, mayManage({ ...view, name: view.topic }), askedBases) : undefined;
+  const inTurn = async () => {
+    const { progress, topicNotes } = call.catalog();
+    const [names, topicIds] = [views.map(({ name }) => name), views.map(({ topic_id }) => topic_id)];
+    // Commits that are older than the notes must not be followed, because a rise from 0 would look like a fall.
+    const known = await (isReused
+      ? topicNotes.groupsOf(topicIds)
+      : kafka.watch.follow(views, () => lags.kafkaReaders(settings.stream)));
+    const [byName, histories] = await Promise.all([
+      progress.ofViews(settings.stream, names),
+      topicNotes.historyOf(topicIds),
+    ]);
+    const statuses = [];
+    for (const [at, view] of views.entries())
+      statuses.push(await measured(view, byName.get(view.name), histories[at]!));
+    return [known, statuses, byName] as const;
+  };
+  const [problems, login, accesses, [known, statuses, byName]] = await Promise.all([
+    reconciler.problemsOf(views),
+    loginFactsOf(admin, settings.fetch_once ? views.map(({ topic }) => topic) : []),
+    Promise.all(views.map(accessIfShown)),
+    inTurn(),
+    kafka.drift.stored.refresh(),
+  ]);
+  const byGroup = byTopicAndGroup(known);
+  const whole = statuses.map((status, at) => {
+    const { stream, topic, state } = status;
+    // SAFETY: a service with a listener has a catalog, and so a monitor.
+    const fetching = fetchingOf(call.groupMonitor!.baseReads.of(topic), {
+      isOn: settings.fetch_once,
+      isPrivate: status.private === true,
+      login,
+      maySeeBase: SEE_VIEW.some((action) => may(call, action, { stream, name: topic })),
+    });
+    const access = accesses[at];
+    const warnings = warningsInStatus(status);
+    const drift = status.faults_of === undefined ? driftMembers(call, viewKey(stream, status.name), status) : {};
+    return {
+      ...withFalls(status, status, byGroup, address()),
+      problems: [...problems[at]!, ...unjudgedRowProblems(byName.get(status.name), drift.schema_drift?.fields)],
+      ...(warnings.length > 0 && { warnings }),
+      ...(state !== 'deleted' && { fetching }),
+      ...(access && { access }),
+      ...drift,
+      ...(status.byte_rate !== undefined &&
+        call.groupMonitor!.byteRates.isThrottled(status.name) && { throttled: true as const }),
+    };
+  });
+  return withSharedStops(call, whole);
+}
+
+/** Call `drift.stored.refresh` first. */
+export function driftMembers(
+  call: RouteCall,
+  key: GroupKey,
+  user: Pick<StoredView, 'topic' | 'binding'>,
+): DriftMembers {
+  return call.kafka?.drift.membersOf(key, user, maySeeDrift(call, key, user.topic)) ?? {};
+}
+
+/** A drift tells of the filter and of the records that it rejects, so its details take a permission on both. */
+function maySeeDrift({ trace: { caller } }: RouteCall, key: GroupKey, topic: string): boolean {
+  if (caller === undefined) return true;
+  const base = viewKey(key.stream, topic);
+  return mayDo(caller, 'filter:read', key) && SEE_VIEW.some((action) => mayDo(caller, action, base));
+}
+
+export function warningsInStatus(view: StoredView & Pick<ViewStatus, 'revision'>): Warning[] {
+  const isOpen = !view.private && hidesFields(view.revision?.beside ?? {});
+  return [...(isOpen ? [notPrivateWarning(view.name, view.topic)] : []), ...tenantWarnings(view)];
+}
+
+export type KnownGroups = ReadonlyMap<string, KnownGroup>;
+
+export function byTopicAndGroup(known: readonly KnownGroup[]): KnownGroups {
+  return new Map(known.map((one) => [one.topicId + one.group, one]));
+}
+
+/** Gives `fell_to_zero` to the groups of a living view. */
+export function withFalls<Figures extends Pick<ViewFigures, 'groups'>>(
+  figures: Figures,
+  { name, topic_id, state }: StoredView,
+  known: KnownGroups,
+  address: string,
+): Figures & Pick<ViewStatus, 'groups'> {
+  const groups = figures.groups.map((reader) => {
+    const offsets = state === 'deleted' ? undefined : known.get(topic_id + reader.group);
+    const fall = offsets && fallOf(offsets, name, address);
+    return { ...reader, ...(fall && { fell_to_zero: fall }) };
+  });
+  return { ...figures, groups };
+}
+
+function may({ trace: { caller } }: RouteCall, action: Action, { stream, name }: ViewName): boolean {
+  return caller === undefined || mayDo(caller, action, viewKey(stream, name));
+}

@@ -1,0 +1,126 @@
+/**
+ * Keeps a tenant's view to its tenant (docs/contract/views.md, "A tenant's view"). The check route and `PUT` both ask here.
+ *
+ * Invariant: without `leave_tenant`, its filter begins with the tenant's condition, and no option gets around that.
+ */
+import type { Definition } from '../../../server/catalog/catalog.js';
+import { passPolicyOf } from '../../../server/catalog/selection.js';
+import type { StoredView } from '../../../server/catalog/views/view.js';
+import { refuse } from '../../../core/error-codes.js';
+import { tableFormOf } from '../../../core/options/filter-options.js';
+import { CHANGE_FEEDS } from '../../../core/record/change-feeds.js';
+import {
+  beginsWith,
+  checkedCondition,
+  covers,
+  expressionEntry,
+  isKeyField,
+  pathsOf,
+  tenantCondition,
+  tenantIn,
+} from '../../../server/run/definition.js';
+import type { ViewTenant } from '../../../api/catalog.js';
+import { warning } from '../../../api/findings.js';
+import { TENANT_HEADER, TENANT_LENGTH_MAX } from '../../../api/tenant-sample.js';
+import type { PutViewRequest } from '../../../api/views.js';
+import type { Warning } from '../../../api/warnings.js';
+import type { RouteCall } from '../../../server/http/route.js';
+
+/** Defaults, aliases and field numbers decide which value a record has in the tenant's field. */
+const SCHEMA_OPTIONS = ['reader_schema', 'schema_refs'] as const;
+
+/** The paths in which Debezium's events have a row's other owner. */
+const OF_OTHER_OWNER = /\bbefore\b|__debezium|^headers(\.\*)?$/i;
+
+/** Other feeds have it at the top of the payload. */
+const OLD_ROWS: ReadonlySet<unknown> = new Set(CHANGE_FEEDS.flatMap(({ oldRow }) => oldRow ?? []));
+
+/** What a request says about the tenant. */
+type TenantRequest = Pick<PutViewRequest, 'tenant_condition' | 'leave_tenant'>;
+
+/** Returns the condition that the view's next filter must have. That of a table with `tenants` has it first anyway. */
+export function conditionFor(
+  call: RouteCall,
+  stored: StoredView | undefined,
+  request: TenantRequest,
+): string | undefined {
+  if (request.tenant_condition !== undefined) return checkedCondition(request.tenant_condition);
+  return request.leave_tenant || isOfTable(call) ? undefined : stored?.tenant?.condition;
+}
+
+/** Returns the tenant that a view has with this definition. Throws `conflict` if it would leave its tenant unasked. */
+export async function tenantAfter(
+  call: RouteCall,
+  stored: StoredView | undefined,
+  request: TenantRequest,
+  definition: Definition,
+): Promise<ViewTenant | undefined> {
+  const kept = request.leave_tenant ? undefined : stored;
+  const named = request.tenant_condition && checkedCondition(request.tenant_condition);
+  const declared = named || isOfTable(call) ? declaredIn(definition, named) : undefined;
+  if (kept?.tenant === undefined) return declared;
+  if (isOfTable(call) && declared?.name === kept.tenant.name) return declared;
+  const { delivery } = await call.catalog().lastDelivery(kept.stream, kept.name);
+  const cause = escapeIn(definition, kept.tenant) ?? (delivery && escapeBetween(delivery.definition, definition));
+  if (cause === undefined) return kept.tenant;
+  const remedy = {
+    cli: 'give --leave-tenant ("leave_tenant": true) to `winnow view ' + (kept.binding ? 'change`' : 'create`'),
+    console: 'make them a view with another name',
+  };
+  const detail =
+    `The view ${kept.name} belongs to the tenant ${kept.tenant.name}. ${cause} ` +
+    'If a table with `tenants` has made the view, change it in that file of `winnow apply`. ' +
+    `If its readers are meant to get other tenants' records, ${remedy.cli}.`;
+  return refuse('conflict', detail, { field: '/leave_tenant', remedy });
+}
+
+/** An earlier release changes a view without looking at its tenant. */
+export function tenantWarnings({ tenant, revision }: { tenant?: ViewTenant; revision?: Definition }): Warning[] {
+  if (tenant === undefined || revision === undefined || escapeIn(revision, tenant) === undefined) return [];
+  const hint = `An older replica has changed this view, so ${tenant.name} may get other tenants' records. Apply its file again, or change its filter back.`;
+  return [warning('tenant_left', hint)];
+}
+
+function isOfTable({ request }: RouteCall): boolean {
+  return request.headers[TENANT_HEADER] === 'true';
+}
+
+/** Without a `condition`, the filter's first one names the tenant. */
+function declaredIn(definition: Definition, condition: string | undefined): ViewTenant {
+  const found = tenantIn(condition === undefined ? definition : expressionEntry(condition));
+  if (found === undefined || String(found.value).length > TENANT_LENGTH_MAX)
+    refuse(
+      'invalid_request',
+      `A tenant's filter must begin with FIELD == VALUE, with at most ${TENANT_LENGTH_MAX} characters in VALUE.`,
+    );
+  const tenant = { name: String(found.value), condition: tenantCondition(found) };
+  const cause = escapeIn(definition, tenant);
+  return cause === undefined ? tenant : refuse('invalid_request', cause);
+}
+
+/** Says how the definition would deliver something of another tenant. */
+function escapeIn(definition: Definition, { condition }: ViewTenant): string | undefined {
+  if (!beginsWith(definition, condition))
+    return `Its filter must have the form \`${condition} && (…)\`, with any "or" inside the parentheses.`;
+  const policy = passPolicyOf(definition.options);
+  if (policy !== undefined) return `The ${policy} "pass" would deliver records of any tenant.`;
+  const { field } = tenantIn(definition)!;
+  if (tableFormOf(definition.beside) !== 'upsert' || isKeyField(field)) return undefined;
+  return (
+    `With as_table = "upsert", tombstones would show the keys of all tenants, because ${field} isn't in the key. ` +
+    'Use a tenant_field such as record.key.org, or as_table = "debezium" on events of Debezium with whole old rows.'
+  );
+}
+
+/** Finds the changes that only the file may make, where they hold for all tenants. */
+function escapeBetween({ beside: before }: Definition, next: Definition): string | undefined {
+  const option = SCHEMA_OPTIONS.find((name) => String(before[name]) !== String(next.beside[name]));
+  if (option !== undefined) return `Another ${option} can give a record another tenant.`;
+  const [old, now] = [before, next.beside].map((lists) => pathsOf(lists).filter(({ list }) => list === 'hide'));
+  const ofOthers = old!.filter(({ text, steps }) => OF_OTHER_OWNER.test(text) || OLD_ROWS.has(steps[0]));
+  const lost = ofOthers.some((path) => !now!.some((one) => covers(one, path)));
+  if (lost && tableFormOf(next.beside) !== 'debezium')
+    return "It hides old rows or headers that can be another tenant's.";
+  if (tableFormOf(before) === undefined || tableFormOf(next.beside) !== undefined) return undefined;
+  return 'Without as_table, a row that changes hands shows its other owner.';
+}

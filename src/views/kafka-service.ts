@@ -1,0 +1,280 @@
+/**
+ * The Kafka side of a service: the listener, Winnow's own connection to the broker behind it, and the checks of views.
+ *
+ * The HTTP routes need it before the runtime exists (`service.ts` explains why). So the constructor starts nothing, and
+ * `open` comes once the workers run. The listener's code is loaded only by a service that uses it.
+ */
+import type { Audit } from '../server/audit/audit.js';
+import type { Catalog } from '../server/catalog/catalog.js';
+import type { StoredView } from '../server/catalog/views/view.js';
+import type { KafkaTopics } from '../server/catalog/views/views.js';
+import type { ListenerSettings } from '../config/listener-settings.js';
+import type { Renewals } from '../config/renewals.js';
+import { PROCESS_CLOCK, WALL_CLOCK } from '../core/clock.js';
+import { ADMIN_ANSWER_MS_MAX } from '../core/limits/broker-limits.js';
+import { DriftWatch } from './drift/drift-watch.js';
+import type { KafkaSide, ViewReader } from '../server/http/app-options.js';
+import { faultPlace, type Logger } from '../server/http/log.js';
+import { Cluster } from '../connectors/kafka/client/cluster.js';
+import { KafkaOffsetLookup } from '../connectors/kafka/client/offset-lookup.js';
+import { PartitionLog } from '../connectors/kafka/client/partition-log.js';
+import type { FilteringOptions } from './proxy/fetch-options.js';
+import type { KafkaListener } from './proxy/kafka-listener.js';
+import type { Metrics } from '../server/metrics/metrics.js';
+import { CatalogGrace } from '../server/run/groups/catalog-grace.js';
+import type { Policies } from '../server/run/groups/policies.js';
+import type { RemoteView } from '../server/run/logs/logs.js';
+import type { Runtime } from '../app/runtime.js';
+import { STATUS_SHARD } from '../server/status/group-lag.js';
+import type { GroupMonitor } from '../server/status/group-monitor.js';
+import { JointPasses } from './status/joint-passes.js';
+import { MatchLag } from './status/match-lag.js';
+import type { FateFinder, ResolvedEntry } from './status/record-fate.js';
+import { OffsetAges } from './positions/ages.js';
+import { OffsetWatch } from './positions/watch.js';
+import { FilterProblems } from './topics/filter-problems.js';
+import { KnownAccess } from './topics/known-access.js';
+import { PrivateProblems } from './topics/private-problems.js';
+import { logProxyRights } from './topics/proxy-rights.js';
+import { TopicAdmin } from './topics/topic-admin.js';
+import { ViewReconciler } from './topics/view-reconciler.js';
+import type { LoadReport } from '../api/kafka-load.js';
+
+export interface KafkaServiceParts {
+  readonly settings: ListenerSettings;
+  /** `views.hash_secret`. */
+  readonly hashSecret: string;
+  /** `catalog.grace`. 0 turns it off. */
+  readonly catalogGraceMs: number;
+  readonly isTrial: boolean;
+  readonly catalog: Catalog;
+  readonly policies: Policies;
+  /** Called once. The monitor asks that cluster for the leaders of partitions. */
+  groupMonitorOf(cluster: Cluster): GroupMonitor;
+  /** Not called before `open`. */
+  running(): Runtime;
+  readonly metrics: Metrics;
+  /** Absent if it is turned off. */
+  readonly audit: Audit | undefined;
+  readonly renewals: Renewals;
+  readonly log: Logger;
+}
+
+export class KafkaService implements KafkaSide {
+  readonly settings: ListenerSettings;
+  readonly isTrial: boolean;
+  readonly cluster: Cluster;
+  readonly admin: TopicAdmin;
+  readonly groupMonitor: GroupMonitor;
+  readonly privateProblems: PrivateProblems;
+  readonly knownAccess: KnownAccess;
+  readonly ages: OffsetAges;
+  readonly watch: OffsetWatch;
+  readonly reconciler: ViewReconciler;
+  readonly grace: CatalogGrace | undefined;
+  readonly matchLag: MatchLag;
+  readonly drift: DriftWatch;
+  /** Present once `open` has succeeded. */
+  listener: KafkaListener | undefined;
+  readonly #parts: KafkaServiceParts;
+  readonly #stopping = new AbortController();
+  #checking: Promise<unknown> | undefined;
+
+  constructor(parts: KafkaServiceParts) {
+    const { settings, catalog, log } = parts;
+    const warn = (fields: object, message: string): void => log.warn(fields, message);
+    this.#parts = parts;
+    this.settings = settings;
+    this.isTrial = parts.isTrial;
+    this.cluster = new Cluster('kafka.broker', settings.broker, ADMIN_ANSWER_MS_MAX);
+    this.admin = new TopicAdmin(this.cluster, settings.broker, this.#stopping.signal);
+    this.groupMonitor = parts.groupMonitorOf(this.cluster);
+    this.privateProblems = new PrivateProblems(this.admin, settings.private_bases);
+    this.knownAccess = new KnownAccess(this.admin, PROCESS_CLOCK);
+    const checks = {
+      admin: this.admin,
+      catalog,
+      views: async () => (await this.topics()).views,
+      warn,
+      onFault: (fault: unknown) => log.error({ fault: faultPlace(fault) }, 'fault in the check of views'),
+    };
+    this.ages = new OffsetAges({ ...checks, settings, unixMs: WALL_CLOCK.unixMs });
+    this.watch = new OffsetWatch({ ...checks, stream: settings.stream, ages: this.ages });
+    this.reconciler = new ViewReconciler({
+      ...checks,
+      privateProblems: this.privateProblems,
+      filterProblems: new FilterProblems(catalog, parts.hashSecret),
+      info: (fields, message) => log.info(fields, message),
+    });
+    this.grace = graceOf(parts);
+    this.matchLag = matchLagOf(parts, this);
+    this.drift = driftWatchOf(parts, this, this.#stopping.signal);
+  }
+
+  /** Starts the checks and opens the listener. Call `close` even if it rejects. */
+  async open(): Promise<void> {
+    const stopped = this.#stopping.signal;
+    this.grace?.start();
+    this.#checking = Promise.all([this.reconciler.run(stopped), this.watch.run(stopped), this.drift.run()]);
+    this.listener = await openListener(this.#parts, this, stopped);
+  }
+
+  /** Stops the checks, and leaves the broker. `stopService` closes the listener before that, together with HTTP. */
+  async close(): Promise<void> {
+    this.grace?.stop();
+    this.#stopping.abort();
+    await this.#checking;
+    await this.cluster.close();
+  }
+
+  // These are properties, so that a route can take them out of the object.
+  readonly address = (): string => this.#opened().address;
+  readonly load = (): LoadReport => this.#opened().usage.load.report();
+  readonly topics = (): Promise<KafkaTopics> => this.#parts.policies.kafkaTopics(this.settings.stream);
+  readonly lastTopics = (): KafkaTopics | undefined => this.#parts.policies.lastKafkaTopics(this.settings.stream);
+
+  async openView(view: StoredView, { shard, mayReadBase }: ViewReader): Promise<RemoteView> {
+    const { ViewSource } = await import('./proxy/by-name/view-source.js');
+    const { policies } = this.#parts;
+    const { runner, fetched, fetchFilter } = this.#parts.running();
+    const { costly } = fetchFilter;
+    const broker = runner.logs.broker(view.stream).remote;
+    const runPass = runner.runPass.bind(runner, shard);
+    return ViewSource.of(view, { clock: PROCESS_CLOCK, fetched, costly, policies, broker, mayReadBase, runPass });
+  }
+
+  async filterOf(entry: ResolvedEntry, base: string, shard: string): Promise<FateFinder> {
+    const { ViewFilter } = await import('./proxy/by-name/view-filter.js');
+    const { runner, fetched, fetchFilter } = this.#parts.running();
+    const runPass = runner.runPass.bind(runner, shard);
+    return new ViewFilter(entry, base, { clock: PROCESS_CLOCK, fetched, costly: fetchFilter.costly, runPass });
+  }
+
+  #opened(): KafkaListener {
+    if (this.listener === undefined) throw new Error("The Kafka listener isn't open yet.");
+    return this.listener;
+  }
+}
+
+function graceOf({ catalogGraceMs, settings, catalog, policies, log }: KafkaServiceParts): CatalogGrace | undefined {
+  if (catalogGraceMs === 0) return undefined;
+  return new CatalogGrace({
+    graceMs: catalogGraceMs,
+    stream: settings.stream,
+    catalog,
+    policies,
+    clock: PROCESS_CLOCK,
+    log,
+    onFault: (fault) => log.error({ fault: faultPlace(fault) }, 'catalog fault'),
+  });
+}
+
+function matchLagOf(
+  { settings, catalog, running, metrics, log }: KafkaServiceParts,
+  {
+    cluster,
+    groupMonitor: { gaps },
+    privateProblems,
+  }: Pick<KafkaService, 'cluster' | 'groupMonitor' | 'privateProblems'>,
+): MatchLag {
+  const passes = new JointPasses((...turn) => running().runner.runPasses(STATUS_SHARD, ...turn));
+  const runPass = passes.run.bind(passes);
+  return new MatchLag({
+    catalog,
+    gaps,
+    open: (name, signal) => PartitionLog.open(cluster, name, signal, true),
+    clock: PROCESS_CLOCK,
+    bytesPerSecond: settings.match_lag_rate,
+    isFetchOnce: settings.fetch_once,
+    whyUnlisted: (base) => privateProblems.whyUnlisted(base),
+    finderOf: async (entry, topic) => {
+      const { ViewFilter } = await import('./proxy/by-name/view-filter.js');
+      const { fetched, fetchFilter } = running();
+      return new ViewFilter(entry, topic, { clock: PROCESS_CLOCK, fetched, costly: fetchFilter.costly, runPass });
+    },
+    onFetch: (bytes) => metrics.recordMatchLagFetch(bytes),
+    warn: (fields, message) => log.warn(fields, message),
+  });
+}
+
+function driftWatchOf(
+  { settings, catalog, running, metrics, log }: KafkaServiceParts,
+  { cluster, privateProblems, topics }: Pick<KafkaService, 'cluster' | 'privateProblems' | 'topics'>,
+  stopped: AbortSignal,
+): DriftWatch {
+  return new DriftWatch({
+    settings,
+    catalog,
+    stopped,
+    topics,
+    clock: PROCESS_CLOCK,
+    unixMs: WALL_CLOCK.unixMs,
+    isPrivateBase: (topic) => privateProblems.whyUnlisted(topic) === undefined,
+    lookup: () => new KafkaOffsetLookup(cluster, stopped),
+    read: async (topic, partition, from, bytesMax, signal) =>
+      (await PartitionLog.open(cluster, { topic, partition, isCommitted: true }, signal, true)).read(
+        from,
+        bytesMax,
+        signal,
+      ),
+    run: (task) => {
+      const { runner, listenersRegistry } = running();
+      const asker = { shard: STATUS_SHARD, arrivedAtMs: PROCESS_CLOCK.nowMs() };
+      return runner.task(task, runner.registries.of(listenersRegistry), asker, stopped);
+    },
+    onWork: (bytes, workerMs) => metrics.recordDriftWatch(bytes, workerMs),
+    warn: (fields, message) => log.warn(fields, message),
+    onFault: (fault) => log.error({ fault: faultPlace(fault) }, 'fault in the watch for schema drift'),
+  });
+}
+
+async function openListener(
+  { settings, policies, running, metrics, audit, renewals, log }: KafkaServiceParts,
+  { cluster, grace, groupMonitor }: KafkaService,
+  stopped: AbortSignal,
+): Promise<KafkaListener> {
+  const { KafkaListener } = await import('./proxy/kafka-listener.js');
+  const { createFetchHandler } = await import('./proxy/fetch/handler.js');
+  const { rejectedRangeTest } = await import('./proxy/fetch/rejected-ranges.js');
+  const { LostViews } = await import('./proxy/views/lost-views.js');
+  if (settings.isOpen) {
+    log.warn({ host: settings.listen.host }, 'anyone who can reach the Kafka listener can reach the broker behind it');
+  }
+  const { fetchFilter } = running();
+  const broker = { cluster, stopped };
+  const shared = {
+    clock: PROCESS_CLOCK,
+    warn: (fields: object, message: string) => log.warn(fields, message),
+    onFault: (fault: unknown) => log.error({ fault: faultPlace(fault) }, 'Kafka listener fault'),
+  };
+  logProxyRights(settings, broker, log).catch(shared.onFault);
+  const onWithheld = (clientId: string, view: string): void => {
+    metrics.fetches.recordWithheld('view_lost');
+    groupMonitor.lostViewReaders.note(clientId, view);
+  };
+  // A lookup remembers the brokers that have failed, so each question gets its own.
+  const rangesOf: FilteringOptions['rangesOf'] = (...asked) => new KafkaOffsetLookup(cluster, stopped).ranges(...asked);
+  const fetching = { ...shared, policies, grace, groupMonitor, fetchFilter, metrics, settings, rangesOf, log };
+  const listener = await KafkaListener.open({
+    ...shared,
+    audit,
+    renewals,
+    settings,
+    lostViews: new LostViews({ ...shared, ...broker, onWithheld }),
+    topics: policies,
+    grace,
+    places: {
+      policies,
+      rangesOf,
+      placesOf: (...asked) => new KafkaOffsetLookup(cluster, stopped).places(...asked),
+      isRejected: rejectedRangeTest(fetching, settings.clients),
+      onLost: (why) => metrics.fetches.recordLostPlace(why),
+    },
+    costOf: (entry) => fetchFilter.find(entry),
+    handleFetch: createFetchHandler(fetching),
+  });
+  for (const pool of ['requests', 'replies', 'filtered'] as const)
+    metrics.fetches.watchPool(pool, listener.pools[pool]);
+  metrics.fetches.watchConnections(listener.usage.users);
+  return listener;
+}

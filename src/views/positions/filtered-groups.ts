@@ -1,0 +1,49 @@
+/** Finds the Kafka groups that have a place on a view, or on a topic that they read through a filter. */
+import type { Catalog } from '../../server/catalog/catalog.js';
+import type { StoredView } from '../../server/catalog/views/view.js';
+import type { GroupPlaces, TopicReaders } from '../../connectors/kafka/client/offset-lookup.js';
+
+export interface FilteredGroup extends GroupPlaces {
+  readonly group: string;
+  /** Where the group commits. */
+  readonly topic: string;
+  /** The view of that name, which may be deleted. */
+  readonly view: StoredView | undefined;
+  /** False if the catalog has neither that view nor a filter for the group. Another Winnow may serve it. */
+  readonly isInCatalog: boolean;
+}
+
+/** The views of a stream, and the {@link placeKey} of each group that has a filter. */
+export interface Filters {
+  readonly views: readonly StoredView[];
+  readonly bound: ReadonlySet<string>;
+}
+
+export async function filtersOf(catalog: Pick<Catalog, 'views' | 'progress'>, stream: string): Promise<Filters> {
+  const bound = new Set<string>();
+  for await (const { group } of catalog.progress.groups(undefined, { stream }))
+    if (group.binding !== undefined) bound.add(placeKey(group));
+  return { views: await catalog.views(stream), bound };
+}
+
+/** A floor counts on any topic, because it outlasts its view or filter. */
+export function filteredGroupsIn(readers: TopicReaders, { views, bound }: Filters): FilteredGroup[] {
+  const byName = new Map(views.map((view) => [view.name, view]));
+  const found: FilteredGroup[] = [];
+  for (const [topic, groups] of readers.floors) {
+    const view = byName.get(topic);
+    for (const [group, readFloors] of groups) {
+      const floors = readFloors();
+      const isInCatalog = view !== undefined || bound.has(placeKey({ topic, group }));
+      if (!isInCatalog && floors.size === 0) continue;
+      const commits = readers.commits.get(topic)!.get(group)!();
+      if (commits.size + floors.size > 0) found.push({ group, topic, view, isInCatalog, commits, floors });
+    }
+  }
+  return found;
+}
+
+/** It is JSON, because Kafka allows characters in a group's name that the databases can't store. */
+export function placeKey({ topic, group }: Pick<FilteredGroup, 'topic' | 'group'>): string {
+  return JSON.stringify([topic, group]);
+}

@@ -1,0 +1,183 @@
+/**
+ * Works out from a view's history where a group goes back to, and which filter has judged each offset since.
+ *
+ * Invariants:
+ * - No commit moves forwards, and a partition without a commit gets none. The present filter applies from its floor.
+ * - Whatever is unknown leads further back, so it can only repeat records.
+ */
+import { refuse } from '../../../core/error-codes.js';
+import { haveSameFilter } from '../../../api/view-undo.js';
+import type { Range } from '../../../connectors/remote/remote-log.js';
+import type { HistoryEntry } from '../../../api/view-history.js';
+import type { RewoundPartition } from '../../../api/view-rewind.js';
+import type { Position } from '../position.js';
+import { type EntrySighting, type Sighting, sightingsOf } from '../timeline.js';
+
+/** Its `policy` may also be the one that the user gives. */
+export interface RewindFacts extends Position {
+  readonly group: string;
+  readonly partition: number;
+  readonly logStart: number;
+  /** A group that has switched from the base began at its commit or floor there. */
+  readonly placeOnBase?: number | undefined;
+}
+
+/** Offsets that the group has passed under the filter of `entry`. */
+export interface JudgedRange extends Pick<Range, 'start' | 'end'> {
+  readonly entry: HistoryEntry;
+}
+
+export interface PlannedRewind extends RewoundPartition {
+  /** They cover the offsets from `offset` to `before`, each once. */
+  readonly ranges: readonly JudgedRange[];
+  readonly isEstimate: boolean;
+  /** True if it goes to the log start only because its policy is unknown. */
+  readonly lacksPolicy: boolean;
+}
+
+type Place = Required<Pick<RewoundPartition, 'offset' | 'basis'>>;
+
+/** Throws `not_found` unless the history has a change of filter with this number. */
+export function changeNumbered(history: readonly HistoryEntry[], number: number): HistoryEntry {
+  const changes = history.filter(({ kind }) => kind !== 'rewind');
+  const others = changes.map((one) => one.number).join(', ') || 'none';
+  return (
+    changes.find((one) => one.number === number) ??
+    refuse('not_found', `The view's history has no change of filter with the number ${number}. It has: ${others}.`)
+  );
+}
+
+/** The change that was in effect at a time. For a time before the history begins, that is its oldest change. */
+export function changeAt(history: readonly HistoryEntry[], timeMicros: number): HistoryEntry {
+  const changes = history.filter(({ kind }) => kind !== 'rewind');
+  return changes.findLast(({ at_micros }) => at_micros <= timeMicros) ?? changes[0]!;
+}
+
+/** `offset` is the partition's first record at or after the wanted time, or the log's end if all records are older. */
+export function planRewindToTime(history: readonly HistoryEntry[], offset: number, facts: RewindFacts): PlannedRewind {
+  const { group, partition: partition_id, commit: before } = facts;
+  const unmoved = { partition_id, ranges: [], isEstimate: false, lacksPolicy: false };
+  if (before === undefined) return { ...unmoved, basis: 'none' };
+  if (offset >= before) return { ...unmoved, before, offset: before, basis: 'kept' };
+  // The history doesn't choose the offset. It only tells a dry run which filter has judged each range.
+  const sightings = sightingsOf(history, group, partition_id, facts.trail?.resets);
+  const { lowest, passed, isEstimate } = retrace(sightings, sightings.find(isEntry)!, facts, before);
+  const beforeHistory = { start: offset, end: lowest.offset, entry: history[0]! };
+  const split = splitByFilter([beforeHistory, ...passed], offset, before, history.at(-1)!);
+  const isUnsure = isEstimate || split.isEstimate || offset < lowest.offset || isGuessed(lowest, facts);
+  return { ...unmoved, before, offset, basis: 'time', ranges: split.ranges, isEstimate: isUnsure };
+}
+
+export function planRewind(history: readonly HistoryEntry[], toChange: number, facts: RewindFacts): PlannedRewind {
+  const { group, partition: partition_id, commit: before, logStart, policy } = facts;
+  const unmoved = { partition_id, ranges: [], isEstimate: false, lacksPolicy: false };
+  if (before === undefined) return { ...unmoved, basis: 'none' };
+  const sightings = sightingsOf(history, group, partition_id, facts.trail?.resets);
+  const known = sightings.findLast((one) => isEntry(one) && one.entry.number <= toChange && one.isKnown);
+  const { lowest, passed, isEstimate } = retrace(sightings, known ?? sightings.find(isEntry)!, facts, before);
+  const deleted = Math.min(logStart, before) - lowest.offset;
+  const place: Place = deleted > 0 ? { offset: logStart, basis: 'log_start' } : lowest;
+  const kept = { ...unmoved, before, ...(deleted > 0 && { deleted }) };
+  if (place.offset >= before) return { ...kept, offset: before, basis: 'kept' };
+  const split = splitByFilter(passed, place.offset, before, history.at(-1)!);
+  const lacksPolicy = known !== undefined && lowest.basis === 'log_start' && policy === undefined;
+  const isGuess = isGuessed(lowest, facts);
+  return { ...kept, ...place, ...split, isEstimate: isEstimate || split.isEstimate || isGuess, lacksPolicy };
+}
+
+/** True if nothing proves that the group began to read at this place. */
+function isGuessed({ basis }: Place, { policy }: RewindFacts): boolean {
+  return basis === 'log_end' || (basis === 'log_start' && policy !== 'earliest');
+}
+
+function isEntry(sighting: Sighting): sighting is EntrySighting {
+  return 'entry' in sighting;
+}
+
+/** Follows the group from `first` on. It may have been reset in between, so its first place needn't be the lowest. */
+function retrace(
+  sightings: readonly Sighting[],
+  first: Sighting,
+  facts: RewindFacts,
+  commit: number,
+): { lowest: Place; passed: JudgedRange[]; isEstimate: boolean } {
+  const seen = sightings.slice(sightings.indexOf(first)).filter(isEntry);
+  const entries = seen.map(({ entry }) => entry);
+  const passed: JudgedRange[] = [];
+  let running = entries[0]!;
+  let lowest = placeAt(seen[0]!, facts);
+  let [start, isEstimate] = [lowest.offset, false];
+  for (const sighting of seen) {
+    const { entry, isKnown, hadMembers, rewoundTo } = sighting;
+    if (!isKnown) {
+      isEstimate = true;
+      if (!haveSameFilter(entry, entries.at(-1)!)) running = entry;
+      continue;
+    }
+    const found = placeAt(sighting, facts);
+    // A running consumer is ahead of its commit, which some libraries don't move over rejected records. It may have
+    // passed all that the log had, and a count that is too low would advise against the rewind.
+    const reached = Math.max(found.offset, (hadMembers && sighting.end) || 0);
+    passed.push({ start, end: reached, entry: running });
+    isEstimate ||= hadMembers || found.offset < start;
+    [running, start] = [entry, rewoundTo ?? reached];
+    const offset = rewoundTo ?? found.offset;
+    if (offset < lowest.offset) lowest = { ...found, offset };
+  }
+  // A replay under a wrong filter has missed matches too, and may have caught up before the next entry.
+  const since = entries[0]!.snapshot?.at_micros ?? 0;
+  const until = entries.findLast(({ kind }) => kind !== 'rewind')?.at_micros ?? 0;
+  for (const sighting of sightings) {
+    if (isEntry(sighting) || sighting.atMicros < since) continue;
+    const { to, skippedFrom, isDeletion } = sighting.jump;
+    isEstimate = true;
+    const mayReplay = skippedFrom === undefined && !(isDeletion && facts.policy === 'latest');
+    if (!mayReplay || sighting.atMicros > until || to >= lowest.offset) continue;
+    passed.push({ start: to, end: lowest.offset, entry: sighting.ran[0] ?? entries[0]! });
+    lowest = isDeletion
+      ? { offset: Math.min(facts.logStart, lowest.offset), basis: 'log_start' }
+      : { offset: to, basis: 'commit' };
+  }
+  return { lowest, passed: [...passed, { start, end: commit, entry: running }], isEstimate };
+}
+
+function placeAt({ isKnown, isListed, commit, floor, end }: EntrySighting, facts: RewindFacts): Place {
+  const { logStart, policy, firstFloor, trail } = facts;
+  // The offsets may have been copied from another group.
+  const placeOnBase = Math.min(facts.placeOnBase ?? Infinity, trail?.began ?? Infinity);
+  if (!isKnown) return { offset: logStart, basis: 'log_start' };
+  if (commit !== undefined) return { offset: commit, basis: 'commit' };
+  // A copy has put the group there, whatever its policy.
+  if (trail?.isCopied && policy !== 'latest') return { offset: trail.began!, basis: 'floor' };
+  // An `earliest` group begins below its floor.
+  if ((policy ?? (trail?.began === undefined ? undefined : 'latest')) === 'latest') {
+    if (floor !== undefined) return { offset: Math.min(floor, trail?.began ?? floor), basis: 'floor' };
+    const began = firstFloor ?? trail?.began;
+    if (began !== undefined) return { offset: Math.min(began, placeOnBase), basis: 'floor' };
+    // Only a group that came later can't have begun before this end.
+    if (!isListed && end !== undefined)
+      return placeOnBase < end ? { offset: placeOnBase, basis: 'floor' } : { offset: end, basis: 'log_end' };
+  }
+  // The log began no later than this, which shows the least that retention has taken since.
+  return { offset: Math.min(logStart, floor ?? end ?? logStart), basis: 'log_start' };
+}
+
+/** A rewind or a reset makes ranges overlap. Where one of them had the present filter, the group has missed nothing. */
+function splitByFilter(
+  passed: readonly JudgedRange[],
+  from: number,
+  to: number,
+  present: HistoryEntry,
+): Pick<PlannedRewind, 'ranges' | 'isEstimate'> {
+  const inner = passed.flatMap(({ start, end }) => [start, end]).filter((offset) => from < offset && offset < to);
+  const starts = [...new Set([from, ...inner])].toSorted((a, b) => a - b);
+  let isEstimate = false;
+  const ranges = starts.map((start, at) => {
+    const entries = passed.filter((one) => one.start <= start && start < one.end).map(({ entry }) => entry);
+    const right = entries.find((entry) => haveSameFilter(entry, present));
+    isEstimate ||= right === undefined && entries.length > 1;
+    // SAFETY: the ranges lead from the lowest place to the commit, and only ever jump back.
+    return { start, end: starts[at + 1] ?? to, entry: right ?? entries.at(-1)! };
+  });
+  return { ranges, isEstimate };
+}

@@ -1,0 +1,37 @@
+/** Tells the offsets that go with a view's topic, so that a group can still be given its place on the base. */
+import type { StoredView, TopicNotes } from '../../server/catalog/views/view.js';
+import { warning } from '../../api/findings.js';
+import type { Warning } from '../../api/warnings.js';
+import { isThere } from '../topics/empty-topic.js';
+import type { TopicAdmin } from '../topics/topic-admin.js';
+
+/** About a screen of them. The log has all. */
+const GROUPS_TOLD_MAX = 50;
+
+/** Call it before they go. `log` gets each group's offsets at once, because the reply may never arrive. */
+export async function removedOffsets(
+  { admin, notes }: { readonly admin: TopicAdmin; readonly notes: TopicNotes },
+  view: StoredView,
+  log: (group: string, offsets: string) => void,
+): Promise<Warning[]> {
+  if (!(await isThere(admin, view))) return [];
+  const known = new Map((await notes.groupsOf([view.topic_id])).map(({ group, offsets }) => [group, offsets]));
+  const { commits, floors, refusal } = await admin.offsetLookup().readers();
+  const hints: string[] = [];
+  for (const [group, read] of commits.get(view.name) ?? []) {
+    const earlier = new Map(known.get(group)?.map(({ partition, offset }) => [partition, offset]));
+    const offsets = [
+      ...Array.from(read(), ([id, offset]) =>
+        offset === 0 && earlier.has(id) ? `${id}:0 (fell from ${earlier.get(id)})` : `${id}:${offset}`,
+      ),
+      ...Array.from(floors.get(view.name)?.get(group)?.() ?? [], ([id, floor]) => `${id}:${floor} (floor)`),
+    ].join(', ');
+    if (offsets === '') continue;
+    log(group, offsets);
+    hints.push(`The group ${group} had these offsets, as partition:offset: ${offsets}.`);
+  }
+  const untold = hints.splice(GROUPS_TOLD_MAX).length;
+  if (untold > 0) hints.push(`The service's log has the offsets of ${untold} more, under "removing offsets".`);
+  if (refusal !== undefined) hints.push(`Couldn't list the offsets of all groups. ${refusal.problem.detail}`);
+  return hints.map((hint) => warning('offsets_removed', hint));
+}

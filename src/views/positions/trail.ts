@@ -1,0 +1,119 @@
+/**
+ * A group's *trail* in a partition of a view is what Kafka forgets: its last commit above 0, where it began, and where
+ * it jumped. The watch and the writer both extend it with {@link extended}. A jump between two looks is missed.
+ *
+ * Earlier releases take any trail in a partition at 0 for a fall. So the trail of a partition that was reset to 0, or
+ * that has lost its commit, is *parked* under the number −1 − partition. They drop that, and never misread it.
+ *
+ * Invariant: a trail's offset was committed by the group. So a group that is moved back to it misses no record.
+ */
+import type { Jump, KnownOffset, TopicNotes } from '../../server/catalog/views/view.js';
+import { WALL_CLOCK } from '../../core/clock.js';
+import type { Commits } from '../../connectors/kafka/client/questions.js';
+
+/** For each partition. An incident takes a few tries, and the row is written again with each new commit. */
+const JUMPS_KEPT_MAX = 8;
+
+/** What a look at one partition has shown. */
+interface Look {
+  readonly commit: number | undefined;
+  /** True if a commit of 0 was made on purpose. */
+  readonly isReset?: boolean | undefined;
+  /** True if the group may have got to its commit without the filters of the view's history. */
+  readonly isUnwatched?: boolean | undefined;
+  /** Where the group was seen to start. */
+  readonly began?: number | undefined;
+}
+
+/** Returns the trails by partition. */
+export function trailsOf(known: readonly KnownOffset[]): Map<number, KnownOffset> {
+  return new Map(known.map((one) => [isParked(one) ? parked(one.partition) : one.partition, one]));
+}
+
+export function isParked({ partition }: KnownOffset): boolean {
+  return partition < 0;
+}
+
+export function isDeleted(trail: KnownOffset): boolean {
+  return isParked(trail) && trail.resets?.at(-1)?.isDeletion === true;
+}
+
+interface GroupLook extends Pick<Look, 'isUnwatched'> {
+  readonly commits: Commits;
+  /** The partitions whose 0 was made on purpose. */
+  readonly resets: Pick<ReadonlySet<number>, 'has'>;
+  beganIn(partition: number): number | undefined;
+}
+
+/** Returns a group's trails after a look at all its commits. */
+export function followed(known: readonly KnownOffset[], look: GroupLook): KnownOffset[] {
+  const { commits, resets, isUnwatched } = look;
+  const trails = trailsOf(known);
+  return listOf(
+    Array.from(new Set([...trails.keys(), ...commits.keys()]), (partition) => {
+      const [commit, floor] = [commits.get(partition), look.beganIn(partition)];
+      const began = floor !== undefined && floor <= (commit ?? 0) ? floor : undefined;
+      return extended(trails.get(partition), partition, { commit, isReset: resets.has(partition), isUnwatched, began });
+    }),
+  );
+}
+
+/** Returns undefined for a partition that has never had a commit above 0. */
+export function extended(trail: KnownOffset | undefined, partition: number, look: Look): KnownOffset | undefined {
+  const { commit = 0, isReset } = look;
+  if (trail === undefined && commit === 0) return undefined;
+  const resets = [...(trail?.resets ?? []), ...jumpsOf(trail, look)].slice(-JUMPS_KEPT_MAX);
+  const began = trail === undefined ? look.began : trail.began;
+  const past = {
+    ...(began !== undefined && { began: Math.min(began, commit) }),
+    ...(trail?.isCopied && { isCopied: true as const }),
+    ...(resets.length > 0 && { resets }),
+  };
+  if (commit > 0) return { partition, offset: commit, ...past };
+  const { offset } = trail!;
+  const hasFallen = look.commit === 0 && !isReset && !isParked(trail!);
+  return hasFallen ? { partition, offset, hasFallen, ...past } : { partition: parked(partition), offset, ...past };
+}
+
+function jumpsOf(trail: KnownOffset | undefined, { commit, isUnwatched, began = 0 }: Look): Jump[] {
+  const atMicros = WALL_CLOCK.unixMs() * 1000;
+  const wasDeleted = trail !== undefined && isDeleted(trail);
+  const last = trail === undefined || trail.hasFallen || isParked(trail) ? 0 : trail.offset;
+  if (commit === undefined) return wasDeleted ? [] : [{ to: 0, atMicros, isDeletion: true }];
+  if (commit < last) return [{ to: commit, atMicros }];
+  if (commit > last && isUnwatched) return [{ to: commit, atMicros, skippedFrom: last }];
+  // A `latest` group that starts afresh passes what came meanwhile.
+  return wasDeleted && began > trail.offset ? [{ to: began, atMicros, skippedFrom: trail.offset }] : [];
+}
+
+function parked(partition: number): number {
+  return -1 - partition;
+}
+
+/** Returns the stored form of a group's trails. */
+function listOf(trails: Iterable<KnownOffset | undefined>): KnownOffset[] {
+  return [...trails].filter((one) => one !== undefined).toSorted((a, b) => a.partition - b.partition);
+}
+
+export async function knownOffsetsOf(
+  notes: TopicNotes,
+  topicId: string,
+  group: string,
+): Promise<readonly KnownOffset[]> {
+  return (await notes.groupsOf([topicId])).find((one) => one.group === group)?.offsets ?? [];
+}
+
+/** For a stopped group. A try fails only if a watch has noted new commits meanwhile, and such a group makes none. */
+export async function replaceTrails(
+  notes: TopicNotes,
+  topicId: string,
+  group: string,
+  trails: ReadonlyMap<number, KnownOffset | undefined>,
+): Promise<void> {
+  for (let tries = 0; tries < 3; tries++) {
+    const before = await knownOffsetsOf(notes, topicId, group);
+    const offsets = listOf(new Map([...trailsOf(before), ...trails]).values());
+    if (before.length + offsets.length === 0) return;
+    if ((await notes.noteGroups([{ topicId, group, before, offsets }])).length > 0) return;
+  }
+}

@@ -1,0 +1,40 @@
+/** Looks up what a view delivers now, for a request that reads it by its name. */
+import type { StoredView } from '../../../server/catalog/views/view.js';
+import { domainDigest } from '../../../core/digest.js';
+import { asRefusal, refuse } from '../../../core/error-codes.js';
+import type { ResolvedEntry } from '../../../engine/scan/plan/plan-resolved.js';
+import type { Policies } from '../../../server/run/groups/policies.js';
+
+export interface ViewDefinition {
+  readonly view: StoredView;
+  readonly entry: ResolvedEntry;
+  /** Changes with what the view delivers, and with who may read it. */
+  readonly version: string;
+}
+
+/** Throws `conflict` if the view's consumers have to wait. */
+export async function definitionOfView(policies: Policies, view: StoredView): Promise<ViewDefinition> {
+  const { entry } = await policies.ofView(view).catch((thrown: unknown) => {
+    const isWithoutFilter = ['revision_disabled', 'not_found'].includes(asRefusal(thrown).code);
+    if (isWithoutFilter) refuseView(view.name, 'has a filter that is paused or gone.');
+    throw thrown;
+  });
+  const { group, revision } = entry.policy;
+  const { digest, options, beside } = entry.definition!;
+  // A reader doesn't know the base's id, so it can't test guesses of the filter against the digest.
+  const facts = [view.base_id, view.private, group?.group_id, revision, digest, options, beside];
+  const version = domainDigest('winnow.view', JSON.stringify(facts));
+  return { view, entry, version };
+}
+
+/** Throws `conflict` unless the view is still as it was. */
+export async function confirmView(policies: Policies, { view, version }: ViewDefinition): Promise<void> {
+  const now = (await policies.kafkaTopics(view.stream)).viewNamed(view.name) ?? refuseView(view.name, 'is deleted.');
+  // It is the same object until the view or its policy changes.
+  if (now !== view && (await definitionOfView(policies, now)).version !== version)
+    refuseView(view.name, 'was changed while it was being read. Start again.');
+}
+
+function refuseView(name: string, words: string): never {
+  refuse('conflict', `The view ${name} ${words}`, { field: '/source/topic' });
+}

@@ -1,0 +1,187 @@
+/**
+ * Makes a chunk of a view from a chunk of its base, or finds the first match there, with the pass that filters the
+ * fetches of its consumers.
+ *
+ * Invariant: the new chunk has nothing of a record that the view doesn't deliver, but the offset and reason of a fault.
+ */
+import type { Clock } from '../../../core/clock.js';
+import { refuse } from '../../../core/error-codes.js';
+import { BROKER_CHUNK_BYTES, VIEW_FAULTS_MAX } from '../../../core/limits/broker-limits.js';
+import { WINDOW_WORK_MAX } from '../../../core/limits/expression-limits.js';
+import { DEADLINE_MS_DEFAULT } from '../../../core/limits/limits.js';
+import { REASON_NAMES } from '../../../core/record/verdict.js';
+import { FetchedBatches, progressBatch } from '../../../connectors/kafka/client/fetched-batches.js';
+import { type FetchJob, type FetchPassReply, MARK_FETCHED_AT, MARK_LAST_OFFSET } from '../../tasks/fetch/fetch-task.js';
+import { type OwnerTerms, STEP_CELLS, STEP_LAST_KEPT } from '../../tasks/fetch/fetch-task.js';
+import type { FateFinder, RecordFate } from '../../status/record-fate.js';
+import type { ResolvedEntry } from '../../../engine/scan/plan/plan-resolved.js';
+import type { LogChunk, RecordFault } from '../../../engine/source/log-chunk.js';
+import type { FetchedSchemas, MetSchemas } from '../../../server/run/fetched-schemas.js';
+import type { FirstMatch, MatchFinder } from '../../status/match-cursor.js';
+import { sharedCopyOf } from '../../../server/run/slice-driver.js';
+import type { CostlyRecords } from '../passes/costly-records.js';
+import { type PlannedFilter, PlannedFilters } from '../passes/planned-filters.js';
+import { Unjudged } from '../passes/unjudged.js';
+
+export interface ViewFilterDeps {
+  readonly clock: Clock;
+  readonly fetched: FetchedSchemas | undefined;
+  readonly costly: CostlyRecords;
+  /** Waits for a turn on a worker. Throws the job's refusal. */
+  runPass(job: FetchJob, compileMs: number, signal: AbortSignal): Promise<FetchPassReply>;
+}
+
+/** Kafka's value for a leader epoch or a time that isn't known. */
+const NONE = -1;
+
+export class ViewFilter implements MatchFinder, FateFinder {
+  readonly #entry: ResolvedEntry;
+  readonly #base: string;
+  readonly #deps: ViewFilterDeps;
+  #planned: PlannedFilter | undefined;
+
+  constructor(entry: ResolvedEntry, base: string, deps: ViewFilterDeps) {
+    this.#entry = entry;
+    this.#base = base;
+    this.#deps = deps;
+  }
+
+  /** The result begins at `from`, and may end before `stored` does. Damage is refused once nothing lies before it. */
+  async apply(stored: LogChunk, partition: number, from: number, signal: AbortSignal): Promise<LogChunk> {
+    if (stored.bytes.length === 0) return stored;
+    const firstOffset = Math.max(from, stored.logStart);
+    const made = new ViewBatches(stored, firstOffset);
+    const met = this.#deps.fetched?.metIn(this.#base);
+    while (made.wantsMore && (made.work < WINDOW_WORK_MAX || made.unjudged.next === firstOffset)) {
+      const room = BROKER_CHUNK_BYTES - made.length;
+      await this.#pass(
+        made,
+        partition,
+        { skips: [], room, isFirst: made.length === 0, listsFaults: true },
+        met,
+        signal,
+      );
+    }
+    const { next: nextOffset } = made.unjudged;
+    if (made.damage !== undefined && nextOffset === firstOffset)
+      refuse('source_corrupt', `The batch at offset ${firstOffset} of ${this.#base} can't be read (${made.damage}).`);
+    const { faults, work } = made;
+    return { ...stored, bytes: made.finish(), firstOffset, nextOffset, aborted: [], faults, work };
+  }
+
+  async firstMatch(
+    stored: LogChunk,
+    partition: number,
+    from: number,
+    skips: readonly number[],
+    signal: AbortSignal,
+  ): Promise<FirstMatch> {
+    const made = new ViewBatches(stored, from);
+    const met = this.#deps.fetched?.metIn(this.#base);
+    try {
+      // Without room, a pass ends before the first record that it would deliver.
+      while (made.wantsMore) await this.#pass(made, partition, { skips, room: 0, isFirst: false }, met, signal);
+    } catch (thrown) {
+      // A schema that the plan lacks may be there next time.
+      this.#planned = undefined;
+      throw thrown;
+    }
+    const { next, bytesLeft } = made.unjudged;
+    return { next, isWaiting: bytesLeft > 0, hasLeftOut: made.leftOut !== undefined };
+  }
+
+  async fateOf(stored: LogChunk, partition: number, offset: number, signal: AbortSignal): Promise<RecordFate> {
+    const made = new ViewBatches(stored, offset);
+    const met = this.#deps.fetched?.metIn(this.#base);
+    const terms = { skips: [], room: BROKER_CHUNK_BYTES, isFirst: true, lastOffset: offset };
+    while (made.wantsMore && made.unjudged.next <= offset) await this.#pass(made, partition, terms, met, signal);
+    const isPassed = made.unjudged.next > offset;
+    return { isDelivered: made.length > 0, stop: isPassed ? undefined : made.stop, leftOut: made.leftOut };
+  }
+
+  async #pass(
+    made: ViewBatches,
+    partition: number,
+    owner: OwnerTerms,
+    met: MetSchemas | undefined,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const { clock, fetched, costly } = this.#deps;
+    this.#planned ??= await new PlannedFilters(fetched).plan(this.#entry, clock.nowMs() + DEADLINE_MS_DEFAULT, signal);
+    const { compileMs, ...program } = this.#planned.alone;
+    const { batches, at, next } = made.unjudged;
+    const place = { filter: this.#planned, topic: this.#base, partition, unjudged: made.unjudged };
+    const caution = costly.cautionAt(place);
+    const job: FetchJob = {
+      ...program,
+      filters: [0],
+      owner: { ...owner, caution },
+      sharersRoom: Infinity,
+      answers: met?.answers,
+      topic: this.#base,
+      partition,
+      records: batches.bytes.subarray(at),
+      from: next,
+      acquired: undefined,
+      aborted: batches.aborted,
+      compression: 'none',
+    };
+    const reply = await this.#deps.runPass(job, compileMs + (met?.compileMs ?? 0), signal).catch((thrown: unknown) => {
+      // A pass whose caller has left may still be running.
+      if (!signal.aborted) costly.noteFailure(place, caution);
+      throw thrown;
+    });
+    made.add(reply);
+    await met?.fetch(reply.end?.wanted, { deadlineAtMs: clock.nowMs() + DEADLINE_MS_DEFAULT, signals: [signal] });
+  }
+}
+
+/** What the passes over one stored chunk have made so far. */
+class ViewBatches {
+  readonly unjudged: Unjudged;
+  readonly faults: RecordFault[] = [];
+  length = 0;
+  work = 0;
+  /** The reason of the first record that was left out. */
+  leftOut: string | undefined;
+  readonly #parts: Uint8Array[] = [];
+  #lastKept = -1;
+  #end: FetchPassReply['end'] = null;
+
+  constructor({ bytes, aborted }: LogChunk, from: number) {
+    this.unjudged = new Unjudged(new FetchedBatches(bytes, aborted), from);
+  }
+
+  get damage(): string | undefined {
+    return this.#end?.damage ?? this.unjudged.damage;
+  }
+
+  get stop(): RecordFate['stop'] {
+    return this.damage === undefined ? this.#end?.fault : { reason: 'source_corrupt', detail: this.damage };
+  }
+
+  get wantsMore(): boolean {
+    const goesOn = this.#end === null || this.#end.wanted !== undefined;
+    return goesOn && this.damage === undefined && this.unjudged.bytesLeft > 0 && this.faults.length < VIEW_FAULTS_MAX;
+  }
+
+  add({ bytes, cells, starts, end, leftOut, faults = [], work = 0 }: FetchPassReply): void {
+    this.work += work;
+    if (leftOut.length > 0) this.leftOut ??= REASON_NAMES[leftOut[0]!];
+    this.#end = end;
+    if (starts[0] === starts[1]) return;
+    const step = cells.subarray(starts[1]! - STEP_CELLS);
+    this.unjudged.pass(step[MARK_LAST_OFFSET]!, this.unjudged.at + step[MARK_FETCHED_AT]!);
+    this.#lastKept = Math.max(this.#lastKept, step[STEP_LAST_KEPT]!);
+    this.#parts.push(bytes);
+    this.length += bytes.length;
+    for (const fault of faults) this.faults.push(fault);
+  }
+
+  /** A marker takes a scan past the offsets after the last match, as it does a consumer. */
+  finish(): LogChunk['bytes'] {
+    const lastOffset = this.unjudged.next - 1;
+    const markers = this.#lastKept < lastOffset ? [progressBatch('commit', lastOffset, NONE, NONE)] : [];
+    return new Uint8Array(sharedCopyOf(Buffer.concat([...this.#parts, ...markers])));
+  }
+}

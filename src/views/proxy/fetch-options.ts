@@ -1,0 +1,37 @@
+/** What `createFetchHandler(options): FetchHandler` in `../fetch/handler.ts` needs from the service. */
+import type { ListenerSettings } from '../../config/listener-settings.js';
+import type { Clock } from '../../core/clock.js';
+import type { Metrics } from '../../server/metrics/metrics.js';
+import type { CatalogGrace } from '../../server/run/groups/catalog-grace.js';
+import type { GroupMonitor } from '../../server/status/group-monitor.js';
+import type { Policies } from '../../server/run/groups/policies.js';
+import type { OffsetLookup } from '../../connectors/remote/remote-log.js';
+import type { FiltersFetches } from './passes/filter-request.js';
+
+export interface FilteringOptions {
+  readonly settings: Pick<
+    ListenerSettings,
+    | 'stream'
+    | 'compression'
+    | 'require_filter'
+    | 'broker'
+    | 'fetch_once'
+    | 'private_bases'
+    | 'quota'
+    | 'tail_interval'
+    | 'cache_max'
+  >;
+  /** The listener needs a catalog, because only that can say that a group has no filter. */
+  readonly policies: Policies;
+  /** Present with `catalog.grace`. */
+  readonly grace?: CatalogGrace | undefined;
+  /** Asks the broker with the principal in `kafka.broker`. */
+  readonly rangesOf: OffsetLookup['ranges'];
+  readonly groupMonitor: GroupMonitor;
+  readonly fetchFilter: FiltersFetches;
+  readonly metrics: Metrics;
+  readonly clock: Clock;
+  readonly log: { warn(fields: object, message: string): void };
+  /** Gets what only a mistake in Winnow can throw. */
+  onFault(fault: unknown): void;
+}

@@ -1,0 +1,30 @@
+/** Tells the audit what a Fetch or ShareFetch delivers, and which topics it is refused. */
+import { FetchedBatches } from '../../../connectors/kafka/client/fetched-batches.js';
+import type { TopicRead } from '../connection-audit.js';
+import type { FetchCall } from '../exchange.js';
+import type { ReaderOfTopic, Selection } from './selections.js';
+
+/** Call it before the reply is sent, so that no record leaves without a trace. */
+export function noteDelivered(call: FetchCall, reading: ReaderOfTopic, selection: Selection, records: number): void {
+  if (call.gone.aborted) return;
+  const digest = selection.is === 'filtered' ? selection.common.entry.definition?.digest : undefined;
+  call.audit?.noteRead(readOf(reading, digest), records);
+}
+
+export function noteForbidden(call: FetchCall, reading: ReaderOfTopic): void {
+  call.audit?.noteForbidden(readOf(reading));
+}
+
+/** A broker sends whole batches, so this includes records before the client's offset, and aborted ones. */
+export function recordsIn(unfiltered: Uint8Array): number {
+  return new FetchedBatches(unfiltered, []).countRecords();
+}
+
+function readOf({ reader, topic }: ReaderOfTopic, digest?: string): TopicRead {
+  return {
+    topic,
+    view: reader.is === 'view' ? reader.view.name : undefined,
+    group: reader.is === 'group' ? reader.group : undefined,
+    filter_digest: digest,
+  };
+}

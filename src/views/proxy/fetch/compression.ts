@@ -1,0 +1,15 @@
+/** Chooses how a client's filtered batches may be compressed (docs/contract/kafka-progress.md "Compression"). */
+import type { ListenerSettings } from '../../../config/listener-settings.js';
+import type { Compression } from '../../tasks/fetch/fetch-task.js';
+import type { FetchCall } from '../exchange.js';
+import { libraryOf } from '../libraries.js';
+
+const AUTO = { all: 'auto', gzip: 'auto_gzip', lz4: 'auto_lz4' } as const;
+
+/** A program that reads a view may lack its topic's codec. */
+export function compressionFor(
+  { software }: FetchCall,
+  { compression }: Pick<ListenerSettings, 'compression'>,
+): Compression {
+  return compression === 'auto' ? AUTO[libraryOf(software).codecs] : compression;
+}

@@ -1,0 +1,137 @@
+/**
+ * Gets the answers for one Fetch from its two sources: view logs, and the client's connection for all else.
+ *
+ * Invariants:
+ * - The broker has answered on the client's connection before anything is returned. It closes one that hasn't logged in.
+ * - The base of a private view is never asked for on the client's connection. Only a `ClientPartition` is, and the
+ *   gate's way `shared only` makes none.
+ */
+import { PAUSE_MS } from '../../../core/limits/fetch-limits.js';
+import { KAFKA_ERRORS } from '../../../connectors/kafka/protocol/error-codes.js';
+import { BrokenMessage } from '../../../connectors/kafka/protocol/message-reader.js';
+import type { Metrics } from '../../../server/metrics/metrics.js';
+import { MIXED_WAIT_MS } from '../view-logs/limits.js';
+import type { FetchReply } from '../view-logs/broker-client.js';
+import type { ViewRead } from '../view-logs/view-read.js';
+import { type FetchedPartition, type FetchRequest, keyOf, type PartitionToServe } from '../fetch-messages.js';
+import { readFetchReply, writeFetchRequest } from '../fetch-messages.js';
+import { firstMissed } from '../missed.js';
+import type { Way } from './gate.js';
+import type { Fetching } from './serving.js';
+import type { TimedCall } from './timed-call.js';
+
+/** A partition that may be asked for on the client's connection. `sent` has the broker's name for its topic. */
+export interface ClientPartition extends PartitionToServe {
+  readonly way: Exclude<Way, 'shared only'>;
+}
+
+export interface ClientAnswer extends PartitionToServe {
+  readonly fetched: FetchedPartition;
+}
+
+/** Where the partitions of a Fetch are to come from. */
+export interface Sources {
+  readonly others: readonly ClientPartition[];
+  readonly read: ViewRead | undefined;
+  /** The names of the views that `read` serves. */
+  readonly sharedViews: ReadonlySet<string>;
+  /** True if some partition is open, but neither source can have it now. */
+  readonly hasUnserved: boolean;
+}
+
+export interface Gathered {
+  readonly answers: readonly ClientAnswer[];
+  /** How long the Fetch may wait. It is less than the client's wait if some partitions were left out. */
+  readonly waitMs: number;
+  /** The broker's reply on the client's connection, if it was asked. */
+  readonly reply: FetchReply | undefined;
+}
+
+/** The broker doesn't wait for new records then, but its remote storage still has the client's whole wait. */
+const AT_ONCE = { bytesMin: 0 } as const;
+
+/** Waits until a source has something, or the client's wait is over. `isFirst` is false for a Fetch that starts anew or reads on. */
+export async function gather(
+  fetching: Fetching,
+  timed: TimedCall,
+  { others, read, hasUnserved }: Sources,
+  metrics: Metrics,
+  isFirst: boolean,
+): Promise<Gathered> {
+  const { call, request, turns, sizes, watch, readOn } = fetching;
+  const { taken, mayWait } = others.length === 0 ? { taken: [], mayWait: true } : turns.toAsk(others);
+  if (taken.length < others.length) {
+    const isTaken = new Set(taken);
+    for (const { key, asked } of others.filter((one) => !isTaken.has(one))) {
+      watch.defer(asked);
+      readOn.noteDeferred(key);
+    }
+  }
+  const isWhole = taken.length + (read?.size ?? 0) === request.partitions.length;
+  const waitMs = isWhole ? request.waitMs : Math.min(request.waitMs, PAUSE_MS);
+  // A broker doesn't wait for no bytes.
+  const ownWaitMs = mayWait && request.bytesMin > 0 ? waitMs : 0;
+  let answers: ClientAnswer[] = [];
+  let reply: FetchReply | undefined;
+  if (read === undefined || taken.length > 0) {
+    const limits = sizes.toAsk(call, request, taken);
+    const ask = async (changes: Partial<FetchRequest>): Promise<FetchReply> => {
+      watch.noteStep('forwarding');
+      const body = await timed.forward(writeFetchRequest({ ...request, ...changes }, call.version));
+      watch.noteStep('fetching');
+      return readFetchReply(body, call.version);
+    };
+    const forward = async (brokerWaitMs: number): Promise<FetchReply> => {
+      const first = await ask({ ...(brokerWaitMs > 0 ? { waitMs: brokerWaitMs } : AT_ONCE), ...limits });
+      if (firstMissed(limits.partitions, first, request.isCommitted) < 0) return first;
+      sizes.noteMissed();
+      // Remote storage gets the client's own sizes and its whole wait, as it would without Winnow.
+      if (brokerWaitMs <= 0 || brokerWaitMs === request.waitMs) return first;
+      return ask({ ...AT_ONCE, ...sizes.toAsk(call, request, taken) });
+    };
+    const leftMs = isFirst ? waitMs : timed.leftOf(waitMs);
+    reply = await (read === undefined ? forward(mayWait ? leftMs : 0) : inSteps(forward, read, timed, ownWaitMs));
+    answers = answersIn(reply, taken);
+    for (const { records } of reply.partitions) metrics.fetches.recordFetched('client', records.length);
+    if (others.length === 0 && hasUnserved) await timed.idle(waitMs);
+  } else {
+    watch.noteStep('fetching');
+    await timed.waiting(read.wait(timed.endOf(ownWaitMs)));
+  }
+  call.gone.throwIfAborted();
+  return { answers, waitMs, reply };
+}
+
+/** Waits for both sources. Whichever has something first waits only briefly for the other. */
+async function inSteps(
+  forward: (waitMs: number) => Promise<FetchReply>,
+  read: ViewRead,
+  timed: TimedCall,
+  waitMs: number,
+): Promise<FetchReply> {
+  for (;;) {
+    const leftMs = read.isDue ? 0 : timed.leftOf(waitMs);
+    const reply = await forward(Math.min(leftMs, MIXED_WAIT_MS));
+    const { error, throttleMs, partitions } = reply;
+    const hasNews = error !== KAFKA_ERRORS.none || throttleMs > 0 || partitions.some(isNews);
+    if (!hasNews && !read.isDue && leftMs > MIXED_WAIT_MS) continue;
+    await timed.waiting(read.wait(0, hasNews ? MIXED_WAIT_MS : undefined));
+    return reply;
+  }
+}
+
+function answersIn({ partitions }: FetchReply, taken: readonly ClientPartition[]): ClientAnswer[] {
+  const sent = new Set(taken.map((one) => keyOf(one.sent)));
+  const answers = new Map(partitions.map((one) => [keyOf(one), one]));
+  for (const key of answers.keys()) if (!sent.has(key)) throw new BrokenMessage('a partition that was not asked for');
+  const found: ClientAnswer[] = [];
+  for (const { key, asked, sent: one } of taken) {
+    const fetched = answers.get(keyOf(one));
+    if (fetched !== undefined) found.push({ key, asked, sent: one, fetched });
+  }
+  return found;
+}
+
+function isNews({ error, records, preferredReplica }: FetchedPartition): boolean {
+  return error !== KAFKA_ERRORS.none || records.length > 0 || preferredReplica >= 0;
+}

@@ -1,0 +1,150 @@
+/**
+ * Knows where one group is stuck under one policy, and which faults it may skip. The catalog has both, so they outlast
+ * a restart and reach every replica. What the group waits for and leaves out is known only to this one.
+ *
+ * Other replicas don't know that a view's reader keeps trying a record here. So their readers further on can hide that
+ * stop for about 2 s in each minute.
+ */
+import type { ListenerStops, NotedReader } from '../../../server/catalog/catalog.js';
+import type { Problem } from '../../../core/error-codes.js';
+import { PAUSE_MS, STOPS_AGE_MS_MAX, VIEW_STOP_HELD_MS } from '../../../core/limits/fetch-limits.js';
+import { faultText, type NamedFault, schemaMembers } from '../../../core/record/fault-advice.js';
+import { isViewKey } from '../../../core/view-key.js';
+import { STOPPED } from '../../../server/status/reader-waits.js';
+import type { PartitionWait } from '../../../api/group-status.js';
+import type { FilteredRecords } from '../passes/filter-request.js';
+import type { FilteringOptions } from '../fetch-options.js';
+import type { SchemaQuestion } from '../passes/schema-question.js';
+
+export interface Stop extends NamedFault {
+  readonly offset: number;
+  /** Why the batch at `offset` can't be read. */
+  readonly damage?: string;
+}
+
+export function stopOf({ fault, damage, lastOffset }: FilteredRecords): Stop | undefined {
+  return fault ?? (damage === undefined ? undefined : { offset: lastOffset + 1, reason: 'source_corrupt', damage });
+}
+
+export function schemaWait(
+  partition_id: number,
+  { offset, names }: SchemaQuestion,
+  { detail }: Problem,
+): PartitionWait {
+  return { partition_id, offset, reason: 'schema_pending', ...schemaMembers(names[0]), detail };
+}
+
+export function problemWait(partition_id: number, offset: number, { code, detail }: Problem): PartitionWait {
+  return { partition_id, offset, reason: code, detail };
+}
+
+export function stopWait(partition_id: number, stop: Stop): PartitionWait {
+  const detail = `The filter stops at this record (${faultText(stop)}).`;
+  return { partition_id, offset: stop.offset, reason: STOPPED, detail };
+}
+
+export class GroupStops {
+  readonly reader: NotedReader;
+  readonly #options: FilteringOptions;
+  /** By partition. Only a share group has them, because it can't just read a record again to see if it can go on. */
+  readonly #questions = new Map<number, SchemaQuestion>();
+  /** By partition: the faults that this replica has met, which the catalog may not have yet, and those that it has. */
+  readonly #met = new Map<number, Stop>();
+  #saved = new Map<number, Stop>();
+  /** By partition: until when a reader of a view counts as waiting at the fault in `#met`. */
+  readonly #heldUntilMs = new Map<number, number>();
+  #skips: ListenerStops['skips'] = new Map();
+  #readAtMs = -Infinity;
+
+  constructor(reader: NotedReader, options: FilteringOptions) {
+    this.reader = reader;
+    this.#options = options;
+  }
+
+  /** Reads the catalog if that is due, and throws its refusal. */
+  async refresh(): Promise<void> {
+    const { clock, policies } = this.#options;
+    const nowMs = clock.nowMs();
+    if (nowMs - this.#readAtMs < (this.#met.size + this.#saved.size > 0 ? PAUSE_MS : STOPS_AGE_MS_MAX)) return;
+    const { stuck, skips } = await policies.listenerStops(this.reader.group);
+    this.#readAtMs = nowMs;
+    this.#skips = skips;
+    this.#saved = new Map(stuck.map(({ partition_id, offset, reason }) => [partition_id, { offset, reason }]));
+    for (const [partition, { offset }] of this.#met) {
+      if (!this.skipsIn(partition).includes(offset)) continue;
+      this.#met.delete(partition);
+      this.#questions.delete(partition);
+    }
+  }
+
+  skipsIn(partition: number): readonly number[] {
+    return this.#skips.get(partition) ?? [];
+  }
+
+  stopIn(partition: number): Stop | undefined {
+    return this.#met.get(partition) ?? this.#saved.get(partition);
+  }
+
+  hasMet(partition: number): boolean {
+    return this.#met.has(partition);
+  }
+
+  /** Counts what a client has got. */
+  noteServed({ counts }: FilteredRecords): void {
+    this.#options.groupMonitor.takeServed(this.reader, counts);
+  }
+
+  /** Notes why a share group waits. Without `wait`, it no longer does. */
+  noteWait(partition: number, wait: PartitionWait | undefined): void {
+    const { waits } = this.#options.groupMonitor.tallies;
+    if (wait === undefined) waits.end(this.reader.group, partition);
+    else waits.note(this.reader.group, wait);
+  }
+
+  noteQuestion(partition: number, question: SchemaQuestion): void {
+    this.#questions.set(partition, question);
+  }
+
+  /**
+   * Returns the question that holds a partition back, and has it asked again. Any answer ends a wait, but only the
+   * schema ends a stop.
+   */
+  openQuestionIn(partition: number): SchemaQuestion | undefined {
+    const question = this.#questions.get(partition);
+    if (question === undefined) return undefined;
+    if (question.problem === undefined) this.noteWait(partition, undefined);
+    const isStop = this.#met.get(partition)?.offset === question.offset;
+    if (isStop ? question.isOpen : question.problem !== undefined) {
+      void question.ask();
+      return question;
+    }
+    this.#questions.delete(partition);
+    if (isStop) this.noteProgress(partition, question.offset);
+    return undefined;
+  }
+
+  noteStop(partition_id: number, stop: Stop): void {
+    if (this.#isHeldBefore(partition_id, stop.offset)) return;
+    if (isViewKey(this.reader.group))
+      this.#heldUntilMs.set(partition_id, this.#options.clock.nowMs() + VIEW_STOP_HELD_MS);
+    this.#met.set(partition_id, stop);
+    this.#options.groupMonitor.takeFault({ ...this.reader, fault: { partition_id, ...stop, byListener: true } });
+  }
+
+  /** Ends a fault at or before `lastOffset`. For example, the group's offsets were reset in Kafka. */
+  noteProgress(partition_id: number, lastOffset: number, from = 0): void {
+    if (this.#isHeldBefore(partition_id, from)) return;
+    for (const stops of [this.#met, this.#saved]) {
+      const stop = stops.get(partition_id);
+      if (stop === undefined || stop.offset > lastOffset) continue;
+      stops.delete(partition_id);
+      this.#options.groupMonitor.takeFault({ ...this.reader, passed: { partition_id, offset: stop.offset } });
+    }
+  }
+
+  /** A view has many readers. What one meets further on says nothing about another that waits at a fault. */
+  #isHeldBefore(partition: number, offset: number): boolean {
+    const isHeld = this.#options.clock.nowMs() < (this.#heldUntilMs.get(partition) ?? -Infinity);
+    return isHeld && (this.#met.get(partition)?.offset ?? Infinity) < offset;
+  }
+}

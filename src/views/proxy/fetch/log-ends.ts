@@ -1,0 +1,63 @@
+/**
+ * Finds out where a log ends, for a reader whose fetches don't tell. It asks with ListOffsets on a connection of the
+ * service, so it gets an answer in most cases in which fetching fails.
+ *
+ * Invariant: no fetch waits for it.
+ */
+import { Refusal } from '../../../core/error-codes.js';
+import { LOG_END_REPEAT_MS, LOG_ENDS_KEPT } from '../../../core/limits/fetch-limits.js';
+import { RecentlyUsed } from '../../../core/recently-used.js';
+import type { TopicRanges } from '../../../connectors/remote/remote-log.js';
+import type { FilteringOptions } from '../fetch-options.js';
+
+/** A topic. `id` is that of a view's base. */
+export interface NamedLog {
+  readonly topic: string;
+  readonly id: string | undefined;
+}
+
+interface Lookup {
+  isOpen: boolean;
+  answer: TopicRanges | 'no topic' | 'untold' | undefined;
+  answeredAtMs: number;
+}
+
+export class LogEnds {
+  readonly #options: FilteringOptions;
+  readonly #lookups = new RecentlyUsed<Lookup>(LOG_ENDS_KEPT, Infinity);
+
+  constructor(options: FilteringOptions) {
+    this.#options = options;
+  }
+
+  /**
+   * Returns the first offset that can't be read yet, which is 0 if there is no such log. Returns `untold` if the broker
+   * doesn't say, and undefined until it has given an answer after `sinceMs`.
+   */
+  of({ topic, id }: NamedLog, partition: number, isCommitted: boolean, sinceMs: number): number | 'untold' | undefined {
+    const key = `${isCommitted} ${topic}`;
+    const lookup = this.#lookups.get(key) ?? { isOpen: false, answer: undefined, answeredAtMs: -Infinity };
+    this.#lookups.set(key, lookup, 0);
+    const ageMs = this.#options.clock.nowMs() - lookup.answeredAtMs;
+    if (!lookup.isOpen && ageMs >= LOG_END_REPEAT_MS) void this.#ask(lookup, topic, isCommitted);
+    const answer = lookup.answeredAtMs > sinceMs ? lookup.answer : undefined;
+    if (answer === undefined || answer === 'untold') return answer;
+    if (answer === 'no topic' || (id !== undefined && answer.id !== id)) return 0;
+    const range = answer.partitions[partition];
+    return range instanceof Refusal ? 'untold' : (range?.end ?? 0);
+  }
+
+  async #ask(lookup: Lookup, topic: string, isCommitted: boolean): Promise<void> {
+    const { clock, settings, rangesOf, onFault } = this.#options;
+    lookup.isOpen = true;
+    try {
+      lookup.answer = await rangesOf({ stream: settings.stream, topic, isCommitted });
+    } catch (thrown) {
+      lookup.answer = thrown instanceof Refusal && thrown.code === 'not_found' ? 'no topic' : 'untold';
+      if (!(thrown instanceof Refusal)) onFault(thrown);
+    } finally {
+      lookup.answeredAtMs = clock.nowMs();
+      lookup.isOpen = false;
+    }
+  }
+}

@@ -1,0 +1,73 @@
+/**
+ * Keeps the partitions of one connection from starving each other. A broker fills a reply in the order of the request,
+ * and only the first partition with records may exceed the limits, there and here. So the longest wait goes first.
+ *
+ * A broker also answers only one entry for a partition, but a base and its views are several. Those at the same place
+ * share one entry. The others wait for a later request, because a connection may hold only one reply of the broker.
+ */
+import { REQUEST_ITEMS_MAX } from '../../../core/limits/broker-limits.js';
+import { type AskedPartition, keyOf } from '../fetch-messages.js';
+
+export interface TurnEntry {
+  /** Names the partition as the client does. */
+  readonly key: string;
+  /** What the broker is to be asked. */
+  readonly sent: AskedPartition;
+}
+
+export class PartitionTurns {
+  /** Those that were served or paused, each with the number of its last turn. */
+  readonly #turns = new Map<string, number>();
+  #lastTurn = 0;
+  /** Those that the last request left out. The longest wait comes first. */
+  #deferred = new Set<string>();
+  /** How many requests have left some out since the broker last sent records. */
+  #emptyTurns = 0;
+
+  noteTurn(key: string): void {
+    // While the catalog is down, even partitions that don't exist are paused.
+    if (this.#turns.size === REQUEST_ITEMS_MAX && !this.#turns.has(key)) this.#turns.clear();
+    this.#turns.set(key, (this.#lastTurn += 1));
+  }
+
+  noteRecords(): void {
+    this.#emptyTurns = 0;
+  }
+
+  /** Returns the entries in the order in which to ask for them and to serve them. */
+  inOrder<One extends Pick<TurnEntry, 'key'>>(entries: readonly One[]): readonly One[] {
+    if (entries.length < 2) return entries;
+    return entries
+      .map((entry) => ({ entry, turn: this.#turns.get(entry.key) ?? 0 }))
+      .sort((one, other) => one.turn - other.turn)
+      .map(({ entry }) => entry);
+  }
+
+  /**
+   * Call it once for each request to the broker. `taken` is in order. `mayWait` is false while one that is left out may
+   * have records. Once all have found none, the client must not spin.
+   */
+  toAsk<One extends TurnEntry>(entries: readonly One[]): { taken: One[]; mayWait: boolean } {
+    const places = new Map<string, Set<string>>();
+    const waited = withFirst(this.#deferred, entries);
+    this.#deferred = new Set();
+    let turns = 1;
+    for (const { key, sent } of waited) {
+      const place = `${sent.offset} ${sent.leaderEpoch} ${sent.lastFetchedEpoch}`;
+      const ofPartition = (places.get(keyOf(sent)) ?? new Set<string>()).add(place);
+      places.set(keyOf(sent), ofPartition);
+      turns = Math.max(turns, ofPartition.size);
+      if (ofPartition.values().next().value !== place) this.#deferred.add(key);
+    }
+    this.#emptyTurns = turns === 1 ? 0 : this.#emptyTurns + 1;
+    const taken = this.inOrder(entries).filter(({ key }) => !this.#deferred.has(key));
+    return { taken, mayWait: turns === 1 || this.#emptyTurns >= turns };
+  }
+}
+
+/** Returns the entries that have one of the keys, in the order of the keys, and then the others. */
+function withFirst<One extends TurnEntry>(keys: ReadonlySet<string>, entries: readonly One[]): readonly One[] {
+  if (keys.size === 0) return entries;
+  const byKey = new Map(entries.map((one) => [one.key, one]));
+  return [...[...keys].flatMap((key) => byKey.get(key) ?? []), ...entries.filter(({ key }) => !keys.has(key))];
+}

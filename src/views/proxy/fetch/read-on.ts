@@ -1,0 +1,132 @@
+/**
+ * Decides whether a Fetch whose reply would have no match reads on (docs/contract/kafka-progress.md). Java's `poll`
+ * returns without records for such a reply, and many programs take that for the end of the topic.
+ *
+ * The listener does what the client would do next: it keeps the markers, and answers the same Fetch from behind them. For
+ * example, a Fetch at 0 finds nothing up to 400, then nothing up to 800, and then replies with the match at 900.
+ *
+ * Invariants:
+ * - Each *step* is a whole Fetch, with its own checks of rights and filters.
+ * - Only markers are kept. A step with a match, an unfiltered batch or an error is the last.
+ * - It never spins: a step follows only one that has moved a partition, or has put off one that may be behind.
+ */
+import { isBlank, readableEnd } from '../../../connectors/kafka/client/fetch-ends.js';
+import { KAFKA_ERRORS } from '../../../connectors/kafka/protocol/error-codes.js';
+import { NO_BYTES } from '../../../connectors/kafka/protocol/fields.js';
+import { type AskedPartition, type FetchedPartition, type FetchRequest, keyOf } from '../fetch-messages.js';
+import type { FilteredRecords } from '../passes/filter-request.js';
+
+/** How far a step has got in a partition without finding a match. */
+type Passed = Pick<FilteredRecords, 'lastOffset' | 'leaderEpoch'>;
+
+/** That of one Fetch. */
+export class ReadOn {
+  /** The request of this step. */
+  request: FetchRequest;
+  /** By partition of `request`: the last answer of an earlier step that had a marker. */
+  readonly #markers = new Map<AskedPartition, FetchedPartition>();
+  readonly #passed = new Map<AskedPartition, Passed>();
+  /** The keys of the partitions that wait for their turn in a later step. */
+  readonly #deferred = new Set<string>();
+  /** The keys of the partitions that can't go on, as at a fault. */
+  readonly #stopped = new Set<string>();
+  /** The keys of the partitions that had more to read after the last step. Undefined during the first. */
+  #behind: ReadonlySet<string> | undefined;
+
+  constructor(request: FetchRequest) {
+    this.request = request;
+  }
+
+  get isFirstStep(): boolean {
+    return this.#behind === undefined;
+  }
+
+  notePassed(asked: AskedPartition, passed: Passed): void {
+    this.#passed.set(asked, passed);
+  }
+
+  noteDeferred(key: string): void {
+    this.#deferred.add(key);
+  }
+
+  noteStopped(key: string): void {
+    this.#stopped.add(key);
+  }
+
+  /** Ends a step. Returns true if another should follow, and `request` is then that of the next. */
+  goesOn(served: ReadonlyMap<AskedPartition, FetchedPartition>): boolean {
+    const hasMoved = this.#passed.size > 0;
+    if (!hasMoved && this.isFirstStep) return false;
+    const behind = new Set([...this.#deferred].filter((key) => this.#behind?.has(key) ?? true));
+    for (const [asked, answer] of served) {
+      if (this.#isForClient(asked, answer)) return false;
+      if (hasMoved && this.#hasMore(asked, answer) && !this.#stopped.has(keyOf(asked))) behind.add(keyOf(asked));
+    }
+    if (behind.size === 0) return false;
+    this.request = { ...this.request, partitions: this.request.partitions.map((one) => this.#advance(one, served)) };
+    this.#behind = behind;
+    this.#passed.clear();
+    this.#deferred.clear();
+    return true;
+  }
+
+  /**
+   * Returns the kept answers for the partitions in which the last step has no records. As with any batch, only the first of
+   * a reply may exceed the client's limits. A marker that doesn't fit is left out, and made again for a later Fetch.
+   */
+  markersBeside(served: ReadonlyMap<AskedPartition, FetchedPartition>): ReadonlyMap<AskedPartition, FetchedPartition> {
+    if (this.#markers.size === 0) return this.#markers;
+    const answers = new Map<AskedPartition, FetchedPartition>();
+    let bytes = 0;
+    for (const { records } of served.values()) bytes += records.length;
+    for (const [asked, marker] of this.#markers) {
+      const room = bytes === 0 ? Infinity : Math.min(asked.bytesMax, this.request.bytesMax - bytes);
+      if (served.get(asked)?.records.length) continue;
+      const records = marker.records.length <= room ? marker.records : NO_BYTES;
+      answers.set(asked, { ...marker, records });
+      bytes += records.length;
+    }
+    return answers;
+  }
+
+  /** True if the last step has found no match and no error, and has left nothing to read. */
+  isAtEnd(served: ReadonlyMap<AskedPartition, FetchedPartition>): boolean {
+    for (const [asked, answer] of served)
+      if (this.#isForClient(asked, answer) || this.#hasMore(asked, answer)) return false;
+    return true;
+  }
+
+  /** True if no step has moved a partition, and the same Fetch again wouldn't get further. */
+  isFruitless(served: ReadonlyMap<AskedPartition, FetchedPartition>): boolean {
+    if (!this.isFirstStep || this.#passed.size > 0) return false;
+    for (const { records } of served.values()) if (records.length > 0) return false;
+    return this.#deferred.size === 0 || served.size === 0 || !this.isAtEnd(served);
+  }
+
+  #isForClient(asked: AskedPartition, answer: FetchedPartition): boolean {
+    return hasNotice(answer) || (answer.records.length > 0 && !this.#passed.has(asked));
+  }
+
+  #hasMore(asked: AskedPartition, answer: FetchedPartition): boolean {
+    const passed = this.#passed.get(asked);
+    const next = passed === undefined ? asked.offset : passed.lastOffset + 1;
+    return isBlank(answer) || next < readableEnd(answer, this.request.isCommitted);
+  }
+
+  /** A client without markers keeps its offset, and its connection remembers the rest (progress.ts). */
+  #advance(asked: AskedPartition, served: ReadonlyMap<AskedPartition, FetchedPartition>): AskedPartition {
+    const marker = served.get(asked);
+    if (marker === undefined || marker.records.length === 0) return asked;
+    const { lastOffset, leaderEpoch } = this.#passed.get(asked)!;
+    const lastFetchedEpoch = asked.lastFetchedEpoch < 0 ? -1 : leaderEpoch;
+    const next = { ...asked, offset: BigInt(lastOffset + 1), lastFetchedEpoch };
+    this.#markers.delete(asked);
+    this.#markers.set(next, marker);
+    return next;
+  }
+}
+
+/** True if the client has to act on it: an error, another replica, or a tagged field such as a diverging epoch. */
+export function hasNotice({ error, preferredReplica, tags }: FetchedPartition): boolean {
+  return error !== KAFKA_ERRORS.none || preferredReplica >= 0 || Boolean(tags?.length);
+}

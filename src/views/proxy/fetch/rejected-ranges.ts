@@ -1,0 +1,38 @@
+/** Says whether retention has deleted only records that a group's filter had rejected (docs/contract/kafka-progress.md). */
+import { clientEntry, isPattern } from '../../../config/name-patterns.js';
+import { Refusal } from '../../../core/error-codes.js';
+import type { FilteringOptions } from '../fetch-options.js';
+import type { ReaderRange } from '../floors/floors.js';
+import { type KnownReader, Selections } from './selections.js';
+
+/** The test is true only if a confirmed gap has the whole range, at both isolation levels. It never rejects. */
+export function rejectedRangeTest(
+  options: FilteringOptions,
+  clients: ReadonlyMap<string, string | null>,
+): (range: ReaderRange) => Promise<boolean> {
+  const { policies, settings, grace, groupMonitor } = options;
+  const selections = new Selections(options);
+  const readerOf = ({ group, clientId }: ReaderRange): KnownReader => {
+    const [name, filter = null] = clientEntry(clients, clientId) ?? [];
+    if (name === undefined) return { is: 'group', group };
+    return isPattern(name) ? { is: 'group', group, otherwise: filter } : { is: 'named', filter };
+  };
+  return async (range) => {
+    if (grace?.isServing === true) return false;
+    try {
+      const view = (await policies.kafkaTopics(settings.stream)).viewNamed(range.topic);
+      const { topic } = view ?? range;
+      const reader: KnownReader = view === undefined ? readerOf(range) : { is: 'view', view };
+      const [selection] = (await selections.ofAsked([{ reader, topic }])).values();
+      if (selection?.is !== 'filtered') return false;
+      const id = view?.base_id ?? (await groupMonitor.gaps.currentId(topic));
+      if (id === undefined) return false;
+      const place = { entry: selection.common.entry, topic, id, partition: range.partition };
+      const found = await groupMonitor.gaps.confirm(place, false, range.from);
+      return found !== undefined && range.to <= found.gap.next;
+    } catch (thrown) {
+      if (!(thrown instanceof Refusal)) options.onFault(thrown);
+      return false;
+    }
+  };
+}

@@ -1,0 +1,146 @@
+/**
+ * Finds out which records of a topic a reader gets (docs/guides/kafka-listener.md "Which filter").
+ *
+ * Invariant: a reader gets everything only if it is named without a filter, or the catalog has just answered that its
+ * group has none for the topic. A view never does. Any failure is a problem.
+ */
+import type { NotedReader } from '../../../server/catalog/catalog.js';
+import type { StoredView } from '../../../server/catalog/views/view.js';
+import { type Problem, Refusal } from '../../../core/error-codes.js';
+import { LISTENER_GROUPS_KEPT } from '../../../core/limits/fetch-limits.js';
+import { RecentlyUsed } from '../../../core/recently-used.js';
+import { isViewKey } from '../../../core/view-key.js';
+import { CATALOG_AWAY, type GraceViews } from '../../../server/run/groups/catalog-grace.js';
+import { keyOfReader } from '../../../server/status/group-monitor.js';
+import type { Confirmation, KafkaGroup } from '../../../server/run/groups/policies.js';
+import type { FetchFilterRequest } from '../passes/filter-request.js';
+import type { Reader } from '../exchange.js';
+import { GroupStops } from './group-stops.js';
+import type { FilteringOptions } from '../fetch-options.js';
+
+/** Whose filter applies. Every reader of a view counts as the view. */
+export type KnownReader =
+  | Extract<Reader, { is: 'group' | 'named' }>
+  | { readonly is: 'view'; readonly view: StoredView };
+
+export interface ReaderOfTopic {
+  readonly reader: KnownReader;
+  /** The topic that has the records. For a view it is the base, so the base's readers share passes and schemas. */
+  readonly topic: string;
+}
+
+export interface FilteredSelection {
+  readonly is: 'filtered';
+  /** What the requests for all partitions of the topic share. */
+  readonly common: Pick<FetchFilterRequest, 'stream' | 'topic' | 'entry'>;
+  /** Absent for a client without a group. */
+  readonly stops?: GroupStops;
+}
+
+export type Selection =
+  | FilteredSelection
+  | { readonly is: 'everything' }
+  | { readonly is: 'problem'; readonly problem: Problem };
+
+const NO_FILTER: Problem = {
+  code: 'not_found',
+  detail: 'The group has no filter for this topic, and kafka.require_filter is set. Give it one.',
+};
+
+export class Selections {
+  readonly #options: FilteringOptions;
+  readonly #stops = new RecentlyUsed<GroupStops>(LISTENER_GROUPS_KEPT, Infinity);
+
+  constructor(options: FilteringOptions) {
+    this.#options = options;
+  }
+
+  /** For topics that the broker hasn't been asked for yet. The client may not even have logged in. */
+  ofAsked(readings: readonly ReaderOfTopic[]): Promise<ReadonlyMap<ReaderOfTopic, Selection>> {
+    return this.#ofEach(readings, false);
+  }
+
+  /**
+   * For topics of which the broker has sent records. The catalog learns that the group reads through the listener.
+   * With `graced` it isn't asked, so that the views which can go on don't wait for its timeout.
+   */
+  async ofFetched(
+    readings: readonly ReaderOfTopic[],
+    confirmed?: Confirmation,
+    graced?: GraceViews,
+  ): Promise<ReadonlyMap<ReaderOfTopic, Selection>> {
+    if (graced === undefined) return this.#ofEach(readings, true, confirmed);
+    return new Map(readings.map((reading) => [reading, this.#withoutCatalog(reading, graced)]));
+  }
+
+  /** A view goes on with the skips that this replica has read. */
+  #withoutCatalog({ reader, topic }: ReaderOfTopic, graced: GraceViews): Selection {
+    if (reader.is === 'named' && reader.filter === null) return { is: 'everything' };
+    const found = reader.is === 'view' ? graced.filterOf(reader.view) : undefined;
+    if (found === undefined) return { is: 'problem', problem: CATALOG_AWAY };
+    const common = { stream: this.#options.settings.stream, topic, entry: found.entry };
+    return { is: 'filtered', common, stops: this.#stopsOf(found.reader) };
+  }
+
+  async #ofEach(
+    readings: readonly ReaderOfTopic[],
+    isFetched: boolean,
+    confirmed = this.#options.policies.confirmation(),
+  ): Promise<ReadonlyMap<ReaderOfTopic, Selection>> {
+    const selections = new Map<ReaderOfTopic, Selection>();
+    let outage: Selection | undefined;
+    for (const reading of new Set(readings)) {
+      const selection = outage ?? (await this.#lookUp(reading, isFetched, confirmed).catch(asProblem));
+      // Each further topic would wait for the catalog's timeout again.
+      if (selection.is === 'problem' && selection.problem.code === 'catalog_unavailable') outage = selection;
+      selections.set(reading, selection);
+    }
+    return selections;
+  }
+
+  async #lookUp({ reader, topic }: ReaderOfTopic, isFetched: boolean, confirmed: Confirmation): Promise<Selection> {
+    const { settings, policies, groupMonitor } = this.#options;
+    const { stream } = settings;
+    if (reader.is === 'named') return this.#ofNamed(reader.filter, topic, isFetched, confirmed);
+    let found: KafkaGroup | undefined;
+    if (reader.is === 'view') found = await policies.ofView(reader.view, confirmed);
+    // A client can name the group '', which must not reach the filter of a view.
+    else if (!isViewKey(reader)) found = await policies.ofKafkaGroup({ stream, topic, group: reader.group }, confirmed);
+    if (found !== undefined && isFetched) groupMonitor.takeListenerRead(found.reader);
+    if (found !== undefined && found.entry.definition !== null) {
+      const stops = this.#stopsOf(found.reader);
+      await stops.refresh();
+      return { is: 'filtered', common: { stream, topic, entry: found.entry }, stops };
+    }
+    if (reader.is === 'group' && reader.otherwise !== undefined)
+      return this.#ofNamed(reader.otherwise, topic, isFetched, confirmed);
+    return settings.require_filter || reader.is === 'view'
+      ? { is: 'problem', problem: NO_FILTER }
+      : { is: 'everything' };
+  }
+
+  async #ofNamed(
+    filter: string | null,
+    topic: string,
+    isFetched: boolean,
+    confirmed: Confirmation,
+  ): Promise<Selection> {
+    if (filter === null) return { is: 'everything' };
+    const { settings, policies, groupMonitor } = this.#options;
+    if (isFetched) groupMonitor.namedReads.note(filter, topic);
+    const entry = await policies.ofFilterNamed(filter, confirmed);
+    return { is: 'filtered', common: { stream: settings.stream, topic, entry } };
+  }
+
+  #stopsOf(reader: NotedReader): GroupStops {
+    const key = keyOfReader(reader);
+    let stops = this.#stops.get(key);
+    if (stops === undefined) this.#stops.set(key, (stops = new GroupStops(reader, this.#options)), 0);
+    return stops;
+  }
+}
+
+function asProblem(thrown: unknown): Selection {
+  if (!(thrown instanceof Refusal)) throw thrown;
+  return { is: 'problem', problem: thrown.problem };
+}

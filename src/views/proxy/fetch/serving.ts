@@ -1,0 +1,421 @@
+/**
+ * Turns the partitions that a broker has sent into those that a client gets (docs/contract/kafka-progress.md).
+ *
+ * A partition that the broker hasn't answered for has the high watermark −1. librdkafka, and so `kcat -e`, would take
+ * its own position there for the end.
+ *
+ * Invariants:
+ * - The filter is looked up after the broker has answered. So a record that was written after a change of the filter is
+ *   never judged by the old one, however long the broker waited for it. `catalog.grace` is the one exception.
+ * - Records come only from a selection.
+ * - A partition that can't be served is paused: it is left out of requests for a while. Otherwise the broker would
+ *   answer at once with the same records, and the client would spin.
+ */
+import type { Problem } from '../../../core/error-codes.js';
+import { FILTERED_BYTES_MAX, PAUSE_MS, PAUSE_NAME_CHARS_KEPT, PAUSES_KEPT } from '../../../core/limits/fetch-limits.js';
+import { RecentlyUsed } from '../../../core/recently-used.js';
+import { isBlank, readableEnd } from '../../../connectors/kafka/client/fetch-ends.js';
+import { FetchedBatches } from '../../../connectors/kafka/client/fetched-batches.js';
+import { KAFKA_ERRORS } from '../../../connectors/kafka/protocol/error-codes.js';
+import { NO_BYTES } from '../../../connectors/kafka/protocol/fields.js';
+import { FETCH_TOPIC_IDS_FROM } from '../../../connectors/kafka/protocol/messages.js';
+import type { GraceViews } from '../../../server/run/groups/catalog-grace.js';
+import type { Confirmation } from '../../../server/run/groups/policies.js';
+import type { FetchFilterRequest, FilteredRecords, FiltersFetches } from '../passes/filter-request.js';
+import { problemWait, schemaWait, stopOf, stopWait } from './group-stops.js';
+import type { FilteringOptions } from '../fetch-options.js';
+import type { FilteredSelection, ReaderOfTopic, Selection, Selections } from './selections.js';
+import type { Warnings } from './warnings.js';
+import { NONE_ABORTED } from '../view-logs/kept-log.js';
+import { mayMislead } from '../views/lost-views.js';
+import { compressionFor } from './compression.js';
+import { Departures } from './departures.js';
+import type { Chunk, FetchStep, GapReader, Jump } from './gap-reader.js';
+import type { FetchSizes } from './fetch-sizes.js';
+import type { FetchWatch } from './fetch-watch.js';
+import type { AskedPartition, FetchedPartition, PartitionToServe } from '../fetch-messages.js';
+import { noteDelivered, noteForbidden, recordsIn } from './audited.js';
+import type { PartitionTurns } from './partition-turns.js';
+import { markerFor } from '../libraries.js';
+import type { RejectedStretches } from './progress.js';
+import type { ReadOn } from './read-on.js';
+import type { OpenRoute } from './gate.js';
+
+/** One Fetch, with what its connection keeps from one to the next. */
+export interface Fetching extends FetchStep {
+  /** Routes and filters share it, so it must not be called before the broker has answered. */
+  readonly confirmed: Confirmation;
+  readonly watch: FetchWatch;
+  readonly readOn: ReadOn;
+  readonly turns: PartitionTurns;
+  readonly stretches: RejectedStretches;
+  readonly gaps: GapReader;
+  readonly sizes: FetchSizes;
+  /** The topics that have been seen to hold records. */
+  readonly filled: Set<string>;
+}
+
+export type Served = Map<AskedPartition, FetchedPartition>;
+type Selected = readonly [Chunk, Selection, Jump?];
+
+const NO_TAGS: readonly never[] = [];
+
+export class FetchServing {
+  readonly #options: FilteringOptions;
+  readonly #selections: Selections;
+  readonly #warnings: Warnings;
+  readonly #departures: Departures;
+  /** By reader, then by partition and offset: when the pause ends. A client that seeks elsewhere is served at once. */
+  readonly #pauses = new RecentlyUsed<Map<string, number>>(PAUSES_KEPT, PAUSE_NAME_CHARS_KEPT);
+
+  constructor(options: FilteringOptions, selections: Selections, warnings: Warnings) {
+    this.#options = options;
+    this.#selections = selections;
+    this.#warnings = warnings;
+    this.#departures = new Departures(options.clock, warnings);
+  }
+
+  /**
+   * Returns what the client gets for each partition. One that is missing gets neither records nor offsets. `graced`
+   * stands in for a catalog that is away.
+   */
+  async serve(fetching: Fetching, answered: readonly Chunk[], graced?: GraceViews): Promise<Served> {
+    const { request, turns, stretches, gaps, watch } = fetching;
+    watch.noteStep('checking topic');
+    if (answered.some(({ fetched }) => fetched.records.length > 0)) turns.noteRecords();
+    const served: Served = new Map();
+    const chunks: Chunk[] = [];
+    // A kept log has its base's id, so only its errors can come from another topic.
+    const areSure = answered.every(
+      ({ leaderEpoch, fetched }) => leaderEpoch !== undefined && fetched.error === KAFKA_ERRORS.none,
+    );
+    const sure = areSure
+      ? answered
+      : await this.#withoutLost(fetching, await this.#withoutReplaced(fetching, answered));
+    for (const chunk of sure) {
+      const { asked, fetched } = chunk;
+      const hasFailed = fetched.error !== KAFKA_ERRORS.none;
+      if (hasFailed) stretches.forget(asked);
+      if (fetched.error === KAFKA_ERRORS.topicForbidden) noteForbidden(fetching.call, chunk.route);
+      // The client's own offset may well be in range.
+      if (isAhead(chunk) && isOutOfRange(chunk)) continue;
+      served.set(asked, withRecords(fetched, NO_BYTES));
+      if (hasFailed ? isOutOfRange(chunk) : hasRecords(chunk) || isAhead(chunk)) chunks.push(chunk);
+    }
+    const routes = chunks.map(({ route }) => route);
+    watch.noteStep('catalog');
+    const selections = await this.#selections.ofFetched(routes, fetching.confirmed, graced);
+    watch.noteStep('filtering');
+    const filters = await this.#filtersOf(fetching, chunks, selections);
+    const nowMs = this.#options.clock.nowMs();
+    let selected: Selected[] = [];
+    for (const chunk of chunks) {
+      const { asked, sent, route, fetched } = chunk;
+      const selection = selections.get(route)!;
+      const filter = chunk.ready && filters.get(route);
+      if (isOutOfRange(chunk)) selected.push([chunk, selection]);
+      else if (selection.is === 'problem') this.#withhold(fetching, chunk, selection.problem);
+      else if (filter !== undefined && 'problem' in filter) this.#withhold(fetching, chunk, filter.problem);
+      else if (isAhead(chunk) && !stretches.confirm(asked, selection, fetched, chunk.leaderEpoch)) continue;
+      else if (chunk.ready !== undefined && !(filter !== undefined && chunk.ready.confirm(filter, nowMs))) continue;
+      else if (hasRecords(chunk)) selected.push([chunk, selection]);
+      else if (!isBlank(fetched) && sent.offset >= readableEnd(fetched, request.isCommitted)) {
+        // Nothing more matches, so the partition ends at the client's position.
+        served.set(asked, { ...served.get(asked)!, highWatermark: asked.offset, lastStableOffset: asked.offset });
+      }
+    }
+    const jumps = selected.map(([chunk, selection]) =>
+      isOutOfRange(chunk) ? gaps.jumpIntoLog(fetching, chunk, selection) : gaps.jumpAhead(fetching, chunk, selection),
+    );
+    if (jumps.some((jump) => jump !== undefined))
+      selected = withJumps(selected, await Promise.all(jumps.map(async (jump) => jump)), served);
+    if (selected.length === 0) return served;
+    for (const [route, records] of await this.#fill(fetching, selected, served))
+      noteDelivered(fetching.call, route, selections.get(route)!, records);
+    return served;
+  }
+
+  /** Returns the filter that ready batches must have been made by, for each route that has some. */
+  async #filtersOf({ call }: Fetching, chunks: readonly Chunk[], selections: ReadonlyMap<ReaderOfTopic, Selection>) {
+    const filters = new Map<OpenRoute, Awaited<ReturnType<FiltersFetches['plan']>>>();
+    for (const { route, ready } of chunks) {
+      const selection = ready === undefined || filters.has(route) ? undefined : selections.get(route);
+      if (selection?.is === 'filtered')
+        filters.set(route, await this.#options.fetchFilter.plan(selection.common.entry, call.gone));
+    }
+    return filters;
+  }
+
+  /** Leaves a partition out of its reader's requests for a while, as long as those ask for `offset`. */
+  pause(fetching: Fetching, { key, sent }: PartitionToServe, offset: number | bigint = sent.offset): void {
+    fetching.turns.noteTurn(key);
+    fetching.readOn.noteStopped(key);
+    const name = readerKeyOf(fetching);
+    const pauses = this.#pauses.get(name) ?? new Map<string, number>();
+    pauses.set(`${offset} ${key}`, this.#options.clock.nowMs() + PAUSE_MS);
+    this.#pauses.set(name, pauses, name.length + pauses.size * key.length);
+  }
+
+  /** Returns a test of whether a partition is paused now, or undefined if none is. */
+  pausesOf(fetching: Pick<Fetching, 'call' | 'request'>): ((wanted: PartitionToServe) => boolean) | undefined {
+    const pauses = this.#pauses.size === 0 ? undefined : this.#pauses.get(readerKeyOf(fetching));
+    if (pauses === undefined) return undefined;
+    const nowMs = this.#options.clock.nowMs();
+    for (const [key, endsAtMs] of pauses) if (endsAtMs <= nowMs) pauses.delete(key);
+    if (pauses.size === 0) this.#pauses.delete(readerKeyOf(fetching));
+    return ({ key, sent }) => pauses.has(`${sent.offset} ${key}`);
+  }
+
+  /**
+   * Withholds the views whose base is gone. An answer to the base's id, as a kept log's, is the base's own, unless it is
+   * an error. The reader of a private view can't ask for the base, but Winnow's client has done so just before any error.
+   */
+  async #withoutReplaced(fetching: Fetching, chunks: readonly Chunk[]): Promise<Chunk[]> {
+    const { call } = fetching;
+    const replaced = new Map<OpenRoute, boolean>();
+    for (const { route, fetched, leaderEpoch } of chunks) {
+      const isByName = call.version < FETCH_TOPIC_IDS_FROM && leaderEpoch === undefined;
+      const isInDoubt = isByName || fetched.error !== KAFKA_ERRORS.none;
+      if (route.reader.is !== 'view' || route.way === 'shared only' || !isInDoubt || replaced.has(route)) continue;
+      replaced.set(route, await call.isBaseReplaced(route.reader.view));
+      if (replaced.get(route)) this.#warnings.closed(call, { reason: 'base_replaced', view: route.reader.view.name });
+    }
+    for (const chunk of chunks) {
+      if (!replaced.get(chunk.route)) continue;
+      // The view is broken, and the records that the broker may have are another topic's.
+      fetching.watch.excuse(chunk.asked);
+      this.pause(fetching, chunk);
+    }
+    return chunks.filter(({ route }) => !replaced.get(route));
+  }
+
+  /** Withholds the empty topics of views that the catalog doesn't have. */
+  async #withoutLost(fetching: Fetching, chunks: Chunk[]): Promise<Chunk[]> {
+    const doubted = chunks.filter(
+      ({ route, fetched }) => route.reader.is !== 'view' && !fetching.filled.has(route.source) && mayMislead(fetched),
+    );
+    if (doubted.length === 0) return chunks;
+    const lost = await fetching.call.lostViews([...new Set(doubted.map(({ route }) => route.topic))]);
+    const withheld = new Set(doubted.filter(({ route }) => lost.has(route.topic)));
+    for (const chunk of withheld) this.pause(fetching, chunk);
+    return chunks.filter((chunk) => !withheld.has(chunk));
+  }
+
+  /** Puts records into `served`, and returns how many each topic has got. */
+  async #fill(fetching: Fetching, selected: readonly Selected[], served: Served): Promise<Map<OpenRoute, number>> {
+    const { call, request, turns, sizes, watch } = fetching;
+    const { fetchFilter, metrics, clock, settings } = this.#options;
+    const compression = compressionFor(call, settings);
+    const weights = selected.reduce((sum, [chunk]) => sum + weightOf(chunk), 0);
+    watch.noteStep('filtered memory');
+    const room = await roomFor(fetching, selected);
+    watch.noteStep('filtering');
+    const shareOf = (chunk: Chunk): number =>
+      Math.max(Math.min(Math.floor(room * (weightOf(chunk) / weights)), chunk.asked.bytesMax), 0);
+    const filterRequests: FetchFilterRequest[] = [];
+    for (const [chunk, selection, jump] of selected) {
+      if (selection.is === 'filtered') call.load?.noteFilter(chunk.route, selection.common.entry);
+      if (selection.is === 'filtered' && chunk.ready === undefined && jump === undefined)
+        filterRequests.push(filterRequestOf(fetching, chunk, selection, shareOf(chunk), compression));
+    }
+    const marker = markerFor(call, request);
+    const startedAtMs = clock.nowMs();
+    const results = (filterRequests.length === 0 ? [] : await fetchFilter.filter(filterRequests, call.gone)).values();
+    const tookMs = clock.nowMs() - startedAtMs;
+    const stepMs = clock.nowMs() - fetching.startedAtMs;
+    let bytesServed = 0;
+    const delivered = new Map<OpenRoute, number>();
+    const count = ({ route }: Chunk, records: number): void =>
+      void delivered.set(route, (delivered.get(route) ?? 0) + records);
+    const add = ({ key, asked }: Chunk, partition: FetchedPartition): boolean => {
+      const { length } = partition.records;
+      // As with a broker, only the records that are served first may exceed the limits, so that the client moves on.
+      if (bytesServed > 0 && length > Math.max(Math.min(asked.bytesMax, room - bytesServed), 0)) return false;
+      turns.noteTurn(key);
+      bytesServed += length;
+      served.set(asked, partition);
+      return true;
+    };
+    for (const [chunk, selection, jump] of selected) {
+      const { key, asked, fetched } = chunk;
+      if (selection.is !== 'filtered') {
+        const records = cutTo(Math.min(asked.bytesMax, request.bytesMax), fetched.records);
+        if (!add(chunk, { ...fetched, records })) continue;
+        metrics.fetches.recordUnfiltered(records.length);
+        call.load?.noteUnfiltered(chunk.route, records.length);
+        count(chunk, recordsIn(records));
+        continue;
+      }
+      if (jump !== undefined) {
+        if (add(chunk, withRecords(fetched, jump.filtered.records)))
+          this.#noteMove(fetching, chunk, selection, jump.filtered, jump.leaderEpoch);
+        continue;
+      }
+      const roomLeft = Math.min(asked.bytesMax, room - bytesServed);
+      const filtered = chunk.ready
+        ? chunk.ready.take(roomLeft, bytesServed === 0 || roomLeft === asked.bytesMax, marker)
+        : results.next().value!;
+      if (filtered === undefined) continue;
+      if ('problem' in filtered) this.#withhold(fetching, chunk, filtered.problem);
+      else if (add(chunk, withRecords(fetched, filtered.records))) {
+        if (chunk.leaderEpoch === undefined) sizes.note(key, filtered, shareOf(chunk), tookMs, stepMs);
+        this.#noteMove(fetching, chunk, selection, filtered, chunk.leaderEpoch);
+        this.#notePass(fetching, chunk, selection, filtered);
+        count(chunk, filtered.counts.matched);
+      }
+    }
+    return delivered;
+  }
+
+  /** For a pass and a jump alike. */
+  #noteMove(
+    fetching: Fetching,
+    chunk: Chunk,
+    selection: FilteredSelection,
+    filtered: FilteredRecords,
+    logEpoch: number | undefined,
+  ): void {
+    const { call, request, stretches, readOn } = fetching;
+    const { asked, sent } = chunk;
+    const [from, { lastKept, lastOffset }] = [Number(sent.offset), filtered];
+    if (markerFor(call, request) === null) stretches.note(asked, request, selection, filtered, logEpoch);
+    if (lastKept < 0 && lastOffset >= from) readOn.notePassed(asked, filtered);
+    this.#options.metrics.fetches.recordFiltered(selection.stops?.reader.group, asked.index, filtered);
+    call.load?.noteFiltered(chunk.route, filtered);
+    selection.stops?.noteProgress(asked.index, lastOffset, from);
+    this.#departures.note(fetching, chunk, selection, filtered);
+  }
+
+  #notePass(fetching: Fetching, chunk: Chunk, selection: FilteredSelection, filtered: FilteredRecords): void {
+    const { call, gaps, watch } = fetching;
+    const { reader, topic } = chunk.route;
+    const { index } = chunk.asked;
+    const { stops } = selection;
+    const { baseReads } = this.#options.groupMonitor;
+    if (chunk.leaderEpoch !== undefined) baseReads.noteServed(topic, filtered.counts.bytesExamined);
+    else if (reader.is === 'view') baseReads.noteClientRead(topic, `view ${reader.view.name}`);
+    else if (reader.is === 'group') baseReads.noteClientRead(topic, `group ${reader.group}`);
+    gaps.note(fetching, chunk, selection, filtered);
+    const wait = filtered.unanswered && schemaWait(index, filtered.question!, filtered.unanswered);
+    stops?.noteServed(filtered);
+    if (stops === undefined) this.#warnings.leftOut(call, reader, topic, filtered.counts.leftOut);
+    const stop = stopOf(filtered);
+    if (stop !== undefined) {
+      stops?.noteStop(index, stop);
+      watch.explain(chunk.asked, stopWait(index, stop));
+      this.#warnings.stuck(call, reader, topic, index, stop);
+    } else if (wait !== undefined) {
+      watch.explain(chunk.asked, wait);
+      this.#warnings.schemaPending(call, reader, topic, wait);
+    } else {
+      return;
+    }
+    this.pause(fetching, chunk, filtered.lastOffset + 1);
+  }
+
+  #withhold(fetching: Fetching, chunk: Chunk, problem: Problem): void {
+    const { route, asked, sent } = chunk;
+    if (fetching.call.gone.aborted) return;
+    if (problem.code === 'revision_disabled') fetching.watch.excuse(asked);
+    else fetching.watch.explain(asked, problemWait(sent.index, Number(sent.offset), problem));
+    this.#warnings.problem(fetching.call, route.reader, route.topic, problem);
+    this.pause(fetching, chunk);
+  }
+}
+
+/** Adds the jumps over known gaps, and leaves out the partitions that stay out of range. */
+function withJumps(selected: readonly Selected[], jumps: readonly (Jump | undefined)[], served: Served): Selected[] {
+  return selected.flatMap(([chunk, selection], at): Selected[] => {
+    const jump = jumps[at];
+    if (jump === undefined) return isOutOfRange(chunk) ? [] : [[chunk, selection]];
+    const fetched = withRecords(jump.fetched, NO_BYTES);
+    served.set(chunk.asked, fetched);
+    return [[{ ...chunk, fetched }, selection, jump]];
+  });
+}
+
+/** Returns how many bytes of records the reply may have. Filtered ones need memory of their own, and wait for it. */
+async function roomFor({ call, request }: Fetching, selected: readonly Selected[]): Promise<number> {
+  if (selected.every(([, selection]) => selection.is === 'everything')) return request.bytesMax;
+  const bytesAsked = selected.reduce(
+    (sum, [{ asked, ready }]) => sum + Math.min(Math.max(asked.bytesMax, 0), ready?.bytes ?? Infinity),
+    0,
+  );
+  const bytes = Math.min(request.bytesMax, bytesAsked, FILTERED_BYTES_MAX);
+  return Math.min(await call.room(bytes), bytes);
+}
+
+/**
+ * Records can grow when they lose their compression, so partitions share the room by what the broker has sent. What it
+ * sent beyond the client's limit doesn't count, or a partition with few matches would take the room of the others.
+ */
+function weightOf({ asked, fetched, ready }: Chunk): number {
+  return Math.min(ready?.bytes ?? fetched.records.length, Math.max(asked.bytesMax, 1));
+}
+
+/** The broker may have been asked for more than `bytesMax`. Like a broker, this keeps the first batch in any case. */
+function cutTo(bytesMax: number, records: Uint8Array): Uint8Array {
+  if (records.length <= bytesMax) return records;
+  const batches = new FetchedBatches(records, []);
+  let end = 0;
+  while (end < batches.bytes.length && (end === 0 || batches.endOf(end) <= bytesMax)) end = batches.endOf(end);
+  return end === 0 ? records : records.subarray(0, end);
+}
+
+function filterRequestOf(
+  { call, request }: Fetching,
+  { asked, sent, fetched }: Chunk,
+  { common: { stream, topic, entry }, stops }: FilteredSelection,
+  bytesMax: number,
+  compression: FetchFilterRequest['compression'],
+): FetchFilterRequest {
+  return {
+    partition: asked.index,
+    records: fetched.records,
+    // An offset beyond 2^53 is rounded here. The broker gets it unchanged, and answers that it is out of range.
+    from: Number(sent.offset),
+    aborted: request.isCommitted ? fetched.aborted : undefined,
+    skips: stops?.skipsIn(asked.index),
+    bytesMax,
+    compression,
+    marker: markerFor(call, request),
+    stream,
+    topic,
+    entry,
+  };
+}
+
+/** Readers with one key share their pauses. An aborted record stops only those that read uncommitted ones. */
+function readerKeyOf({ call, request }: Pick<Fetching, 'call' | 'request'>): string {
+  return JSON.stringify([call.reader(), request.isCommitted]);
+}
+
+function isOutOfRange({ fetched }: Chunk): boolean {
+  return fetched.error === KAFKA_ERRORS.offsetOutOfRange;
+}
+
+function hasRecords({ fetched, ready }: Chunk): boolean {
+  return fetched.records.length > 0 || ready !== undefined;
+}
+
+/** True if the broker was asked behind a stretch of rejected records. */
+function isAhead({ asked, sent }: PartitionToServe): boolean {
+  return sent.offset !== asked.offset;
+}
+
+/** PERF: a spread here takes a few percent of a small Fetch. */
+function withRecords(fetched: FetchedPartition, records: Uint8Array): FetchedPartition {
+  const { topic, index, error, highWatermark, lastStableOffset, logStart, preferredReplica, tags = NO_TAGS } = fetched;
+  return {
+    topic,
+    index,
+    error,
+    highWatermark,
+    lastStableOffset,
+    logStart,
+    aborted: NONE_ABORTED,
+    preferredReplica,
+    records,
+    tags,
+  };
+}

@@ -1,0 +1,63 @@
+/**
+ * Sets Winnow's metadata in a client's OffsetCommit: the mark of a reset, and a floor that the commit would erase.
+ *
+ * Invariants:
+ * - A message that can't be read here passes unchanged.
+ * - Only a 0 from outside a group's generation keeps the mark. With a later commit, a client could take it to the broker,
+ *   and repeat it when it falls to 0 there.
+ */
+import { type Commit, RESET_MARK } from '../../../connectors/kafka/floor.js';
+import { OFFSET_COMMIT } from '../../../connectors/kafka/protocol/commit-messages.js';
+import { NO_UUID, type ValueOf } from '../../../connectors/kafka/protocol/fields.js';
+import { ifReadable } from '../../../connectors/kafka/protocol/message-reader.js';
+import { METADATA_BY_ID_FROM } from '../../../connectors/kafka/protocol/messages.js';
+import type { ViewCall } from '../views/bases.js';
+import type { ViewRequests } from '../views/view-requests.js';
+
+/** A version of Metadata in which an empty list asks for no topic, and which every broker speaks. */
+const METADATA_OF_NONE = 4;
+
+export type CommitRequest = ValueOf<typeof OFFSET_COMMIT.request>;
+
+interface CommitCall extends ViewCall {
+  readonly views: ViewRequests | undefined;
+  readonly keeper: { keepFloors(commit: CommitRequest): Promise<CommitRequest> } | undefined;
+}
+
+/** Returns undefined if the request stays as it is. */
+export async function setCommitMetadata(call: CommitCall): Promise<Uint8Array | undefined> {
+  const { body, version } = call.request;
+  const sent = ifReadable(() => OFFSET_COMMIT.request.read(body, version));
+  if (sent === undefined) return undefined;
+  const marked = await withMarks(call, sent);
+  const commit = (await call.keeper?.keepFloors(marked)) ?? marked;
+  return commit === sent ? undefined : OFFSET_COMMIT.request.write(commit, version);
+}
+
+/** Only a view has an empty topic, at which a group can fall to 0. So the commits on other topics get no mark. */
+async function withMarks(call: CommitCall, commit: CommitRequest): Promise<CommitRequest> {
+  const resets = ({ offset }: Commit): boolean => commit.generation < 0 && offset === 0n;
+  const lacksMark = (one: Commit): boolean => resets(one) && !one.metadata;
+  const repeatsMark = (one: Commit): boolean => !resets(one) && one.metadata === RESET_MARK;
+  const lacking = commit.topics.filter(({ partitions }) => partitions.some(lacksMark));
+  const onViews = new Set(await viewsAmong(call, lacking));
+  if (onViews.size === 0 && !commit.topics.some(({ partitions }) => partitions.some(repeatsMark))) return commit;
+  const topics = commit.topics.map((topic) => ({
+    ...topic,
+    partitions: topic.partitions.map((one) => {
+      if (onViews.has(topic) && lacksMark(one)) return { ...one, metadata: RESET_MARK };
+      return repeatsMark(one) ? { ...one, metadata: '' } : one;
+    }),
+  }));
+  return { ...commit, topics };
+}
+
+/** The tool's earlier requests may have passed another replica, so this one may know neither an id nor a new view. */
+async function viewsAmong(call: CommitCall, topics: CommitRequest['topics']): Promise<CommitRequest['topics']> {
+  if (call.views === undefined || topics.length === 0) return [];
+  const ids = topics.flatMap(({ id }) => (id === NO_UUID ? [] : { id }));
+  // The broker's answer also confirms the login, without which the catalog isn't asked.
+  await call.ask(ids, ids.length > 0 ? METADATA_BY_ID_FROM : METADATA_OF_NONE);
+  const known = await call.views.recent();
+  return topics.filter(({ name, id }) => known?.viewNamed(name || (call.topicNamed(id) ?? '')) !== undefined);
+}

@@ -1,0 +1,132 @@
+/**
+ * Keeps a group's place in filtered partitions (docs/contract/kafka-progress.md). This file has what all connections
+ * share, and `place-keeper.ts` what each does.
+ */
+import { randomUUID } from 'node:crypto';
+import { type NotedClient, noteDigest, type StartNote } from '../../../server/catalog/groups/start-note.js';
+import type { StoredView } from '../../../server/catalog/views/view.js';
+import type { ListenerSettings } from '../../../config/listener-settings.js';
+import { clientEntry } from '../../../config/name-patterns.js';
+import { asRefusal, Refusal } from '../../../core/error-codes.js';
+import type { GroupPlaces } from '../../../connectors/kafka/client/offset-lookup.js';
+import type { LostPlaceReason } from '../../../server/metrics/table.js';
+import type { Policies } from '../../../server/run/groups/policies.js';
+import type { FilteringOptions } from '../fetch-options.js';
+import { FloorFormat } from './floor-format.js';
+import { StartNotes, type StartNotesOptions } from './start-notes.js';
+
+export interface FloorsOptions extends StartNotesOptions, Pick<FilteringOptions, 'rangesOf'> {
+  readonly settings: Pick<ListenerSettings, 'stream' | 'clients'>;
+  readonly policies: Pick<Policies, 'withStarts' | 'lastKafkaTopics' | 'ofKafkaGroup'>;
+  /** Asks with the principal in `kafka.broker`. */
+  placesOf(group: string, topic: string): Promise<GroupPlaces>;
+  /** True if it is known that nothing in the range was for this reader. */
+  isRejected(range: ReaderRange): Promise<boolean>;
+  onLost(reason: LostPlaceReason): void;
+  /** The same reason is logged only now and then. */
+  warn(message: string, reason: string, fields: object): void;
+}
+
+/** `topic` is the name that the client uses. */
+export interface ReaderRange {
+  readonly topic: string;
+  readonly group: string;
+  readonly clientId: string;
+  readonly partition: number;
+  readonly from: number;
+  readonly to: number;
+}
+
+/** A connection's client, as far as the listener knows it. */
+export interface ClientOfConnection {
+  readonly clientId: string;
+  readonly software: string | undefined;
+  /** Undefined if its login doesn't show it. */
+  readonly principal: string | undefined;
+  /** True if its other connections show the same principal. */
+  readonly isSteady: boolean;
+  readonly hasAskedVersions: boolean;
+}
+
+/** What a broker allows. A name goes into the catalog, which can't store every text. */
+const TOPIC_NAME = /^[\w.-]{1,249}$/;
+
+const ADVICE = 'With auto.offset.reset=earliest, a group skips nothing';
+
+export class Floors {
+  readonly options: FloorsOptions;
+  readonly notes: StartNotes;
+  readonly format: FloorFormat;
+
+  constructor(options: FloorsOptions) {
+    this.options = options;
+    this.notes = new StartNotes(options);
+    this.format = new FloorFormat(options);
+  }
+
+  /**
+   * Call it once for a connection. One whose principal isn't known is a client of its own, so no resume offset leaves
+   * it.
+   */
+  noted({ clientId, software, principal = randomUUID() }: ClientOfConnection): NotedClient {
+    return { client: this.digest(principal, clientId), software: software === undefined ? '' : this.digest(software) };
+  }
+
+  digest(...texts: readonly string[]): string {
+    return noteDigest(this.options.settings.stream, ...texts);
+  }
+
+  /** By partition. Returns undefined unless the catalog answers soon. */
+  async notesOf(group: string, topic: string): Promise<ReadonlyMap<number, StartNote> | undefined> {
+    const notes = await this.notes.read((starts) => starts.ofGroup(this.digest(group), topic));
+    return notes && new Map(notes.map((note) => [note.partition, note]));
+  }
+
+  /** It goes by the catalog's last answer. */
+  viewNamed(topic: string): StoredView | undefined {
+    return this.options.policies.lastKafkaTopics(this.options.settings.stream)?.viewNamed(topic);
+  }
+
+  close(): void {
+    this.notes.close();
+    this.format.close();
+  }
+
+  /** True if `kafka.clients` gives the client a filter. */
+  hasNamedFilter(clientId: string): boolean {
+    return typeof clientEntry(this.options.settings.clients, clientId)?.[1] === 'string';
+  }
+
+  /** False if the topic is surely whole for this client. It goes by the catalog's last answer. */
+  mayBeFiltered(topic: string, hasNamedFilter: boolean): boolean {
+    const topics = this.options.policies.lastKafkaTopics(this.options.settings.stream);
+    if (topics?.viewNamed(topic) !== undefined) return true;
+    return (hasNamedFilter || topics?.hasGroupFilter(topic) === true) && TOPIC_NAME.test(topic);
+  }
+
+  /** A group whose filter can't be looked up counts as filtered. */
+  async isFiltered(topic: string, group: string | undefined, hasNamedFilter: boolean): Promise<boolean> {
+    const { policies, settings, grace } = this.options;
+    const { stream } = settings;
+    if (!this.mayBeFiltered(topic, hasNamedFilter)) return false;
+    if (hasNamedFilter || this.viewNamed(topic) !== undefined) return true;
+    if (!group) return false;
+    if (grace?.isServing === true) return true;
+    const found = await policies.ofKafkaGroup({ stream, topic, group }).catch(asRefusal);
+    return found instanceof Refusal || (found !== undefined && found.entry.definition !== null);
+  }
+
+  reportWaiting(fields: object): void {
+    const why = "the catalog hasn't taken the note of where it should go on. Without that it could skip matches";
+    this.options.warn('a returning group waits for the catalog', why, fields);
+  }
+
+  reportCatalogAway(fields: object): void {
+    this.reportLost('catalog_unavailable', "the catalog didn't take the note of where it should go on", fields);
+  }
+
+  reportLost(reason: LostPlaceReason, why: string, fields: object): void {
+    this.options.onLost(reason);
+    this.options.warn('a group may skip matches', `${why}. ${ADVICE}`, fields);
+  }
+}

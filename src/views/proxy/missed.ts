@@ -1,0 +1,27 @@
+/** Finds the partition of a Fetch that a broker owed records and gave none, as it does if remote storage is too slow. */
+import { isBlank, readableEnd } from '../../connectors/kafka/client/fetch-ends.js';
+import { KAFKA_ERRORS } from '../../connectors/kafka/protocol/error-codes.js';
+import { type AskedPartition, type FetchedPartition, inOrderOf } from './fetch-messages.js';
+
+type Asked = Pick<AskedPartition, 'topic' | 'index' | 'offset'>;
+
+interface Reply {
+  readonly throttleMs: number;
+  readonly partitions: readonly FetchedPartition[];
+}
+
+/**
+ * Returns its place in `asked`, or −1. A broker owes a batch only to the first partition whose log goes on, and none
+ * while a quota is used up. A log whose end it doesn't tell may go on.
+ */
+export function firstMissed(asked: readonly Asked[], { throttleMs, partitions }: Reply, isCommitted: boolean): number {
+  if (throttleMs > 0 || partitions.every(({ records }) => records.length > 0)) return -1;
+  const answers = inOrderOf(asked, partitions);
+  for (const [at, one] of asked.entries()) {
+    const answer = answers[at];
+    if (answer?.error !== KAFKA_ERRORS.none || answer.preferredReplica >= 0) continue;
+    if (answer.records.length > 0) break;
+    if (isBlank(answer) || one.offset < readableEnd(answer, isCommitted)) return at;
+  }
+  return -1;
+}

@@ -1,0 +1,86 @@
+/**
+ * Slows down clients that seek or ask for offsets without pause, so that they can't fill the main thread, the workers
+ * or the login's connections (docs/guides/kafka-listener.md "Limits").
+ *
+ * Each connection has an *allowance* for each partition. A request beyond it waits in one *line* for the whole listener.
+ * For example, a consumer that seeks 30 times in a row waits 20 ms for each of the last 10. Five such consumers wait
+ * 100 ms each, so together they cost no more than one.
+ *
+ * Invariants:
+ * - A request within its allowance never waits, however long the line is.
+ * - No request is refused, and none waits longer than `waitMsMax`.
+ */
+import { setTimeout as pause } from 'node:timers/promises';
+import type { Clock } from '../../core/clock.js';
+import { RecentlyUsed } from '../../core/recently-used.js';
+import { PACE_LIMITS } from './limits.js';
+
+const { refillMs, savedMsMax, slots, turnMs, partitionMs, waitMsMax, leftMax } = PACE_LIMITS;
+
+/** Kafka's limit. */
+const TOPIC_NAME_LENGTH_MAX = 249;
+
+export type PacedKind = keyof typeof turnMs;
+
+/** `topic` is a name or an id. */
+export interface NamedPartition {
+  readonly topic: string;
+  readonly index: number;
+}
+
+/** By a hash of the partition: when its allowance is whole again. */
+type Allowances = Float64Array;
+
+export class Pace {
+  readonly #clock: Clock;
+  readonly #allowances = new WeakMap<AbortSignal, Allowances>();
+  /** By client: those of its last closed connection. The next one takes them, so reconnecting gains nothing. */
+  readonly #left = new RecentlyUsed<Allowances>(leftMax, Infinity);
+  #lineEndsAtMs = -Infinity;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** Resolves when the request may go on, or its connection is `gone`. */
+  async wait(gone: AbortSignal, client: string, kind: PacedKind, partitions: readonly NamedPartition[]): Promise<void> {
+    const waitMs = this.charge(gone, client, kind, partitions);
+    if (waitMs > 0) await pause(waitMs, undefined, { signal: gone }).catch(() => undefined);
+  }
+
+  /** Counts a request, and returns how long it must wait. `client` is the same for the connections of one program. */
+  charge(gone: AbortSignal, client: string, kind: PacedKind, partitions: readonly NamedPartition[]): number {
+    const nowMs = this.#clock.nowMs();
+    const allowances = this.#allowancesOf(gone, client);
+    let isBeyond = false;
+    for (const { topic, index } of partitions) {
+      const slot = ((hashOf(topic) + index) >>> 0) % slots;
+      const wholeAtMs = Math.max(allowances[slot]!, nowMs) + refillMs[kind];
+      if (wholeAtMs > nowMs + savedMsMax) isBeyond = true;
+      else allowances[slot] = wholeAtMs;
+    }
+    if (!isBeyond) return 0;
+    const aheadMs = Math.max(this.#lineEndsAtMs - nowMs, 0);
+    const waitMs = Math.min(aheadMs + turnMs[kind] + Math.floor(partitions.length * partitionMs), waitMsMax);
+    this.#lineEndsAtMs = nowMs + waitMs;
+    return waitMs;
+  }
+
+  #allowancesOf(gone: AbortSignal, client: string): Allowances {
+    const known = this.#allowances.get(gone);
+    if (known !== undefined) return known;
+    const allowances = this.#left.get(client) ?? new Float64Array(slots);
+    this.#left.delete(client);
+    this.#allowances.set(gone, allowances);
+    gone.addEventListener('abort', () => this.#left.set(client, allowances, 0));
+    return allowances;
+  }
+}
+
+/** FNV-1a. It looks only at as much as a topic's name can have. */
+function hashOf(topic: string): number {
+  let hash = 0x811c_9dc5;
+  for (let at = 0; at < Math.min(topic.length, TOPIC_NAME_LENGTH_MAX); at++)
+    hash = Math.imul(hash ^ topic.charCodeAt(at), 0x0100_0193);
+  return hash;
+}

@@ -1,0 +1,98 @@
+/**
+ * Finds the records that cost a filter its worker, so that they become faults, to which policies and skips apply.
+ *
+ * A lost worker can't say where it was. So after a failure, the filter's passes over those batches are *cautious*: they
+ * write each record's offset to shared memory while they judge it. For example, a pass over 40 to 59 fails, and then two
+ * cautious ones fail at 52. From then on, 52 is a `too_large` fault of that filter, and isn't judged.
+ *
+ * Each replica finds such a record anew, also after a restart, at a cost of three to five workers for each filter.
+ *
+ * Invariants:
+ * - One failure proves nothing, because a worker can be lost for other reasons.
+ * - A record is known by its batch's checksum too. Another that gets its offset, as after a truncation, is judged.
+ */
+import { domainDigest } from '../../../core/digest.js';
+import { FETCH_FILTERS_MAX } from '../../../core/limits/fetch-filter-limits.js';
+import { onceForEach } from '../../../core/once-for-each.js';
+import { RecentlyUsed } from '../../../core/recently-used.js';
+import { type Caution, NO_RECORD, type OffsetRange } from '../../tasks/fetch/fetch-task.js';
+import type { PlannedFilter } from './planned-filters.js';
+import { Unjudged } from './unjudged.js';
+
+/** For one filter and partition. A reader needs only those at its position, and a forgotten record is found again. */
+const FAILURES_KEPT = 64;
+
+/** A filter, and what it has yet to judge. */
+export interface FilterPlace {
+  readonly filter: PlannedFilter;
+  readonly topic: string;
+  readonly partition: number;
+  readonly unjudged: Unjudged;
+}
+
+/** The offsets of a pass that failed, or with `checksum`, the one record at which it did. */
+interface Failure extends OffsetRange {
+  readonly checksum?: number | undefined;
+  readonly isRepeated?: boolean;
+}
+
+export class CostlyRecords {
+  readonly #failures = new RecentlyUsed<readonly Failure[]>(FETCH_FILTERS_MAX, Infinity);
+  /** The filters that have given up any record. PERF: a round asks for each of its views. */
+  readonly #affected = new RecentlyUsed<true>(FETCH_FILTERS_MAX, Infinity);
+
+  /** True if a pass without caution would lose its worker here. */
+  hasGivenUp(filter: PlannedFilter, where: Omit<FilterPlace, 'filter'>): boolean {
+    if (this.#affected.size === 0 || !this.#affected.get(digestOf(filter))) return false;
+    return this.#failuresAt({ filter, ...where }).some(({ isRepeated }) => isRepeated);
+  }
+
+  /** Returns undefined unless the filter has failed in these batches. */
+  cautionAt(place: FilterPlace): Caution | undefined {
+    if (this.#failures.size === 0) return undefined;
+    const failures = this.#failuresAt(place);
+    if (failures.length === 0) return undefined;
+    return {
+      judging: new Float64Array(new SharedArrayBuffer(Float64Array.BYTES_PER_ELEMENT)).fill(NO_RECORD),
+      givenUp: failures.filter(({ isRepeated }) => isRepeated).map(({ first }) => first),
+    };
+  }
+
+  /** Takes note of a pass that failed. Returns true if a record is given up for it, so that the next pass gets further. */
+  noteFailure(place: FilterPlace, caution: Caution | undefined): boolean {
+    const { unjudged } = place;
+    if (caution === undefined) this.#add(place, { first: unjudged.next, last: unjudged.batches.lastOffset });
+    const offset = caution?.judging[0] ?? NO_RECORD;
+    if (offset === NO_RECORD) return false;
+    const checksum = checksumAt(unjudged, offset);
+    const isRepeated = this.#failuresAt(place).some((one) => one.first === offset && one.checksum === checksum);
+    this.#add(place, { first: offset, last: offset, checksum, isRepeated });
+    if (isRepeated) this.#affected.set(digestOf(place.filter), true, 0);
+    return isRepeated;
+  }
+
+  #add(place: FilterPlace, failure: Failure): void {
+    const key = keyOf(place);
+    this.#failures.set(key, [...(this.#failures.get(key) ?? []), failure].slice(-FAILURES_KEPT), 0);
+  }
+
+  #failuresAt(place: FilterPlace): Failure[] {
+    const { unjudged } = place;
+    return (this.#failures.get(keyOf(place)) ?? [])
+      .filter(({ first, last }) => last >= unjudged.next && first <= unjudged.batches.lastOffset)
+      .filter(({ first, checksum }) => checksum === undefined || checksum === checksumAt(unjudged, first));
+  }
+}
+
+/** It stays the same when the filter is planned again, and a view has it in common with its view of faults. */
+const digestOf = onceForEach(({ entry: { dialect, text, savedOptions, validate } }: PlannedFilter) =>
+  domainDigest('winnow.costly-records', JSON.stringify([dialect, text, savedOptions, validate])),
+);
+
+function keyOf({ filter, topic, partition }: FilterPlace): string {
+  return `${partition} ${topic} ${digestOf(filter)}`;
+}
+
+function checksumAt({ batches }: Unjudged, offset: number): number {
+  return batches.checksumOf(new Unjudged(batches, offset).at);
+}

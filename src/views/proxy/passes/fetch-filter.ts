@@ -1,0 +1,245 @@
+/**
+ * Filters fetches for the Kafka listener.
+ *
+ * - A *run* (`filter-run.ts`) is the work on one partition of one fetch. It takes one or more passes.
+ * - A *pass* is a worker's walk over a run's batches. That run is its *owner*. The filters of other readers may go
+ *   along as *sharers*, who then need no pass of their own (`shared-passes.ts`).
+ * - A *turn* (`turns.ts`) is the use of a worker for one task, which holds the passes of one fetch.
+ *
+ * Invariants:
+ * - A fetch uses one worker at a time.
+ * - The partitions of a fetch travel in one task, and take turns to come first in it.
+ * - No worker and no turn is held while a run waits for the schema registry.
+ * - A request gets a worker's problem only after it has failed in a task of its own.
+ * - Whatever throws, a turn releases its passes. And a run waits for another's pass only until its own time is up.
+ */
+import { INTERNAL_FAULT, type Problem, Refusal } from '../../../core/error-codes.js';
+import {
+  FETCH_FILTER_JOBS_MAX,
+  FETCH_FILTER_MS_MAX,
+  FETCH_TASK_BYTES,
+  SCHEMA_WAIT_MS,
+  SHARED_PASS_BYTES_MAX,
+  SHARED_PASS_SHARE,
+} from '../../../core/limits/fetch-filter-limits.js';
+import type { Registry } from '../../../server/run/registries.js';
+import type { FetchPassEnd } from '../../tasks/fetch/fetch-task.js';
+import type { ResolvedEntry } from '../../../engine/scan/plan/plan-resolved.js';
+import { CostlyRecords } from './costly-records.js';
+import type { FilterResult, FetchFilterRequest, FiltersFetches } from './filter-request.js';
+import { FilterRun } from './filter-run.js';
+import type { PassResults } from './pass-results.js';
+import { type PlannedFilter, PlannedFilters } from './planned-filters.js';
+import { ResultMemory } from './result-memory.js';
+import { SchemaQuestions } from './schema-questions.js';
+import { type PlannedPass, SharedPasses } from './shared-passes.js';
+import { SizeStops } from './size-stops.js';
+import { ProgramsByTopic } from './topic-programs.js';
+import { type TurnOptions, Turns } from './turns.js';
+import { ViewPasses } from './view-passes.js';
+import { WorkerLosses } from './worker-losses.js';
+
+export interface FetchFilterOptions extends TurnOptions, Pick<Registry, 'fetched'> {
+  /** The memory for results that wait for their readers. */
+  readonly keptBytesMax: number;
+  /** Gets what only a mistake in Winnow can throw. */
+  readonly onFault?: ((fault: unknown) => void) | undefined;
+}
+
+interface NextWork {
+  /** The runs that need a pass of their own. */
+  readonly owners: FilterRun[];
+  /** Something that one of the other runs waits for: the registry's answer, or the end of a pass that it follows. */
+  readonly awaited: Promise<void> | undefined;
+}
+
+export class FetchFilter implements FiltersFetches {
+  readonly memory: ResultMemory;
+  readonly viewPasses: ViewPasses;
+  readonly costly = new CostlyRecords();
+  private readonly options: FetchFilterOptions;
+  private readonly filters: PlannedFilters;
+  private readonly sharing: SharedPasses;
+  private readonly questions: SchemaQuestions;
+  private readonly losses = new WorkerLosses();
+  private readonly stops = new SizeStops();
+  private readonly turns: Turns;
+
+  constructor(options: FetchFilterOptions) {
+    const { clock, fetched, keptBytesMax } = options;
+    this.options = options;
+    this.filters = new PlannedFilters(fetched);
+    this.memory = new ResultMemory(keptBytesMax, clock);
+    this.turns = new Turns(options);
+    const programs = new ProgramsByTopic();
+    const room = Math.min(SHARED_PASS_BYTES_MAX, keptBytesMax * SHARED_PASS_SHARE);
+    this.sharing = new SharedPasses(programs, this.memory, clock, room);
+    this.viewPasses = new ViewPasses(this.turns, programs, clock, room);
+    this.questions = new SchemaQuestions(clock);
+  }
+
+  find(entry: ResolvedEntry): PlannedFilter | undefined {
+    return this.filters.find(entry);
+  }
+
+  async plan(entry: ResolvedEntry, gone: AbortSignal): Promise<PlannedFilter | { readonly problem: Problem }> {
+    try {
+      const endsAtMs = this.options.clock.nowMs() + FETCH_FILTER_MS_MAX;
+      return this.filters.find(entry) ?? (await this.filters.plan(entry, endsAtMs, gone));
+    } catch (thrown) {
+      return { problem: this.problemOf(thrown) };
+    }
+  }
+
+  async filter(requests: readonly FetchFilterRequest[], gone: AbortSignal): Promise<FilterResult[]> {
+    const endsAtMs = this.options.clock.nowMs() + FETCH_FILTER_MS_MAX;
+    // A request whose filter can't be planned has its result at once.
+    const runs: (FilterRun | FilterResult)[] = [];
+    for (const request of requests) {
+      try {
+        const filter = this.filters.find(request.entry) ?? (await this.filters.plan(request.entry, endsAtMs, gone));
+        runs.push(new FilterRun(request, filter));
+      } catch (thrown) {
+        runs.push({ problem: this.problemOf(thrown) });
+      }
+    }
+    const unfinished = new Set(runs.filter((run) => run instanceof FilterRun));
+    for (const run of unfinished) {
+      run.heed(this.costly.cautionAt(run.place));
+      this.losses.apply(run, this.options.clock.nowMs());
+      this.stops.apply(run);
+    }
+    try {
+      await this.finishRuns(unfinished, endsAtMs, gone);
+    } catch (thrown) {
+      const problem = this.problemOf(thrown);
+      for (const run of unfinished) run.fail(problem);
+    }
+    return runs.map((run) => (run instanceof FilterRun ? this.resultOf(run) : run));
+  }
+
+  private resultOf(run: FilterRun): FilterResult {
+    const result = run.result();
+    const question = this.questions.leftBy(run);
+    return 'problem' in result || question === undefined ? result : { ...result, question };
+  }
+
+  /** Goes on until `unfinished` is empty. Throws a `Refusal` if it gets no turn. */
+  private async finishRuns(unfinished: Set<FilterRun>, endsAtMs: number, gone: AbortSignal): Promise<void> {
+    while (unfinished.size > 0) {
+      const { owners, awaited } = this.nextWork(unfinished, endsAtMs);
+      if (owners.length === 0) {
+        await this.waitFor(awaited, endsAtMs);
+        continue;
+      }
+      await this.turns.take(`filter ${owners[0]!.filter.serial}`, gone, () => {
+        let endTurn!: () => void;
+        const ended = new Promise<void>((resolve) => (endTurn = resolve));
+        // Other fetches may have done the work during the wait for the turn.
+        return this.runOwners(this.nextWork(unfinished, endsAtMs).owners, unfinished, ended).finally(endTurn);
+      });
+    }
+  }
+
+  /**
+   * Waits at most until the fetch is late. After that its runs wait for no pass, but may still wait for the registry.
+   */
+  private async waitFor(awaited: Promise<void> | undefined, endsAtMs: number): Promise<void> {
+    if (awaited === undefined) return;
+    const leftMs = endsAtMs - this.options.clock.nowMs();
+    let timer: NodeJS.Timeout | undefined;
+    const isLate = new Promise((resolve) => (timer = setTimeout(resolve, leftMs > 0 ? leftMs : SCHEMA_WAIT_MS)));
+    await Promise.race([awaited, isLate]).finally(() => clearTimeout(timer));
+  }
+
+  /** Removes the runs that are done. Says what the others need. */
+  private nextWork(unfinished: Set<FilterRun>, endsAtMs: number): NextWork {
+    const isLate = this.options.clock.nowMs() >= endsAtMs;
+    const owners: FilterRun[] = [];
+    let awaited: Promise<void> | undefined;
+    for (const run of unfinished) {
+      if (run.state.is === 'asking') {
+        awaited ??= run.state.over;
+        continue;
+      }
+      const shared = this.sharing.share(run);
+      // Even a late run gets one pass, or a slow partition could stall the others for good.
+      if (!run.isRunning || (isLate && run.hasMoved)) unfinished.delete(run);
+      else if (shared === undefined || isLate) owners.push(run);
+      else awaited = shared.ended;
+    }
+    return { owners, awaited };
+  }
+
+  private async runOwners(
+    owners: readonly FilterRun[],
+    unfinished: Set<FilterRun>,
+    ended: Promise<void>,
+  ): Promise<void> {
+    if (owners.length === 0) return;
+    const passes = new Map<PlannedPass, FilterRun>();
+    try {
+      for (const run of owners[0]!.isAlone ? owners.slice(0, 1) : forOneTask(owners)) {
+        // A run that follows an earlier pass of this task needs none of its own, as with two views of one base.
+        const isSharing = passes.size > 0 && this.sharing.share(run) !== undefined;
+        if (!isSharing && run.isRunning) passes.set(this.sharing.own(run, ended), run);
+      }
+      const reply = await this.turns.run([...passes.keys()]);
+      for (const [index, [pass, owner]] of [...passes].entries()) {
+        const answer = 'ok' in reply ? reply.ok.passes[index] : reply;
+        // The turn was over before this pass.
+        if (answer === undefined) continue;
+        if ('problem' in answer) this.takeFailure(pass, owner, answer.problem, 'ok' in reply ? undefined : passes.size);
+        else this.takeResult(owner, this.sharing.finish(pass, answer), answer.end);
+        // The owner goes to the back, so that another partition comes first in the next task.
+        unfinished.delete(owner);
+        unfinished.add(owner);
+      }
+    } finally {
+      for (const pass of passes.keys()) this.sharing.release(pass);
+    }
+  }
+
+  private takeResult(owner: FilterRun, results: PassResults, end: FetchPassEnd | null): void {
+    owner.take(results, end);
+    results.release();
+    this.stops.note(owner);
+    if (end?.wanted === undefined || !owner.isRunning) return;
+    // Only a worker that knows of a registry wants schemas.
+    const met = owner.met ?? this.options.fetched!.metIn(owner.request.topic);
+    owner.waitFor(this.questions.ask(owner, end.wanted, met), (thrown) => this.problemOf(thrown));
+  }
+
+  /**
+   * The worker refused this pass, or the whole task of `passCount` passes failed, as when its worker is lost. The owner
+   * is the cause only if nothing else ran with it. Otherwise it tries alone, with caution.
+   */
+  private takeFailure(pass: PlannedPass, owner: FilterRun, problem: Problem, passCount: number | undefined): void {
+    this.sharing.fail(pass);
+    const isGivenUp = this.costly.noteFailure(owner.place, pass.job.owner?.caution);
+    owner.heed(this.costly.cautionAt(owner.place));
+    if (isGivenUp || pass.filters.length > 1 || (passCount ?? 1) > 1) return;
+    if (passCount === undefined) owner.filter.hasFailed = true;
+    else this.losses.note(owner, problem, this.options.clock.nowMs());
+    owner.fail(problem);
+  }
+
+  private problemOf(thrown: unknown): Problem {
+    if (thrown instanceof Refusal) return thrown.problem;
+    this.options.onFault?.(thrown);
+    return INTERNAL_FAULT;
+  }
+}
+
+/** Returns the first, and as many of the next as may join it. */
+function forOneTask(all: readonly FilterRun[]): FilterRun[] {
+  const taken: FilterRun[] = [];
+  let bytes = 0;
+  for (const run of all) {
+    if (run.isAlone || taken.length === FETCH_FILTER_JOBS_MAX) break;
+    taken.push(run);
+    bytes += run.unjudged.bytesLeft;
+    if (bytes >= FETCH_TASK_BYTES) break;
+  }
+  return taken;
+}

@@ -1,0 +1,235 @@
+/**
+ * One request on its way: it collects results, from its own passes or from shared ones, and ends the reply.
+ *
+ *      ┌─ the answer ─┐
+ *      ▼              │
+ *   running ─────► asking ───► unanswered   the schema registry is down or slow
+ *      ├─────────────────────► done         no batches or no room are left
+ *      ├─────────────────────► stopped      the next record is a fault
+ *      ├─────────────────────► damaged      the next bytes can't be read
+ *      └─────────────────────► failed       no worker had time, or its filter can't run; from `asking` too
+ *
+ * For example, a run over 40 to 59 meets a new schema at 45, asks, and runs on. If 52 is a fault, it is stopped, and its
+ * reply has the matches up to 51. A fetch that is late takes the reply of a run that is still running.
+ */
+import { FetchedBatches, type Marker, PROGRESS_BATCH_BYTES } from '../../../connectors/kafka/client/fetched-batches.js';
+import type { Problem } from '../../../core/error-codes.js';
+import type { Caution, FetchPassEnd, OwnerTerms } from '../../tasks/fetch/fetch-task.js';
+import type { MetSchemas } from '../../../server/run/fetched-schemas.js';
+import { sharedCopyOf } from '../../../server/run/slice-driver.js';
+import type { FilterPlace } from './costly-records.js';
+import type { PlannedFilter } from './planned-filters.js';
+import type { FilterResult, FetchFilterRequest } from './filter-request.js';
+import type { PassResults } from './pass-results.js';
+import { type Judged, noCounts } from './ready-batches.js';
+import type { SchemaQuestion } from './schema-question.js';
+import { Unjudged } from './unjudged.js';
+
+export type RunState =
+  | { readonly is: 'running' }
+  /** `over` resolves once the run has left this state. */
+  | { readonly is: 'asking'; readonly over: Promise<void> }
+  | { readonly is: 'unanswered'; readonly problem: Problem }
+  | { readonly is: 'done' }
+  | { readonly is: 'stopped'; readonly fault: NonNullable<FetchPassEnd['fault']> }
+  | { readonly is: 'damaged'; readonly damage: string }
+  | { readonly is: 'failed'; readonly problem: Problem };
+
+const RUNNING: RunState = { is: 'running' };
+const DONE: RunState = { is: 'done' };
+
+export class FilterRun {
+  readonly request: FetchFilterRequest;
+  readonly filter: PlannedFilter;
+  /** What a pass of its own would read. */
+  readonly unjudged: Unjudged;
+  #state = RUNNING;
+  #isAlone = false;
+  #caution: Caution | undefined;
+  #question: SchemaQuestion | undefined;
+  #room: number;
+  #lastKept = -1;
+  #last: Judged | undefined;
+  readonly #parts: Uint8Array[] = [];
+  /** The memory that the parts lie in. */
+  readonly #heldResults: PassResults[] = [];
+  readonly #counts = noCounts();
+
+  constructor(request: FetchFilterRequest, filter: PlannedFilter) {
+    const { records, aborted = [], from } = request;
+    this.request = request;
+    this.filter = filter;
+    this.#room = request.bytesMax - (this.#marker === null ? 0 : PROGRESS_BATCH_BYTES);
+    const shared = records.buffer instanceof SharedArrayBuffer ? records : new Uint8Array(sharedCopyOf(records));
+    this.unjudged = new Unjudged(new FetchedBatches(shared, aborted), from);
+    this.#checkBatches();
+  }
+
+  get state(): RunState {
+    return this.#state;
+  }
+
+  get isRunning(): boolean {
+    return this.#state.is === 'running';
+  }
+
+  /** The next offset to judge. */
+  get next(): number {
+    return this.unjudged.next;
+  }
+
+  get isAlone(): boolean {
+    return this.#isAlone;
+  }
+
+  /** Its last question to the schema registry. */
+  get question(): SchemaQuestion | undefined {
+    return this.#question;
+  }
+
+  /** What the schema registry has told it. */
+  get met(): MetSchemas | undefined {
+    return this.#question?.met;
+  }
+
+  /** Equal for the runs of one filter on one partition. */
+  get key(): string {
+    const { partition, stream, topic } = this.request;
+    return `${this.filter.alone.scanKey} ${partition} ${stream} ${topic}`;
+  }
+
+  get place(): FilterPlace {
+    const { filter, request, unjudged } = this;
+    return { filter, topic: request.topic, partition: request.partition, unjudged };
+  }
+
+  get hasMoved(): boolean {
+    return this.next > this.request.from;
+  }
+
+  /**
+   * True if its passes take some schema for unknown. That may change at any time, so nobody else gets their results.
+   */
+  get hasDenials(): boolean {
+    const told = this.met?.answers;
+    return told !== undefined && (told.isFlooded || told.answers.some(({ schema }) => schema === null));
+  }
+
+  /** For its next pass. */
+  terms(lastOffset: number): OwnerTerms {
+    const { batches } = this.unjudged;
+    const skips = this.request.skips?.filter((offset) => offset >= this.next && offset <= batches.lastOffset) ?? [];
+    return { lastOffset, skips, room: this.#room, isFirst: this.#parts.length === 0, caution: this.#caution };
+  }
+
+  /** Takes the result of its own pass. If that wants schemas, the run stays running until `waitFor` is called. */
+  take(results: PassResults, end: FetchPassEnd | null): void {
+    const judged = results.of(0).take(this.next, Infinity, Infinity, this.#counts);
+    if (judged !== undefined) this.#append(judged, results, this.unjudged.at);
+    this.#state = stateAfter(end);
+    this.#checkBatches();
+  }
+
+  /**
+   * Takes what fits of another pass's result, and returns false if that is nothing. `batches` are those that the pass
+   * read. The broker must have sent them to this reader too, byte for byte.
+   */
+  takeShared(results: PassResults, index: number, batches: FetchedBatches): boolean {
+    const same = this.unjudged.sameAs(batches);
+    const ready = results.of(index);
+    const judged = ready.take(this.next, same.lastOffset, this.#room, this.#counts);
+    if (judged === undefined) {
+      // Its batches end inside a joined one. Its next fetch can take that whole, and then needs no pass.
+      if (this.hasMoved && ready.nextEnd(this.next) > this.unjudged.batches.lastOffset) this.#state = DONE;
+      return false;
+    }
+    this.#append(judged, results, same.shift);
+    this.#checkBatches();
+    return true;
+  }
+
+  /** Goes on with the registry's answer once that is there, or ends without one. */
+  waitFor(asked: Promise<SchemaQuestion>, problemOf: (thrown: unknown) => Problem): void {
+    const over = asked.then(
+      (question) => {
+        const { problem } = question;
+        this.#question = question;
+        this.#state = problem === undefined ? RUNNING : { is: 'unanswered', problem };
+      },
+      (thrown: unknown) => this.fail(problemOf(thrown)),
+    );
+    this.#state = { is: 'asking', over };
+  }
+
+  /** Gives it tasks of its own, after a failure that may have been another's. */
+  goAlone(): void {
+    this.#isAlone = true;
+  }
+
+  /** With a caution, it goes alone. */
+  heed(caution: Caution | undefined): void {
+    this.#caution = caution;
+    this.#isAlone ||= caution !== undefined;
+  }
+
+  /** Ends before its next record, which is known to be this fault. */
+  stop(fault: NonNullable<FetchPassEnd['fault']>): void {
+    this.#state = { is: 'stopped', fault };
+  }
+
+  /** What was judged before is still returned, and the next fetch meets the problem again. */
+  fail(problem: Problem): void {
+    this.#state = { is: 'failed', problem };
+  }
+
+  /** Call it once. */
+  result(): FilterResult {
+    const [state, last, lastKept, marker] = [this.#state, this.#last, this.#lastKept, this.#marker];
+    if (state.is === 'failed' && !this.hasMoved) return { problem: state.problem };
+    if (last !== undefined && lastKept < last.lastOffset && marker !== null)
+      this.#parts.push(last.marks.markerAfter(last, marker));
+    const records = Buffer.concat(this.#parts);
+    for (const results of this.#heldResults) results.release();
+    return {
+      records,
+      lastOffset: this.next - 1,
+      lastKept,
+      leaderEpoch: last?.leaderEpoch ?? -1,
+      counts: this.#counts,
+      ...(state.is === 'stopped' && { fault: state.fault }),
+      ...(state.is === 'damaged' && { damage: state.damage }),
+      ...(state.is === 'unanswered' && { unanswered: state.problem }),
+    };
+  }
+
+  get #marker(): Marker | null {
+    const { acquired, marker = 'commit' } = this.request;
+    return acquired === undefined ? marker : null;
+  }
+
+  /** `passAt` is where the batches of the pass begin among its own. */
+  #append(judged: Judged, results: PassResults, passAt: number): void {
+    this.#last = judged;
+    this.unjudged.pass(judged.lastOffset, passAt + judged.fetchedAt);
+    if (judged.bytes.length === 0) return;
+    results.hold();
+    this.#heldResults.push(results);
+    this.#parts.push(judged.bytes);
+    this.#room -= judged.bytes.length;
+    this.#lastKept = judged.lastKept;
+  }
+
+  /** Ends at damage, and behind the last batch. No worker sees a batch with a wrong length, so that comes first. */
+  #checkBatches(): void {
+    const { damage, bytesLeft } = this.unjudged;
+    if (damage !== 'length' && !this.isRunning) return;
+    if (damage !== undefined) this.#state = { is: 'damaged', damage };
+    else if (bytesLeft === 0) this.#state = DONE;
+  }
+}
+
+function stateAfter(end: FetchPassEnd | null): RunState {
+  if (end === null || end.wanted !== undefined) return RUNNING;
+  if (end.fault !== undefined) return { is: 'stopped', fault: end.fault };
+  return end.damage === undefined ? DONE : { is: 'damaged', damage: end.damage };
+}

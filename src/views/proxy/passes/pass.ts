@@ -1,0 +1,91 @@
+/** A pass and the readers that follow it: what `SharedPasses` keeps track of. */
+import type { FetchedBatches } from '../../../connectors/kafka/client/fetched-batches.js';
+import type { PassResults } from './pass-results.js';
+import type { PlannedFilter } from './planned-filters.js';
+import type { KeptResult } from './result-memory.js';
+
+/** One reader of one partition. */
+export class Sharer {
+  readonly filter: PlannedFilter;
+  /** The passes that run or ran its filter, and that it hasn't got past. Each has the filter's place in the job. */
+  readonly passes = new Map<Pass, number>();
+  #next = 0;
+  #seenAtMs = 0;
+
+  constructor(filter: PlannedFilter) {
+    this.filter = filter;
+  }
+
+  /** The offset that it will ask for next. */
+  get next(): number {
+    return this.#next;
+  }
+
+  get seenAtMs(): number {
+    return this.#seenAtMs;
+  }
+
+  noteAt(next: number, nowMs: number): void {
+    this.#next = next;
+    this.#seenAtMs = nowMs;
+  }
+
+  /** Returns the pass that has or will have its result for this offset. */
+  passAt(offset: number): Pass | undefined {
+    for (const pass of this.passes.keys()) if (this.#isIn(pass, offset)) return pass;
+    return undefined;
+  }
+
+  /** The last offset for which the pass has or will have its result. */
+  lastOffsetIn(pass: Pass): number {
+    return pass.results?.of(this.passes.get(pass)!).lastOffset ?? pass.lastOffset;
+  }
+
+  /** Returns the offset up to which a pass of its own must go from `from`, before it can follow others again. */
+  aloneUntil(from: number): number {
+    let last = Infinity;
+    for (const [pass, index] of this.passes) {
+      const isInside = pass.from < from && this.#isIn(pass, from);
+      const end = isInside && pass.results !== undefined ? pass.results.of(index).nextEnd(from - 1) : pass.from - 1;
+      if (end >= from) last = Math.min(last, end);
+    }
+    return last;
+  }
+
+  join(pass: Pass, index: number): void {
+    this.passes.set(pass, index);
+    pass.sharers.add(this);
+  }
+
+  leave(pass: Pass): void {
+    this.passes.delete(pass);
+    pass.sharers.delete(this);
+  }
+
+  #isIn(pass: Pass, offset: number): boolean {
+    return pass.from <= offset && offset <= pass.lastOffset && offset <= this.lastOffsetIn(pass);
+  }
+}
+
+/** A group's id, or else the filter. */
+export type Reader = number | PlannedFilter;
+
+/** The readers of one partition that can take each other's results. */
+export type Sharers = Map<Reader, Sharer>;
+
+export interface Pass extends KeptResult {
+  /** The offsets that it is to judge, or has judged. */
+  readonly from: number;
+  lastOffset: number;
+  readonly sharers: Set<Sharer>;
+  /** Resolves when a worker no longer runs it. */
+  readonly ended: Promise<void>;
+  /** Undefined while it runs. */
+  results: PassResults | undefined;
+  /** A copy of the batches that it read. */
+  batches: FetchedBatches | undefined;
+  /** The memory that it keeps, and how many sharers it had when that was last cut to what they need. */
+  bytes: number;
+  keptFor: number;
+  keptAtMs: number;
+}

@@ -1,0 +1,69 @@
+/**
+ * Asks the schema registry about the record before which a pass ended.
+ *
+ * Invariants:
+ * - A fetch waits for an answer only briefly, and only once for a record, because its other partitions wait with it.
+ * - A question outlasts its fetch, and the next fetch of that record takes the answer. So even a slow "no such schema"
+ *   arrives, although the registry's client soon forgets it.
+ */
+import type { Clock } from '../../../core/clock.js';
+import type { Problem } from '../../../core/error-codes.js';
+import { SCHEMA_QUESTIONS_KEPT, SCHEMA_WAIT_MS } from '../../../core/limits/fetch-filter-limits.js';
+import { PAUSE_MS } from '../../../core/limits/fetch-limits.js';
+import { RecentlyUsed } from '../../../core/recently-used.js';
+import type { MetSchemas } from '../../../server/run/fetched-schemas.js';
+import type { SchemaName } from '../../tasks/fetch/fetch-task.js';
+import type { FilterRun } from './filter-run.js';
+import { SchemaQuestion } from './schema-question.js';
+
+const NOT_YET: Problem = { code: 'unavailable', detail: "The schema registry hasn't answered yet." };
+
+export class SchemaQuestions {
+  readonly #clock: Clock;
+  readonly #open = new RecentlyUsed<SchemaQuestion>(SCHEMA_QUESTIONS_KEPT, Infinity);
+  /** After a wait in vain, fetches don't wait for a while. Otherwise the waits of many partitions could add up. */
+  #impatientUntilMs = -Infinity;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** Returns the question once it is answered, or else with its `problem`. */
+  async ask(run: FilterRun, names: readonly SchemaName[], met: MetSchemas): Promise<SchemaQuestion> {
+    const key = keyOf(run);
+    const kept = this.#open.get(key);
+    this.#open.delete(key);
+    if (kept !== undefined && names.every((name) => kept.names.includes(name))) return kept;
+    const question = new SchemaQuestion(run.next, names, met, this.#clock);
+    question.problem = NOT_YET;
+    const isPatient = this.#clock.nowMs() >= this.#impatientUntilMs;
+    let timer: NodeJS.Timeout | undefined;
+    // Even without patience there is time for an answer from the cache.
+    await Promise.race([
+      question.ask(),
+      new Promise((resolve) => (timer = setTimeout(resolve, isPatient ? SCHEMA_WAIT_MS : 0))),
+    ]);
+    clearTimeout(timer);
+    if (isPatient && question.problem === NOT_YET) this.#impatientUntilMs = this.#clock.nowMs() + PAUSE_MS;
+    return question;
+  }
+
+  /** Returns the open question at which a run has ended, if any. Keeps it for the next fetch, and asks again meanwhile. */
+  leftBy(run: FilterRun): SchemaQuestion | undefined {
+    const { next, met, state } = run;
+    const fault = state.is === 'stopped' ? state.fault : undefined;
+    let question = run.question?.offset === next ? run.question : undefined;
+    // In a flood, a worker takes a new name for unknown without a question.
+    const name = fault?.schema_id ?? fault?.schema_guid;
+    if (name !== undefined && met !== undefined) question ??= new SchemaQuestion(next, [name], met, this.#clock);
+    const isLeft = state.is === 'unanswered' || (fault?.reason === 'unknown_schema' && question?.isOpen);
+    if (question === undefined || !isLeft) return undefined;
+    this.#open.set(keyOf(run), question, 0);
+    if (question.isOpen) void question.ask();
+    return question;
+  }
+}
+
+function keyOf({ request, next, key }: FilterRun): string {
+  return JSON.stringify([request.entry.policy, next, key]);
+}

@@ -1,0 +1,155 @@
+/**
+ * Decides which filters of one topic share a program, and so a pass.
+ *
+ * A filter that is new, is slow or has failed is on *trial*: it runs apart until it has had a good pass. Any other is in
+ * the first program that is open. For example, the program of 1,000 tenants rests for a second after each change. Tenants
+ * that arrive meanwhile share a small second program, and then move up together.
+ *
+ * Invariant: a trial has one filter only while there are few. No start and no failure makes thousands of passes.
+ */
+import {
+  SHARED_TOPICS_MAX,
+  SHARING_PAUSE_MS,
+  SLOW_MS_MAX,
+  SLOW_SHARE_FORGIVEN,
+  TRIALS_MAX,
+  TRIALS_PERIOD_MS,
+  VERY_SLOW_PASS_MS,
+} from '../../../core/limits/fetch-filter-limits.js';
+import { RecentlyUsed } from '../../../core/recently-used.js';
+import type { FetchPassReply } from '../../tasks/fetch/fetch-task.js';
+import type { PlannedFilter } from './planned-filters.js';
+import { SharedProgram } from './shared-program.js';
+
+/** One for each topic. */
+export class ProgramsByTopic {
+  readonly #topics = new RecentlyUsed<TopicPrograms>(SHARED_TOPICS_MAX, Infinity);
+
+  of(stream: string, topic: string): TopicPrograms {
+    const key = `${stream} ${topic}`;
+    let programs = this.#topics.get(key);
+    if (programs === undefined) this.#topics.set(key, (programs = new TopicPrograms()), 0);
+    return programs;
+  }
+}
+
+/** The filters of a pass, and the program that they were in when it was planned. */
+export interface ProgramPass {
+  readonly program: SharedProgram;
+  readonly filters: readonly PlannedFilter[];
+}
+
+interface Standing {
+  /** Undefined while nobody wants it. */
+  program: SharedProgram | undefined;
+  /** True if its last pass on trial was good. */
+  isProved: boolean;
+  wantedAtMs: number;
+  /** When its slow passes so far are forgiven. */
+  forgivenAtMs: number;
+}
+
+/** The end of a trial that needs only one good pass. */
+const UNTIL_PROVED = -Infinity;
+
+export class TopicPrograms {
+  readonly #standings = new WeakMap<PlannedFilter, Standing>();
+  /** Those that are no trials. */
+  #programs: SharedProgram[] = [];
+  /** The trials that new filters have begun in this period. */
+  #newTrials: SharedProgram[] = [];
+  #periodEndsAtMs = -Infinity;
+
+  /** Returns the program in which the filter is to run now. */
+  programOf(filter: PlannedFilter, nowMs: number): SharedProgram {
+    if (nowMs >= this.#periodEndsAtMs) this.#beginPeriod(nowMs);
+    const standing = this.#standings.get(filter) ?? this.#begin(filter, nowMs);
+    standing.wantedAtMs = nowMs;
+    if (filter.hasFailed && standing.program?.trialUntilMs !== Infinity) this.#setApart([filter], Infinity);
+    const untilMs = standing.program?.trialUntilMs;
+    if (untilMs !== undefined && (!standing.isProved || nowMs < untilMs)) return standing.program!;
+    for (const program of this.#programs) {
+      if (program === standing.program) return program;
+      if (program.isOpen(nowMs)) return this.#move(filter, program);
+    }
+    this.#programs.push(new SharedProgram());
+    return this.#move(filter, this.#programs.at(-1)!);
+  }
+
+  /** Sets the filters apart whose slow passes add up, and takes the others as proved. */
+  notePass({ program, filters }: ProgramPass, slow: FetchPassReply['slow'], nowMs: number): void {
+    if (program.isTrial)
+      for (const filter of filters) if (program.members.has(filter)) this.#standings.get(filter)!.isProved = true;
+    for (const { index, tookMs } of slow) {
+      const filter = filters[index]!;
+      const hasHeldUp = filters.length > 1 && tookMs >= VERY_SLOW_PASS_MS;
+      if (this.#isSlowAfter(filter, tookMs, nowMs))
+        this.#setApart([filter], hasHeldUp ? nowMs + SHARING_PAUSE_MS : UNTIL_PROVED);
+    }
+  }
+
+  /**
+   * Splits the program of a pass that has failed. Any member may be the cause, or all together may have too many patterns.
+   * A filter that has failed alone only has to prove itself again.
+   */
+  noteFailure({ program, filters }: ProgramPass, nowMs: number): void {
+    if (filters.length === 1) this.noteLoss({ program, filters }, nowMs);
+    else this.#setApart([...program.members], nowMs + SHARING_PAUSE_MS);
+  }
+
+  /** One of these filters may have cost a worker. If they are too many to try each, they stay apart until it is found. */
+  noteLoss({ program, filters }: ProgramPass, nowMs: number): void {
+    const suspects = filters.filter((filter) => program.members.has(filter));
+    this.#setApart(suspects, suspects.length > TRIALS_MAX ? nowMs + SHARING_PAUSE_MS : UNTIL_PROVED);
+  }
+
+  #begin(filter: PlannedFilter, nowMs: number): Standing {
+    const trials = this.#newTrials;
+    if (trials.length <= TRIALS_MAX || !trials.at(-1)!.isOpen(nowMs)) trials.push(new SharedProgram(UNTIL_PROVED));
+    const standing = { program: undefined, isProved: false, wantedAtMs: nowMs, forgivenAtMs: nowMs };
+    this.#standings.set(filter, standing);
+    this.#move(filter, trials.at(-1));
+    return standing;
+  }
+
+  #setApart(filters: readonly PlannedFilter[], untilMs: number): void {
+    const trials = filters.slice(0, TRIALS_MAX).map(() => new SharedProgram(untilMs));
+    for (const [at, filter] of filters.entries()) {
+      const standing = this.#standings.get(filter)!;
+      const { program } = standing;
+      standing.isProved = false;
+      // One that is alone keeps its trial, or it would get a second worker.
+      const isApart = program?.isTrial === true && program.members.size === 1 && program.trialUntilMs! >= untilMs;
+      if (!isApart) this.#move(filter, trials[at % trials.length]);
+    }
+  }
+
+  #move<Program extends SharedProgram | undefined>(filter: PlannedFilter, program: Program): Program {
+    const standing = this.#standings.get(filter)!;
+    standing.program?.remove(filter);
+    standing.program = program;
+    program?.add(filter);
+    return program;
+  }
+
+  /** Adds a slow pass to those that aren't forgiven yet, and returns true if they are too many. */
+  #isSlowAfter(filter: PlannedFilter, tookMs: number, nowMs: number): boolean {
+    const standing = this.#standings.get(filter)!;
+    const owedMs = Math.max(standing.forgivenAtMs - nowMs, 0) * SLOW_SHARE_FORGIVEN + tookMs;
+    standing.forgivenAtMs = nowMs + Math.min(owedMs, 2 * SLOW_MS_MAX) / SLOW_SHARE_FORGIVEN;
+    return owedMs > SLOW_MS_MAX;
+  }
+
+  /** Also removes the members that nobody wants any more. */
+  #beginPeriod(nowMs: number): void {
+    this.#periodEndsAtMs = nowMs + TRIALS_PERIOD_MS;
+    this.#newTrials = [];
+    for (const { members } of this.#programs) {
+      for (const filter of members) {
+        const isWanted = nowMs - this.#standings.get(filter)!.wantedAtMs <= SHARING_PAUSE_MS;
+        if (filter.hasFailed || !isWanted) this.#move(filter, undefined);
+      }
+    }
+    this.#programs = this.#programs.filter(({ members }) => members.size > 0);
+  }
+}

@@ -1,0 +1,115 @@
+/**
+ * Runs the listener's tasks on workers. A *turn* is the use of a worker for one task, and is waited for like a slice's.
+ *
+ * Invariant: all fetches are one shard, so scans keep their share however many consumers there are. Passes at the ends
+ * of logs are another, so no backlog delays them. The others take turns by filter, so more consumers buy a view no more.
+ */
+import { FairSemaphore, type Permit } from '../../../server/admission/fair-semaphore.js';
+import {
+  FETCH_FILTER_TURNS_MAX,
+  FILTERS_PER_SLICE,
+  TURN_SLICES_MAX,
+} from '../../../core/limits/fetch-filter-limits.js';
+import { DEADLINE_MS_DEFAULT } from '../../../core/limits/limits.js';
+import { acquire, refuseClientGone, refusePermit } from '../../../server/run/acquire.js';
+import type { RunnerOptions } from '../../../server/run/runner-options.js';
+import type { FetchJob, FetchTaskReply } from '../../tasks/fetch/fetch-task.js';
+import type { ViewJob, ViewTaskReply } from '../../tasks/fetch/view-task.js';
+import { CONTROL_CELLS, type FetchTask, type ViewTask, type WorkerReply } from '../../../engine/scan/task.js';
+import type { PlannedFilter } from './planned-filters.js';
+
+export type TurnOptions = Pick<RunnerOptions, 'pool' | 'admission' | 'clock' | 'bounds'>;
+
+export interface PlannedJob<Job> {
+  readonly job: Job;
+  readonly compileMs: number;
+  /** In the job's order. */
+  readonly filters: readonly PlannedFilter[];
+}
+
+type TaskMaker = (control: SharedArrayBuffer, bounds: TurnOptions['bounds']) => FetchTask | ViewTask;
+
+export const SHARD = 'kafka listener';
+export const LIVE_SHARD = 'kafka listener, at the end';
+
+const UNBOUNDED = Number.MAX_SAFE_INTEGER / 2;
+
+function queueFor(units: number): FairSemaphore {
+  return new FairSemaphore({ units, queue: UNBOUNDED, holdersPerShard: UNBOUNDED, queuePerShard: 0 });
+}
+
+export class Turns {
+  readonly #options: TurnOptions;
+  /** Fetches wait here rather than fill the queues that scans need. The listener bounds how many there are. */
+  readonly #queue = queueFor(FETCH_FILTER_TURNS_MAX);
+  /** Lets only one task for each worker wait in `SHARD`, which is served in order of arrival. */
+  readonly #byFilter: FairSemaphore;
+  /** Control cells that no task is using. */
+  readonly #spareControls: SharedArrayBuffer[] = [];
+
+  constructor(options: TurnOptions) {
+    this.#options = options;
+    this.#byFilter = queueFor(2 * this.workers);
+  }
+
+  get workers(): number {
+    return this.#options.admission.turns.units;
+  }
+
+  /** Waits for a turn, or throws a `Refusal`. `work` may then `run` one task. `shard` may also name a filter. */
+  async take<T>(shard: string, gone: AbortSignal, work: () => Promise<T>): Promise<T> {
+    const { admission, clock } = this.#options;
+    const permits: Permit[] = [];
+    try {
+      const isLive = shard === LIVE_SHARD;
+      for (const semaphore of [...(isLive ? [] : [this.#byFilter]), this.#queue, admission.tasks, admission.turns]) {
+        const name = isLive || semaphore === this.#byFilter ? shard : SHARD;
+        const ask = { shard: name, units: 1, deadlineAtMs: clock.nowMs() + DEADLINE_MS_DEFAULT };
+        const entry = (await acquire(semaphore, ask, clock, gone)) ?? refuseClientGone();
+        permits.push('permit' in entry ? entry.permit : refusePermit(entry.refusal));
+      }
+      return await work();
+    } finally {
+      for (const permit of permits) permit.release(clock.nowMs());
+    }
+  }
+
+  /** Runs the passes that readers own. */
+  run(passes: readonly PlannedJob<FetchJob>[]): Promise<WorkerReply<FetchTaskReply>> {
+    const jobs = passes.map(({ job }) => job);
+    return this.#run(passes, (control, bounds) => ({ kind: 'fetch', jobs, control, bounds }));
+  }
+
+  /** Runs the passes that fill view logs. */
+  runViews(all: readonly PlannedJob<ViewJob>[], room: number): Promise<WorkerReply<ViewTaskReply>> {
+    const jobs = all.map(({ job }) => job);
+    const slices = Math.min(Math.ceil(jobs[0]!.filters.length / FILTERS_PER_SLICE), TURN_SLICES_MAX);
+    return this.#run(all, (control, { recordsMax, bytesMax, timeMaxMs }) => {
+      const bounds = { recordsMax: slices * recordsMax, bytesMax: slices * bytesMax, timeMaxMs: slices * timeMaxMs };
+      return { kind: 'views', jobs, room, control, bounds };
+    });
+  }
+
+  async #run<Reply extends FetchTaskReply | ViewTaskReply>(
+    programs: readonly PlannedJob<unknown>[],
+    taskOf: TaskMaker,
+  ): Promise<WorkerReply<Reply>> {
+    const { pool, bounds, clock } = this.#options;
+    const control = this.#spareControls.pop() ?? new SharedArrayBuffer(CONTROL_CELLS * Int32Array.BYTES_PER_ELEMENT);
+    // A long compilation ends the turn, so there is only one.
+    const compileMs = programs.reduce((most, program) => Math.max(most, program.compileMs), 0);
+    const startMs = clock.nowMs();
+    const reply = await pool.run<Reply>(taskOf(control, bounds), compileMs);
+    charge(programs, 'ok' in reply ? reply.ok.spentMs : undefined, clock.nowMs() - startMs);
+    // A lost worker may still write to its cells.
+    if ('ok' in reply) this.#spareControls.push(control);
+    return reply;
+  }
+}
+
+/** A lost worker has measured nothing, so its filters share the task's time. */
+function charge(jobs: readonly PlannedJob<unknown>[], spentMs: Float32Array | undefined, taskMs: number): void {
+  let at = 0;
+  for (const { filters } of jobs)
+    for (const filter of filters) filter.spentMs += spentMs?.[at++] ?? taskMs / jobs.length / filters.length;
+}

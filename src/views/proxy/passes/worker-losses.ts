@@ -1,0 +1,48 @@
+/**
+ * Remembers which filter lost a worker on which partition, and at which offset.
+ *
+ * A consumer fetches that offset again at once, so one bad record could cost a worker for every fetch. The first
+ * retry runs in a task of its own. If that loses a worker too, the filter rests on that partition: its fetches fail
+ * without a worker, for a time that doubles with each loss.
+ */
+import type { Problem } from '../../../core/error-codes.js';
+import {
+  FETCH_FILTER_REST_MS_MAX,
+  FETCH_FILTER_REST_MS_MIN,
+  FETCH_FILTERS_MAX,
+} from '../../../core/limits/fetch-filter-limits.js';
+import { RecentlyUsed } from '../../../core/recently-used.js';
+import type { FilterRun } from './filter-run.js';
+
+interface Loss {
+  readonly offset: number;
+  readonly problem: Problem;
+  readonly atMs: number;
+  readonly restMs: number;
+}
+
+export class WorkerLosses {
+  private readonly losses = new RecentlyUsed<Loss>(FETCH_FILTERS_MAX, Infinity);
+
+  note(run: FilterRun, problem: Problem, nowMs: number): void {
+    const before = this.lossAt(run);
+    const restMs =
+      before === undefined
+        ? 0
+        : Math.min(Math.max(2 * before.restMs, FETCH_FILTER_REST_MS_MIN), FETCH_FILTER_REST_MS_MAX);
+    this.losses.set(run.key, { offset: run.next, problem, atMs: nowMs, restMs }, 0);
+  }
+
+  /** A run that starts where a worker was lost goes alone. During the rest it fails at once. */
+  apply(run: FilterRun, nowMs: number): void {
+    const loss = this.lossAt(run);
+    if (loss === undefined) return;
+    run.goAlone();
+    if (nowMs < loss.atMs + loss.restMs) run.fail(loss.problem);
+  }
+
+  private lossAt(run: FilterRun): Loss | undefined {
+    const loss = this.losses.size === 0 ? undefined : this.losses.get(run.key);
+    return loss?.offset === run.next ? loss : undefined;
+  }
+}

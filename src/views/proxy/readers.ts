@@ -1,0 +1,171 @@
+/**
+ * Knows which group each client reads for (docs/guides/kafka-listener.md "Which filter"). A client is an address,
+ * a client id and a user. It names its group on one connection and fetches on others, and it may really be two
+ * programs.
+ *
+ * A client is served at once if its exact id is listed, or if its connection or Java's default id proves its group. So
+ * is one that joins or asks for offsets, except within `settle_time` of our start or of a broker's failure. One that
+ * returns with only a heartbeat, a commit or FindCoordinator waits that long, and so does one that has left another
+ * group. A pattern stays in force where the group has no filter, so Flink gets no more after its first commit.
+ *
+ * Invariants:
+ * - Only connections that a broker has accepted change what is known.
+ * - A connection that has read for one group never reads for another.
+ * - A pattern in `kafka.clients` replaces no group's filter, so it waits as long as a group would take to show itself.
+ * - A client is forgotten with its last connection, so the bound on connections bounds this table.
+ */
+import { clientEntry, isPattern } from '../../config/name-patterns.js';
+import type { ListenerSettings } from '../../config/listener-settings.js';
+import type { Clock } from '../../core/clock.js';
+import { GROUPS_KEPT_MAX } from './limits.js';
+import type { Reader } from './exchange.js';
+
+/** What a connection has shown of its program by the end of its login. */
+export interface ClientProgram {
+  user?: string | undefined;
+  software?: { readonly name: string; readonly version: string } | undefined;
+}
+
+/** One connection of a client. */
+export class Link {
+  readonly clientId: string;
+  readonly key: string;
+  /** Some libraries name themselves only on their first connection, so only two different names prove anything. */
+  readonly software: string | undefined;
+  readonly groups = new Set<string>();
+  isAccepted = false;
+  readFor: string | undefined;
+
+  constructor(address: string, clientId: string, { user, software }: ClientProgram = {}) {
+    this.clientId = clientId;
+    this.key = JSON.stringify([address, clientId, user]);
+    this.software = software && `${software.name} ${software.version}`;
+  }
+}
+
+interface Client {
+  links: number;
+  readonly sinceMs: number;
+  /** Its entry in `kafka.clients`. */
+  readonly entry: readonly [string, string | null] | undefined;
+  /** What all connections that named a group have in common, if anything. */
+  software?: string | undefined;
+  /** How many open connections have named each group. */
+  readonly groups: Map<string, number>;
+  /** Groups whose last connection has closed, and when. Their program may be about to connect again. */
+  readonly former: Map<string, number>;
+  /** Until then, a second program may be fetching without having named its group. */
+  settledAtMs: number;
+  needsOneReplica?: true;
+}
+
+type ByGroup = Exclude<Reader, { is: 'named' }>;
+
+const UNKNOWN: ByGroup = { is: 'unknown' };
+
+export class Readers {
+  private readonly settings: Pick<ListenerSettings, 'clients' | 'settle_time'>;
+  private readonly clock: Clock;
+  private readonly clients = new Map<string, Client>();
+  private outageAtMs: number;
+
+  constructor(settings: Pick<ListenerSettings, 'clients' | 'settle_time'>, clock: Clock) {
+    this.settings = settings;
+    this.clock = clock;
+    this.outageAtMs = clock.nowMs();
+  }
+
+  /** A broker can't be reached. As after our own start, running programs will come back one by one. */
+  noteOutage(): void {
+    this.outageAtMs = this.clock.nowMs();
+  }
+
+  /** Records a request on an accepted connection. `isStart` marks one that consumers send before their first fetch. */
+  note(link: Link, groups: readonly string[], isStart: boolean): void {
+    let client = this.clients.get(link.key);
+    if (client === undefined) {
+      const [sinceMs, entry] = [this.clock.nowMs(), clientEntry(this.settings.clients, link.clientId)];
+      client = { links: 0, sinceMs, entry, groups: new Map(), former: new Map(), settledAtMs: Infinity };
+      this.clients.set(link.key, client);
+    }
+    if (!link.isAccepted) client.links += 1;
+    link.isAccepted = true;
+    for (const group of groups) {
+      const isFirst = client.settledAtMs === Infinity;
+      client.software = isFirst || client.software === link.software ? link.software : undefined;
+      const sinceMs = isStart ? this.outageAtMs : this.clock.nowMs();
+      client.settledAtMs = Math.min(client.settledAtMs, sinceMs + this.settings.settle_time);
+      if (link.groups.has(group) || link.groups.size === GROUPS_KEPT_MAX) continue;
+      link.groups.add(group);
+      client.groups.set(group, (client.groups.get(group) ?? 0) + 1);
+      client.former.delete(group);
+    }
+  }
+
+  /** Call it once, when the connection has closed. */
+  forget(link: Link): void {
+    if (!link.isAccepted) return;
+    const client = this.clients.get(link.key)!;
+    client.links -= 1;
+    if (client.links === 0) this.clients.delete(link.key);
+    for (const group of link.groups) {
+      const left = client.groups.get(group)! - 1;
+      client.groups.set(group, left);
+      if (left > 0) continue;
+      client.groups.delete(group);
+      client.former.set(group, this.clock.nowMs());
+      if (client.former.size > GROUPS_KEPT_MAX) client.former.delete(client.former.keys().next().value!);
+    }
+  }
+
+  /** True if what the client gets on one connection depends on what it has said on another. */
+  needsOneReplica(link: Link): boolean {
+    return this.clients.get(link.key)?.needsOneReplica === true;
+  }
+
+  /** `needsGroup` is given for a topic that is no view, and says whether its readers' groups matter. */
+  readerOf(link: Link, needsGroup?: boolean): Reader {
+    const filter = this.settings.clients.get(link.clientId);
+    if (filter !== undefined && !isPattern(link.clientId)) return { is: 'named', filter };
+    const client = this.clients.get(link.key);
+    const entry = client === undefined ? clientEntry(this.settings.clients, link.clientId) : client.entry;
+    if (client !== undefined && needsGroup !== undefined && (needsGroup || entry !== undefined))
+      client.needsOneReplica = true;
+    const reader = client === undefined ? UNKNOWN : this.groupOf(link, client);
+    if (entry === undefined) return reader;
+    const isWithoutGroup =
+      reader.is === 'unknown' &&
+      client !== undefined &&
+      (client.settledAtMs === Infinity || isStranger(link, client)) &&
+      this.clock.nowMs() >= client.sinceMs + this.settings.settle_time;
+    return isWithoutGroup ? { is: 'named', filter: entry[1] } : { ...reader, otherwise: entry[1] };
+  }
+
+  private groupOf(link: Link, client: Client): ByGroup {
+    if (isStranger(link, client)) return UNKNOWN;
+    const named = new Set(client.groups.keys());
+    if (link.readFor !== undefined) named.add(link.readFor);
+    if (named.size > 1) return { is: 'unclear', groups: [...named].toSorted() };
+    // A consumer that uses assign() may let the connection to its coordinator close, and go on fetching.
+    const [group] = named.size === 0 && client.former.size === 1 ? client.former.keys() : named;
+    if (group === undefined || !(isProven(link, group) || this.isSettled(client, group))) return UNKNOWN;
+    link.readFor = group;
+    return { is: 'group', group };
+  }
+
+  private isSettled({ settledAtMs, former }: Client, group: string): boolean {
+    const nowMs = this.clock.nowMs();
+    const mayReturn = [...former].some(([other, atMs]) => other !== group && nowMs < atMs + this.settings.settle_time);
+    return nowMs >= settledAtMs && !mayReturn;
+  }
+}
+
+/** True if the connection belongs to another program than the one that has named the client's groups. */
+function isStranger({ software, readFor }: Link, client: Client): boolean {
+  return readFor === undefined && software !== undefined && (client.software ?? software) !== software;
+}
+
+/** True if the connection itself shows the group, as Java's default client id `consumer-GROUP-1` does. */
+function isProven({ groups, clientId }: Link, group: string): boolean {
+  return groups.has(group) || /^consumer-(.+)-\d+$/.exec(clientId)?.[1] === group;
+}

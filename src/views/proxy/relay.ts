@@ -1,0 +1,596 @@
+/**
+ * Relays one client connection over a broker connection of its own, so SASL, ACLs and quotas stay the broker's.
+ *
+ * Invariants:
+ * - Requests reach the broker in the client's order, one is read at a time, and replies keep that order. A client that
+ *   doesn't read holds one request, and one reply or the small ones of its lookups (`pipeline.ts`).
+ * - With `kafka.logins_file`, the broker gets the subject's login before any request, and none of the client's SASL.
+ * - Any failure closes both connections. Clients then retry, as they do when a broker goes away.
+ * - Once a reply finds the client gone, its further requests are dropped, as by a broker. It repeats them on a new
+ *   connection, where an old commit could overwrite a newer one. Those with acks=0 aren't repeated, and still pass.
+ */
+import type { Socket } from 'node:net';
+import type { LoginTable } from '../../config/logins-file.js';
+import { clientAddress } from '../../core/dual-stack.js';
+import { LOGIN_APIS } from '../../connectors/kafka/protocol/apis.js';
+import { SASL_AUTHENTICATE, SASL_LIFE_FROM } from '../../connectors/kafka/protocol/messages.js';
+import { KEEP_ALIVE_MS, OVERLAPPING_SHARE, ROOM_BYTES_MIN, ROOM_SHARE_MAX, SMALL_MESSAGE_BYTES } from './limits.js';
+import { failureOf } from './broker-failure.js';
+import { BrokerQuestions } from './broker-questions.js';
+import type { BrokerSocket } from './broker-socket.js';
+import { ClientIdentity } from './client-identity.js';
+import { ConnectionAudit } from './connection-audit.js';
+import { ConnectionFault } from './connection-fault.js';
+import { discard } from './discard.js';
+import type { FetchCall } from './exchange.js';
+import { PlaceKeeper } from './floors/place-keeper.js';
+import { groupsNamed, type HandledCall, HANDLING, rewriteReply } from './handling.js';
+import { libraryOf } from './libraries.js';
+import type { ConnectionLoad } from './load/connection-load.js';
+import { ClientLogin, LoginRefusal } from './logins/client-login.js';
+import { refuseSasl } from './logins/refuse-sasl.js';
+import type { PooledBuffer } from './message-memory.js';
+import { MessageSocket } from './message-socket.js';
+import type { NamedPartition, PacedKind } from './pace.js';
+import { type Overlap, Pipeline } from './pipeline.js';
+import type { PortRoute } from './ports.js';
+import { Link, type ClientProgram } from './readers.js';
+import type { RelayContext } from './relay-context.js';
+import { askOlderVersion } from './replies.js';
+import { hasReply, questionAfter, readRequest, replyBody, replyHeader } from './request.js';
+import { forAnyBroker, type Request, softwareNamed } from './request.js';
+import { Rights } from './rights.js';
+import { type AskTopics, topicsQuestion } from './topic-ids.js';
+import { FIRST_REQUEST, LAST_REPLIES, TransferWatch } from './transfer-watch.js';
+import { reset } from './transport.js';
+import { Upstream } from './upstream.js';
+
+/** A reply's body. */
+type Parts = readonly Uint8Array[];
+
+export class Relay {
+  private readonly context: RelayContext;
+  private readonly route: PortRoute;
+  private readonly address: string;
+  private readonly client: MessageSocket<Socket>;
+  private readonly gone = new AbortController();
+  private readonly rights: Rights;
+  private readonly identity: ClientIdentity;
+  private readonly load: ConnectionLoad;
+  private readonly audit: ConnectionAudit | undefined;
+  private readonly subject: string | undefined;
+  private readonly upstream: Upstream;
+  private readonly questions: BrokerQuestions;
+  private readonly watch: TransferWatch;
+  private readonly pipeline = new Pipeline(this.fail.bind(this), this.endIfOver.bind(this));
+  private software: ClientProgram['software'];
+  private hasAskedVersions = false;
+  /** That of the last request. Java's admin client logs in under another id than it then uses. */
+  private clientId: string | undefined;
+  /** Made at the first request after the login. */
+  private link: Link | undefined;
+  private keeper: PlaceKeeper | undefined;
+  /** PERF: all its Fetches share one, which has the body of the last. */
+  private fetchCall: (FetchCall & { body: Buffer }) | undefined;
+  /** The request that is taken up, until it is answered or in the pipeline. */
+  private request: Request | undefined;
+  /** The memory of the broker's reply whose turn it is. */
+  private reply: PooledBuffer | undefined;
+  private room: { readonly bytes: number; giveBack(): void } | undefined;
+  private spare = 0;
+  private closing: Promise<void> | undefined;
+  private isOnlyReplyLeft = false;
+  private isLoggingIn = false;
+  /** True from the late acceptance of a token until the next request. */
+  private isUncounted = false;
+  private isDraining = false;
+  private isReplyLost = false;
+  private hasFetched = false;
+  private isPinned = false;
+
+  /** `subject` is that of the client's certificate, if the listener has verified one. */
+  constructor(socket: Socket, route: PortRoute, context: RelayContext, subject?: string) {
+    this.context = context;
+    this.route = route;
+    this.rights = new Rights(context.clock);
+    this.address = clientAddress(socket);
+    this.subject = subject;
+    this.identity = new ClientIdentity(this.address, subject);
+    this.load = context.load.open(socket, this.identity);
+    this.audit = context.audit && new ConnectionAudit(context.audit, context.settings.stream, this.identity);
+    this.upstream = new Upstream(context, {
+      addresses: route.addresses,
+      rights: this.rights,
+      gone: this.gone.signal,
+      hasClientLeft: () => socket.destroyed && !this.client.hasUnread,
+      // A reply that has arrived is still delivered, such as the refusal of a password.
+      onClose: () => this.endIfOver(),
+      onUnreachable: () => {
+        context.onUnreachable();
+        // A reset is the closest to the broker's own refusal. After an orderly close, franz-go blames TLS and doesn't retry.
+        reset(socket);
+      },
+    });
+    this.questions = new BrokerQuestions({
+      cluster: context.cluster,
+      brokerFor: this.brokerFor.bind(this),
+      readReply: this.readReply.bind(this),
+    });
+    this.watch = new TransferWatch(context.settings.transfer_timeout);
+    socket.setNoDelay(true).setKeepAlive(true, KEEP_ALIVE_MS);
+    this.client = new MessageSocket({
+      peer: 'client',
+      memory: context.requests,
+      open: () => socket,
+      holdBack: (bytes) => (context.requests.fitsWithin(OVERLAPPING_SHARE, bytes) ? undefined : this.pipeline.answered),
+    });
+    socket.on('close', () => this.endIfAbandoned());
+  }
+
+  /** Resolves when the connection has ended and its memory is given back. Never rejects. */
+  async run(): Promise<void> {
+    try {
+      this.takeLogin();
+      this.countConnection();
+      while (!this.isOver) {
+        const message = await this.client.read();
+        if (message === undefined) break;
+        await this.serve(message);
+        if (this.isUncounted) this.countConnection();
+      }
+      if (!this.client.socket.destroyed) await this.pipeline.answered;
+      this.end();
+    } catch (thrown) {
+      await this.pipeline.answered;
+      this.fail(thrown);
+    }
+    await this.pipeline.answered;
+    await this.closing;
+  }
+
+  /** Takes no more requests, and ends once those in flight are answered. A Fetch changes nothing, so it is cut off. */
+  drain(): void {
+    this.isDraining = true;
+    if (this.request?.name === 'Fetch') this.end();
+    else this.endIfOver();
+  }
+
+  /** Only the first call counts: what fails later is its consequence. */
+  end(fault?: unknown): void {
+    if (this.gone.signal.aborted) return;
+    if (fault !== undefined) this.context.onFault(fault, this.address, this.clientId);
+    // A reset could cost the client its last replies, such as an acknowledgement or the refusal of a password.
+    const isOrderly = fault === undefined && this.isOver && (this.isIdle || this.isDraining);
+    this.gone.abort();
+    this.context.users.release(this);
+    if (isOrderly) this.closing = this.client.close();
+    else this.client.destroy();
+    this.upstream.broker?.destroy();
+    if (this.link !== undefined) this.context.readers.forget(this.link);
+  }
+
+  get mayAge(): boolean {
+    const wouldRebalance = libraryOf(this.software?.name).rebootstraps && this.context.hasOneBroker();
+    // kafkajs must stay: for some seconds after a move, another move crashes its consumer, and `disconnect()` can hang.
+    // It doesn't name itself, but its connections for fetches never send ApiVersions.
+    return this.hasFetched && this.hasAskedVersions && !this.isPinned && !wouldRebalance;
+  }
+
+  get needsOneReplica(): boolean {
+    return this.link !== undefined && this.context.readers.needsOneReplica(this.link);
+  }
+
+  /** Ends the connection if the new table no longer gives it the same user. */
+  followLogins(table: LoginTable): void {
+    if (this.upstream.login?.follow(table) === false)
+      this.end(new ConnectionFault(`kafka.logins_file has removed ${this.subject}, or given it other credentials`));
+  }
+
+  /** Ends the connection if a message moves too slowly. Call it regularly. */
+  checkProgress(nowMs: number): void {
+    const { requests, replies, filtered } = this.context;
+    const transfers = [...this.client.transfers, ...(this.upstream.broker?.transfers ?? [])];
+    if (transfers.length === 0 && this.clientId === undefined) transfers.push(FIRST_REQUEST);
+    if (transfers.length === 0 && this.client.socket.destroyed) transfers.push(LAST_REPLIES);
+    const isScarce = requests.isScarce || replies.isScarce || filtered.isScarce;
+    for (const transfer of transfers) {
+      // A broker reads no request until it has answered the one before.
+      if (transfer === this.upstream.broker?.writing && !this.pipeline.isEmpty) this.watch.excuse(transfer, nowMs);
+      const isInTheWay = isScarce && transfer.length > SMALL_MESSAGE_BYTES;
+      const fault = this.watch.faultOf(transfer, nowMs, isInTheWay);
+      if (fault !== undefined) this.end(fault);
+    }
+  }
+
+  /** True if no further request is taken up. */
+  private get isOver(): boolean {
+    return this.isDraining || this.gone.signal.aborted || this.upstream.broker?.socket.destroyed === true;
+  }
+
+  private get isIdle(): boolean {
+    return this.request === undefined && this.pipeline.isEmpty;
+  }
+
+  private endIfOver(): void {
+    if (this.isOver && this.isIdle) this.end();
+  }
+
+  private fail(thrown: unknown): void {
+    if (this.gone.signal.aborted) return;
+    const { login, broker } = this.upstream;
+    if (thrown instanceof LoginRefusal || login?.isCertificateRefused(broker)) this.audit?.noteRefusedLogin();
+    this.end(thrown);
+  }
+
+  private takeLogin(): void {
+    const table = this.context.logins();
+    if (table === undefined) return;
+    this.upstream.login = new ClientLogin(this.subject, table, this.context.clock);
+  }
+
+  private async serve(message: PooledBuffer): Promise<void> {
+    try {
+      const request = readRequest(message.bytes);
+      this.identify(request);
+      const overlap = HANDLING[request.name].overlap?.(request);
+      if (!this.pipeline.isEmpty) await this.pipeline.roomFor(overlap);
+      if (this.isOver || (this.isReplyLost && hasReply(request))) return;
+      this.request = overlap === 'lookup' ? readRequest(Buffer.from(message.bytes)) : request;
+      const parts = await this.answer(this.request, message, overlap);
+      if (parts !== undefined) await this.deliver(request, parts);
+    } finally {
+      message.release();
+      if (this.pipeline.isEmpty) this.releaseReply();
+      this.endSpare();
+      this.request = undefined;
+      this.isOnlyReplyLeft = false;
+    }
+  }
+
+  private async deliver(request: Request, parts: Parts): Promise<void> {
+    const isFiltered = this.room !== undefined;
+    await this.send([replyHeader(request), ...parts]);
+    if (isFiltered) parts.forEach(discard);
+    this.isReplyLost = !this.client.socket.writable;
+    this.hasFetched ||= request.name === 'Fetch';
+  }
+
+  private deliverInTurn(request: Request, overlap: Overlap, reply: () => Promise<Parts>): undefined {
+    this.pipeline.add(overlap, async () => {
+      try {
+        this.gone.signal.throwIfAborted();
+        await this.deliver(request, await reply());
+        if (this.isUncounted) this.countConnection();
+      } finally {
+        this.releaseReply();
+      }
+    });
+  }
+
+  private identify(request: Request): void {
+    this.clientId = request.clientId;
+    this.isPinned ||= HANDLING[request.name].pins === true;
+    this.load.noteRequest(request.clientId);
+    if (this.audit !== undefined) this.audit.clientId = request.clientId;
+    if (!LOGIN_APIS.has(request.name)) {
+      this.link ??= new Link(this.address, request.clientId, {
+        software: this.software,
+        // Two subjects are two clients, also if they share a login.
+        user: this.upstream.login?.subject ?? this.identity.lastingUser,
+      });
+      if (request.clientId !== this.link.clientId) throw new ConnectionFault('the client changed its client id');
+    } else if (this.link === undefined && !request.isTooNew) {
+      this.software ??= softwareNamed(request);
+      this.hasAskedVersions ||= request.name === 'ApiVersions';
+    }
+  }
+
+  /** Call it again when the connection's user becomes known. */
+  private countConnection(): void {
+    this.gone.signal.throwIfAborted();
+    this.isUncounted = false;
+    const refusal = this.context.users.assign(this, this.identity.reader, this.identity);
+    if (refusal !== undefined) throw new ConnectionFault(refusal);
+  }
+
+  /** Returns undefined if the request has no reply, or has gone into the pipeline. */
+  private async answer(request: Request, message: PooledBuffer, overlap?: Overlap): Promise<Parts | undefined> {
+    const { name } = request;
+    if (request.isTooNew) return askOlderVersion();
+    const saslRefusal = this.upstream.login && refuseSasl(request);
+    if (saslRefusal !== undefined) {
+      this.context.onSaslRefused({ subject: this.subject, address: this.address });
+      return [saslRefusal];
+    }
+    const body = this.route.isStandIn && name === 'ApiVersions' ? forAnyBroker(request) : request.body;
+    if (this.route.isStandIn && !LOGIN_APIS.has(name)) {
+      if (name !== 'Metadata' && name !== 'FindCoordinator')
+        throw new ConnectionFault("the broker of this port or name isn't known yet");
+      this.isDraining = true;
+    }
+    if (LOGIN_APIS.has(name)) this.rights.forget();
+    if (name === 'SaslHandshake') this.isLoggingIn = this.link?.isAccepted !== true;
+    else if (this.isLoggingIn && !LOGIN_APIS.has(name)) await this.endLogin(request);
+    if (name === 'SaslAuthenticate' && this.context.settings.private_bases.length > 0)
+      return this.authenticate(request);
+    if (!LOGIN_APIS.has(name)) this.keeper ??= this.newKeeper();
+    const { pause } = this.context.arrivals;
+    // A new connection must get through its login in time, and a write shouldn't wait for readers.
+    if (pause !== undefined && !LOGIN_APIS.has(name) && name !== 'Produce') await pause;
+    if (name === 'Fetch' || name === 'ShareFetch') return this.fetch(name, request);
+    if (name === 'ApiVersions' && this.upstream.broker === undefined && this.route.addresses.length > 1)
+      return rewriteReply(request, await this.greetAny(request, body), this.context.cluster);
+    return this.handle(request, body, message, overlap);
+  }
+
+  /** Takes the steps of the request's row in {@link HANDLING}. */
+  private async handle(
+    request: Request,
+    body: Uint8Array,
+    message: PooledBuffer,
+    overlap?: Overlap,
+  ): Promise<Parts | undefined> {
+    const { paced, refuse, before, keepsBody } = HANDLING[request.name];
+    if (paced !== undefined) {
+      await this.pace('offsets', paced(request));
+      this.gone.signal.throwIfAborted();
+    }
+    const [groups, isAnswered] = [groupsNamed(request), hasReply(request)];
+    // The reply to a JoinGroup can take minutes, and the client's other connections may be fetching.
+    if (this.link?.isAccepted) this.learn(request, groups);
+    const call = this.newCall(request, overlap);
+    if (overlap === 'lookup') {
+      const reply = this.questions.ask(request).then((answer) => {
+        this.learn(request, groups);
+        return this.correct(call, answer);
+      });
+      // Its turn reports the failure.
+      reply.catch(() => {});
+      return this.deliverInTurn(request, overlap, () => reply);
+    }
+    const refused = await refuse?.(call);
+    // A refusal holds a copy of the request, so it is a barrier.
+    if (refused !== undefined) await this.pipeline.answered;
+    if (refused !== undefined && refused.rest === undefined) return isAnswered ? [refused.complete()] : undefined;
+    const broker = await this.sendToBroker(request, refused?.rest ?? (await before?.(call)) ?? body, isAnswered);
+    if (!keepsBody) message.release();
+    if (!isAnswered) return undefined;
+    if (overlap === 'relayed' && refused === undefined)
+      return this.deliverInTurn(request, overlap, async () =>
+        this.correct(call, await this.receive(broker, request, groups)),
+      );
+    const reply = await this.receive(broker, request, groups);
+    return this.correct(call, refused === undefined ? reply : Buffer.from(refused.complete(reply)));
+  }
+
+  private async correct(call: HandledCall, reply: Buffer): Promise<Parts> {
+    const { request } = call;
+    for (const step of HANDLING[request.name].after ?? []) {
+      const changed = await step(call, reply);
+      if (changed !== undefined) reply = Buffer.from(changed);
+    }
+    return rewriteReply(request, reply, this.context.cluster);
+  }
+
+  private newCall(request: Request, overlap?: Overlap): HandledCall {
+    const { views, lostViews, privateBases, topicIds, onViewTrouble } = this.context;
+    return {
+      request,
+      views,
+      lostViews,
+      privateBases,
+      keeper: this.keeper,
+      audit: this.audit,
+      broker: () => this.upstream.address!,
+      ask: (...asked) =>
+        overlap === 'lookup'
+          ? this.questions.jointTopics(topicsQuestion(request, ...asked))
+          : this.askTopics(request, ...asked),
+      topicNamed: (id) => topicIds.nameOf(id),
+      forward: (changed) => {
+        this.releaseBrokerReply();
+        return this.questions.ask(request, changed);
+      },
+      warn: (view, reason) => onViewTrouble(reason, { view: view.name, topic: view.topic, address: this.address }),
+    };
+  }
+
+  private newKeeper(): PlaceKeeper | undefined {
+    const { floors, views, topicIds, clock } = this.context;
+    if (floors === undefined || views === undefined) return undefined;
+    const link = this.link!;
+    const { principal, hasTemporaryKey } = this.identity;
+    return new PlaceKeeper({
+      floors,
+      views,
+      topicIds,
+      clock,
+      client: {
+        clientId: link.clientId,
+        software: this.software?.name,
+        principal,
+        isSteady: principal !== undefined && !hasTemporaryKey,
+        hasAskedVersions: this.hasAskedVersions,
+      },
+      confirmLogin: async () => void (link.isAccepted || (await this.askTopics(this.request!, [], 4))),
+      ask: (name, version, body) => this.questions.ask(questionAfter(this.request!, name, version, Buffer.from(body))),
+    });
+  }
+
+  private fetch(kind: 'Fetch' | 'ShareFetch', { version, body }: Request): Promise<Parts> {
+    this.isOnlyReplyLeft = kind === 'Fetch';
+    this.endIfAbandoned();
+    if (this.fetchCall?.kind !== kind || this.fetchCall.version !== version) this.fetchCall = this.newFetchCall(kind);
+    this.fetchCall.body = body;
+    return this.context.handleFetch(this.fetchCall);
+  }
+
+  private newFetchCall(kind: FetchCall['kind']): FetchCall {
+    const { settings, cluster, readers, replies, topicIds, lostViews } = this.context;
+    const { version, clientId, body } = this.request!;
+    const ask: AskTopics = (...question) => this.askTopics(this.request!, ...question);
+    return {
+      kind,
+      version,
+      clientId,
+      software: this.software?.name,
+      body,
+      gone: this.gone.signal,
+      audit: this.audit,
+      load: this.load,
+      places: this.keeper?.reads,
+      reader: (needsGroup) => readers.readerOf(this.link!, needsGroup),
+      topicNamed: (id) => topicIds.nameOf(id),
+      learnTopics: (ids) => topicIds.learn(ids, ask),
+      mayRead: (names, trustedMs) => this.rights.toRead(names, ask, trustedMs),
+      knownRight: (name, trustedMs) => this.rights.known(name, trustedMs),
+      hasLoginEnded: () => this.rights.hasLoginEnded,
+      paceSeeks: (partitions) => this.pace('seek', partitions),
+      broker: () => this.upstream.address,
+      isBaseReplaced: (view) => topicIds.isReplaced(view, ask),
+      lostViews: (names) => lostViews.withheld(names, clientId),
+      // A share group loses a delivery of each acquired record that doesn't fit.
+      room: (bytes) => this.reserve(kind === 'Fetch' ? Math.min(bytes, settings.buffer_max * ROOM_SHARE_MAX) : bytes),
+      isWaitingForMemory: () => this.upstream.broker?.isWaitingForMemory === true,
+      release: () => this.releaseReply(),
+      spare: (bytes) => (this.spare = replies.expect(bytes)),
+      advertised: cluster.advertised,
+      forward: (changed) => this.forward(this.request!, changed),
+    };
+  }
+
+  private pace(kind: PacedKind, partitions: readonly NamedPartition[]): Promise<void> {
+    return this.context.pace.wait(this.gone.signal, `${this.address} ${this.clientId}`, kind, partitions);
+  }
+
+  /**
+   * Passes one step of a login on, and learns for private views when that login expires. A broker ends it even if the
+   * client's version can't say when. It is then asked in the next version, whose request is the same.
+   */
+  private async authenticate(request: Request): Promise<Parts> {
+    const isTooOld = request.version < SASL_LIFE_FROM;
+    const sent = isTooOld ? questionAfter(request, request.name, SASL_LIFE_FROM, request.body) : request;
+    const sentAtMs = this.context.clock.nowMs();
+    const body = await this.forward(sent, sent.body);
+    const reply = SASL_AUTHENTICATE.reply.read(body, sent.version);
+    this.rights.noteLogin(sentAtMs, Number(reply.lifeMs));
+    return [isTooOld ? SASL_AUTHENTICATE.reply.write(reply, request.version) : body];
+  }
+
+  /**
+   * In the middle of a login, a broker answers one other request with an error, and then closes. So a question of ours
+   * goes first, which needs no rights. If the client's request is answered too, the login was complete.
+   */
+  private async endLogin(next: Request): Promise<void> {
+    this.isLoggingIn = false;
+    const question = topicsQuestion(next, [], 4);
+    const broker = await this.sendToBroker(question, question.body);
+    (await broker.read())?.release();
+  }
+
+  private async askTopics(request: Request, ...asked: Parameters<AskTopics>): ReturnType<AskTopics> {
+    await this.pipeline.answered;
+    return this.questions.topics(topicsQuestion(request, ...asked));
+  }
+
+  private async forward(request: Request, body: Uint8Array): Promise<Buffer> {
+    this.releaseBrokerReply();
+    return this.receive(await this.sendToBroker(request, body), request, []);
+  }
+
+  /** A login of `kafka.logins_file` needs the connection for itself, so it waits until the `earlier` replies are read. */
+  private async brokerFor(request: Request, earlier: Promise<unknown> | undefined): Promise<BrokerSocket> {
+    const { broker, login } = this.upstream;
+    if (broker !== undefined && login?.isDue !== true) return broker;
+    await earlier;
+    return this.upstream.brokerFor(request);
+  }
+
+  private async sendToBroker(request: Request, body: Uint8Array, isAnswered = true): Promise<BrokerSocket> {
+    const broker = await this.brokerFor(request, this.pipeline.answered);
+    await (isAnswered ? broker.write([request.header, body]) : broker.writeUnanswered([request.header, body]));
+    return broker;
+  }
+
+  private async receive(broker: BrokerSocket, request: Request, groups: readonly string[]): Promise<Buffer> {
+    this.isOnlyReplyLeft = this.pipeline.isEmpty;
+    this.endIfAbandoned();
+    this.reply = await this.readReply(broker, request);
+    this.endSpare();
+    const body = replyBody(request, this.reply.bytes);
+    this.learn(request, groups);
+    if (request.name === 'SaslHandshake' || request.name === 'SaslAuthenticate') this.noteLogin(request, body);
+    return body;
+  }
+
+  private noteLogin(request: Request, reply: Buffer): void {
+    if (this.identity.noteLogin(request, reply)) return this.countConnection();
+    this.audit?.noteRefusedLogin();
+    if (this.identity.mechanism === 'AWS_MSK_IAM')
+      this.context.onMskIamRefused({ address: this.address, client_id: this.clientId });
+  }
+
+  private async readReply(broker: BrokerSocket, { name }: Request): Promise<PooledBuffer> {
+    // Waiting for memory while holding some could block all connections for good.
+    const reply = await broker.read(this.reply === undefined && this.room === undefined);
+    if (reply !== undefined) {
+      if (!LOGIN_APIS.has(name) && this.identity.confirmToken()) this.isUncounted = true;
+      return reply;
+    }
+    throw new ConnectionFault(
+      `the broker ${failureOf(broker, this.upstream.login, `closed the connection instead of answering ${name}`)}`,
+    );
+  }
+
+  private learn({ name }: Request, groups: readonly string[]): void {
+    if (LOGIN_APIS.has(name)) return;
+    this.gone.signal.throwIfAborted();
+    this.context.readers.note(this.link!, groups, HANDLING[name].isStart === true);
+  }
+
+  private async reserve(wanted: number): Promise<number> {
+    const bytes = Math.max(Math.floor(wanted), ROOM_BYTES_MIN);
+    this.room ??= { bytes, giveBack: await this.context.filtered.reserve(bytes, this.gone.signal) };
+    return this.room.bytes;
+  }
+
+  private releaseBrokerReply(): void {
+    this.reply?.release();
+    this.reply = undefined;
+  }
+
+  private releaseReply(): void {
+    this.releaseBrokerReply();
+    this.room?.giveBack();
+    this.room = undefined;
+  }
+
+  private endSpare(): void {
+    this.context.replies.arrived(this.spare);
+    this.spare = 0;
+  }
+
+  private send(parts: readonly Uint8Array[]): Promise<void> {
+    const { reply, room } = this;
+    const length = parts.reduce((sum, part) => sum + part.length, 0);
+    const newBytes = parts.reduce((sum, part) => sum + (part.buffer === reply?.bytes.buffer ? 0 : part.length), 0);
+    // A few bytes that wait for the client mustn't keep a large buffer.
+    const isCopied = length <= SMALL_MESSAGE_BYTES;
+    const sent = isCopied ? this.client.writeCopy(parts) : this.client.write(parts);
+    // From here on the reply counts with its true size.
+    const bytes = newBytes > SMALL_MESSAGE_BYTES ? newBytes : 0;
+    this.room = { bytes, giveBack: (room === undefined ? this.context.replies : this.context.filtered).count(bytes) };
+    room?.giveBack();
+    if (isCopied || newBytes === length) reply?.release();
+    return sent;
+  }
+
+  private endIfAbandoned(): void {
+    if (this.isOnlyReplyLeft && this.client.socket.destroyed && !this.client.hasUnread) this.end();
+  }
+
+  private async greetAny(request: Request, body: Uint8Array): Promise<Buffer> {
+    this.reply = await this.upstream.greetAny(request, body);
+    return replyBody(request, this.reply.bytes);
+  }
+}

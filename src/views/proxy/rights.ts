@@ -1,0 +1,70 @@
+/**
+ * What the broker lets one connection read. Only a set bit in Metadata's "authorized operations" is a yes, so an error
+ * and a login that isn't finished both mean no.
+ *
+ * Invariant: an answer outlasts neither the login that it was given to, nor the time for which its caller trusts it.
+ */
+import type { Clock } from '../../core/clock.js';
+import { KAFKA_ERRORS } from '../../connectors/kafka/protocol/error-codes.js';
+import { METADATA_IDS_FROM } from '../../connectors/kafka/protocol/messages.js';
+import { isAuthorized } from '../../connectors/kafka/protocol/operations.js';
+import type { ReadRight, ReadRights } from './exchange.js';
+import { RIGHTS_TRUSTED_MS } from './limits.js';
+import type { AskTopics, TopicMetadata } from './topic-ids.js';
+
+export class Rights {
+  readonly #clock: Clock;
+  /** Only views and their bases get here, so the catalog bounds it. */
+  #known = new Map<string, ReadRight>();
+  #askedAtMs = -Infinity;
+  #loginEndsAtMs = Infinity;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  get hasLoginEnded(): boolean {
+    return this.#clock.nowMs() >= this.#loginEndsAtMs;
+  }
+
+  known(name: string, trustedMs: number): ReadRight | undefined {
+    this.#expire(trustedMs);
+    return this.#known.get(name);
+  }
+
+  /** The answer may have other topics too. */
+  async toRead(names: readonly string[], ask: AskTopics, trustedMs = RIGHTS_TRUSTED_MS): Promise<ReadRights> {
+    const nowMs = this.#clock.nowMs();
+    this.#expire(trustedMs);
+    if (names.every((name) => this.#known.has(name))) return this.#known;
+    const asked = [...new Set(names)].filter((name) => !this.#known.has(name)).map((name) => ({ name }));
+    const topics = new Map((await ask(asked, METADATA_IDS_FROM, true)).map((topic) => [topic.name, topic]));
+    if (this.#known.size === 0) this.#askedAtMs = nowMs;
+    for (const { name } of asked) this.#known.set(name, rightOn(topics.get(name)));
+    return this.#known;
+  }
+
+  /**
+   * `lifeMs` is the broker's answer to a step of a login that was sent at `sentAtMs`, and 0 if the login doesn't expire.
+   * After that time the broker is asked for each Fetch, and closes the connection.
+   */
+  noteLogin(sentAtMs: number, lifeMs: number): void {
+    this.#loginEndsAtMs = lifeMs === 0 ? Infinity : sentAtMs + lifeMs;
+  }
+
+  /** Call it at each step of a login. */
+  forget(): void {
+    this.#known = new Map();
+  }
+
+  #expire(trustedMs: number): void {
+    if (this.#clock.nowMs() - this.#askedAtMs >= trustedMs || this.hasLoginEnded) this.forget();
+  }
+}
+
+function rightOn(topic: TopicMetadata | undefined): ReadRight {
+  if (topic?.error !== KAFKA_ERRORS.none) return topic?.error === KAFKA_ERRORS.unknownTopic ? 'no topic' : 'denied';
+  const mayRead = isAuthorized(topic.operations, 'Read');
+  if (mayRead === undefined) return 'untold';
+  return mayRead ? 'granted' : 'denied';
+}

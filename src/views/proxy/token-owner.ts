@@ -1,0 +1,31 @@
+/** Tells whose token an OAUTHBEARER login has. The broker checks the token, so nothing here does. */
+import { SASL_AUTHENTICATE } from '../../connectors/kafka/protocol/messages.js';
+import type { Request } from './request.js';
+
+/** `n,as, SOH auth=Bearer TOKEN SOH`. A JWT is `header.claims.signature`, and IAM's token is a signed URL. */
+// oxlint-disable-next-line no-control-regex -- SOH separates the parts.
+const BEARER = /^n,[^,]*,\x01auth=Bearer +([\w-]+)(?:\.([\w-]+)\.)?/i;
+
+export interface TokenOwner {
+  /** A JWT's subject, or the id of an IAM token's access key. */
+  readonly name: string;
+  /** Absent for IAM. */
+  readonly issuer?: string;
+}
+
+/** Returns undefined for any other token. */
+export function tokenOwner({ version, body }: Request): TokenOwner | undefined {
+  const message = Buffer.from(SASL_AUTHENTICATE.request.read(body, version).bytes).toString();
+  const [, first = '', claims] = BEARER.exec(message) ?? [];
+  const text = Buffer.from(claims ?? first, 'base64url').toString();
+  try {
+    if (claims === undefined) {
+      const name = new URL(text).searchParams.get('X-Amz-Credential')?.split('/', 1)[0];
+      return name ? { name } : undefined;
+    }
+    const { iss = '', sub } = JSON.parse(text);
+    return typeof sub === 'string' && typeof iss === 'string' ? { name: sub, issuer: iss } : undefined;
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,62 @@
+/**
+ * What brokers have said about topics' ids. Questions go over a client's connection, so they have that client's rights.
+ */
+import type { Clock } from '../../core/clock.js';
+import { RecentlyUsed } from '../../core/recently-used.js';
+import { KAFKA_ERRORS } from '../../connectors/kafka/protocol/error-codes.js';
+import { type Writable, NO_UUID, type ValueOf } from '../../connectors/kafka/protocol/fields.js';
+import { METADATA, METADATA_BY_ID_FROM, METADATA_IDS_FROM } from '../../connectors/kafka/protocol/messages.js';
+import type { Base } from './exchange.js';
+import { BASE_TRUSTED_MS, TOPIC_NAME_CHARACTERS_MAX, TOPIC_NAMES_MAX } from './limits.js';
+import { questionAfter, type Request } from './request.js';
+
+export type TopicMetadata = ValueOf<typeof METADATA.reply>['topics'][number];
+
+/** Sends a Metadata request of the listener's own, which creates no topic, and returns the reply's topics. */
+export type AskTopics = (
+  topics: Writable<ValueOf<typeof METADATA.request>['topics']>,
+  version: number,
+  wantsOperations?: boolean,
+) => Promise<readonly TopicMetadata[]>;
+
+/** The request for an {@link AskTopics}, in the name of the client that has sent `request`. */
+export function topicsQuestion(
+  request: Request,
+  ...[topics, version, wantsTopicOperations = false]: Parameters<AskTopics>
+): Request {
+  const body = METADATA.request.write({ topics, createsTopics: false, wantsTopicOperations }, version);
+  return questionAfter(request, 'Metadata', version, Buffer.from(body));
+}
+
+export class TopicIds {
+  private readonly clock: Clock;
+  private readonly seen = new RecentlyUsed<{ name: string; atMs: number }>(TOPIC_NAMES_MAX, TOPIC_NAME_CHARACTERS_MAX);
+
+  constructor(clock: Clock) {
+    this.clock = clock;
+  }
+
+  note(id: string, name: string): void {
+    this.seen.set(id, { name, atMs: this.clock.nowMs() }, name.length);
+  }
+
+  nameOf(id: string): string | undefined {
+    return this.seen.get(id)?.name;
+  }
+
+  /**
+   * Asks for the names that aren't known. Behind a balancer, the client's Metadata may have gone to another replica.
+   */
+  async learn(ids: readonly string[], ask: AskTopics): Promise<void> {
+    const unknown = [...new Set(ids)].filter((id) => id !== NO_UUID && this.nameOf(id) === undefined);
+    const topics = unknown.map((id) => ({ id }));
+    if (topics.length > 0) await ask(topics, METADATA_BY_ID_FROM);
+  }
+
+  async isReplaced({ topic, base_id }: Base, ask: AskTopics): Promise<boolean> {
+    if (this.clock.nowMs() - (this.seen.get(base_id)?.atMs ?? -Infinity) < BASE_TRUSTED_MS) return false;
+    const [found] = await ask([{ name: topic }], METADATA_IDS_FROM);
+    // The broker refuses such a client the records too, and that error must reach it.
+    return found?.id !== base_id && found?.error !== KAFKA_ERRORS.topicForbidden;
+  }
+}

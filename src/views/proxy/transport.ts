@@ -1,0 +1,112 @@
+/** Sets up plain or TLS connections, from clients and to brokers. */
+import { constants } from 'node:crypto';
+import type { Socket } from 'node:net';
+import type { Duplex } from 'node:stream';
+import type { SecureContextOptions } from 'node:tls';
+import { destinationOf } from '../../config/broker-url.js';
+import { CertifiedNames } from '../../config/certified-names.js';
+import { FollowedFiles } from '../../config/followed-files.js';
+import { followedTls } from '../../config/followed-tls.js';
+import { Handshakes, type OnHandshakeFault, peerCertificateOf } from '../../config/handshakes.js';
+import type { ListenerSettings } from '../../config/listener-settings.js';
+import type { Renewals } from '../../config/renewals.js';
+import { readServerTlsFiles } from '../../config/server-certificate.js';
+import { subjectOf } from '../../config/subject.js';
+import { onceForEach } from '../../core/once-for-each.js';
+import { connectBroker } from '../../connectors/remote/connect-broker.js';
+import type { Receiver } from '../../connectors/remote/socket-reads.js';
+import { SocketThreads } from '../../connectors/remote/socket-threads.js';
+import type { BrokerAddress } from './exchange.js';
+
+/**
+ * Starts to connect, and calls `onReady` once the broker may be written to. `certificate` takes the place of Winnow's
+ * own, also if it is empty.
+ */
+export type Dial = (
+  address: BrokerAddress,
+  receiver: Receiver,
+  onReady: () => void,
+  certificate?: SecureContextOptions,
+) => Duplex;
+
+/** What a client has shown in its handshake. */
+interface Handshake {
+  /** Can be any text. */
+  readonly serverName?: string | undefined;
+  /** That of a certificate which `kafka.tls_ca` has issued. */
+  readonly subject?: string | undefined;
+}
+
+/** Gets the socket that carries the client's messages. */
+export type OnGreeted = (socket: Socket, handshake: Handshake) => void;
+
+interface CertificateWatch {
+  readonly renewals: Renewals;
+  /** Called for the first certificate and for each renewed one, if brokers have server names. */
+  onNames(names: CertifiedNames): void;
+}
+
+/** Calls `onReady`, unless the handshake fails. */
+export type Greet = (socket: Socket, onReady: OnGreeted) => void;
+
+/** The TCP connection under each client's TLS socket. */
+const CARRIERS = new WeakMap<Socket, Socket>();
+
+/** Ends a client's connection with a TCP reset. One that is closing already can't be reset. */
+export function reset(socket: Socket): void {
+  if (socket.writable) (CARRIERS.get(socket) ?? socket).resetAndDestroy();
+}
+
+/**
+ * A client's connection has that client's login, so it can't be replaced once its replies turn out to be large. It gets
+ * a socket thread from the start if views are fetched over it with TLS. With `kafka.fetch_once`, their readers ask the
+ * broker only small questions. Without TLS, a small reply costs the main thread less to read than to be told about.
+ */
+export function dialerOf({ broker, fetch_once }: ListenerSettings): Dial {
+  const files = broker.tls && followedTls('kafka.broker', broker.tls);
+  const optionsOf = onceForEach(({ ca }: SecureContextOptions) =>
+    onceForEach(({ cert, key }: SecureContextOptions): SecureContextOptions => ({
+      ...broker.tls?.rules,
+      ca,
+      cert,
+      key,
+    })),
+  );
+  return (address, receiver, onReady, certificate) => {
+    const tls = files && optionsOf(files.value)(certificate ?? files.value);
+    const threads = tls && !fetch_once ? SocketThreads.available : undefined;
+    const endpoint = { ...destinationOf(address, broker), tls };
+    const socket: Duplex = threads?.connect(endpoint, receiver) ?? connectBroker(endpoint, tls ? undefined : receiver);
+    return socket.once(tls ? 'secureConnect' : 'connect', onReady);
+  };
+}
+
+export function greeterOf(settings: ListenerSettings, onFault: OnHandshakeFault, watch?: CertificateWatch): Greet {
+  const { tls, serverNames, logins_file, transfer_timeout } = settings;
+  if (tls === undefined) return (socket, onReady) => onReady(socket, {});
+  // Node tells no server name for a resumed session of TLS 1.2, which would then reach the wrong broker. And a resumed
+  // session shows no certificate, so it could keep a login after the certificate has expired.
+  const resumption =
+    serverNames !== undefined || logins_file !== '' ? { secureOptions: constants.SSL_OP_NO_TICKET } : {};
+  const handshakes = new Handshakes({ requestCert: tls.ca !== undefined, handshakeTimeout: transfer_timeout }, onFault);
+  const use = ({ files, names }: { files: SecureContextOptions; names: CertifiedNames | undefined }): void => {
+    handshakes.use({ ...files, ...resumption });
+    if (names !== undefined) watch?.onNames(names);
+  };
+  const followed = new FollowedFiles(
+    (read) => ({
+      files: readServerTlsFiles('kafka', tls, read),
+      names: CertifiedNames.of(settings, read),
+    }),
+    use,
+  );
+  use(followed.value);
+  watch?.renewals.add('kafka.tls_cert', followed);
+  return (socket, onReady) =>
+    void handshakes.begin(socket, (secure) => {
+      CARRIERS.set(secure, socket);
+      const certificate = secure.authorized ? peerCertificateOf(secure) : undefined;
+      const serverName = typeof secure.servername === 'string' ? secure.servername : undefined;
+      onReady(secure, { serverName, subject: certificate && subjectOf(certificate) });
+    });
+}

@@ -1,0 +1,175 @@
+/**
+ * One base at one broker: its kept logs, and whether Winnow's client may be used for it.
+ *
+ * Invariants:
+ * - A log begins with an answer of the broker for its epoch, and ends with any error or a newer epoch.
+ * - A failure of Winnow's client ends all logs. Ordinary views then fall back to their clients' connections. Private
+ *   ones have no other way, so they try Winnow's client again sooner.
+ */
+import type { Clock } from '../../../core/clock.js';
+import { FetchedBatches } from '../../../connectors/kafka/client/fetched-batches.js';
+import type { TopicOutline } from '../../../connectors/kafka/client/questions.js';
+import { KAFKA_ERRORS } from '../../../connectors/kafka/protocol/error-codes.js';
+import { BrokerFault } from '../../../connectors/remote/retries.js';
+import type { Base as BaseName } from '../exchange.js';
+import type { FetchedPartition } from '../fetch-messages.js';
+import { type Isolation, KeptLog } from './kept-log.js';
+import { BASE_KEPT_MS, FALLBACK_MS_MAX, FALLBACK_MS_MIN, LOG_KEPT_MS, RETRY_MS_MAX, UNCLAIMED_MS } from './limits.js';
+import type { BrokerClient } from './broker-client.js';
+
+export interface BaseOptions {
+  readonly clock: Clock;
+  /** Says why the views of a topic have fallen back, or with undefined that they no longer do. */
+  onFallback(topic: string, detail: string | undefined): void;
+  onFetched(topic: string, bytes: number): void;
+  /** Gets what only a mistake in Winnow can throw. */
+  onFault(fault: unknown): void;
+}
+
+const FORBIDDEN =
+  'At its last try, the principal in kafka.broker lacked Read on this topic (with IAM, kafka-cluster:ReadData). ' +
+  "Grant that if you haven't yet.";
+
+const GONE_ERRORS: readonly number[] = [KAFKA_ERRORS.none, KAFKA_ERRORS.unknownTopic, KAFKA_ERRORS.unknownTopicId];
+
+export class Base {
+  readonly topic: string;
+  readonly id: string;
+  readonly brokerClient: BrokerClient;
+  /** By partition and isolation. */
+  readonly logs = new Map<string, KeptLog>();
+  /** True if the last failure was that the broker lacks a topic with this id. */
+  isGone = false;
+  readonly #options: BaseOptions;
+  /** The partitions that have shown a transaction. Each has a log for each isolation level. */
+  readonly #transactional = new Set<number>();
+  #usedAtMs: number;
+  #fallbackMs = 0;
+  #fallbackUntilMs = -Infinity;
+  #retryAtMs = -Infinity;
+
+  constructor({ topic, base_id }: BaseName, brokerClient: BrokerClient, options: BaseOptions) {
+    this.topic = topic;
+    this.id = base_id;
+    this.brokerClient = brokerClient;
+    this.#options = options;
+    this.#usedAtMs = options.clock.nowMs();
+  }
+
+  /** Returns false while such a view must do without Winnow's client. */
+  use(nowMs: number, isPrivate = false): boolean {
+    this.#usedAtMs = nowMs;
+    return nowMs >= (isPrivate ? this.#retryAtMs : this.#fallbackUntilMs);
+  }
+
+  /**
+   * Asks whether the base's name still has its id. If not, or if Winnow's client fails, it falls back and returns
+   * undefined.
+   */
+  async confirm(): Promise<TopicOutline | undefined> {
+    try {
+      const outline = await this.brokerClient.topic(this.topic);
+      if (outline.error === KAFKA_ERRORS.none && outline.id === this.id) return outline;
+      this.failWith(outline.error);
+    } catch (thrown) {
+      this.fail(thrown);
+    }
+    return undefined;
+  }
+
+  /** Returns the log for a reader that the broker has just answered without an error, unless that answer is outdated. */
+  logFor(answer: FetchedPartition, leaderEpoch: number, isCommitted: boolean): KeptLog | undefined {
+    const { index } = answer;
+    const nowMs = this.#options.clock.nowMs();
+    if (nowMs < this.#retryAtMs) return undefined;
+    for (const log of this.logsOf(index)) {
+      if (log.leaderEpoch > leaderEpoch) return undefined;
+      if (log.leaderEpoch < leaderEpoch) this.end(log);
+    }
+    this.noteTransactions(answer, new FetchedBatches(answer.records, []));
+    const own = isCommitted ? 'committed' : 'uncommitted';
+    const isolation = this.#transactional.has(index) ? own : 'both';
+    let log = this.logs.get(keyOf(index, isolation));
+    if (log === undefined)
+      this.logs.set(keyOf(index, isolation), (log = new KeptLog(this.topic, index, leaderEpoch, isolation)));
+    log.noteAnswer(answer, 0, nowMs);
+    return log;
+  }
+
+  /** The first transaction of a partition ends the log that served both isolation levels. */
+  noteTransactions({ index, lastStableOffset, highWatermark }: FetchedPartition, batches?: FetchedBatches): void {
+    const isOpen = lastStableOffset >= 0n && lastStableOffset < highWatermark;
+    if (!isOpen && !batches?.hasTransactions) return;
+    this.#transactional.add(index);
+    const log = this.logs.get(keyOf(index, 'both'));
+    if (log !== undefined) this.end(log);
+  }
+
+  noteFetched(bytes: number): void {
+    if (bytes > 0) this.#options.onFetched(this.topic, bytes);
+  }
+
+  /** Winnow's client has read the base. */
+  noteSuccess(): void {
+    if (this.#fallbackMs === 0 || this.#options.clock.nowMs() < this.#retryAtMs) return;
+    this.#fallbackMs = 0;
+    this.#fallbackUntilMs = -Infinity;
+    this.#options.onFallback(this.topic, undefined);
+  }
+
+  end(log: KeptLog): void {
+    if (log.hasEnded) return;
+    this.logs.delete(keyOf(log.index, log.isolation));
+    log.close();
+  }
+
+  /**
+   * For an error that Winnow's client got, and that the readers might not. Without an error, the base's name has
+   * another id.
+   */
+  failWith(error: number): void {
+    if (error === KAFKA_ERRORS.topicForbidden) this.fallBack(FORBIDDEN, true);
+    else this.fallBack(undefined, false);
+    this.isGone = GONE_ERRORS.includes(error);
+  }
+
+  fail(thrown: unknown): void {
+    if (thrown instanceof BrokerFault)
+      return this.fallBack(`The broker of kafka.broker ${thrown.message}.`, thrown.isFinal);
+    this.#options.onFault(thrown);
+    this.fallBack(undefined, false);
+  }
+
+  /** A broker that restarts fails once or twice, so only what lasts is reported. Without `detail` the readers report it. */
+  fallBack(detail: string | undefined, isFinal: boolean): void {
+    const nowMs = this.#options.clock.nowMs();
+    // Requests that fail together count once.
+    if (nowMs < this.#retryAtMs) return;
+    this.isGone = false;
+    const isLasting = isFinal || this.#fallbackMs > FALLBACK_MS_MIN;
+    this.#fallbackMs = isFinal ? FALLBACK_MS_MAX : Math.min(2 * this.#fallbackMs || FALLBACK_MS_MIN, FALLBACK_MS_MAX);
+    this.#fallbackUntilMs = nowMs + this.#fallbackMs;
+    this.#retryAtMs = nowMs + Math.min(this.#fallbackMs, RETRY_MS_MAX);
+    if (isLasting && detail !== undefined) this.#options.onFallback(this.topic, detail);
+    for (const log of this.logs.values()) this.end(log);
+  }
+
+  /** Ends the logs that nobody reads. Returns true if nobody reads the base either. */
+  sweep(nowMs: number): boolean {
+    for (const log of this.logs.values()) {
+      log.sweep(nowMs - LOG_KEPT_MS, nowMs - UNCLAIMED_MS);
+      if (log.readers.size === 0 && nowMs - log.answeredAtMs > LOG_KEPT_MS) this.end(log);
+    }
+    const isUnused = this.logs.size === 0 && nowMs - this.#usedAtMs > BASE_KEPT_MS;
+    if (isUnused && this.#fallbackMs > 0) this.#options.onFallback(this.topic, undefined);
+    return isUnused;
+  }
+
+  logsOf(index: number): KeptLog[] {
+    return (['both', 'committed', 'uncommitted'] as const).flatMap((one) => this.logs.get(keyOf(index, one)) ?? []);
+  }
+}
+
+function keyOf(index: number, isolation: Isolation): string {
+  return `${index} ${isolation}`;
+}

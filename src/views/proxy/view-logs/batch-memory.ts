@@ -1,0 +1,149 @@
+/**
+ * The memory for the batches that Winnow's client fetches: one ring of shared memory, which sockets write to and
+ * workers read from. A new reply takes the place of the oldest ones, so nothing is left to the garbage collector. It is
+ * half of `kafka.cache_max`. The other half is for results (../passes/result-memory.ts), and the messages of clients'
+ * connections have a bound of their own (../message-memory.ts).
+ *
+ * | A block is held by                                    | until                                 |
+ * |-------------------------------------------------------|---------------------------------------|
+ * | the round or backlog that fetched it                  | its pieces have been filtered         |
+ * | each pass over one of its pieces (filling.ts)         | the pass is settled                   |
+ * | a filter that waits to run alone (filling.ts)         | it has had its turn                   |
+ * | a Fetch that needs a pass of its own (view-read.ts)   | its reply is made, or never will be   |
+ *
+ * A kept log doesn't hold its pieces. It loses them when their place is needed, or after `BATCHES_KEPT_MS`.
+ *
+ * Invariants:
+ * - A block that is held keeps its place.
+ * - A reply that finds no place gets memory of its own, which is given up as soon as nobody holds it.
+ * - No fetch starts while held blocks and fetches under way add up to the ring's size. Rounds may go further.
+ */
+import type { PoolFigures } from '../../../server/metrics/fetch-metrics.js';
+import { replyMemory } from '../../../connectors/remote/reply-memory.js';
+import { BLOCK_BYTES_MIN, LOOP_EXTRA_SHARE } from './limits.js';
+
+/** The memory of one reply. */
+export interface Block {
+  readonly bytes: Buffer<SharedArrayBuffer>;
+  /** Where it lies in the ring, or −1. */
+  readonly at: number;
+  readonly size: number;
+  /** When it was fetched. */
+  readonly atMs: number;
+  holders: number;
+  /** Called when the bytes are no longer there. A block without it is of no use once it is released. */
+  onDrop: (() => void) | undefined;
+}
+
+export class BatchMemory {
+  readonly bytesMax: number;
+  /** The size of all blocks. */
+  bytes = 0;
+  #ring: SharedArrayBuffer | undefined;
+  /** In the order in which they lie behind `#next`, round the ring. */
+  readonly #blocks = new Set<Block>();
+  #next = 0;
+  #busyBytes = 0;
+  readonly #waiting: { readonly bytes: number; resolve(): void }[] = [];
+
+  constructor(bytesMax: number) {
+    this.bytesMax = bytesMax;
+  }
+
+  get figures(): PoolFigures {
+    return { usedBytes: this.bytes, heldBytes: this.#busyBytes, bytesMax: this.bytesMax };
+  }
+
+  /** True while a fetch waits for room. */
+  get isFull(): boolean {
+    return this.#waiting.length > 0;
+  }
+
+  /** Waits for room for a fetch. Call `unreserve` when it is answered. A round reserves nothing, and goes first. */
+  reserve(bytes: number): Promise<void> {
+    return new Promise((resolve) => {
+      if (bytes === 0) this.#waiting.unshift({ bytes, resolve });
+      else this.#waiting.push({ bytes, resolve });
+      this.#admit();
+    });
+  }
+
+  unreserve(bytes: number): void {
+    this.#busyBytes -= bytes;
+    this.#admit();
+  }
+
+  /** Returns a block that is held once. */
+  allocate(length: number, nowMs: number): Block {
+    const size = Math.max(length, BLOCK_BYTES_MIN);
+    const at = this.#findPlace(size);
+    const bytes =
+      at < 0 ? replyMemory(length) : Buffer.from((this.#ring ??= new SharedArrayBuffer(this.bytesMax)), at, length);
+    const block: Block = { bytes, at, size, atMs: nowMs, holders: 0, onDrop: undefined };
+    if (at >= 0) {
+      this.#blocks.add(block);
+      this.#next = at + size;
+    }
+    this.bytes += size;
+    this.hold(block);
+    return block;
+  }
+
+  hold(block: Block): void {
+    if (block.holders === 0) this.#busyBytes += block.size;
+    block.holders += 1;
+  }
+
+  release(block: Block): void {
+    block.holders -= 1;
+    if (block.holders > 0) return;
+    if (block.at < 0 || block.onDrop === undefined) this.#drop(block);
+    this.unreserve(block.size);
+  }
+
+  dropOlder(thanMs: number): void {
+    for (const block of this.#blocks) if (block.atMs < thanMs && block.holders === 0) this.#drop(block);
+  }
+
+  /** Drops the blocks that are in the way, and steps over those that are held. Returns −1 after one round without a place. */
+  #findPlace(size: number): number {
+    if (size > this.bytesMax) return -1;
+    let at = this.#next;
+    for (let steps = this.#blocks.size + 1; steps >= 0;) {
+      const [first] = this.#blocks;
+      const isAhead = first !== undefined && first.at >= at;
+      if (at + size <= (isAhead ? first.at : this.bytesMax)) return at;
+      if (!isAhead) {
+        at = 0;
+        steps -= 1;
+      } else if (first.holders === 0) {
+        this.#drop(first);
+      } else {
+        this.#blocks.delete(first);
+        this.#blocks.add(first);
+        at = this.#next = first.at + first.size;
+        steps -= 1;
+      }
+    }
+    return -1;
+  }
+
+  #drop(block: Block): void {
+    this.#blocks.delete(block);
+    this.bytes -= block.size;
+    // An empty reply takes no place, and pages that are never needed cost nothing.
+    if (this.#blocks.size === 0) this.#next = 0;
+    else if (block.at >= 0 && block.at + block.size === this.#next) this.#next = block.at;
+    block.onDrop?.();
+  }
+
+  #admit(): void {
+    while (this.#waiting.length > 0) {
+      const { bytes, resolve } = this.#waiting[0]!;
+      if (this.#busyBytes >= this.bytesMax * (bytes === 0 ? 1 + LOOP_EXTRA_SHARE : 1)) return;
+      this.#waiting.shift();
+      this.#busyBytes += bytes;
+      resolve();
+    }
+  }
+}

@@ -1,0 +1,188 @@
+/**
+ * Asks one broker with the principal in `kafka.broker`, and keeps its backlogs within their budget.
+ *
+ * A broker mutes only the connection that it has throttled, and doesn't count the reply that it has held back. So each
+ * connection obeys its own throttle time, and a round may well fit where a backlog didn't.
+ */
+import { setTimeout as pause } from 'node:timers/promises';
+import { addressText, type BrokerAddress } from '../../../config/broker-url.js';
+import type { Clock } from '../../../core/clock.js';
+import { JointRequests } from '../../../core/joint-requests.js';
+import { BROKER_THROTTLE_MS_MAX, JOINT_TOPICS_MAX } from '../../../core/limits/broker-limits.js';
+import type { Cluster } from '../../../connectors/kafka/client/cluster.js';
+import { isBlank } from '../../../connectors/kafka/client/fetch-ends.js';
+import { ownQuota } from '../../../connectors/kafka/client/own-quota.js';
+import { METADATA_WITH_IDS, type TopicOutline, topicsNamed } from '../../../connectors/kafka/client/questions.js';
+import { KAFKA_ERRORS } from '../../../connectors/kafka/protocol/error-codes.js';
+import { FETCH, FETCH_TOPIC_IDS_FROM } from '../../../connectors/kafka/protocol/messages.js';
+import type { ReplyMemory } from '../../../connectors/remote/reply-socket.js';
+import { BrokerFault } from '../../../connectors/remote/retries.js';
+import { type OwnFetch, readFetchReply, writeFetchRequest } from '../fetch-messages.js';
+import type { FilteringOptions } from '../fetch-options.js';
+import { BUDGET_POLL_MS, EMPTY_PAUSE_MS, OWN_FETCH_BYTES, QUOTA_ASKED_MS, THROTTLED_BYTES_MIN } from './limits.js';
+import { QuotaBudget } from './quota-budget.js';
+import { QuotaReport } from './quota-report.js';
+
+export type FetchReply = ReturnType<typeof readFetchReply>;
+
+/** By the newest version that may be used. */
+const FETCH_APIS: (typeof FETCH.api)[] = [];
+
+/** One connection. */
+interface Line {
+  throttledUntilMs: number;
+  /** The most that a Fetch asks for. */
+  bytesMax: number;
+}
+
+export class BrokerClient {
+  readonly budget: QuotaBudget;
+  readonly report: QuotaReport;
+  readonly #options: FilteringOptions;
+  readonly #cluster: Cluster;
+  readonly #broker: BrokerAddress;
+  readonly #clock: Clock;
+  readonly #stopped: AbortSignal;
+  readonly #topics = new JointRequests<string, TopicOutline>((names) => names.length < JOINT_TOPICS_MAX);
+  /** By name. Their number doesn't depend on readers or bases. */
+  readonly #lines = new Map<string, Line>();
+  #throttledUntilMs = -Infinity;
+  #quotaDueAtMs = -Infinity;
+  /** That of the backlog which came last. */
+  #lastAllowance = Promise.resolve(0);
+  #holdsBacklogs = false;
+  #namesReplicas = false;
+
+  constructor(cluster: Cluster, broker: BrokerAddress, options: FilteringOptions, stopped: AbortSignal) {
+    this.budget = new QuotaBudget(options.clock);
+    this.report = new QuotaReport(addressText(broker), options);
+    this.#options = options;
+    this.#cluster = cluster;
+    this.#broker = broker;
+    this.#clock = options.clock;
+    this.#stopped = stopped;
+    const { quota } = options.settings;
+    if (quota !== 'auto') this.budget.noteQuota(quota === 'none' ? Infinity : quota);
+  }
+
+  /** True while a backlog waits for its budget. */
+  get holdsBacklogs(): boolean {
+    return this.#holdsBacklogs;
+  }
+
+  /** True while the broker mutes any of the connections. */
+  get isThrottled(): boolean {
+    return this.#clock.nowMs() < this.#throttledUntilMs;
+  }
+
+  /** True once the broker has named a preferred replica in place of records. */
+  get namesReplicas(): boolean {
+    return this.#namesReplicas;
+  }
+
+  /** Resolves when a connection may be used again. Throws a {@link BrokerFault} if the listener has stopped. */
+  async ready(connection = ''): Promise<void> {
+    const signal = this.#stopped;
+    const leftMs = this.#lineOf(connection).throttledUntilMs - this.#clock.nowMs();
+    if (leftMs > 0) await pause(Math.ceil(leftMs), undefined, { signal }).catch(() => undefined);
+    if (signal.aborted) throw new BrokerFault('was disconnected by Winnow');
+  }
+
+  /** Resolves with the most bytes that a backlog may ask for. Backlogs get them in turn. It never rejects. */
+  allowance(): Promise<number> {
+    if (this.#options.settings.quota === 'auto') void this.#askForQuota();
+    return (this.#lastAllowance = this.#lastAllowance.then(() => this.#waitForBudget()));
+  }
+
+  /** Topics that are asked for together share a request. Throws a {@link BrokerFault}. */
+  topic(name: string): Promise<TopicOutline> {
+    return this.#topics.ask('', name, async (names) => {
+      await this.ready();
+      return this.#cluster.ask(this.#broker, topicsNamed(names, METADATA_WITH_IDS));
+    });
+  }
+
+  /**
+   * Sends a Fetch in this version, or in the broker's newest if a reader has named a later one. One that may take long
+   * names a `connection` of its own. A throttled reply may lack partitions. Throws a {@link BrokerFault}.
+   */
+  async fetch(
+    request: OwnFetch,
+    newest: number,
+    connection = '',
+    memory?: ReplyMemory,
+    isBacklog = false,
+  ): Promise<FetchReply> {
+    await this.ready(connection);
+    const line = this.#lineOf(connection);
+    const question = {
+      api: (FETCH_APIS[newest] ??= { ...FETCH.api, oldest: Math.min(newest, FETCH_TOPIC_IDS_FROM), newest }),
+      write: (version: number) => writeFetchRequest(request, version, line.bytesMax),
+      read: (body: Buffer, version: number, onThrottle?: (ms: number) => void) => {
+        const reply = readFetchReply(body, version);
+        this.budget.noteReply(body.length, reply.throttleMs, isBacklog);
+        if (reply.throttleMs > 0) onThrottle?.(reply.throttleMs);
+        return reply;
+      },
+      memory,
+    };
+    const reply = await this.#cluster.ask(this.#broker, question, connection);
+    resize(line, reply);
+    this.#namesReplicas ||= reply.partitions.some(({ preferredReplica }) => preferredReplica >= 0);
+    if (reply.throttleMs > 0) this.#noteThrottle(line, reply.throttleMs);
+    else if (reply.error !== KAFKA_ERRORS.none || reply.partitions.length !== request.partitions.length)
+      throw new BrokerFault(`doesn't answer a Fetch for all its partitions (error ${reply.error})`);
+    if (reply.partitions.length > 0 && reply.partitions.every(isBlank)) await pause(EMPTY_PAUSE_MS);
+    return reply;
+  }
+
+  #lineOf(connection: string): Line {
+    if (!this.#lines.has(connection))
+      this.#lines.set(connection, { throttledUntilMs: -Infinity, bytesMax: OWN_FETCH_BYTES });
+    return this.#lines.get(connection)!;
+  }
+
+  #noteThrottle(line: Line, throttleMs: number): void {
+    line.throttledUntilMs = this.#clock.nowMs() + Math.min(throttleMs, BROKER_THROTTLE_MS_MAX);
+    this.#throttledUntilMs = Math.max(this.#throttledUntilMs, line.throttledUntilMs);
+    this.report.warn(throttleMs);
+  }
+
+  async #waitForBudget(): Promise<number> {
+    for (;;) {
+      const bytes = this.budget.allowance();
+      this.#holdsBacklogs = bytes === 0 && !this.budget.isProbing;
+      if (bytes > 0 || this.#stopped.aborted) return bytes;
+      await pause(BUDGET_POLL_MS);
+      this.budget.noteWait(BUDGET_POLL_MS);
+      this.#options.metrics.fetches.recordBacklogWait(BUDGET_POLL_MS);
+      if (this.#holdsBacklogs) this.report.warn(0);
+      else this.report.noteProbing(BUDGET_POLL_MS);
+    }
+  }
+
+  /** If the broker doesn't tell, the budget learns from its throttling. */
+  async #askForQuota(): Promise<void> {
+    if (this.#clock.nowMs() < this.#quotaDueAtMs) return;
+    this.#quotaDueAtMs = this.#clock.nowMs() + QUOTA_ASKED_MS;
+    try {
+      const quota = await ownQuota(this.#options.settings.broker, async (question) => {
+        await this.ready('quota');
+        return this.#cluster.ask(this.#broker, question, 'quota');
+      });
+      if (quota !== undefined && quota > 0) this.budget.noteQuota(quota);
+    } catch (thrown) {
+      if (!(thrown instanceof BrokerFault)) this.#options.onFault(thrown);
+    }
+  }
+}
+
+/**
+ * A broker sends nothing of a reply that would exceed the quota. So a Fetch that stays too large would never be
+ * answered.
+ */
+function resize(line: Line, { throttleMs, partitions }: FetchReply): void {
+  if (throttleMs > 0) line.bytesMax = Math.max(line.bytesMax / 4, THROTTLED_BYTES_MIN);
+  else if (partitions.some(({ records }) => records.length > 0))
+    line.bytesMax = Math.min(2 * line.bytesMax, OWN_FETCH_BYTES);
+}

@@ -1,0 +1,165 @@
+/** Sends one Fetch for kept logs of any bases of one broker, and turns its batches into pieces of those logs. */
+import type { Clock } from '../../../core/clock.js';
+import { isBlank, readableEnd } from '../../../connectors/kafka/client/fetch-ends.js';
+import { REMOTE_WAIT, STORAGE_WAIT } from '../../../connectors/kafka/client/fetch-pace.js';
+import { FetchedBatches } from '../../../connectors/kafka/client/fetched-batches.js';
+import { FETCH_FROM_LEADER } from '../../../connectors/kafka/client/questions.js';
+import { KAFKA_ERRORS } from '../../../connectors/kafka/protocol/error-codes.js';
+import { FETCH_TOPIC_IDS_FROM } from '../../../connectors/kafka/protocol/messages.js';
+import { type FetchedPartition, inOrderOf } from '../fetch-messages.js';
+import { firstMissed } from '../missed.js';
+import type { Base } from './base.js';
+import type { BatchMemory, Block } from './batch-memory.js';
+import { type KeptLog, NONE_ABORTED, type Piece } from './kept-log.js';
+import { GAP_MARGIN, OWN_FETCH_BYTES, OWN_FETCH_SHARE, OWN_PARTITION_BYTES, ROUND_WAIT } from './limits.js';
+import type { BrokerClient } from './broker-client.js';
+
+export interface WantedLog {
+  readonly base: Base;
+  readonly log: KeptLog;
+  readonly from: number;
+  /** The most that its readers have use for, if that is known. */
+  readonly windowBytes?: number;
+  /** Its share of the reply, if the logs don't have equal ones. */
+  readonly share?: number;
+}
+
+/** An answer whose pieces are in their logs. Release its block when they are filtered. */
+export interface Landed {
+  readonly block: Block | undefined;
+  readonly pieces: ReadonlyMap<KeptLog, Piece>;
+}
+
+/** Any reader would get these errors too, and gets them by asking again. */
+const { offsetOutOfRange, leaderNotAvailable, notLeader, olderLeaderEpoch, newerLeaderEpoch } = KAFKA_ERRORS;
+const READERS_ERRORS: readonly number[] = [
+  offsetOutOfRange,
+  leaderNotAvailable,
+  notLeader,
+  olderLeaderEpoch,
+  newerLeaderEpoch,
+];
+
+export class LogFetcher {
+  readonly brokerClient: BrokerClient;
+  /** The most that one fetch asks for. */
+  readonly bytesMax: number;
+  readonly #isCommitted: boolean;
+  readonly #memory: BatchMemory;
+  readonly #clock: Clock;
+
+  constructor(brokerClient: BrokerClient, isCommitted: boolean, memory: BatchMemory, clock: Clock) {
+    this.brokerClient = brokerClient;
+    this.bytesMax = Math.floor(Math.min(OWN_FETCH_BYTES, memory.bytesMax * OWN_FETCH_SHARE));
+    this.#isCommitted = isCommitted;
+    this.#memory = memory;
+    this.#clock = clock;
+  }
+
+  /** Resolves when the connection of that name isn't throttled. It never rejects. */
+  ready(connection: string): Promise<void> {
+    return this.brokerClient.ready(`${this.#isCommitted} ${connection}`).catch(() => undefined);
+  }
+
+  /**
+   * Asks on the connection of that name. A round waits for new records, and moves the logs' tails. It never rejects. A
+   * broker fills its reply in the order of `wanted`.
+   */
+  async fetch(
+    wanted: readonly WantedLog[],
+    connection: string,
+    isRound: boolean,
+    bytesMax = this.bytesMax,
+  ): Promise<Landed> {
+    const isCommitted = this.#isCommitted;
+    // A log is its leader's. The versions in which that can't name another replica have no topic ids.
+    const isByName = this.brokerClient.namesReplicas;
+    const partitions = wanted.map(({ base, log, from, windowBytes = Infinity, share = 1 / wanted.length }) => {
+      const { index, leaderEpoch } = log;
+      const shareBytes = Math.min(Math.max(Math.floor(bytesMax * share), OWN_PARTITION_BYTES), bytesMax);
+      // What reaches into the next piece is thrown away.
+      const bytes = Math.min(shareBytes, windowBytes, GAP_MARGIN * log.gapBytes(from), log.pace.bytesMax);
+      return { topic: isByName ? base.topic : base.id, index, leaderEpoch, offset: BigInt(from), bytesMax: bytes };
+    });
+    const pieces = new Map<KeptLog, Piece>();
+    let block: Block | undefined;
+    try {
+      const isSlowed = wanted.some(({ log, from }) => log.pace.isSlowed && from < log.end);
+      const wait = isSlowed ? REMOTE_WAIT : isRound ? ROUND_WAIT : STORAGE_WAIT;
+      const request = { waitMs: wait.waitMs, bytesMin: wait.bytesMin, bytesMax, isCommitted, partitions };
+      const memory = (length: number) => (block = this.#memory.allocate(length, this.#clock.nowMs())).bytes;
+      const version = isByName ? FETCH_FROM_LEADER.api.newest : FETCH_TOPIC_IDS_FROM;
+      const reply = await this.brokerClient.fetch(request, version, `${isCommitted} ${connection}`, memory, !isRound);
+      // This ends the logs of a base whose name is now another topic's.
+      if (isByName) await Promise.all(basesOf(wanted).map((base) => base.confirm()));
+      const nowMs = this.#clock.nowMs();
+      const answers = inOrderOf(partitions, reply.partitions);
+      noteFetched(wanted, answers);
+      const missed = firstMissed(partitions, reply, isCommitted);
+      wanted[missed]?.log.pace.noteEmpty(partitions[missed]!.bytesMax);
+      wanted[missed]?.log.noteTurn(isRound, nowMs);
+      for (const [at, one] of wanted.entries()) {
+        const answer = answers[at];
+        const piece = answer && !one.log.hasEnded ? this.#take(one, answer, block!, isRound, nowMs) : undefined;
+        if (piece !== undefined) pieces.set(one.log, piece);
+      }
+    } catch (thrown) {
+      for (const base of basesOf(wanted)) base.fail(thrown);
+    }
+    if (pieces.size > 0) block!.onDrop = () => pieces.forEach((piece, log) => log.remove(piece));
+    return { block, pieces };
+  }
+
+  #take(
+    { base, log, from }: WantedLog,
+    answer: FetchedPartition,
+    block: Block,
+    isRound: boolean,
+    nowMs: number,
+  ): Piece | undefined {
+    if (answer.error !== KAFKA_ERRORS.none) {
+      if (READERS_ERRORS.includes(answer.error)) base.end(log);
+      else base.failWith(answer.error);
+      return undefined;
+    }
+    if (isBlank(answer) || answer.preferredReplica >= 0) return undefined;
+    base.noteSuccess();
+    const limit = Math.min(log.nextFrom(from), (!isRound && log.tail?.next) || Infinity);
+    const aborted = this.#isCommitted ? answer.aborted : NONE_ABORTED;
+    const batches = answer.records.length === 0 ? undefined : new FetchedBatches(answer.records, aborted, limit);
+    base.noteTransactions(answer, batches);
+    if (log.hasEnded) return undefined;
+    const reached = (batches?.lastOffset ?? -1) + 1;
+    log.noteAnswer(answer, reached, nowMs);
+    const known = log.pieceAt(from);
+    // A reader meets a batch with a wrong length in its own pass, and reports it. No round can get past it.
+    const next = known?.next ?? Math.min(Math.max(reached, batches?.isBroken ? from + 1 : from), limit);
+    if (isRound && log.tail !== undefined) {
+      // A log that one round couldn't empty would make the next ones slow for all. But if a backlog has used up the
+      // quota, it isn't that log's doing, and as a backlog it would wait for long.
+      const isBehind = next < log.end && next < readableEnd(answer, this.#isCommitted);
+      if ((isBehind && !this.brokerClient.budget.isOverdrawn) || batches?.isBroken) log.endTail();
+      else log.setTail(next);
+    }
+    if (batches === undefined || known !== undefined || next <= from) return undefined;
+    const piece = { from, next, batches, records: batches.isBroken ? answer.records : batches.bytes, aborted, block };
+    log.add(piece);
+    if (isRound) this.brokerClient.budget.noteLive();
+    log.noteTurn(isRound, nowMs);
+    log.pace.noteRecords();
+    return piece;
+  }
+}
+
+function basesOf(wanted: readonly WantedLog[]): Base[] {
+  return [...new Set(wanted.map(({ base }) => base))];
+}
+
+function noteFetched(wanted: readonly WantedLog[], answers: readonly (FetchedPartition | undefined)[]): void {
+  const bytesByBase = new Map<Base, number>();
+  for (const [at, { base }] of wanted.entries()) {
+    const bytes = answers[at]?.records.length ?? 0;
+    if (bytes > 0) bytesByBase.set(base, (bytesByBase.get(base) ?? 0) + bytes);
+  }
+  for (const [base, bytes] of bytesByBase) base.noteFetched(bytes);
+}

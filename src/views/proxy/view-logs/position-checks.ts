@@ -1,0 +1,204 @@
+/**
+ * Asks the broker about readers that start, seek or name another leader epoch. The question is the reader's own Fetch,
+ * for one byte. So the reader gets the broker's own error, or else joins a log whose offsets are as new as its request.
+ *
+ * A broker answers even that with a whole batch. So an offset that a kept log has is first asked about at the log's end.
+ *
+ * The checks at one broker go in *steps*: Metadata, and then a few Fetches for all that wait. For example, 200 bases
+ * that start while a step is under way share one Fetch in the next.
+ *
+ * Invariants:
+ * - A check takes no answer to a request that was sent before it began.
+ * - A blank answer decides nothing. The check is repeated with a longer wait.
+ */
+import type { Clock } from '../../../core/clock.js';
+import { isBlank } from '../../../connectors/kafka/client/fetch-ends.js';
+import { REMOTE_WAIT, STORAGE_WAIT } from '../../../connectors/kafka/client/fetch-pace.js';
+import type { TopicOutline } from '../../../connectors/kafka/client/questions.js';
+import { KAFKA_ERRORS } from '../../../connectors/kafka/protocol/error-codes.js';
+import { FETCH_TOPIC_IDS_FROM } from '../../../connectors/kafka/protocol/messages.js';
+import { type AskedPartition, type FetchedPartition, keyOf } from '../fetch-messages.js';
+import type { Base } from './base.js';
+import type { FetchPosition } from './fetch-position.js';
+import { CHECK_FETCHES_MAX, CHECK_PARTITIONS_MAX } from './limits.js';
+import type { BrokerClient } from './broker-client.js';
+
+/** The tagged field with which a broker says that the reader has records that its log has lost. */
+const DIVERGING_EPOCH_TAG = 0;
+
+/**
+ * A broker closes a connection for a broken tagged field, and all readers share Winnow's client's. So a reader's tags
+ * stay out.
+ */
+const AS_CHECK = { bytesMax: 1, tags: [] };
+
+interface Check {
+  readonly position: FetchPosition;
+  readonly version: number;
+  /** True once the answer for the log's end has said nothing about the reader's offset. */
+  needsOwnOffset: boolean;
+  wasBlank: boolean;
+  readonly onEnd: () => void;
+}
+
+/** One Fetch. A broker answers only one entry for a partition, so checks share it only if they ask the same there. */
+interface JointCheck {
+  readonly version: number;
+  readonly isCommitted: boolean;
+  readonly questions: Map<string, { readonly question: AskedPartition; readonly checks: Check[] }>;
+}
+
+/** The bases that the broker has, with their ids unchanged. */
+type Outlines = ReadonlyMap<Base, TopicOutline>;
+
+/** For each login that has a step under way: its open checks, oldest first. */
+const OPEN_CHECKS = new WeakMap<BrokerClient, Set<Check>>();
+
+/** The positions have one base. Resolves when their checks have ended, and never rejects. */
+export async function checkPositions(
+  { brokerClient }: Base,
+  positions: readonly FetchPosition[],
+  version: number,
+  clock: Clock,
+): Promise<void> {
+  const open = OPEN_CHECKS.get(brokerClient) ?? new Set();
+  const ends = positions.map(
+    (position) =>
+      new Promise<void>((onEnd) => open.add({ position, version, needsOwnOffset: false, wasBlank: false, onEnd })),
+  );
+  if (!OPEN_CHECKS.has(brokerClient)) void runSteps(brokerClient, open, clock);
+  await Promise.all(ends);
+}
+
+async function runSteps(brokerClient: BrokerClient, open: Set<Check>, clock: Clock): Promise<void> {
+  OPEN_CHECKS.set(brokerClient, open);
+  // The other bases of the same Fetch come first.
+  await undefined;
+  while (open.size > 0) {
+    const checks = [...open];
+    const before = await outlinesFor(checks.filter(isOpen), clock);
+    await Promise.all(joined(checks.filter(isOpen)).map((joint) => ask(brokerClient, joint, before, clock)));
+    for (const check of checks) {
+      if (isOpen(check)) continue;
+      open.delete(check);
+      check.onEnd();
+    }
+  }
+  OPEN_CHECKS.delete(brokerClient);
+}
+
+/** A reader that has left ends its check too. */
+function isOpen({ position }: Check): boolean {
+  return position.state.is === 'checking';
+}
+
+/** Ends the checks whose bases can't be used. */
+async function outlinesFor(checks: readonly Check[], clock: Clock): Promise<Outlines> {
+  const outlines = new Map<Base, TopicOutline>();
+  const askFor = async (base: Base): Promise<void> => {
+    const outline = await base.confirm();
+    if (outline !== undefined) outlines.set(base, outline);
+  };
+  await Promise.all(basesOf(checks).map(askFor));
+  for (const { position } of checks) if (!outlines.has(position.base)) position.join(undefined, clock.nowMs());
+  return outlines;
+}
+
+/** A check that finds no place is among the oldest of the next step. */
+function joined(checks: readonly Check[]): JointCheck[] {
+  const byKind = new Map<string, JointCheck[]>();
+  for (const check of checks) {
+    const { version, position } = check;
+    const { isCommitted } = position;
+    const kind = `${version} ${isCommitted}`;
+    const joints = byKind.get(kind) ?? [];
+    byKind.set(kind, joints);
+    const question = questionOf(check);
+    const key = keyOf(question);
+    let joint = joints.find(({ questions }) =>
+      questions.has(key) ? isSame(question, questions.get(key)!.question) : questions.size < CHECK_PARTITIONS_MAX,
+    );
+    if (joint === undefined && joints.length === CHECK_FETCHES_MAX) continue;
+    if (joint === undefined) joints.push((joint = { version, isCommitted, questions: new Map() }));
+    if (!joint.questions.has(key)) joint.questions.set(key, { question, checks: [] });
+    joint.questions.get(key)!.checks.push(check);
+  }
+  return [...byKind.values()].flat();
+}
+
+function questionOf({ position: { base, asked }, version, needsOwnOffset }: Check): AskedPartition {
+  const [log] = needsOwnOffset ? [] : base.logsOf(asked.index);
+  const isKnown = log !== undefined && asked.lastFetchedEpoch < 0 && isWithin(asked, log.offsets);
+  const offset = isKnown ? log.offsets.highWatermark : asked.offset;
+  return {
+    ...asked,
+    topic: version >= FETCH_TOPIC_IDS_FROM ? base.id : base.topic,
+    offset,
+    ...AS_CHECK,
+  };
+}
+
+/** Ends the checks that the broker's answer decides. */
+async function ask(brokerClient: BrokerClient, joint: JointCheck, before: Outlines, clock: Clock): Promise<void> {
+  const entries = [...joint.questions.values()];
+  const all = entries.flatMap(({ checks }) => checks);
+  try {
+    const partitions = entries.map(({ question }) => question);
+    const wait = all.some(({ wasBlank }) => wasBlank) ? REMOTE_WAIT : STORAGE_WAIT;
+    const request = { ...wait, bytesMax: 1, isCommitted: joint.isCommitted, partitions };
+    const reply = await brokerClient.fetch(request, joint.version);
+    const answers = new Map(reply.partitions.map((answer) => [keyOf(answer), answer]));
+    const withoutEpoch = all.filter(({ position }) => position.asked.leaderEpoch < 0);
+    const after = await outlinesFor(withoutEpoch, clock);
+    for (const [key, { question, checks }] of joint.questions) {
+      const answer = answers.get(key);
+      if (answer === undefined && reply.throttleMs > 0) continue;
+      checks[0]!.position.base.noteFetched(answer?.records.length ?? 0);
+      for (const check of checks.filter(isOpen)) {
+        const { position } = check;
+        const { base, asked, isCommitted } = position;
+        const leaderEpoch = epochOf(position, before, after);
+        if (answer === undefined || answer.error === KAFKA_ERRORS.topicForbidden) {
+          base.failWith(answer?.error ?? -1);
+          position.join(undefined, clock.nowMs());
+        } else if (isBlank(answer) && !isRefusal(answer)) check.wasBlank = true;
+        else if (question.offset !== asked.offset && (answer.error !== KAFKA_ERRORS.none || !isWithin(asked, answer)))
+          check.needsOwnOffset = true;
+        else if (leaderEpoch === undefined) continue;
+        else if (isRefusal(answer)) position.refuse({ ...answer, records: new Uint8Array(0) }, reply.endpoints);
+        else position.join(base.logFor(answer, leaderEpoch, isCommitted), clock.nowMs());
+      }
+    }
+  } catch (thrown) {
+    for (const base of basesOf(all)) base.fail(thrown);
+    for (const { position } of all) position.join(undefined, clock.nowMs());
+  }
+}
+
+/** A Fetch without an epoch is answered in any. So its epoch is known only if it was the same before and after. */
+function epochOf({ base, asked }: FetchPosition, before: Outlines, after: Outlines): number | undefined {
+  if (asked.leaderEpoch >= 0) return asked.leaderEpoch;
+  const [first, second] = [before, after].map((outlines) => outlines.get(base)!.leaderEpochs?.[asked.index] ?? -1);
+  return first === second ? first : undefined;
+}
+
+function basesOf(checks: readonly Check[]): Base[] {
+  return [...new Set(checks.map(({ position }) => position.base))];
+}
+
+/** Old versions of Fetch don't tell where a log starts. */
+function isWithin({ offset }: AskedPartition, { logStart, highWatermark }: FetchedPartition): boolean {
+  return logStart >= 0n && logStart <= offset && offset <= highWatermark;
+}
+
+function isSame(one: AskedPartition, other: AskedPartition): boolean {
+  return (
+    one.offset === other.offset &&
+    one.leaderEpoch === other.leaderEpoch &&
+    one.lastFetchedEpoch === other.lastFetchedEpoch
+  );
+}
+
+function isRefusal({ error, tags }: FetchedPartition): boolean {
+  return error !== KAFKA_ERRORS.none || tags?.some(({ tag }) => tag === DIVERGING_EPOCH_TAG) === true;
+}

@@ -1,0 +1,153 @@
+/**
+ * Recognises the empty topic of a view that the catalog doesn't have, as after a start with another catalog or a restore
+ * of an older one (docs/contract/kafka-progress.md "Lost views"). Its answers would send consumers to offset 0.
+ *
+ * Invariants:
+ * - It asks with Winnow's own login, because consumers may seldom read a topic's settings.
+ * - A topic that Winnow's client can't check is an ordinary one. But a failure never undoes an earlier "lost".
+ */
+import type { Clock } from '../../../core/clock.js';
+import { Refusal } from '../../../core/error-codes.js';
+import { WARNING_REPEAT_MS } from '../../../core/limits/fetch-limits.js';
+import { RecentlyUsed } from '../../../core/recently-used.js';
+import type { Cluster } from '../../../connectors/kafka/client/cluster.js';
+import { topicsNamed } from '../../../connectors/kafka/client/questions.js';
+import {
+  isWriteLock,
+  lostViewAdvice,
+  writeLimitsOf,
+  writtenTopics,
+} from '../../../connectors/kafka/client/view-topics.js';
+import { KAFKA_ERRORS } from '../../../connectors/kafka/protocol/error-codes.js';
+import { LOST_VIEW_LIMITS, TOPIC_NAME_CHARACTERS_MAX, TOPIC_NAMES_MAX } from '../limits.js';
+
+const { trustedMs, deniedTrustedMs, shortWaitMs, longWaitMs } = LOST_VIEW_LIMITS;
+
+/** A broker gives these only if the client can't use the topic at all, so they move no position. */
+const HARMLESS_ERRORS: ReadonlySet<number> = new Set([
+  KAFKA_ERRORS.topicForbidden,
+  KAFKA_ERRORS.unknownTopic,
+  KAFKA_ERRORS.unknownTopicId,
+]);
+
+/** False if a partition's error shows that the answer can pass, whatever the topic is. */
+export function mayMislead({ error }: { readonly error: number }): boolean {
+  return !HARMLESS_ERRORS.has(error);
+}
+
+export type FindsLostViews = Pick<LostViews, keyof LostViews>;
+
+export interface LostViewOptions {
+  readonly cluster: Pick<Cluster, 'ask' | 'settled'>;
+  readonly stopped: AbortSignal;
+  readonly clock: Clock;
+  /** Called each time that a reader is held back. */
+  onWithheld(clientId: string, view: string): void;
+  warn(fields: object, message: string): void;
+  /** Gets what only a mistake in Winnow can throw. */
+  onFault(fault: unknown): void;
+}
+
+interface Finding {
+  isLost: boolean;
+  trustedUntilMs: number;
+  warningDueAtMs: number;
+  /** Set while the broker is asked. It never rejects. */
+  asking?: Promise<void> | undefined;
+}
+
+export class LostViews {
+  readonly #options: LostViewOptions;
+  readonly #findings = new RecentlyUsed<Finding>(TOPIC_NAMES_MAX, TOPIC_NAME_CHARACTERS_MAX);
+  /** True since retries were in vain, as they always are if `kafka.broker` lacks the credentials that its broker wants. */
+  #isFailing = false;
+
+  constructor(options: LostViewOptions) {
+    this.#options = options;
+  }
+
+  /** Returns those of the topics whose readers must wait, and says why. None of them may be a view of the catalog. */
+  async withheld(names: readonly string[], clientId: string): Promise<ReadonlySet<string>> {
+    const lost = await this.among(names, this.#isFailing ? shortWaitMs : longWaitMs);
+    for (const name of lost) this.#report(name, clientId);
+    return lost;
+  }
+
+  /** Returns those of the topics that are lost views, as far as that is known within `waitMs`. */
+  async among(names: readonly string[], waitMs: number = shortWaitMs): Promise<ReadonlySet<string>> {
+    const findings = new Map(names.map((name) => [name, this.#findingOf(name)]));
+    const nowMs = this.#options.clock.nowMs();
+    const due = new Map([...findings].filter(([, one]) => one.asking === undefined && nowMs >= one.trustedUntilMs));
+    if (due.size > 0) {
+      const asking = this.#settle(due);
+      for (const finding of due.values()) finding.asking = asking;
+    }
+    // Readers of a lost view wait anyway, and their other topics shouldn't.
+    const awaited = [...findings.values()].flatMap(({ asking, isLost }) => (asking && !isLost ? [asking] : []));
+    if (awaited.length > 0) {
+      let timer: NodeJS.Timeout | undefined;
+      await Promise.race([Promise.all(awaited), new Promise((resolve) => (timer = setTimeout(resolve, waitMs)))]);
+      clearTimeout(timer);
+    }
+    return this.known(names);
+  }
+
+  /** Returns those of the topics that were lost views when the broker was last asked. */
+  known(names: readonly string[]): ReadonlySet<string> {
+    return new Set(names.filter((name) => this.#findings.get(name)?.isLost));
+  }
+
+  #findingOf(name: string): Finding {
+    const finding = this.#findings.get(name) ?? { isLost: false, trustedUntilMs: -Infinity, warningDueAtMs: -Infinity };
+    this.#findings.set(name, finding, name.length);
+    return finding;
+  }
+
+  async #settle(findings: ReadonlyMap<string, Finding>): Promise<void> {
+    const { cluster, clock, stopped, onFault } = this.#options;
+    try {
+      await cluster.settled(stopped, () => this.#ask(findings), this.#isFailing ? 0 : longWaitMs);
+      this.#isFailing = false;
+    } catch (thrown) {
+      this.#isFailing = true;
+      if (!(thrown instanceof Refusal) && !stopped.aborted) onFault(thrown);
+    } finally {
+      for (const finding of findings.values()) {
+        finding.asking = undefined;
+        finding.trustedUntilMs = Math.max(finding.trustedUntilMs, clock.nowMs() + trustedMs);
+      }
+    }
+  }
+
+  async #ask(findings: ReadonlyMap<string, Finding>): Promise<void> {
+    const { cluster, clock } = this.#options;
+    const limits = await cluster.ask(undefined, writeLimitsOf([...findings.keys()]));
+    const lost = await this.#neverWritten(limits.flatMap(({ name, limit }) => (isWriteLock(limit) ? [name] : [])));
+    for (const { name, error } of limits) {
+      const finding = findings.get(name)!;
+      finding.isLost = lost.has(name);
+      if (error === KAFKA_ERRORS.topicForbidden) finding.trustedUntilMs = clock.nowMs() + deniedTrustedMs;
+    }
+  }
+
+  /** A topic that refuses writes counts as empty while one of its leaders is down. Its other partitions do answer. */
+  async #neverWritten(locked: readonly string[]): Promise<ReadonlySet<string>> {
+    const { cluster } = this.#options;
+    if (locked.length === 0) return new Set();
+    const [outlines, written] = [
+      await cluster.ask(undefined, topicsNamed(locked)),
+      await writtenTopics(cluster, locked),
+    ];
+    return new Set(locked.filter((name, at) => mayMislead(outlines[at]!) && written.get(name) !== true));
+  }
+
+  #report(view: string, client_id: string): void {
+    const { clock, onWithheld, warn } = this.#options;
+    onWithheld(client_id, view);
+    const finding = this.#findingOf(view);
+    if (clock.nowMs() < finding.warningDueAtMs) return;
+    finding.warningDueAtMs = clock.nowMs() + WARNING_REPEAT_MS;
+    const advice = lostViewAdvice(view);
+    warn({ client_id, view, advice }, "a Kafka client waits for a view that the catalog doesn't have");
+  }
+}

@@ -1,0 +1,103 @@
+/**
+ * Asks about the bases of private views with the principal in `kafka.broker` (docs/contract/views.md, "Private views").
+ * `../view-logs/` fetches their records.
+ *
+ * Invariants:
+ * - The caller has had the reader's right confirmed first.
+ * - A failure of Winnow's client is an answer of undefined, so it never ends a reader's connection.
+ */
+import { addressText, type BrokerAddress } from '../../../config/broker-url.js';
+import type { ListenerSettings } from '../../../config/listener-settings.js';
+import { isListed } from '../../../config/name-patterns.js';
+import type { Clock } from '../../../core/clock.js';
+import { JointRequests } from '../../../core/joint-requests.js';
+import { Cluster } from '../../../connectors/kafka/client/cluster.js';
+import { type BrokerQuestion, METADATA_WITH_IDS } from '../../../connectors/kafka/client/questions.js';
+import { BrokerFault } from '../../../connectors/remote/retries.js';
+import { PRIVATE_BASE_LIMITS } from '../limits.js';
+import type { TopicMetadata } from '../topic-ids.js';
+
+const { metadataMsMax, offsetsMsMax, restMs } = PRIVATE_BASE_LIMITS;
+
+/** Each has a connection of its own, because a search for a time can be slow. */
+export type Purpose = 'metadata' | 'offsets' | 'time';
+
+export type DescribedBases = ReadonlyMap<string | null, TopicMetadata>;
+
+export class PrivateBases {
+  readonly #settings: ListenerSettings;
+  readonly #clock: Clock;
+  readonly #onFailure: (reason: string) => void;
+  readonly #cluster: Cluster;
+  /** By connection: until when it isn't tried. Readers retry many times a second, and each try would be a login. */
+  readonly #restsUntilMs = new Map<string, number>();
+  readonly #joint = new JointRequests<undefined, DescribedBases>(() => true);
+  /** By base, so the catalog bounds it. */
+  readonly #partitionCounts = new Map<string, number>();
+  #isClosed = false;
+
+  constructor(settings: ListenerSettings, clock: Clock, onFailure: (reason: string) => void) {
+    this.#settings = settings;
+    this.#clock = clock;
+    this.#onFailure = onFailure;
+    this.#cluster = new Cluster('of the listener', settings.broker);
+  }
+
+  isListed(topic: string): boolean {
+    return isListed(this.#settings.private_bases, topic);
+  }
+
+  /**
+   * Returns the topics by name, each with Winnow's client's operations. Those that aren't listed or answered are
+   * missing. The broker answers after all that was asked for this `purpose` before. Equal questions share a request.
+   */
+  async describe(
+    broker: BrokerAddress,
+    names: readonly string[],
+    purpose: Purpose = 'metadata',
+  ): Promise<DescribedBases> {
+    const listed = [...new Set(names)].filter((name) => this.isListed(name));
+    if (listed.length === 0) return new Map();
+    return this.#joint.ask(`${addressText(broker)} ${purpose} ${listed.join()}`, undefined, async (all) => {
+      const asked = { topics: listed.map((name) => ({ name })), createsTopics: false, wantsTopicOperations: true };
+      const question = METADATA_WITH_IDS.question(asked, (reply) => reply.topics);
+      const found = new Map((await this.ask(broker, question, purpose))?.map((topic) => [topic.name, topic]));
+      for (const name of listed) this.#partitionCounts.set(name, found.get(name)?.partitions.decode().length ?? 0);
+      return all.map(() => found);
+    });
+  }
+
+  /** True if the base had that partition when it was last described. */
+  hadPartition(base: string, index: number): boolean {
+    return index >= 0 && index < (this.#partitionCounts.get(base) ?? 0);
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    void this.#cluster.close();
+  }
+
+  async ask<Answer>(
+    broker: BrokerAddress,
+    question: BrokerQuestion<Answer>,
+    purpose: Purpose,
+  ): Promise<Answer | undefined> {
+    const waitMsMax = purpose === 'metadata' ? metadataMsMax : offsetsMsMax;
+    const line = `${addressText(broker)} ${purpose}`;
+    if (this.#isClosed || this.#clock.nowMs() < (this.#restsUntilMs.get(line) ?? -Infinity)) return undefined;
+    let timer: NodeJS.Timeout | undefined;
+    const late = new Promise<never>((_, reject) => {
+      timer = setTimeout(() => reject(new BrokerFault(`(${addressText(broker)}) doesn't answer in time`)), waitMsMax);
+    });
+    try {
+      return await Promise.race([this.#cluster.ask(broker, question, line), late]);
+    } catch (thrown) {
+      if (!(thrown instanceof BrokerFault)) throw thrown;
+      this.#restsUntilMs.set(line, this.#clock.nowMs() + restMs);
+      if (!this.#isClosed) this.#onFailure(`the broker of kafka.broker ${thrown.message}`);
+      return undefined;
+    } finally {
+      clearTimeout(timer);
+    }
+  }
+}

@@ -1,0 +1,91 @@
+/**
+ * Makes a view look like its base in all requests but fetches
+ * (docs/contract/kafka-progress.md "Other requests for a view"). Most go to the broker as they are, and the views in
+ * its reply are then corrected.
+ *
+ * Invariants:
+ * - The catalog is asked only after a broker has answered on the connection, so never before a login.
+ * - Offsets are given only once the catalog has confirmed which topics are views, or for the views that go on
+ *   during `catalog.grace`. All else goes on with the last known.
+ */
+import { indexTopics, type KafkaTopics } from '../../../server/catalog/views/views.js';
+import { Refusal } from '../../../core/error-codes.js';
+import type { CatalogGrace } from '../../../server/run/groups/catalog-grace.js';
+import type { Confirmation, Policies } from '../../../server/run/groups/policies.js';
+import { VIEWS_CONFIRM_MS_MAX } from '../limits.js';
+import { findBases, type ViewCall } from './bases.js';
+import { refuseUnlocking } from './lock-edits.js';
+import { askBases } from './offsets.js';
+import type { showBases } from './partitions.js';
+import { type Refused, type refuseProduce, viewsWritten } from './refusals.js';
+
+export type TopicSource = Pick<Policies, 'confirmation' | 'kafkaTopics' | 'lastKafkaTopics'>;
+
+/** Stands in for a catalog that has never answered. Its views then count as lost ones. */
+const NO_VIEWS = indexTopics({ views: [], filtered: new Set() });
+
+export class ViewRequests {
+  private readonly source: TopicSource;
+  private readonly stream: string;
+  private readonly grace: CatalogGrace | undefined;
+
+  constructor(source: TopicSource, stream: string, grace?: CatalogGrace) {
+    this.grace = grace;
+    this.source = source;
+    this.stream = stream;
+  }
+
+  /** Returns undefined unless the request writes to a view. Other writes never wait for the catalog. */
+  async refusalOf(call: ViewCall, refuse: typeof refuseProduce): Promise<Refused | undefined> {
+    const last = this.source.lastKafkaTopics(this.stream);
+    if (!last?.views.length) return undefined;
+    const named = viewsWritten(call, last);
+    if (named.length === 0) return undefined;
+    const bases = await findBases(call, named);
+    const views = viewsWritten(call, (await this.recent()) ?? last).filter(({ name }) => bases.has(name));
+    for (const view of views) call.warn(view, `a producer was refused, because ${view.name} is a view`);
+    return views.length === 0 ? undefined : refuse(call, views);
+  }
+
+  /** The same for an edit of settings. It goes by the catalog's last answer. */
+  refusalOfEdit(call: ViewCall): Promise<Refused | undefined> | undefined {
+    const last = this.source.lastKafkaTopics(this.stream);
+    return last?.views.length ? refuseUnlocking(call, last) : undefined;
+  }
+
+  /** Returns the reply for the client, or undefined if the broker's is right. */
+  async corrected(call: ViewCall, reply: Buffer, correct: typeof showBases): Promise<Uint8Array | undefined> {
+    return correct(call, reply, (await this.recent()) ?? NO_VIEWS);
+  }
+
+  /** The same for a request for offsets. */
+  async offsetsOfBases(call: ViewCall, reply: Buffer): Promise<Uint8Array | undefined> {
+    const confirmed = this.grace && this.source.confirmation();
+    const graced = confirmed && (await this.grace?.standIn(confirmed));
+    return askBases(call, reply, graced === undefined ? await this.confirmed(confirmed) : undefined, graced);
+  }
+
+  /** Goes by the catalog's last answer. Returns undefined if the name is no view's. */
+  baseOf(name: string): string | undefined {
+    return this.source.lastKafkaTopics(this.stream)?.viewNamed(name)?.topic;
+  }
+
+  /** Undefined if the catalog can't answer. It reports that itself. */
+  async confirmed(confirmed?: Confirmation): Promise<KafkaTopics | undefined> {
+    try {
+      return await this.source.kafkaTopics(this.stream, confirmed);
+    } catch (thrown) {
+      if (thrown instanceof Refusal) return undefined;
+      throw thrown;
+    }
+  }
+
+  /** The catalog's answer if that comes soon, or else the last one. */
+  async recent(): Promise<KafkaTopics | undefined> {
+    if (this.grace?.isServing === true) return this.source.lastKafkaTopics(this.stream);
+    let timer: NodeJS.Timeout | undefined;
+    const isLate = new Promise<undefined>((resolve) => (timer = setTimeout(resolve, VIEWS_CONFIRM_MS_MAX, undefined)));
+    const confirmed = await Promise.race([this.confirmed(), isLate]).finally(() => clearTimeout(timer));
+    return confirmed ?? this.source.lastKafkaTopics(this.stream);
+  }
+}

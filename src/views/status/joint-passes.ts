@@ -1,0 +1,60 @@
+/**
+ * Lets small passes that are asked for together share a turn on a worker. Fifty views of 96 partitions have 4,800 passes
+ * in one measurement of the match lag, and a trip to a worker costs more than each of them.
+ *
+ * Invariant: a pass fails only by its own fault. If a shared turn loses its worker, each of its passes runs alone.
+ */
+import { Refusal } from '../../core/error-codes.js';
+import { MATCH_PASSES_PER_TURN } from '../../core/limits/status-limits.js';
+import type { FetchJob, FetchPassReply, FetchTaskReply } from '../tasks/fetch/fetch-task.js';
+
+type RunPasses = (jobs: readonly FetchJob[], compileMs: number, signal: AbortSignal) => Promise<FetchTaskReply>;
+
+interface AskedPass {
+  readonly job: FetchJob;
+  readonly compileMs: number;
+  resolve(reply: FetchPassReply): void;
+  reject(thrown: unknown): void;
+}
+
+export class JointPasses {
+  readonly #runPasses: RunPasses;
+  /** The passes that were asked for in this turn of the event loop. */
+  readonly #asked = new Map<AbortSignal, AskedPass[]>();
+
+  constructor(runPasses: RunPasses) {
+    this.#runPasses = runPasses;
+  }
+
+  run(job: FetchJob, compileMs: number, signal: AbortSignal): Promise<FetchPassReply> {
+    if (!this.#asked.has(signal)) {
+      this.#asked.set(signal, []);
+      setImmediate(() => {
+        const asked = this.#asked.get(signal)!;
+        this.#asked.delete(signal);
+        void this.#runAll(asked, MATCH_PASSES_PER_TURN, signal);
+      });
+    }
+    return new Promise((resolve, reject) => this.#asked.get(signal)!.push({ job, compileMs, resolve, reject }));
+  }
+
+  /** A turn may end before its last passes. They go into the next one. */
+  async #runAll(left: AskedPass[], perTurn: number, signal: AbortSignal): Promise<void> {
+    while (left.length > 0) {
+      const some = left.splice(0, perTurn);
+      try {
+        const jobs = some.map(({ job }) => job);
+        const compileMs = some.reduce((sum, one) => sum + one.compileMs, 0);
+        const { passes } = await this.#runPasses(jobs, compileMs, signal);
+        for (const [at, pass] of passes.entries()) {
+          if ('problem' in pass) some[at]!.reject(new Refusal(pass.problem));
+          else some[at]!.resolve(pass);
+        }
+        left = some.slice(passes.length).concat(left);
+      } catch (thrown) {
+        if (some.length === 1) some[0]!.reject(thrown);
+        else await this.#runAll(some, 1, signal);
+      }
+    }
+  }
+}

@@ -1,0 +1,135 @@
+/** Turns a Kafka group's commits and members, and the ranges of its topic, into its status (docs/contract/catalog.md §8). */
+import type { StartNote } from '../../server/catalog/groups/start-note.js';
+import { Refusal } from '../../core/error-codes.js';
+import type { KafkaGroup } from '../../connectors/kafka/client/group-members.js';
+import type { GroupPlaces } from '../../connectors/kafka/client/offset-lookup.js';
+import type { Range } from '../../connectors/remote/remote-log.js';
+import type { GroupMember, LagProblem, Membership, PartitionStatus } from '../../api/group-status.js';
+import { nextOffsetOf, type ResetPolicy } from '../positions/position.js';
+import type { PlaceFacts } from '../positions/risks.js';
+
+export type Figures = Omit<PartitionStatus, 'partition_id' | 'stuck' | 'last_fault'>;
+
+const NO_COMMIT: LagProblem = {
+  code: 'no_commit',
+  detail:
+    'The group has no commit in this partition to count from. A consumer group gets a lag with its first commit there.',
+};
+
+/** `range` is undefined if the topic lacks the partition. */
+export function committedFigures(range: Range | Refusal | undefined, places: KnownPlaces, partition: number): Figures {
+  const { commits } = places;
+  const next = commits.get(partition);
+  const stored = next === undefined || next === 0 ? {} : { stored_offset: next - 1 };
+  if (range === undefined)
+    return { ...stored, problem: { code: 'not_found', detail: 'The topic has no such partition.' } };
+  if (range instanceof Refusal) return { ...stored, ...problemFor(range) };
+  const { start, end } = range;
+  const known = { ...stored, end_offset: end };
+  const floor = floorIn(range, places, partition);
+  if (floor !== undefined) return { ...known, floor, lag: end - Math.max(start, floor) };
+  // Most clients commit nothing for an empty partition, which must not hide the sum of the others.
+  if (next === undefined)
+    return commits.size > 0 && start === end ? { ...known, lag: 0 } : { ...known, problem: NO_COMMIT };
+  if (next <= end) return { ...known, lag: end - Math.max(start, next) };
+  const detail = `The group has committed offset ${next}, which is beyond the end of the log.`;
+  return { ...known, problem: { code: 'source_changed', detail } };
+}
+
+/** A group's places on a topic, with what else is known of them, by partition. */
+export interface KnownPlaces extends Pick<GroupPlaces, 'commits' | 'floors'> {
+  readonly notes?: ReadonlyMap<number, StartNote> | undefined;
+  readonly baseCommits?: GroupPlaces['commits'] | undefined;
+}
+
+/** `ranges` has each partition of the topic, and `assigned` those that the group's members have. */
+export function placeFactsOf(
+  ranges: readonly (Range | Refusal)[],
+  places: KnownPlaces,
+  assigned: ReadonlySet<number> | undefined,
+): PlaceFacts[] {
+  return ranges.map((found, id) => {
+    const range = found instanceof Refusal ? undefined : found;
+    const known = {
+      floor: floorIn(range, places, id),
+      note: places.notes?.get(id),
+      baseCommit: places.baseCommits?.get(id),
+    };
+    return { id, range, commit: places.commits.get(id), ...known, isAssigned: assigned?.has(id) === true };
+  });
+}
+
+/** A floor beyond the end is left from another log, and holds nobody back. */
+function floorIn(range: Range | undefined, { floors }: KnownPlaces, partition: number): number | undefined {
+  const floor = floors.get(partition);
+  return floor !== undefined && floor <= (range?.end ?? Infinity) ? floor : undefined;
+}
+
+/**
+ * Returns the offsets that a group has yet to commit, or undefined if they aren't known. `whole` is the log's range.
+ */
+export function unreadRange(
+  { lag, floor, end_offset, problem }: Figures,
+  whole: Range | Refusal | undefined,
+  policy?: ResetPolicy,
+): Range | undefined {
+  if (problem === NO_COMMIT || (floor !== undefined && nextOffsetOf({ floor, policy }) === undefined))
+    return whole instanceof Refusal ? undefined : whole;
+  return lag === undefined ? undefined : { start: end_offset! - lag, end: end_offset! };
+}
+
+/** A sum is left out unless every partition has its figure. */
+export function totalsOf(partitions: readonly Figures[]): Figures {
+  const problems = partitions.flatMap(({ problem }) => problem ?? []);
+  // A missing commit is no failure, so it must not hide one.
+  const problem = problems.find((one) => one !== NO_COMMIT) ?? problems[0];
+  const totals: Figures = problem === undefined ? {} : { problem };
+  for (const name of ['lag', 'estimated_matches_left'] as const) {
+    const total = partitions.reduce((sum, one) => sum + (one[name] ?? NaN), 0);
+    if (!Number.isNaN(total)) totals[name] = total;
+  }
+  return totals;
+}
+
+/** Leaves out the members that read only other topics, which the caller may have no right to know. */
+export function membershipOf(group: KafkaGroup | Refusal, topic: string): Membership {
+  if (group instanceof Refusal) return { members_problem: problemFor(group).problem };
+  const members = group.members.flatMap(({ memberId, clientId, clientHost, subscribed, assigned }) => {
+    const partitions = assigned?.flatMap((one) => (one.name === topic ? one.partitions.filter((id) => id >= 0) : []));
+    if (!partitions?.length && subscribed?.includes(topic) === false) return [];
+    // Java prints an address as `name/address`, and the name is mostly empty.
+    const host = clientHost.replace(/^\//, '');
+    return { member_id: memberId, client_id: clientId, host, ...(partitions && { partitions }) };
+  });
+  // Kafka calls a group dead that has only never connected.
+  return { members: inOrder(members), ...(group.state !== 'Dead' && { kafka_state: group.state }) };
+}
+
+export function inOrder(members: GroupMember[]): GroupMember[] {
+  for (const { partitions } of members) partitions?.sort((a, b) => a - b);
+  return members.toSorted((a, b) => (a.member_id < b.member_id ? -1 : 1));
+}
+
+export function problemFor(thrown: unknown): { readonly problem: LagProblem } {
+  if (!(thrown instanceof Refusal)) throw thrown;
+  return { problem: { code: thrown.code, detail: thrown.problem.detail } };
+}
+
+type Places = Pick<GroupPlaces, 'commits' | 'floors'>;
+
+/**
+ * Compares a group's places on a view and on its base, so that no advice deletes the newer ones. Names no side if they
+ * are level, as after a copy in either direction, or if each leads somewhere.
+ */
+export function furtherSide(view: Places, base: Places): { readonly further_on?: 'view' | 'base' } {
+  if (leads(view, base)) return { further_on: 'view' };
+  return leads(base, view) ? { further_on: 'base' } : {};
+}
+
+function leads(one: Places, other: Places): boolean {
+  const placeIn = ({ commits, floors }: Places, id: number): number => commits.get(id) ?? floors.get(id) ?? -1;
+  return (
+    [...one.commits].some(([id, offset]) => offset > placeIn(other, id)) &&
+    [...other.commits, ...other.floors].every(([id, offset]) => offset <= placeIn(one, id))
+  );
+}

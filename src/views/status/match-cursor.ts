@@ -1,0 +1,143 @@
+/**
+ * What is known of one partition for one Kafka group and one filter: how far after its commit nothing matches.
+ *
+ *     commit          next                end
+ *       |-- rejected --|x----- unread -----|      x: a match, or a record at which the filter stops
+ *
+ * Invariant: `lag` is 0 only if every offset from the commit to the end was judged, in the log as it is now.
+ */
+import type { Refusal } from '../../core/error-codes.js';
+import { MATCH_RECHECK_MS } from '../../core/limits/status-limits.js';
+import { identityOfTopic } from '../../core/log-identity.js';
+import { changeOf, kafkaIdentityAt, type LogState } from '../../core/same-log.js';
+import type { ResolvedEntry } from '../../engine/scan/plan/plan-resolved.js';
+import type { LogChunk } from '../../engine/source/log-chunk.js';
+import type { Range } from '../../connectors/remote/remote-log.js';
+import type { Gap } from './gaps.js';
+
+/** Nothing before `next` is delivered. With `isWaiting` the record there is, or stops its reader. */
+export interface FirstMatch {
+  readonly next: number;
+  readonly isWaiting: boolean;
+  /** True if the filter couldn't evaluate some of those before it. */
+  readonly hasLeftOut: boolean;
+}
+
+/** Judges records as the Kafka listener does for one view or group. */
+export interface MatchFinder {
+  /** Judges `stored` from the offset `from` on. `skips` are the faults that the listener may drop. */
+  firstMatch(
+    stored: LogChunk,
+    partition: number,
+    from: number,
+    skips: readonly number[],
+    signal: AbortSignal,
+  ): Promise<FirstMatch>;
+}
+
+export class MatchCursor {
+  readonly finder: MatchFinder;
+  readonly entry: ResolvedEntry;
+  skips: readonly number[] = [];
+  /** The number of the fetch that last served it. The lowest goes first. */
+  turn = 0;
+  #unread: Range = { start: 0, end: 0 };
+  /** Nothing matches from `#from` up to `#next`, in the log that has `#identity`. */
+  #from = 0;
+  #next = 0;
+  #identity: string | undefined;
+  /** Ascending. */
+  #gaps: readonly Readonly<Gap>[] = [];
+  #state: 'unread' | 'searching' | 'waiting' = 'unread';
+  #foundAtMs = -Infinity;
+  #failure: { readonly refusal: Refusal; readonly atMs: number } | undefined;
+
+  constructor(finder: MatchFinder, entry: ResolvedEntry) {
+    this.entry = entry;
+    this.finder = finder;
+  }
+
+  get next(): number {
+    return this.#next;
+  }
+
+  /** What {@link check} must know about. */
+  get identities(): (string | undefined)[] {
+    return [this.#identity, ...this.#gaps.map((gap) => identityOf(gap))];
+  }
+
+  /** True if the commit alone says that nothing waits. */
+  get isAtEnd(): boolean {
+    return this.#unread.start >= this.#unread.end;
+  }
+
+  get wantsMore(): boolean {
+    return this.#failure === undefined && this.#state !== 'waiting' && this.#next < this.#unread.end;
+  }
+
+  get failure(): Refusal | undefined {
+    return this.isAtEnd ? undefined : this.#failure?.refusal;
+  }
+
+  /**
+   * A search that has found nothing yet counts as 1. After a restart it may have days of rejected records ahead, and
+   * those must keep a consumer alive without starting a hundred.
+   */
+  get lag(): number {
+    const left = Math.max(this.#unread.end - this.#next, 0);
+    // The match may have arrived after the end was measured.
+    if (this.#state === 'waiting') return Math.max(left, 1);
+    return this.#state === 'searching' ? Math.min(left, 1) : left;
+  }
+
+  /** Begins a measurement. `unread` goes from the group's commit, or else the log's start, to the log's end. */
+  moveTo(unread: Range, nowMs: number): void {
+    this.#unread = unread;
+    if (unread.start < this.#from || unread.start > this.#next || unread.end < this.#next) this.#forget();
+    // A match can go without a commit: it is compacted away, its transaction is aborted, or a fault is skipped.
+    if (this.#state === 'waiting' && nowMs - this.#foundAtMs >= MATCH_RECHECK_MS) this.#state = 'unread';
+    if (this.#failure !== undefined && nowMs - this.#failure.atMs >= MATCH_RECHECK_MS) this.#failure = undefined;
+  }
+
+  /** Takes the gaps that it may pass over in this measurement. */
+  follow(gaps: readonly Readonly<Gap>[]): void {
+    this.#gaps = gaps.filter(({ next }) => next >= this.#next).sort((a, b) => a.from - b.from);
+  }
+
+  /** Forgets what was judged if a new leader has cut it off, or the topic was created again. */
+  check(log: LogState): void {
+    if (changeOf(log, { offset: this.#next - 1, log_identity: this.#identity ?? null }) !== undefined) this.#forget();
+    this.#gaps = this.#gaps.filter((gap) => !changeOf(log, { offset: gap.next - 1, log_identity: identityOf(gap) }));
+  }
+
+  /** Passes over the gaps that begin no later than `next`. Call {@link check} first. */
+  catchUp(topicId: string | undefined): void {
+    for (const gap of this.#gaps) {
+      if (this.#next < gap.from || this.#next >= gap.next) continue;
+      this.#next = gap.next;
+      this.#identity = identityOf(gap, topicId);
+      this.#state = 'searching';
+    }
+  }
+
+  noteJudged({ next, isWaiting }: FirstMatch, log: LogState, nowMs: number): void {
+    this.#next = next;
+    this.#identity = kafkaIdentityAt(log, next - 1);
+    this.#state = isWaiting ? 'waiting' : 'searching';
+    this.#foundAtMs = nowMs;
+  }
+
+  noteFailure(refusal: Refusal, nowMs: number): void {
+    this.#failure = { refusal, atMs: nowMs };
+  }
+
+  #forget(): void {
+    this.#from = this.#next = this.#unread.start;
+    this.#identity = undefined;
+    this.#state = 'unread';
+  }
+}
+
+function identityOf({ epoch, next }: Gap, topicId = ''): string {
+  return identityOfTopic(topicId, { epoch, first: next - 1, last: next - 1 });
+}

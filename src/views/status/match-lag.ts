@@ -1,0 +1,288 @@
+/**
+ * Measures the lag of Kafka groups from their first waiting match on (docs/operating/monitoring.md). Some clients
+ * commit only behind a match, so their plain lag never returns to 0.
+ *
+ * It reads the log from each commit to the first match, and remembers how far nothing matched. It passes over this
+ * replica's gaps and adds to them, but needs no listener: it works without consumers, and knows all partitions.
+ *
+ * Invariants:
+ * - A group has one figure for all its partitions, or none. A sum over some of them could be 0 while a match waits.
+ * - In the long run it fetches at most `bytesPerSecond`, whatever the number of groups and scrapes.
+ */
+import type { Catalog, GroupKey } from '../../server/catalog/catalog.js';
+import type { StoredView } from '../../server/catalog/views/view.js';
+import { asRefusal } from '../../core/error-codes.js';
+import {
+  LOOKUP_ANSWER_MS_MAX,
+  MATCH_FETCHES_AT_ONCE,
+  MATCH_GROUPS_MAX,
+  MATCH_PARTITIONS_MAX,
+  MATCH_SAVED_MS_MAX,
+  MATCH_SEARCH_MS_MIN,
+  MATCH_SHOWN_AGE_MS_MAX,
+  MATCH_WARNING_REPEAT_MS,
+  SCRAPE_REST_FACTOR,
+} from '../../core/limits/status-limits.js';
+import { LoopShare } from '../../core/loop-share.js';
+import { RecentlyUsed } from '../../core/recently-used.js';
+import { namesOf } from '../../core/view-key.js';
+import type { ResolvedEntry } from '../../engine/scan/plan/plan-resolved.js';
+import type { Range } from '../../connectors/remote/remote-log.js';
+import type { LagProblem, ViewReader } from '../../api/group-status.js';
+import { abortedBy } from '../../server/run/abort.js';
+import { MatchCursor, type MatchFinder } from './match-cursor.js';
+import { MatchWalk, type WalkDeps } from './match-walk.js';
+import { entryOfPolicy, ofPrivate } from '../../server/run/groups/policies.js';
+import { versionOf } from './gaps.js';
+
+const TOO_MANY: LagProblem = {
+  code: 'too_large',
+  detail: `Only ${MATCH_GROUPS_MAX} groups with ${MATCH_PARTITIONS_MAX} partitions in all are measured.`,
+};
+
+const UNSETTLED: LagProblem = {
+  code: 'unavailable',
+  detail: "The search for the first waiting match hasn't ended. If that lasts, raise kafka.match_lag_rate.",
+};
+
+export interface MatchLagOptions extends Pick<WalkDeps, 'open' | 'clock' | 'gaps'> {
+  readonly catalog: Pick<Catalog, 'policy' | 'progress'>;
+  readonly bytesPerSecond: number;
+  /** The setting `kafka.fetch_once`. */
+  readonly isFetchOnce: boolean;
+  /** Returns undefined if private views may have this base. */
+  whyUnlisted(base: string): string | undefined;
+  finderOf(entry: ResolvedEntry, topic: string): Promise<MatchFinder>;
+  onFetch(bytes: number): void;
+  warn(fields: object, message: string): void;
+}
+
+/** A view, or a group with a filter, and the Kafka groups that read through it. */
+export interface FilteredTopic {
+  readonly key: GroupKey;
+  readonly view?: StoredView;
+  readonly generation: string;
+  /** False if no record has ever stopped it. It has no skips then. */
+  readonly hasFaults: boolean;
+  /** The topic that has the records. */
+  readonly topic: string;
+  /** By Kafka group and then by partition: the offsets that the group has not committed. */
+  readonly unread: ReadonlyMap<string, readonly Range[]>;
+}
+
+type Labels = Readonly<Record<string, string>>;
+
+/** One Kafka group on a {@link FilteredTopic}. */
+interface Reader {
+  readonly labels: Labels;
+  readonly topic: string;
+  /** By partition. */
+  readonly cursors: readonly MatchCursor[];
+  readonly unread: readonly Range[];
+  readonly view: StoredView | undefined;
+}
+
+export class MatchLag {
+  readonly #options: MatchLagOptions;
+  /** They outlast a measurement that lacks their group, so a broker's short absence doesn't undo hours of reading. */
+  readonly #finders = new RecentlyUsed<MatchFinder>(2 * MATCH_GROUPS_MAX, Infinity);
+  readonly #cursors = new RecentlyUsed<readonly MatchCursor[]>(2 * MATCH_GROUPS_MAX, 2 * MATCH_PARTITIONS_MAX);
+  /** A view stays the same object until its policy changes. */
+  readonly #entries = new WeakMap<StoredView, ResolvedEntry>();
+  /** Below 0 if the last fetches were larger than what was left. */
+  #bytesLeft = 0;
+  #fetches = 0;
+  /** The groups of views whose search came to an end in the last measurement, by {@link readerKey}. */
+  readonly #settled = new Map<
+    string,
+    { readonly lag: number; readonly unread: readonly Range[]; readonly atMs: number }
+  >();
+  /** Why the last measurement failed, by {@link readerKey}. */
+  #failures: ReadonlyMap<string, LagProblem> = new Map();
+  #measuredAtMs = -Infinity;
+  #warnedAtMs = -Infinity;
+
+  constructor(options: MatchLagOptions) {
+    this.#options = options;
+  }
+
+  /**
+   * Says why the settings rule out the match lag of a view, or else of a group with a filter. Winnow's principal reads
+   * records, and uses up its quota, only where the operator has agreed: by `kafka.fetch_once` or `kafka.private_bases`.
+   */
+  whyOff(view?: StoredView): string | undefined {
+    const { bytesPerSecond, isFetchOnce, whyUnlisted } = this.#options;
+    if (bytesPerSecond === 0) return 'The match lag is off, because kafka.match_lag_rate is 0.';
+    if (isFetchOnce) return undefined;
+    if (view?.private) return whyUnlisted(view.topic);
+    return "The match lag needs kafka.fetch_once = true or a private view, because Winnow's principal reads the base for it.";
+  }
+
+  /** Returns a series for each group whose figure is known. Calls must not overlap. */
+  async measure(topics: readonly FilteredTopic[], gone: AbortSignal): Promise<[Labels, number | undefined][]> {
+    const readers: Reader[] = [];
+    const failures = new Map<string, LagProblem>();
+    const fail = (
+      names: Labels,
+      view: StoredView | undefined,
+      groups: Iterable<string>,
+      { code, detail }: LagProblem,
+    ) => {
+      if (code !== 'revision_disabled') this.#warn(names, detail);
+      if (view !== undefined) for (const group of groups) failures.set(readerKey(view, group), { code, detail });
+    };
+    let partitions = 0;
+    let isFull = false;
+    const share = new LoopShare(this.#options.clock);
+    for (const one of topics) {
+      await share.yieldIfDue();
+      for (const { length } of one.unread.values()) partitions += length;
+      isFull ||= readers.length + one.unread.size > MATCH_GROUPS_MAX || partitions > MATCH_PARTITIONS_MAX;
+      const found = isFull ? undefined : await this.#readersOf(one).catch(asRefusal);
+      if (Array.isArray(found)) for (const reader of found) readers.push(reader);
+      else fail(namesOf(one.key), one.view, one.unread.keys(), found?.problem ?? TOO_MANY);
+    }
+    await this.#search(readers, gone);
+    this.#settled.clear();
+    this.#failures = failures;
+    if (gone.aborted) return [];
+    return readers.map(({ labels, view, cursors, unread }) => {
+      const group = labels['group']!;
+      const failure = cursors.find((cursor) => cursor.failure !== undefined)?.failure;
+      if (failure !== undefined) {
+        fail(labels, view, [group], failure.problem);
+        return [labels, undefined];
+      }
+      const lag = cursors.reduce((sum, cursor) => sum + cursor.lag, 0);
+      if (view !== undefined && !cursors.some(({ wantsMore }) => wantsMore))
+        this.#settled.set(readerKey(view, group), { lag, unread, atMs: this.#measuredAtMs });
+      return [labels, lag];
+    });
+  }
+
+  /** Returns the figure of {@link lastOf} for a status, or why there is none. */
+  membersOf(
+    view: StoredView,
+    group: string,
+    unread: readonly Range[],
+  ): Pick<ViewReader, 'match_lag' | 'match_lag_problem'> {
+    const detail = this.whyOff(view);
+    if (detail !== undefined) return { match_lag_problem: { code: 'unsupported', detail } };
+    const match_lag = this.lastOf(view, group, unread);
+    if (match_lag !== undefined) return { match_lag };
+    return { match_lag_problem: this.#failures.get(readerKey(view, group)) ?? UNSETTLED };
+  }
+
+  /**
+   * Returns the last figure of a group that now has `unread` ahead. Unlike a series, it is never a guess: there is none
+   * while the search goes on, or if the view has another filter or the group has gone back since.
+   */
+  lastOf(view: StoredView, group: string, unread: readonly Range[]): number | undefined {
+    const last = this.#settled.get(readerKey(view, group));
+    if (last === undefined || this.#options.clock.nowMs() - last.atMs > MATCH_SHOWN_AGE_MS_MAX) return undefined;
+    if (unread.some(({ start }, partition) => start < (last.unread[partition]?.start ?? Infinity))) return undefined;
+    const records = unread.reduce((sum, { start, end }) => sum + end - start, 0);
+    return Math.min(last.lag, records);
+  }
+
+  /** Moves the cursors to the commits of now. Another filter has other cursors, which begin at the commits. */
+  async #readersOf({ key, view, generation, topic, hasFaults, unread }: FilteredTopic): Promise<Reader[]> {
+    if (unread.size === 0) return [];
+    const { catalog, clock } = this.#options;
+    const saved = (view && this.#entries.get(view)) ?? entryOfPolicy(key, await catalog.policy(key, generation), '');
+    if (view !== undefined) this.#entries.set(view, saved);
+    const entry = view?.private ? ofPrivate(saved) : saved;
+    const skips = hasFaults ? (await catalog.progress.listenerStops(key)).skips : undefined;
+    const version = JSON.stringify([key, topic, versionOf(entry)]);
+    const finder = this.#finders.get(version) ?? (await this.#options.finderOf(entry, topic));
+    this.#finders.set(version, finder, 0);
+    return [...unread].map(([group, ranges]) => {
+      const known = this.#cursors.get(version + group);
+      const cursors = ranges.map((range, partition) => {
+        const cursor = known?.[partition] ?? new MatchCursor(finder, entry);
+        cursor.skips = skips?.get(partition) ?? [];
+        cursor.moveTo(range, clock.nowMs());
+        return cursor;
+      });
+      this.#cursors.set(version + group, cursors, cursors.length);
+      return { labels: { ...namesOf(key), group }, topic, cursors, unread: ranges, view };
+    });
+  }
+
+  /** Partitions take turns, one fetch each, so one with a long way to go doesn't keep the others from their ends. */
+  async #search(readers: readonly Reader[], gone: AbortSignal): Promise<void> {
+    const { open, clock, gaps } = this.#options;
+    const searchMs = this.#allow();
+    const endsAtMs = clock.nowMs() + searchMs;
+    const ending = abortedBy([gone], searchMs + LOOKUP_ANSWER_MS_MAX);
+    const deps = {
+      open,
+      clock,
+      gaps,
+      endsAtMs,
+      signal: ending.signal,
+      noteFetch: (bytes: number) => this.#noteFetch(bytes),
+    };
+    try {
+      const walks = walksOf(readers, deps);
+      await Promise.all(walks.map((walk) => walk.open()));
+      const queue = walks.filter(({ due }) => due !== undefined).sort((a, b) => a.due!.turn - b.due!.turn);
+      const work = async (): Promise<void> => {
+        while (queue.length > 0 && this.#bytesLeft > 0 && clock.nowMs() < endsAtMs && !ending.signal.aborted) {
+          const walk = queue.shift()!;
+          for (const next of [await walk.step(), walk]) if (next?.due !== undefined) queue.push(next);
+        }
+      };
+      await Promise.all(Array.from({ length: MATCH_FETCHES_AT_ONCE }, work));
+      for (const walk of walks) walk.catchUp();
+    } finally {
+      ending.abort();
+    }
+  }
+
+  /** Grants the bytes for the time since the last measurement, and returns how long this one may search. */
+  #allow(): number {
+    const { clock, bytesPerSecond } = this.#options;
+    const bytesFor = (ms: number): number => (bytesPerSecond * ms) / 1000;
+    const passedMs = Math.min(clock.nowMs() - this.#measuredAtMs, MATCH_SAVED_MS_MAX);
+    this.#measuredAtMs = clock.nowMs();
+    this.#bytesLeft = Math.min(this.#bytesLeft + bytesFor(passedMs), bytesFor(MATCH_SAVED_MS_MAX));
+    return Math.max(passedMs / (SCRAPE_REST_FACTOR + 1), MATCH_SEARCH_MS_MIN);
+  }
+
+  #noteFetch(bytes: number): number {
+    this.#options.onFetch(bytes);
+    this.#bytesLeft -= bytes;
+    return ++this.#fetches;
+  }
+
+  #warn(names: Labels, detail: string): void {
+    const nowMs = this.#options.clock.nowMs();
+    if (nowMs - this.#warnedAtMs < MATCH_WARNING_REPEAT_MS) return;
+    this.#warnedAtMs = nowMs;
+    this.#options.warn({ ...names, detail }, 'the match lag is not measured');
+  }
+}
+
+function readerKey({ name, policy_generation }: StoredView, group: string): string {
+  return `${name} ${policy_generation} ${group}`;
+}
+
+/** Returns one walk for each partition in which some group has lag. */
+function walksOf(readers: readonly Reader[], deps: WalkDeps): MatchWalk[] {
+  const byTopic = new Map<string, Map<number, MatchCursor[]>>();
+  for (const { topic, cursors } of readers) {
+    const partitions = byTopic.get(topic) ?? new Map<number, MatchCursor[]>();
+    byTopic.set(topic, partitions);
+    for (const [partition, cursor] of cursors.entries()) {
+      if (cursor.isAtEnd) continue;
+      if (!partitions.has(partition)) partitions.set(partition, []);
+      partitions.get(partition)!.push(cursor);
+    }
+  }
+  return [...byTopic].flatMap(([topic, partitions]) =>
+    [...partitions].map(
+      ([partition, cursors]) => new MatchWalk({ topic, partition, isCommitted: true }, cursors, deps),
+    ),
+  );
+}

@@ -1,0 +1,320 @@
+/**
+ * One pass over the fetched Kafka batches of a partition, in a worker. It uses the program and the cursor of a slice.
+ *
+ * Invariant: every checksum is verified, because the new batches get new ones and would hide the damage.
+ */
+import type { SchemaName } from '../../../engine/codec/schema-source.js';
+import type { Clock } from '../../../core/clock.js';
+import { SLOW_PASS_BYTES_PER_MS, SLOW_PASS_MS } from '../../../core/limits/fetch-filter-limits.js';
+import type { Program } from '../../../engine/filter/engine/program.js';
+import { kafkaReader } from '../../../engine/segment/kafka/reader.js';
+import { CURSOR_DAMAGED, CURSOR_FRAME, CURSOR_SKIPPED } from '../../../engine/source/cursor-status.js';
+import type { FrameCursor } from '../../../engine/source/frame-cursor.js';
+import { inlineSource } from '../../../engine/source/inline.js';
+import type { CompiledFilterSet, ScanCompiler } from '../../../engine/scan/compile/compile.js';
+import { CHECK_GO_ON, type SliceControl } from '../../../engine/scan/control.js';
+import { type FactsOfFault, faultFacts, faultMembers } from '../../../engine/scan/fault-detail.js';
+import { Output } from '../../../engine/scan/output.js';
+import { FilterBatcher } from './filter-batcher.js';
+import {
+  type Caution,
+  type FetchPassEnd,
+  type FetchPassReply,
+  type FetchJob,
+  type OwnerTerms,
+  NO_RECORD,
+} from './fetch-task.js';
+import { type PassJob, PassPlace } from './pass-place.js';
+import { packResults } from './pass-reply.js';
+import type { ViewPassResult } from './view-task.js';
+
+/** What the passes of one turn share. */
+export interface PassTurn {
+  readonly control: SliceControl;
+  readonly clock: Clock;
+  /** True once it has worked so long that sharers are left behind even in the middle of a record. */
+  isOverdue(nowMs: number): boolean;
+  /** The time in which the turn didn't run, as under a limit on CPU time or in a frozen machine. No filter is to blame. */
+  idleMs(): number;
+}
+
+const NONE_SLOW: FetchPassReply['slow'] = [];
+
+export class FetchPass {
+  private readonly cursor: FrameCursor;
+  private readonly place: PassPlace;
+  /** By the filter's number in the program. PERF: a filter gets one only when it first is a candidate. */
+  private readonly batchers: (FilterBatcher | undefined)[] = [];
+  private readonly owner: FilterBatcher | undefined;
+  /** See `OwnerTerms.lastOffset`. */
+  private readonly lastOffset: number;
+  /** How many filters haven't ended. */
+  private running: number;
+  private readonly compiled: CompiledFilterSet;
+  private factsOf: FactsOfFault | undefined;
+  /** These three are set by `run`. */
+  private end: FetchPassEnd | null = null;
+  private slow = NONE_SLOW;
+  private work = 0;
+  private readonly job: FetchJob;
+  private readonly compiler: ScanCompiler;
+  private readonly program: Program;
+  private readonly control: SliceControl;
+  private readonly turn: PassTurn;
+  /** The first acquired range that doesn't end before the current record. */
+  private range = 0;
+  /** True while no filter is a candidate for the records being read. */
+  private isQuiet = false;
+
+  constructor(job: PassJob, compiler: ScanCompiler, compiled: CompiledFilterSet, cursor: FrameCursor, turn: PassTurn) {
+    const { program } = compiled;
+    this.cursor = cursor;
+    this.place = new PassPlace(job, cursor);
+    this.job = job;
+    this.compiler = compiler;
+    this.compiled = compiled;
+    this.program = program;
+    this.program.topic = job.topic;
+    this.program.partition = job.partition;
+    this.control = turn.control;
+    this.turn = turn;
+    for (let filter = 0; filter < program.count; filter += 1) program.setActive(filter, false);
+    for (const filter of job.filters) program.setActive(filter, true);
+    this.owner = job.owner && this.batcherOf(job.filters[0]!, job.owner);
+    this.lastOffset = job.owner?.lastOffset ?? Infinity;
+    this.running = job.filters.length;
+  }
+
+  run(): void {
+    const { control, job } = this;
+    const { clock } = this.turn;
+    const [startedAtMs, bytesBefore, workBefore] = [clock.nowMs(), control.bytes, control.work];
+    this.end = this.walk();
+    this.work = control.work - workBefore;
+    this.place.mark();
+    const passMs = clock.nowMs() - startedAtMs;
+    if (passMs <= SLOW_PASS_MS) return;
+    const idleMs = this.turn.idleMs();
+    this.slow = job.filters.flatMap((filter, index) => {
+      const batcher = this.batchers[filter];
+      const tookMs = (job.filters.length === 1 ? passMs : (batcher?.tookMs ?? 0)) - idleMs;
+      const work = control.bytes - bytesBefore + (batcher?.batches.length ?? 0);
+      return tookMs > SLOW_PASS_MS + work / SLOW_PASS_BYTES_PER_MS ? { index, tookMs } : [];
+    });
+  }
+
+  reply(): FetchPassReply {
+    const { end, slow, work } = this;
+    const results = this.job.filters.map((filter) => this.ended(this.batcherOf(filter)));
+    const { bytes, cells, leftOut, starts } = packResults(this.place.marks, results);
+    return { bytes, cells, leftOut, starts, end: end && this.explained(end), faults: this.owner?.faults, slow, work };
+  }
+
+  viewResult(): ViewPassResult {
+    const results = this.job.filters.map((filter) => {
+      const batcher = this.batchers[filter];
+      return batcher === undefined || batcher.hasRejectedAll ? undefined : this.ended(batcher);
+    });
+    return { hasEnded: this.end !== null, marks: this.place.marks, results, slow: this.slow };
+  }
+
+  /** Adds to each filter's cell its own evaluations, and an equal part of the rest, such as decompression. */
+  shareTime(passMs: number, spentMs: Float32Array, from: number): void {
+    const { filters } = this.job;
+    let restMs = passMs;
+    for (const filter of filters) restMs -= this.batchers[filter]?.tookMs ?? 0;
+    for (let at = 0; at < filters.length; at += 1)
+      spentMs[from + at]! += (this.batchers[filters[at]!]?.tookMs ?? 0) + restMs / filters.length;
+  }
+
+  release(): void {
+    for (const batcher of this.batchers) batcher?.batches.release();
+  }
+
+  private batcherOf(filter: number, terms?: OwnerTerms): FilterBatcher {
+    const known = this.batchers[filter];
+    if (known !== undefined) return known;
+    const { schemas, filters } = this.compiled;
+    this.factsOf ??= faultFacts(schemas, this.compiler.limits, this.control);
+    return (this.batchers[filter] = new FilterBatcher(new Output(filters[filter]!, this.factsOf), this.place, terms));
+  }
+
+  private ended(batcher: FilterBatcher): FilterBatcher {
+    batcher.step(this.cursor.reachedOffset);
+    return batcher;
+  }
+
+  /** Returns null if there is more to do in another turn. It always gets past one record or batch, or ends. */
+  private walk(): FetchPassEnd | null {
+    const { cursor, control, owner, place } = this;
+    const caution = this.job.owner?.caution;
+    const isPlain = this.job.acquired === undefined && caution === undefined;
+    this.open();
+    if (caution !== undefined) cursor.prefilter = null;
+    let end: FetchPassEnd | null = null;
+    do {
+      if (cursor.leftInBatch === 0) place.mark();
+      const maySkip = isPlain && !place.hasCutsLeft && (this.isQuiet || cursor.rows.isNextRuledOut);
+      if (maySkip && this.skipRejected()) continue;
+      const status = cursor.next();
+      if (status === CURSOR_FRAME) {
+        if (caution === undefined) this.examine();
+        else this.examineWith(caution);
+        if (owner !== undefined) end = owner.end;
+        else if (this.running === 0) end = {};
+      } else if (status === CURSOR_SKIPPED) {
+        place.mark();
+        control.skipped();
+      } else if (status === CURSOR_DAMAGED && cursor.fault === 'unpacked_size' && owner && !this.job.acquired) {
+        place.mark();
+        return owner.takeOversized();
+      } else {
+        end = status === CURSOR_DAMAGED ? { damage: cursor.fault } : {};
+      }
+    } while (end === null && this.goesOn());
+    return end;
+  }
+
+  private goesOn(): boolean {
+    if (this.place.isFull || this.cursor.reachedOffset >= this.lastOffset) return false;
+    return this.control.check() === CHECK_GO_ON || this.finishesBatch();
+  }
+
+  /** Readers can join a pass without an owner only between two batches, so it ends there unless it is overdue. */
+  private finishesBatch(): boolean {
+    const { turn, cursor } = this;
+    // Outside a run of batches, `leftInBatch` is infinite, and only the mark shows that a batch has ended.
+    const isInBatch = cursor.leftInBatch > 0 && cursor.reachedOffset > this.place.lastOffset;
+    return this.owner === undefined && isInBatch && !turn.isOverdue(turn.clock.nowMs());
+  }
+
+  /** Adds what only the owner's end needs. The cursor is still at the record that ended it. */
+  private explained(end: FetchPassEnd): FetchPassEnd {
+    if (end.wanted !== undefined) return { wanted: this.wantedByOwner() };
+    if (end.fault === undefined || end.fault.detail !== undefined) return end;
+    return { fault: { ...end.fault, ...faultMembers(this.owner!.output.facts()) } };
+  }
+
+  /** Judges the record again, because sharers and shortcuts note names too, and the owner must not wait for those. */
+  private wantedByOwner(): SchemaName[] {
+    const { schemaCache } = this.compiler;
+    schemaCache.takeWanted();
+    this.begin();
+    this.owner!.output.take(this.program.evaluate(this.job.filters[0]!), this.cursor.bytes, this.cursor.frame);
+    return schemaCache.takeWanted();
+  }
+
+  private open(): void {
+    const { records, from, aborted } = this.job;
+    const { kernel, unpacked, batchBytesMax } = this.cursor;
+    const options = {
+      partitionId: 0,
+      baseOffset: 0,
+      sealed: true,
+      verifyChecksums: true,
+      kernel,
+      unpacked,
+      batchBytesMax,
+    };
+    const reader = kafkaReader(aborted.length === 0 ? options : { ...options, aborted });
+    // The ordinal says that the first batch may begin below `from`.
+    const mark = { position: 0, ordinal: 1, previousOffset: from - 1 };
+    this.cursor.open(inlineSource(records), reader, { lastOffset: Infinity, mayBeTorn: false, wantedFrom: from }, mark);
+    this.cursor.prefilter = this.program.prefilterFor(this.job.filters);
+    // A pass may end at any batch.
+    this.cursor.readAheadBytes = 0;
+  }
+
+  private examine(): void {
+    const { program, control } = this;
+    const { frame } = this.cursor;
+    const frameBytes = frame.frameEnd - frame.frameStart;
+    control.passed(frameBytes);
+    if (!this.isWanted(frame.offset)) return;
+    this.place.markCuts(frame.offset);
+    this.begin();
+    const count = program.select();
+    this.isQuiet = count === 0;
+    if (count > 0) this.evaluate(count, frameBytes);
+    this.place.examined += 1;
+    this.place.unvalidated += program.unvalidated;
+  }
+
+  /** The time is checked after each record, so a worker that is killed has spent it on one. */
+  private examineWith({ judging, givenUp }: Caution): void {
+    const { offset } = this.cursor.frame;
+    this.control.skipped();
+    if (givenUp.includes(offset) && this.isWanted(offset)) {
+      this.owner!.giveUp();
+      this.place.examined += 1;
+      // The next record may cost the worker too, and this progress with it.
+      return this.control.endSlice();
+    }
+    judging[0] = offset;
+    this.examine();
+    judging[0] = NO_RECORD;
+  }
+
+  /** Gives the record to the program's candidates. A shared pass times each, to tell which filter is slow. */
+  private evaluate(count: number, frameBytes: number): void {
+    const { program, control, turn } = this;
+    const { clock } = turn;
+    const isShared = this.job.filters.length > 1;
+    let beforeMs = isShared ? clock.nowMs() : 0;
+    for (let at = 0; at < count; at += 1) {
+      const filter = program.candidates[at]!;
+      const batcher = this.batcherOf(filter);
+      if (control.isEnded && batcher !== this.owner && turn.isOverdue(beforeMs)) batcher.stop({});
+      else batcher.take(program.evaluate(filter));
+      if (batcher.end !== null) {
+        program.setActive(filter, false);
+        this.running -= 1;
+      }
+      control.evaluatedOn(frameBytes, program.work);
+      if (!isShared) continue;
+      const nowMs = clock.nowMs();
+      batcher.tookMs += nowMs - beforeMs;
+      beforeMs = nowMs;
+      // Neither its size nor `work` tells how long a record takes to rewrite.
+      if (turn.isOverdue(nowMs)) control.endSlice();
+    }
+  }
+
+  private begin(): void {
+    const { frame, bytes } = this.cursor;
+    this.program.begin(
+      bytes,
+      frame.payloadStart,
+      frame.payloadEnd,
+      frame.headersStart,
+      frame.headersEnd,
+      frame.marks,
+      frame,
+    );
+  }
+
+  private isWanted(offset: number): boolean {
+    const { acquired } = this.job;
+    if (acquired === undefined) return true;
+    while (this.range < acquired.length && acquired[this.range]!.last < offset) this.range += 1;
+    return this.range < acquired.length && acquired[this.range]!.first <= offset;
+  }
+
+  /** Moves past the next records that every filter rejects. Returns false if there is none. */
+  private skipRejected(): boolean {
+    const { cursor, control, program } = this;
+    const { table, next: from } = cursor.rows;
+    const ahead = Math.min(cursor.rowsAhead, cursor.leftInBatch, this.lastOffset - cursor.reachedOffset);
+    if (table === null || ahead === 0) return false;
+    const end = control.rowsUntilCheck(table, from, from + ahead);
+    const count = end > from ? program.skipRejected(table, cursor.bytes, from, end) : 0;
+    this.isQuiet = count > 0 && from + count === end && program.ruledOut === 0;
+    if (count === 0) return false;
+    control.passed(cursor.rows.bytesOf(from, from + count), count);
+    control.evaluated(program.evaluatedInSkipping);
+    cursor.takeRows(count);
+    this.place.examined += count;
+    this.place.unvalidated += program.unvalidated;
+    return true;
+  }
+}

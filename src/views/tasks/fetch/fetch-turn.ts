@@ -1,0 +1,137 @@
+/**
+ * One turn of filtering fetched Kafka batches, in a worker. It has the bounds of a slice, and runs one pass after another.
+ *
+ * Invariants:
+ * - Nothing is carried to the next turn. That is a new job, which starts at the next offset.
+ * - A pass's problem is its own. The others still run.
+ */
+import type { Clock } from '../../../core/clock.js';
+import type { Problem } from '../../../core/error-codes.js';
+import { SLOW_PASS_BYTES_PER_MS } from '../../../core/limits/fetch-filter-limits.js';
+import { CHECK_GO_ON, SliceControl } from '../../../engine/scan/control.js';
+import { problemFrom, type SliceRunner } from '../../../engine/scan/slice.js';
+import type { FetchTask, ViewTask } from '../../../engine/scan/task.js';
+import { FetchPass, type PassTurn } from './fetch-pass.js';
+import type { FetchTaskReply } from './fetch-task.js';
+import type { PassJob } from './pass-place.js';
+import { type ViewPassResult, ViewReplyWriter, type ViewTaskReply } from './view-task.js';
+
+/** Runs the task's jobs in order, until the turn is over. Throws only if memory runs out. */
+export function runFetchTask(runner: SliceRunner, task: FetchTask): FetchTaskReply {
+  const turn = new Turn(runner, task);
+  const passes: FetchTaskReply['passes'][number][] = [];
+  for (const job of task.jobs) {
+    passes.push(turn.run(job, (pass) => pass.reply()));
+    if (turn.isOver()) break;
+    turn.filtersBefore += job.filters.length;
+  }
+  return { passes, spentMs: turn.spentMs };
+}
+
+/** The same for the passes that fill view logs. */
+export function runViewTask(runner: SliceRunner, task: ViewTask): ViewTaskReply {
+  const turn = new Turn(runner, task);
+  const writer = new ViewReplyWriter();
+  const write = (pass: FetchPass): ViewPassResult => {
+    const result = pass.viewResult();
+    writer.add(result);
+    return result;
+  };
+  for (const { scanKey, spec, filters, topic, compression, parts } of task.jobs) {
+    for (const { partition, records, from, aborted = [], cuts } of parts) {
+      const job: PassJob = {
+        scanKey,
+        spec,
+        filters,
+        owner: undefined,
+        sharersRoom: task.room - writer.bytes,
+        answers: undefined,
+        topic,
+        partition,
+        records,
+        from,
+        acquired: undefined,
+        aborted,
+        cuts,
+        compression,
+      };
+      const pass = turn.run(job, write);
+      if ('problem' in pass) writer.add(pass);
+      // The results behind a pass that was cut would lie beyond its readers' reach, and only fill the memory.
+      const isCut = 'hasEnded' in pass && !pass.hasEnded;
+      if (isCut || writer.bytes >= task.room || turn.isOver()) return writer.reply(turn.spentMs);
+    }
+    turn.filtersBefore += filters.length;
+  }
+  return writer.reply(turn.spentMs);
+}
+
+class Turn implements PassTurn {
+  readonly control: SliceControl;
+  readonly clock: Clock;
+  /** See `FetchTaskReply`. The current job's filters begin at `filtersBefore`. */
+  readonly spentMs: Float32Array;
+  filtersBefore = 0;
+  readonly #runner: SliceRunner;
+  readonly #startedAtMs: number;
+  readonly #cpuMsBefore: number;
+  #workMsMax: number;
+  #overdueAtMs: number;
+
+  constructor(runner: SliceRunner, { control, bounds, jobs }: FetchTask | ViewTask) {
+    const { clock, isAwaited, cpuMs } = runner.deps;
+    const mayGoOn = (): boolean => {
+      if (isAwaited?.() !== false) return false;
+      // A turn that may go on isn't overdue. It still has the time of a slice to finish its batch.
+      this.#workMsMax = Math.max(this.#workMsMax, clock.nowMs() - this.#startedAtMs + bounds.timeMaxMs);
+      return true;
+    };
+    this.control = new SliceControl({ control, bounds, clock, deadlineAtMs: Infinity, mayGoOn });
+    this.clock = clock;
+    this.spentMs = new Float32Array(jobs.reduce((sum, { filters }) => sum + filters.length, 0));
+    this.#runner = runner;
+    this.#startedAtMs = clock.nowMs();
+    this.#cpuMsBefore = cpuMs?.() ?? 0;
+    this.#workMsMax = 2 * bounds.timeMaxMs;
+    this.#overdueAtMs = this.#startedAtMs + this.#workMsMax;
+  }
+
+  /** Runs one pass. Its batches can be read only while `read` runs. */
+  run<Result>(job: PassJob, read: (pass: FetchPass) => Result): Result | { readonly problem: Problem } {
+    const { compiler, cursor, deps } = this.#runner;
+    const startMs = this.clock.nowMs();
+    try {
+      compiler.schemaCache.learn(job.answers);
+      const pass = new FetchPass(job, compiler, compiler.compiledFilters(job.scanKey, job.spec), cursor, this);
+      pass.run();
+      const result = read(pass);
+      pass.shareTime(this.clock.nowMs() - startMs, this.spentMs, this.filtersBefore);
+      pass.release();
+      return result;
+    } catch (thrown) {
+      return { problem: problemFrom(thrown, deps) };
+    } finally {
+      compiler.tape.release();
+    }
+  }
+
+  /** Call it after each pass. */
+  isOver(): boolean {
+    this.control.skipped();
+    return this.control.check() !== CHECK_GO_ON;
+  }
+
+  isOverdue(nowMs: number): boolean {
+    if (nowMs <= this.#overdueAtMs) return false;
+    // Each sharer that is left behind at a large record would decode it again.
+    const decodingMs = this.control.largeRecordBytes / SLOW_PASS_BYTES_PER_MS;
+    this.#overdueAtMs = this.#startedAtMs + this.#workMsMax + decodingMs + this.idleMs();
+    return nowMs > this.#overdueAtMs;
+  }
+
+  idleMs(): number {
+    const { cpuMs } = this.#runner.deps;
+    if (cpuMs === undefined) return 0;
+    return Math.max(this.clock.nowMs() - this.#startedAtMs - (cpuMs() - this.#cpuMsBefore), 0);
+  }
+}

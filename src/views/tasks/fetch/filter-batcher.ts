@@ -1,0 +1,227 @@
+/**
+ * Builds the Kafka batches of one filter in a fetch, as `FilterPager` builds the pages of a scan. It keeps what the
+ * filter's `Output` delivers, stays within its room, and notes its steps.
+ *
+ *   no step ──a record is kept or left out──► open ──a mark──► ended
+ *                                              ▲ │ a mark, and its batch wants more
+ *                       a record that can join │ ▼
+ *                                             paused ──any other record, or the end of the pass──► ended at that mark
+ */
+import { VIEW_FAULTS_MAX } from '../../../core/limits/broker-limits.js';
+import { AUTO_PACKED_BYTES_MIN, JOINED_SPAN_BYTES_MAX } from '../../../core/limits/fetch-filter-limits.js';
+import { PAYLOAD_BYTES_MAX } from '../../../core/limits/limits.js';
+import { OVERSIZED_BATCH } from '../../../core/record/fault-advice.js';
+import {
+  FAULT,
+  NO_REASON,
+  type Outcome,
+  outcome as outcomeOf,
+  type Reason,
+  REASON_NAMES,
+  reasonOf,
+  REJECTED,
+  SCHEMA_PENDING,
+  TOO_LARGE,
+  verdictOf,
+} from '../../../core/record/verdict.js';
+import { FilteredBatches, recordsFrom } from '../../../engine/segment/kafka/filtered-batches.js';
+import type { RecordFault } from '../../../engine/source/log-chunk.js';
+import type { Output } from '../../../engine/scan/output.js';
+import { type FetchPassEnd, type OwnerTerms, MARK_CELLS, MARK_LAST_OFFSET, MARK_STORED_BYTES } from './fetch-task.js';
+import type { PassPlace } from './pass-place.js';
+import type { FilterResults } from './pass-reply.js';
+
+const NONE = -1;
+
+export class FilterBatcher implements FilterResults {
+  /** Null while the filter runs. */
+  end: FetchPassEnd | null = null;
+  /** The time that its evaluations took. Only a shared pass measures it. */
+  tookMs = 0;
+  /** See `OwnerTerms.listsFaults`. */
+  faults: RecordFault[] | undefined;
+  readonly output: Output;
+  readonly batches: FilteredBatches;
+  readonly steps: number[] = [];
+  readonly leftOut: number[] = [];
+  private readonly place: PassPlace;
+  /** Undefined for a sharer. */
+  private readonly terms: OwnerTerms | undefined;
+  /** Where the last step ended. */
+  private lastOffset: number;
+  private leftOutBefore = 0;
+  /** STEP_FROM of the step that is open or paused, and the mark at which it is paused. */
+  private from = NONE;
+  private pausedAt = NONE;
+  private lastKept = -1;
+  private matched = 0;
+  private unevaluated = 0;
+  private dropped = 0;
+
+  constructor(output: Output, place: PassPlace, terms: OwnerTerms | undefined) {
+    this.output = output;
+    this.place = place;
+    this.terms = terms;
+    this.batches = new FilteredBatches(place.fetched, place.job.compression);
+    this.lastOffset = place.job.from - 1;
+  }
+
+  get bytes(): Uint8Array {
+    return this.batches.bytes;
+  }
+
+  /** True if it has said no to every record up to the last mark, without a reason that is counted. */
+  get hasRejectedAll(): boolean {
+    return this.end === null && this.steps.length === 0 && this.from === NONE;
+  }
+
+  /** Handles the current record. */
+  take(outcome: Outcome): void {
+    if (verdictOf(outcome) === REJECTED) {
+      if (reasonOf(outcome) !== NO_REASON) this.leaveOut(reasonOf(outcome));
+      return;
+    }
+    const { bytes, frame } = this.place.cursor;
+    const fate = this.output.take(outcome, bytes, frame);
+    if (fate === 'pass') return this.deliver();
+    if (fate === 'reject') return;
+    const { reason } = this.output;
+    // A skip doesn't apply yet, because the record may turn out to be a match.
+    if (reason === SCHEMA_PENDING) return this.stop({ wanted: [] });
+    if (this.terms?.listsFaults === true) {
+      (this.faults ??= []).push({ offset: frame.offset, reason: REASON_NAMES[reason] });
+    } else if (fate === 'stop' && !this.terms?.skips.includes(frame.offset)) {
+      const size = frame.payloadEnd - frame.payloadStart;
+      const facts = reason === TOO_LARGE && size > PAYLOAD_BYTES_MAX && { detail: `the payload has ${size} bytes` };
+      return this.stop({ fault: { offset: frame.offset, reason: REASON_NAMES[reason], ...facts } });
+    }
+    this.drop(reason, 1);
+  }
+
+  /** Takes the current record for a fault, because judging it has cost workers. */
+  giveUp(): void {
+    this.take(outcomeOf(FAULT, TOO_LARGE));
+    const detail = 'the filter keeps losing its worker at this record';
+    if (this.end?.fault !== undefined) this.end = { fault: { ...this.end.fault, detail, cause: 'costly' } };
+  }
+
+  /**
+   * Handles the batch that the cursor can't unpack within its limit, and returns the end of the pass. `drop` applies only
+   * to a batch of one record, because any other may hold matches of an ordinary size.
+   */
+  takeOversized(): FetchPassEnd | null {
+    const { place, terms } = this;
+    const { first, last, count } = recordsFrom(
+      place.fetched,
+      place.cursor.framePosition,
+      place.cursor.reachedOffset + 1,
+    );
+    if (terms?.listsFaults === true) {
+      const listed = Math.min(last + 1 - first, VIEW_FAULTS_MAX);
+      for (let at = 0; at < listed; at++) (this.faults ??= []).push({ offset: first + at, reason: 'too_large' });
+      this.step(first + listed - 1);
+    } else if (terms?.skips.includes(first) || (count === 1 && this.output.dropsFaults)) {
+      this.drop(TOO_LARGE, count);
+      this.step(last, place.examined + count);
+    } else {
+      const detail = `the batch with the offsets ${first} to ${last} is too large to decompress`;
+      this.step(first - 1);
+      this.end = { fault: { offset: first, reason: OVERSIZED_BATCH, detail } };
+    }
+    return this.end;
+  }
+
+  /** Ends before the current record. */
+  stop(end: FetchPassEnd): void {
+    this.step(this.place.cursor.frame.offset - 1);
+    this.end = end;
+  }
+
+  /** Ends a step at `lastOffset`. */
+  step(lastOffset: number, examined: number = this.place.examined): void {
+    if (this.pausedAt !== NONE) this.stepAtMark(this.pausedAt);
+    if (this.end !== null || lastOffset <= this.lastOffset) return;
+    this.place.writeMark(this.steps, lastOffset, examined);
+    this.finishStep();
+  }
+
+  noteMark(mark: number): void {
+    if (this.from === NONE) return;
+    if (this.batches.wantsMore) this.pausedAt = mark;
+    else this.stepAtMark(mark);
+  }
+
+  private stepAtMark(mark: number): void {
+    this.place.copyMark(this.steps, mark);
+    this.finishStep();
+  }
+
+  /** Makes a step of the mark at the end of `steps`. */
+  private finishStep(): void {
+    const { steps, batches } = this;
+    const mark = steps.length - MARK_CELLS;
+    this.lastOffset = steps[mark + MARK_LAST_OFFSET]!;
+    batches.close(steps[mark + MARK_STORED_BYTES]!);
+    steps.push(batches.length, this.lastKept, this.matched, this.unevaluated, this.dropped, this.leftOut.length);
+    steps.push(this.from === NONE ? this.lastOffset : this.from);
+    this.leftOutBefore = this.leftOut.length;
+    this.from = this.pausedAt = NONE;
+  }
+
+  /** Makes the current record part of a step. Count it only afterwards, because the step before may end here. */
+  private open(): void {
+    const { place } = this;
+    if (this.from !== NONE && this.pausedAt === NONE) return;
+    if (this.pausedAt !== NONE && !this.canJoin()) this.stepAtMark(this.pausedAt);
+    if (this.from === NONE) this.from = Math.max(place.lastOffset, this.lastOffset) + 1;
+    this.pausedAt = NONE;
+    place.opened.push(this);
+  }
+
+  private canJoin(): boolean {
+    const { job, cursor, lastCut } = this.place;
+    const spanMax = job.owner === undefined ? Infinity : JOINED_SPAN_BYTES_MAX;
+    return lastCut <= this.from && this.batches.canJoin(cursor.framePosition, spanMax);
+  }
+
+  private leaveOut(reason: Reason, count = 1): void {
+    const { leftOut } = this;
+    this.open();
+    let at = this.leftOutBefore;
+    while (at < leftOut.length && leftOut[at] !== reason) at += 2;
+    if (at === leftOut.length) leftOut.push(reason, 0);
+    leftOut[at + 1]! += count;
+  }
+
+  private drop(reason: Reason, count: number): void {
+    this.leaveOut(reason, count);
+    this.dropped += count;
+  }
+
+  private deliver(): void {
+    const { batches, terms, place, output } = this;
+    const { frameStart, frameEnd, offset } = output.frame;
+    const room = terms?.room ?? Infinity;
+    const mustKeep = terms?.isFirst === true && batches.length === 0;
+    if (!mustKeep && !this.makeRoom(frameEnd - frameStart, room)) return this.stop({});
+    if (terms === undefined && !place.takeRoom(frameEnd - frameStart)) return this.stop({});
+    if (batches.isTooFar(offset)) this.step(offset - 1);
+    this.open();
+    batches.add(output.bytes, frameStart, frameEnd, place.cursor.framePosition, output.isAsStored);
+    this.lastKept = offset;
+    this.matched += 1;
+    if (output.reason !== NO_REASON) this.unevaluated += 1;
+    if (batches.length <= room) return;
+    // Not even a control batch fits after this record.
+    this.step(offset, place.examined + 1);
+    this.end = {};
+  }
+
+  /** Returns true if the current record fits. A batch that takes much of the room is compressed for that. */
+  private makeRoom(frameBytes: number, room: number): boolean {
+    const { batches } = this;
+    if (batches.lengthWith(frameBytes) <= room) return true;
+    if (batches.packableBytes >= Math.max(room / 4, AUTO_PACKED_BYTES_MIN)) this.step(this.output.frame.offset - 1);
+    return batches.lengthWith(frameBytes) <= room;
+  }
+}

@@ -1,0 +1,195 @@
+/**
+ * Compares the fields of a record before and after it is rewritten. A schema stands for both.
+ *
+ * Invariant: what is noted has no value. It names nothing inside a hidden field, because a map's keys are data too.
+ */
+import { LISTED_PATH_LENGTH_MAX } from '../../../core/limits/rewrite-limits.js';
+import type { NamedFault } from '../../../core/record/fault-advice.js';
+import { isName } from '../../../engine/rewrite/listed-path.js';
+import { listedText, type RecordPath } from '../../../engine/scan/plan/field-lists.js';
+import { isKeyHeader } from './feed-sample.js';
+import { type Field, type FieldPlace, hidesEveryMember, isAt, isHidden, lastNameOf, pathText } from './field-tree.js';
+
+/** A delivered field that gives a hidden or hashed one away. */
+export interface Twin {
+  readonly hidden: string;
+  readonly by: 'name' | 'text';
+  /** False if it may well be meant, as when `keep` lists it. */
+  readonly isLikelyLeak: boolean;
+  /** True if the record only implies the field, as one with a null `before` does. */
+  readonly isImplied: boolean;
+  /** The list that would suit it. */
+  readonly list: 'hide' | 'hash';
+}
+
+/** What the lists do to some records, or to a schema. */
+export interface Effects {
+  records: number;
+  hasKeys: boolean;
+  /** The strings that `**` has emptied. */
+  emptied: number;
+  /** By the path of the delivered field. */
+  readonly twins: Map<string, Twin>;
+  /** The hidden fields that aren't null. */
+  readonly filled: Set<string>;
+  /** The records that can't be rewritten, by reason, with the first of them. */
+  readonly faults: Map<string, { readonly first: NamedFault; readonly stops: boolean; records: number }>;
+}
+
+/** The paths of each kind that are noted. They travel with every slice, and nobody reads more. */
+export const NOTED_MAX = 64;
+
+/** Shorter texts are equal, or part of another, by chance. */
+const EQUAL_LENGTH_MIN = 3;
+const CONTAINED_LENGTH_MIN = 6;
+
+/** So many texts of a record are sought inside others, each with a pass over all that is delivered. */
+const SOUGHT_TEXTS_MAX = 128;
+
+export function noEffects(): Effects {
+  return { records: 0, hasKeys: false, emptied: 0, twins: new Map(), filled: new Set(), faults: new Map() };
+}
+
+export function noteEffects(
+  effects: Effects,
+  paths: readonly RecordPath[],
+  before: readonly Field[],
+  after: readonly Field[],
+): void {
+  const hidden = before.filter(isHidden);
+  const delivered = [...after, ...before.filter((field) => field.isImplied && !isHidden(field))];
+  const texts = new HiddenTexts(hidden, delivered);
+  // What is hidden can make the values of a map unlike each other, so only the stored record tells its keys.
+  const keyed = new Map(
+    before.flatMap((field) => (field.keySteps.length > 0 ? [[placeKey(field), field.keySteps]] : [])),
+  );
+  const written = (field: Field): string => {
+    const { part, steps } = field;
+    const keySteps = keyed.get(placeKey(field)) ?? [];
+    const isData = (step: string, at: number): boolean =>
+      !(keySteps.includes(at) && at < steps.length - 1) &&
+      (step.length > LISTED_PATH_LENGTH_MAX || texts.inName(step) !== undefined);
+    const end = steps.findIndex(isData);
+    return pathText({ part, steps: end < 0 ? steps : steps.slice(0, end), keySteps }).slice(0, LISTED_PATH_LENGTH_MAX);
+  };
+  const note = (field: Field, source: Field | RecordPath, by: Twin['by'], isLikelyLeak: boolean): void => {
+    const list = 'list' in source && source.list === 'hash' && mayBeHashed(field) ? 'hash' : 'hide';
+    // `source.name` is no copy of the column `name`.
+    const isChance = field.isMetadata === true && ('list' in source || !source.isMetadata);
+    noteTwin(effects.twins, written(field), {
+      hidden: 'list' in source ? listedText(source.part, source.steps) : written(source),
+      by,
+      isLikelyLeak: isLikelyLeak && !isChance && !field.mayNeverCome,
+      isImplied: field.isImplied,
+      list,
+    });
+  };
+  const metadata = hidden.filter(({ isMetadata }) => isMetadata);
+  const namesMetadata = (path: RecordPath): boolean =>
+    path.steps.every(isName) && metadata.some((field) => isAt(path, field, false));
+  const listedNames = byLastName(paths.filter((path) => path.list !== 'keep' && !namesMetadata(path)));
+  const otherNames = byLastName(hidden.filter((field) => field.within === undefined && !isInEmptiedRow(field)));
+  const hasKeep = paths.some(({ list }) => list === 'keep');
+
+  for (const field of delivered) {
+    const { rule, within, part, steps } = field;
+    const isEmptied = rule.action === 'hide' && within === undefined && field.isFilled && part !== 'headers';
+    if (isEmptied && effects.filled.size < NOTED_MAX) effects.filled.add(written(field));
+    if (isHidden(field)) continue;
+
+    const name = steps.at(-1) ?? '';
+    // `**` enters every text and object, also one that it leaves as it is.
+    const isKept = rule.action === 'keep' || rule.onlySeeksNames;
+    const isChosen = hasKeep && isKept && paths.some((path) => isAt(path, field, true));
+    const [listed, other] = [listedNames.get(lastNameOf(field)), otherNames.get(lastNameOf(field))];
+    if (listed !== undefined) note(field, listed, 'name', !isChosen);
+    else if (other !== undefined && isKept && !isChosen) note(field, other, 'name', false);
+
+    const inName = texts.inName(name);
+    if (inName !== undefined) note(field, inName, 'text', isListed(inName));
+    for (const text of textsOf(field)) {
+      const equal = texts.equalTo(text);
+      const source = equal ?? texts.inside(text);
+      // `keep` often leaves out a copy of what it lists, such as `before.id` beside `after.id`.
+      if (source !== undefined) note(field, source, 'text', isListed(source) || !equal || part !== 'payload');
+    }
+  }
+}
+
+/** A likely leak takes the place of another twin, and has room of its own. */
+export function noteTwin(twins: Effects['twins'], path: string, twin: Twin): void {
+  const known = twins.get(path);
+  const hasRoom = twins.size < (twin.isLikelyLeak ? 2 * NOTED_MAX : NOTED_MAX);
+  if (known === undefined ? hasRoom : twin.isLikelyLeak && !known.isLikelyLeak) twins.set(path, twin);
+}
+
+/** The hidden texts of one record. Each method returns the hidden field that has such a text. */
+class HiddenTexts {
+  private readonly sources = new Map<string, Field>();
+  /** Those that are somewhere in what is delivered. Mostly there are none. */
+  private readonly contained: readonly string[];
+
+  constructor(all: readonly Field[], after: readonly Field[]) {
+    const hidden = all.filter((field) => !mayBeRepeated(field));
+    // A key or header that `keep` leaves out mostly repeats a field.
+    for (const field of [...hidden.filter(isListed), ...hidden.filter(({ part }) => part === 'payload')]) {
+      for (const text of textsOf(field))
+        if (text.length >= EQUAL_LENGTH_MIN && !this.sources.has(text)) this.sources.set(text, field.within ?? field);
+    }
+    const delivered = after.flatMap((field) => [field.steps.at(-1), ...textsOf(field)]).join('\0');
+    this.contained = [...this.sources.keys()]
+      .filter(({ length }) => length >= CONTAINED_LENGTH_MIN)
+      .slice(0, SOUGHT_TEXTS_MAX)
+      .filter((text) => delivered.includes(text));
+  }
+
+  equalTo(text: string): Field | undefined {
+    return this.sources.get(text);
+  }
+
+  inside(text: string): Field | undefined {
+    return this.sources.get(this.contained.find((one) => text.includes(one)) ?? '');
+  }
+
+  /** A name such as `customer_id` is no data, even if a hidden text is "customer". */
+  inName(name: string): Field | undefined {
+    return /^[a-z][A-Za-z_]*$/.test(name) ? undefined : this.inside(name);
+  }
+}
+
+/**
+ * Who hides all of `before` or of an update's changes hides no column, so `after` and the key rightly repeat them. And
+ * all of `source` has texts such as "public" or "false", which a row has by chance. A row's other key shares
+ * columns with its present one.
+ */
+function mayBeRepeated(field: Field): boolean {
+  if (isKeyHeader(field) || isInEmptiedRow(field.within ?? field)) return true;
+  const { image } = field.within ?? field;
+  return image === 'before' || image === 'changes' || (field.isMetadata === true && field.within !== undefined);
+}
+
+/** True for a column of `before` under `before.*`. */
+function isInEmptiedRow({ outer }: Field): boolean {
+  return outer?.image === 'before' && hidesEveryMember(outer.rule);
+}
+
+/** For a hidden field: false if it is hidden only because `keep` lacks it. */
+function isListed({ rule }: Field): boolean {
+  return rule.path !== '';
+}
+
+function placeKey({ part, steps }: FieldPlace): string {
+  return JSON.stringify([part, steps]);
+}
+
+function mayBeHashed({ contents }: Field): boolean {
+  return contents.some(({ text, mayBeText, isEmpty }) => text !== undefined || mayBeText || isEmpty);
+}
+
+function textsOf({ contents }: Field): string[] {
+  return contents.flatMap(({ text }) => text ?? []);
+}
+
+function byLastName<Place extends Field | RecordPath>(places: readonly Place[]): Map<string, Place> {
+  return new Map(places.filter(lastNameOf).map((place) => [lastNameOf(place), place]));
+}

@@ -1,0 +1,57 @@
+/** The task that tries a view's lists on recent records (`trial.ts`), and what it carries from slice to slice. */
+import type { HintState } from '../../../engine/filter/advice/hints.js';
+import type { Finding } from '../../../api/filter-request.js';
+import type { SubjectSchemas } from '../../../engine/scan/plan/subject-schemas.js';
+import type { ColumnSample } from './changed-columns.js';
+import type { Effects } from './effects.js';
+import type { FeedSample } from './feed-sample.js';
+import type { Versions } from './former-names.js';
+import type { HashTraps } from './hash-traps.js';
+import type { MissingPath } from './missing-paths.js';
+import type { Namesakes } from './part-namesakes.js';
+import type { LostTypeHeaders } from './type-headers.js';
+
+export interface TrialTerms {
+  readonly kind: 'trial';
+  /** How many matches to show before and after. */
+  readonly maxRecords: number;
+  /** Of the topic's payloads. */
+  readonly latest: SubjectSchemas;
+  /** Only asked for if a path leads into the key. */
+  readonly ofKeys: SubjectSchemas;
+  /** A private view gets notes on what its filter lets through. */
+  readonly isPrivate: boolean;
+}
+
+export interface TrialFound {
+  /** By their indexes in `pathsOf`. */
+  readonly missing: Map<number, MissingPath>;
+  readonly ofSchema: Effects;
+  readonly ofMatches: Effects;
+  /** The rejected records stand in for the matches if there are none. */
+  readonly ofRejected: Effects;
+  /** The paths of `hash` at which the schema has no text. */
+  readonly unhashable: Set<string>;
+  readonly namesakes: Namesakes;
+  readonly versions: Versions;
+  /** The steps to the old row of each change event, as JSON. */
+  readonly events: Set<string>;
+  readonly feed: FeedSample;
+  readonly columns: ColumnSample;
+  /** True once a record or a schema has shown the payload's fields. */
+  knowsPayload: boolean;
+  /** Those that need no record. */
+  privateNotes: readonly Finding[];
+  readonly traps: HashTraps;
+  readonly lostTypeHeaders: LostTypeHeaders;
+  /** What the latest schema means for consumers. */
+  ofConsumers: readonly Finding[];
+  schemaFailure: string | undefined;
+  /** True if a record or the schema had too many fields to look at. */
+  isCut: boolean;
+  /** How often the pass has waited for the schema of a key. */
+  keyLookups: number;
+  hints?: HintState;
+  /** Each is the JSON text of `{before, after}`. */
+  readonly records: string[];
+}

@@ -1,0 +1,23 @@
+/** Finds and names the groups that have offsets on a view's empty topic. */
+import type { TopicReaders } from '../../connectors/kafka/client/offset-lookup.js';
+import type { Commits } from '../../connectors/kafka/client/questions.js';
+
+/** A message names this many groups, and counts the others. */
+const GROUPS_NAMED_MAX = 5;
+
+/** Returns the groups that have a commit or a floor above 0 on the topic, with those offsets. */
+export function groupsPastZeroIn({ commits, floors }: TopicReaders, name: string): Map<string, Commits> {
+  const groups = new Map<string, Commits>();
+  for (const [group, read] of commits.get(name) ?? []) {
+    const places = [...read(), ...(floors.get(name)?.get(group)?.() ?? [])];
+    const past = new Map(places.filter(([, offset]) => offset > 0));
+    if (past.size > 0) groups.set(group, past);
+  }
+  return groups;
+}
+
+/** Such as "the groups audit, billing". */
+export function listed(groups: readonly string[]): string {
+  const more = groups.length > GROUPS_NAMED_MAX ? ` and ${groups.length - GROUPS_NAMED_MAX} more` : '';
+  return `the group${groups.length > 1 ? 's' : ''} ${groups.toSorted().slice(0, GROUPS_NAMED_MAX).join(', ')}${more}`;
+}
