@@ -54,7 +54,7 @@ it('keeps the quick guards, the conformance cases and a scan over HTTP in npm te
   expect(SLOW_FILES.filter((name) => GUARDS.includes(name) || name.includes('conformance'))).toEqual([]);
   const readsCases = /\b(corpus|blockCases|recordCases)[<(]|\/(hidden|two-valued)-cases\.js'/;
   expect(SLOW_FILES.filter((name) => contains(pathOf(name), readsCases))).toEqual([]);
-  expect(filesOf('quick')).toContain(pathOf('http/routes/scan.plain'));
+  expect(filesOf('quick')).toContain(pathOf('server/http/routes/scan.plain'));
 });
 
 it('runs all of a file at a release if it loops over the heavy clients', () => {

@@ -44,14 +44,14 @@ export const FULL_AT_RELEASE: readonly string[] = [
   'integration/private-views/slips.long',
   'integration/tools/differential.long',
   // Other kinds of events, and 1,000 tenants
-  'drift/no-false-alarm.long',
+  'views/drift/no-false-alarm.long',
   // Other settings
   'integration/private-views/hidden-fields.long',
-  'listener/view-logs/hidden-fields.long',
-  'listener/view-logs/large-records.long',
+  'views/proxy/view-logs/hidden-fields.long',
+  'views/proxy/view-logs/large-records.long',
   // Their `releaseTest`s check what the other tests have covered.
-  'filter/differential',
-  'filter/two-valued-differential',
+  'engine/filter/differential',
+  'engine/filter/two-valued-differential',
 ];
 
 /** These run some of their Nodes, brokers or logins at a release, and the others at night. */

@@ -47,7 +47,8 @@ const RUNS_FOR_MINUTES = /\.(release|nightly)\.test\.ts$|^test\/integration\/.*\
 const RUNS_LONGEST = /\/(bench\.nightly|(commands|defaults|mutants|simulation)\.long)\./;
 /** At full size these run dozens or hundreds of consumers, whose sessions time out beside another heavy file. */
 const RUNS_MANY_CLIENTS = /\/(clients\/defaults\.long|progress\/differential\.release)\./;
-const SCAN_TESTS = /^test\/scan\/(pages\/)?(continuation|flush|many-filters|pages\.property|preview|slice)\.test\.ts$/;
+const SCAN_TESTS =
+  /^test\/engine\/scan\/(pages\/)?(continuation|flush|many-filters|pages\.property|preview|slice)\.test\.ts$/;
 
 /** A file that measures memory runs whole, because its other tests warm the process up. */
 const onlyReleaseTestsOf = (testSuite === 'release' ? filesRepeatedForReleaseTests() : [])
@@ -123,7 +124,7 @@ const chosen = filesOf(testSuite).filter((file) => !onSharedBroker.includes(file
 const long = chosen.filter((file) => IS_LONG.test(file));
 const plain = chosen.filter((file) => !long.includes(file) && GENERATES_CODE.test(file));
 const noEval = chosen.filter((file) => !long.includes(file) && !plain.includes(file));
-const scans = testSize === 'quick' ? [] : filesIn('test/scan').filter((file) => SCAN_TESTS.test(file));
+const scans = testSize === 'quick' ? [] : filesIn('test/engine/scan').filter((file) => SCAN_TESTS.test(file));
 const perClient = filesWithoutFetchOnce(testSuite);
 const SHARING_BROKER: Options = { ...PLAIN, globalSetup: 'test/setup/shared-broker.ts' };
 

@@ -5,7 +5,7 @@ import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { beforeAll, describe, expect, it, type TestContext } from 'vitest';
 import { repliesOf } from '../../src/cli/remote/replies.js';
 import { cel, Winnow } from '../../src/client/client.js';
-import { SearchStage, START_MS } from '../http/routes/search-stage.js';
+import { SearchStage, START_MS } from '../search/http/search-stage.js';
 import { MAIN, winnow as runWinnow } from '../support/command.js';
 import { freePorts } from '../support/free-ports.js';
 

@@ -20,7 +20,7 @@ import {
   writeCondition,
 } from '../../src/console/conditions/condition.js';
 import { compileCel } from '../../src/engine/filter/dialect/cel/compile.js';
-import { randomExpression } from '../filter/dialect/cel/random-expression.js';
+import { randomExpression } from '../engine/filter/dialect/cel/random-expression.js';
 import { cachedRegexEngine as regex } from '../support/filter/regex-engine.js';
 import { FUZZ_SUITE, fuzzScale, fuzzSeed } from '../support/fuzz-mode.js';
 import { Seeded } from '../support/random/seeded.js';

@@ -5,7 +5,7 @@
 import type { Mutant } from './mutant.js';
 
 export const LEAKS: Readonly<Record<string, readonly Mutant[]>> = {
-  'test/listener/fetch/gate.test.ts': [
+  'test/views/proxy/fetch/gate.test.ts': [
     {
       rule: "a private view needs the broker's yes, and not just the lack of a no",
       file: 'src/views/proxy/fetch/gate.ts',
@@ -37,7 +37,7 @@ export const LEAKS: Readonly<Record<string, readonly Mutant[]>> = {
       to: 'if (view.private) return view.topic;',
     },
   ],
-  'test/listener/rights.test.ts': [
+  'test/views/proxy/rights.test.ts': [
     {
       rule: 'a revocation holds after a second',
       file: 'src/views/proxy/rights.ts',
@@ -69,7 +69,7 @@ export const LEAKS: Readonly<Record<string, readonly Mutant[]>> = {
       to: "return 'granted';",
     },
   ],
-  'test/rewrite/json.test.ts': [
+  'test/engine/rewrite/json.test.ts': [
     {
       rule: '`hide` takes a name in any letter case',
       file: 'src/engine/rewrite/field-rule.ts',
@@ -101,7 +101,7 @@ export const LEAKS: Readonly<Record<string, readonly Mutant[]>> = {
       to: 'out.copy(bytes, start, end);',
     },
   ],
-  'test/rewrite/paths.plain.test.ts': [
+  'test/engine/rewrite/paths.plain.test.ts': [
     {
       rule: '`hide` takes a flattened name',
       file: 'src/engine/rewrite/field-rule.ts',
@@ -109,7 +109,7 @@ export const LEAKS: Readonly<Record<string, readonly Mutant[]>> = {
       to: 'undefined',
     },
   ],
-  'test/rewrite/avro.plain.test.ts': [
+  'test/engine/rewrite/avro.plain.test.ts': [
     {
       rule: 'a hidden Avro field is emptied',
       file: 'src/engine/rewrite/avro/rewriter.ts',
@@ -123,7 +123,7 @@ export const LEAKS: Readonly<Record<string, readonly Mutant[]>> = {
       to: 'return true;',
     },
   ],
-  'test/rewrite/protobuf.test.ts': [
+  'test/engine/rewrite/protobuf.test.ts': [
     {
       rule: 'a Protobuf field that the schema lacks is left out',
       file: 'src/engine/rewrite/protobuf/rewriter.ts',

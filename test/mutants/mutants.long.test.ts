@@ -40,7 +40,15 @@ const checkout = mkdtempSync(join(tmpdir(), 'winnow-mutants-'));
 const copy = join(checkout, 'dist');
 
 beforeAll(() => {
-  for (const folder of ['src', 'workers', 'test/support', 'test/mutants', 'test/cli', 'test/life', 'test/listener']) {
+  for (const folder of [
+    'src',
+    'workers',
+    'test/support',
+    'test/mutants',
+    'test/cli',
+    'test/views/life',
+    'test/views/proxy',
+  ]) {
     cpSync(join(ROOT, 'dist', folder), join(copy, folder), { recursive: true });
   }
   for (const path of ['test/conformance', KERNEL, ...Object.keys({ ...LEAKS, ...POSITION_MUTANTS })])

@@ -5,7 +5,7 @@
 import type { Mutant } from './mutant.js';
 
 export const POSITION_MUTANTS: Readonly<Record<string, readonly Mutant[]>> = {
-  'test/life/situations.long.test.ts': [
+  'test/views/life/situations.long.test.ts': [
     {
       rule: "a copy to the log's end skips no record of an open transaction",
       file: 'src/views/positions/copy.ts',
@@ -49,7 +49,7 @@ export const POSITION_MUTANTS: Readonly<Record<string, readonly Mutant[]>> = {
       to: 'one.number > restored.number + 1',
     },
   ],
-  'test/positions/offset-plan.test.ts': [
+  'test/views/positions/offset-plan.test.ts': [
     {
       rule: "a copy never puts a group below the log's start",
       file: 'src/views/positions/plans/copy-plan.ts',

@@ -2,7 +2,7 @@
 import { beforeAll, describe, expect, it, vi } from 'vitest';
 import { cel } from '../../src/client/client.js';
 import { usualPartitions } from '../../src/search/by-key/partitioners.js';
-import { SearchStage, START_MS } from '../http/routes/search-stage.js';
+import { SearchStage, START_MS } from './http/search-stage.js';
 import { winnow } from '../support/command.js';
 import { Seeded } from '../support/random/seeded.js';
 

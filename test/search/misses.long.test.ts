@@ -1,7 +1,7 @@
 /** A search says what it couldn't have found: records that are deleted, and records without a time. */
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { fileNameOf } from '../../src/engine/source/files/segment-name.js';
-import { SearchStage, START_MS } from '../http/routes/search-stage.js';
+import { SearchStage, START_MS } from './http/search-stage.js';
 import { winnow } from '../support/command.js';
 import { kafkaBatch } from '../support/kafka/kafka-writer.js';
 import { newFolder, removeFolders, writeUnder } from '../support/scan/column-store.js';

@@ -6,7 +6,7 @@ import { cel, Winnow } from '../../src/client/client.js';
 import { type ApiKey, readApiKeys } from '../../src/config/grant.js';
 import { WindowScans } from '../../src/search/windows/window-scans.js';
 import type { SearchFrame } from '../../src/api/browse/search.js';
-import { type Base, LOGIN, Stage } from '../listener/view-logs/stage.js';
+import { type Base, LOGIN, Stage } from '../views/proxy/view-logs/stage.js';
 import { winnow } from '../support/command.js';
 import { ask, serviceWith, type TestService } from '../support/http-service.js';
 import { MockRegistry } from '../support/mock-registry.js';

@@ -1,6 +1,6 @@
 /** The pool with a worker that hangs or hoards memory: its task is answered, and the worker is replaced. */
 import { expect, it } from 'vitest';
-import { answering, problemOfReply, SETUP, start, taskOf } from '../../pool/misbehaving-pool.js';
+import { answering, problemOfReply, SETUP, start, taskOf } from '../../server/pool/misbehaving-pool.js';
 
 it('a worker that hoards memory is a retryable problem, and is replaced', async () => {
   const { pool, restarts } = await start();

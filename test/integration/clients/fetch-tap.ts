@@ -1,7 +1,7 @@
 /** Records what clients ask for in their fetches, and the batches that they get. */
 import { readFetchReply, readFetchRequest } from '../../../src/views/proxy/fetch-messages.js';
 import { readRequest, replyBody, type Request } from '../../../src/views/proxy/request.js';
-import { onMessages } from '../../listener/relay/stage.js';
+import { onMessages } from '../../views/proxy/relay/stage.js';
 import type { Tap } from '../listener/balancer.js';
 
 /** One partition of a reply. */

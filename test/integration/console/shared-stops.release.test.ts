@@ -1,7 +1,7 @@
 /** Views that are stuck at one record, against a mock cluster. */
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { cel, Winnow } from '../../../src/client/client.js';
-import { Consumer } from '../../listener/view-logs/consumer.js';
+import { Consumer } from '../../views/proxy/view-logs/consumer.js';
 import { LogBroker } from '../../support/kafka/log-broker.js';
 import { expectAccessible, expectSoon, Stage } from './stage.js';
 

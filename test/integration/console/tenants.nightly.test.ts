@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { cel } from '../../../src/client/client.js';
 import { runHere } from '../../cli/run-here.js';
-import { Consumer } from '../../listener/view-logs/consumer.js';
+import { Consumer } from '../../views/proxy/view-logs/consumer.js';
 import { LogBroker } from '../../support/kafka/log-broker.js';
 import { expectAccessible, expectBrief, expectSoon, expectTidy, retype, Stage } from './stage.js';
 

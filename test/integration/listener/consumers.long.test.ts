@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { connect } from 'node:net';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { cel, laser, type Membership } from '../../../src/client/client.js';
-import { framed, requestOf, text } from '../../listener/relay/stage.js';
+import { framed, requestOf, text } from '../../views/proxy/relay/stage.js';
 import { type Consumer, LIBRARIES, type Library } from '../../support/consumers/driver.js';
 import { KafkaClient } from '../../support/kafka/kafka-broker-client.js';
 import { testedKafkaVersions } from '../../support/kafka/kafka-broker.js';

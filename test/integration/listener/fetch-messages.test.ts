@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { BrokenMessage } from '../../../src/connectors/kafka/protocol/message-reader.js';
 import { REQUEST_ITEMS_MAX } from '../../../src/core/limits/broker-limits.js';
 import { readFetchRequest } from '../../../src/views/proxy/fetch-messages.js';
-import { REWRITES } from '../../listener/fetch/rewrites.js';
+import { REWRITES } from '../../views/proxy/fetch/rewrites.js';
 import { FUZZ_SUITE, fuzzScale, fuzzSeed } from '../../support/fuzz-mode.js';
 import { Seeded } from '../../support/random/seeded.js';
 import { Definition, type Message } from './definitions.js';

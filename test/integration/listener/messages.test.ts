@@ -8,7 +8,7 @@ import { FUZZ_SUITE, fuzzScale, fuzzSeed } from '../../support/fuzz-mode.js';
 import { Seeded } from '../../support/random/seeded.js';
 import { covers, readDefinitions } from '../../support/kafka/kafka-definitions.js';
 import { sample, type Values } from './samples.js';
-import { requestOf } from '../../listener/relay/stage.js';
+import { requestOf } from '../../views/proxy/relay/stage.js';
 
 const definitions = readDefinitions();
 const KINDS = [...APIS_BY_KEY].flatMap(([key, { name, oldest, newest, flexibleFrom }]) =>

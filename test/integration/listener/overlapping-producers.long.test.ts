@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
 import { readRequest } from '../../../src/views/proxy/request.js';
-import { HOST, onMessages } from '../../listener/relay/stage.js';
+import { HOST, onMessages } from '../../views/proxy/relay/stage.js';
 import { confluentFolder } from '../../support/consumers/libraries.js';
 import { startDelayingRelay } from '../../support/delaying-relay.js';
 import { freePorts } from '../../support/free-ports.js';

@@ -6,7 +6,7 @@ import { pipeline } from 'node:stream';
 import { afterEach, expect, it, onTestFinished, vi } from 'vitest';
 import { startService } from '../../../bench/service-process.js';
 import type { CheckReport } from '../../../src/cli/admin/kafka-report.js';
-import { HOST, MockBroker } from '../../listener/relay/stage.js';
+import { HOST, MockBroker } from '../../views/proxy/relay/stage.js';
 import { makeIdentity } from '../../support/certificates.js';
 import { MAIN, winnow } from '../../support/command.js';
 import { UiProcess } from '../../support/console/ui-process.js';

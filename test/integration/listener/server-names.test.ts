@@ -7,7 +7,7 @@ import type { ConnectionOptions } from 'node:tls';
 import { afterAll, describe, expect, it } from 'vitest';
 import { METADATA } from '../../../src/connectors/kafka/protocol/messages.js';
 import { BROKER_PORTS_MAX } from '../../../src/views/proxy/limits.js';
-import { HOST, listenTo, loginOf, MockBroker, RawClient, until } from '../../listener/relay/stage.js';
+import { HOST, listenTo, loginOf, MockBroker, RawClient, until } from '../../views/proxy/relay/stage.js';
 import { makeIdentity } from '../../support/certificates.js';
 import { freePorts } from '../../support/free-ports.js';
 

@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { greeterOf } from '../../../src/views/proxy/transport.js';
-import { HOST, listenTo, MIB, MockBroker, portOf, RawClient } from '../../listener/relay/stage.js';
+import { HOST, listenTo, MIB, MockBroker, portOf, RawClient } from '../../views/proxy/relay/stage.js';
 import { makeIdentity } from '../../support/certificates.js';
 
 describe('TLS', () => {

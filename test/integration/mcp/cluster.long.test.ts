@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import { readdirSync, readFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { Winnow } from '../../../src/client/client.js';
-import { only, Stage } from '../../listener/view-logs/stage.js';
+import { only, Stage } from '../../views/proxy/view-logs/stage.js';
 import { winnow } from '../../support/command.js';
 import { serviceWith } from '../../support/http-service.js';
 import { releaseTest } from '../../support/release-test.js';

@@ -206,7 +206,7 @@ export function itHasTypesIn(project: Project): void {
         'timers.d.ts',
         "declare module 'node:timers/promises' { function setTimeout(ms: number): Promise<void>; }",
       );
-      // The log server uses nothing of the package, and test/http/log-server-types.long.test.ts checks it with Node's types.
+      // The log server uses nothing of the package, and test/server/http/log-server-types.long.test.ts checks it with Node's types.
       const files = readdirSync(project.folder).filter((name) => name.endsWith('.ts') && name !== 'log-server.ts');
       expect(files.length).toBeGreaterThan(1);
       await succeeds(project.run(join(ROOT, 'node_modules/typescript/bin/tsc'), ['--strict', ...files]));

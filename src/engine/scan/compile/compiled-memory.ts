@@ -1,7 +1,7 @@
 /**
  * Estimates the memory of compiled filters and programs, for the bounds of a worker's caches. It counts a filter's
  * parts, because its text says little: `in [1,2,3]` takes many times the memory of a string of the same length.
- * `test/scan/compile/memory-estimates.long.test.ts` compares the estimates with the heap.
+ * `test/engine/scan/compile/memory-estimates.long.test.ts` compares the estimates with the heap.
  */
 import type { Problem } from '../../../core/error-codes.js';
 import { forEachLeaf, type Leaf, type Literal } from '../../filter/ir.js';

@@ -22,7 +22,7 @@
  *   like corruption to older code, so one release learns to read it and the next writes it.
  * - Keep it short. In PostgreSQL it locks `catalog_schema`, which every transaction reads first.
  *
- * `test/catalog/next-release.long.test.ts` enforces what may be added and the named columns, and runs today's code under a
+ * `test/server/catalog/next-release.long.test.ts` enforces what may be added and the named columns, and runs today's code under a
  * made-up next migration. It takes the last release's schema from the newest folder `test/fixtures/release-VERSION`.
  */
 import { setTimeout as pause } from 'node:timers/promises';

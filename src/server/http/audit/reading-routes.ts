@@ -1,6 +1,6 @@
 /**
  * The routes that let a caller learn something from records, by their ids. Each notes its reads, and its refusals get
- * a line too. `test/audit/routes.test.ts` lists all others, so a new route has to join one of the two lists.
+ * a line too. `test/server/audit/routes.test.ts` lists all others, so a new route has to join one of the two lists.
  */
 export const READING_ROUTES: ReadonlySet<string> = new Set([
   'scan',

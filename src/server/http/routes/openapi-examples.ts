@@ -1,6 +1,6 @@
 /**
  * The examples in `/openapi.json` that several resources share, and all that name a filter language. They are only
- * documentation. `test/http/routes/openapi-replies.long.test.ts` compares them with a real service.
+ * documentation. `test/server/http/routes/openapi-replies.long.test.ts` compares them with a real service.
  */
 import { CODEC_NAMES, COMMON_CODECS } from '../../../core/codecs.js';
 import { CEL_LIMITS } from '../../../core/limits/expression-limits.js';

@@ -9,7 +9,7 @@
  * Invariant: a method throws a `Refusal`, or the reason of its caller's signal.
  *
  * A new log answers in place of all stores if `startRuntime` or `startService` gets it in `inputs`, as in
- * `test/run/own-log.test.ts`. To serve it beside them, add it to `Logs.of`. The list in `src/search/http/topics.ts`,
+ * `test/server/run/own-log.test.ts`. To serve it beside them, add it to `Logs.of`. The list in `src/search/http/topics.ts`,
  * `defaultLogOf` and `findLog` take their names from the configuration.
  */
 import { Refusal } from '../../../core/error-codes.js';

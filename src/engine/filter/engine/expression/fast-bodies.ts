@@ -1,6 +1,6 @@
 /**
  * The functions that the engine runs on its operands, without allocating. Each must give what the bodies in its
- * declaration give (`../../functions/`), and spend the same work. `test/filter/functions/` compares the two.
+ * declaration give (`../../functions/`), and spend the same work. `test/engine/filter/functions/` compares the two.
  *
  * A function that isn't listed here works too, through `obvious-body.ts`.
  */

@@ -1,0 +1,78 @@
+/** The kernel's JSON shape cache changes no result, and one program's data doesn't take the fast path from another. */
+import { describe, expect, it } from 'vitest';
+import { runShapeDifferential, ShapeReader } from '../../../support/codec/shape-differential.js';
+import { FUZZ_SUITE, fuzzScale, fuzzSeed } from '../../../support/fuzz-mode.js';
+import { newKernel } from '../../../support/kernel.js';
+
+const kernel = newKernel();
+
+function order(index: number): string {
+  const customer = { name: `Customer number ${index}`, email: `customer-${index}@example.com` };
+  return JSON.stringify({ id: index, customer, note: 'Please leave it at the side gate.' });
+}
+
+/** A record with `count` keys that no other record has. */
+function uniqueKeys(index: number, count: number): string {
+  return `{${Array.from({ length: count }, (_, key) => `"key-${index}-${key}":1`).join()}}`;
+}
+
+/** Checks `count` records, and returns how many of them the fast path has answered for the walker and the prefilter. */
+function countHits(reader: ShapeReader, count: number, record: (index: number) => string): number[] {
+  const { walkerHits, prefilterHits } = reader;
+  for (let index = 0; index < count; index++) reader.check(Buffer.from(record(index)));
+  return [reader.walkerHits - walkerHits, reader.prefilterHits - prefilterHits];
+}
+
+describe('the JSON shape cache', FUZZ_SUITE, () => {
+  it('gives the reasons and slots of the decoder for random and damaged records, and answers most valid ones', () => {
+    const { records, valid, walkerHits, prefilterHits } = runShapeDifferential(
+      fuzzSeed(1),
+      fuzzScale(800_000, 10_000_000),
+    );
+    expect(valid / records).toBeGreaterThan(0.2);
+    expect(valid / records).toBeLessThan(0.6);
+    expect(walkerHits / valid).toBeGreaterThan(0.8);
+    expect(prefilterHits / valid).toBeGreaterThan(0.8);
+  });
+
+  it.each([
+    ['indented records', (index: number) => JSON.stringify(JSON.parse(order(index)), null, 2)],
+    ['keys and texts beyond ASCII', (index: number) => `{"größe":"衛星 ${index}\\n","note":${order(index)}}`],
+    ['optional and null members', (index: number) => `{${['', '"a":null,', '"a":[1],'][index % 3]}"b":${order(1)}}`],
+    ['arrays with a wanted index', (index: number) => `{"a":[${Array.from({ length: index % 5 }, () => order(1))}]}`],
+  ])('answers all %s', (_, record) => {
+    expect(countHits(new ShapeReader(kernel, [['a', 2, 'id'], ['größe']]), 500, record)).toEqual([500, 500]);
+  });
+
+  it('pauses only for the program whose records never repeat a shape, and tries again later', () => {
+    const [regular, irregular] = [new ShapeReader(kernel, [['id']]), new ShapeReader(kernel, [['id']])];
+    countHits(irregular, 200, (index) => uniqueKeys(index, 20));
+    for (let turn = 0; turn < 3; turn++) {
+      expect(countHits(regular, 10, order)).toEqual([10, 10]);
+      expect(countHits(irregular, 10, order)).toEqual([0, 0]);
+    }
+    countHits(irregular, 20, () => `["${'x'.repeat(1_000_000)}"]`);
+    expect(countHits(irregular, 10, order)).toEqual([10, 10]);
+  });
+
+  it('learns again after thousands of other programs have filled the cache', () => {
+    const first = new ShapeReader(kernel, [['customer', 'name']]);
+    // Each program takes about 2 KiB for its walker and as much for its prefilter, so the cache fills twice.
+    for (let program = 0; program < 2500; program++) {
+      countHits(new ShapeReader(kernel, [[`key-${program}-3`]]), 2, () => uniqueKeys(program, 24));
+      // The record during which the cache is emptied goes to the bitmaps.
+      if (program % 100 === 0) expect(Math.min(...countHits(first, 3, order))).toBeGreaterThanOrEqual(2);
+    }
+  });
+
+  it('leaves a record to the bitmaps if it is past a limit of the cache', () => {
+    const hitsOf = (text: string): number[] => countHits(new ShapeReader(kernel, [[], [0]], 127), 2, () => text);
+    const withKey = (stepBytes: number): string => `{"${'k'.repeat(stepBytes - 5)}":""}`;
+    expect([hitsOf(withKey(512)), hitsOf(withKey(513))].flat()).toEqual([2, 2, 0, 0]);
+    const withText = (bytes: number): string => `["${'x'.repeat(bytes - 4)}"]`;
+    expect([hitsOf(withText(2 ** 20)), hitsOf(withText(2 ** 20 + 1))].flat()).toEqual([2, 2, 0, 0]);
+    const nested = (depth: number): string => `${'['.repeat(depth)}1${']'.repeat(depth)}`;
+    expect([hitsOf(nested(127)), hitsOf(nested(128))].flat()).toEqual([2, 2, 0, 0]);
+    expect(hitsOf(uniqueKeys(0, 50_000))).toEqual([0, 0]);
+  });
+});

@@ -1,0 +1,331 @@
+/** A wrong first filter is told so on every route (docs/contract/scan-protocol.md §2 "Hints"). */
+import { createHash } from 'node:crypto';
+import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { Winnow } from '../../../src/client/client.js';
+import type { Warning } from '../../../src/api/warnings.js';
+import { newCatalog } from '../../support/catalog/catalog.js';
+import { winnow } from '../../support/command.js';
+import { ask, framesOfText, serviceWith, stopServices, type TestService } from '../../support/http-service.js';
+import { LogBroker } from '../../support/kafka/log-broker.js';
+import { newFolder, removeFolders, writeUnder } from '../../support/scan/column-store.js';
+
+const RECORDS = Array.from({ length: 120 }, (_, n) => ({
+  n,
+  status: n % 10 === 0 ? '503' : '200',
+  level: n % 3 === 0 ? 'error' : 'info',
+  'detail-type': n % 2 === 0 ? 'A' : 'B',
+  'id.port': n % 5 === 0 ? 53 : 80,
+  headers: n % 4 === 0 ? {} : { host: 'a' },
+  payload: { action: n % 4 === 0 ? 'opened' : 'closed' },
+  code: n % 2 === 0 ? 500 - (n % 3) : String(500 - (n % 3)),
+  ids: [String(n % 8)],
+  type: n % 2 === 0 ? 'order.paid' : 'user.new',
+  at: `2026-03-02T${String(n % 24).padStart(2, '0')}:30:00Z`,
+  text: n % 6 === 0 ? 'an error here' : 'no errors',
+  ...(n % 8 === 0 && { errorCode: 'Denied' }),
+}));
+type Row = (typeof RECORDS)[number];
+
+/** The filter, the part of it that the hint replaces, the records that were meant, and the level in a view's check. */
+const MISTAKES: [filter: string, part: string, isMeant: (row: Row) => boolean, level: string][] = [
+  ['payload.action == "opened"', 'payload.action', (row) => row.payload.action === 'opened', 'mistake'],
+  ['!has(headers.host)', 'headers.host', (row) => !('host' in row.headers), 'mistake'],
+  ['detail-type == "A"', 'detail-type', (row) => row['detail-type'] === 'A', 'mistake'],
+  ['id.port == 53', 'id.port', (row) => row['id.port'] === 53, 'mistake'],
+  ['levle == "error"', 'levle', (row) => row.level === 'error', 'mistake'],
+  ['status != 200', 'status != 200', (row) => row.status !== '200', 'mistake'],
+  ['level == "ERROR"', 'level == "ERROR"', (row) => row.level === 'error', 'mistake'],
+  ['code == 500', 'code == 500', (row) => Number(row.code) === 500, 'note'],
+  ['7 in ids', '7 in ids', (row) => row.ids.includes('7'), 'note'],
+  ['type == "order.*"', 'type == "order.*"', (row) => row.type.startsWith('order.'), 'note'],
+  ['errorCode == null', 'errorCode == null', (row) => row.errorCode === undefined, 'note'],
+  ['at >= "2026-03-02 20:00"', 'at >= "2026-03-02 20:00"', (row) => row.n % 24 >= 20, 'note'],
+  [String.raw`text.matches("\berror\b")`, String.raw`"\berror\b"`, (row) => /\berror\b/.test(row.text), 'note'],
+];
+
+const STORED = { source: { stream: 'main', topic: 'events' }, broker: 'main' };
+const READ = 'scan stream:*/* broker:*/*';
+const KEYS = {
+  owner: `${READ} admin filter:admin:*/*/* filter:write:*/*/* filter:read:*/*/* source:read:*/*/* offset:store:*/*/*`,
+  other: READ,
+  member: 'source:read:*/*/* filter:read:*/*/*',
+};
+
+const schemas = newFolder();
+let broker: LogBroker;
+let service: TestService;
+let removeCatalog: () => Promise<void>;
+let topics = 0;
+
+beforeAll(async () => {
+  broker = await LogBroker.start();
+  broker.add('events', { partitions: 1 });
+  broker.log('events', 0).append(RECORDS.map((row) => JSON.stringify(row)));
+  writeUnder(
+    schemas,
+    '1.Van.proto',
+    'syntax = "proto2"; message Van { optional int32 seats = 1 [default = 3]; optional int32 id = 2; }',
+  );
+  const { catalog, remove } = await newCatalog();
+  removeCatalog = remove;
+  const keys = Object.entries(KEYS).map(
+    ([key, grants]) => `${key} sha256:${createHash('sha256').update(key).digest('hex')} ${grants}`,
+  );
+  service = await serviceWith(
+    {
+      ...broker.env,
+      WINNOW_BROKERS_MAIN: `kafka://${broker.address}`,
+      WINNOW_AUTH_KEYS: keys.join(),
+      WINNOW_POOL_WORKERS: '1',
+      WINNOW_SCHEMAS_FOLDER: schemas,
+    },
+    { catalog },
+  );
+});
+afterAll(async () => {
+  await stopServices();
+  broker.stop();
+  await removeCatalog();
+  removeFolders();
+  vi.unstubAllEnvs();
+});
+
+async function post(path: string, body: object, key = 'owner', accept = 'application/json'): Promise<any[]> {
+  const headers = { authorization: `Bearer ${key}`, accept };
+  const { status, text } = await ask(service, { path, headers, body: JSON.stringify(body) });
+  expect(status, text).toBe(200);
+  return framesOfText(text);
+}
+
+const NDJSON = 'application/x-ndjson';
+const where = (filter_text: string) => ({ dialect: 'cel', filter_text });
+const entries = (...filters: string[]) => filters.map((filter, at) => ({ id: `f${at}`, ...where(filter) }));
+const inline = (rows: readonly object[], topic = `inline-${topics++}`) => ({
+  source: { stream: 'app', topic },
+  partition_id: 0,
+  segments: [{ records: rows.map((row, offset) => ({ offset, payload_text: JSON.stringify(row) })) }],
+});
+
+function scan(place: object, filters: object[], more: object = {}, key?: string): Promise<any[]> {
+  const body = { v: 1, ...place, filters, reply: 'offsets', count: 1000, deadline_ms: 60_000, ...more };
+  return post('/v1/scan', body, key, 'pages' in more ? NDJSON : undefined);
+}
+
+/** The texts of all warnings in a reply, apart from those that every negation or regex gets. */
+function hintsIn(frames: any[]): string[] {
+  return frames
+    .flatMap((frame) => [frame, ...(frame.filters ?? [])])
+    .flatMap((part): Warning[] => part.warnings ?? [])
+    .filter(({ reason }) => !['not_over_missing', 'heavy', 'not_checked'].includes(reason))
+    .map(({ hint }) => hint);
+}
+
+async function checkView(filter: string): Promise<Warning[]> {
+  const [{ findings }] = await post('/v1/filters/check', { view: 'new', topic: 'events', ...where(filter) });
+  return findings.filter(({ reason }: Warning) => reason !== 'idle_partitions');
+}
+
+async function groupWith(filter: string): Promise<string> {
+  const group = `group-${topics++}`;
+  const client = new Winnow({ address: service.address, token: 'owner', onWarning: () => undefined });
+  const topic = client.stream(STORED.source.stream).topic('events', { broker: STORED.broker });
+  await topic.consumerGroup(group).create({ filter: { dialect: 'cel', filter } });
+  return group;
+}
+
+/** What each route says about a filter. */
+const ROUTES: Record<string, (filter: string) => Promise<string[]>> = {
+  page: async (filter) => hintsIn(await scan(inline(RECORDS), entries(filter))),
+  stream: async (filter) => hintsIn(await scan(inline(RECORDS), entries(filter), { pages: 0, count: 7 })),
+  sparse: async (filter) => hintsIn(await scan(inline(RECORDS), entries('n > 3', filter), { pages: 0, sparse: true })),
+  broker: async (filter) => hintsIn(await scan({ ...STORED, partition_id: 0 }, entries(filter), { pages: 0 })),
+  search: async (filter) => hintsIn(await post('/v1/search', { ...STORED, ...where(filter) }, 'owner', NDJSON)),
+  async preview(filter) {
+    const frames = await post('/v1/filters/preview', { ...inline(RECORDS), ...where(filter) });
+    return [...(frames[0].hints ?? []), ...hintsIn(frames)];
+  },
+  check: async (filter) => (await checkView(filter)).map(({ hint }) => hint),
+  grep: (filter) => grep([filter], RECORDS.map((row) => `${JSON.stringify(row)}\n`).join('')),
+};
+
+async function grep(words: string[], input?: string): Promise<string[]> {
+  const { error } = await winnow(['grep', ...words], input);
+  return error.split('\n').filter((line) => line !== '' && !/not_over_missing|heavy/.test(line));
+}
+
+const offerIn = (hints: string[]): string | undefined => /(?:did you mean|write) `([^`]+)`/i.exec(hints.join(' '))?.[1];
+
+describe.each(MISTAKES)('%s', (filter, part, isMeant, level) => {
+  it('gets the same offer on every route, and that selects what was meant', async () => {
+    const meant = RECORDS.filter(isMeant).map(({ n }) => n);
+    const offsetsOf = async (text: string) => (await scan(inline(RECORDS), entries(text)))[0].offsets;
+    expect(await offsetsOf(filter)).not.toEqual(meant);
+    const offers: Record<string, string | undefined> = {};
+    for (const [name, route] of Object.entries(ROUTES)) offers[name] = offerIn(await route(filter));
+    expect(offers).toEqual(Object.fromEntries(Object.keys(ROUTES).map((name) => [name, offers['preview']])));
+    expect(await offsetsOf(filter.replace(part, () => offers['preview']!))).toEqual(meant);
+  });
+
+  it(`is a ${level} in the check of a view`, async () => {
+    expect([...new Set((await checkView(filter)).map((finding) => finding.level))]).toEqual([level]);
+  });
+});
+
+it.each(['payload.payload.action == "merged"', 'n > 5000', 'errorCode == "Other"', 'level == "error" && n < 50'])(
+  'the correct filter %s gets no hint on any route',
+  async (filter) => {
+    for (const [name, route] of Object.entries(ROUTES)) expect(await route(filter), name).toEqual([]);
+  },
+);
+
+it.each(['levle == "error"', 'status != 200', 'code == 500'])(
+  'grep on a topic, also through the service, gives one hint for %s',
+  async (filter) => {
+    const offer = offerIn(await ROUTES['page']!(filter))!;
+    vi.stubEnv('WINNOW_TOKEN', 'owner');
+    for (const input of [[`kafka://${broker.address}/events`], ['main/events', '--address', service.address]]) {
+      const said = await grep([filter, ...input]);
+      expect(
+        said.filter((line) => line.includes(offer)),
+        said.join('\n'),
+      ).toHaveLength(1);
+    }
+  },
+);
+
+it('a proto2 default gets the same offer on every route, and that selects what was meant', async () => {
+  // Three seats, the default of three, and five.
+  const vans = ['\x08\x03', '\x10\x01', '\x08\x05'];
+  broker.add('vans', { partitions: 1 });
+  broker.log('vans', 0).append(vans);
+  const stored = { broker: 'main', source: { stream: 'main', topic: 'vans' } };
+  const sent = {
+    ...inline([]),
+    segments: [{ records: vans.map((payload_text, offset) => ({ offset, payload_text })) }],
+  };
+  const ofVans = (text: string) => ({ ...where(text), codec: 'protobuf', schema_refs: [1] });
+  const filter = ofVans('seats == 3');
+  const filters = [{ id: 'f', ...filter }];
+  const [{ findings }] = await post('/v1/filters/check', { view: 'new', topic: 'vans', ...filter });
+  const flags = ['--codec', 'protobuf', '--schema-ref', '1', '--schemas', schemas];
+  const offers = [
+    hintsIn(await scan(sent, filters)),
+    hintsIn(await scan(sent, filters, { pages: 0 })),
+    hintsIn(await scan(sent, filters, { pages: 0, sparse: true })),
+    hintsIn(await scan({ ...stored, partition_id: 0 }, filters, { pages: 0 })),
+    hintsIn(await post('/v1/search', { ...stored, ...filter }, 'owner', NDJSON)),
+    hintsIn(await post('/v1/filters/preview', { ...sent, ...filter })),
+    hintsIn([{ warnings: findings }]),
+    await grep(['seats == 3', `kafka://${broker.address}/vans`, ...flags]),
+  ].map(offerIn);
+  expect(offers).toEqual(offers.map(() => offers[0]));
+  const offsetsOf = async (text: string) => (await scan(sent, [{ id: 'f', ...ofVans(text) }]))[0].offsets;
+  expect([await offsetsOf('seats == 3'), await offsetsOf(offers[0]!)]).toEqual([[0], [0, 1]]);
+});
+
+describe('the sample of a scan', () => {
+  const MISSPELT = entries('levle == "error"');
+  const TOLD = [expect.stringContaining('`level`')];
+
+  it('goes on over small scans, and raises no alarm before it is large enough', async () => {
+    const said: string[][] = [];
+    for (const row of RECORDS.slice(0, 17)) said.push(hintsIn(await scan(inline([row], 'trickle'), MISSPELT)));
+    expect(said).toEqual([...Array.from({ length: 15 }, () => []), TOLD, TOLD]);
+  });
+
+  it('takes a rare field for no mistake', async () => {
+    const rare = entries('refund.reason == "late"');
+    expect(hintsIn(await scan(inline(RECORDS.slice(0, 50), 'rare'), rare))).toEqual([]);
+    expect(hintsIn(await scan(inline([{ refund: { reason: 'other' } }], 'rare'), rare))).toEqual([]);
+    expect(hintsIn(await scan(inline(RECORDS, 'rare'), rare))).toEqual([]);
+    expect(hintsIn(await scan(inline(RECORDS), rare))).toEqual([expect.stringContaining('`refund')]);
+  });
+
+  it.each(['refund.reason == "late"', 'headers.refund == "late"', 'level == refund'])(
+    'raises no alarm about %s if it lacks some of the records',
+    async (filter) => {
+      const many = Array.from({ length: 1100 }, (_, n) => RECORDS[n % RECORDS.length]!);
+      expect(hintsIn(await scan(inline(many), entries(filter)))).toEqual([]);
+      const topic = `whole-${topics++}`;
+      expect(hintsIn(await scan(inline(RECORDS, topic), entries(filter)))).toHaveLength(1);
+      expect(hintsIn(await scan(inline([{ refund: { reason: 'other' } }], topic), entries(filter)))).toEqual([]);
+    },
+  );
+
+  it('takes no record from beyond `until`', async () => {
+    broker.add('timed', { partitions: 1 });
+    const values = (code: unknown): string[] => Array.from({ length: 20 }, () => JSON.stringify({ code }));
+    broker.log('timed', 0).append(values(500), { each: { timestamp: 1000 } });
+    broker.log('timed', 0).append(values('500'), { each: { timestamp: 3000 } });
+    const place = { broker: 'main', source: { stream: 'main', topic: 'timed' } };
+    const hintsWith = async (filter: string, more: object) => [
+      hintsIn(await scan({ ...place, partition_id: 0 }, entries(filter), { pages: 0, ...more })).length,
+      hintsIn(await post('/v1/search', { ...place, ...where(filter), ...more }, 'owner', NDJSON)).length,
+    ];
+    expect(await hintsWith('code == 500', { until: { timestamp: 2_000_000 } })).toEqual([0, 0]);
+    expect(await hintsWith('code >= 500', {})).toEqual([1, 1]);
+  });
+
+  it('takes no record of an aborted or open transaction', async () => {
+    broker.add('doubtful', { partitions: 1 });
+    const log = broker.log('doubtful', 0);
+    const values = (code: unknown): string[] => Array.from({ length: 20 }, () => JSON.stringify({ code }));
+    log.append(values('500'), { producer: 7 });
+    log.endTransaction(7, 'abort');
+    log.append(values(500));
+    log.append(values('500'), { producer: 8 });
+    const place = { broker: 'main', source: { stream: 'main', topic: 'doubtful' } };
+    const hintsFor = async (filter: string) => [
+      hintsIn(await scan({ ...place, partition_id: 0 }, entries(filter), { pages: 0 })).length,
+      hintsIn(await post('/v1/search', { ...place, ...where(filter) }, 'owner', NDJSON)).length,
+    ];
+    expect(await hintsFor('code == 500')).toEqual([0, 0]);
+    log.endTransaction(8, 'commit');
+    expect(await hintsFor('code >= 500')).toEqual([1, 1]);
+  });
+
+  it('is cached for one caller and one topic', async () => {
+    const hintsAfter = async (topic: string, key: string) =>
+      hintsIn(await scan(inline([{}], topic), MISSPELT, {}, key));
+    await scan(inline(RECORDS, 'mine'), MISSPELT);
+    expect(await hintsAfter('mine', 'owner')).toEqual(TOLD);
+    expect(await hintsAfter('mine', 'other')).toEqual([]);
+    expect(await hintsAfter('theirs', 'owner')).toEqual([]);
+  });
+
+  it('explains no lack of matches if later records match', async () => {
+    await scan(inline(RECORDS, 'corrected'), MISSPELT);
+    const [page] = await scan(inline([{ levle: 'error' }], 'corrected'), MISSPELT);
+    expect([page.offsets, page.warnings]).toEqual([[0], undefined]);
+  });
+
+  it("gives hints about a group's filter only to a caller that may read that filter and all records", async () => {
+    const filters = [{ id: 'g', group: await groupWith('levle == "error"') }];
+    const hintsFor = async (key: string) => hintsIn(await scan({ ...STORED, partition_id: 0 }, filters, {}, key));
+    expect([await hintsFor('owner'), await hintsFor('other'), await hintsFor('member')]).toEqual([TOLD, [], []]);
+  });
+
+  it("reaches a group's reader through onWarning", async () => {
+    const group = await groupWith('status != 200');
+    const hints: string[] = [];
+    const client = new Winnow({ address: service.address, token: 'owner', onWarning: ({ hint }) => hints.push(hint) });
+    const topic = client.stream(STORED.source.stream).topic('events', { broker: STORED.broker });
+    await using reader = topic.consumerGroup(group).reader().partition(0).build();
+    await reader.nextPage();
+    expect(hints).toEqual([expect.stringContaining('double(status)')]);
+  });
+
+  it('covers only a few of 1,000 new filters in one scan, and the others in later scans', async () => {
+    const filters = entries(...Array.from({ length: 1000 }, (_, n) => `status != ${n}`));
+    const warned = async (): Promise<string[]> => {
+      const [begin] = await scan(inline(RECORDS.slice(0, 16), 'many'), filters, {
+        pages: 0,
+        sparse: true,
+        reply: 'count',
+      });
+      return begin.filters.map(({ id }: { id: string }) => id);
+    };
+    const [first, second] = [await warned(), await warned()];
+    expect([first.length, second.length, new Set([...first, ...second]).size]).toEqual([8, 8, 16]);
+  });
+});
