@@ -3,7 +3,6 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { GUARDS } from './guards.js';
-import { SLOW_FILES } from './slow-files.js';
 import {
   contains,
   filesIn,
@@ -45,15 +44,14 @@ it('runs every file that keeps some of its tests for a release before a release'
 });
 
 it('lists only files that exist', () => {
-  expect(
-    [...SLOW_FILES, ...FULL_AT_RELEASE, ...REST_AT_NIGHT].map(pathOf).filter((file) => !ALL.includes(file)),
-  ).toEqual([]);
+  expect([...FULL_AT_RELEASE, ...REST_AT_NIGHT].map(pathOf).filter((file) => !ALL.includes(file))).toEqual([]);
 });
 
 it('keeps the quick guards, the conformance cases and a scan over HTTP in npm test', () => {
-  expect(SLOW_FILES.filter((name) => GUARDS.includes(name) || name.includes('conformance'))).toEqual([]);
+  const slowFiles = ALL.filter((file) => file.includes('.slow.'));
+  expect(slowFiles.filter((file) => GUARDS.map(pathOf).includes(file) || file.includes('conformance'))).toEqual([]);
   const readsCases = /\b(corpus|blockCases|recordCases)[<(]|\/(hidden|two-valued)-cases\.js'/;
-  expect(SLOW_FILES.filter((name) => contains(pathOf(name), readsCases))).toEqual([]);
+  expect(slowFiles.filter((file) => contains(file, readsCases))).toEqual([]);
   expect(filesOf('quick')).toContain(pathOf('server/http/routes/scan.plain'));
 });
 
@@ -80,7 +78,7 @@ it.each(SUITES)('has a script that runs all of the %s suite', (suite) => {
 
 it('repeats only the release tests of a file, unless its other tests differ at a release', () => {
   const files = filesRepeatedForReleaseTests();
-  expect(files).toContain('test/core/value-tape.test.ts');
+  expect(files).toContain('test/core/value-tape.slow.test.ts');
   expect(files).not.toContain('test/integration/listener/cluster.long.test.ts');
   expect(files.filter((file) => !contains(file, /\breleaseTests?\(/))).toEqual([]);
 });

@@ -3,9 +3,12 @@
  *
  *   nightly       `*.nightly.test.ts` and test/bench/
  *   release       `*.release.test.ts`
- *   long          `*.long.test.ts`, and the files in slow-files.ts
+ *   long          `*.long.test.ts` and `*.slow.test.ts`
  *   integration   the rest of test/integration/
  *   quick         every other file
+ *
+ * A `slow` file takes half a second or more, or mocks a module, and is in the long suite only to keep `npm test` short.
+ * Unlike a `long` file, it follows all rules of the quick suite, such as the ban on generated code.
  *
  * A suite also repeats files of other suites, where that tries something new. `REPEATS` lists those.
  * guards.ts lists the files that must stay in the suites that CI runs.
@@ -13,7 +16,6 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { GUARDS } from './guards.js';
-import { SLOW_FILES } from './slow-files.js';
 import type { Suite } from './support/fuzz-mode.js';
 
 export const ROOT = resolve(import.meta.dirname, '..');
@@ -103,7 +105,7 @@ export function filesRepeatedForReleaseTests(): string[] {
 export function homeOf(file: string): Suite {
   if (file.endsWith('.nightly.test.ts') || file.startsWith('test/bench/')) return 'nightly';
   if (file.endsWith('.release.test.ts')) return 'release';
-  if (file.endsWith('.long.test.ts') || SLOW_FILES.includes(nameOf(file))) return 'long';
+  if (/\.(long|slow|slow\.plain)\.test\.ts$/.test(file)) return 'long';
   return file.startsWith('test/integration/') ? 'integration' : 'quick';
 }
 

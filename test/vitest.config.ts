@@ -48,7 +48,7 @@ const RUNS_LONGEST = /\/(bench\.nightly|(commands|defaults|mutants|simulation)\.
 /** At full size these run dozens or hundreds of consumers, whose sessions time out beside another heavy file. */
 const RUNS_MANY_CLIENTS = /\/(clients\/defaults\.long|progress\/differential\.release)\./;
 const SCAN_TESTS =
-  /^test\/engine\/scan\/(pages\/)?(continuation|flush|many-filters|pages\.property|preview|slice)\.test\.ts$/;
+  /^test\/engine\/scan\/(pages\/)?(continuation|flush|many-filters|pages\.property|preview|slice)(\.slow)?\.test\.ts$/;
 
 /** A file that measures memory runs whole, because its other tests warm the process up. */
 const onlyReleaseTestsOf = (testSuite === 'release' ? filesRepeatedForReleaseTests() : [])

@@ -112,7 +112,7 @@ jobs:
           echo "$(brew --prefix openssl@3)/bin" >> "$GITHUB_PATH"
       - run: npm ci --no-audit --no-fund
       - run: npm test
-      - name: Run the files of test/slow-files.ts, which need no set-up either
+      - name: Run the files named *.slow.test.ts, which need no set-up either
         run: TEST_SUITE=long npx vitest run --config test/vitest.config.ts --project 'no-eval*' --project 'plain*'
 
   image:
