@@ -20,10 +20,10 @@ import { Cluster } from '../src/connectors/kafka/client/cluster.js';
 import { GroupOffsets } from '../src/connectors/kafka/client/group-offsets.js';
 import { freePorts } from '../test/support/free-ports.js';
 import { startKafkaBroker } from '../test/support/kafka/kafka-broker.js';
-import { brokerUrl, guardedBroker, USERS } from './listener/fan-out/logins.js';
-import { startListener } from './listener/stage.js';
-import { usageOf } from './macro/process-usage.js';
-import type { ServiceProcess } from './service-process.js';
+import { brokerUrl, guardedBroker, USERS } from './views/fan-out/logins.js';
+import { startListener } from './views/stage.js';
+import { usageOf } from './engine/macro/process-usage.js';
+import type { ServiceProcess } from '../test/support/service-process.js';
 
 const { AclOperationTypes, AclPermissionTypes, AclResourceTypes, Kafka, logLevel, ResourcePatternTypes } = kafkajs;
 

@@ -10,9 +10,9 @@ import { existsSync, mkdtempSync, renameSync, rmSync, statSync, writeFileSync } 
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
-import { orbitDataset } from './datasets/orbit.js';
-import { writeSegmentFile } from './datasets/write.js';
-import { printTimes, timeCommand, type TimedCommand } from './time-command.js';
+import { orbitDataset } from '../test/support/datasets/orbit.js';
+import { writeSegmentFile } from '../test/support/datasets/write.js';
+import { printTimes, timeCommand, type TimedCommand } from './support/time-command.js';
 
 const FILTER = {
   v: 1,

@@ -11,11 +11,11 @@ import { parseArgs } from 'node:util';
 import type { FieldLists } from '../src/core/options/filter-options.js';
 import type { JsonTools } from '../src/engine/rewrite/json/edit.js';
 import type { RewriteTools } from '../src/engine/rewrite/value-rewriter.js';
-import { orbitInCodec } from './datasets/orbit-codecs.js';
-import { ORBIT_AVRO, ORBIT_MESSAGE, ORBIT_PROTO } from './datasets/orbit-schemas.js';
-import { type CaseResult, Checksum, measure, type Side, type Sides, toMarkdown } from './harness.js';
-import { type Payloads, payloadsOf } from './micro/payloads.js';
-import { stretchesOf } from './stretches.js';
+import { orbitInCodec } from '../test/support/datasets/orbit-codecs.js';
+import { ORBIT_AVRO, ORBIT_MESSAGE, ORBIT_PROTO } from '../test/support/datasets/orbit-schemas.js';
+import { type CaseResult, Checksum, measure, type Side, type Sides, toMarkdown } from './support/harness.js';
+import { type Payloads, payloadsOf } from './engine/micro/payloads.js';
+import { stretchesOf } from './engine/stretches.js';
 
 const RECORDS = 30_000;
 const CODECS = ['json', 'avro', 'protobuf'] as const;
@@ -92,8 +92,8 @@ type Build = typeof import('../src/engine/codec/avro/schema.js') &
   typeof import('../src/engine/rewrite/protobuf/rewriter.js') &
   typeof import('../src/engine/rewrite/splice.js') &
   typeof import('../src/engine/scan/plan/field-lists.js') &
-  typeof import('./programs.js') &
-  typeof import('./stretches.js');
+  typeof import('./engine/programs.js') &
+  typeof import('./engine/stretches.js');
 
 async function buildIn(dist: string): Promise<Build> {
   const files = [
@@ -106,8 +106,8 @@ async function buildIn(dist: string): Promise<Build> {
     'src/engine/rewrite/protobuf/rewriter.js',
     'src/engine/rewrite/splice.js',
     'src/engine/scan/plan/field-lists.js',
-    'bench/programs.js',
-    'bench/stretches.js',
+    'bench/engine/programs.js',
+    'bench/engine/stretches.js',
   ];
   const modules = await Promise.all(files.map((file) => import(pathToFileURL(resolve(dist, file)).href)));
   return Object.assign({}, ...modules);

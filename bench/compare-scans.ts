@@ -7,16 +7,16 @@
 import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { parseArgs } from 'node:util';
-import type { Dataset } from './datasets/dataset.js';
-import { inCodec, ORBIT_CODECS, orbitInCodec } from './datasets/orbit-codecs.js';
-import { ORBIT_GROUPS, selectivityFilter } from './datasets/orbit-filters.js';
-import { type AnyFilter, iiiEntry, netEntry } from './datasets/other-languages.js';
-import { REVIEW_QUEUE } from './datasets/webhook-groups.js';
-import { webhooksDataset } from './datasets/webhooks.js';
-import { segmentBytes } from './datasets/write.js';
-import { framesSide } from './frames.js';
-import { type CaseResult, measure, type Sides, toMarkdown } from './harness.js';
-import { equalityFilters, SIXTEEN } from './micro/many-cases.js';
+import type { Dataset } from '../test/support/datasets/dataset.js';
+import { inCodec, ORBIT_CODECS, orbitInCodec } from '../test/support/datasets/orbit-codecs.js';
+import { ORBIT_GROUPS, selectivityFilter } from '../test/support/datasets/orbit-filters.js';
+import { type AnyFilter, iiiEntry, netEntry } from '../test/support/datasets/other-languages.js';
+import { REVIEW_QUEUE } from '../test/support/datasets/webhook-groups.js';
+import { webhooksDataset } from '../test/support/datasets/webhooks.js';
+import { segmentBytes } from '../test/support/datasets/write.js';
+import { framesSide } from './engine/frames.js';
+import { type CaseResult, measure, type Sides, toMarkdown } from './support/harness.js';
+import { equalityFilters, SIXTEEN } from './engine/micro/many-cases.js';
 
 const { values: options, positionals } = parseArgs({
   allowPositionals: true,
@@ -24,7 +24,7 @@ const { values: options, positionals } = parseArgs({
 });
 if (positionals.length !== 1) throw new Error('give the folder of another built checkout');
 const other: { framesSide: typeof framesSide } = await import(
-  pathToFileURL(resolve(positionals[0]!, 'dist/bench/frames.js')).href
+  pathToFileURL(resolve(positionals[0]!, 'dist/bench/engine/frames.js')).href
 );
 
 const SAFE_MODE = ORBIT_GROUPS.find(({ name }) => name === 'safe-mode-entered')!.filter;

@@ -13,14 +13,14 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { cpus, tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
-import { type Compared, comparedMarkdown, compareTurns } from './comparison.js';
-import { inTurns } from './harness.js';
-import { builtLastRelease, LAST_RELEASE } from './last-release.js';
-import { measureFairness } from './macro/fairness.js';
-import { measureCostRank } from './micro/cost-rank.js';
-import { type Part, type PartResult, partsAt } from './micro/parts.js';
-import { integer } from './option-values.js';
-import { type BenchReport, reportMarkdown } from './report.js';
+import { type Compared, comparedMarkdown, compareTurns } from './engine/comparison.js';
+import { inTurns } from './support/harness.js';
+import { builtLastRelease, LAST_RELEASE } from './support/last-release.js';
+import { measureFairness } from './engine/macro/fairness.js';
+import { measureCostRank } from './engine/micro/cost-rank.js';
+import { type Part, type PartResult, partsAt } from './engine/micro/parts.js';
+import { integer } from './support/option-values.js';
+import { type BenchReport, reportMarkdown } from './engine/report.js';
 
 const THIS_BUILD = join(import.meta.dirname, '../..');
 /** A smaller difference is never reported. */

@@ -11,15 +11,21 @@ import { Session } from 'node:inspector/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { type CpuProfile, profileFileMarkdown, profileMarkdown, type ProfileRow, profileRows } from './cpu-profile.js';
-import { readGroup } from './read-group.js';
-import type { Engine } from './harness.js';
-import { inlineBody, PageReader, STORED_JOB } from './macro/loads.js';
-import { ScanClient } from './macro/scan-client.js';
-import { Services } from './macro/services.js';
-import { casesAt } from './micro/parts.js';
-import { ENGINES } from './programs.js';
-import type { ServiceProcess } from './service-process.js';
+import {
+  type CpuProfile,
+  profileFileMarkdown,
+  profileMarkdown,
+  type ProfileRow,
+  profileRows,
+} from './support/cpu-profile.js';
+import { readGroup } from './support/read-group.js';
+import type { Engine } from './support/harness.js';
+import { inlineBody, PageReader, STORED_JOB } from './engine/macro/loads.js';
+import { ScanClient } from './engine/macro/scan-client.js';
+import { Services } from './engine/macro/services.js';
+import { casesAt } from './engine/micro/parts.js';
+import { ENGINES } from './engine/programs.js';
+import type { ServiceProcess } from '../test/support/service-process.js';
 
 const { values: options, positionals } = parseArgs({
   allowPositionals: true,

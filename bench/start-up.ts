@@ -8,10 +8,10 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
-import { inTurns } from './harness.js';
-import { integer } from './option-values.js';
-import { printHead, printRow, rangeOf, ratiosOf } from './listener/table.js';
-import { timeCommand } from './time-command.js';
+import { inTurns } from './support/harness.js';
+import { integer } from './support/option-values.js';
+import { printHead, printRow, rangeOf, ratiosOf } from './views/table.js';
+import { timeCommand } from './support/time-command.js';
 
 const { values } = parseArgs({ options: { rounds: { type: 'string', default: '15' }, against: { type: 'string' } } });
 const rounds = integer('--rounds', values.rounds, 1);

@@ -12,7 +12,7 @@ import { parseArgs } from 'node:util';
 import type { Page } from 'playwright-core';
 import { launchBrowser } from '../../test/support/console/browser.js';
 import { kafkaBatch } from '../../test/support/kafka/kafka-writer.js';
-import { PATIENT_SETTINGS, startService } from '../service-process.js';
+import { PATIENT_SETTINGS, startService } from '../../test/support/service-process.js';
 
 const text = { type: 'string' } as const;
 const { values } = parseArgs({ options: { records: text, rate: text, seconds: text, mb: text } });

@@ -6,16 +6,16 @@ import { join } from 'node:path';
 import { aligned, figure, percent } from '../../src/cli/terminal-text.js';
 import { KAFKA_PARTITIONS } from '../../test/support/kafka/kafka-fixtures.js';
 import { layOut } from '../../test/support/kafka/kafka-stores.js';
-import type { Dataset } from '../datasets/dataset.js';
-import { ORBIT_GROUPS } from '../datasets/orbit-filters.js';
-import { orbitDataset } from '../datasets/orbit.js';
-import { WEBHOOK_GROUPS } from '../datasets/webhook-groups.js';
-import { webhooksDataset } from '../datasets/webhooks.js';
-import { writeSegmentFile } from '../datasets/write.js';
-import { oracleOffsets } from '../oracle-offsets.js';
-import { type GroupJob, readGroup } from '../read-group.js';
+import type { Dataset } from '../../test/support/datasets/dataset.js';
+import { ORBIT_GROUPS } from '../../test/support/datasets/orbit-filters.js';
+import { orbitDataset } from '../../test/support/datasets/orbit.js';
+import { WEBHOOK_GROUPS } from '../../test/support/datasets/webhook-groups.js';
+import { webhooksDataset } from '../../test/support/datasets/webhooks.js';
+import { writeSegmentFile } from '../../test/support/datasets/write.js';
+import { oracleOffsets } from '../support/oracle-offsets.js';
+import { type GroupJob, readGroup } from '../support/read-group.js';
 import { withService } from './service.js';
-import { temporaryFolder } from '../temporary-folder.js';
+import { temporaryFolder } from '../support/temporary-folder.js';
 
 /** A group, and what it has to examine and select. */
 interface Check extends GroupJob {

@@ -1,7 +1,7 @@
 /** Runs the built service for one part of the demo. */
 import { join } from 'node:path';
-import { PATIENT_SETTINGS, startService } from '../service-process.js';
-import { temporaryFolder } from '../temporary-folder.js';
+import { PATIENT_SETTINGS, startService } from '../../test/support/service-process.js';
+import { temporaryFolder } from '../support/temporary-folder.js';
 
 /** How long the demo's clients wait for an answer. The service is on this machine, and as slow as that is. */
 export const SILENCE_MS = 600_000;

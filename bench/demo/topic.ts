@@ -2,7 +2,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { kafkaBatch } from '../../test/support/kafka/kafka-writer.js';
-import { orbitDataset } from '../datasets/orbit.js';
+import { orbitDataset } from '../../test/support/datasets/orbit.js';
 
 export interface TopicRecord {
   readonly offset: number;

@@ -11,10 +11,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { figure } from '../../src/cli/terminal-text.js';
-import { type CaseResult, Checksum, measure, type Side, type Sides, toMarkdown } from '../harness.js';
-import { processNanoseconds } from '../macro/process-usage.js';
-import { type ReplyFrame, scanBody, ScanClient } from '../macro/scan-client.js';
-import { PATIENT_SETTINGS, startService } from '../service-process.js';
+import { type CaseResult, Checksum, measure, type Side, type Sides, toMarkdown } from '../support/harness.js';
+import { processNanoseconds } from '../engine/macro/process-usage.js';
+import { type ReplyFrame, scanBody, ScanClient } from '../engine/macro/scan-client.js';
+import { PATIENT_SETTINGS, startService } from '../../test/support/service-process.js';
 
 const { values: options } = parseArgs({
   options: {

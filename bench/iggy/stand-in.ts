@@ -9,7 +9,7 @@ import { POLLED_PREFIX_BYTES } from '../../src/engine/segment/iggy/polled.js';
 import { fileNameOf } from '../../src/engine/source/files/segment-name.js';
 import { IggyStandIn } from '../../test/support/iggy/stand-in.js';
 import type { IggyVersion } from '../../test/support/iggy/stored-partition.js';
-import { orbitDataset } from '../datasets/orbit.js';
+import { orbitDataset } from '../../test/support/datasets/orbit.js';
 
 const [version, records, batch, folder] = process.argv.slice(2) as [IggyVersion, string, string, string];
 const count = Number(records);

@@ -13,12 +13,12 @@ import { compressFrameSync } from 'lz4-napi';
 import { compressSync } from 'snappy';
 import { packZstd } from '../../src/engine/segment/kafka/zstd.js';
 import { kafkaBatch, type KafkaBatchInput } from '../../test/support/kafka/kafka-writer.js';
-import { type FilterDocument, selectivityFilter } from '../datasets/orbit-filters.js';
-import { orbitDataset } from '../datasets/orbit.js';
-import { type CaseResult, Checksum, measure, type Side, type Sides, toMarkdown } from '../harness.js';
-import { processNanoseconds } from '../macro/process-usage.js';
-import { scanBody, ScanClient } from '../macro/scan-client.js';
-import { PATIENT_SETTINGS, type ServiceProcess, startService } from '../service-process.js';
+import { type FilterDocument, selectivityFilter } from '../../test/support/datasets/orbit-filters.js';
+import { orbitDataset } from '../../test/support/datasets/orbit.js';
+import { type CaseResult, Checksum, measure, type Side, type Sides, toMarkdown } from '../support/harness.js';
+import { processNanoseconds } from '../engine/macro/process-usage.js';
+import { scanBody, ScanClient } from '../engine/macro/scan-client.js';
+import { PATIENT_SETTINGS, type ServiceProcess, startService } from '../../test/support/service-process.js';
 
 const { values: options, positionals } = parseArgs({
   allowPositionals: true,

@@ -32,8 +32,8 @@ await Promise.all([kernel, flags.bench && compileBenchmarks(), flags['no-bundle'
 
 function compileBenchmarks(): Promise<boolean> {
   return compileWasm(ROOT, {
-    entry: 'bench/limits/byte-passes.ts',
-    inputs: ['bench/limits', 'workers/kernel'],
+    entry: 'bench/engine/limits/byte-passes.ts',
+    inputs: ['bench/engine/limits', 'workers/kernel'],
     output: 'dist/bench/limits.wasm',
     options: [...options, '--importMemory'],
   });

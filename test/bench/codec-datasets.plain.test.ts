@@ -5,12 +5,12 @@
 import { createFileRegistry, fromBinary } from '@bufbuild/protobuf';
 import { FileDescriptorSetSchema } from '@bufbuild/protobuf/wkt';
 import { describe, expect, it } from 'vitest';
-import type { Dataset } from '../../bench/datasets/dataset.js';
-import { mixedDataset, OPAQUE_CODES } from '../../bench/datasets/mixed.js';
-import { BINARY_CODECS, ORBIT_CODECS, orbitInCodec } from '../../bench/datasets/orbit-codecs.js';
-import { ORBIT_MESSAGE, ORBIT_SCHEMA_IDS, orbitDescriptorSet } from '../../bench/datasets/orbit-schemas.js';
-import { orbitDataset } from '../../bench/datasets/orbit.js';
-import { PEERS } from '../../bench/peers.js';
+import type { Dataset } from '../support/datasets/dataset.js';
+import { mixedDataset, OPAQUE_CODES } from '../support/datasets/mixed.js';
+import { BINARY_CODECS, ORBIT_CODECS, orbitInCodec } from '../support/datasets/orbit-codecs.js';
+import { ORBIT_MESSAGE, ORBIT_SCHEMA_IDS, orbitDescriptorSet } from '../support/datasets/orbit-schemas.js';
+import { orbitDataset } from '../support/datasets/orbit.js';
+import { PEERS } from '../../bench/engine/peers.js';
 import { decodeHeaderBlock, textHeaders } from '../../src/engine/segment/header-block.js';
 
 const COUNT = 2000;

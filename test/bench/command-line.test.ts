@@ -9,7 +9,7 @@ it('the benchmark gets the same count from Winnow and its peers', () => {
 });
 
 it('the benchmark of grep gets the same count with --fast, without it and from other tools', () => {
-  const words = ['dist/bench/grep/main.js', '--mb=3', '--rounds=1', '--against=.'];
+  const words = ['dist/bench/search/grep/main.js', '--mb=3', '--rounds=1', '--against=.'];
   const out = execFileSync(process.execPath, words, { encoding: 'utf8', stdio: 'pipe' });
   const counts = new Map([...out.matchAll(/^(.+), 3 MB, .* ([1-9]\d*) matches/gm)].map(([, name, n]) => [name, n]));
   expect([...counts.keys()]).toEqual(

@@ -2,10 +2,10 @@
  * A comparison calls a difference what it is only where it leaves the noise.
  */
 import { describe, expect, it } from 'vitest';
-import { compareReports, comparedMarkdown, compareTurns } from '../../bench/comparison.js';
-import { figure } from '../../bench/figures.js';
-import type { CaseResult, Spread } from '../../bench/harness.js';
-import type { BenchReport } from '../../bench/report.js';
+import { compareReports, comparedMarkdown, compareTurns } from '../../bench/engine/comparison.js';
+import { figure } from '../../bench/engine/figures.js';
+import type { CaseResult, Spread } from '../../bench/support/harness.js';
+import type { BenchReport } from '../../bench/engine/report.js';
 
 const BAND = 0.05;
 

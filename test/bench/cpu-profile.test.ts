@@ -2,7 +2,7 @@
  * A profile's table counts a function's own time, of what the thread did, from where it is asked to.
  */
 import { expect, it } from 'vitest';
-import { type CpuProfile, profileMarkdown, profileRows } from '../../bench/cpu-profile.js';
+import { type CpuProfile, profileMarkdown, profileRows } from '../../bench/support/cpu-profile.js';
 
 const frame = (functionName: string, url = '', lineNumber = -1) => ({ functionName, url, lineNumber });
 

@@ -1,13 +1,13 @@
 /** `bench:inline` runs its loads of many subscribers at a small size, and prints no figure for wrong matches. */
 import { execFileSync } from 'node:child_process';
 import { expect, it } from 'vitest';
-import { checkMatches } from '../../bench/inline/subscribers.js';
-import { describeThreshold } from '../../bench/inline/thresholds.js';
+import { checkMatches } from '../../bench/server/inline/subscribers.js';
+import { describeThreshold } from '../../bench/server/inline/thresholds.js';
 
 const SLOW = { timeout: 400_000 };
 
 function runSmoke(...options: string[]): string {
-  const words = ['dist/bench/inline/main.js', '--smoke', ...options];
+  const words = ['dist/bench/server/inline/main.js', '--smoke', ...options];
   return execFileSync(process.execPath, words, { encoding: 'utf8', stdio: 'pipe' });
 }
 

@@ -1,6 +1,6 @@
 /** `bench:offload` prints no figure unless its sides agree. */
 import { expect, it } from 'vitest';
-import { checkSelections, type SideResult } from '../../bench/offload/report.js';
+import { checkSelections, type SideResult } from '../../bench/server/offload/report.js';
 
 const GROUPS = [{ name: 'rare' }, { name: 'common' }];
 

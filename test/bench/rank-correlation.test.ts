@@ -1,6 +1,6 @@
 /** Spearman's ρ against values worked out by hand. */
 import { describe, expect, it } from 'vitest';
-import { rankCorrelation } from '../../bench/micro/rank-correlation.js';
+import { rankCorrelation } from '../../bench/engine/micro/rank-correlation.js';
 
 describe('the rank correlation', () => {
   it.each([

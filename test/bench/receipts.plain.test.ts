@@ -4,9 +4,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { crc32c } from '@node-rs/crc32';
 import { expect, it, onTestFinished } from 'vitest';
-import type { Producer } from '../../bench/listener/fan-out/producer.js';
-import { Receipts } from '../../bench/listener/fan-out/receipts.js';
-import { slotWish } from '../../bench/listener/fan-out/workload.js';
+import type { Producer } from '../../bench/views/fan-out/producer.js';
+import { Receipts } from '../../bench/views/fan-out/receipts.js';
+import { slotWish } from '../../bench/views/fan-out/workload.js';
 
 /** Of one partition. The reader wants slots below 300, which are at the offsets 0, 2 and 3. */
 const SLOTS = [10, 900, 20, 30];

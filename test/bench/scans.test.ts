@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { expect, it } from 'vitest';
 
 it('selects the same orders from lines and from batches, by a header and in every codec', () => {
-  const words = ['dist/bench/scans/main.js', '--mb=1', '--rounds=1', '--against=.'];
+  const words = ['dist/bench/server/scans/main.js', '--mb=1', '--rounds=1', '--against=.'];
   const out = execFileSync(process.execPath, words, { encoding: 'utf8', stdio: 'pipe' });
   const rows = [...out.matchAll(/^\| orders .*, (?:equality|three times !=|headers only) \| \S+ \| (\w+) /gm)];
   expect(rows.map(([, checksum]) => checksum)).toEqual(Array(8).fill(rows[0]![1]));

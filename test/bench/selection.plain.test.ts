@@ -1,7 +1,7 @@
 /** The check that keeps a benchmark from printing a figure for the wrong records. */
 import { expect, it } from 'vitest';
-import { expectOrders, repeated, selectOrders, selectShare, shareOf } from '../../bench/costs/selection.js';
-import { orderAt } from '../../bench/datasets/orders.js';
+import { expectOrders, repeated, selectOrders, selectShare, shareOf } from '../../bench/server/costs/selection.js';
+import { orderAt } from '../support/datasets/orders.js';
 
 const [first, second] = [JSON.stringify(orderAt(0)), JSON.stringify(orderAt(1))];
 const both = selectOrders([0, 1]);

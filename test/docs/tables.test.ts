@@ -1,6 +1,6 @@
 /** Compares the tables in the documentation with the code: limits, codes, metrics, defaults and example filters. */
 import { describe, expect, it } from 'vitest';
-import { COST_FILTERS } from '../../bench/datasets/cost-filters.js';
+import { COST_FILTERS } from '../support/datasets/cost-filters.js';
 import { Commit } from '../../src/client/client.js';
 import { STOP_NAMES } from '../../src/core/stop-names.js';
 import { METRICS } from '../../src/server/metrics/table.js';

@@ -5,12 +5,12 @@ import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
-import { orderAt } from '../../bench/datasets/orders.js';
+import { orderAt } from '../support/datasets/orders.js';
 import { runBuilt } from '../support/built-program.js';
 
 const ROOT = join(import.meta.dirname, '../..');
 const DIST = join(ROOT, 'dist');
-const FAN_OUT = join(DIST, 'bench/listener/fan-out/main.js');
+const FAN_OUT = join(DIST, 'bench/views/fan-out/main.js');
 /** All benchmarks start a dozen services, which on a busy machine takes well over a minute. */
 const BENCHMARKS_MS_MAX = 400_000;
 /** On a busy machine, the service's own timer would kill healthy workers. */
@@ -50,7 +50,7 @@ it(
       /^A narrow scan beside 16 wide ones .*: p99 [\d.]+ ms .* worst gap between progress frames [\d.]+ ms/m,
     );
 
-    const compared = await runBuilt([join(DIST, 'bench/compare.js'), json, json, '--band', '5']);
+    const compared = await runBuilt([join(DIST, 'bench/engine/compare.js'), json, json, '--band', '5']);
     const [verdicts] = tablesIn(compared.out);
     expect(verdicts).toHaveLength(cases!.length + figures!.length);
     for (const verdict of verdicts!) expect(verdict).toMatch(/ \| \+0\.0 % \| ±\d+\.\d % \| same \|$/);
@@ -75,7 +75,7 @@ it('a case that the other build cannot run is named', async () => {
 
 it('inline scans are compared with another build and the floor', { timeout: BENCHMARKS_MS_MAX }, async () => {
   const args = ['--smoke', '--against', ROOT, '--only', 'JSON 16', '--only', 'zstd', '--only', 'four'];
-  const { out } = await runBuilt([join(DIST, 'bench/inline/main.js'), ...args], BENCHMARKS_MS_MAX);
+  const { out } = await runBuilt([join(DIST, 'bench/server/inline/main.js'), ...args], BENCHMARKS_MS_MAX);
   expect(tablesIn(out)[0]).toHaveLength(9);
   expect(out.match(/ \| other build( \| [\d.]+){10} \|$/gm)).toHaveLength(3);
 });
@@ -83,7 +83,7 @@ it('inline scans are compared with another build and the floor', { timeout: BENC
 it('the forms of a segment are compared', { timeout: BENCHMARKS_MS_MAX }, async () => {
   const only = ['MessagePack 4', 'headers, 256', 'Checksums, 256', 'JSON 16'].flatMap((text) => ['--only', text]);
   const { out } = await runBuilt(
-    [join(DIST, 'bench/inline/main.js'), '--smoke', '--forms', ...only],
+    [join(DIST, 'bench/server/inline/main.js'), '--smoke', '--forms', ...only],
     BENCHMARKS_MS_MAX,
   );
   expect(tablesIn(out)[0]).toHaveLength(10);
@@ -92,20 +92,20 @@ it('the forms of a segment are compared', { timeout: BENCHMARKS_MS_MAX }, async 
 
 it('a quiet shard is timed alone and beside a greedy one', { timeout: BENCHMARKS_MS_MAX }, async () => {
   const args = ['--smoke', '--shards', '--against', ROOT, '--only', 'batches', ...PATIENTLY];
-  const { out } = await runBuilt([join(DIST, 'bench/inline/main.js'), ...args], BENCHMARKS_MS_MAX);
+  const { out } = await runBuilt([join(DIST, 'bench/server/inline/main.js'), ...args], BENCHMARKS_MS_MAX);
   expect(tablesIn(out)[0]).toHaveLength(4);
   expect(out).toMatch(/^\| this build \| 4 MB of batches( \| [\d.,]+){3} \| \d+ \| 0 \| \d+ \|$/m);
 });
 
 it('four groups select the same records through Winnow and without it', { timeout: BENCHMARKS_MS_MAX }, async () => {
-  const { out } = await runBuilt([join(DIST, 'bench/offload/main.js'), '--records', '8000'], BENCHMARKS_MS_MAX);
+  const { out } = await runBuilt([join(DIST, 'bench/server/offload/main.js'), '--records', '8000'], BENCHMARKS_MS_MAX);
   expect(tablesIn(out).map((rows) => rows.length)).toEqual([14, 5, 14, 5]);
   expect(out).toMatch(/^\| All groups \| 992 \| 96\.9% \| 96\.\d% \|$/m);
 });
 
 it('four groups select the same records through two builds', { timeout: BENCHMARKS_MS_MAX }, async () => {
   const options = ['--records', '8000', '--data', 'orders', '--against', ROOT];
-  const { out } = await runBuilt([join(DIST, 'bench/offload/main.js'), ...options], BENCHMARKS_MS_MAX);
+  const { out } = await runBuilt([join(DIST, 'bench/server/offload/main.js'), ...options], BENCHMARKS_MS_MAX);
   expect(tablesIn(out).map((rows) => rows.length)).toEqual([17]);
   expect(out).toMatch(/^\| A quiet shard's p99, ms \| [\d.]+ \| [\d.]+ \| \d/m);
 });
@@ -124,13 +124,13 @@ it('a case is profiled', async () => {
 
 it("a view delivers what a group's filter does, among few views or many", { timeout: BENCHMARKS_MS_MAX }, async () => {
   const small = ['--records', '1000', '--rounds', '1', '--views', '12'];
-  const { out } = await runBuilt([join(DIST, 'bench/listener/main.js'), ...small], BENCHMARKS_MS_MAX);
+  const { out } = await runBuilt([join(DIST, 'bench/views/main.js'), ...small], BENCHMARKS_MS_MAX);
   expect(out.match(/\| [0-9a-f]{8} \|$/gm)).toHaveLength(3);
 });
 
 it('the consumer keeps the same records alone and behind the listener', { timeout: BENCHMARKS_MS_MAX }, async () => {
   const small = ['--records', '2000', '--rounds', '1'];
-  const { out } = await runBuilt([join(DIST, 'bench/listener/main.js'), ...small], BENCHMARKS_MS_MAX);
+  const { out } = await runBuilt([join(DIST, 'bench/views/main.js'), ...small], BENCHMARKS_MS_MAX);
   const [costs, latencies] = tablesIn(out);
   expect(costs).toHaveLength(6);
   for (const row of costs!) expect(row).toMatch(/ \| [0-9a-f]{8} \|$/);
@@ -139,7 +139,7 @@ it('the consumer keeps the same records alone and behind the listener', { timeou
 
 it('two builds of the listener deliver the same records', { timeout: BENCHMARKS_MS_MAX }, async () => {
   const small = ['--records', '1000', '--rounds', '1', '--against', join(DIST, '..')];
-  const { out } = await runBuilt([join(DIST, 'bench/listener/main.js'), ...small], BENCHMARKS_MS_MAX);
+  const { out } = await runBuilt([join(DIST, 'bench/views/main.js'), ...small], BENCHMARKS_MS_MAX);
   expect(out.match(/\| [0-9a-f]{8} \|$/gm)).toHaveLength(4);
 });
 
@@ -200,7 +200,7 @@ it("readers of tenants' tables get the edited events", { timeout: BENCHMARKS_MS_
 });
 
 it('two builds find in a kept stage what kcat and jq find', { timeout: BENCHMARKS_MS_MAX }, async () => {
-  const [main, file] = [join(DIST, 'bench/topic/main.js'), join(folder, 'stage.json')];
+  const [main, file] = [join(DIST, 'bench/search/topic/main.js'), join(folder, 'stage.json')];
   const keeper = spawn(process.execPath, [main, '--records', '2000', '--keep', file]);
   const ended = once(keeper, 'exit');
   try {
@@ -225,7 +225,7 @@ it('two builds find in a kept stage what kcat and jq find', { timeout: BENCHMARK
 
 it('the expected orders are delivered in every codec and with TLS', { timeout: BENCHMARKS_MS_MAX }, async () => {
   const small = ['--records', '2000', '--partitions', '2', '--rounds', '1'];
-  const { out } = await runBuilt([join(DIST, 'bench/costs/main.js'), ...small], BENCHMARKS_MS_MAX);
+  const { out } = await runBuilt([join(DIST, 'bench/server/costs/main.js'), ...small], BENCHMARKS_MS_MAX);
   const tables = tablesIn(out);
   expect(tables.map((rows) => rows.length)).toEqual([7 * 2, 5, 4, 3]);
   for (const views of tables.slice(2)) {
@@ -238,7 +238,7 @@ it('the expected orders are delivered in every codec and with TLS', { timeout: B
 
 it('each kind of scan has all its figures for each pool size', { timeout: BENCHMARKS_MS_MAX }, async () => {
   const small = ['--records', '2000', '--rounds', '1', '--workers', '1,3'];
-  const { out } = await runBuilt([join(DIST, 'bench/costs/by-pool-size.js'), ...small], BENCHMARKS_MS_MAX);
+  const { out } = await runBuilt([join(DIST, 'bench/server/costs/by-pool-size.js'), ...small], BENCHMARKS_MS_MAX);
   expect(tablesIn(out)[0]).toEqual(Array(4 * 2).fill(expect.stringMatching(/^\| [^|]+ \| [13]( \| [\d.,]+){8} \|$/)));
 });
 
@@ -265,6 +265,6 @@ it('the start-up of two builds is compared', async () => {
 
 it('the costs of two builds are compared', async () => {
   const small = ['--only', 'files', '--records', '2000', '--rounds', '1', '--against', ROOT];
-  const { out } = await runBuilt([join(DIST, 'bench/costs/main.js'), ...small]);
+  const { out } = await runBuilt([join(DIST, 'bench/server/costs/main.js'), ...small]);
   expect(out).toMatch(/^\| Scan of files \| other build( \| [\d.]+){7} \|$/m);
 });

@@ -7,11 +7,11 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { mixedDataset, type MixedForm } from '../../bench/datasets/mixed.js';
-import { ORBIT_CODECS, type OrbitCodec, orbitInCodec } from '../../bench/datasets/orbit-codecs.js';
-import { type FilterDocument, selectivityFilter } from '../../bench/datasets/orbit-filters.js';
-import { ORBIT_AVRO, ORBIT_MESSAGE, ORBIT_SCHEMA_IDS, orbitDescriptorSet } from '../../bench/datasets/orbit-schemas.js';
-import { writeSegmentFile } from '../../bench/datasets/write.js';
+import { mixedDataset, type MixedForm } from '../support/datasets/mixed.js';
+import { ORBIT_CODECS, type OrbitCodec, orbitInCodec } from '../support/datasets/orbit-codecs.js';
+import { type FilterDocument, selectivityFilter } from '../support/datasets/orbit-filters.js';
+import { ORBIT_AVRO, ORBIT_MESSAGE, ORBIT_SCHEMA_IDS, orbitDescriptorSet } from '../support/datasets/orbit-schemas.js';
+import { writeSegmentFile } from '../support/datasets/write.js';
 import { ask, framesOfText, serviceWith, stopServices, type TestService } from '../support/http-service.js';
 import { filterText, ORBIT_FILTERS, oracleSelection } from '../support/scan/orbit-scans.js';
 

@@ -2,7 +2,7 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { afterEach, expect, it, onTestFinished, vi } from 'vitest';
-import { startService, whenStarted } from '../../bench/service-process.js';
+import { startService, whenStarted } from '../support/service-process.js';
 import { cpuMsOf } from '../../src/server/pool/cpu-time.js';
 
 vi.mock('../../src/server/pool/cpu-time.js', () => ({ cpuMsOf: vi.fn<typeof cpuMsOf>() }));

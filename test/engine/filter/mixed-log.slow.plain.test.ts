@@ -3,12 +3,12 @@
  * not the filter's, one that headers have decided. Runs where code may be generated, for the libraries that encode it.
  */
 import { beforeAll, expect, it } from 'vitest';
-import { mixedDataset } from '../../../bench/datasets/mixed.js';
-import { inCodec, ORBIT_CODECS, type OrbitCodec } from '../../../bench/datasets/orbit-codecs.js';
-import type { FilterDocument } from '../../../bench/datasets/orbit-filters.js';
-import { ORBIT_SCHEMA_IDS } from '../../../bench/datasets/orbit-schemas.js';
-import { ORBIT_CARGO } from '../../../bench/datasets/orbit.js';
-import { orbitSchemasOf } from '../../../bench/programs.js';
+import { mixedDataset } from '../../support/datasets/mixed.js';
+import { inCodec, ORBIT_CODECS, type OrbitCodec } from '../../support/datasets/orbit-codecs.js';
+import type { FilterDocument } from '../../support/datasets/orbit-filters.js';
+import { ORBIT_SCHEMA_IDS } from '../../support/datasets/orbit-schemas.js';
+import { ORBIT_CARGO } from '../../support/datasets/orbit.js';
+import { orbitSchemasOf } from '../../../bench/engine/programs.js';
 import type { PayloadWalker } from '../../../src/engine/codec/walker.js';
 import { SELECTED, verdictOf } from '../../../src/core/record/verdict.js';
 import { compileLaser } from '../../../src/engine/filter/dialect/laser/compile.js';

@@ -3,7 +3,7 @@
  * decoder says, whatever stands around the payload.
  */
 import { describe, expect, it } from 'vitest';
-import { orbitDataset } from '../../../bench/datasets/orbit.js';
+import { orbitDataset } from '../../support/datasets/orbit.js';
 import { decodeJson } from '../../../src/engine/codec/json/decode.js';
 import type { Value } from '../../../src/engine/codec/value.js';
 import { MALFORMED, NO_REASON, type Reason, TOO_DEEP } from '../../../src/core/record/verdict.js';

@@ -1,7 +1,7 @@
 /** Random schemas, datums and lists: `avsc` reads from the rewritten bytes what the obvious rewriter makes. */
 import avsc from 'avsc';
 import { expect, it } from 'vitest';
-import { bigintLong } from '../../../bench/datasets/orbit-schemas.js';
+import { bigintLong } from '../../support/datasets/orbit-schemas.js';
 import { avroDecoder } from '../../../src/engine/codec/avro/decode.js';
 import { type AvroSchema, type AvroType, compileAvro } from '../../../src/engine/codec/avro/schema.js';
 import { FUZZ_SUITE, fuzzScale, fuzzSeed } from '../../support/fuzz-mode.js';

@@ -5,9 +5,9 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { ORBIT_GROUPS } from '../../../bench/datasets/orbit-filters.js';
-import { orbitDataset } from '../../../bench/datasets/orbit.js';
-import { writeSegmentFile } from '../../../bench/datasets/write.js';
+import { ORBIT_GROUPS } from '../../support/datasets/orbit-filters.js';
+import { orbitDataset } from '../../support/datasets/orbit.js';
+import { writeSegmentFile } from '../../support/datasets/write.js';
 import { VERSION } from '../../../src/core/version.js';
 import { winnow } from '../../support/command.js';
 

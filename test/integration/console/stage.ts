@@ -10,7 +10,7 @@ import { join } from 'node:path';
 import type { Browser, BrowserContextOptions, Locator, Page, ViewportSize } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, expect } from 'vitest';
 import { launchBrowser } from '../../support/console/browser.js';
-import { type ServiceProcess, startService } from '../../../bench/service-process.js';
+import { type ServiceProcess, startService } from '../../support/service-process.js';
 import { Winnow } from '../../../src/client/client.js';
 import { kafkaBatch, type KafkaRecordInput } from '../../support/kafka/kafka-writer.js';
 import { TEST_SETTINGS } from '../../support/test-settings.js';

@@ -1,8 +1,8 @@
 /** The short forms of `npm run bench:views -- restart` and `growth`, with a real HAProxy, broker and clients. */
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
-import { grow } from '../../../bench/listener/groups/growth.js';
-import { restart } from '../../../bench/listener/groups/restart.js';
-import { type GroupScene, openGroupScene } from '../../../bench/listener/groups/scene.js';
+import { grow } from '../../../bench/views/groups/growth.js';
+import { restart } from '../../../bench/views/groups/restart.js';
+import { type GroupScene, openGroupScene } from '../../../bench/views/groups/scene.js';
 
 const GROUPS = 30;
 const UNHARMED = { rebalances: 0, missing: 0, repeated: 0, foreign: 0 };

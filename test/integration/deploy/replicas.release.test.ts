@@ -10,7 +10,7 @@ import { createInterface } from 'node:readline';
 import { setTimeout as pause } from 'node:timers/promises';
 import kafkajs from 'kafkajs';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
-import type { ServiceProcess } from '../../../bench/service-process.js';
+import type { ServiceProcess } from '../../support/service-process.js';
 import { cel, Winnow } from '../../../src/client/client.js';
 import { type PostgresServer, startPostgres } from '../../support/catalog/postgres.js';
 import { makeIdentity } from '../../support/certificates.js';

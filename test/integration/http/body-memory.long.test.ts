@@ -2,8 +2,8 @@
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { parse } from 'yaml';
-import { measureMemory, MEMORY_LOADS } from '../../../bench/inline/memory.js';
-import { PATIENT_SETTINGS, startService } from '../../../bench/service-process.js';
+import { measureMemory, MEMORY_LOADS } from '../../../bench/server/inline/memory.js';
+import { PATIENT_SETTINGS, startService } from '../../support/service-process.js';
 
 const server = {
   name: 'this build',

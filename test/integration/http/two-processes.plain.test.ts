@@ -6,15 +6,15 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import type { ServiceProcess } from '../../../bench/service-process.js';
+import type { ServiceProcess } from '../../support/service-process.js';
 import { encodeIggySegment } from '../../support/segment/iggy-frames.js';
 import { type PostgresServer, startPostgres } from '../../support/catalog/postgres.js';
 import { TEST_SETTINGS } from '../../support/test-settings.js';
 
 /** Compiled, because it starts the program that lies beside it. */
 const { startService } = (await import(
-  '../../../dist/bench/service-process.js' as string
-)) as typeof import('../../../bench/service-process.js');
+  '../../../dist/test/support/service-process.js' as string
+)) as typeof import('../../support/service-process.js');
 
 const GROUP = '/v1/groups/s/t/g';
 const FILTER = { v: 1, evaluator_version: 1, expr: { present: 'a' }, codec: 'json' };

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Kafka, logLevel } from 'kafkajs';
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
-import { type ServiceProcess, startService } from '../../../bench/service-process.js';
+import { type ServiceProcess, startService } from '../../support/service-process.js';
 import type { CheckReport } from '../../../src/cli/admin/kafka-report.js';
 import { Winnow } from '../../../src/client/winnow.js';
 import { MAIN, winnow } from '../../support/command.js';

@@ -2,7 +2,7 @@
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { expect, it, onTestFinished } from 'vitest';
-import { PATIENT_SETTINGS, startService } from '../../../bench/service-process.js';
+import { PATIENT_SETTINGS, startService } from '../../support/service-process.js';
 import { startDelayingRelay } from '../../support/delaying-relay.js';
 import { freePorts } from '../../support/free-ports.js';
 import { startKafkaBroker } from '../../support/kafka/kafka-broker.js';

@@ -5,7 +5,7 @@
  * CI has two of the readers, and no unclean election.
  */
 import { afterAll, afterEach, beforeAll, expect, it, onTestFinished } from 'vitest';
-import type { ServiceProcess } from '../../../bench/service-process.js';
+import type { ServiceProcess } from '../../support/service-process.js';
 import { cel, Winnow } from '../../../src/client/client.js';
 import { type PostgresServer, startPostgres } from '../../support/catalog/postgres.js';
 import type { Consumer, Library } from '../../support/consumers/driver.js';

@@ -1,6 +1,6 @@
-/** A rolling restart of two replicas under running consumers. `bench/listener/restart.ts` describes the scene. */
+/** A rolling restart of two replicas under running consumers. `bench/views/restart.ts` describes the scene. */
 import { expect, it } from 'vitest';
-import { restartInTurn } from '../../../bench/listener/restart.js';
+import { restartInTurn } from '../../../bench/views/restart.js';
 import { FETCH_MODE } from '../../support/kafka/fetch-mode.js';
 
 function byPartition(records: readonly string[]): string[] {

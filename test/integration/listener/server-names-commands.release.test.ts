@@ -4,7 +4,7 @@ import { type AddressInfo, connect, createServer } from 'node:net';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream';
 import { afterEach, expect, it, onTestFinished, vi } from 'vitest';
-import { startService } from '../../../bench/service-process.js';
+import { startService } from '../../support/service-process.js';
 import type { CheckReport } from '../../../src/cli/admin/kafka-report.js';
 import { HOST, MockBroker } from '../../views/proxy/relay/stage.js';
 import { makeIdentity } from '../../support/certificates.js';

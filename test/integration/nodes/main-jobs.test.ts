@@ -3,7 +3,7 @@ import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { startService } from '../../../bench/service-process.js';
+import { startService } from '../../support/service-process.js';
 import { cel, Winnow } from '../../../src/client/client.js';
 import { findNode, NEWEST_NODES } from '../../setup/nodes.js';
 import { makeIdentity } from '../../support/certificates.js';

@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { type ServiceProcess, startService } from '../../../bench/service-process.js';
+import { type ServiceProcess, startService } from '../../support/service-process.js';
 import { cel, Winnow } from '../../../src/client/client.js';
 import { pathsOf } from '../../../src/engine/scan/plan/field-lists.js';
 import { cachedRelease } from '../../support/build-release.js';

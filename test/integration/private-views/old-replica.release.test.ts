@@ -1,7 +1,7 @@
 /** A replica of 0.3.0, built from git's history, shares a catalog with today's. It knows nothing of private views or lists. */
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { type ServiceProcess, startService } from '../../../bench/service-process.js';
+import { type ServiceProcess, startService } from '../../support/service-process.js';
 import { cel, Winnow } from '../../../src/client/client.js';
 import { cachedRelease } from '../../support/build-release.js';
 import { freePorts } from '../../support/free-ports.js';

@@ -6,7 +6,7 @@ import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { type ServiceProcess, startService } from '../../../bench/service-process.js';
+import { type ServiceProcess, startService } from '../../support/service-process.js';
 import { cel, Winnow } from '../../../src/client/client.js';
 import { cachedRelease } from '../../support/build-release.js';
 import { freePorts } from '../../support/free-ports.js';

@@ -10,7 +10,7 @@
 import avro from 'avsc';
 import { Kafka, logLevel, type Producer } from 'kafkajs';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import type { ServiceProcess } from '../../../bench/service-process.js';
+import type { ServiceProcess } from '../../support/service-process.js';
 import { freePorts } from '../../support/free-ports.js';
 import { testSize } from '../../support/fuzz-mode.js';
 import { MockRegistry } from '../../support/mock-registry.js';

@@ -1,7 +1,7 @@
 /** A replica of 0.6.0, built from git's history, shares a catalog with today's. It doesn't know `as_table`. */
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { type ServiceProcess, startService } from '../../../bench/service-process.js';
+import { type ServiceProcess, startService } from '../../support/service-process.js';
 import { cel, Winnow } from '../../../src/client/client.js';
 import { cachedRelease } from '../../support/build-release.js';
 import { MAIN } from '../../support/command.js';

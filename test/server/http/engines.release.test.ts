@@ -6,12 +6,12 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { selectivityFilter, ORBIT_GROUPS } from '../../../bench/datasets/orbit-filters.js';
-import { orbitDataset } from '../../../bench/datasets/orbit.js';
-import { shapeDataset } from '../../../bench/datasets/shapes.js';
-import { segmentBytes } from '../../../bench/datasets/write.js';
-import { WEBHOOK_GROUPS } from '../../../bench/datasets/webhook-groups.js';
-import { webhooksDataset } from '../../../bench/datasets/webhooks.js';
+import { selectivityFilter, ORBIT_GROUPS } from '../../support/datasets/orbit-filters.js';
+import { orbitDataset } from '../../support/datasets/orbit.js';
+import { shapeDataset } from '../../support/datasets/shapes.js';
+import { segmentBytes } from '../../support/datasets/write.js';
+import { WEBHOOK_GROUPS } from '../../support/datasets/webhook-groups.js';
+import { webhooksDataset } from '../../support/datasets/webhooks.js';
 import { ENGINE_NAMES } from '../../../src/core/engine.js';
 import { ask, scanBody, serviceWith, stat, stopServices, type TestService } from '../../support/http-service.js';
 

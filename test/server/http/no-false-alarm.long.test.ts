@@ -1,9 +1,9 @@
 /** Correct filters on the benchmarks' data sets get no warning from `validate` or a scan, even if they match nothing. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { orbitDataset } from '../../../bench/datasets/orbit.js';
-import { ORDERS } from '../../../bench/datasets/orders.js';
-import { webhooksDataset } from '../../../bench/datasets/webhooks.js';
-import { segmentBytes } from '../../../bench/datasets/write.js';
+import { orbitDataset } from '../../support/datasets/orbit.js';
+import { ORDERS } from '../../support/datasets/orders.js';
+import { webhooksDataset } from '../../support/datasets/webhooks.js';
+import { segmentBytes } from '../../support/datasets/write.js';
 import type { Warning } from '../../../src/api/warnings.js';
 import { ask, eventually, scanBody, serviceWith, stopServices, type TestService } from '../../support/http-service.js';
 

@@ -1,6 +1,6 @@
 /** Payloads to damage: those of the conformance corpora, of the two datasets, and small random ones. */
-import { orbitDataset } from '../../../bench/datasets/orbit.js';
-import { webhooksDataset } from '../../../bench/datasets/webhooks.js';
+import { orbitDataset } from '../datasets/orbit.js';
+import { webhooksDataset } from '../datasets/webhooks.js';
 import type { Value } from '../../../src/engine/codec/value.js';
 import { comparePaths, type Path } from '../../../src/core/record/path.js';
 import { recordCases } from '../filter/cases.js';

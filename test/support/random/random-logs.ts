@@ -1,14 +1,9 @@
 /** Writes seeded random segments in every format, with filters that fit their records. */
 import { gzipSync } from 'node:zlib';
-import { COST_FILTERS } from '../../../bench/datasets/cost-filters.js';
-import { mixedDataset } from '../../../bench/datasets/mixed.js';
-import { inCodec, ORBIT_CODECS } from '../../../bench/datasets/orbit-codecs.js';
-import {
-  ORBIT_AVRO,
-  ORBIT_MESSAGE,
-  ORBIT_SCHEMA_IDS,
-  orbitDescriptorSet,
-} from '../../../bench/datasets/orbit-schemas.js';
+import { COST_FILTERS } from '../datasets/cost-filters.js';
+import { mixedDataset } from '../datasets/mixed.js';
+import { inCodec, ORBIT_CODECS } from '../datasets/orbit-codecs.js';
+import { ORBIT_AVRO, ORBIT_MESSAGE, ORBIT_SCHEMA_IDS, orbitDescriptorSet } from '../datasets/orbit-schemas.js';
 import { encodeIggySegment, encodePolledBody, type IggyRecord } from '../segment/iggy-frames.js';
 import { encodeBatch, encodeEarlySegment, encodeReply, join } from '../segment/iggy-writer.js';
 import { kafkaBatch } from '../kafka/kafka-writer.js';

@@ -5,9 +5,9 @@
  * JSON and Avro have nulls where Protobuf has nothing, so the filters ask only what missing and null answer alike; CBOR
  * and JSON write whole doubles as integers, so they compare numbers, not their kinds.
  */
-import { inCodec, type OrbitCodec } from '../../../bench/datasets/orbit-codecs.js';
-import { type FilterDocument, ORBIT_GROUPS, selectivityFilter } from '../../../bench/datasets/orbit-filters.js';
-import { orbitDataset } from '../../../bench/datasets/orbit.js';
+import { inCodec, type OrbitCodec } from '../datasets/orbit-codecs.js';
+import { type FilterDocument, ORBIT_GROUPS, selectivityFilter } from '../datasets/orbit-filters.js';
+import { orbitDataset } from '../datasets/orbit.js';
 import { DEPTH_MAX, PAYLOAD_BYTES_MAX } from '../../../src/core/limits/limits.js';
 import { SELECTED, verdictOf } from '../../../src/core/record/verdict.js';
 import { oracleOf, storedRecord } from '../filter/oracle.js';

@@ -1,8 +1,8 @@
 /** Topics whose records vary a lot, but whose producers don't change, have no schema drift. */
 import { expect, it } from 'vitest';
-import type { DatasetRecord } from '../../../bench/datasets/dataset.js';
-import { orbitDataset } from '../../../bench/datasets/orbit.js';
-import { webhooksDataset } from '../../../bench/datasets/webhooks.js';
+import type { DatasetRecord } from '../../support/datasets/dataset.js';
+import { orbitDataset } from '../../support/datasets/orbit.js';
+import { webhooksDataset } from '../../support/datasets/webhooks.js';
 import { decodeHeaderBlock } from '../../../src/engine/segment/header-block.js';
 import type { Base } from '../proxy/view-logs/stage.js';
 import { fuzzSample, fuzzScale, testSize } from '../../support/fuzz-mode.js';

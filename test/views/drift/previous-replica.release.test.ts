@@ -2,7 +2,7 @@
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { beforeAll, expect, it, onTestFinished } from 'vitest';
-import { startService } from '../../../bench/service-process.js';
+import { startService } from '../../support/service-process.js';
 import { backupCatalog } from '../../../src/server/catalog/backup.js';
 import { Winnow } from '../../../src/client/client.js';
 import { Consumer } from '../proxy/view-logs/consumer.js';

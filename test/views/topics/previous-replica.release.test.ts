@@ -2,7 +2,7 @@
 import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
-import { type ServiceProcess, startService } from '../../../bench/service-process.js';
+import { type ServiceProcess, startService } from '../../support/service-process.js';
 import { cel, Winnow } from '../../../src/client/client.js';
 import type { View } from '../../../src/client/view.js';
 import { runHere } from '../../cli/run-here.js';

@@ -47,7 +47,7 @@ export interface FilterCost {
 }
 
 /**
- * The costs below are in score units. They were measured with `bench/micro/cost-rank.ts` on the `orbit` data set (Node
+ * The costs below are in score units. They were measured with `bench/engine/micro/cost-rank.ts` on the `orbit` data set (Node
  * 20, one thread, fastest of 21 rounds; a walk that extracts nothing took 1,340 ns). Each is the rounded difference
  * between two filters of `COST_FILTERS` that differ only in that feature, in thousandths of that walk. Only the ratios
  * carry over to other machines. The benchmark prints how well the ranking still fits.

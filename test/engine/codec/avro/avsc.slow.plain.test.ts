@@ -1,7 +1,7 @@
 /** Bytes that another library writes: random values of random schemas, read back by decoder and walker. */
 import avsc from 'avsc';
 import { expect, it } from 'vitest';
-import { bigintLong } from '../../../../bench/datasets/orbit-schemas.js';
+import { bigintLong } from '../../../support/datasets/orbit-schemas.js';
 import { avroDecoder } from '../../../../src/engine/codec/avro/decode.js';
 import { type AvroType, compileAvro } from '../../../../src/engine/codec/avro/schema.js';
 import type { Value } from '../../../../src/engine/codec/value.js';

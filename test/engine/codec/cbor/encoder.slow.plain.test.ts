@@ -1,8 +1,8 @@
 /** Payloads that another library wrote: the decoder reads what was meant, and the walker what the decoder reads. */
 import { Encoder, FLOAT32_OPTIONS, type Options } from 'cbor-x';
 import { describe, expect, it } from 'vitest';
-import { orbitDataset } from '../../../../bench/datasets/orbit.js';
-import { webhooksDataset } from '../../../../bench/datasets/webhooks.js';
+import { orbitDataset } from '../../../support/datasets/orbit.js';
+import { webhooksDataset } from '../../../support/datasets/webhooks.js';
 import { decodeCbor } from '../../../../src/engine/codec/cbor/decode.js';
 import { decodeJson } from '../../../../src/engine/codec/json/decode.js';
 import type { Value } from '../../../../src/engine/codec/value.js';

@@ -7,7 +7,7 @@
  */
 import { PerformanceObserver } from 'node:perf_hooks';
 import { setImmediate as turn } from 'node:timers/promises';
-import { orbitDataset } from '../../../../bench/datasets/orbit.js';
+import { orbitDataset } from '../../../support/datasets/orbit.js';
 import { SELECTED, verdictOf } from '../../../../src/core/record/verdict.js';
 import { compileProgram } from '../../../../src/engine/filter/engine/program.js';
 import type { LoweredFilter } from '../../../../src/engine/filter/ir.js';

@@ -1,8 +1,8 @@
 /** A page in a used shared buffer has the same bytes as one in new memory. */
 import { describe, expect, it } from 'vitest';
-import { orbitDataset } from '../../../../bench/datasets/orbit.js';
-import { selectivityFilter } from '../../../../bench/datasets/orbit-filters.js';
-import { segmentBytes } from '../../../../bench/datasets/write.js';
+import { orbitDataset } from '../../../support/datasets/orbit.js';
+import { selectivityFilter } from '../../../support/datasets/orbit-filters.js';
+import { segmentBytes } from '../../../support/datasets/write.js';
 import { isShared, PageMemory } from '../../../../src/core/page-memory.js';
 import { kafkaBatch } from '../../../support/kafka/kafka-writer.js';
 import {

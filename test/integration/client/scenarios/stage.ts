@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, vi } from 'vitest';
-import { type ServiceProcess, startService } from '../../../../bench/service-process.js';
+import { type ServiceProcess, startService } from '../../../support/service-process.js';
 import { cel, type ConsumerGroup, Winnow } from '../../../../src/client/client.js';
 import { LEASE_MS_MAX } from '../../../../src/core/limits/catalog-limits.js';
 import { MAIN } from '../../../support/command.js';

@@ -1,0 +1,79 @@
+/** kcat as the producer of orders, in batches of 16 kB before compression, and as a consumer with its default settings. */
+import { execFile, spawn } from 'node:child_process';
+import { createInterface } from 'node:readline';
+import { buffer } from 'node:stream/consumers';
+import { setTimeout } from 'node:timers/promises';
+import { promisify } from 'node:util';
+import { endingWithUs } from '../../../test/support/installed.js';
+import { orderAt } from '../../../test/support/datasets/orders.js';
+import { keyOf, PRODUCER } from '../../search/topic/stage.js';
+
+export interface Target {
+  /** The arguments with which kcat connects. */
+  readonly broker: readonly string[];
+  readonly topic: string;
+  readonly compression: string;
+}
+
+export interface Consumer {
+  /** Waits until it is at the end of every partition, and those offsets add up to `records`. It stays connected. */
+  reaches(records: number): Promise<void>;
+  /** Returns all that it has printed. It may be called twice. */
+  stop(): Promise<Buffer>;
+}
+
+export const LIVE_RECORDS_PER_SECOND = 10_000;
+const LIVE_RECORDS_PER_WRITE = 50;
+/** At the live rate, that fills the batches of up to 35 partitions. */
+const LIVE_LINGER = 'linger.ms=100';
+/** A consumer that stalls ends the benchmark. A million records take seconds. */
+const CONSUMER_TIMEOUT_MS = 600_000;
+
+/** The orders in `[from, to)`, as the producer reads them. */
+export function inputOf(from: number, to: number): string {
+  const orders = Array.from({ length: to - from }, (_, at) => orderAt(from + at));
+  return orders.map((order) => `${keyOf(order)}${JSON.stringify(order)}\n`).join('');
+}
+
+export async function produceFile(target: Target, input: string): Promise<void> {
+  await produce(target, ['-l', input]);
+}
+
+/** Writes the first `records` orders at a steady rate. */
+export async function produceLive(target: Target, records: number): Promise<void> {
+  const producing = produce(target, ['-X', LIVE_LINGER]);
+  const startMs = performance.now();
+  for (let from = 0; from < records; from += LIVE_RECORDS_PER_WRITE) {
+    await setTimeout(Math.max(0, startMs + (1000 * from) / LIVE_RECORDS_PER_SECOND - performance.now()));
+    producing.child.stdin!.write(inputOf(from, Math.min(records, from + LIVE_RECORDS_PER_WRITE)));
+  }
+  producing.child.stdin!.end();
+  await producing;
+}
+
+function produce({ broker, topic, compression }: Target, more: readonly string[]) {
+  const settings = [...PRODUCER, `compression.codec=${compression}`].flatMap((setting) => ['-X', setting]);
+  return promisify(execFile)('kcat', ['-P', ...broker, '-t', topic, '-K', '\t', ...settings, ...more]);
+}
+
+export function startConsumer(parameters: readonly string[], partitions: number): Consumer {
+  const child = spawn(...endingWithUs('KILL', 'kcat', ['-C', ...parameters]), { timeout: CONSUMER_TIMEOUT_MS });
+  const printed = buffer(child.stdout);
+  const notes = createInterface({ input: child.stderr })[Symbol.asyncIterator]();
+  const ends = Array<number>(partitions).fill(NaN);
+  return {
+    async reaches(records) {
+      while (ends.reduce((sum, offset) => sum + offset) !== records) {
+        const { done, value: note } = await notes.next();
+        if (done) throw new Error(`kcat ${parameters.join(' ')} ended before it had read ${records} offsets.`);
+        const [, partition, offset] = /^% Reached end of topic \S+ \[(\d+)\] at offset (\d+)/.exec(note) ?? [];
+        if (partition === undefined) console.warn(note);
+        else ends[Number(partition)] = Number(offset);
+      }
+    },
+    stop() {
+      child.kill('SIGTERM');
+      return printed;
+    },
+  };
+}

@@ -1,0 +1,35 @@
+/**
+ * The callers of a greedy shard, on their own thread. Each sends its next scan at once, and ignores `Retry-After`. The
+ * thread says when the first scan is served. At any message, it ends its scans and answers with how many were served.
+ */
+import { setTimeout } from 'node:timers/promises';
+import { parentPort, workerData } from 'node:worker_threads';
+import { ScanClient, unlessRefused } from '../../engine/macro/scan-client.js';
+
+export interface Greed {
+  readonly address: string;
+  readonly apiKey: string | undefined;
+  readonly callers: number;
+  readonly body: Uint8Array;
+  readonly type: string;
+}
+
+/** Without it, refused callers would take the cores that they share with the service. */
+const REFUSED_PAUSE_MS = 200;
+
+const { address, apiKey, callers, body, type } = workerData as Greed;
+let isStopped = false;
+let served = 0;
+
+parentPort!.once('message', () => (isStopped = true));
+await Promise.all(Array.from({ length: callers }, call));
+parentPort!.postMessage(served, []);
+
+async function call(): Promise<void> {
+  const client = new ScanClient(address, { shard: 'greedy', apiKey });
+  for (;;) {
+    if (isStopped) return client.close();
+    if ((await unlessRefused(client.post(body, type, type))) === undefined) await setTimeout(REFUSED_PAUSE_MS);
+    else if (served++ === 0) parentPort!.postMessage('served', []);
+  }
+}
