@@ -248,11 +248,11 @@ const NARROWED: readonly { from: string; to: readonly string[]; files: RegExp; w
  */
 const FILTER_PARTS: Record<string, readonly string[]> = {
   shared: [],
-  oracle: [],
+  reference: [],
   table: [],
-  engine: ['table/'],
+  compiled: ['table/'],
   // A filter's cost depends on whether the engine can index it.
-  advice: ['oracle/', 'engine/equality.ts'],
+  advice: ['reference/', 'compiled/equality.ts'],
   dialect: ['advice/'],
 };
 

@@ -10,7 +10,7 @@ import { DEPTH_MAX, PAYLOAD_BYTES_MAX } from '../../src/core/limits/limits.js';
 import type { FilterCost } from '../../src/engine/filter/advice/cost.js';
 import { compileFilter } from '../../src/engine/filter/dialect/dialects.js';
 import { compileLaser } from '../../src/engine/filter/dialect/laser/compile.js';
-import { compileProgram, type Program } from '../../src/engine/filter/engine/program.js';
+import { compileProgram, type Program } from '../../src/engine/filter/compiled/program.js';
 import { rustRegexEngine } from '../../src/engine/filter/text/rust-regex.js';
 import { programInputs } from '../../src/engine/scan/compile/program-inputs.js';
 import { hasWasmSimd, loadKernelModule } from '../../workers/kernel-module.js';

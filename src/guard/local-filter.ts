@@ -19,7 +19,7 @@ import {
   verdictOf,
 } from '../core/record/verdict.js';
 import type { EvaluationLimits, LoweredFilter } from '../engine/filter/ir.js';
-import { Evaluator } from '../engine/filter/oracle/evaluate.js';
+import { Evaluator } from '../engine/filter/reference/evaluate.js';
 import type { RegexEngine } from '../engine/filter/text/regex.js';
 import { ScanCompiler } from '../engine/scan/compile/compile.js';
 import { explanationOf, validateFilter } from '../engine/scan/compile/filter-tasks.js';

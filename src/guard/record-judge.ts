@@ -23,8 +23,8 @@ import {
   verdictOf,
 } from '../core/record/verdict.js';
 import { type EvaluationLimits, type LoweredFilter, limitsFor } from '../engine/filter/ir.js';
-import { compileProgram, type Program } from '../engine/filter/engine/program.js';
-import type { LogEntry } from '../engine/filter/engine/record.js';
+import { compileProgram, type Program } from '../engine/filter/compiled/program.js';
+import type { LogEntry } from '../engine/filter/compiled/record.js';
 import { shortestOf } from '../engine/filter/term-floats.js';
 import type { RegexEngine } from '../engine/filter/text/regex.js';
 import { commonSubjectBytesMax } from '../engine/filter/text/pattern-bound.js';

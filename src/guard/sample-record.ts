@@ -4,7 +4,7 @@ import type { CodecName } from '../core/codecs.js';
 import { refuse } from '../core/error-codes.js';
 import { exactText, membersOf, typeNameOf } from '../core/json/exact-text.js';
 import { writableInteger } from '../engine/filter/dialect/writable.js';
-import type { EvaluatedRecord } from '../engine/filter/oracle/record-values.js';
+import type { EvaluatedRecord } from '../engine/filter/reference/record-values.js';
 import { readTestRecord } from '../engine/scan/compile/test-record.js';
 
 export interface SampleRecord {

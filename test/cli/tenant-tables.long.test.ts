@@ -8,7 +8,7 @@ import { asRefusal } from '../../src/core/error-codes.js';
 import { MARK_KEY_LAST, RECORD_KEY_HEADER } from '../../src/core/record/record-marks.js';
 import { SELECTED, verdictOf } from '../../src/core/record/verdict.js';
 import { compileFilter } from '../../src/engine/filter/dialect/dialects.js';
-import { compileProgram, type Program } from '../../src/engine/filter/engine/program.js';
+import { compileProgram, type Program } from '../../src/engine/filter/compiled/program.js';
 import { encodeHeaders } from '../../src/engine/segment/header-encode.js';
 import { WALKER_ENGINES } from '../support/codec/walker-engines.js';
 import { loweredIn } from '../support/filter/languages.js';

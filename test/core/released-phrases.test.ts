@@ -26,7 +26,7 @@ const PHRASES: Readonly<Record<string, readonly string[]>> = {
     'is compressed with',
   ],
   'core/record/diagnosis.ts': ['was not looked up, because too many other records named unknown schemas'],
-  'engine/filter/oracle/decode-by-schema.ts': [
+  'engine/filter/reference/decode-by-schema.ts': [
     'use the codec auto',
     'give a schema registry or a schema folder',
     'is not in schema_refs',
@@ -34,8 +34,8 @@ const PHRASES: Readonly<Record<string, readonly string[]>> = {
     'the schema registry is AWS Glue',
     'is not in the request or the schema folder',
   ],
-  'engine/filter/oracle/fault-cause.ts': ['`in the key,', 'is encrypted by a rule of schema', 'is compressed with'],
-  'engine/filter/oracle/record-values.ts': ['is compressed with'],
+  'engine/filter/reference/fault-cause.ts': ['`in the key,', 'is encrypted by a rule of schema', 'is compressed with'],
+  'engine/filter/reference/record-values.ts': ['is compressed with'],
   'connectors/registry/glue-api.ts': ['Glue has no schema', 'the schema registry is AWS Glue'],
   'engine/scan/compile/payload-decoders.ts': ["can't read the record's schema"],
   'engine/scan/compile/schema-cache.ts': ['is encrypted by a rule of schema'],

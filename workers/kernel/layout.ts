@@ -36,7 +36,7 @@ export const PATH_SLOTS_BYTES: usize = 1536 * KIB;
 
 /**
  * The filters of `row-filters.ts`, the bounds of their conditions, and the answers, sized for
- * `src/engine/filter/engine/row-limits.ts`. A condition takes at least 32 bytes of the image and 16 of the bounds. A filter
+ * `src/engine/filter/compiled/row-limits.ts`. A condition takes at least 32 bytes of the image and 16 of the bounds. A filter
  * group takes 256 bytes of the answers.
  */
 export const ROW_IMAGE_AT: usize = PATH_SLOTS_AT + PATH_SLOTS_BYTES;
@@ -95,7 +95,7 @@ const PROTOBUF_LINKS_BYTES: usize = 2 * PAYLOAD_BYTES + 4 * KIB;
 export const PROTOBUF_HASHES_AT: usize = PROTOBUF_LINKS_AT + PROTOBUF_LINKS_BYTES;
 const PROTOBUF_HASHES_BYTES: usize = 2 * PAYLOAD_BYTES + 4 * KIB;
 
-/** What the prefilter looks for (see `prefilter/prefilter.ts`), sized for `src/engine/filter/engine/prefilter/limits.ts`. */
+/** What the prefilter looks for (see `prefilter/prefilter.ts`), sized for `src/engine/filter/compiled/prefilter/limits.ts`. */
 export const PREFILTER_AT: usize = PROTOBUF_HASHES_AT + PROTOBUF_HASHES_BYTES;
 export const PREFILTER_BYTES: usize = 320 * KIB;
 /** The headers of one record that name a codec or a schema, and room to write past them. */

@@ -1,7 +1,7 @@
 /**
  * Tests one condition on the rows of slots that `walkJson` filled last. A set of rows is a word with one bit per row.
  *
- * `src/engine/filter/engine/row-conditions.ts` writes a condition as these words:
+ * `src/engine/filter/compiled/row-conditions.ts` writes a condition as these words:
  *
  *     answers (4 words: a byte for each slot kind) | slot | test | orders that match | number of literals | literals
  *
@@ -12,7 +12,7 @@
 import { closingQuote, hasEscape, skipSpace } from './json/json-tape';
 import { PATH_SLOTS_AT, READ_BUFFER_AT } from './layout';
 
-// Answers and tests: `src/engine/filter/engine/row-conditions.ts`.
+// Answers and tests: `src/engine/filter/compiled/row-conditions.ts`.
 const NO_MATCH: i8 = 0;
 const MATCH: i8 = 1;
 const UNKNOWN: i8 = 2;

@@ -8,7 +8,7 @@
  *
  * `all` is then a bitwise and, `any` an or, and `not` the complement with the four in reverse order.
  *
- * `src/engine/filter/engine/row-image.ts` writes the image as these words:
+ * `src/engine/filter/compiled/row-image.ts` writes the image as these words:
  *
  *     image  = number of conditions | conditions | number of groups | groups
  *     group  = number of filters, at most 32 | the root node of each

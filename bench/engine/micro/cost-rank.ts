@@ -16,7 +16,7 @@ import { costOf, ENGINES, kernelOf, programOf } from '../programs.js';
 import { rankCorrelation } from './rank-correlation.js';
 import type { FrameTable, Kernel } from '../../../src/core/kernel.js';
 import { SELECTED, verdictOf } from '../../../src/core/record/verdict.js';
-import type { Program } from '../../../src/engine/filter/engine/program.js';
+import type { Program } from '../../../src/engine/filter/compiled/program.js';
 import { createReader } from '../../../src/engine/segment/formats.js';
 import { startMark, WHOLE_SEGMENT } from '../../../src/engine/source/cursor-place.js';
 import { FrameCursor } from '../../../src/engine/source/frame-cursor.js';

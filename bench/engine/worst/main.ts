@@ -10,7 +10,7 @@ import { compileSchema } from '../../../src/engine/codec/codecs.js';
 import { DEPTH_MAX } from '../../../src/core/limits/limits.js';
 import { FAULT, type Outcome, REASON_NAMES, reasonOf, SELECTED, verdictOf } from '../../../src/core/record/verdict.js';
 import { compileFilter } from '../../../src/engine/filter/dialect/dialects.js';
-import { compileProgram } from '../../../src/engine/filter/engine/program.js';
+import { compileProgram } from '../../../src/engine/filter/compiled/program.js';
 import { programInputs } from '../../../src/engine/scan/compile/program-inputs.js';
 import { encodeHeaders } from '../../../src/engine/segment/header-encode.js';
 import { regex, theKernel } from '../programs.js';

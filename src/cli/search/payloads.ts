@@ -14,7 +14,7 @@ import { DEADLINE_MS_MAX } from '../../core/limits/limits.js';
 import { type NamedFault, schemaMembers } from '../../core/record/fault-advice.js';
 import { REASON_NAMES } from '../../core/record/verdict.js';
 import { type EvaluationLimits, forEachLeaf, type LoweredFilter, sourcesOf } from '../../engine/filter/ir.js';
-import type { RecordValues } from '../../engine/filter/oracle/record-values.js';
+import type { RecordValues } from '../../engine/filter/reference/record-values.js';
 import type { RegexEngine } from '../../engine/filter/text/regex.js';
 import { rustRegexEngine } from '../../engine/filter/text/rust-regex.js';
 import type { OpenRegistry } from '../../app/open-registries.js';

@@ -1,7 +1,7 @@
 /** The headers that name a codec or a schema. No deserializer could read the record without them. */
 import { CONTENT_TYPE_KEY, SCHEMA_ID_KEY } from '../../core/record/header-value.js';
 import { KEY_SCHEMA_HEADERS, PAYLOAD_SCHEMA_HEADERS } from '../../core/record/schema-headers.js';
-import { ProgramRecord } from '../filter/engine/record.js';
+import { ProgramRecord } from '../filter/compiled/record.js';
 import { HeaderWalker } from '../segment/header-walker.js';
 import { FieldRule } from './field-rule.js';
 

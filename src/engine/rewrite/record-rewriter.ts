@@ -13,8 +13,8 @@ import { MARK_KEY_LAST, MARK_NULL_PAYLOAD } from '../../core/record/record-marks
 import { KEY_SCHEMA_HEADERS, PAYLOAD_SCHEMA_HEADERS } from '../../core/record/schema-headers.js';
 import { MALFORMED, NO_REASON, type Reason, TOO_LARGE } from '../../core/record/verdict.js';
 import { isUtf8 } from '../../core/utf8.js';
-import { slotsOfHeaders } from '../filter/engine/payloads.js';
-import type { ProgramRecord } from '../filter/engine/record.js';
+import { slotsOfHeaders } from '../filter/compiled/payloads.js';
+import type { ProgramRecord } from '../filter/compiled/record.js';
 import {
   type EvaluationLimits,
   isKeyFault,

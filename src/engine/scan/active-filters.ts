@@ -16,7 +16,7 @@
  */
 import type { FrameTable } from '../../core/kernel.js';
 import { type Outcome, type Reason, REASON_NAMES } from '../../core/record/verdict.js';
-import type { Program } from '../filter/engine/program.js';
+import type { Program } from '../filter/compiled/program.js';
 import type { Frame } from '../segment/frame.js';
 import type { ChunkWanted } from '../source/log-chunk.js';
 import type { CompiledFilterEntry } from './compile/compile.js';

@@ -7,7 +7,7 @@
  */
 import type { FrameTable } from '../../core/kernel.js';
 import { NO_REASON, reasonOf, REJECTED, SCHEMA_PENDING, verdictOf } from '../../core/record/verdict.js';
-import type { Program } from '../filter/engine/program.js';
+import type { Program } from '../filter/compiled/program.js';
 import { Frame } from '../segment/frame.js';
 import { type CursorMark, startMark } from '../source/cursor-place.js';
 import { CURSOR_FRAME, type CursorStatus } from '../source/cursor-status.js';

@@ -21,7 +21,7 @@ import { HELD_PAGES_BYTES_MAX } from '../../core/limits/page-limits.js';
 import { SLICE_BYTES_DEFAULT, SLICE_RECORDS_DEFAULT } from '../../core/limits/service-limits.js';
 import type { PageMemory } from '../../core/page-memory.js';
 import { boundsOf } from '../filter/advice/bounds.js';
-import type { Program } from '../filter/engine/program.js';
+import type { Program } from '../filter/compiled/program.js';
 import type { RegexEngine } from '../filter/text/regex.js';
 import type { FrameFormat } from '../segment/formats.js';
 import { FrameCursor } from '../source/frame-cursor.js';

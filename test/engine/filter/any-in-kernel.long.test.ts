@@ -11,7 +11,7 @@ import {
   UNPACKED_CONTAINERS_MAX,
   UNPACKED_PAYLOAD_BYTES_MAX,
 } from '../../../src/core/limits/limits.js';
-import { compileProgram } from '../../../src/engine/filter/engine/program.js';
+import { compileProgram } from '../../../src/engine/filter/compiled/program.js';
 import { beginStaged, gapsFor, stageBatch } from '../../support/codec/staged-batch.js';
 import { KERNEL_ENGINE } from '../../support/codec/walker-engines.js';
 import { loweredIn } from '../../support/filter/languages.js';

@@ -5,8 +5,8 @@ import { MATCH, NO_MATCH, UNKNOWN } from '../../../src/core/record/truth.js';
 import type { Truth } from '../../../src/core/record/truth.js';
 import { REASON_NAMES, reasonOf, VERDICT_NAMES, verdictOf } from '../../../src/core/record/verdict.js';
 import { decodeJson } from '../../../src/engine/codec/json/decode.js';
-import { Evaluator } from '../../../src/engine/filter/oracle/evaluate.js';
-import { headerNeed, type EvaluatedRecord } from '../../../src/engine/filter/oracle/record-values.js';
+import { Evaluator } from '../../../src/engine/filter/reference/evaluate.js';
+import { headerNeed, type EvaluatedRecord } from '../../../src/engine/filter/reference/record-values.js';
 import type { LoweredFilter, Predicate } from '../../../src/engine/filter/ir.js';
 import { givenRecord, oracleOf, regexEngine } from '../../support/filter/oracle.js';
 

@@ -1,9 +1,9 @@
 /** What runs where a group has no filter: every engine selects every record, whatever it holds. */
 import { expect, it } from 'vitest';
 import { NO_REASON, outcome, SELECTED } from '../../../src/core/record/verdict.js';
-import { Evaluator } from '../../../src/engine/filter/oracle/evaluate.js';
+import { Evaluator } from '../../../src/engine/filter/reference/evaluate.js';
 import { EVERYTHING } from '../../../src/engine/filter/ir.js';
-import { compileProgram } from '../../../src/engine/filter/engine/program.js';
+import { compileProgram } from '../../../src/engine/filter/compiled/program.js';
 import { programInputs } from '../../../src/engine/scan/compile/program-inputs.js';
 import { newKernel } from '../../support/kernel.js';
 import { cachedRegexEngine } from '../../support/filter/regex-engine.js';

@@ -12,7 +12,7 @@ import { orbitSchemasOf } from '../../../bench/engine/programs.js';
 import type { PayloadWalker } from '../../../src/engine/codec/walker.js';
 import { SELECTED, verdictOf } from '../../../src/core/record/verdict.js';
 import { compileLaser } from '../../../src/engine/filter/dialect/laser/compile.js';
-import { compileProgram } from '../../../src/engine/filter/engine/program.js';
+import { compileProgram } from '../../../src/engine/filter/compiled/program.js';
 import { programInputs } from '../../../src/engine/scan/compile/program-inputs.js';
 import { decodeHeaderBlock, textHeaders } from '../../../src/engine/segment/header-block.js';
 import { beginRecord, DEFAULT_LIMITS } from '../../support/filter/program.js';

@@ -5,9 +5,9 @@
 import { describe, expect, it } from 'vitest';
 import { PAYLOAD_BYTES_MAX } from '../../../src/core/limits/limits.js';
 import { MARK_NULL_PAYLOAD, MARK_ODD_HEADERS } from '../../../src/core/record/record-marks.js';
-import { Evaluator } from '../../../src/engine/filter/oracle/evaluate.js';
+import { Evaluator } from '../../../src/engine/filter/reference/evaluate.js';
 import type { LoweredFilter } from '../../../src/engine/filter/ir.js';
-import { compileProgram } from '../../../src/engine/filter/engine/program.js';
+import { compileProgram } from '../../../src/engine/filter/compiled/program.js';
 import { encodeHeaders, type HeaderInput } from '../../../src/engine/segment/header-encode.js';
 import { loweredIn } from '../../support/filter/languages.js';
 import { storedRecord } from '../../support/filter/oracle.js';

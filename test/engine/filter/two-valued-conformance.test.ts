@@ -2,8 +2,8 @@
 import { describe, expect, it } from 'vitest';
 import { PAYLOAD_BYTES_MAX } from '../../../src/core/limits/limits.js';
 import type { Outcome } from '../../../src/core/record/verdict.js';
-import { Evaluator } from '../../../src/engine/filter/oracle/evaluate.js';
-import { compileProgram } from '../../../src/engine/filter/engine/program.js';
+import { Evaluator } from '../../../src/engine/filter/reference/evaluate.js';
+import { compileProgram } from '../../../src/engine/filter/compiled/program.js';
 import { compareFilters } from '../../support/filter/language-differential.js';
 import { storedRecord } from '../../support/filter/oracle.js';
 import { shown } from '../../support/filter/program.js';

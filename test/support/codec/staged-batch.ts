@@ -2,8 +2,8 @@
  * Puts a batch of records into an engine's memory one after another, as in a segment. The gaps between them are empty
  * or filled with varying bytes that a walker could mistake for content.
  */
-import type { Program } from '../../../src/engine/filter/engine/program.js';
-import type { LogEntry } from '../../../src/engine/filter/engine/record.js';
+import type { Program } from '../../../src/engine/filter/compiled/program.js';
+import type { LogEntry } from '../../../src/engine/filter/compiled/record.js';
 import type { Seeded } from '../random/seeded.js';
 import { SURROUNDINGS } from '../random/surroundings.js';
 import { BATCH_RECORDS_MAX, type StagedRecord, type WalkerEngine } from './walker-engine.js';

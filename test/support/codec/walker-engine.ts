@@ -8,7 +8,7 @@ import { PAYLOAD_BYTES_MAX } from '../../../src/core/limits/limits.js';
 import type { Path } from '../../../src/core/record/path.js';
 import type { EvaluationLimits } from '../../../src/engine/filter/ir.js';
 import { ValueTape } from '../../../src/core/record/value-tape.js';
-import type { ProgramDeps } from '../../../src/engine/filter/engine/deps.js';
+import type { ProgramDeps } from '../../../src/engine/filter/compiled/deps.js';
 import { programInputs } from '../../../src/engine/scan/compile/program-inputs.js';
 import { cachedRegexEngine } from '../filter/regex-engine.js';
 

@@ -7,8 +7,8 @@
  */
 import type { DecoderLimits } from '../../../src/engine/codec/walker.js';
 import { REASON_NAMES, reasonOf, REJECTED, verdictOf } from '../../../src/core/record/verdict.js';
-import { type Evaluator, isUnjudged } from '../../../src/engine/filter/oracle/evaluate.js';
-import type { EvaluatedRecord } from '../../../src/engine/filter/oracle/record-values.js';
+import { type Evaluator, isUnjudged } from '../../../src/engine/filter/reference/evaluate.js';
+import type { EvaluatedRecord } from '../../../src/engine/filter/reference/record-values.js';
 import type { Predicate } from '../../../src/engine/filter/ir.js';
 import { labelOf } from '../../../src/engine/filter/advice/labels.js';
 

@@ -11,10 +11,10 @@ import {
   RECORD_KEY_HEADER,
 } from '../../../src/core/record/record-marks.js';
 import { type Outcome, reasonOf, REJECTED, SCHEMA_PENDING } from '../../../src/core/record/verdict.js';
-import { compileProgram } from '../../../src/engine/filter/engine/program.js';
+import { compileProgram } from '../../../src/engine/filter/compiled/program.js';
 import type { LoweredFilter } from '../../../src/engine/filter/ir.js';
-import { Evaluator } from '../../../src/engine/filter/oracle/evaluate.js';
-import type { EvaluatedRecord, RecordValues } from '../../../src/engine/filter/oracle/record-values.js';
+import { Evaluator } from '../../../src/engine/filter/reference/evaluate.js';
+import type { EvaluatedRecord, RecordValues } from '../../../src/engine/filter/reference/record-values.js';
 import type { RegexEngine } from '../../../src/engine/filter/text/regex.js';
 import { sharedDecoders } from '../../../src/engine/scan/compile/payload-decoders.js';
 import { SchemaCache } from '../../../src/engine/scan/compile/schema-cache.js';

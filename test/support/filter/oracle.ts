@@ -4,8 +4,8 @@
 import type { HeaderValue } from '../../../src/core/record/header-value.js';
 import { MARK_NULL_PAYLOAD, MARK_ODD_HEADERS } from '../../../src/core/record/record-marks.js';
 import { compileLaser } from '../../../src/engine/filter/dialect/laser/compile.js';
-import { Evaluator } from '../../../src/engine/filter/oracle/evaluate.js';
-import type { EvaluatedRecord } from '../../../src/engine/filter/oracle/record-values.js';
+import { Evaluator } from '../../../src/engine/filter/reference/evaluate.js';
+import type { EvaluatedRecord } from '../../../src/engine/filter/reference/record-values.js';
 import { rustRegexEngine } from '../../../src/engine/filter/text/rust-regex.js';
 import { decodeContentType, decodeHeaderBlock, textHeaders } from '../../../src/engine/segment/header-block.js';
 import { loadRegexModule } from '../../../workers/regex-module.js';

@@ -2,7 +2,7 @@
 import { DEPTH_MAX, PAYLOAD_BYTES_MAX } from '../../../src/core/limits/limits.js';
 import { type Outcome, REASON_NAMES, reasonOf, VERDICT_NAMES, verdictOf } from '../../../src/core/record/verdict.js';
 import { compileLaser } from '../../../src/engine/filter/dialect/laser/compile.js';
-import { compileProgram, type Program } from '../../../src/engine/filter/engine/program.js';
+import { compileProgram, type Program } from '../../../src/engine/filter/compiled/program.js';
 import { cachedRegexEngine } from './regex-engine.js';
 import { compiledSchemas, NO_SOURCES } from './schemas.js';
 import { ADAPTER_ENGINE, type WalkerEngine } from '../codec/walker-engine.js';

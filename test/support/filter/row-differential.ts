@@ -4,10 +4,10 @@
 import { inspect } from 'node:util';
 import { decodeJson } from '../../../src/engine/codec/json/decode.js';
 import { REJECTED } from '../../../src/core/record/verdict.js';
-import { compileProgram } from '../../../src/engine/filter/engine/program.js';
-import { NOT_JUDGED, type RowSelector } from '../../../src/engine/filter/engine/row-selector.js';
+import { compileProgram } from '../../../src/engine/filter/compiled/program.js';
+import { NOT_JUDGED, type RowSelector } from '../../../src/engine/filter/compiled/row-selector.js';
 import { type EvaluationLimits, type LoweredFilter, readsHeaders } from '../../../src/engine/filter/ir.js';
-import { Evaluator } from '../../../src/engine/filter/oracle/evaluate.js';
+import { Evaluator } from '../../../src/engine/filter/reference/evaluate.js';
 import { loweredIn } from './languages.js';
 import { storedRecord } from './oracle.js';
 import { randomFilter } from '../random/random-filter.js';

@@ -2,9 +2,9 @@
 import type { SchemaSource } from '../../../src/engine/codec/schema-source.js';
 import type { Outcome } from '../../../src/core/record/verdict.js';
 import type { FilterOptions } from '../../../src/engine/filter/dialect/compiled-filter.js';
-import { compileProgram } from '../../../src/engine/filter/engine/program.js';
+import { compileProgram } from '../../../src/engine/filter/compiled/program.js';
 import type { EvaluationLimits, LoweredFilter } from '../../../src/engine/filter/ir.js';
-import { Evaluator } from '../../../src/engine/filter/oracle/evaluate.js';
+import { Evaluator } from '../../../src/engine/filter/reference/evaluate.js';
 import { encodeHeaders } from '../../../src/engine/segment/header-encode.js';
 import { loweredIn } from './languages.js';
 import { storedRecord } from './oracle.js';

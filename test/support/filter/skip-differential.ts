@@ -8,7 +8,7 @@ import type { WriterSchema } from '../../../src/engine/codec/codecs.js';
 import type { SchemaFinder } from '../../../src/engine/codec/schema-source.js';
 import { MARK_NULL_PAYLOAD } from '../../../src/core/record/record-marks.js';
 import { NO_REASON, outcome, REJECTED, SCHEMA_PENDING, UNKNOWN_SCHEMA } from '../../../src/core/record/verdict.js';
-import { compileProgram, type Program } from '../../../src/engine/filter/engine/program.js';
+import { compileProgram, type Program } from '../../../src/engine/filter/compiled/program.js';
 import type { LoweredFilter } from '../../../src/engine/filter/ir.js';
 import { programInputs } from '../../../src/engine/scan/compile/program-inputs.js';
 import { encodeHeaders } from '../../../src/engine/segment/header-encode.js';

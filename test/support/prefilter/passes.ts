@@ -11,7 +11,7 @@ import {
 } from '../../../src/core/record/record-marks.js';
 import { type Outcome, type Reason, REASON_NAMES } from '../../../src/core/record/verdict.js';
 import type { LoweredFilter, Predicate } from '../../../src/engine/filter/ir.js';
-import { Evaluator } from '../../../src/engine/filter/oracle/evaluate.js';
+import { Evaluator } from '../../../src/engine/filter/reference/evaluate.js';
 import type { CompiledScan } from '../../../src/engine/scan/compile/compile.js';
 import { sharedDecoders } from '../../../src/engine/scan/compile/payload-decoders.js';
 import { noCounters } from '../../../src/engine/scan/counters.js';

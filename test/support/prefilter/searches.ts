@@ -1,8 +1,8 @@
 /** Compares the kernel's search for probes with the obvious one, on texts of few letters. */
-import { ANY_BYTE } from '../../../src/engine/filter/engine/prefilter/payload-format.js';
-import { clauseImage, prefilterImage } from '../../../src/engine/filter/engine/prefilter/image.js';
-import type { Wanted } from '../../../src/engine/filter/engine/prefilter/clauses.js';
-import { type Encoding, holdsSome, type Probe, probeOf } from '../../../src/engine/filter/engine/prefilter/probes.js';
+import { ANY_BYTE } from '../../../src/engine/filter/compiled/prefilter/payload-format.js';
+import { clauseImage, prefilterImage } from '../../../src/engine/filter/compiled/prefilter/image.js';
+import type { Wanted } from '../../../src/engine/filter/compiled/prefilter/clauses.js';
+import { type Encoding, holdsSome, type Probe, probeOf } from '../../../src/engine/filter/compiled/prefilter/probes.js';
 import { newKernel } from '../kernel.js';
 import type { Seeded } from '../random/seeded.js';
 import { some } from './documents.js';

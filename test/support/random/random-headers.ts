@@ -2,7 +2,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { HeaderValue } from '../../../src/core/record/header-value.js';
 import * as slotKinds from '../../../src/core/record/slots.js';
-import type { HeaderReader } from '../../../src/engine/filter/engine/deps.js';
+import type { HeaderReader } from '../../../src/engine/filter/compiled/deps.js';
 import { decodeContentType, decodeHeaderBlock, textHeaders } from '../../../src/engine/segment/header-block.js';
 import { encodeHeaders, type HeaderInput, type HeaderValueInput } from '../../../src/engine/segment/header-encode.js';
 

@@ -7,7 +7,7 @@ import type {
 } from '../../../src/engine/codec/schema-source.js';
 import type { Outcome } from '../../../src/core/record/verdict.js';
 import type { EvaluationLimits } from '../../../src/engine/filter/ir.js';
-import { Evaluator } from '../../../src/engine/filter/oracle/evaluate.js';
+import { Evaluator } from '../../../src/engine/filter/reference/evaluate.js';
 import { sharedDecoders } from '../../../src/engine/scan/compile/payload-decoders.js';
 import { ExplainingProgram } from '../../../src/engine/scan/preview/explaining-program.js';
 import type { BlockName, ColumnReport } from '../../../src/engine/scan/columns/exchange.js';

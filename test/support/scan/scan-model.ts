@@ -7,7 +7,7 @@
 import type { StopName } from '../../../src/core/stop-names.js';
 import { isDataFault, REASON_NAMES, reasonOf, SELECTED, verdictOf, FAULT } from '../../../src/core/record/verdict.js';
 import { DEPTH_MAX, PAYLOAD_BYTES_MAX } from '../../../src/core/limits/limits.js';
-import type { Evaluator } from '../../../src/engine/filter/oracle/evaluate.js';
+import type { Evaluator } from '../../../src/engine/filter/reference/evaluate.js';
 import type { Budgets, ReplyForm } from '../../../src/engine/scan/plan/spec.js';
 import { encodeHeaders } from '../../../src/engine/segment/header-encode.js';
 import { encodeIggySegment, encodePolledBody, type IggyRecord } from '../segment/iggy-frames.js';

@@ -1,10 +1,10 @@
 /**
- * Searches bytes for the probes of one clause. `src/engine/filter/engine/prefilter/probes.ts` says what a probe is, and has
+ * Searches bytes for the probes of one clause. `src/engine/filter/compiled/prefilter/probes.ts` says what a probe is, and has
  * the obvious search. This one may answer "yes" more often than that one, but never less often.
  *
  * One probe is found by two of its bytes, at 64 places at a time. Several are found by three bytes each (the Teddy
  * algorithm): tables indexed by the halves of a byte give the buckets of probes that may have it there.
- * `src/engine/filter/engine/prefilter/image.ts` writes a clause as:
+ * `src/engine/filter/compiled/prefilter/image.ts` writes a clause as:
  *
  *     clause    probes u32 | hiders u32 | the places of the two bytes u32 u32, equal if Teddy is used | Teddy's six tables |
  *            for each `\u` escape, whether it may hide a probe u8 × 256 | probes

@@ -15,8 +15,8 @@ import {
   suspectsOfFilter,
 } from '../../../engine/scan/hints/rules.js';
 import { EXPRESSIONS } from '../../../engine/filter/dialect/dialects.js';
-import { Evaluator } from '../../../engine/filter/oracle/evaluate.js';
-import type { RecordValues } from '../../../engine/filter/oracle/record-values.js';
+import { Evaluator } from '../../../engine/filter/reference/evaluate.js';
+import type { RecordValues } from '../../../engine/filter/reference/record-values.js';
 import { SoughtText } from '../../../engine/filter/text/sought-text.js';
 import { readableJson } from '../../../engine/filter/typed-values.js';
 import { eachAdvice, innerListOf } from '../../input/inner-list.js';

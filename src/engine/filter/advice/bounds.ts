@@ -6,7 +6,7 @@
  * Invariant: outside the bounds, those conditions alone decide against a record. Inside, the filter still judges each.
  */
 import { type Bounds, hullOf, type NumberRange } from '../../../core/bounds.js';
-import { hasBoundedText } from '../engine/equality.js';
+import { hasBoundedText } from '../compiled/equality.js';
 import { headerFirst, type LoweredFilter, type Predicate, readsPayload } from '../ir.js';
 import { MIRRORED, type Relation } from '../term-values.js';
 import type { ExpressionLeaf, Term } from '../term.js';

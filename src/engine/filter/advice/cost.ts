@@ -8,7 +8,7 @@
  */
 import { ELEMENT_WORK_MAX, PAYLOAD_BYTES_CEILING, PAYLOAD_BYTES_MAX } from '../../../core/limits/limits.js';
 import { MATCH } from '../../../core/record/truth.js';
-import { computedEqualityOf, equalityOf, hasBoundedText } from '../engine/equality.js';
+import { computedEqualityOf, equalityOf, hasBoundedText } from '../compiled/equality.js';
 import {
   forEachLeaf,
   headerFirst,

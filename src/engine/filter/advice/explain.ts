@@ -10,8 +10,8 @@ import { MATCH, negate, NO_MATCH, UNKNOWN } from '../../../core/record/truth.js'
 import type { Truth } from '../../../core/record/truth.js';
 import type { Outcome } from '../../../core/record/verdict.js';
 import type { EvaluationLimits, Predicate } from '../ir.js';
-import { isUnjudged, type Evaluator } from '../oracle/evaluate.js';
-import type { EvaluatedRecord, RecordValues } from '../oracle/record-values.js';
+import { isUnjudged, type Evaluator } from '../reference/evaluate.js';
+import type { EvaluatedRecord, RecordValues } from '../reference/record-values.js';
 import { type Caption, captionOf } from './labels.js';
 
 export interface ExplainedNode extends Caption {

@@ -27,8 +27,8 @@ import {
 import { NO_REASON } from '../../../core/record/verdict.js';
 import { headerFirst } from '../ir.js';
 import type { EvaluationLimits, Predicate } from '../ir.js';
-import { isUnjudged, type Evaluator } from '../oracle/evaluate.js';
-import type { EvaluatedRecord } from '../oracle/record-values.js';
+import { isUnjudged, type Evaluator } from '../reference/evaluate.js';
+import type { EvaluatedRecord } from '../reference/record-values.js';
 import { type Caption, captionOf } from './labels.js';
 
 /** The first few records of a kind. */

@@ -9,7 +9,7 @@ import { FLOAT_MEANING, Meaning } from '../../../core/record/meaning.js';
 import { MATCH, NO_MATCH, type Truth, UNKNOWN } from '../../../core/record/truth.js';
 import type { WorkBudget } from '../../../core/work-budget.js';
 import type { CompareLeaf, CompareOp, Leaf, Literal, PresenceLeaf, Scalar, TextLeaf, Undecided } from '../ir.js';
-import { leafJudge, type Subject, SUBJECT_TOO_LARGE } from '../oracle/evaluate-leaf.js';
+import { leafJudge, type Subject, SUBJECT_TOO_LARGE } from '../reference/evaluate-leaf.js';
 import type { ExpressionLeaf, Term } from '../term.js';
 import type { RegexEngine } from '../text/regex.js';
 

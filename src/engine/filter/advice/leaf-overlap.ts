@@ -13,7 +13,7 @@ import type { Value } from '../../codec/value.js';
 import type { Path } from '../../../core/record/path.js';
 import { MATCH } from '../../../core/record/truth.js';
 import type { CoerceLeaf, CompareLeaf, ValueLeaf, Literal, Step, TextLeaf, ValueSource } from '../ir.js';
-import { leafJudge } from '../oracle/evaluate-leaf.js';
+import { leafJudge } from '../reference/evaluate-leaf.js';
 import type { RegexEngine } from '../text/regex.js';
 
 /** Kinds of value as bits; a header's raw bytes count as an object. */

@@ -14,7 +14,7 @@
  * Add it to the list in one of this folder's files, and run `npm run generate`. `parameters.ts` has what it can take.
  *
  * Its bodies are the obvious ones, and allocate. A function that scans use often also gets a fast body, in
- * `../engine/expression/fast-bodies.ts`.
+ * `../compiled/expression/fast-bodies.ts`.
  */
 import type { Value } from '../../codec/value.js';
 import type { Atom } from '../term-values.js';

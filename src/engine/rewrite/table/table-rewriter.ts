@@ -19,7 +19,7 @@ import {
   type Outcome,
   type Reason,
 } from '../../../core/record/verdict.js';
-import { slotsOfHeaders } from '../../filter/engine/payloads.js';
+import { slotsOfHeaders } from '../../filter/compiled/payloads.js';
 import { limitsFor } from '../../filter/ir.js';
 import { eventPathsOf } from '../../filter/table/conditions.js';
 import type { Frame } from '../../segment/frame.js';

@@ -1,7 +1,7 @@
 /** What a set of filters needs to use and make columns. Each part is compiled when it is first needed. */
 import type { SchemaFinder } from '../../codec/schema-source.js';
-import type { FamilySchema, ProgramDeps } from '../../filter/engine/deps.js';
-import type { InspectableProgram } from '../../filter/engine/program.js';
+import type { FamilySchema, ProgramDeps } from '../../filter/compiled/deps.js';
+import type { InspectableProgram } from '../../filter/compiled/program.js';
 import type { LoweredFilter } from '../../filter/ir.js';
 import { type ColumnPlan, planColumns, type SchemaPlaces } from './plan.js';
 import { compileConditions } from './block-pruner.js';

@@ -9,8 +9,8 @@ import { NO_REGISTRY, type SchemaOptions } from '../../codec/schema-source.js';
 import { takesSchemas } from '../../../core/codecs.js';
 import { domainDigest } from '../../../core/digest.js';
 import { CONTENT_TYPE_KEY } from '../../../core/record/header-value.js';
-import type { ReadSource } from '../../filter/engine/value-reader.js';
-import { needsTape } from '../../filter/engine/tape-tests.js';
+import type { ReadSource } from '../../filter/compiled/value-reader.js';
+import { needsTape } from '../../filter/compiled/tape-tests.js';
 import {
   type EvaluationLimits,
   followsSchemas,

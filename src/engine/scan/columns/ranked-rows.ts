@@ -6,7 +6,7 @@
  * With the literals 5 and 9, the ranks of a kind are: below 5, 5, between them, 9, and above 9.
  */
 import { SLOT_DOUBLE, SLOT_INTEGER, SLOT_STRING } from '../../../core/record/slots.js';
-import { needsTape } from '../../filter/engine/tape-tests.js';
+import { needsTape } from '../../filter/compiled/tape-tests.js';
 import type { Leaf } from '../../filter/ir.js';
 import { CODE_NOT_KEPT, firstRow } from './block.js';
 import { KeptValues } from './value-bytes.js';

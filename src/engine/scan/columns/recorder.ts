@@ -3,9 +3,9 @@ import { BLOCK_COLUMNS_MAX, BLOCK_FRAME_BYTES_MAX, BLOCK_ROWS_MAX } from './limi
 import type { SchemaFinder } from '../../codec/schema-source.js';
 import { MATCH } from '../../../core/record/truth.js';
 import { NO_REASON } from '../../../core/record/verdict.js';
-import type { FamilySchema, ProgramDeps } from '../../filter/engine/deps.js';
-import { compileProgram, type InspectableProgram } from '../../filter/engine/program.js';
-import { BROKEN_HEADERS, type ProgramPlaces, ValueReader } from '../../filter/engine/value-reader.js';
+import type { FamilySchema, ProgramDeps } from '../../filter/compiled/deps.js';
+import { compileProgram, type InspectableProgram } from '../../filter/compiled/program.js';
+import { BROKEN_HEADERS, type ProgramPlaces, ValueReader } from '../../filter/compiled/value-reader.js';
 import type { Leaf } from '../../filter/ir.js';
 import type { Frame } from '../../segment/frame.js';
 import { type Block, CODE_BROKEN_HEADERS, CODE_NOT_KEPT, encodeBlock } from './block.js';

@@ -30,8 +30,8 @@ import {
 } from '../../../core/record/slots.js';
 import type { ValueTape } from '../../../core/record/value-tape.js';
 import { NO_REASON, type Reason } from '../../../core/record/verdict.js';
-import type { ValueReader } from '../../filter/engine/value-reader.js';
-import type { Texts } from '../../filter/engine/record.js';
+import type { ValueReader } from '../../filter/compiled/value-reader.js';
+import type { Texts } from '../../filter/compiled/record.js';
 
 const SMALL_INTEGER = 12;
 const END = 13;

@@ -16,9 +16,9 @@ import {
   VERDICT_NAMES,
   verdictOf,
 } from '../../../core/record/verdict.js';
-import { Evaluator } from '../../filter/oracle/evaluate.js';
-import { faultCauseOf } from '../../filter/oracle/fault-cause.js';
-import type { EvaluatedRecord, RecordValues } from '../../filter/oracle/record-values.js';
+import { Evaluator } from '../../filter/reference/evaluate.js';
+import { faultCauseOf } from '../../filter/reference/fault-cause.js';
+import type { EvaluatedRecord, RecordValues } from '../../filter/reference/record-values.js';
 import { explain, type ExplainedNode } from '../../filter/advice/explain.js';
 import type { FilterWarning } from '../../filter/dialect/compiled-filter.js';
 import { type EvaluationLimits, type LoweredFilter, readsPayload } from '../../filter/ir.js';

@@ -21,7 +21,7 @@ import {
 import { OFFSET_MAX } from '../../../core/limits/limits.js';
 import { NumberedMembers } from '../../../core/json/numbered-members.js';
 import { plainJson } from '../../../core/json/plain-json.js';
-import type { EvaluatedRecord } from '../../filter/oracle/record-values.js';
+import type { EvaluatedRecord } from '../../filter/reference/record-values.js';
 import { RECORD_KEY_HEADER } from '../../../core/record/record-marks.js';
 import { type DoubtedMember, UnencodedText } from '../../../core/record/unencoded-text.js';
 import { storedHeaders } from '../preview/explained-record.js';

@@ -1,5 +1,5 @@
 /** The decoder with which a scan counts. Making one compiles the filter again, which is too slow for every slice. */
-import type { Program } from '../../filter/engine/program.js';
+import type { Program } from '../../filter/compiled/program.js';
 import type { CompiledScan, ScanCompiler } from '../compile/compile.js';
 import { decoderOfMatches, type RecordDecoder } from '../describe/record-decoder.js';
 

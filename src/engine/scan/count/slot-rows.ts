@@ -28,8 +28,8 @@ import {
   SLOT_UNSET,
 } from '../../../core/record/slots.js';
 import { NO_REASON } from '../../../core/record/verdict.js';
-import type { PayloadValues } from '../../filter/engine/payload-values.js';
-import { type ProgramPlaces, ValueReader } from '../../filter/engine/value-reader.js';
+import type { PayloadValues } from '../../filter/compiled/payload-values.js';
+import { type ProgramPlaces, ValueReader } from '../../filter/compiled/value-reader.js';
 import type { Leaf, LoweredFilter } from '../../filter/ir.js';
 import { CODE_NOT_KEPT } from '../columns/block.js';
 import { Dictionary } from '../columns/dictionary.js';

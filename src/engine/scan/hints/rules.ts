@@ -4,8 +4,8 @@
  */
 import { dialectNamed } from '../../filter/dialect/dialects.js';
 import type { EvaluationLimits, LoweredFilter } from '../../filter/ir.js';
-import type { Evaluator } from '../../filter/oracle/evaluate.js';
-import type { EvaluatedRecord } from '../../filter/oracle/record-values.js';
+import type { Evaluator } from '../../filter/reference/evaluate.js';
+import type { EvaluatedRecord } from '../../filter/reference/record-values.js';
 import type { RegexEngine } from '../../filter/text/regex.js';
 import type { HintLine, Hints, Suspect } from '../../filter/advice/hints.js';
 

@@ -26,8 +26,8 @@ import {
   SAMPLE_RECORDS_MIN,
   suspectsOfFilter,
 } from './rules.js';
-import { Evaluator } from '../../filter/oracle/evaluate.js';
-import type { EvaluatedRecord } from '../../filter/oracle/record-values.js';
+import { Evaluator } from '../../filter/reference/evaluate.js';
+import type { EvaluatedRecord } from '../../filter/reference/record-values.js';
 import { startMark } from '../../source/cursor-place.js';
 import { CURSOR_END, CURSOR_FRAME, CURSOR_SKIPPED } from '../../source/cursor-status.js';
 import type { FrameCursor } from '../../source/frame-cursor.js';

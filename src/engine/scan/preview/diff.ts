@@ -19,11 +19,11 @@ import {
   SCHEMA_PENDING,
   SELECTED,
 } from '../../../core/record/verdict.js';
-import { faultCauseOf } from '../../filter/oracle/fault-cause.js';
+import { faultCauseOf } from '../../filter/reference/fault-cause.js';
 import type { EvaluationLimits } from '../../filter/ir.js';
-import { Evaluator } from '../../filter/oracle/evaluate.js';
+import { Evaluator } from '../../filter/reference/evaluate.js';
 import { addExample } from '../../filter/advice/funnel.js';
-import type { Program } from '../../filter/engine/program.js';
+import type { Program } from '../../filter/compiled/program.js';
 import type { FrameCursor } from '../../source/frame-cursor.js';
 import type { PageFault } from '../../../api/page.js';
 import type { DiffReply, Origin } from '../../../api/preview.js';

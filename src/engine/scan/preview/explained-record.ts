@@ -5,8 +5,8 @@
  * shared memory, which text decoders don't accept.
  */
 import { MARK_KEY_LAST, MARK_NULL_PAYLOAD, MARK_ODD_HEADERS } from '../../../core/record/record-marks.js';
-import type { LogEntry } from '../../filter/engine/record.js';
-import type { EvaluatedRecord } from '../../filter/oracle/record-values.js';
+import type { LogEntry } from '../../filter/compiled/record.js';
+import type { EvaluatedRecord } from '../../filter/reference/record-values.js';
 import { decodeContentType, decodeHeaderBlock, textHeaders } from '../../segment/header-block.js';
 import { recordKeyStart } from '../../segment/kafka/stored-record.js';
 

@@ -3,8 +3,8 @@
  * index or any skipping.
  */
 import type { Outcome } from '../../../core/record/verdict.js';
-import type { EvaluatedRecord } from '../../filter/oracle/record-values.js';
-import type { Program } from '../../filter/engine/program.js';
+import type { EvaluatedRecord } from '../../filter/reference/record-values.js';
+import type { Program } from '../../filter/compiled/program.js';
 import type { EvaluationLimits } from '../../filter/ir.js';
 import { explainedRecord } from './explained-record.js';
 

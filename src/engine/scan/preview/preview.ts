@@ -9,12 +9,12 @@
  */
 import { PREVIEW_TEXT_BYTES } from '../../../core/limits/service-limits.js';
 import { FAULT, type Outcome, reasonOf, SCHEMA_PENDING, SELECTED, verdictOf } from '../../../core/record/verdict.js';
-import { Evaluator } from '../../filter/oracle/evaluate.js';
+import { Evaluator } from '../../filter/reference/evaluate.js';
 import { Funnel, type FunnelNode } from '../../filter/advice/funnel.js';
 import { Hints } from '../../filter/advice/hints.js';
 import { addToHints, suspectsOfFilter } from '../hints/rules.js';
 import type { EvaluationLimits, LoweredFilter } from '../../filter/ir.js';
-import type { Program } from '../../filter/engine/program.js';
+import type { Program } from '../../filter/compiled/program.js';
 import type { FrameCursor } from '../../source/frame-cursor.js';
 import type { FunnelNodeReply, PreviewRecord, PreviewReply, RangeRead } from '../../../api/preview.js';
 import type { Rejection } from '../../../api/rejection.js';

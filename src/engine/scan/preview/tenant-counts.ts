@@ -3,7 +3,7 @@ import { plainOf, unwrapped } from '../../codec/value.js';
 import { Fault } from '../../../core/record/verdict.js';
 import { Specimen } from '../../filter/advice/hints.js';
 import { EXPRESSIONS } from '../../filter/dialect/dialects.js';
-import type { RecordValues } from '../../filter/oracle/record-values.js';
+import type { RecordValues } from '../../filter/reference/record-values.js';
 import { isNumber } from '../../filter/term-values.js';
 import type { ExpressionLeaf } from '../../filter/term.js';
 import type { RegexEngine } from '../../filter/text/regex.js';

@@ -6,7 +6,7 @@
 import type { SchemaName } from '../../../engine/codec/schema-source.js';
 import type { Clock } from '../../../core/clock.js';
 import { SLOW_PASS_BYTES_PER_MS, SLOW_PASS_MS } from '../../../core/limits/fetch-filter-limits.js';
-import type { Program } from '../../../engine/filter/engine/program.js';
+import type { Program } from '../../../engine/filter/compiled/program.js';
 import { kafkaReader } from '../../../engine/segment/kafka/reader.js';
 import { CURSOR_DAMAGED, CURSOR_FRAME, CURSOR_SKIPPED } from '../../../engine/source/cursor-status.js';
 import type { FrameCursor } from '../../../engine/source/frame-cursor.js';

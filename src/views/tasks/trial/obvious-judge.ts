@@ -1,7 +1,7 @@
 /** A table's verdict by the reference evaluator. */
 import type { EvaluationLimits, LoweredFilter } from '../../../engine/filter/ir.js';
-import type { Evaluator } from '../../../engine/filter/oracle/evaluate.js';
-import type { EvaluatedRecord } from '../../../engine/filter/oracle/record-values.js';
+import type { Evaluator } from '../../../engine/filter/reference/evaluate.js';
+import type { EvaluatedRecord } from '../../../engine/filter/reference/record-values.js';
 import { type Part, sharedIn } from '../../../engine/filter/table/row-judge.js';
 import { type TableJudge, tableJudge } from '../../../engine/filter/table/table-judge.js';
 

@@ -15,7 +15,7 @@ import {
   type Predicate,
   sourcesOf,
 } from '../../../engine/filter/ir.js';
-import type { Evaluator } from '../../../engine/filter/oracle/evaluate.js';
+import type { Evaluator } from '../../../engine/filter/reference/evaluate.js';
 import type { Finding } from '../../../api/filter-request.js';
 import { findingAt } from '../../../api/findings.js';
 import type { PlacedMark } from './feed-sample.js';

@@ -4,7 +4,7 @@ import { plainOf, Typed, unwrapped, type Value } from '../../../engine/codec/val
 import { EMBEDDED_JSON_DEPTH_MAX } from '../../../core/limits/expression-limits.js';
 import { PAYLOAD_BYTES_MAX } from '../../../core/limits/limits.js';
 import { bufferOf } from '../../../core/record/buffer-of.js';
-import type { Datum } from '../../../engine/filter/oracle/decode-by-schema.js';
+import type { Datum } from '../../../engine/filter/reference/decode-by-schema.js';
 import { meantOf } from '../../../engine/filter/typed-values.js';
 import { CONNECT_TYPES } from '../../../engine/rewrite/json/connect-schema.js';
 import { headersOf, type RecordParts } from '../../../engine/segment/record-parts.js';

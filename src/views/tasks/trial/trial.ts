@@ -14,9 +14,9 @@ import { FAULT, NO_REASON, type Outcome, outcome, REASON_NAMES } from '../../../
 import { reasonOf, REJECTED, SCHEMA_PENDING, SELECTED, verdictOf } from '../../../core/record/verdict.js';
 import { Hints } from '../../../engine/filter/advice/hints.js';
 import { addToHints, suspectsOfFilter } from '../../../engine/scan/hints/rules.js';
-import type { Datum } from '../../../engine/filter/oracle/decode-by-schema.js';
+import type { Datum } from '../../../engine/filter/reference/decode-by-schema.js';
 import type { LoweredFilter } from '../../../engine/filter/ir.js';
-import { Evaluator } from '../../../engine/filter/oracle/evaluate.js';
+import { Evaluator } from '../../../engine/filter/reference/evaluate.js';
 import type { TableJudge } from '../../../engine/filter/table/table-judge.js';
 import type { RecordPart, RecordRules } from '../../../engine/rewrite/field-rule.js';
 import { stringsEmptied } from '../../../engine/rewrite/emptied-strings.js';

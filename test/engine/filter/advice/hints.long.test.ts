@@ -8,8 +8,8 @@ import { Hints, type HintState } from '../../../../src/engine/filter/advice/hint
 import { fieldText } from '../../../../src/engine/filter/dialect/cel/canonical.js';
 import { compileCel } from '../../../../src/engine/filter/dialect/cel/compile.js';
 import { suspectsOf } from '../../../../src/engine/filter/dialect/cel/hints/suspects.js';
-import { Evaluator } from '../../../../src/engine/filter/oracle/evaluate.js';
-import type { EvaluatedRecord } from '../../../../src/engine/filter/oracle/record-values.js';
+import { Evaluator } from '../../../../src/engine/filter/reference/evaluate.js';
+import type { EvaluatedRecord } from '../../../../src/engine/filter/reference/record-values.js';
 import { cachedRegexEngine as regex } from '../../../support/filter/regex-engine.js';
 import { decodersOf, NO_SOURCES } from '../../../support/filter/schemas.js';
 import { FUZZ_SUITE, fuzzScale, fuzzSeed } from '../../../support/fuzz-mode.js';

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { MATCH } from '../../../../src/core/record/truth.js';
 import type { Value } from '../../../../src/engine/codec/value.js';
 import { compileLaser } from '../../../../src/engine/filter/dialect/laser/compile.js';
-import { leafJudge, type Subject } from '../../../../src/engine/filter/oracle/evaluate-leaf.js';
+import { leafJudge, type Subject } from '../../../../src/engine/filter/reference/evaluate-leaf.js';
 import { forEachLeaf, type ValueLeaf } from '../../../../src/engine/filter/ir.js';
 import { exclusionOf, isAlwaysDecided, matchesMissing } from '../../../../src/engine/filter/advice/leaf-overlap.js';
 import { fuzzScale } from '../../../support/fuzz-mode.js';

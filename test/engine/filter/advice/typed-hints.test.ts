@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest';
 import { Hints } from '../../../../src/engine/filter/advice/hints.js';
 import { suspectsOf } from '../../../../src/engine/filter/dialect/cel/hints/suspects.js';
-import { Evaluator } from '../../../../src/engine/filter/oracle/evaluate.js';
+import { Evaluator } from '../../../../src/engine/filter/reference/evaluate.js';
 import { loweredIn } from '../../../support/filter/languages.js';
 import { storedRecord } from '../../../support/filter/oracle.js';
 import { DEFAULT_LIMITS } from '../../../support/filter/program.js';

@@ -7,7 +7,7 @@ import { consoleFunctions, functionTable } from '../../../../src/build/function-
 import { Refusal } from '../../../../src/core/error-codes.js';
 import { filterCost } from '../../../../src/engine/filter/advice/cost.js';
 import { compileFilter } from '../../../../src/engine/filter/dialect/dialects.js';
-import { isLinear } from '../../../../src/engine/filter/engine/expression/term-faults.js';
+import { isLinear } from '../../../../src/engine/filter/compiled/expression/term-faults.js';
 import type { CelFunction } from '../../../../src/engine/filter/functions/declaration.js';
 import { FUNCTIONS } from '../../../../src/engine/filter/functions/table.js';
 import type { ExpressionLeaf } from '../../../../src/engine/filter/term.js';
@@ -26,7 +26,7 @@ import {
 } from '../../../support/random/random-typed.js';
 import { Seeded } from '../../../support/random/seeded.js';
 
-vi.mock('../../../../src/engine/filter/engine/expression/fast-bodies.js', () => ({ FAST_BODIES: new Map() }));
+vi.mock('../../../../src/engine/filter/compiled/expression/fast-bodies.js', () => ({ FAST_BODIES: new Map() }));
 
 vi.mock('../../../../src/engine/filter/functions/lists.js', async (original) => {
   const { overload } = await import('../../../../src/engine/filter/functions/declaration.js');

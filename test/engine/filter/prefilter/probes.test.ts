@@ -1,7 +1,7 @@
 /** What a payload has to hold for a filter to match it, and which filters need nothing. */
 import { describe, expect, it } from 'vitest';
-import { clausesOf } from '../../../../src/engine/filter/engine/prefilter/clauses.js';
-import { type Encoding, type Probe, probeOf } from '../../../../src/engine/filter/engine/prefilter/probes.js';
+import { clausesOf } from '../../../../src/engine/filter/compiled/prefilter/clauses.js';
+import { type Encoding, type Probe, probeOf } from '../../../../src/engine/filter/compiled/prefilter/probes.js';
 import type { LoweredFilter } from '../../../../src/engine/filter/ir.js';
 import { loweredIn } from '../../../support/filter/languages.js';
 

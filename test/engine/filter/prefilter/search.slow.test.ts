@@ -1,7 +1,7 @@
 /** The kernel's search for probes finds all that the obvious one finds, and gives up before it gets slow. */
 import { describe, expect, it } from 'vitest';
-import { PROBES_MAX } from '../../../../src/engine/filter/engine/prefilter/limits.js';
-import { holdsSome, probeOf } from '../../../../src/engine/filter/engine/prefilter/probes.js';
+import { PROBES_MAX } from '../../../../src/engine/filter/compiled/prefilter/limits.js';
+import { holdsSome, probeOf } from '../../../../src/engine/filter/compiled/prefilter/probes.js';
 import { FUZZ_SUITE, fuzzSample, fuzzScale, fuzzSeed } from '../../../support/fuzz-mode.js';
 import { Seeded } from '../../../support/random/seeded.js';
 import { compareSearches, isRuledOut, seekProbes, wantedText } from '../../../support/prefilter/searches.js';

@@ -6,8 +6,8 @@ import { optionDefaults } from '../../../../../src/engine/filter/dialect/filter-
 import type { FilterOptions, ConvertedFilter } from '../../../../../src/engine/filter/dialect/compiled-filter.js';
 import { conversionBetween } from '../../../../../src/engine/filter/dialect/convert.js';
 import { dialectNamed } from '../../../../../src/engine/filter/dialect/dialects.js';
-import { Evaluator } from '../../../../../src/engine/filter/oracle/evaluate.js';
-import type { EvaluatedRecord } from '../../../../../src/engine/filter/oracle/record-values.js';
+import { Evaluator } from '../../../../../src/engine/filter/reference/evaluate.js';
+import type { EvaluatedRecord } from '../../../../../src/engine/filter/reference/record-values.js';
 import { fuzzScale, fuzzSeed } from '../../../../support/fuzz-mode.js';
 import { givenRecord } from '../../../../support/filter/oracle.js';
 import { problemFrom } from '../../../../support/refused.js';

@@ -4,7 +4,7 @@ import type { HeaderValue } from '../../../../../src/core/record/header-value.js
 import { faultAdvice } from '../../../../../src/core/record/fault-advice.js';
 import { type Outcome, SELECTED, verdictOf } from '../../../../../src/core/record/verdict.js';
 import { compileCel } from '../../../../../src/engine/filter/dialect/cel/compile.js';
-import { Evaluator } from '../../../../../src/engine/filter/oracle/evaluate.js';
+import { Evaluator } from '../../../../../src/engine/filter/reference/evaluate.js';
 import { cachedRegexEngine as regex } from '../../../../support/filter/regex-engine.js';
 import { decodersOf, NO_SOURCES } from '../../../../support/filter/schemas.js';
 import { problemFrom } from '../../../../support/refused.js';

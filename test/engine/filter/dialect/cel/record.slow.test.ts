@@ -5,8 +5,8 @@ import { MARK_KEY_LAST, MARK_NULL_PAYLOAD, MARK_ODD_HEADERS } from '../../../../
 import { cel } from '../../../../../src/engine/filter/dialect/cel/build.js';
 import { compileCel } from '../../../../../src/engine/filter/dialect/cel/compile.js';
 import { conversionBetween } from '../../../../../src/engine/filter/dialect/convert.js';
-import { compileProgram } from '../../../../../src/engine/filter/engine/program.js';
-import { Evaluator } from '../../../../../src/engine/filter/oracle/evaluate.js';
+import { compileProgram } from '../../../../../src/engine/filter/compiled/program.js';
+import { Evaluator } from '../../../../../src/engine/filter/reference/evaluate.js';
 import { encodeHeaders } from '../../../../../src/engine/segment/header-encode.js';
 import { ADAPTER_ENGINE } from '../../../../support/codec/walker-engine.js';
 import { storedRecord } from '../../../../support/filter/oracle.js';

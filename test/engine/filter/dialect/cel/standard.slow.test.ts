@@ -1,7 +1,7 @@
 /** Lists, maps, types, headers, zones and the extensions on records, in every evaluator. Conformance has the literals. */
 import { describe, expect, it } from 'vitest';
 import { compileCel } from '../../../../../src/engine/filter/dialect/cel/compile.js';
-import { clausesOf } from '../../../../../src/engine/filter/engine/prefilter/clauses.js';
+import { clausesOf } from '../../../../../src/engine/filter/compiled/prefilter/clauses.js';
 import { agreedVerdict } from '../../../../support/filter/function-examples.js';
 import { loweredIn } from '../../../../support/filter/languages.js';
 import { givenRecord } from '../../../../support/filter/oracle.js';

@@ -5,7 +5,7 @@ import fc from 'fast-check';
 import { afterAll, describe, expect, it } from 'vitest';
 import { SELECTED, verdictOf } from '../../../../../src/core/record/verdict.js';
 import { compileCel } from '../../../../../src/engine/filter/dialect/cel/compile.js';
-import { Evaluator } from '../../../../../src/engine/filter/oracle/evaluate.js';
+import { Evaluator } from '../../../../../src/engine/filter/reference/evaluate.js';
 import { cachedRegexEngine as regex } from '../../../../support/filter/regex-engine.js';
 import { decodersOf, NO_SOURCES } from '../../../../support/filter/schemas.js';
 import { FUZZ_SUITE, fuzzScale, fuzzSeed } from '../../../../support/fuzz-mode.js';

@@ -7,7 +7,7 @@ import type { HeaderValue } from '../../../../../src/core/record/header-value.js
 import { PAYLOAD_BYTES_MAX } from '../../../../../src/core/limits/limits.js';
 import { NO_REASON, outcome, REJECTED, SELECTED } from '../../../../../src/core/record/verdict.js';
 import { iii } from '../../../../../src/engine/filter/dialect/iii/dialect.js';
-import { Evaluator } from '../../../../../src/engine/filter/oracle/evaluate.js';
+import { Evaluator } from '../../../../../src/engine/filter/reference/evaluate.js';
 import type { HeaderEntry } from '../../../../support/filter/cases.js';
 import { fuzzScale } from '../../../../support/fuzz-mode.js';
 import { referenceMatches } from '../../../../support/filter/iii-reference.js';

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { SELECTED, verdictOf } from '../../../../../src/core/record/verdict.js';
 import { decodeJson } from '../../../../../src/engine/codec/json/decode.js';
 import { compileLaser } from '../../../../../src/engine/filter/dialect/laser/compile.js';
-import { Evaluator } from '../../../../../src/engine/filter/oracle/evaluate.js';
+import { Evaluator } from '../../../../../src/engine/filter/reference/evaluate.js';
 import { compileText, TEXT_YES } from '../../../../../src/engine/filter/text/text.js';
 import type { TextKind } from '../../../../../src/engine/filter/ir.js';
 import { fuzzScale } from '../../../../support/fuzz-mode.js';

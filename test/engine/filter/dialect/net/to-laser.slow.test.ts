@@ -5,7 +5,7 @@ import { FAULT, reasonOf, SELECTED, verdictOf } from '../../../../../src/core/re
 import { netToLaser } from '../../../../../src/engine/filter/dialect/net/to-laser.js';
 import { compileLaser } from '../../../../../src/engine/filter/dialect/laser/compile.js';
 import { compileNet } from '../../../../../src/engine/filter/dialect/net/compile.js';
-import { Evaluator } from '../../../../../src/engine/filter/oracle/evaluate.js';
+import { Evaluator } from '../../../../../src/engine/filter/reference/evaluate.js';
 import { netOptions } from '../../../../support/filter/net-options.js';
 import { givenRecord } from '../../../../support/filter/oracle.js';
 import { fuzzScale } from '../../../../support/fuzz-mode.js';

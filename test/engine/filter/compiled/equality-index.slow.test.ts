@@ -5,7 +5,7 @@
 import { describe, expect, it } from 'vitest';
 import { NO_REASON, outcome as packed, REJECTED, verdictOf } from '../../../../src/core/record/verdict.js';
 import { compileLaser } from '../../../../src/engine/filter/dialect/laser/compile.js';
-import { compileProgram, type Program } from '../../../../src/engine/filter/engine/program.js';
+import { compileProgram, type Program } from '../../../../src/engine/filter/compiled/program.js';
 import { programInputs } from '../../../../src/engine/scan/compile/program-inputs.js';
 import { encodeHeaders, type HeaderInput } from '../../../../src/engine/segment/header-encode.js';
 import { beginRecord, DEFAULT_LIMITS } from '../../../support/filter/program.js';

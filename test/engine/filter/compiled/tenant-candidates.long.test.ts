@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { CEL_LIMITS, FILTER_WORK_MAX, QUICK_WORK_MAX } from '../../../../src/core/limits/expression-limits.js';
 import type { FilterOptions } from '../../../../src/engine/filter/dialect/compiled-filter.js';
-import { compileProgram } from '../../../../src/engine/filter/engine/program.js';
+import { compileProgram } from '../../../../src/engine/filter/compiled/program.js';
 import type { LoweredFilter } from '../../../../src/engine/filter/ir.js';
 import { programInputs } from '../../../../src/engine/scan/compile/program-inputs.js';
 import { loweredIn } from '../../../support/filter/languages.js';

@@ -4,9 +4,9 @@ import {
   ROW_FILTERS_MAX,
   ROW_IMAGE_BYTES_MAX,
   ROW_LITERALS_MAX,
-} from '../../../../src/engine/filter/engine/row-limits.js';
-import { compileProgram } from '../../../../src/engine/filter/engine/program.js';
-import { rowImage } from '../../../../src/engine/filter/engine/row-image.js';
+} from '../../../../src/engine/filter/compiled/row-limits.js';
+import { compileProgram } from '../../../../src/engine/filter/compiled/program.js';
+import { rowImage } from '../../../../src/engine/filter/compiled/row-image.js';
 import type { Leaf, LoweredFilter } from '../../../../src/engine/filter/ir.js';
 import { StageClock } from '../../../../src/engine/scan/stage-clock.js';
 import { fuzzScale, fuzzSeed } from '../../../support/fuzz-mode.js';

@@ -9,7 +9,7 @@ import { PerformanceObserver } from 'node:perf_hooks';
 import { setImmediate as turn } from 'node:timers/promises';
 import { orbitDataset } from '../../../support/datasets/orbit.js';
 import { SELECTED, verdictOf } from '../../../../src/core/record/verdict.js';
-import { compileProgram } from '../../../../src/engine/filter/engine/program.js';
+import { compileProgram } from '../../../../src/engine/filter/compiled/program.js';
 import type { LoweredFilter } from '../../../../src/engine/filter/ir.js';
 import { loweredIn } from '../../../support/filter/languages.js';
 import { DEFAULT_LIMITS } from '../../../support/filter/program.js';

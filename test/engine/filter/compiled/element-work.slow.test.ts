@@ -2,9 +2,9 @@
 import { describe, expect, it } from 'vitest';
 import { decodeJson } from '../../../../src/engine/codec/json/decode.js';
 import { ELEMENT_WORK_MAX, PAYLOAD_BYTES_CEILING, PAYLOAD_BYTES_MAX } from '../../../../src/core/limits/limits.js';
-import { Evaluator } from '../../../../src/engine/filter/oracle/evaluate.js';
+import { Evaluator } from '../../../../src/engine/filter/reference/evaluate.js';
 import type { LoweredFilter } from '../../../../src/engine/filter/ir.js';
-import { compileProgram } from '../../../../src/engine/filter/engine/program.js';
+import { compileProgram } from '../../../../src/engine/filter/compiled/program.js';
 import { fuzzScale } from '../../../support/fuzz-mode.js';
 import { loweredIn } from '../../../support/filter/languages.js';
 import { storedRecord } from '../../../support/filter/oracle.js';

@@ -1,7 +1,7 @@
 /** A record with typed values that does not match costs no memory. */
 import { expect, it } from 'vitest';
 import { NO_REASON, outcome, REJECTED } from '../../../../src/core/record/verdict.js';
-import { compileProgram } from '../../../../src/engine/filter/engine/program.js';
+import { compileProgram } from '../../../../src/engine/filter/compiled/program.js';
 import { heapGrowth } from '../../../support/allocation.js';
 import { KERNEL_ENGINE } from '../../../support/codec/walker-engines.js';
 import { loweredIn } from '../../../support/filter/languages.js';

@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { PAYLOAD_BYTES_MAX } from '../../../../src/core/limits/limits.js';
 import { SELECTED, verdictOf } from '../../../../src/core/record/verdict.js';
-import { compileProgram, type Program } from '../../../../src/engine/filter/engine/program.js';
+import { compileProgram, type Program } from '../../../../src/engine/filter/compiled/program.js';
 import { loweredIn } from '../../../support/filter/languages.js';
 import { beginRecord } from '../../../support/filter/program.js';
 import { WALKER_ENGINES } from '../../../support/codec/walker-engines.js';

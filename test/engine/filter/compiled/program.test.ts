@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { DEPTH_MAX, PAYLOAD_BYTES_MAX, REGEX_SUBJECT_BYTES_FLOOR } from '../../../../src/core/limits/limits.js';
 import { compileLaser } from '../../../../src/engine/filter/dialect/laser/compile.js';
 import type { LoweredFilter, CompareLeaf, Predicate } from '../../../../src/engine/filter/ir.js';
-import { compileProgram, type Program } from '../../../../src/engine/filter/engine/program.js';
+import { compileProgram, type Program } from '../../../../src/engine/filter/compiled/program.js';
 import { programInputs } from '../../../../src/engine/scan/compile/program-inputs.js';
 import { encodeHeaders, type HeaderInput } from '../../../../src/engine/segment/header-encode.js';
 import { beginRecord, DEFAULT_LIMITS, programOf, shown } from '../../../support/filter/program.js';

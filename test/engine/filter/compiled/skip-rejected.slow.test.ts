@@ -5,7 +5,7 @@
 import { describe, expect, it } from 'vitest';
 import { compileLaser } from '../../../../src/engine/filter/dialect/laser/compile.js';
 import { NO_REASON, outcome, REJECTED } from '../../../../src/core/record/verdict.js';
-import { compileProgram } from '../../../../src/engine/filter/engine/program.js';
+import { compileProgram } from '../../../../src/engine/filter/compiled/program.js';
 import { readsHeaders } from '../../../../src/engine/filter/ir.js';
 import { programInputs } from '../../../../src/engine/scan/compile/program-inputs.js';
 import { encodeHeaders } from '../../../../src/engine/segment/header-encode.js';

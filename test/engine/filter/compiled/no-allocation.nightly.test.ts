@@ -3,7 +3,9 @@ import { execFileSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { expect, it } from 'vitest';
 
-const SCRIPT = fileURLToPath(new URL('../../../../dist/test/engine/filter/engine/million-records.js', import.meta.url));
+const SCRIPT = fileURLToPath(
+  new URL('../../../../dist/test/engine/filter/compiled/million-records.js', import.meta.url),
+);
 /** The bound of the contract: a sixteenth of a byte per record, so anything that records allocate shows. */
 const GROWTH_BYTES_MAX = 64 * 1024;
 

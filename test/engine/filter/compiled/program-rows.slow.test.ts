@@ -2,8 +2,8 @@
 import { describe, expect, it } from 'vitest';
 import { Slots, SLOT_BYTES } from '../../../../src/core/record/slots.js';
 import { compileLaser } from '../../../../src/engine/filter/dialect/laser/compile.js';
-import { compileProgram } from '../../../../src/engine/filter/engine/program.js';
-import type { ProgramDeps } from '../../../../src/engine/filter/engine/deps.js';
+import { compileProgram } from '../../../../src/engine/filter/compiled/program.js';
+import type { ProgramDeps } from '../../../../src/engine/filter/compiled/deps.js';
 import { programInputs } from '../../../../src/engine/scan/compile/program-inputs.js';
 import { beginRecord, shown } from '../../../support/filter/program.js';
 import { fuzzScale, fuzzSeed } from '../../../support/fuzz-mode.js';

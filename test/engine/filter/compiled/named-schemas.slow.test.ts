@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { fingerprintOf } from '../../../../src/engine/codec/avro/fingerprint.js';
 import { compileAvro } from '../../../../src/engine/codec/avro/schema.js';
 import { causeInDetail } from '../../../../src/core/older-services.js';
-import { faultCauseOf } from '../../../../src/engine/filter/oracle/fault-cause.js';
+import { faultCauseOf } from '../../../../src/engine/filter/reference/fault-cause.js';
 import type { FilterOptions } from '../../../../src/engine/filter/dialect/compiled-filter.js';
 import { loweredIn } from '../../../support/filter/languages.js';
 import {

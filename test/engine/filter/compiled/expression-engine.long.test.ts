@@ -2,10 +2,10 @@
 import { describe, expect, it } from 'vitest';
 import { PAYLOAD_BYTES_MAX } from '../../../../src/core/limits/limits.js';
 import { planColumns } from '../../../../src/engine/scan/columns/plan.js';
-import { equalitiesOf } from '../../../../src/engine/filter/engine/equality.js';
-import { IS_MISMATCH, Operand } from '../../../../src/engine/filter/engine/expression/operand.js';
-import { arithmetic } from '../../../../src/engine/filter/engine/expression/term-operations.js';
-import { TextRoom } from '../../../../src/engine/filter/engine/expression/term-texts.js';
+import { equalitiesOf } from '../../../../src/engine/filter/compiled/equality.js';
+import { IS_MISMATCH, Operand } from '../../../../src/engine/filter/compiled/expression/operand.js';
+import { arithmetic } from '../../../../src/engine/filter/compiled/expression/term-operations.js';
+import { TextRoom } from '../../../../src/engine/filter/compiled/expression/term-texts.js';
 import { parseDuration, parseTime } from '../../../../src/engine/filter/term-times.js';
 import { calculate, type Constant } from '../../../../src/engine/filter/term-values.js';
 import { compareExpressions } from '../../../support/filter/expression-differential.js';

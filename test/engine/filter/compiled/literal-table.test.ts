@@ -1,7 +1,7 @@
 /** A long list costs as much as a short one, whatever stands in it: counted in literals that a value is compared with. */
 import { expect, it } from 'vitest';
 import { SLOT_DOUBLE, Slots } from '../../../../src/core/record/slots.js';
-import { NumberPlaces, TextTable } from '../../../../src/engine/filter/engine/literal-table.js';
+import { NumberPlaces, TextTable } from '../../../../src/engine/filter/compiled/literal-table.js';
 
 const ITEMS = 256;
 
