@@ -19,7 +19,7 @@ export interface QuestionOptions {
 
 const ignore = (): void => {};
 
-export class BrokerQuestions {
+export class BrokerRequests {
   readonly #options: QuestionOptions;
   readonly #joint = new JointRequests<Request, readonly TopicMetadata[]>(() => true);
   #sent: Promise<unknown> = Promise.resolve();

@@ -16,7 +16,7 @@ import { LOGIN_APIS } from '../../connectors/kafka/protocol/apis.js';
 import { SASL_AUTHENTICATE, SASL_LIFE_FROM } from '../../connectors/kafka/protocol/messages.js';
 import { KEEP_ALIVE_MS, OVERLAPPING_SHARE, ROOM_BYTES_MIN, ROOM_SHARE_MAX, SMALL_MESSAGE_BYTES } from './limits.js';
 import { failureOf } from './broker-failure.js';
-import { BrokerQuestions } from './broker-questions.js';
+import { BrokerRequests } from './broker-questions.js';
 import type { BrokerSocket } from './broker-socket.js';
 import { ClientIdentity } from './client-identity.js';
 import { ConnectionAudit } from './connection-audit.js';
@@ -60,7 +60,7 @@ export class Relay {
   private readonly audit: ConnectionAudit | undefined;
   private readonly subject: string | undefined;
   private readonly upstream: Upstream;
-  private readonly questions: BrokerQuestions;
+  private readonly questions: BrokerRequests;
   private readonly watch: TransferWatch;
   private readonly pipeline = new Pipeline(this.fail.bind(this), this.endIfOver.bind(this));
   private software: ClientProgram['software'];
@@ -111,7 +111,7 @@ export class Relay {
         reset(socket);
       },
     });
-    this.questions = new BrokerQuestions({
+    this.questions = new BrokerRequests({
       cluster: context.cluster,
       brokerFor: this.brokerFor.bind(this),
       readReply: this.readReply.bind(this),

@@ -9,7 +9,7 @@ import { asRefusal, Refusal } from '../../core/error-codes.js';
 import type { Cluster } from '../../connectors/kafka/client/cluster.js';
 import {
   APIS_NEEDED,
-  type BrokerQuestion,
+  type BrokerRequest,
   FETCH_BY_NAME,
   METADATA_WITH_IDS,
 } from '../../connectors/kafka/client/questions.js';
@@ -183,7 +183,7 @@ async function triedOperations(
 }
 
 /** Answers with the error of the first partition. */
-function fetchBeyondEnd(name: string): BrokerQuestion<number | undefined> {
+function fetchBeyondEnd(name: string): BrokerRequest<number | undefined> {
   const topics = [{ name, partitions: [{ index: 0, offset: BEYOND_ANY_END }] }];
   return FETCH_BY_NAME.question({ topics }, (reply) => reply.topics[0]?.partitions[0]?.error);
 }

@@ -10,7 +10,7 @@ import { shellWord } from '../../core/shell-word.js';
 import type { Cluster } from '../../connectors/kafka/client/cluster.js';
 import { GroupOffsets } from '../../connectors/kafka/client/group-offsets.js';
 import { METADATA_WITH_IDS, OUTLINE, speak, topicsNamed, VERSIONS } from '../../connectors/kafka/client/questions.js';
-import type { BrokerQuestion, TopicOutline } from '../../connectors/kafka/client/questions.js';
+import type { BrokerRequest, TopicOutline } from '../../connectors/kafka/client/questions.js';
 import { KafkaOffsetLookup } from '../../connectors/kafka/client/offset-lookup.js';
 import { answersOf, TOPIC_RESOURCE, WRITE_LIMIT, WRITE_LOCK } from '../../connectors/kafka/client/view-topics.js';
 import {
@@ -320,7 +320,7 @@ export class TopicAdmin {
     return this.#spread(topicsNamed([name]), ([topic]) => isExpected(topic!));
   }
 
-  #spread<Answer>(question: BrokerQuestion<Answer>, isExpected: (answer: Answer) => boolean): Promise<boolean> {
+  #spread<Answer>(question: BrokerRequest<Answer>, isExpected: (answer: Answer) => boolean): Promise<boolean> {
     return this.#until(async () => {
       const { answers } = await this.#askEach(question);
       return answers.length > 0 && answers.every(isExpected);
@@ -328,18 +328,18 @@ export class TopicAdmin {
   }
 
   /** Asks every broker once. A cluster stops listing a dead broker within seconds. */
-  async #askEach<Answer>(question: BrokerQuestion<Answer>): Promise<{ answers: Answer[]; isEveryone: boolean }> {
+  async #askEach<Answer>(question: BrokerRequest<Answer>): Promise<{ answers: Answer[]; isEveryone: boolean }> {
     const { nodes } = await this.#cluster.ask(undefined, OUTLINE);
     const answers = await answersOf([...nodes.values()].map((node) => this.#cluster.ask(node, question)));
     return { answers, isEveryone: answers.length === nodes.size };
   }
 
-  #ask<Answer>(question: BrokerQuestion<Answer>): Promise<Answer> {
+  #ask<Answer>(question: BrokerRequest<Answer>): Promise<Answer> {
     return this.#cluster.settled(this.#signal, () => this.#cluster.ask(undefined, question));
   }
 
   /** With ZooKeeper only the controller takes changes. With KRaft, Metadata names a broker that passes them on. */
-  #change<One extends TopicAnswer>(question: BrokerQuestion<readonly One[]>): Promise<readonly One[]> {
+  #change<One extends TopicAnswer>(question: BrokerRequest<readonly One[]>): Promise<readonly One[]> {
     return this.#cluster.settled(this.#signal, async () => {
       const { nodes, controllerId } = await this.#cluster.ask(undefined, OUTLINE);
       const verdicts = await this.#cluster.ask(nodes.get(controllerId), question);

@@ -24,7 +24,7 @@ import { MissingRight, NeverReached } from './broker-fault.js';
 import { BrokerConnection, type BrokerConnectionOptions } from './connection.js';
 import { FetchLines } from './fetch-lines.js';
 import { JointFetches } from './joint-fetches.js';
-import { type BrokerQuestion, OUTLINE, type TopicOutline, topicsNamed } from './questions.js';
+import { type BrokerRequest, OUTLINE, type TopicOutline, topicsNamed } from './questions.js';
 import { iamKeysFor } from './tokens.js';
 
 export class Cluster extends Retries {
@@ -84,7 +84,7 @@ export class Cluster extends Retries {
    */
   async ask<Answer>(
     address: BrokerAddress | undefined,
-    question: BrokerQuestion<Answer>,
+    question: BrokerRequest<Answer>,
     line?: string,
   ): Promise<Answer> {
     if (address === undefined) return this.askAny(this.addresses, question, line);
@@ -100,7 +100,7 @@ export class Cluster extends Retries {
   }
 
   /** A quota mutes the connection of a fetch, and remote storage holds it up. Other requests must not wait for that. */
-  askForBatches<Answer>(leader: BrokerAddress, question: BrokerQuestion<Answer>, isSlowed = false): Promise<Answer> {
+  askForBatches<Answer>(leader: BrokerAddress, question: BrokerRequest<Answer>, isSlowed = false): Promise<Answer> {
     return this.ask(leader, question, isSlowed ? 'slow fetch' : 'fetch');
   }
 
@@ -110,7 +110,7 @@ export class Cluster extends Retries {
    */
   askForSearch<Answer>(
     leader: BrokerAddress,
-    question: BrokerQuestion<Answer>,
+    question: BrokerRequest<Answer>,
     { isSlowed = false, isFor }: { readonly isSlowed?: boolean; readonly isFor?: readonly AbortSignal[] },
   ): Promise<Answer> {
     const { closes } = this;
@@ -127,7 +127,7 @@ export class Cluster extends Retries {
   }
 
   /** Remote storage can hold up a lookup by time, and other requests must not wait for that. */
-  askForOffsets<Answer>(leader: BrokerAddress, question: BrokerQuestion<Answer>): Promise<Answer> {
+  askForOffsets<Answer>(leader: BrokerAddress, question: BrokerRequest<Answer>): Promise<Answer> {
     return this.ask(leader, question, question.answerMsMax === undefined ? undefined : 'time');
   }
 
@@ -204,7 +204,7 @@ export class Cluster extends Retries {
   }
 
   /** Leaves the address out of its faults. */
-  private async askOne<Answer>(address: BrokerAddress, question: BrokerQuestion<Answer>, line = ''): Promise<Answer> {
+  private async askOne<Answer>(address: BrokerAddress, question: BrokerRequest<Answer>, line = ''): Promise<Answer> {
     const open = async (wantsThread: boolean): Promise<BrokerConnection> => {
       const options = { ...this.options, wantsThread, tls: await currentTls(this.tls) };
       const opened = await BrokerConnection.open(destinationOf(address, this.settings), options);
@@ -257,7 +257,7 @@ export class Cluster extends Retries {
 
   private async askAny<Answer>(
     addresses: readonly BrokerAddress[],
-    question: BrokerQuestion<Answer>,
+    question: BrokerRequest<Answer>,
     line?: string,
   ): Promise<Answer> {
     const { closes } = this;

@@ -15,7 +15,7 @@ import { type Api, headerVersions } from '../protocol/apis.js';
 import { BrokenMessage } from '../protocol/message-reader.js';
 import { REPLY_HEADER, REQUEST_HEADER } from '../protocol/messages.js';
 import { type LoginAdvice, prepareLogin } from './login.js';
-import { APIS_NEEDED, type BrokerQuestion, VERSIONS, type Versions } from './questions.js';
+import { APIS_NEEDED, type BrokerRequest, VERSIONS, type Versions } from './questions.js';
 import { RENEWAL_SHARE } from './tokens.js';
 
 /** The TLS and login settings, with the TLS files already read. */
@@ -98,7 +98,7 @@ export class BrokerConnection extends ReplySocket {
 
   /** Sends a request in the newest version that both sides speak, and reads its reply. Throws a {@link BrokerFault}. */
   async ask<Answer>(
-    { api, write, read, memory, answerMsMax, otherwise }: BrokerQuestion<Answer>,
+    { api, write, read, memory, answerMsMax, otherwise }: BrokerRequest<Answer>,
     onThrottle?: (ms: number) => void,
     onClusterId?: (id: string) => void,
   ): Promise<Answer> {

@@ -48,7 +48,7 @@ import {
   NEWEST,
   OUTLINE,
   printedId,
-  type BrokerQuestion,
+  type BrokerRequest,
   type TopicOutline,
   type TopicPartitions,
 } from './questions.js';
@@ -369,7 +369,7 @@ export class KafkaOffsetLookup implements OffsetLookup {
     return new Map(Array.from(nodes.values(), (node) => [node, this.#ask(node, GROUP_LIST)]));
   }
 
-  #ask<Answer>(address: BrokerAddress | undefined, question: BrokerQuestion<Answer>, line?: string): Promise<Answer> {
+  #ask<Answer>(address: BrokerAddress | undefined, question: BrokerRequest<Answer>, line?: string): Promise<Answer> {
     return this.#reach(address, () => this.#cluster.ask(address, question, line), line);
   }
 

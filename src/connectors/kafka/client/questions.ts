@@ -14,7 +14,7 @@ import * as messages from '../protocol/messages.js';
 import { faultOf } from './broker-fault.js';
 import { REMOTE_WAIT, STORAGE_WAIT } from './fetch-pace.js';
 
-export interface BrokerQuestion<Answer> {
+export interface BrokerRequest<Answer> {
   /** With the versions in which the question may be asked. */
   readonly api: Api;
   write(version: number): Uint8Array;
@@ -29,7 +29,7 @@ export interface BrokerQuestion<Answer> {
 }
 
 /** Sends a request and reads its reply. */
-export type AskBroker = <Answer>(question: BrokerQuestion<Answer>) => Promise<Answer>;
+export type AskBroker = <Answer>(question: BrokerRequest<Answer>) => Promise<Answer>;
 
 /** Narrows an API to some versions, and makes questions in them. */
 export function speak<Request, Reply>(
@@ -38,7 +38,7 @@ export function speak<Request, Reply>(
   newest: number,
 ) {
   const spoken = { ...api, oldest, newest };
-  const question = <Answer>(value: Writable<Request>, answer: (reply: Reply) => Answer): BrokerQuestion<Answer> => ({
+  const question = <Answer>(value: Writable<Request>, answer: (reply: Reply) => Answer): BrokerRequest<Answer> => ({
     api: spoken,
     write: (version) => request.write(value, version),
     read(body, version, onThrottle, onClusterId) {
@@ -77,7 +77,7 @@ export const APIS_NEEDED: readonly Api[] = [METADATA.api, LIST_OFFSETS.api, FETC
 export type Versions = ReadonlyMap<number, { readonly oldest: number; readonly newest: number }>;
 
 /** A broker that is too new for version 0 answers with an error, and with the list all the same. */
-export const VERSIONS: BrokerQuestion<Versions> = API_VERSIONS.question(
+export const VERSIONS: BrokerRequest<Versions> = API_VERSIONS.question(
   {},
   ({ apis }) => new Map(apis.map((api) => [api.key, api])),
 );
@@ -89,7 +89,7 @@ export interface ClusterOutline {
   readonly controllerId: number;
 }
 
-export const OUTLINE: BrokerQuestion<ClusterOutline> = METADATA.question(
+export const OUTLINE: BrokerRequest<ClusterOutline> = METADATA.question(
   { topics: [], createsTopics: false },
   (reply) => ({
     id: reply.clusterId ?? '',
@@ -115,7 +115,7 @@ export interface TopicOutline {
 const NO_TOPIC: TopicOutline = { error: KAFKA_ERRORS.unknownTopic, id: NO_UUID, replicas: 0, leaders: [] };
 
 /** Answers in the order of `names`. Creates no topic. */
-export function topicsNamed(names: readonly string[], metadata = METADATA): BrokerQuestion<readonly TopicOutline[]> {
+export function topicsNamed(names: readonly string[], metadata = METADATA): BrokerRequest<readonly TopicOutline[]> {
   const asked = [...new Set(names)].map((name) => ({ name }));
   return metadata.question({ topics: asked, createsTopics: false }, ({ brokers, topics }) => {
     const nodes = new Map(brokers.map(({ nodeId, host, port }) => [nodeId, { host, port }]));
@@ -138,7 +138,7 @@ export interface ListedTopic {
 }
 
 /** Lists the topics that the user may describe: all of them, or only the one that is named. */
-export function topicList(only?: string): BrokerQuestion<readonly ListedTopic[]> {
+export function topicList(only?: string): BrokerRequest<readonly ListedTopic[]> {
   const asked = { topics: only === undefined ? null : [{ name: only }], createsTopics: false };
   return METADATA.question(asked, ({ topics }) =>
     topics
@@ -197,7 +197,7 @@ export function offsetsOfEach(
   asked: readonly TopicPartitions[],
   isCommitted: boolean,
   timeMs: number,
-): BrokerQuestion<ListedOffsets[]> {
+): BrokerRequest<ListedOffsets[]> {
   const topics = asked.map(({ topic, indexes }) => ({
     name: topic,
     partitions: indexes.map((index) => ({ index, timeMs: BigInt(timeMs) })),
@@ -226,7 +226,7 @@ export function offsetsAt(
   { topic, isCommitted }: Omit<KafkaPartition, 'partition'>,
   indexes: readonly number[],
   timeMs: number,
-): BrokerQuestion<ListedOffsets> {
+): BrokerRequest<ListedOffsets> {
   return forOne(offsetsOfEach([{ topic, indexes }], isCommitted, timeMs));
 }
 
@@ -237,7 +237,7 @@ function byIndexIn<One extends { index: number }>(
   return new Map(entries.flatMap(({ partitions }) => partitions).map((one) => [one.index, one]));
 }
 
-function forOne<Answer>({ read, otherwise, ...question }: BrokerQuestion<Answer[]>): BrokerQuestion<Answer> {
+function forOne<Answer>({ read, otherwise, ...question }: BrokerRequest<Answer[]>): BrokerRequest<Answer> {
   return {
     ...question,
     read: (body, version, onThrottle) => read(body, version, onThrottle)[0]!,
@@ -250,7 +250,7 @@ export function epochEnd(
   { topic, partition: index }: KafkaPartition,
   leaderEpoch: number,
   asked: number,
-): BrokerQuestion<EpochEnd | undefined> {
+): BrokerRequest<EpochEnd | undefined> {
   const request = { topics: [{ name: topic, partitions: [{ index, leaderEpoch, epoch: asked }] }] };
   const question = EPOCH_ENDS.question(request, ({ topics }) => {
     const found = topics[0]?.partitions[0];
@@ -300,7 +300,7 @@ export interface FetchManner {
 export function batchesOfEach(
   fetches: readonly PartitionFetch[],
   { isSlowed, insistsOnLeader }: FetchManner = {},
-): BrokerQuestion<FetchAnswer[]> {
+): BrokerRequest<FetchAnswer[]> {
   const ids = new Map(fetches.map(({ topic, topicId }) => [topic, topicId]));
   const asked = [...ids].map(([name, topicId]) => ({
     name,
@@ -344,7 +344,7 @@ export function batchesFrom(
   bytesMax: number,
   leaderEpoch = -1,
   manner: FetchManner = {},
-): BrokerQuestion<FetchAnswer> {
+): BrokerRequest<FetchAnswer> {
   return forOne(batchesOfEach([{ ...partition, fromOffset, bytesMax, leaderEpoch }], manner));
 }
 
@@ -358,12 +358,12 @@ export interface ListedGroup {
 }
 
 /** The groups that a broker coordinates, as far as the user may see them. */
-export const GROUP_LIST: BrokerQuestion<readonly ListedGroup[]> = LIST_GROUPS.question({}, ({ error, groups }) => {
+export const GROUP_LIST: BrokerRequest<readonly ListedGroup[]> = LIST_GROUPS.question({}, ({ error, groups }) => {
   if (error !== KAFKA_ERRORS.none) throw new BrokerFault(`doesn't list its groups (Kafka error ${error})`);
   return groups.filter(({ protocolType }) => READING_PROTOCOLS.includes(protocolType));
 });
 
-export function coordinatorOf(group: string): BrokerQuestion<{ readonly error: number } & BrokerAddress> {
+export function coordinatorOf(group: string): BrokerRequest<{ readonly error: number } & BrokerAddress> {
   return FIND_COORDINATOR.question({ key: group }, (reply) => reply);
 }
 
@@ -388,7 +388,7 @@ export interface GroupCommits {
 /**
  * Asks a coordinator. It leaves out the topics that the user may not describe. A group that it lacks has no commits.
  */
-export function commitsOf(groups: readonly string[]): BrokerQuestion<readonly GroupCommits[]> {
+export function commitsOf(groups: readonly string[]): BrokerRequest<readonly GroupCommits[]> {
   const one = (group: string) => OFFSET_FETCH_OF_ONE.question({ group }, (reply) => groupCommits({ ...reply, group }));
   return {
     ...OFFSET_FETCH.question({ groups: groups.map((group) => ({ group })) }, (reply) => reply.groups.map(groupCommits)),

@@ -8,7 +8,7 @@ import { KAFKA_ERRORS } from '../protocol/error-codes.js';
 import { topicRight } from '../rights-kind.js';
 import { faultOf, MissingRight } from './broker-fault.js';
 import type { Cluster } from './cluster.js';
-import { type BrokerQuestion, speak, type TopicOutline, topicsNamed } from './questions.js';
+import { type BrokerRequest, speak, type TopicOutline, topicsNamed } from './questions.js';
 import { TOPIC_RESOURCE } from './view-topics.js';
 
 const DESCRIBE = speak(DESCRIBE_CONFIGS, 1, 4);
@@ -59,7 +59,7 @@ export async function storageOf(cluster: Cluster, names: readonly string[], unti
   }));
 }
 
-function settingsOf(names: readonly string[]): BrokerQuestion<Map<string, TopicSettings>> {
+function settingsOf(names: readonly string[]): BrokerRequest<Map<string, TopicSettings>> {
   const keys = [CLEANUP_POLICY, RETENTION_MS, RETENTION_BYTES];
   const resources = names.map((name) => ({ type: TOPIC_RESOURCE, name, keys }));
   return DESCRIBE.question({ resources }, ({ results }) => {
@@ -129,7 +129,7 @@ function sizesAt(
   leader: BrokerAddress,
   names: readonly string[],
   outlines: readonly TopicOutline[],
-): BrokerQuestion<Map<string, number>> {
+): BrokerRequest<Map<string, number>> {
   const topics = outlines.flatMap(({ leaders }, at) => {
     const partitions = [...leaders.keys()].filter((index) => leaders[index] === leader);
     return partitions.length === 0 ? [] : { name: names[at]!, partitions };

@@ -10,7 +10,7 @@ import { DESCRIBE_CONFIGS } from '../protocol/admin-messages.js';
 import { KAFKA_ERRORS } from '../protocol/error-codes.js';
 import type { Cluster } from './cluster.js';
 import { isNoTopic, LIST_OFFSETS, LOG_END, speak, topicsNamed } from './questions.js';
-import type { BrokerQuestion, TopicOutline } from './questions.js';
+import type { BrokerRequest, TopicOutline } from './questions.js';
 
 /** The setting for the largest batch that a topic accepts. */
 export const WRITE_LIMIT = 'max.message.bytes';
@@ -64,7 +64,7 @@ export async function areViewTopics(
 }
 
 /** Asks which of these names a listener serves as views. A broker itself names none. */
-export function markedViews(names: readonly string[]): BrokerQuestion<string[]> {
+export function markedViews(names: readonly string[]): BrokerRequest<string[]> {
   const resources = names.map((name) => ({ type: TOPIC_RESOURCE, name, keys: [VIEW_MARK] }));
   const question = DESCRIBE.question({ resources }, ({ results }) =>
     results.filter(({ settings }) => settings.some(({ name }) => name === VIEW_MARK)).map(({ name }) => name),
@@ -86,7 +86,7 @@ export interface WriteLimit {
 }
 
 /** Answers in the order of `names`, which must differ. */
-export function writeLimitsOf(names: readonly string[]): BrokerQuestion<readonly WriteLimit[]> {
+export function writeLimitsOf(names: readonly string[]): BrokerRequest<readonly WriteLimit[]> {
   const resources = names.map((name) => ({ type: TOPIC_RESOURCE, name, keys: [WRITE_LIMIT] }));
   const question = DESCRIBE.question({ resources }, ({ results }) => {
     const found = new Map(results.map((result) => [result.name, result]));

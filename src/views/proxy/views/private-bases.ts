@@ -12,7 +12,7 @@ import { isListed } from '../../../config/name-patterns.js';
 import type { Clock } from '../../../core/clock.js';
 import { JointRequests } from '../../../core/joint-requests.js';
 import { Cluster } from '../../../connectors/kafka/client/cluster.js';
-import { type BrokerQuestion, METADATA_WITH_IDS } from '../../../connectors/kafka/client/questions.js';
+import { type BrokerRequest, METADATA_WITH_IDS } from '../../../connectors/kafka/client/questions.js';
 import { BrokerFault } from '../../../connectors/remote/retries.js';
 import { PRIVATE_BASE_LIMITS } from '../limits.js';
 import type { TopicMetadata } from '../topic-ids.js';
@@ -79,7 +79,7 @@ export class PrivateBases {
 
   async ask<Answer>(
     broker: BrokerAddress,
-    question: BrokerQuestion<Answer>,
+    question: BrokerRequest<Answer>,
     purpose: Purpose,
   ): Promise<Answer | undefined> {
     const waitMsMax = purpose === 'metadata' ? metadataMsMax : offsetsMsMax;
