@@ -27,7 +27,7 @@ const OWN_CHECKSUMS =
   ' If you build or edit batches without setting their checksums, send the segment with "verify_checksums": false.';
 
 /** The location of the damage, as problems and pages report it. */
-export interface DamagePlace {
+export interface DamageLocation {
   readonly segment: number;
   readonly position: number;
   /** The last record before it, if there is one. */
@@ -39,7 +39,7 @@ export function damageProblem(
   { place: stored, mayLackChecksums }: SegmentSpec,
   fault: FrameFault,
   source: SegmentSource,
-  place: DamagePlace,
+  place: DamageLocation,
 ): Problem {
   const code = CODES[fault] ?? 'source_corrupt';
   const why = describeFrameFault(fault);

@@ -18,7 +18,7 @@ import { CURSOR_DAMAGED, CURSOR_SKIPPED, CURSOR_TORN } from '../source/cursor-st
 import type { ChunkWanted, LogChunk } from '../source/log-chunk.js';
 import type { SegmentSource } from '../source/segment-source.js';
 import { type CheckResult, CHECK_CANCELLED, CHECK_DEADLINE, CHECK_GO_ON } from './control.js';
-import { type DamagePlace, damageProblem } from './damage-problem.js';
+import { type DamageLocation, damageProblem } from './damage-problem.js';
 import { openCursor } from './open-segment.js';
 import { NONE, RecordLoop, type RecordLoopDeps } from './record-loop.js';
 import { SegmentBlocks, type SliceColumns } from './columns/segment-blocks.js';
@@ -331,7 +331,7 @@ export class ScanPass {
       this.closeSegment();
       return;
     }
-    const place: DamagePlace = {
+    const place: DamageLocation = {
       segment: this.segment,
       position: cursor.damagePosition,
       ...(this.mark.previousOffset < 0 ? {} : { offset_before: this.mark.previousOffset }),

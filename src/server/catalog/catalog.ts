@@ -318,7 +318,7 @@ export interface LogFinding {
   readonly log_identity: string;
 }
 
-export type LogPlace = ({ readonly store: string } | { readonly broker: string }) & {
+export type LogSource = ({ readonly store: string } | { readonly broker: string }) & {
   readonly isolation?: 'uncommitted';
 };
 
@@ -354,7 +354,7 @@ export interface NotedReader {
 /** What a read found out about a group. `passed` ends a fault of the Kafka listener. `unjudged` is as in `ViewProgress`. */
 export type ReadNote = NotedReader &
   (
-    | { readonly place: LogPlace | 'listener' }
+    | { readonly place: LogSource | 'listener' }
     | { readonly fault: MetFault }
     | { readonly passed: RecordPlace }
     | { readonly unjudged: string }
@@ -373,7 +373,7 @@ export interface FaultEvent extends FaultState {
 export interface Progress {
   readonly group: GroupObject;
   readonly revision: Revision | null;
-  readonly place: LogPlace | 'listener' | undefined;
+  readonly place: LogSource | 'listener' | undefined;
   readonly offsets: ReadonlyMap<number, StoredOffset>;
   readonly faults: ReadonlyMap<number, FaultState>;
 }

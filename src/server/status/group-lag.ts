@@ -8,7 +8,7 @@
  * A broker reports all ranges of a topic at once: one Metadata request, and two ListOffsets requests for each leader. So
  * only `estimated_matches_left` needs a scan for each partition, and only it can be late.
  */
-import type { FaultState, LogPlace, Progress, StoredOffset, ViewProgress } from '../catalog/catalog.js';
+import type { FaultState, LogSource, Progress, StoredOffset, ViewProgress } from '../catalog/catalog.js';
 import type { GroupStarts } from '../catalog/groups/start-note.js';
 import type { StoredView } from '../catalog/views/view.js';
 import type { Clock } from '../../core/clock.js';
@@ -72,7 +72,7 @@ export interface LagOptions {
   readonly fetches: Pick<FetchMetrics, 'ofGroup'>;
   isInKafka(progress: Progress): boolean;
   /** Chooses the log of a group that has not read yet. Throws if there is no obvious one. */
-  defaultPlace(stream: string): LogPlace;
+  defaultPlace(stream: string): LogSource;
   readonly rights?: Rights | undefined;
   readonly callerId?: string | undefined;
   /** Throws unless the caller could read this partition through the group itself. */
@@ -82,7 +82,7 @@ export interface LagOptions {
 /** The partitions of a group's topic, and how to measure one. */
 interface Measurable {
   readonly ids: Iterable<number>;
-  readonly place?: LogPlace;
+  readonly place?: LogSource;
   readonly risks?: PlaceRisks;
   figuresOf(id: number): Figures | Promise<Figures>;
 }

@@ -6,7 +6,7 @@
  * - No page waits for this, and no scan fails by it. A page without news costs one lookup in a map.
  * - Over HTTP, only the reads of callers who may store the group's offsets count.
  */
-import type { FaultEvent, GroupKey, GroupProgress, LogPlace, NotedReader, ReadNote } from '../catalog/catalog.js';
+import type { FaultEvent, GroupKey, GroupProgress, LogSource, NotedReader, ReadNote } from '../catalog/catalog.js';
 import type { Clock } from '../../core/clock.js';
 import { problemOf, Refusal, type Problem } from '../../core/error-codes.js';
 import { onceForEach } from '../../core/once-for-each.js';
@@ -216,7 +216,7 @@ function consumedGroups({ place, filters }: ScanQuery, rights?: Rights): (string
   );
 }
 
-function placeOf({ store, broker, isolation }: TopicPlace): LogPlace | undefined {
+function placeOf({ store, broker, isolation }: TopicPlace): LogSource | undefined {
   const more = isolation === 'uncommitted' ? { isolation } : {};
   if (broker !== undefined) return { broker, ...more };
   return store === undefined ? undefined : { store, ...more };

@@ -1,9 +1,9 @@
 /** Finds the Kafka groups that have a place on a view, or on a topic that they read through a filter. */
 import type { Catalog } from '../../server/catalog/catalog.js';
 import type { StoredView } from '../../server/catalog/views/view.js';
-import type { GroupPlaces, TopicReaders } from '../../connectors/kafka/client/offset-lookup.js';
+import type { StoredGroupOffsets, TopicReaders } from '../../connectors/kafka/client/offset-lookup.js';
 
-export interface FilteredGroup extends GroupPlaces {
+export interface FilteredGroup extends StoredGroupOffsets {
   readonly group: string;
   /** Where the group commits. */
   readonly topic: string;

@@ -5,7 +5,7 @@
 import type { StartNote } from '../../server/catalog/groups/start-note.js';
 import { beginsAtFloor, startsEarlier } from '../../server/catalog/groups/start-rules.js';
 import type { KnownOffset } from '../../server/catalog/views/view.js';
-import type { GroupPlaces } from '../../connectors/kafka/client/offset-lookup.js';
+import type { StoredGroupOffsets } from '../../connectors/kafka/client/offset-lookup.js';
 import { trailsOf } from './trail.js';
 
 /** A consumer's `auto.offset.reset`. */
@@ -13,8 +13,8 @@ export type ResetPolicy = 'earliest' | 'latest';
 
 /** What Kafka and the catalog know of one group on one topic. */
 export interface Evidence {
-  readonly commits?: GroupPlaces['commits'] | undefined;
-  readonly floors?: GroupPlaces['floors'] | undefined;
+  readonly commits?: StoredGroupOffsets['commits'] | undefined;
+  readonly floors?: StoredGroupOffsets['floors'] | undefined;
   readonly notes?: Iterable<StartNote> | undefined;
   /** Only views have these. */
   readonly known?: readonly KnownOffset[] | undefined;

@@ -2,7 +2,7 @@
 import type { StartNote } from '../../server/catalog/groups/start-note.js';
 import { Refusal } from '../../core/error-codes.js';
 import type { KafkaGroup } from '../../connectors/kafka/client/group-members.js';
-import type { GroupPlaces } from '../../connectors/kafka/client/offset-lookup.js';
+import type { StoredGroupOffsets } from '../../connectors/kafka/client/offset-lookup.js';
 import type { Range } from '../../connectors/remote/remote-log.js';
 import type { GroupMember, LagProblem, Membership, PartitionStatus } from '../../api/group-status.js';
 import { nextOffsetOf, type ResetPolicy } from '../positions/position.js';
@@ -37,9 +37,9 @@ export function committedFigures(range: Range | Refusal | undefined, places: Kno
 }
 
 /** A group's places on a topic, with what else is known of them, by partition. */
-export interface KnownPlaces extends Pick<GroupPlaces, 'commits' | 'floors'> {
+export interface KnownPlaces extends Pick<StoredGroupOffsets, 'commits' | 'floors'> {
   readonly notes?: ReadonlyMap<number, StartNote> | undefined;
-  readonly baseCommits?: GroupPlaces['commits'] | undefined;
+  readonly baseCommits?: StoredGroupOffsets['commits'] | undefined;
 }
 
 /** `ranges` has each partition of the topic, and `assigned` those that the group's members have. */
@@ -115,7 +115,7 @@ export function problemFor(thrown: unknown): { readonly problem: LagProblem } {
   return { problem: { code: thrown.code, detail: thrown.problem.detail } };
 }
 
-type Places = Pick<GroupPlaces, 'commits' | 'floors'>;
+type Places = Pick<StoredGroupOffsets, 'commits' | 'floors'>;
 
 /**
  * Compares a group's places on a view and on its base, so that no advice deletes the newer ones. Names no side if they

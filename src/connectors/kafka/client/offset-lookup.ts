@@ -82,7 +82,7 @@ export interface TopicReaders {
 }
 
 /** What Kafka stores for one group on one topic. */
-export interface GroupPlaces {
+export interface StoredGroupOffsets {
   readonly commits: Commits;
   readonly floors: Floors;
 }
@@ -155,7 +155,7 @@ export class KafkaOffsetLookup implements OffsetLookup {
   }
 
   /** Returns a group's commits and floors on one topic. An unknown group has none, and so has a share group. */
-  async places(group: string, topic: string): Promise<GroupPlaces> {
+  async places(group: string, topic: string): Promise<StoredGroupOffsets> {
     const coordinator = await this.#ask(undefined, coordinatorOf(group));
     this.#coordinators.set(group, coordinator.error ? this.#refusal(coordinator.error) : coordinator);
     const [answer] = coordinator.error ? [] : await this.#ask(coordinator, commitsOf([group]));

@@ -1,5 +1,5 @@
 /** Finds the log that a group reads, for the routes and gauges that need more than its stored offsets. */
-import type { Catalog, GroupKey, LogPlace, Progress } from '../../catalog/catalog.js';
+import type { Catalog, GroupKey, LogSource, Progress } from '../../catalog/catalog.js';
 import type { Config } from '../../../config/load.js';
 import { hasStreams } from '../../../config/remote-url.js';
 import { refuse } from '../../../core/error-codes.js';
@@ -60,7 +60,7 @@ export function isInKafka(
 export async function lastPlaceOf(
   { catalog, config, groupMonitor }: Pick<AppOptions, 'config' | 'groupMonitor'> & { catalog(): Catalog },
   key: GroupKey,
-): Promise<LogPlace> {
+): Promise<LogSource> {
   await groupMonitor?.saved();
   const progress = await catalog().progress.of(key);
   if (progress !== undefined && isInKafka(progress, { config })) return { broker: key.stream };

@@ -3,7 +3,7 @@
  *
  * Invariants: it changes nothing, and a check that couldn't be made is a finding too.
  */
-import type { LogPlace } from '../../../server/catalog/catalog.js';
+import type { LogSource } from '../../../server/catalog/catalog.js';
 import { withoutLists } from '../../../server/catalog/views/hiding.js';
 import { askForAction } from '../../../core/access/advice.js';
 import { type GivenOptions, tableFormOf } from '../../../core/options/filter-options.js';
@@ -41,7 +41,7 @@ export interface Reading {
   readonly source: CheckedTopic;
   readonly group?: string;
   /** Where the topic is, if that is known. */
-  readonly place?: LogPlace | undefined;
+  readonly place?: LogSource | undefined;
   readonly sample?: CheckSample | undefined;
   /** Present if they read it through a view. */
   readonly view?: { readonly isPrivate: boolean };

@@ -2,7 +2,7 @@
  * Checks the topic that a filter is for: that it exists, is no view's, and isn't compacted. Winnow asks with its own
  * login, so whoever may give a filter to a topic's consumers learns this, even without the right to read its records.
  */
-import type { LogPlace } from '../../../server/catalog/catalog.js';
+import type { LogSource } from '../../../server/catalog/catalog.js';
 import { readableBrokers } from '../../../config/load.js';
 import { asRefusal, Refusal } from '../../../core/error-codes.js';
 import type { TableForm } from '../../../core/options/filter-options.js';
@@ -26,23 +26,23 @@ interface CheckedView {
 }
 
 /** A topic with the broker or store that has it. */
-export type FoundLog = LogPlace & { readonly source: CheckedTopic };
+export type FoundLog = LogSource & { readonly source: CheckedTopic };
 
 /** Looks for the topic in `place`, or else wherever its stream can be. Returns a finding if it isn't there. */
 export async function findLog(
   call: RouteCall,
   source: CheckedTopic,
-  place?: LogPlace,
+  place?: LogSource,
   signal = call.trace.gone,
 ): Promise<FoundLog | Finding> {
   const { config, runner, trace } = call;
   const { stream, topic } = source;
   const brokers = Object.keys(readableBrokers(config));
   const possible = brokers.filter((name) => name === stream || runner().logs.hasStreams(name));
-  const logs: LogPlace[] = place
+  const logs: LogSource[] = place
     ? [place]
     : [...possible.map((broker) => ({ broker })), ...Object.keys(config.stores).map((store) => ({ store }))];
-  const list = (log: LogPlace, wanted: Partial<CheckedTopic>): Promise<FoundTopic[]> =>
+  const list = (log: LogSource, wanted: Partial<CheckedTopic>): Promise<FoundTopic[]> =>
     runner().logs.topics(log, wanted, { ...trace, signal });
   let failure: Refusal | undefined;
   for (const log of logs) {

@@ -22,7 +22,7 @@ import type { StoredView } from '../../../server/catalog/views/view.js';
 import { WALL_CLOCK } from '../../../core/clock.js';
 import { asRefusal, Refusal } from '../../../core/error-codes.js';
 import { REPLY_HELD_MS_MAX, UNWRITTEN_NOTES_AWAITED_MS } from '../../../core/limits/start-limits.js';
-import type { GroupPlaces } from '../../../connectors/kafka/client/offset-lookup.js';
+import type { StoredGroupOffsets } from '../../../connectors/kafka/client/offset-lookup.js';
 import type { AskBroker, Commits } from '../../../connectors/kafka/client/questions.js';
 import { type Commit, commitOf, floorOf, metadataOf, NO_OFFSET } from '../../../connectors/kafka/floor.js';
 import { KAFKA_ERRORS } from '../../../connectors/kafka/protocol/error-codes.js';
@@ -261,7 +261,7 @@ async function commitsOnBase(preparing: Preparing, base: string, found: Found): 
 }
 
 /** The member of a private view may not ask for them, so Winnow's own client does. */
-async function placesOnBase(preparing: Preparing, base: string, found: Found): Promise<GroupPlaces | undefined> {
+async function placesOnBase(preparing: Preparing, base: string, found: Found): Promise<StoredGroupOffsets | undefined> {
   const { floors, topic, member, late } = preparing;
   if (!floors.viewNamed(topic)?.private) {
     const stored = found.get(base) ?? [];

@@ -8,7 +8,7 @@ import type { StoredView } from '../../../server/catalog/views/view.js';
 import type { ListenerSettings } from '../../../config/listener-settings.js';
 import { clientEntry } from '../../../config/name-patterns.js';
 import { asRefusal, Refusal } from '../../../core/error-codes.js';
-import type { GroupPlaces } from '../../../connectors/kafka/client/offset-lookup.js';
+import type { StoredGroupOffsets } from '../../../connectors/kafka/client/offset-lookup.js';
 import type { LostPlaceReason } from '../../../server/metrics/table.js';
 import type { Policies } from '../../../server/run/groups/policies.js';
 import type { FilteringOptions } from '../fetch-options.js';
@@ -19,7 +19,7 @@ export interface FloorsOptions extends StartNotesOptions, Pick<FilteringOptions,
   readonly settings: Pick<ListenerSettings, 'stream' | 'clients'>;
   readonly policies: Pick<Policies, 'withStarts' | 'lastKafkaTopics' | 'ofKafkaGroup'>;
   /** Asks with the principal in `kafka.broker`. */
-  placesOf(group: string, topic: string): Promise<GroupPlaces>;
+  placesOf(group: string, topic: string): Promise<StoredGroupOffsets>;
   /** True if it is known that nothing in the range was for this reader. */
   isRejected(range: ReaderRange): Promise<boolean>;
   onLost(reason: LostPlaceReason): void;
