@@ -17,7 +17,7 @@ import { usableProcessors } from '../server/pool/processors.js';
 import { startOnOwnThread } from '../server/pool/start-pool.js';
 import { type Outlook, PATIENCE_MS } from '../server/pool/worker-demand.js';
 import { NO_METRICS } from '../server/run/run-metrics.js';
-import type { Asker } from '../server/run/run-request.js';
+import type { RequestContext } from '../server/run/run-request.js';
 import type { Runner } from '../server/run/runner.js';
 import { type Runtime, type RuntimeOptions, startRuntime } from '../app/runtime.js';
 import type { SocketThreads } from '../connectors/remote/socket-threads.js';
@@ -77,7 +77,7 @@ export interface LocalDeps {
 }
 
 /** Describes a request that a command makes now. */
-export function cliAsker(clock: Clock): Asker {
+export function createCliContext(clock: Clock): RequestContext {
   return { shard: 'cli', arrivedAtMs: clock.nowMs(), requestId: 'cli', mayList: () => true };
 }
 

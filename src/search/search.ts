@@ -13,7 +13,7 @@ import { PROCESS_CLOCK } from '../core/clock.js';
 import { type Problem, Refusal, refuse } from '../core/error-codes.js';
 import { abortedBy } from '../server/run/abort.js';
 import { refuseShutdown } from '../server/run/acquire.js';
-import type { Asker } from '../server/run/run-request.js';
+import type { RequestContext } from '../server/run/run-request.js';
 import type { Runner } from '../server/run/runner.js';
 import { REVOKED } from '../server/run/slice-driver.js';
 import { hintWarning } from '../api/findings.js';
@@ -47,7 +47,7 @@ import { WindowScans } from './windows/window-scans.js';
 export async function* search(
   runner: Runner,
   given: SearchQuery,
-  asker: Asker,
+  asker: RequestContext,
   signal: AbortSignal,
   rooms: Rooms = PROCESS_ROOMS,
 ): AsyncGenerator<SearchEvent, void, void> {

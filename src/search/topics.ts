@@ -8,7 +8,7 @@ import { asRefusal, Refusal } from '../core/error-codes.js';
 import { problemFor } from '../views/status/kafka-lag.js';
 import { OtherViewTopic } from '../server/run/logs/empty-topics.js';
 import type { Log, MeasuredTopic } from '../server/run/logs/log.js';
-import type { Asker } from '../server/run/run-request.js';
+import type { RequestContext } from '../server/run/run-request.js';
 import type { Runner } from '../server/run/runner.js';
 import type { LogName } from '../engine/scan/plan/query.js';
 import type { FoundTopic } from '../engine/source/files/listed-partition.js';
@@ -43,7 +43,7 @@ export async function* measureTopics(
   runner: Runner,
   name: LogName,
   topics: readonly ListedTopic[],
-  asker: Asker,
+  asker: RequestContext,
   signal: AbortSignal,
 ): AsyncGenerator<TopicEntry> {
   const log = runner.logs.of(name);

@@ -3,7 +3,7 @@ import { readdirSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { afterAll, expect, it, onTestFinished, vi } from 'vitest';
 import { type Input, InputList, logOf } from '../../src/cli/input/list.js';
-import { cliAsker, withLocalEngine } from '../../src/cli/local-engine.js';
+import { createCliContext, withLocalEngine } from '../../src/cli/local-engine.js';
 import { PROCESS_CLOCK } from '../../src/core/clock.js';
 import { rangesOf } from '../../src/server/samples/ranges.js';
 import { FileFolder } from '../../src/engine/source/files/file-folder.js';
@@ -30,7 +30,7 @@ it('measures a partition although every step takes minutes', async () => {
     let nowMs = clock.nowMs();
     const slow = vi.spyOn(PROCESS_CLOCK, 'nowMs').mockImplementation(() => (nowMs += 120_000));
     onTestFinished(() => slow.mockRestore());
-    return rangesOf(runner, log, {}, cliAsker(clock), new AbortController().signal);
+    return rangesOf(runner, log, {}, createCliContext(clock), new AbortController().signal);
   });
   expect(partitions).toMatchObject([{ start: 0, end: 500 }]);
 });

@@ -1,7 +1,7 @@
 /** The sample of a topic: which records it takes, how it shares the budget, and what it says about the rest. */
 import fc from 'fast-check';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
-import { cliAsker } from '../../src/cli/local-engine.js';
+import { createCliContext } from '../../src/cli/local-engine.js';
 import { PROCESS_CLOCK } from '../../src/core/clock.js';
 import { explainRange } from '../../src/server/samples/newest-records.js';
 import { type DiffReply, DiffReplySchema, type PreviewReply, PreviewReplySchema } from '../../src/api/preview.js';
@@ -24,7 +24,7 @@ const placesOf = ({ records }: PreviewReply) =>
 
 async function preview(given: object, filter = 'n >= 0', mayRead = () => true): Promise<PreviewReply> {
   const request = { ...cel(filter), max_records: 100, ...given } as PreviewRequest;
-  const asker = { ...cliAsker(PROCESS_CLOCK), mayRead };
+  const asker = { ...createCliContext(PROCESS_CLOCK), mayRead };
   const reply = await explainRange<PreviewReply>(
     stage.runtime.runner,
     ['preview', request],
@@ -135,7 +135,12 @@ it('refuses a bad filter before it asks the broker, and a caller who loses permi
 
 it('compares two filters over all partitions', async () => {
   const request = { a: cel('n > 0'), b: cel('n > 1'), ...stage.topic(filled(3, 2)) };
-  const reply = await explainRange<DiffReply>(stage.runtime.runner, ['diff', request], cliAsker(PROCESS_CLOCK), signal);
+  const reply = await explainRange<DiffReply>(
+    stage.runtime.runner,
+    ['diff', request],
+    createCliContext(PROCESS_CLOCK),
+    signal,
+  );
   expectSchema(DiffReplySchema, reply);
   expect(reply).toMatchObject({ examined: 5, both: { count: 1 }, sample: { is_whole: true } });
   expect(reply.only_a.example_places).toEqual([0, 1].map((partition) => ({ partition, offset: 1 })));

@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import { cpSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { withLocalEngine, cliAsker } from '../../src/cli/local-engine.js';
+import { withLocalEngine, createCliContext } from '../../src/cli/local-engine.js';
 import { cel, Winnow } from '../../src/client/client.js';
 import { rangesOf } from '../../src/server/samples/ranges.js';
 import { runHere } from '../cli/run-here.js';
@@ -182,18 +182,18 @@ it("a store's ranges go from the first record at one time to the first at anothe
     const log = { store: 'data', source: { stream: 'data', topic: 'orders' } };
     const { signal } = new AbortController();
     const times = { sinceUs: 2_000_000, untilUs: 4_000_000 };
-    expect((await rangesOf(runner, log, times, cliAsker(clock), signal)).partitions).toEqual([
+    expect((await rangesOf(runner, log, times, createCliContext(clock), signal)).partitions).toEqual([
       { partition: 0, start: 1, end: 3 },
       { partition: 1, start: 0, end: 0 },
     ]);
-    const late = await rangesOf(runner, { ...log, partitions: [0] }, { sinceUs: 9e6 }, cliAsker(clock), signal);
+    const late = await rangesOf(runner, { ...log, partitions: [0] }, { sinceUs: 9e6 }, createCliContext(clock), signal);
     expect(late.partitions).toEqual([{ partition: 0, start: 4, end: 4 }]);
-    await expect(rangesOf(runner, { ...log, partitions: [2] }, {}, cliAsker(clock), signal)).rejects.toThrow(
+    await expect(rangesOf(runner, { ...log, partitions: [2] }, {}, createCliContext(clock), signal)).rejects.toThrow(
       'has no partition 2',
     );
     const misspelt = { ...log, source: { stream: 'data', topic: 'order' } };
-    await expect(rangesOf(runner, misspelt, {}, { ...cliAsker(clock), mayList: () => false }, signal)).rejects.toThrow(
-      /has no topic order\.$/,
-    );
+    await expect(
+      rangesOf(runner, misspelt, {}, { ...createCliContext(clock), mayList: () => false }, signal),
+    ).rejects.toThrow(/has no topic order\.$/);
   });
 });

@@ -69,7 +69,7 @@ async function runTopics(given: string | undefined, options: TopicsArguments, wi
     const advice = clusters.adviceOn(source) ?? `${forms} To name it, add it to [brokers] in ${clusters.file}.`;
     refuse('not_found', `${source} is no folder. ${advice}`);
   }
-  const [{ cliAsker, withLocalEngine }, { measureTopics }, { refuseMissing }] = await Promise.all([
+  const [{ createCliContext, withLocalEngine }, { measureTopics }, { refuseMissing }] = await Promise.all([
     import('../local-engine.js'),
     import('../../search/topics.js'),
     import('../../server/samples/ranges.js'),
@@ -78,7 +78,7 @@ async function runTopics(given: string | undefined, options: TopicsArguments, wi
   const deps = broker ? { brokers: broker.brokers } : { stores: { folder: { folder: resolve(source) } } };
   const hasStream = broker?.hasStreams ?? recognisedLayout(source) !== 'kafka';
   await withLocalEngine(deps, async ({ runner, clock }) => {
-    const [asker, { signal }] = [cliAsker(clock), new AbortController()];
+    const [asker, { signal }] = [createCliContext(clock), new AbortController()];
     const { stream, topic } = broker ?? {};
     const found = await runner.logs.topics(log, { stream, topic, withInternal: internal }, { ...asker, signal });
     if (found.length === 0 && stream !== undefined) {

@@ -22,7 +22,7 @@ import { hasPrefix } from '../input/prefix.js';
 import type { InputArguments } from '../input/segment-argument.js';
 import { brokerIn, topicOf } from '../input/topic.js';
 import { troubleText } from '../input/trouble.js';
-import { cliAsker, type LocalDeps, type LocalEngine, withLocalEngine } from '../local-engine.js';
+import { createCliContext, type LocalDeps, type LocalEngine, withLocalEngine } from '../local-engine.js';
 import { Payloads } from '../search/payloads.js';
 import { otherTextKind } from '../input/text-kind.js';
 import { warnOf } from '../warnings.js';
@@ -72,12 +72,18 @@ async function sampleList<Answer extends RangeRead>(
 ): Promise<Sampled<Answer>> {
   if (options.from !== undefined && (inputs.length !== 1 || inputs[0]!.kind === 'topic'))
     refuse('invalid_request', '--from goes with one file or one partition, such as kafka://HOST:PORT/TOPIC/0.');
-  const sample = await Sample.begin<Answer>(runner, plan, { broker: inputs.map(brokerIn)[0] }, cliAsker(clock), NEVER);
+  const sample = await Sample.begin<Answer>(
+    runner,
+    plan,
+    { broker: inputs.map(brokerIn)[0] },
+    createCliContext(clock),
+    NEVER,
+  );
   const notes: string[] = [];
   const tails: Tail[] = [];
   const measure = (input: Parameters<typeof logOf>[0]): Promise<LogRanges> => {
     const { log, partitions } = logOf(input);
-    return rangesOf(runner, { ...log, partitions }, { wantsVisibleEnd: true }, cliAsker(clock), NEVER);
+    return rangesOf(runner, { ...log, partitions }, { wantsVisibleEnd: true }, createCliContext(clock), NEVER);
   };
   // Small files come first, so that the others get what they leave.
   for (const [index, input] of inputs.toSorted((a, b) => sizeOf(a) - sizeOf(b)).entries()) {

@@ -51,11 +51,11 @@ export async function runTest(
   const { converted, note } =
     (await codecOf(filter)) === 'cbor' ? (await import('./cbor-sample.js')).cborSample(record.payload) : {};
   const request = { ...filter, record: wireText({ ...record, payload: converted ?? record.payload }) };
-  const { cliAsker, withLocalEngine } = await import('../local-engine.js');
+  const { createCliContext, withLocalEngine } = await import('../local-engine.js');
   const deps = schemaDepsOf(options);
   const reply = await withLocalEngine(deps, async (engine) => {
     await warnOf(engine, filter, options.topic, output);
-    return engine.runner.test(request, cliAsker(engine.clock), new AbortController().signal);
+    return engine.runner.test(request, createCliContext(engine.clock), new AbortController().signal);
   });
   if (note !== undefined) output.error(`note: ${note}`);
   return printTest(

@@ -52,10 +52,10 @@ export async function runValidate(
     strict: options.strict === true,
     ...(topic === undefined ? {} : { topic }),
   };
-  const { cliAsker, withLocalEngine } = await import('../local-engine.js');
+  const { createCliContext, withLocalEngine } = await import('../local-engine.js');
   const reply = await withLocalEngine(schemaDepsOf(options), async ({ runner, clock }) => {
     try {
-      return await runner.validate(request, cliAsker(clock), new AbortController().signal);
+      return await runner.validate(request, createCliContext(clock), new AbortController().signal);
     } catch (thrown) {
       const problem = problemOf(thrown);
       if (problem.code === 'backend') throw thrown;

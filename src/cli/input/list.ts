@@ -10,7 +10,7 @@ import type { PartitionPlace, ScanQuery } from '../../engine/scan/plan/query.js'
 import type { TopicChoice } from '../../search/query.js';
 import type { SearchedLog } from '../../server/samples/ranges.js';
 import { recognisedLayout } from '../../engine/source/files/store-layout.js';
-import { cliAsker, type LocalEngine } from '../local-engine.js';
+import { createCliContext, type LocalEngine } from '../local-engine.js';
 import { type BrokerArgument, brokerOf, TOPIC_FIRST } from './broker-argument.js';
 import { type ClusterArguments, inputsOf } from './cluster-option.js';
 import { namedClusters } from './named-clusters.js';
@@ -219,7 +219,7 @@ export async function partitionsOf({ runner, clock }: LocalEngine, input: Input 
   if (input.kind !== 'topic') return [input];
   const { name, log } = input;
   try {
-    const ids = await runner.logs.partitions(log, cliAsker(clock));
+    const ids = await runner.logs.partitions(log, createCliContext(clock));
     // Reading partition 0 of a missing topic says that it is missing.
     return (ids.length === 0 ? [0] : ids).map((id) => ({
       kind: 'partition',

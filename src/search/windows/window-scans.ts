@@ -18,7 +18,7 @@ import type { LogState } from '../../core/same-log.js';
 import { refuseClientGone } from '../../server/run/acquire.js';
 import type { WantedChunk } from '../../server/run/chunks-run.js';
 import type { Log } from '../../server/run/logs/log.js';
-import type { Asker, PreparedScan, UnadmittedRequest } from '../../server/run/run-request.js';
+import type { RequestContext, PreparedScan, UnadmittedRequest } from '../../server/run/run-request.js';
 import type { Runner } from '../../server/run/runner.js';
 import type { FilterProgress, PlainSink, ScanBegin } from '../../server/run/sink.js';
 import { nextChunk, type PlannedScan, widened } from '../../server/run/slice-driver.js';
@@ -61,7 +61,7 @@ export class WindowScans {
   readonly #log: Log;
   readonly #chunks: WindowChunks;
   readonly #query: SearchQuery;
-  readonly #asker: Asker;
+  readonly #asker: RequestContext;
   #checked!: Checked;
   /** By name, for those of several topics that bring their own schemas. */
   readonly #checkedTopics = new Map<string, Checked>();
@@ -73,7 +73,7 @@ export class WindowScans {
   /** Those of the first window that had any. */
   #hints: ExaminedTimes['hints'];
 
-  constructor(runner: Runner, log: Log, chunks: WindowChunks, query: SearchQuery, asker: Asker) {
+  constructor(runner: Runner, log: Log, chunks: WindowChunks, query: SearchQuery, asker: RequestContext) {
     [this.#runner, this.#log, this.#chunks, this.#query, this.#asker] = [runner, log, chunks, query, asker];
     if (query.limit === undefined) this.#countBy = query.countBy?.rows;
   }

@@ -21,7 +21,7 @@ import type { Problem } from '../../core/error-codes.js';
 import type { Metrics } from '../metrics/metrics.js';
 import type { BodyBudget } from '../run/body-budget.js';
 import { BodyMemory } from '../run/body-memory.js';
-import type { Asker, Rights, ScanSlot } from '../run/run-request.js';
+import type { RequestContext, Rights, ScanSlot } from '../run/run-request.js';
 import { statusOf } from '../../api/problem.js';
 import type { SchemaList } from '../../api/schema-list.js';
 import { type KnownViews, type PathNames, RequestAudit } from './audit/request-audit.js';
@@ -102,7 +102,7 @@ export class RequestTrace implements RequestAtWork {
 
   /** A message that suggests a topic would tell a caller with grants the names of other people's. */
   readonly mayList = (): boolean => this.caller === undefined;
-  readonly baseOfView: NonNullable<Asker['baseOfView']>;
+  readonly baseOfView: NonNullable<RequestContext['baseOfView']>;
 
   /** The name of the broker that only the Kafka listener's settings name. */
   readonly listenersBroker: string | undefined;

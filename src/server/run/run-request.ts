@@ -40,7 +40,7 @@ export interface Rights extends RegistryRights {
   readonly ownSchemas: (registry: RegistryUsers) => Promise<OwnSchemas | undefined>;
 }
 
-export interface RunRequest extends Pick<Asker, 'baseOfView' | 'bodyBudget'> {
+export interface RunRequest extends Pick<RequestContext, 'baseOfView' | 'bodyBudget'> {
   readonly slot: ScanSlot;
   readonly rights: Rights | undefined;
   readonly query: ScanQuery;
@@ -87,7 +87,7 @@ export type UnadmittedRequest = Omit<RunRequest, 'slot' | 'requestId' | 'rights'
 export type ReadRequest = Omit<UnadmittedRequest, 'encoding' | 'framed'>;
 
 /** The shard, arrival time and id of a request. */
-export interface Asker {
+export interface RequestContext {
   readonly shard: string;
   /** Whose limit its scans count for. Absent for the service's own work, and in a command. */
   readonly callerId?: string | undefined;

@@ -50,7 +50,7 @@ import {
   hintReaderOf,
   type ScanSlot,
   type RunRequest,
-  type Asker,
+  type RequestContext,
   type PreparedScan,
   type ReadRequest,
   type UnadmittedRequest,
@@ -73,7 +73,7 @@ import { type Explained, runExplain } from './explain-run.js';
 const TESTED_RECORDS = '';
 
 /** Who asks about one filter. */
-type TaskAsker = Pick<Asker, 'shard' | 'arrivedAtMs' | 'rights'>;
+type TaskContext = Pick<RequestContext, 'shard' | 'arrivedAtMs' | 'rights'>;
 
 type Success<T> = Extract<WorkerReply<T>, { ok: unknown }>;
 
@@ -125,13 +125,13 @@ export class Runner {
    * of the steps below throws. The HTTP route takes those one by one, because it admits a scan before it reads the
    * body.
    */
-  read(request: ReadRequest, asker: Asker, sink: PlainSink, gone: AbortSignal): Promise<ScanOutcome> {
+  read(request: ReadRequest, asker: RequestContext, sink: PlainSink, gone: AbortSignal): Promise<ScanOutcome> {
     const plain = { ...request, encoding: 'plain', framed: true } as const;
     return this.withPrepared(plain, asker, gone, (prepared) => this.scan(prepared, sink, gone));
   }
 
   /** Like {@link read}, for a query of one filter and one page. Damage after its first record is the page's `stop`. */
-  async readPage(request: ReadRequest, asker: Asker, gone: AbortSignal): Promise<PlainPage> {
+  async readPage(request: ReadRequest, asker: RequestContext, gone: AbortSignal): Promise<PlainPage> {
     const pages: PlainPage[] = [];
     const sink: PlainSink = { page: (page) => void pages.push(page) };
     const plain = { ...request, encoding: 'plain', framed: false } as const;
@@ -142,7 +142,7 @@ export class Runner {
   /** Admits and prepares a scan, and keeps its slot until `use` is done. */
   async withPrepared<T>(
     request: UnadmittedRequest,
-    { shard, callerId, arrivedAtMs, requestId, rights, baseOfView }: Asker,
+    { shard, callerId, arrivedAtMs, requestId, rights, baseOfView }: RequestContext,
     gone: AbortSignal,
     use: (prepared: PreparedScan) => Promise<T>,
   ): Promise<T> {
@@ -187,7 +187,7 @@ export class Runner {
   }
 
   /** Counts a search as open until its slot is released. Throws `capacity_exhausted` if too many are. */
-  openSearch({ shard, arrivedAtMs }: Asker): ScanSlot {
+  openSearch({ shard, arrivedAtMs }: RequestContext): ScanSlot {
     const { admission, clock, metrics } = this.options;
     this.shed(shard);
     const nowMs = clock.nowMs();
@@ -207,7 +207,7 @@ export class Runner {
   }
 
   /** Waits for a slot for a large body. It isn't a scan's, because the request may go on to run scans. */
-  async admitUpload({ shard, arrivedAtMs }: Asker, gone: AbortSignal): Promise<ScanSlot> {
+  async admitUpload({ shard, arrivedAtMs }: RequestContext, gone: AbortSignal): Promise<ScanSlot> {
     const { admission, clock } = this.options;
     const deadlineAtMs = this.waitEndsAtMs({ arrivedAtMs });
     const permit = await this.takePermit(admission.uploads, { shard, units: 1, deadlineAtMs }, gone);
@@ -351,7 +351,7 @@ export class Runner {
    */
   async validate(
     request: ValidateRequest & RegistryChoice,
-    asker: TaskAsker,
+    asker: TaskContext,
     signal: AbortSignal,
     mayReadTopic = true,
     base?: string,
@@ -385,19 +385,24 @@ export class Runner {
   }
 
   /** Compiles a filter that is to be saved (docs/contract/catalog.md §2). Throws the filter's refusal. */
-  async define(request: DefineRequest & DefinePlace, asker: TaskAsker, signal: AbortSignal): Promise<Definition> {
+  async define(request: DefineRequest & DefinePlace, asker: TaskContext, signal: AbortSignal): Promise<Definition> {
     const task = { ...planDefine(request), isPrivate: request.isPrivate };
     const registry = this.registries.choose(request, asker.rights, [task.filter]);
     return definitionOf(task, await this.task<DefinedFilter>(task, registry, asker, signal));
   }
 
   /** Returns what a view's readers gain if `after` replaces `before`, which is undefined if it isn't known. */
-  async compare(before: Definition | undefined, after: Definition, asker: Asker, gone: AbortSignal): Promise<Gain[]> {
+  async compare(
+    before: Definition | undefined,
+    after: Definition,
+    asker: RequestContext,
+    gone: AbortSignal,
+  ): Promise<Gain[]> {
     return (await this.onTurn<Gain[]>(planCompare(before, after), asker.shard, this.waitEndsAtMs(asker), gone)).ok;
   }
 
   /** `POST /v1/filters/test` (docs/contract/scan-protocol.md §2). Throws the filter's or the record's refusal. */
-  test(request: TestRequest & RegistryChoice, asker: TaskAsker, signal: AbortSignal): Promise<TestReply> {
+  test(request: TestRequest & RegistryChoice, asker: TaskContext, signal: AbortSignal): Promise<TestReply> {
     const task = planTest(withSchemas(request, this.options.inputs?.recentSchemas()));
     return this.task(task, this.registries.choose(request, asker.rights, [task.filter]), asker, signal);
   }
@@ -408,7 +413,7 @@ export class Runner {
   prepareExplain(
     plan: (input: RangeInput) => ExplainPlan,
     choice: RegistryChoice,
-    asker: Asker,
+    asker: RequestContext,
     gone: AbortSignal,
   ): Promise<{ prepared: PreparedScan; job: ExplainJob }> {
     this.shed(asker.shard);
@@ -458,7 +463,7 @@ export class Runner {
       rights,
       bodyMemory,
       bodyBudget,
-    }: Pick<Asker, 'shard' | 'rights' | 'bodyBudget'> & Pick<RunRequest, 'bodyMemory'>,
+    }: Pick<RequestContext, 'shard' | 'rights' | 'bodyBudget'> & Pick<RunRequest, 'bodyMemory'>,
     gone: AbortSignal,
     ...more: FilterTextSpec[]
   ): Promise<PreparedScan> {
@@ -528,7 +533,7 @@ export class Runner {
   async task<T>(
     task: Exclude<Extract<OneTask, { filter: unknown }>, { kind: 'describe' }>,
     registry: Registry,
-    { shard, arrivedAtMs, rights }: TaskAsker,
+    { shard, arrivedAtMs, rights }: TaskContext,
     signal: AbortSignal,
   ): Promise<T> {
     const { admission, clock } = this.options;

@@ -18,7 +18,7 @@ import type { RemoteView } from '../../connectors/remote/remote-log.js';
 import type { FieldsReply } from '../../api/browse/fields.js';
 import type { Origin, RangeRead, RangeRequest } from '../../api/preview.js';
 import { type LogRanges, rangesOf, type SearchedLog } from './ranges.js';
-import { type SamplePart, type PartRead, Sample, type SampleAsker } from './sample.js';
+import { type SamplePart, type PartRead, Sample, type SampleContext } from './sample.js';
 
 /** The filter for a look at the records themselves. */
 export const EVERY_RECORD = expressionEntry('true');
@@ -45,7 +45,7 @@ export type SampleRequest = {
 export function explainRange<Answer extends RangeRead>(
   runner: Runner,
   [kind, request]: SampleRequest,
-  asker: SampleAsker,
+  asker: SampleContext,
   gone: AbortSignal,
   view?: RemoteView,
 ): Promise<Answer> {
@@ -65,7 +65,7 @@ async function explainTopic<Answer extends RangeRead>(
   runner: Runner,
   request: RangeRequest & Pick<SearchedLog, 'view'> & RangeEnd,
   plan: (input: RangeInput) => ExplainPlan,
-  asker: SampleAsker,
+  asker: SampleContext,
   gone: AbortSignal,
 ): Promise<Answer> {
   const { source, store, broker, view, isolation, partition_id, from_offset, endOffset } = request;

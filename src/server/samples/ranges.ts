@@ -9,7 +9,7 @@ import { nearestWord } from '../../engine/filter/dialect/nearest-word.js';
 import { refuseClientGone } from '../run/acquire.js';
 import { type Log, type LogCall, type MeasuredTopic, MissingTopic } from '../run/logs/log.js';
 import type { FoundTopic } from '../run/logs/logs.js';
-import type { Asker } from '../run/run-request.js';
+import type { RequestContext } from '../run/run-request.js';
 import type { Runner } from '../run/runner.js';
 import type { LogName, TopicPlace } from '../../engine/scan/plan/query.js';
 import type { Range, WantedRanges } from '../../connectors/remote/remote-log.js';
@@ -48,7 +48,7 @@ export async function rangesOf(
   runner: Runner,
   log: SearchedLog,
   times: Omit<WantedRanges, 'indexes'>,
-  asker: Asker,
+  asker: RequestContext,
   signal: AbortSignal,
 ): Promise<LogRanges> {
   const measure = runner.logs.measure(logOf(runner, log), { ...asker, signal });
@@ -107,7 +107,7 @@ function wantedOf({ source, partitions }: SearchedLog, ids: readonly number[]): 
 async function topicsToSuggest(
   runner: Runner,
   name: LogName,
-  asker: Asker,
+  asker: RequestContext,
   signal: AbortSignal,
 ): Promise<FoundTopic[]> {
   return asker.mayList?.() ? runner.logs.topics(name, {}, { ...asker, signal }).catch(() => []) : [];
@@ -117,7 +117,7 @@ async function topicsToSuggest(
 export async function similarTopic(
   runner: Runner,
   log: SearchedLog,
-  asker: Asker,
+  asker: RequestContext,
   signal: AbortSignal,
   unfit: ReadonlySet<string>,
 ): Promise<string | undefined> {
@@ -133,7 +133,7 @@ export async function similarTopic(
 export async function refuseMissing(
   runner: Runner,
   log: SearchedLog,
-  asker: Asker,
+  asker: RequestContext,
   signal: AbortSignal,
 ): Promise<never> {
   const { source, ...name } = log;

@@ -13,7 +13,7 @@ import { asRefusal, type Problem, Refusal, refuse } from '../../core/error-codes
 import { abortedBy } from '../run/abort.js';
 import { refuseClientGone } from '../run/acquire.js';
 import type { Explained } from '../run/explain-run.js';
-import type { Asker, PreparedScan, RunRequest, ScanSlot } from '../run/run-request.js';
+import type { RequestContext, PreparedScan, RunRequest, ScanSlot } from '../run/run-request.js';
 import type { RegistryChoice } from '../run/registries.js';
 import type { Runner } from '../run/runner.js';
 import { nextChunk } from '../run/slice-driver.js';
@@ -33,7 +33,7 @@ const PARTS_AHEAD = 16;
 const PARTITION_MS = 10;
 const DEADLINE_MS_MAX = 20_000;
 
-export interface SampleAsker extends Asker, Pick<RunRequest, 'mayRead'> {
+export interface SampleContext extends RequestContext, Pick<RunRequest, 'mayRead'> {
   /** Hears the answer of each part of a partition that counts. */
   readonly onPart?: ((origin: Origin, answer: RangeRead) => void) | undefined;
 }
@@ -55,7 +55,7 @@ export type PartRead = RangeRead | 'too_many' | 'failed';
 
 export class Sample<Answer extends RangeRead> {
   private readonly runner: Runner;
-  private readonly asker: SampleAsker;
+  private readonly asker: SampleContext;
   private readonly gone: AbortSignal;
   private readonly origins = new Set<Origin>();
   private readonly examinedIn = new Set<Origin | undefined>();
@@ -77,7 +77,7 @@ export class Sample<Answer extends RangeRead> {
   /** Set once a budget has left records unread. */
   private cutBy: RangeRead['budget'];
 
-  private constructor(runner: Runner, asker: SampleAsker, gone: AbortSignal) {
+  private constructor(runner: Runner, asker: SampleContext, gone: AbortSignal) {
     this.runner = runner;
     this.asker = asker;
     this.gone = gone;
@@ -88,7 +88,7 @@ export class Sample<Answer extends RangeRead> {
     runner: Runner,
     plan: (input: RangeInput) => ExplainPlan,
     choice: RegistryChoice,
-    asker: SampleAsker,
+    asker: SampleContext,
     gone: AbortSignal,
   ): Promise<Sample<Answer>> {
     const sample = new Sample<Answer>(runner, asker, gone);

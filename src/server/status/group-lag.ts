@@ -30,7 +30,7 @@ import {
 import type { Range, TopicRanges } from '../../connectors/remote/remote-log.js';
 import type { GroupStatus, Membership, PlaceRisks, ViewFigures, ViewReader } from '../../api/group-status.js';
 import type { PlainPage } from '../../engine/scan/pages/plain-page.js';
-import type { Asker, Rights } from '../run/run-request.js';
+import type { RequestContext, Rights } from '../run/run-request.js';
 import type { Runner } from '../run/runner.js';
 import type { GroupTallies } from './group-tallies.js';
 import {
@@ -342,7 +342,7 @@ export class LagMeasurement {
     return page.stop === 'deadline' || page.stop === 'cancelled' ? refuseLate() : page;
   }
 
-  #asker(): Asker {
+  #asker(): RequestContext {
     const { clock, rights, callerId } = this.#options;
     return { shard: STATUS_SHARD, arrivedAtMs: clock.nowMs(), requestId: STATUS_SHARD, rights, callerId };
   }

@@ -1,6 +1,6 @@
 /** What a scan's token or a search knows of a log that its records identify. */
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
-import { cliAsker } from '../../../src/cli/local-engine.js';
+import { createCliContext } from '../../../src/cli/local-engine.js';
 import { PROCESS_CLOCK } from '../../../src/core/clock.js';
 import type { SearchQuery } from '../../../src/search/query.js';
 import type { StartInput } from '../../../src/api/scan-request.js';
@@ -35,7 +35,7 @@ it('notices a purge after a scan that started at the end and read nothing', asyn
   const place = { ...log, partition_id: 0 };
   const filters = [{ id: 'f', dialect: 'cel', filter_text: 'true' }];
   const scan = (start: StartInput) =>
-    stage.runtime.runner.readPage({ query: { place, filters, start } }, cliAsker(PROCESS_CLOCK), signal);
+    stage.runtime.runner.readPage({ query: { place, filters, start } }, createCliContext(PROCESS_CLOCK), signal);
   const { continuation } = await scan({ offset: 2 });
   expect(await scan({ continue: continuation })).toMatchObject({ examined: 0 });
   purgeAndWrite(3);

@@ -1,6 +1,6 @@
 /** A log needs three methods. Scans, searches, ranges and lists of topics then work on it. */
 import { afterAll, expect, it } from 'vitest';
-import { cliAsker } from '../../../src/cli/local-engine.js';
+import { createCliContext } from '../../../src/cli/local-engine.js';
 import { PROCESS_CLOCK } from '../../../src/core/clock.js';
 import type { Log } from '../../../src/server/run/logs/log.js';
 import { planSegments } from '../../../src/engine/scan/plan/plan-segments.js';
@@ -33,7 +33,7 @@ const { signal } = new AbortController();
 
 it('is scanned without a filter, a group or a request', async () => {
   const query = { place: { ...log, partition_id: 0 }, filters: [EVERY_RECORD], end: 12, reply: 'offsets' } as const;
-  const page = await runner.readPage({ query }, cliAsker(PROCESS_CLOCK), signal);
+  const page = await runner.readPage({ query }, createCliContext(PROCESS_CLOCK), signal);
   expect([page.stop, ...page.offsets]).toEqual(['end_of_visible', 10, 11]);
 });
 
@@ -43,7 +43,7 @@ it('is searched from its newest records on', async () => {
 });
 
 it('is measured and listed', async () => {
-  const asker = cliAsker(PROCESS_CLOCK);
+  const asker = createCliContext(PROCESS_CLOCK);
   expect((await rangesOf(runner, log, {}, asker, signal)).partitions).toEqual([
     { partition: 0, start: 10, end: 13 },
     { partition: 1, start: 10, end: 11 },
@@ -55,7 +55,7 @@ it('is measured and listed', async () => {
 
 it('names a similar topic for one that it lacks', async () => {
   const misspelt = { ...log, source: { ...source, topic: 'numbres' } };
-  await expect(rangesOf(runner, misspelt, {}, cliAsker(PROCESS_CLOCK), signal)).rejects.toThrow(
+  await expect(rangesOf(runner, misspelt, {}, createCliContext(PROCESS_CLOCK), signal)).rejects.toThrow(
     'The memory has no topic numbres. Did you mean numbers?',
   );
 });

@@ -5,7 +5,7 @@ import { viewCaveat } from '../../../search/latest/view-caveat.js';
 import type { SearchEnd, TopicChoice } from '../../../search/query.js';
 import { logOf, NO_TOPIC, type TopicInput } from '../../input/list.js';
 import { troubleText } from '../../input/trouble.js';
-import { cliAsker, type LocalEngine } from '../../local-engine.js';
+import { createCliContext, type LocalEngine } from '../../local-engine.js';
 import type { GrepArguments } from './arguments.js';
 import type { Origin } from './print.js';
 import type { GrepInput } from './run-share.js';
@@ -44,7 +44,7 @@ export function topicChoiceOf(text: string, taken: readonly string[]): TopicChoi
 /** Lists the topics of a broker that allows commas and stars in their names. */
 async function freeFormNames({ runner, clock }: LocalEngine, log: GrepLog): Promise<string[]> {
   if (!runner.logs.hasStreams(log.broker!)) return [];
-  const call = { ...cliAsker(clock), signal: runner.stopped };
+  const call = { ...createCliContext(clock), signal: runner.stopped };
   const topics = await runner.logs.topics(log, { stream: log.source.stream }, call);
   return topics.map(({ topic }) => topic);
 }

@@ -13,7 +13,7 @@ import type { LeftOut } from '../../../api/page.js';
 import { addLeftOut } from '../../faults.js';
 import { filterOf, type GivenFilter } from '../../filter-options.js';
 import type { LineChunk } from '../../input/lines.js';
-import { cliAsker, type LocalEngine } from '../../local-engine.js';
+import { createCliContext, type LocalEngine } from '../../local-engine.js';
 import { type GrepQuestion, isRewritten } from './question.js';
 import { BUDGETS, NORMAL_STOPS, queryOf, readAll } from '../reader/read.js';
 
@@ -108,7 +108,7 @@ export class GrepSearch {
   /** `more` adds to the question, or replaces a part of it. */
   log(log: GrepLog, more: Partial<SearchQuery>, signal: AbortSignal): AsyncGenerator<SearchEvent, void, void> {
     const { isText: _isText, ...question } = this.question;
-    return search(this.engine.runner, { log, ...question, ...more }, cliAsker(this.engine.clock), signal);
+    return search(this.engine.runner, { log, ...question, ...more }, createCliContext(this.engine.clock), signal);
   }
 
   /**

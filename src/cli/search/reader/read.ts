@@ -10,7 +10,7 @@ import type { RunRequest } from '../../../server/run/run-request.js';
 import type { FilterEnd, PlainSink } from '../../../server/run/sink.js';
 import type { QueryFilter, ScanQuery } from '../../../engine/scan/plan/query.js';
 import type { Records } from '../../input/list.js';
-import { cliAsker, type LocalEngine } from '../../local-engine.js';
+import { createCliContext, type LocalEngine } from '../../local-engine.js';
 import { SCAN_THREADS_MAX } from './limits.js';
 
 /** Larger than any file: the command reads to the end, in pages and requests that stay small. */
@@ -103,6 +103,11 @@ export async function readOnce(
     },
     drained: async () => sink.drained?.(),
   };
-  await runner.read({ ...reading, wantsWholePages: sink.wantsWholePages ?? true }, cliAsker(clock), events, gone);
+  await runner.read(
+    { ...reading, wantsWholePages: sink.wantsWholePages ?? true },
+    createCliContext(clock),
+    events,
+    gone,
+  );
   return ending;
 }

@@ -9,7 +9,7 @@ import {
   ValidateRequestSchema,
 } from '../../../api/filter-request.js';
 import { explainRange, type SampleRequest } from '../../samples/newest-records.js';
-import type { SampleAsker } from '../../samples/sample.js';
+import type { SampleContext } from '../../samples/sample.js';
 import type { DiffReply, PreviewReply, RangeRead, RangeRequest } from '../../../api/preview.js';
 import { DiffReplySchema, DiffRequestSchema, PreviewReplySchema, PreviewRequestSchema } from '../../../api/preview.js';
 import { SchemaListSchema } from '../../../api/schema-list.js';
@@ -197,7 +197,7 @@ export const FILTERS: RouteGroup = {
  * grants for reading it with any filter.
  */
 export function explained<Answer extends RangeRead>(
-  { trace, runner, onPart }: Pick<RouteCall, 'trace' | 'runner'> & Pick<SampleAsker, 'onPart'>,
+  { trace, runner, onPart }: Pick<RouteCall, 'trace' | 'runner'> & Pick<SampleContext, 'onPart'>,
   question: SampleRequest,
   request: RangeRequest = question[1],
   view?: NamedView,

@@ -10,7 +10,7 @@ import { identityOfPage } from '../../../core/log-identity.js';
 import { EVERY_RECORD, type ScanQuery } from '../../../engine/scan/plan/query.js';
 import type { PlainPage } from '../../../engine/scan/pages/plain-page.js';
 import type { StartInput } from '../../../api/scan-request.js';
-import type { Asker } from '../run-request.js';
+import type { RequestContext } from '../run-request.js';
 import type { Runner } from '../runner.js';
 
 export interface WantedPlace {
@@ -27,7 +27,7 @@ export interface WantedPlace {
 export async function locateOffset(
   runner: Pick<Runner, 'readPage'>,
   wanted: WantedPlace,
-  asker: Asker,
+  asker: RequestContext,
   gone: AbortSignal,
 ): Promise<StoredOffset | null> {
   const { partitionId, log, to } = wanted;

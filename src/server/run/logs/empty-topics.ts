@@ -10,14 +10,14 @@ import { TOPICS_LISTED } from '../../../core/limits/catalog-limits.js';
 import { RecentlyUsed } from '../../../core/recently-used.js';
 import type { FetchedLog } from '../../../connectors/remote/log-reading.js';
 import type { RemoteLog, TopicRanges } from '../../../connectors/remote/remote-log.js';
-import type { Asker } from '../run-request.js';
+import type { RequestContext } from '../run-request.js';
 
 /**
  * How long the broker's word holds that an empty topic is no view's. A reader asks for each partition 4 times a second.
  */
 const ORDINARY_MS = 5000;
 
-interface EmptyTopic extends Pick<Asker, 'baseOfView'> {
+interface EmptyTopic extends Pick<RequestContext, 'baseOfView'> {
   readonly remote: RemoteLog;
   readonly topic: string;
   readonly signal: AbortSignal;

@@ -21,7 +21,7 @@ import type { FetchedLog } from '../../../connectors/remote/log-reading.js';
 import type { Range, RemoteLog, RemotePartition, WantedRanges } from '../../../connectors/remote/remote-log.js';
 import type { Storage } from '../../../connectors/remote/storage.js';
 import type { SchemaInput, StartInput } from '../../../api/scan-request.js';
-import type { Asker } from '../run-request.js';
+import type { RequestContext } from '../run-request.js';
 
 export interface Log extends Pick<RemoteLog, 'byteRate' | 'hasLongRoundTrip'> {
   /** Such as `Store data`, to begin a message with. */
@@ -71,7 +71,7 @@ export interface Log extends Pick<RemoteLog, 'byteRate' | 'hasLongRoundTrip'> {
 export type FindEnds = (topic: TopicPlace, identity: string | undefined) => Promise<(number | undefined)[]>;
 
 /** Who asks a log, and the signal that aborts when that caller is gone. */
-export interface LogCall extends Asker {
+export interface LogCall extends RequestContext {
   readonly signal: AbortSignal;
 }
 

@@ -9,7 +9,7 @@ import type { FoundTopic, TopicName } from '../../../engine/source/files/listed-
 import type { RemoteLog, RemoteView } from '../../../connectors/remote/remote-log.js';
 import type { PlainPage } from '../../../engine/scan/pages/plain-page.js';
 import { refuseShutdown } from '../acquire.js';
-import type { Asker } from '../run-request.js';
+import type { RequestContext } from '../run-request.js';
 import { BrokerLog, type BrokerLogDeps } from './broker-log.js';
 import { EmptyTopics } from './empty-topics.js';
 import { givenSegments } from './given-segments.js';
@@ -35,7 +35,7 @@ export interface LogsOptions extends Omit<StoreLogDeps, 'partitionList'> {
   /** True if measuring a partition may take any time. */
   readonly isPatient: boolean;
   /** Runs a scan that stays out of the metrics. */
-  readPage(query: ScanQuery, asker: Asker, gone: AbortSignal): Promise<PlainPage>;
+  readPage(query: ScanQuery, asker: RequestContext, gone: AbortSignal): Promise<PlainPage>;
 }
 
 export class Logs {
@@ -88,14 +88,14 @@ export class Logs {
   }
 
   /** Returns the ids of a topic's partitions, ascending, as they were at most a moment ago. */
-  partitions(topic: TopicPlace, asker: Asker): Promise<readonly number[]> {
+  partitions(topic: TopicPlace, asker: RequestContext): Promise<readonly number[]> {
     // Segments have no name under which their listing could be shared.
     if (topic.segments !== undefined) return this.#list(topic, asker);
     return this.#listing(topic, asker).ids;
   }
 
   /** Returns the last result of {@link partitions} without waiting, and starts a new listing if that one is old. */
-  knownPartitions(topic: TopicPlace, asker: Asker): readonly number[] | undefined {
+  knownPartitions(topic: TopicPlace, asker: RequestContext): readonly number[] | undefined {
     return this.#listing(topic, asker).known;
   }
 
@@ -126,14 +126,14 @@ export class Logs {
     return refuse('not_found', detail, { field: '/source/stream', given: stream });
   }
 
-  #listing(topic: TopicPlace, asker: Asker): IdListing {
+  #listing(topic: TopicPlace, asker: RequestContext): IdListing {
     const { source, store, broker } = topic;
     const key = JSON.stringify([source.stream, source.topic, store, broker, asker.rights?.stores]);
     return this.#partitionIds.listing(key, () => this.#list(topic, asker));
   }
 
   /** Callers share a listing, so it doesn't end when one of them is gone. */
-  async #list(topic: TopicPlace, asker: Asker): Promise<readonly number[]> {
+  async #list(topic: TopicPlace, asker: RequestContext): Promise<readonly number[]> {
     const { clock, stopped } = this.#options;
     try {
       return await this.of(topic).partitions(topic.source, { ...asker, arrivedAtMs: clock.nowMs(), signal: stopped });
