@@ -183,7 +183,7 @@ export class GroupGauges implements GaugeRounds {
       await groupMonitor?.saved();
       const lags = lagMeasurementOf(
         { ...this.#options, catalog: () => this.#options.catalog! },
-        { gone: stopped, groupMsMax: Infinity },
+        { disconnected: stopped, groupMsMax: Infinity },
       );
       const figures = new GroupFigures();
       const filtered: FilteredTopic[] = [];

@@ -20,14 +20,14 @@ import type { IggyServer } from './server.js';
 
 export class IggyOffsetLookup implements OffsetLookup {
   readonly #server: IggyServer;
-  readonly #gone: AbortSignal;
+  readonly #disconnected: AbortSignal;
   #down: Refusal | undefined;
 
-  constructor(server: IggyServer, gone: AbortSignal) {
+  constructor(server: IggyServer, disconnected: AbortSignal) {
     this.#server = server;
-    this.#gone = gone;
+    this.#disconnected = disconnected;
     // Each partition that is being measured adds a listener.
-    setMaxListeners(0, gone);
+    setMaxListeners(0, disconnected);
   }
 
   async ranges(topic: TopicName, wanted: WantedRanges = {}): Promise<TopicRanges> {
@@ -44,7 +44,7 @@ export class IggyOffsetLookup implements OffsetLookup {
       const place = { ...topic, partition };
       const log = new IggyPartition(this.#server, place);
       const measure = async (): Promise<Range> => rangeOf(log, await this.#server.confirmed(place, size), wanted);
-      return this.#server.settled(this.#gone, measure, LOOKUP_RETRY_MS_MAX).catch(asRefusal);
+      return this.#server.settled(this.#disconnected, measure, LOOKUP_RETRY_MS_MAX).catch(asRefusal);
     });
     return { partitions: await Promise.all(partitions) };
   }
@@ -52,7 +52,7 @@ export class IggyOffsetLookup implements OffsetLookup {
   async ends(topic: TopicName): Promise<(number | undefined)[]> {
     const sizes = await this.#briefly(() => this.#server.listed(topic), 0).catch(() => null);
     const ends = (sizes ?? []).map(async (size, partition) => {
-      const confirmed = await ifTold(this.#gone, () => this.#server.confirmed({ ...topic, partition }, size));
+      const confirmed = await ifTold(this.#disconnected, () => this.#server.confirmed({ ...topic, partition }, size));
       return confirmed?.end;
     });
     return Promise.all(ends);
@@ -61,9 +61,9 @@ export class IggyOffsetLookup implements OffsetLookup {
   async #briefly<Answer>(ask: () => Promise<Answer>, retryMsMax = LOOKUP_RETRY_MS_MAX): Promise<Answer> {
     const late = AbortSignal.timeout(LOOKUP_ANSWER_MS_MAX);
     try {
-      return await unlessAborted(late, this.#server.settled(this.#gone, ask, retryMsMax));
+      return await unlessAborted(late, this.#server.settled(this.#disconnected, ask, retryMsMax));
     } catch (thrown) {
-      if (!late.aborted && !this.#gone.aborted) throw thrown;
+      if (!late.aborted && !this.#disconnected.aborted) throw thrown;
       throw this.#server.refusalOf(this.#server.fault("didn't answer in time"));
     }
   }

@@ -5,7 +5,7 @@ import { digestOf, type RequestAudit, type Subject } from '../../server/http/aud
 
 export class SearchAudit {
   readonly #audit: RequestAudit;
-  readonly #gone: AbortSignal;
+  readonly #disconnected: AbortSignal;
   readonly #isCounting: boolean;
   #subject: Subject;
   /** For each topic that is being read, the matches that the counts sent so far include. */
@@ -13,10 +13,10 @@ export class SearchAudit {
   readonly #refused = new Set<string>();
 
   /** Make it before the grants are checked. */
-  constructor(audit: RequestAudit, request: SearchRequest, isCounting: boolean, gone: AbortSignal) {
+  constructor(audit: RequestAudit, request: SearchRequest, isCounting: boolean, disconnected: AbortSignal) {
     const { source, topics = [source.topic], broker, store, group, invert } = request;
     this.#audit = audit;
-    this.#gone = gone;
+    this.#disconnected = disconnected;
     this.#isCounting = isCounting;
     this.#subject = {
       stream: source.stream,
@@ -35,7 +35,7 @@ export class SearchAudit {
   }
 
   records(records: readonly FoundRecord[]): void {
-    if (this.#gone.aborted) return;
+    if (this.#disconnected.aborted) return;
     const counts = new Map<string | undefined, number>();
     for (const { topic } of records) counts.set(topic, (counts.get(topic) ?? 0) + 1);
     for (const [topic, count] of counts) this.#audit.note(this.#of(topic), count);
@@ -43,7 +43,7 @@ export class SearchAudit {
 
   /** A status tells how many records were examined in vain, so a topic without a match is read too. */
   status({ topics, totals }: Partial<Pick<SearchStatus, 'topics' | 'totals'>>): void {
-    if (this.#gone.aborted) return;
+    if (this.#disconnected.aborted) return;
     const known = this.#counted.size;
     if (topics === undefined) this.#read(undefined, totals?.matched ?? 0);
     for (const { topic, totals: own, problem } of topics ?? []) {
@@ -58,7 +58,7 @@ export class SearchAudit {
 
   end(end: SearchEnd): void {
     this.status(end);
-    if (end.sampledForHints !== undefined && !this.#gone.aborted)
+    if (end.sampledForHints !== undefined && !this.#disconnected.aborted)
       this.#audit.note(this.#subject, 0, end.sampledForHints);
     // If the broker has refused one topic, the reply ends with that problem, although the others were read.
     if (end.problem === undefined) this.#audit.asks(Array.from(this.#refused, (topic) => this.#of(topic)));

@@ -69,7 +69,7 @@ export const SEARCH = route({
     if (streamType(new Accept(request.headers.accept), [NDJSON_TYPE]) === undefined)
       refuse('invalid_request', `The Accept header must allow ${NDJSON_TYPE}. ${CURL_ADVICE}`, { status: 406 });
     // The reply may have closed while a token was checked. Nothing would release the slot then.
-    if (trace.gone.aborted) refuseClientGone();
+    if (trace.disconnected.aborted) refuseClientGone();
     trace.slot = runner().openSearch(trace);
   },
   handle: async ({ body, ...call }) => {
@@ -119,7 +119,7 @@ class SearchReply {
       Math.min(Number(request[name] ?? byDefault), caps[name]);
     const hasDeadline = request.follow !== true || request.deadline_ms !== undefined;
     this.counting = countingOf(request);
-    this.audit = new SearchAudit(call.trace.audit, request, this.counting !== undefined, call.trace.gone);
+    this.audit = new SearchAudit(call.trace.audit, request, this.counting !== undefined, call.trace.disconnected);
     this.call = call;
     this.request = request;
     this.budgets = {
@@ -139,7 +139,7 @@ class SearchReply {
 
   async *lines(): AsyncGenerator<string, void, void> {
     const { runner, trace } = this.call;
-    for await (const event of search(runner(), await this.query(), trace, trace.gone)) {
+    for await (const event of search(runner(), await this.query(), trace, trace.disconnected)) {
       for await (const part of this.framesOf(event)) {
         if (typeof part === 'string') yield part;
         else if ('frame' in part) yield `${JSON.stringify(part)}\n`;
@@ -248,7 +248,7 @@ class SearchReply {
     if (known !== undefined) return known;
     const { runner, trace } = this.call;
     const form = { ...this.form, filter: spec.filters[0]!, schemas: spec.schemas, registry: spec.registry };
-    const describer = runner().recordDescriber(form, this.topicOf(record), trace.shard, trace.gone);
+    const describer = runner().recordDescriber(form, this.topicOf(record), trace.shard, trace.disconnected);
     this.describers.set(spec, describer);
     return describer;
   }

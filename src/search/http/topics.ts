@@ -131,13 +131,14 @@ async function topicPage(call: RouteCall, query: Query<string>): Promise<TopicLi
     refuse('not_found', `There is no source ${JSON.stringify(source)} that you may read. GET /v1/sources lists them.`);
   const log = found.kind === 'broker' ? { broker: source } : { store: source };
   const asked = { stream, topic, withInternal: internal === 'true' };
-  const all = await runner().logs.topics(log, asked, { ...trace, signal: trace.gone });
+  const all = await runner().logs.topics(log, asked, { ...trace, signal: trace.disconnected });
   const granted = all.filter(
     (one) => pathOf(one) > after && isAllowed(() => topicAccess(trace, { ...log, source: one, partitions: one.ids })),
   );
   const left = found.kind === 'broker' ? await withViews(call, source, granted) : granted;
   const wanted = left.slice(0, TOPICS_PER_PAGE);
-  const entries = offsets === 'false' ? wanted.map(entryOf) : measureTopics(runner(), log, wanted, trace, trace.gone);
+  const entries =
+    offsets === 'false' ? wanted.map(entryOf) : measureTopics(runner(), log, wanted, trace, trace.disconnected);
   const topics: TopicEntry[] = [];
   let partitions = 0;
   for await (const entry of entries) {

@@ -45,7 +45,7 @@ export class ColumnIndex {
    * Builds the blocks that a scan would use, taking turns as its slices would. It begins at the segment `fromPath`. If
    * there is none, retention has deleted it and all before it, so it begins at the first.
    */
-  async build({ planned }: PreparedScan, fromPath: string | undefined, gone: AbortSignal): Promise<IndexBuilt> {
+  async build({ planned }: PreparedScan, fromPath: string | undefined, disconnected: AbortSignal): Promise<IndexBuilt> {
     const { deps } = this;
     if (deps.cache.setup === undefined) refuse('unsupported', 'Columns are turned off. Set columns.enabled to true.');
     const files = planned.spec.segments.map(
@@ -59,7 +59,9 @@ export class ColumnIndex {
       0,
       files.findIndex(({ path }) => path === fromPath),
     );
-    return driveSlices(planned, deps, { gone, stop: gone }, (driver) => this.buildFiles(driver, files, from));
+    return driveSlices(planned, deps, { disconnected, stop: disconnected }, (driver) =>
+      this.buildFiles(driver, files, from),
+    );
   }
 
   private async buildFiles(driver: SliceDriver, files: readonly NamedFile[], from: number): Promise<IndexBuilt> {

@@ -125,9 +125,9 @@ export async function buildApp(options: AppOptions): Promise<FastifyInstance> {
     closeIfEarly(reply);
     const problem = problemOfError(error);
     if (problem !== undefined) return replyWithProblem(request, reply, problem);
-    const { requestId, route, gone } = request.trace;
+    const { requestId, route, disconnected } = request.trace;
     // A wait ends with this error when the client disconnects.
-    const isGivenUp = gone.aborted && error instanceof Error && error.name === 'AbortError';
+    const isGivenUp = disconnected.aborted && error instanceof Error && error.name === 'AbortError';
     if (!isGivenUp) options.log.error({ request_id: requestId, route, fault: faultPlace(error) }, 'internal fault');
     return replyWithProblem(request, reply, INTERNAL_ERROR);
   });

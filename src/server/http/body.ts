@@ -84,10 +84,10 @@ export function addBodyReaders(
 
 /** Waits for a slot, unless the request has one, and for the memory of a body of this size. */
 async function admitLargeBody(bytes: number, waitEndsAtMs: number, trace: RequestTrace, runner: Runner): Promise<void> {
-  trace.slot ??= await runner.admitUpload(trace, trace.gone);
+  trace.slot ??= await runner.admitUpload(trace, trace.disconnected);
   // The reply may have closed just after the slot was granted. Nothing else would release it then.
-  if (trace.gone.aborted) trace.slot.release();
-  trace.bodyBudget ??= runner.newBodyBudget(trace.shard, waitEndsAtMs, trace.gone);
+  if (trace.disconnected.aborted) trace.slot.release();
+  trace.bodyBudget ??= runner.newBodyBudget(trace.shard, waitEndsAtMs, trace.disconnected);
   await trace.bodyBudget.reserve(bytes);
 }
 

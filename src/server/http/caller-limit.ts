@@ -27,10 +27,10 @@ export async function enterCaller(route: CountedRoute, request: FastifyRequest, 
   if (count === undefined) return;
   const { trace, socket } = request;
   trace.callerId = trace.caller?.identity ?? `address:${socket.remoteAddress}`;
-  const leave = await limits.enter(count, trace.callerId, trace.arrivedAtMs + DEADLINE_MS_DEFAULT, trace.gone);
+  const leave = await limits.enter(count, trace.callerId, trace.arrivedAtMs + DEADLINE_MS_DEFAULT, trace.disconnected);
   // The reply may have closed just after the place was granted. Nothing else would give it back then.
-  if (trace.gone.aborted) leave?.();
-  if (leave === null || trace.gone.aborted) refuseClientGone();
+  if (trace.disconnected.aborted) leave?.();
+  if (leave === null || trace.disconnected.aborted) refuseClientGone();
   trace.whenClosed(leave);
 }
 

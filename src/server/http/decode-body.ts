@@ -41,7 +41,7 @@ const START_BYTES = 64;
 export async function decodeBody(
   bytes: Buffer,
   isMsgpack: boolean,
-  { shard, gone, bodyMemory, caller }: RequestTrace,
+  { shard, disconnected, bodyMemory, caller }: RequestTrace,
   runner: Runner,
   knownFilters?: KnownFilters,
 ): Promise<unknown> {
@@ -63,7 +63,7 @@ export async function decodeBody(
     const task: BodyTask = { kind: 'body', bytes, isMsgpack, room, filtersHint };
     const needsWorker = isMsgpack || unknownBytes >= (mayBeList ? WORKER_LIST_BYTES_MIN : WORKER_SEGMENTS_BYTES_MIN);
     let body = needsWorker ? undefined : readJsonIfCheap(task, unknownBytes);
-    if (body === undefined) body = await runner.parseBody(task, shard, gone);
+    if (body === undefined) body = await runner.parseBody(task, shard, disconnected);
     knownFilters?.resolve(body, bytes, sender, found);
     bodyMemory.giveBack(bytes);
     gatherSegments(body, room, bodyMemory);

@@ -69,7 +69,7 @@ export class RequestTrace implements RequestAtWork {
   /** The route's label. */
   readonly route: string;
   /** Aborts if the client disconnects before the reply is complete. */
-  readonly gone: AbortSignal;
+  readonly disconnected: AbortSignal;
   readonly audit: RequestAudit;
   shard: string = DEFAULT_SHARD;
   /** The caller and its grants when the request arrived. `undefined` if authentication is off. */
@@ -140,15 +140,15 @@ export class RequestTrace implements RequestAtWork {
       if (this.caller === undefined) return;
       permit(this.callerNow(), wallClock.unixMs(), actions, resource);
     };
-    const gone = new AbortController();
-    this.gone = gone.signal;
+    const disconnected = new AbortController();
+    this.disconnected = disconnected.signal;
     const { socket } = reply.req;
     this.whenClosed(() => {
       this.slot?.release();
       this.bodyBudget?.release();
       this.audit.fails(this.outcome);
       const isWhole = reply.writableFinished && !this.isCut;
-      if (!isWhole) gone.abort();
+      if (!isWhole) disconnected.abort();
       const outcome = isWhole ? this.outcome : (this.below?.code ?? 'client_gone');
       const status = this.below === undefined ? reply.statusCode : statusOf(this.below);
       const ms = clock.nowMs() - this.arrivedAtMs;

@@ -20,18 +20,18 @@ export function abortedBy(causes: readonly AbortSignal[], msMax?: number): Abort
   return controller;
 }
 
-/** Runs `work`, and ends it with a refusal if the client is `gone` or the service has `stopped`. */
+/** Runs `work`, and ends it with a refusal if the client is `disconnected` or the service has `stopped`. */
 export async function whileWanted<Result>(
-  gone: AbortSignal,
+  disconnected: AbortSignal,
   stopped: AbortSignal,
   work: (signal: AbortSignal) => Promise<Result>,
 ): Promise<Result> {
-  const ending = abortedBy([gone, stopped]);
+  const ending = abortedBy([disconnected, stopped]);
   try {
     return await work(ending.signal);
   } catch (thrown) {
     if (stopped.aborted) refuseShutdown();
-    if (gone.aborted) refuseClientGone();
+    if (disconnected.aborted) refuseClientGone();
     throw thrown;
   } finally {
     ending.abort();

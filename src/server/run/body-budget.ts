@@ -24,7 +24,7 @@ export class BodyBudget {
   readonly #deps: BodyBudgetDeps;
   readonly #shard: string;
   readonly #waitEndsAtMs: number;
-  readonly #gone: AbortSignal;
+  readonly #disconnected: AbortSignal;
   #permit: Permit | undefined;
   /** Held while a chunked body grows beyond the budget. */
   #overdraft: Permit | undefined;
@@ -33,12 +33,12 @@ export class BodyBudget {
   #waitedUntilMs = -Infinity;
   #isReleased = false;
 
-  /** `gone` aborts when the client disconnects. */
-  constructor(deps: BodyBudgetDeps, shard: string, waitEndsAtMs: number, gone: AbortSignal) {
+  /** `disconnected` aborts when the client disconnects. */
+  constructor(deps: BodyBudgetDeps, shard: string, waitEndsAtMs: number, disconnected: AbortSignal) {
     this.#deps = deps;
     this.#shard = shard;
     this.#waitEndsAtMs = waitEndsAtMs;
-    this.#gone = gone;
+    this.#disconnected = disconnected;
   }
 
   /**
@@ -95,7 +95,7 @@ export class BodyBudget {
   async #waitFor(semaphore: FairSemaphore, units: number): Promise<Permit> {
     const ask = { shard: this.#shard, units, deadlineAtMs: this.#waitEndsAtMs };
     const waitersBefore = semaphore.waiting;
-    const granted = acquireOrRefuse(semaphore, ask, this.#deps, this.#gone);
+    const granted = acquireOrRefuse(semaphore, ask, this.#deps, this.#disconnected);
     if (semaphore.waiting === waitersBefore) return granted;
     try {
       return await granted;

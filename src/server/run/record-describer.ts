@@ -49,7 +49,7 @@ interface Deps {
   readonly metIn: (topic: string) => Met;
   readonly clock: Clock;
   readonly timeMaxMs: number;
-  readonly gone: AbortSignal;
+  readonly disconnected: AbortSignal;
   readonly stopped: AbortSignal;
 }
 
@@ -79,9 +79,9 @@ export class RecordDescriber {
     records: readonly FoundRecord[],
     { countBy, counts, onFrames }: Target,
   ): AsyncGenerator<Described, void, void> {
-    const { topic, run, clock, timeMaxMs, gone } = this.deps;
+    const { topic, run, clock, timeMaxMs, disconnected } = this.deps;
     let countMax = TASK_RECORDS_MAX;
-    for (let at = 0; at < records.length && !gone.aborted;) {
+    for (let at = 0; at < records.length && !disconnected.aborted;) {
       const isRegistryDown = clock.nowMs() < this.registryPausedUntilMs;
       const met = this.metFor(records[at]!);
       const told = { keys: met?.keys.answers, payloads: met?.payloads.answers };
@@ -116,8 +116,8 @@ export class RecordDescriber {
   }
 
   private async *fetch(wanted: DescribeReply['wanted'], met: Met): AsyncGenerator<Described, void, void> {
-    const { clock, gone, stopped } = this.deps;
-    const patience = { deadlineAtMs: clock.nowMs() + DEADLINE_MS_DEFAULT, signals: [gone, stopped] };
+    const { clock, disconnected, stopped } = this.deps;
+    const patience = { deadlineAtMs: clock.nowMs() + DEADLINE_MS_DEFAULT, signals: [disconnected, stopped] };
     const failure = await met?.[wanted?.part ?? 'payloads'].fetch(wanted?.names, patience).catch(asRefusal);
     if (failure === undefined) return;
     this.registryPausedUntilMs = clock.nowMs() + REGISTRY_PAUSE_MS;

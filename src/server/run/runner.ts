@@ -104,7 +104,7 @@ export class Runner {
       waitEndsAtMs: (call) => this.waitEndsAtMs(call),
       askWorker: async <Answer>(task: ListTask | TopicTask, call: LogCall) =>
         (await this.onTurn<Answer>(task, call.shard, this.waitEndsAtMs(call), call.signal)).ok,
-      readPage: (query, asker, gone) => this.readPage({ query, isCounted: false }, asker, gone),
+      readPage: (query, asker, disconnected) => this.readPage({ query, isCounted: false }, asker, disconnected),
     });
     // Every request body that is still arriving adds a listener.
     setMaxListeners(0, this.stopping.signal);
@@ -125,17 +125,19 @@ export class Runner {
    * of the steps below throws. The HTTP route takes those one by one, because it admits a scan before it reads the
    * body.
    */
-  read(request: ReadRequest, asker: RequestContext, sink: PlainSink, gone: AbortSignal): Promise<ScanOutcome> {
+  read(request: ReadRequest, asker: RequestContext, sink: PlainSink, disconnected: AbortSignal): Promise<ScanOutcome> {
     const plain = { ...request, encoding: 'plain', framed: true } as const;
-    return this.withPrepared(plain, asker, gone, (prepared) => this.scan(prepared, sink, gone));
+    return this.withPrepared(plain, asker, disconnected, (prepared) => this.scan(prepared, sink, disconnected));
   }
 
   /** Like {@link read}, for a query of one filter and one page. Damage after its first record is the page's `stop`. */
-  async readPage(request: ReadRequest, asker: RequestContext, gone: AbortSignal): Promise<PlainPage> {
+  async readPage(request: ReadRequest, asker: RequestContext, disconnected: AbortSignal): Promise<PlainPage> {
     const pages: PlainPage[] = [];
     const sink: PlainSink = { page: (page) => void pages.push(page) };
     const plain = { ...request, encoding: 'plain', framed: false } as const;
-    const outcome = await this.withPrepared(plain, asker, gone, (prepared) => this.scan(prepared, sink, gone));
+    const outcome = await this.withPrepared(plain, asker, disconnected, (prepared) =>
+      this.scan(prepared, sink, disconnected),
+    );
     return outcome === 'client_gone' ? refuseClientGone() : pages[0]!;
   }
 
@@ -143,12 +145,12 @@ export class Runner {
   async withPrepared<T>(
     request: UnadmittedRequest,
     { shard, callerId, arrivedAtMs, requestId, rights, baseOfView }: RequestContext,
-    gone: AbortSignal,
+    disconnected: AbortSignal,
     use: (prepared: PreparedScan) => Promise<T>,
   ): Promise<T> {
-    const slot = (await this.admit(shard, arrivedAtMs, gone, callerId)) ?? refuseClientGone();
+    const slot = (await this.admit(shard, arrivedAtMs, disconnected, callerId)) ?? refuseClientGone();
     try {
-      return await use(await this.prepare({ ...request, slot, requestId, rights, baseOfView }, gone));
+      return await use(await this.prepare({ ...request, slot, requestId, rights, baseOfView }, disconnected));
     } finally {
       slot.release();
     }
@@ -207,10 +209,10 @@ export class Runner {
   }
 
   /** Waits for a slot for a large body. It isn't a scan's, because the request may go on to run scans. */
-  async admitUpload({ shard, arrivedAtMs }: RequestContext, gone: AbortSignal): Promise<ScanSlot> {
+  async admitUpload({ shard, arrivedAtMs }: RequestContext, disconnected: AbortSignal): Promise<ScanSlot> {
     const { admission, clock } = this.options;
     const deadlineAtMs = this.waitEndsAtMs({ arrivedAtMs });
-    const permit = await this.takePermit(admission.uploads, { shard, units: 1, deadlineAtMs }, gone);
+    const permit = await this.takePermit(admission.uploads, { shard, units: 1, deadlineAtMs }, disconnected);
     return { shard, arrivedAtMs, release: () => void permit.release(clock.nowMs()) };
   }
 
@@ -218,33 +220,33 @@ export class Runner {
    * Has a worker parse a JSON body, which may leave its bytes empty. The caller holds a slot. Like a slice, it waits for
    * its turn without a limit: the request's deadline is in the body.
    */
-  async parseBody(task: BodyTask, shard: string, gone: AbortSignal): Promise<unknown> {
+  async parseBody(task: BodyTask, shard: string, disconnected: AbortSignal): Promise<unknown> {
     const { admission, clock } = this.options;
     const ask = { shard, units: 1, deadlineAtMs: Infinity };
     const permit =
-      task.bytes.length > SHORT_PARSE_BYTES_MAX && (await this.takePermit(admission.largeBodies, ask, gone));
+      task.bytes.length > SHORT_PARSE_BYTES_MAX && (await this.takePermit(admission.largeBodies, ask, disconnected));
     try {
-      const parse = (): Promise<Success<unknown>> => this.onTurn(task, shard, Infinity, gone);
+      const parse = (): Promise<Success<unknown>> => this.onTurn(task, shard, Infinity, disconnected);
       const { ok: body } = await (permit ? collectingHeapGrowth(parse) : parse());
-      return gone.aborted ? refuseClientGone() : withOwnRoom(body, task);
+      return disconnected.aborted ? refuseClientGone() : withOwnRoom(body, task);
     } finally {
       if (permit) permit.release(clock.nowMs());
     }
   }
 
   /** Returns what counts one request's body against `admission.inline_bytes_max`. Its owner must release it. */
-  newBodyBudget(shard: string, waitEndsAtMs: number, gone: AbortSignal): BodyBudget {
-    return new BodyBudget(this.options, shard, waitEndsAtMs, gone);
+  newBodyBudget(shard: string, waitEndsAtMs: number, disconnected: AbortSignal): BodyBudget {
+    return new BodyBudget(this.options, shard, waitEndsAtMs, disconnected);
   }
 
   /** Returns what writes the frames of one search's records. */
-  recordDescriber(form: RecordForm, topic: string, shard: string, gone: AbortSignal): RecordDescriber {
+  recordDescriber(form: RecordForm, topic: string, shard: string, disconnected: AbortSignal): RecordDescriber {
     const { clock, bounds } = this.options;
     const { fetched } = this.registries.of(form.registry);
     const metIn = (name: string) =>
       fetched && { payloads: fetched.metIn(name), keys: fetched.metIn(`keys of ${name}`) };
-    const deps = { topic, metIn, clock, timeMaxMs: bounds.timeMaxMs, gone, stopped: this.stopped };
-    return new RecordDescriber(form, { ...deps, run: (task) => this.onTurn(task, shard, Infinity, gone) });
+    const deps = { topic, metIn, clock, timeMaxMs: bounds.timeMaxMs, disconnected, stopped: this.stopped };
+    return new RecordDescriber(form, { ...deps, run: (task) => this.onTurn(task, shard, Infinity, disconnected) });
   }
 
   /** Waits for a turn and filters fetched batches. Its caller holds a scan's slot, and the signal has its deadline. */
@@ -278,7 +280,7 @@ export class Runner {
    *
    * Throws the request's refusal, or `too_large` if its inline segments exceed `admission.inline_bytes_max`.
    */
-  async prepare(run: RunRequest, gone: AbortSignal): Promise<PreparedScan> {
+  async prepare(run: RunRequest, disconnected: AbortSignal): Promise<PreparedScan> {
     const { slot, query, span, search, mayRead, isCounted, rights, baseOfView, requestId } = run;
     const { policies, caps } = this.options;
     const { place } = query;
@@ -287,7 +289,14 @@ export class Runner {
       policies === undefined ? resolveWithoutCatalog(query) : await policies.resolve(query, run.checkOwner, refusals);
     const log = this.logs.of(place);
     const stored = storedOffsets(resolved).concat(run.known ?? []);
-    const call = { shard: slot.shard, arrivedAtMs: slot.arrivedAtMs, requestId, rights, baseOfView, signal: gone };
+    const call = {
+      shard: slot.shard,
+      arrivedAtMs: slot.arrivedAtMs,
+      requestId,
+      rights,
+      baseOfView,
+      signal: disconnected,
+    };
     // Only a whole partition is opened at its filters' starts, and a sparse scan never reads one.
     const starts = query.isSparse ? [] : plannedStarts(query, resolved);
     const partition = await log.open({ place, starts, stored }, call);
@@ -325,7 +334,7 @@ export class Runner {
       { ...plan, spec },
       registry,
       { shard: slot.shard, rights, bodyMemory: run.bodyMemory, bodyBudget: run.bodyBudget },
-      gone,
+      disconnected,
     );
     const reading = fetching && readingUpTo(query.end, fetching.reading);
     return { planned: { ...planned, mayRead, isCounted, log: reading } };
@@ -333,16 +342,20 @@ export class Runner {
 
   /**
    * Runs one scan to its last frame. Throws a `Refusal` if nothing has been sent yet; later faults become an error
-   * frame and are returned as the outcome. `gone` aborts when the receiver disconnects. Doesn't release the slot.
+   * frame and are returned as the outcome. `disconnected` aborts when the receiver disconnects. Doesn't release the slot.
    */
-  async scan({ planned }: PreparedScan, sink: ScanSink, gone: AbortSignal): Promise<ScanOutcome> {
-    return this.cancellable(gone, (deps, signals) => runScan(planned, deps, sink, signals));
+  async scan({ planned }: PreparedScan, sink: ScanSink, disconnected: AbortSignal): Promise<ScanOutcome> {
+    return this.cancellable(disconnected, (deps, signals) => runScan(planned, deps, sink, signals));
   }
 
   /** In place of {@link scan}: runs its filter over chunks that were fetched already. */
-  scanChunks(scan: PreparedScan, wanted: WantedChunk[], gone: AbortSignal): Promise<(ScannedChunk | undefined)[]> {
+  scanChunks(
+    scan: PreparedScan,
+    wanted: WantedChunk[],
+    disconnected: AbortSignal,
+  ): Promise<(ScannedChunk | undefined)[]> {
     const { caps } = this.options;
-    return this.cancellable(gone, (...given) => runChunks(scan.planned, wanted, caps, ...given));
+    return this.cancellable(disconnected, (...given) => runChunks(scan.planned, wanted, caps, ...given));
   }
 
   /**
@@ -377,10 +390,10 @@ export class Runner {
   async latestSchema(
     log: RegistryChoice,
     topic: string,
-    gone: AbortSignal,
+    disconnected: AbortSignal,
     part?: string,
   ): ReturnType<FetchedSchemas['versions']> {
-    const [{ fetched }, signals] = [this.registries.choose(log), [gone, this.stopped]];
+    const [{ fetched }, signals] = [this.registries.choose(log), [disconnected, this.stopped]];
     return (part ? fetched?.versions(`${topic}-${part}`, signals) : fetched?.latest(topic, signals)) ?? {};
   }
 
@@ -396,9 +409,10 @@ export class Runner {
     before: Definition | undefined,
     after: Definition,
     asker: RequestContext,
-    gone: AbortSignal,
+    disconnected: AbortSignal,
   ): Promise<Gain[]> {
-    return (await this.onTurn<Gain[]>(planCompare(before, after), asker.shard, this.waitEndsAtMs(asker), gone)).ok;
+    return (await this.onTurn<Gain[]>(planCompare(before, after), asker.shard, this.waitEndsAtMs(asker), disconnected))
+      .ok;
   }
 
   /** `POST /v1/filters/test` (docs/contract/scan-protocol.md §2). Throws the filter's or the record's refusal. */
@@ -414,22 +428,22 @@ export class Runner {
     plan: (input: RangeInput) => ExplainPlan,
     choice: RegistryChoice,
     asker: RequestContext,
-    gone: AbortSignal,
+    disconnected: AbortSignal,
   ): Promise<{ prepared: PreparedScan; job: ExplainJob }> {
     this.shed(asker.shard);
     const { scan, job } = plan({ ...asker, caps: this.options.caps });
     const more = 'other' in job ? [job.other] : [];
     const registry = this.registries.choose(choice, asker.rights, [...scan.spec.filters, ...more]);
     // This function doesn't wait, because that would keep the request's body alive.
-    return this.place(scan, registry, asker, gone, ...more).then((prepared) => ({ prepared, job }));
+    return this.place(scan, registry, asker, disconnected, ...more).then((prepared) => ({ prepared, job }));
   }
 
   /** Runs a preview or diff (docs/contract/scan-protocol.md §2). Draining cancels it like a scan. */
-  explain<Answer>({ planned }: PreparedScan, job: ExplainJob, gone: AbortSignal): Promise<Explained<Answer>> {
+  explain<Answer>({ planned }: PreparedScan, job: ExplainJob, disconnected: AbortSignal): Promise<Explained<Answer>> {
     const { admission, clock } = this.options;
     const { shard, deadlineAtMs } = planned;
-    return this.cancellable(gone, async (deps, signals) => {
-      const permit = await this.takePermit(admission.tasks, { shard, units: 1, deadlineAtMs }, gone);
+    return this.cancellable(disconnected, async (deps, signals) => {
+      const permit = await this.takePermit(admission.tasks, { shard, units: 1, deadlineAtMs }, disconnected);
       try {
         return await runExplain<Answer>(planned, deps, signals, job);
       } finally {
@@ -464,14 +478,14 @@ export class Runner {
       bodyMemory,
       bodyBudget,
     }: Pick<RequestContext, 'shard' | 'rights' | 'bodyBudget'> & Pick<RunRequest, 'bodyMemory'>,
-    gone: AbortSignal,
+    disconnected: AbortSignal,
     ...more: FilterTextSpec[]
   ): Promise<PreparedScan> {
     const { deadlineAtMs } = plan;
     bodyBudget?.checkDeadline(deadlineAtMs);
     const limited = rights && plan.spec.segments.map((one) => (one.isListed ? one : { ...one, grants: rights.stores }));
     const spec = limited ? { ...plan.spec, segments: limited } : plan.spec;
-    const patience = { deadlineAtMs, signals: [gone, this.stopped] };
+    const patience = { deadlineAtMs, signals: [disconnected, this.stopped] };
     const { name, fetched } = registry;
     const named = { filters: [...spec.filters, ...more], schemas: spec.schemas, isAllSent: plan.inline.length > 0 };
     const ownSchemas = await checkNamedSchemas(named, rights, registry, patience);
@@ -497,22 +511,22 @@ export class Runner {
 
   /** Starts a run that draining or a disconnect can cancel. */
   private async cancellable<T>(
-    gone: AbortSignal,
+    disconnected: AbortSignal,
     start: (deps: ScanDeps, signals: ScanSignals) => Promise<T>,
   ): Promise<T> {
     const { admission, clock, pool, metrics, pageMemory, onSlice, registries } = this.options;
     const stop = new AbortController();
     const onGone = (): void => stop.abort();
-    gone.addEventListener('abort', onGone, { once: true });
-    if (gone.aborted || this.stopped.aborted) stop.abort();
+    disconnected.addEventListener('abort', onGone, { once: true });
+    if (disconnected.aborted || this.stopped.aborted) stop.abort();
     const deps = { pool, turns: admission.turns, metrics, clock, pageMemory, onSlice, registries };
-    const run = start(deps, { gone, stop: stop.signal });
+    const run = start(deps, { disconnected, stop: stop.signal });
     this.running.set(stop, run);
     try {
       return await run;
     } finally {
       this.running.delete(stop);
-      gone.removeEventListener('abort', onGone);
+      disconnected.removeEventListener('abort', onGone);
     }
   }
 

@@ -120,7 +120,7 @@ class ScanRun {
     let state: ScanState | null = null;
     for (;;) {
       const answer = await this.slice(state);
-      if (this.signals.gone.aborted || answer === null) return 'client_gone';
+      if (this.signals.disconnected.aborted || answer === null) return 'client_gone';
       if ('problem' in answer) return this.fail(answer.problem, state);
       const reply: SliceReply = answer.ok;
       if (reply.done || reply.wanted !== undefined) this.freeChunk();

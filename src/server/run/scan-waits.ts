@@ -22,8 +22,8 @@ interface Runner {
   readonly callers: Pick<CallerLimits, 'mayWait'>;
   readonly stopped: AbortSignal;
   admit(shard: string, arrivedAtMs: number, signal: AbortSignal, callerId?: string): Promise<ScanSlot | null>;
-  prepare(run: RunRequest, gone: AbortSignal): Promise<PreparedScan>;
-  scan(prepared: PreparedScan, sink: ScanSink, gone: AbortSignal): Promise<unknown>;
+  prepare(run: RunRequest, disconnected: AbortSignal): Promise<PreparedScan>;
+  scan(prepared: PreparedScan, sink: ScanSink, disconnected: AbortSignal): Promise<unknown>;
 }
 
 export interface Wait {
@@ -52,7 +52,7 @@ export class ScanWaits {
   }
 
   /** Returns the slot with which to run the scan. If it throws what a scan throws, it has released `run.slot`. */
-  async wait(run: RunRequest, { waitMs, others, heldBytes }: Wait, gone: AbortSignal): Promise<ScanSlot> {
+  async wait(run: RunRequest, { waitMs, others, heldBytes }: Wait, disconnected: AbortSignal): Promise<ScanSlot> {
     const [runner, clock] = [this.#runner, this.#clock];
     const { place } = run.query;
     let { slot } = run;
@@ -61,11 +61,11 @@ export class ScanWaits {
     const room = this.#waitingBytes.take({ shard: slot.shard, units, nowMs, deadlineAtMs: nowMs }, () => undefined);
     if (room.state === 'refused') return slot;
     try {
-      const over = abortedBy([gone, runner.stopped], waitMs);
+      const over = abortedBy([disconnected, runner.stopped], waitMs);
       const ending = over.signal;
       try {
         while (!ending.aborted && runner.callers.mayWait(slot.callerId)) {
-          const end = await idleEnd(runner, { ...run, slot }, gone);
+          const end = await idleEnd(runner, { ...run, slot }, disconnected);
           if (end === undefined) break;
           slot.release();
           const log = runner.logs.of(place);
@@ -74,7 +74,7 @@ export class ScanWaits {
             await log.wait(place, new Map(others).set(place.partition_id, end), ending);
             over.abort();
           }
-          slot = (await runner.admit(slot.shard, clock.nowMs(), gone, slot.callerId)) ?? refuseClientGone();
+          slot = (await runner.admit(slot.shard, clock.nowMs(), disconnected, slot.callerId)) ?? refuseClientGone();
         }
       } finally {
         over.abort();
@@ -90,12 +90,15 @@ export class ScanWaits {
 }
 
 /** Returns the log's end if every filter is there already, and so has nothing to examine or report. */
-async function idleEnd(runner: Runner, run: RunRequest, gone: AbortSignal): Promise<number | undefined> {
+async function idleEnd(runner: Runner, run: RunRequest, disconnected: AbortSignal): Promise<number | undefined> {
   const query = { ...run.query, reply: 'count', budgets: { ...run.query.budgets, max_examined: 1, pages: 1 } } as const;
-  const prepared = await runner.prepare({ ...run, query, encoding: 'plain', framed: true, isCounted: false }, gone);
+  const prepared = await runner.prepare(
+    { ...run, query, encoding: 'plain', framed: true, isCounted: false },
+    disconnected,
+  );
   let ends: readonly FilterEnd[] = [];
   const end = ({ filters }: ScanEnd): void => void (ends = filters);
-  await runner.scan(prepared, { page: () => undefined, end }, gone);
+  await runner.scan(prepared, { page: () => undefined, end }, disconnected);
   const isIdle =
     ends.length > 0 && ends.every(({ stop, totals }) => stop === 'end_of_visible' && totals.examined === 0);
   return isIdle ? (ends[0]!.frontier ?? -1) + 1 : undefined;

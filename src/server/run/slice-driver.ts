@@ -89,7 +89,7 @@ export interface ScanDeps {
 /** The two ways to stop a run from outside. */
 export interface ScanSignals {
   /** The receiver has disconnected. The run ends after the current slice. */
-  readonly gone: AbortSignal;
+  readonly disconnected: AbortSignal;
   /** The run must close its pages with `cancelled` now. Also aborts when the receiver disconnects. */
   readonly stop: AbortSignal;
 }
@@ -170,7 +170,7 @@ export async function driveSlices<Result>(
       const isDeferrable =
         task.kind === 'slice' && task.state !== null && !driver.hasSentPages && hasLongSlices(scan.spec);
       const ask = { shard: scan.shard, units: 1, deadlineAtMs: waitEndsAtMs, isDeferrable };
-      const turn = await acquire(turns, ask, clock, signals.gone);
+      const turn = await acquire(turns, ask, clock, signals.disconnected);
       if (turn === null || 'refusal' in turn) return turn;
       try {
         if (scan.mayRead?.() === false) return { problem: REVOKED };

@@ -46,18 +46,24 @@ export function explainRange<Answer extends RangeRead>(
   runner: Runner,
   [kind, request]: SampleRequest,
   asker: SampleContext,
-  gone: AbortSignal,
+  disconnected: AbortSignal,
   view?: RemoteView,
 ): Promise<Answer> {
   const plan = (PLANS[kind] as (request: RangeRequest, input: RangeInput) => ExplainPlan).bind(null, request);
   checkLogName(request);
   // A check takes several samples in one request, and each has its own time.
   if (request.segments === undefined)
-    return explainTopic(runner, { ...request, view }, plan, { ...asker, arrivedAtMs: PROCESS_CLOCK.nowMs() }, gone);
+    return explainTopic(
+      runner,
+      { ...request, view },
+      plan,
+      { ...asker, arrivedAtMs: PROCESS_CLOCK.nowMs() },
+      disconnected,
+    );
   // Nothing that waits may refer to the request, whose body can be large.
   return runner
-    .prepareExplain(plan, request, asker, gone)
-    .then(({ prepared, job }) => runner.explain<Answer>(prepared, job, gone))
+    .prepareExplain(plan, request, asker, disconnected)
+    .then(({ prepared, job }) => runner.explain<Answer>(prepared, job, disconnected))
     .then(({ answer }) => answer);
 }
 
@@ -66,7 +72,7 @@ async function explainTopic<Answer extends RangeRead>(
   request: RangeRequest & Pick<SearchedLog, 'view'> & RangeEnd,
   plan: (input: RangeInput) => ExplainPlan,
   asker: SampleContext,
-  gone: AbortSignal,
+  disconnected: AbortSignal,
 ): Promise<Answer> {
   const { source, store, broker, view, isolation, partition_id, from_offset, endOffset } = request;
   if (source === undefined)
@@ -77,9 +83,9 @@ async function explainTopic<Answer extends RangeRead>(
     });
   }
   const log = { source, view, ...(store && { store }), ...(broker && { broker }), ...(isolation && { isolation }) };
-  const sample = await Sample.begin<Answer>(runner, plan, request, asker, gone);
+  const sample = await Sample.begin<Answer>(runner, plan, request, asker, disconnected);
   const partitions = partition_id === undefined ? undefined : [partition_id];
-  const ranges = await rangesOf(runner, { ...log, partitions }, { wantsVisibleEnd: true }, asker, gone);
+  const ranges = await rangesOf(runner, { ...log, partitions }, { wantsVisibleEnd: true }, asker, disconnected);
   if (from_offset === undefined) await readNewest(sample, tailsOf(sample, log, ranges));
   else {
     const [origin, from] = [sample.cover({ partition: partition_id! }), offsetOf(from_offset, '/from_offset')];

@@ -56,7 +56,7 @@ export type PartRead = RangeRead | 'too_many' | 'failed';
 export class Sample<Answer extends RangeRead> {
   private readonly runner: Runner;
   private readonly asker: SampleContext;
-  private readonly gone: AbortSignal;
+  private readonly disconnected: AbortSignal;
   private readonly origins = new Set<Origin>();
   private readonly examinedIn = new Set<Origin | undefined>();
   private readonly heldBack: Origin[] = [];
@@ -77,10 +77,10 @@ export class Sample<Answer extends RangeRead> {
   /** Set once a budget has left records unread. */
   private cutBy: RangeRead['budget'];
 
-  private constructor(runner: Runner, asker: SampleContext, gone: AbortSignal) {
+  private constructor(runner: Runner, asker: SampleContext, disconnected: AbortSignal) {
     this.runner = runner;
     this.asker = asker;
-    this.gone = gone;
+    this.disconnected = disconnected;
   }
 
   /** Runs a plan without segments, so that a bad request is refused before anything is read. */
@@ -89,15 +89,15 @@ export class Sample<Answer extends RangeRead> {
     plan: (input: RangeInput) => ExplainPlan,
     choice: RegistryChoice,
     asker: SampleContext,
-    gone: AbortSignal,
+    disconnected: AbortSignal,
   ): Promise<Sample<Answer>> {
-    const sample = new Sample<Answer>(runner, asker, gone);
+    const sample = new Sample<Answer>(runner, asker, disconnected);
     const capped: typeof plan = (input) => {
       sample.deadlineMsMax = Math.min(DEADLINE_MS_MAX, input.caps.deadline_ms);
       return plan(input);
     };
-    const { prepared, job } = await runner.prepareExplain(capped, choice, asker, gone);
-    const { answer, found } = await runner.explain<Answer>(prepared, job, gone);
+    const { prepared, job } = await runner.prepareExplain(capped, choice, asker, disconnected);
+    const { answer, found } = await runner.explain<Answer>(prepared, job, disconnected);
     sample.spec = prepared.planned.spec;
     sample.deadlineMsMax = Math.max(sample.deadlineMsMax, sample.spec.budgets.deadline_ms);
     sample.job = { ...job, found } as ExplainJob;
@@ -127,7 +127,7 @@ export class Sample<Answer extends RangeRead> {
 
   /** Lists a partition or file that can't be read. */
   fail(origin: Origin | undefined, problem: Problem): void {
-    if (origin === undefined || this.gone.aborted || problem.code === 'forbidden') throw new Refusal(problem);
+    if (origin === undefined || this.disconnected.aborted || problem.code === 'forbidden') throw new Refusal(problem);
     this.problems.set(origin, problem);
   }
 
@@ -143,11 +143,11 @@ export class Sample<Answer extends RangeRead> {
 
   /** Reads the parts in order, and returns how each ended. The list is shorter if the sample ends first. */
   async read(parts: readonly SamplePart[]): Promise<PartRead[]> {
-    const { runner, asker, gone } = this;
+    const { runner, asker, disconnected } = this;
     const startedAtMs = PROCESS_CLOCK.nowMs();
     const deadlineAtMs = startedAtMs + this.deadlineMs - this.spentMs;
-    const slot = (await runner.admit(asker.shard, startedAtMs, gone, asker.callerId)) ?? refuseClientGone();
-    const done = abortedBy([gone, runner.stopped]);
+    const slot = (await runner.admit(asker.shard, startedAtMs, disconnected, asker.callerId)) ?? refuseClientGone();
+    const done = abortedBy([disconnected, runner.stopped]);
     const ahead: Promise<PreparedScan>[] = [];
     const reads: PartRead[] = [];
     try {
@@ -207,7 +207,7 @@ export class Sample<Answer extends RangeRead> {
     const query: ScanQuery = { place, filters: [EVERY_RECORD], schemas, start: { offset }, end };
     const { planned } = await this.runner.prepare(
       { slot, rights, query, requestId, encoding: 'json', framed: false },
-      this.gone,
+      this.disconnected,
     );
     const leftMs = deadlineAtMs - PROCESS_CLOCK.nowMs();
     const log = planned.log && this.notingFaults(part, planned.log);
@@ -238,7 +238,7 @@ export class Sample<Answer extends RangeRead> {
     const schemas = [...this.spec.schemas, ...own.schemas];
     const spec = { ...own, filters: [{ ...filters[0]!, start: own.filters[0]!.start }], schemas, reply, budgets };
     const prepared = { ...opened, planned: { ...opened.planned, spec } };
-    return this.runner.explain(prepared, { ...this.job, origin: part.origin }, this.gone);
+    return this.runner.explain(prepared, { ...this.job, origin: part.origin }, this.disconnected);
   }
 
   private take(part: SamplePart, explained: Explained<Answer> | Refusal): PartRead {

@@ -56,7 +56,7 @@ export const STATUS_SHARD = 'group-status';
 export interface LagOptions {
   readonly runner: Runner;
   readonly clock: Clock;
-  readonly gone: AbortSignal;
+  readonly disconnected: AbortSignal;
   /** The time for one group. Partitions that aren't reached by then get a problem. */
   readonly groupMsMax: number;
   /** If false, records are sampled only where nothing else can vouch for a stored offset. */
@@ -107,10 +107,10 @@ export class LagMeasurement {
   #listener: Listener | undefined;
 
   constructor(options: LagOptions) {
-    const { runner, gone } = options;
+    const { runner, disconnected } = options;
     this.#options = options;
     this.#share = new LoopShare(options.clock);
-    this.#ranges = new SharedRanges(runner.logs, { ...this.#asker(), signal: gone });
+    this.#ranges = new SharedRanges(runner.logs, { ...this.#asker(), signal: disconnected });
   }
 
   /** A log that can't be read becomes a `problem` in the result. */
@@ -304,10 +304,10 @@ export class LagMeasurement {
 
   /** Replicas that share a catalog may listen for different clusters, or for none. */
   #listenerOf(stream: string): Listener {
-    const { kafka, gone } = this.#options;
+    const { kafka, disconnected } = this.#options;
     if (kafka?.stream !== stream)
       refuse('unsupported', 'Kafka has these offsets. Ask a replica that runs the Kafka listener for this stream.');
-    const lookup = this.#listener?.lookup ?? new KafkaOffsetLookup(kafka.cluster, gone);
+    const lookup = this.#listener?.lookup ?? new KafkaOffsetLookup(kafka.cluster, disconnected);
     return (this.#listener ??= {
       lookup,
       rangesOf: knownRanges(lookup),
@@ -337,8 +337,8 @@ export class LagMeasurement {
   }
 
   async #scan(query: ScanQuery): Promise<PlainPage> {
-    const { runner, gone } = this.#options;
-    const page = await runner.readPage({ query, isCounted: false }, this.#asker(), gone);
+    const { runner, disconnected } = this.#options;
+    const page = await runner.readPage({ query, isCounted: false }, this.#asker(), disconnected);
     return page.stop === 'deadline' || page.stop === 'cancelled' ? refuseLate() : page;
   }
 

@@ -50,7 +50,7 @@ export interface FetchCall {
   readonly software: string | undefined;
   readonly body: Buffer;
   /** Aborts when the client's connection ends. */
-  readonly gone: AbortSignal;
+  readonly disconnected: AbortSignal;
   /** Absent if it is turned off. */
   readonly audit: Pick<ConnectionAudit, 'noteRead' | 'noteForbidden'> | undefined;
   readonly load?: ConnectionLoad;

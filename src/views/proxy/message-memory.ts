@@ -75,19 +75,19 @@ export class MessageMemory {
   }
 
   /** Waits for room for bytes that are about to be made. Returns the function that gives it back. */
-  async reserve(bytes: number, gone: AbortSignal): Promise<() => void> {
-    gone.throwIfAborted();
+  async reserve(bytes: number, disconnected: AbortSignal): Promise<() => void> {
+    disconnected.throwIfAborted();
     const take = (): (() => void) | undefined => this.takeRoom(bytes);
     const giveBack = this.waiters.size === 0 ? take() : undefined;
     if (giveBack !== undefined) return giveBack;
     return new Promise((resolve, reject) => {
       const giveUp = (): void => {
         stopWaiting();
-        reject(gone.reason);
+        reject(disconnected.reason);
       };
-      gone.addEventListener('abort', giveUp);
+      disconnected.addEventListener('abort', giveUp);
       const stopWaiting = this.wait(take, (taken) => {
-        gone.removeEventListener('abort', giveUp);
+        disconnected.removeEventListener('abort', giveUp);
         resolve(taken);
       });
     });

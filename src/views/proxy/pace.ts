@@ -42,16 +42,21 @@ export class Pace {
     this.#clock = clock;
   }
 
-  /** Resolves when the request may go on, or its connection is `gone`. */
-  async wait(gone: AbortSignal, client: string, kind: PacedKind, partitions: readonly NamedPartition[]): Promise<void> {
-    const waitMs = this.charge(gone, client, kind, partitions);
-    if (waitMs > 0) await pause(waitMs, undefined, { signal: gone }).catch(() => undefined);
+  /** Resolves when the request may go on, or its connection is `disconnected`. */
+  async wait(
+    disconnected: AbortSignal,
+    client: string,
+    kind: PacedKind,
+    partitions: readonly NamedPartition[],
+  ): Promise<void> {
+    const waitMs = this.charge(disconnected, client, kind, partitions);
+    if (waitMs > 0) await pause(waitMs, undefined, { signal: disconnected }).catch(() => undefined);
   }
 
   /** Counts a request, and returns how long it must wait. `client` is the same for the connections of one program. */
-  charge(gone: AbortSignal, client: string, kind: PacedKind, partitions: readonly NamedPartition[]): number {
+  charge(disconnected: AbortSignal, client: string, kind: PacedKind, partitions: readonly NamedPartition[]): number {
     const nowMs = this.#clock.nowMs();
-    const allowances = this.#allowancesOf(gone, client);
+    const allowances = this.#allowancesOf(disconnected, client);
     let isBeyond = false;
     for (const { topic, index } of partitions) {
       const slot = ((hashOf(topic) + index) >>> 0) % slots;
@@ -66,13 +71,13 @@ export class Pace {
     return waitMs;
   }
 
-  #allowancesOf(gone: AbortSignal, client: string): Allowances {
-    const known = this.#allowances.get(gone);
+  #allowancesOf(disconnected: AbortSignal, client: string): Allowances {
+    const known = this.#allowances.get(disconnected);
     if (known !== undefined) return known;
     const allowances = this.#left.get(client) ?? new Float64Array(slots);
     this.#left.delete(client);
-    this.#allowances.set(gone, allowances);
-    gone.addEventListener('abort', () => this.#left.set(client, allowances, 0));
+    this.#allowances.set(disconnected, allowances);
+    disconnected.addEventListener('abort', () => this.#left.set(client, allowances, 0));
     return allowances;
   }
 }

@@ -53,7 +53,7 @@ export class Relay {
   private readonly route: PortRoute;
   private readonly address: string;
   private readonly client: MessageSocket<Socket>;
-  private readonly gone = new AbortController();
+  private readonly disconnected = new AbortController();
   private readonly rights: Rights;
   private readonly identity: ClientIdentity;
   private readonly load: ConnectionLoad;
@@ -101,7 +101,7 @@ export class Relay {
     this.upstream = new Upstream(context, {
       addresses: route.addresses,
       rights: this.rights,
-      gone: this.gone.signal,
+      disconnected: this.disconnected.signal,
       hasClientLeft: () => socket.destroyed && !this.client.hasUnread,
       // A reply that has arrived is still delivered, such as the refusal of a password.
       onClose: () => this.endIfOver(),
@@ -157,11 +157,11 @@ export class Relay {
 
   /** Only the first call counts: what fails later is its consequence. */
   end(fault?: unknown): void {
-    if (this.gone.signal.aborted) return;
+    if (this.disconnected.signal.aborted) return;
     if (fault !== undefined) this.context.onFault(fault, this.address, this.clientId);
     // A reset could cost the client its last replies, such as an acknowledgement or the refusal of a password.
     const isOrderly = fault === undefined && this.isOver && (this.isIdle || this.isDraining);
-    this.gone.abort();
+    this.disconnected.abort();
     this.context.users.release(this);
     if (isOrderly) this.closing = this.client.close();
     else this.client.destroy();
@@ -204,7 +204,7 @@ export class Relay {
 
   /** True if no further request is taken up. */
   private get isOver(): boolean {
-    return this.isDraining || this.gone.signal.aborted || this.upstream.broker?.socket.destroyed === true;
+    return this.isDraining || this.disconnected.signal.aborted || this.upstream.broker?.socket.destroyed === true;
   }
 
   private get isIdle(): boolean {
@@ -216,7 +216,7 @@ export class Relay {
   }
 
   private fail(thrown: unknown): void {
-    if (this.gone.signal.aborted) return;
+    if (this.disconnected.signal.aborted) return;
     const { login, broker } = this.upstream;
     if (thrown instanceof LoginRefusal || login?.isCertificateRefused(broker)) this.audit?.noteRefusedLogin();
     this.end(thrown);
@@ -258,7 +258,7 @@ export class Relay {
   private deliverInTurn(request: Request, overlap: Overlap, reply: () => Promise<Parts>): undefined {
     this.pipeline.add(overlap, async () => {
       try {
-        this.gone.signal.throwIfAborted();
+        this.disconnected.signal.throwIfAborted();
         await this.deliver(request, await reply());
         if (this.isUncounted) this.countConnection();
       } finally {
@@ -287,7 +287,7 @@ export class Relay {
 
   /** Call it again when the connection's user becomes known. */
   private countConnection(): void {
-    this.gone.signal.throwIfAborted();
+    this.disconnected.signal.throwIfAborted();
     this.isUncounted = false;
     const refusal = this.context.users.assign(this, this.identity.reader, this.identity);
     if (refusal !== undefined) throw new ConnectionFault(refusal);
@@ -333,7 +333,7 @@ export class Relay {
     const { paced, refuse, before, keepsBody } = HANDLING[request.name];
     if (paced !== undefined) {
       await this.pace('offsets', paced(request));
-      this.gone.signal.throwIfAborted();
+      this.disconnected.signal.throwIfAborted();
     }
     const [groups, isAnswered] = [groupsNamed(request), hasReply(request)];
     // The reply to a JoinGroup can take minutes, and the client's other connections may be fetching.
@@ -435,7 +435,7 @@ export class Relay {
       clientId,
       software: this.software?.name,
       body,
-      gone: this.gone.signal,
+      disconnected: this.disconnected.signal,
       audit: this.audit,
       load: this.load,
       places: this.keeper?.reads,
@@ -460,7 +460,7 @@ export class Relay {
   }
 
   private pace(kind: PacedKind, partitions: readonly NamedPartition[]): Promise<void> {
-    return this.context.pace.wait(this.gone.signal, `${this.address} ${this.clientId}`, kind, partitions);
+    return this.context.pace.wait(this.disconnected.signal, `${this.address} ${this.clientId}`, kind, partitions);
   }
 
   /**
@@ -544,13 +544,13 @@ export class Relay {
 
   private learn({ name }: Request, groups: readonly string[]): void {
     if (LOGIN_APIS.has(name)) return;
-    this.gone.signal.throwIfAborted();
+    this.disconnected.signal.throwIfAborted();
     this.context.readers.note(this.link!, groups, HANDLING[name].isStart === true);
   }
 
   private async reserve(wanted: number): Promise<number> {
     const bytes = Math.max(Math.floor(wanted), ROOM_BYTES_MIN);
-    this.room ??= { bytes, giveBack: await this.context.filtered.reserve(bytes, this.gone.signal) };
+    this.room ??= { bytes, giveBack: await this.context.filtered.reserve(bytes, this.disconnected.signal) };
     return this.room.bytes;
   }
 

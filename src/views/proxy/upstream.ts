@@ -29,7 +29,7 @@ export interface UpstreamOptions {
   readonly addresses: readonly BrokerAddress[];
   readonly rights: Rights;
   /** Aborts when the client's connection ends. */
-  readonly gone: AbortSignal;
+  readonly disconnected: AbortSignal;
   /** True if the client has closed its connection, and has sent no further request. */
   hasClientLeft(): boolean;
   /** The broker was reached, and has closed the connection. */
@@ -97,7 +97,7 @@ export class Upstream {
       const isConnected = !broker.socket.destroyed;
       const isLast = at === addresses.length - 1;
       const isReady = isConnected && (await this.logIn(broker, request, isLast));
-      this.options.gone.throwIfAborted();
+      this.options.disconnected.throwIfAborted();
       const result = isReady ? await begin(broker, isLast) : undefined;
       if (result !== undefined) {
         broker.socket.on('close', () => (refusals.broker_closed += Number(isTurnedAway(broker))));
@@ -105,7 +105,7 @@ export class Upstream {
         this.address = address;
         return result;
       }
-      this.options.gone.throwIfAborted();
+      this.options.disconnected.throwIfAborted();
       const failure = isConnected
         ? failureOf(broker, this.login, isReady ? "doesn't answer ApiVersions" : NO_LOGIN_REPLY)
         : failureOf(broker, this.login, "can't be reached", 'ETIMEDOUT');
@@ -127,14 +127,14 @@ export class Upstream {
         throw new ConnectionFault('the client left while many connections to the broker were being opened');
       return this.dial(address);
     });
-    this.options.gone.throwIfAborted();
+    this.options.disconnected.throwIfAborted();
     return hasDialled ? this.broker : undefined;
   }
 
   /** Sets `broker`, whose socket is destroyed if the broker can't be reached. */
   private async dial(address: BrokerAddress): Promise<Attempt> {
     const { dial, replies } = this.context;
-    this.options.gone.throwIfAborted();
+    this.options.disconnected.throwIfAborted();
     let settle: () => void;
     const settled = new Promise<void>((resolve) => (settle = resolve));
     const broker = new BrokerSocket({
@@ -150,7 +150,7 @@ export class Upstream {
     }, BROKER_CONNECT_MS_MAX);
     await settled;
     clearTimeout(timer);
-    this.options.gone.throwIfAborted();
+    this.options.disconnected.throwIfAborted();
     return attempt;
   }
 }

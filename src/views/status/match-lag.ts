@@ -119,7 +119,7 @@ export class MatchLag {
   }
 
   /** Returns a series for each group whose figure is known. Calls must not overlap. */
-  async measure(topics: readonly FilteredTopic[], gone: AbortSignal): Promise<[Labels, number | undefined][]> {
+  async measure(topics: readonly FilteredTopic[], disconnected: AbortSignal): Promise<[Labels, number | undefined][]> {
     const readers: Reader[] = [];
     const failures = new Map<string, LagProblem>();
     const fail = (
@@ -142,10 +142,10 @@ export class MatchLag {
       if (Array.isArray(found)) for (const reader of found) readers.push(reader);
       else fail(namesOf(one.key), one.view, one.unread.keys(), found?.problem ?? TOO_MANY);
     }
-    await this.#search(readers, gone);
+    await this.#search(readers, disconnected);
     this.#settled.clear();
     this.#failures = failures;
-    if (gone.aborted) return [];
+    if (disconnected.aborted) return [];
     return readers.map(({ labels, view, cursors, unread }) => {
       const group = labels['group']!;
       const failure = cursors.find((cursor) => cursor.failure !== undefined)?.failure;
@@ -210,11 +210,11 @@ export class MatchLag {
   }
 
   /** Partitions take turns, one fetch each, so one with a long way to go doesn't keep the others from their ends. */
-  async #search(readers: readonly Reader[], gone: AbortSignal): Promise<void> {
+  async #search(readers: readonly Reader[], disconnected: AbortSignal): Promise<void> {
     const { open, clock, gaps } = this.#options;
     const searchMs = this.#allow();
     const endsAtMs = clock.nowMs() + searchMs;
-    const ending = abortedBy([gone], searchMs + LOOKUP_ANSWER_MS_MAX);
+    const ending = abortedBy([disconnected], searchMs + LOOKUP_ANSWER_MS_MAX);
     const deps = {
       open,
       clock,

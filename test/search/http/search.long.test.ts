@@ -122,12 +122,12 @@ async function frames(topic: string, members: object, token?: string) {
 
 /** Opens a search that follows, and returns what reads its frames one by one. */
 async function following(topic: string, { address }: TestService, headers = {}, members = {}) {
-  const gone = new AbortController();
+  const disconnected = new AbortController();
   const response = await fetch(`${address}/v1/search`, {
     method: 'POST',
     headers: { 'content-type': 'application/json', ...headers },
     body: JSON.stringify({ ...placeOf(topic), ...where('true'), follow: true, ...members }),
-    signal: gone.signal,
+    signal: disconnected.signal,
   });
   const reader = response.body!.pipeThrough(new TextDecoderStream()).getReader();
   let text = '';
@@ -140,7 +140,7 @@ async function following(topic: string, { address }: TestService, headers = {}, 
       if (frame.frame === name) return frame as SearchFrame<Name>;
     }
   };
-  return { response, next, leave: () => gone.abort() };
+  return { response, next, leave: () => disconnected.abort() };
 }
 
 describe('a search', () => {
@@ -392,7 +392,7 @@ releaseTests('open searches', () => {
   });
 
   it('are freed if the client leaves while its token is checked, or while they wait in a pipeline', async () => {
-    const gone = (await stat(small, 'winnow_requests_total', { route: 'search', outcome: 'client_gone' })) ?? 0;
+    const disconnected = (await stat(small, 'winnow_requests_total', { route: 'search', outcome: 'client_gone' })) ?? 0;
     const admit = vi.spyOn(Guard.prototype, 'admit').mockImplementationOnce(async ({ socket }, { raw }) => {
       socket.destroy();
       await once(raw, 'close');
@@ -405,11 +405,11 @@ releaseTests('open searches', () => {
     socket.write(['a', 'b'].map((shard) => `${head}\r\nwinnow-shard: ${shard}\r\n\r\n${body}`).join(''));
     expect(String(await once(socket, 'data'))).toContain('200 OK');
     socket.destroy();
-    await closed(gone + 3);
+    await closed(disconnected + 3);
     const later = await following('orders', small, { 'winnow-shard': 'b' });
     expect(later.response.status).toBe(200);
     later.leave();
-    await closed(gone + 4);
+    await closed(disconnected + 4);
   });
 
   it('whose reader does not read stop reading, leave their slot to others, and lose nothing', async () => {

@@ -36,7 +36,7 @@ function slice(found: string, more: Partial<ExplainReply<string, string>> = {}):
 function run(
   { clock, admission, metrics }: ReturnType<typeof house>,
   answers: readonly (() => Answer)[],
-  signals = { gone: new AbortController(), stop: new AbortController() },
+  signals = { disconnected: new AbortController(), stop: new AbortController() },
 ) {
   const tasks: PreviewTask[] = [];
   const pool = {
@@ -57,7 +57,7 @@ function run(
   const answer = runExplain<string>(
     planned,
     deps,
-    { gone: signals.gone.signal, stop: signals.stop.signal },
+    { disconnected: signals.disconnected.signal, stop: signals.stop.signal },
     { kind: 'preview', maxRecords: 0, explain: false, found: null },
   ).then((explained) => explained.answer);
   return { answer, tasks };
@@ -135,9 +135,9 @@ describe('a preview', () => {
 
   it('ends after the slice at work when the receiver is gone', async () => {
     const all = house();
-    const signals = { gone: new AbortController(), stop: new AbortController() };
+    const signals = { disconnected: new AbortController(), stop: new AbortController() };
     const first = (): Answer => {
-      signals.gone.abort();
+      signals.disconnected.abort();
       return slice('a');
     };
     const { answer, tasks } = run(all, [first], signals);
@@ -148,7 +148,7 @@ describe('a preview', () => {
 
   it('tells the worker to close when it has to stop', async () => {
     const all = house();
-    const signals = { gone: new AbortController(), stop: new AbortController() };
+    const signals = { disconnected: new AbortController(), stop: new AbortController() };
     const first = (): Answer => {
       signals.stop.abort();
       return slice('a');

@@ -18,7 +18,7 @@ class Bench {
   private readonly admission;
   private readonly metrics = quietMetrics();
   private readonly running: (() => void)[] = [];
-  private readonly gone: AbortController[] = [];
+  private readonly disconnected: AbortController[] = [];
   private readonly scans: Promise<unknown>[] = [];
 
   constructor(workers: number) {
@@ -37,10 +37,10 @@ class Bench {
       return slice(done, { done: done === slices }) as Answer as WorkerReply<T>;
     };
     const deps = { pool: { run }, turns: this.admission.turns, metrics: this.metrics, clock: { nowMs: () => 0 } };
-    const gone = new AbortController();
-    this.gone.push(gone);
-    const { signal } = gone;
-    const ran = runScan(scan, deps, new Receiver(), { gone: signal, stop: signal });
+    const disconnected = new AbortController();
+    this.disconnected.push(disconnected);
+    const { signal } = disconnected;
+    const ran = runScan(scan, deps, new Receiver(), { disconnected: signal, stop: signal });
     this.scans.push(ran);
     return ran;
   }
@@ -53,7 +53,7 @@ class Bench {
 
   /** Ends all scans and checks that no turn is left in use. */
   async end(): Promise<void> {
-    for (const gone of this.gone) gone.abort();
+    for (const disconnected of this.disconnected) disconnected.abort();
     while (this.running.length > 0) await this.step();
     await Promise.all(this.scans);
     expect([this.admission.turns.used, this.admission.turns.waiting]).toEqual([0, 0]);

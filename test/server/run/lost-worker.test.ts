@@ -30,7 +30,9 @@ it("a lost worker's page buffers stay held until its thread has stopped", async 
   const deps = { pool, turns, pageMemory, metrics: quietMetrics(), clock: { nowMs: () => 0 } };
   const sink = Object.assign(new Receiver(), { borrowPage: () => undefined });
   const { signal } = new AbortController();
-  await expect(runScan(scan, deps, sink, { gone: signal, stop: signal })).rejects.toMatchObject({ code: 'backend' });
+  await expect(runScan(scan, deps, sink, { disconnected: signal, stop: signal })).rejects.toMatchObject({
+    code: 'backend',
+  });
   expect(pageMemory.heldCount).toBe(1);
   stopThread();
   await silent;

@@ -16,7 +16,7 @@ async function written(payloads: readonly string[], describe: (records: readonly
     metIn: () => undefined,
     clock: { nowMs: () => 0 },
     timeMaxMs: 10,
-    gone: signal,
+    disconnected: signal,
     stopped: signal,
   });
   const all: Described[] = [];

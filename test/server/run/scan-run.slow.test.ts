@@ -165,7 +165,7 @@ describe('a slice that does not answer', () => {
 describe('stopping', () => {
   it('a receiver that is gone ends the scan with the slice at work', async () => {
     const scan = stage((at, self) => {
-      if (at === 2) self.gone.abort();
+      if (at === 2) self.disconnected.abort();
       return slice(at);
     });
     expect(await scan.run()).toBe('client_gone');

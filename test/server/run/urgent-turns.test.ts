@@ -70,7 +70,7 @@ it.each<[string, number, Waiter]>([
     const planned = plannedScan({ framed: true, progressMs: 1000, deadlineAtMs: Infinity, shard });
     const deps = { pool: runtime.pool, turns: runtime.admission.turns, metrics: NO_METRICS, clock: PROCESS_CLOCK };
     const scan = { ...planned, spec: { ...planned.spec, ...spec } };
-    const ran = driveSlices(scan, deps, { gone: NEVER, stop: NEVER }, (driver) =>
+    const ran = driveSlices(scan, deps, { disconnected: NEVER, stop: NEVER }, (driver) =>
       Object.assign(driver, { hasSentPages }).run({ ...driver.first, state: {} as never, ...task }),
     );
     expect(counts()).toEqual({ waiting: 1, urgent });
@@ -83,10 +83,10 @@ it.each<[string, number, Waiter]>([
 
 it('any other task of a busy shard is urgent, until its caller disconnects', async () => {
   const { runtime, counts } = await startOccupied();
-  const gone = new AbortController();
-  const passes = runtime.runner.runPasses('busy', [], 0, gone.signal);
+  const disconnected = new AbortController();
+  const passes = runtime.runner.runPasses('busy', [], 0, disconnected.signal);
   expect(counts()).toEqual({ waiting: 1, urgent: 1 });
-  gone.abort();
+  disconnected.abort();
   await expect(passes).rejects.toThrow('disconnected');
   expect(counts()).toEqual({ waiting: 0, urgent: 0 });
   await runtime.close();

@@ -157,7 +157,7 @@ export function quietMetrics(): Metrics {
 export interface Stage {
   readonly receiver: Receiver;
   readonly tasks: SliceTask[];
-  readonly gone: AbortController;
+  readonly disconnected: AbortController;
   readonly stop: AbortController;
   /** The clock's time, unless the stage was given another clock. */
   nowMs: number;
@@ -187,10 +187,10 @@ export function stage(
   const self: Stage = {
     receiver: new Receiver(),
     tasks: [],
-    gone: new AbortController(),
+    disconnected: new AbortController(),
     stop: new AbortController(),
     nowMs: 0,
-    run: () => runScan(scan, deps, self.receiver, { gone: self.gone.signal, stop: self.stop.signal }),
+    run: () => runScan(scan, deps, self.receiver, { disconnected: self.disconnected.signal, stop: self.stop.signal }),
     occupyTurn() {
       const decision = turns.take({ shard: 'x', units: 1, nowMs: 0, deadlineAtMs: Infinity }, () => undefined);
       if (decision.state !== 'refused') occupied = decision.permit;

@@ -21,8 +21,8 @@ function stage() {
   const context = { dial, users, openings: new Openings(), settings: { broker: { addresses: [] } } };
   const connect = (hosts: string[], name = 'ApiVersions', hasLeft = false): Promise<string> => {
     const addresses = hosts.map((host) => ({ host, port: 9092 }));
-    const gone = new AbortController().signal;
-    const options = { addresses, gone, hasClientLeft: () => hasLeft, onClose() {}, onUnreachable() {} };
+    const disconnected = new AbortController().signal;
+    const options = { addresses, disconnected, hasClientLeft: () => hasLeft, onClose() {}, onUnreachable() {} };
     const upstream = new Upstream(context as unknown as UpstreamContext, options as unknown as UpstreamOptions);
     return upstream.brokerFor({ name } as Request).then(() => upstream.address!.host, String);
   };

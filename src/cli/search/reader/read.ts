@@ -84,12 +84,12 @@ function inTurn<T>(send: () => Promise<T>): Promise<T> {
   return sent;
 }
 
-/** Runs one scan, until `gone` aborts. Throws its refusal. */
+/** Runs one scan, until `disconnected` aborts. Throws its refusal. */
 export async function readOnce(
   { runner, clock }: LocalEngine,
   reading: SourceRead,
   sink: ReadSink,
-  gone: AbortSignal = new AbortController().signal,
+  disconnected: AbortSignal = new AbortController().signal,
 ): Promise<ReadEnding> {
   const ending: ReadEnding = {};
   const events: PlainSink = {
@@ -107,7 +107,7 @@ export async function readOnce(
     { ...reading, wantsWholePages: sink.wantsWholePages ?? true },
     createCliContext(clock),
     events,
-    gone,
+    disconnected,
   );
   return ending;
 }

@@ -103,7 +103,7 @@ type Topic = Omit<RemoteTopic, 'stream'>;
 
 export class KafkaOffsetLookup implements OffsetLookup {
   readonly #cluster: Cluster;
-  readonly #gone: AbortSignal;
+  readonly #disconnected: AbortSignal;
   readonly #outlines = new Map<string, TopicOutline & { readonly staleAtMs: number }>();
   readonly #offsetRequests = new JointRequests<TopicPartitions, ListedOffsets>(hasRoomFor);
   readonly #timeRequests = new JointRequests<TopicPartitions, ListedOffsets>(hasRoomForTimes);
@@ -115,11 +115,11 @@ export class KafkaOffsetLookup implements OffsetLookup {
   /** The brokers that didn't answer, by address. */
   readonly #down = new Map<string, Refusal>();
 
-  constructor(cluster: Cluster, gone: AbortSignal) {
+  constructor(cluster: Cluster, disconnected: AbortSignal) {
     this.#cluster = cluster;
-    this.#gone = gone;
+    this.#disconnected = disconnected;
     // Each open question adds a listener, and so does each fetch of a sample that follows.
-    setMaxListeners(0, gone);
+    setMaxListeners(0, disconnected);
   }
 
   /** With `wanted`, it asks again for a moment while a leader is missing or has moved. */
@@ -130,7 +130,7 @@ export class KafkaOffsetLookup implements OffsetLookup {
     if (PROCESS_CLOCK.nowMs() - startedAtMs > LOOKUP_ANSWER_MS_MAX + LOOKUP_RETRY_MS_MAX) return found;
     const ranges = wanted?.indexes?.map((index) => found.partitions[index]) ?? found.partitions;
     const mayPass = wanted && ranges.some((range) => range instanceof Refusal && range.problem.retryable !== false);
-    if (!mayPass || this.#gone.aborted || (this.#pausedMs += PAUSE_MS) > LOOKUP_RETRY_MS_MAX) return found;
+    if (!mayPass || this.#disconnected.aborted || (this.#pausedMs += PAUSE_MS) > LOOKUP_RETRY_MS_MAX) return found;
     return pause(PAUSE_MS).then(() => this.ranges(name, wanted));
   }
 
@@ -150,7 +150,7 @@ export class KafkaOffsetLookup implements OffsetLookup {
       const endOf = leader && (await briefly(this.#offsetsAt(leader, name, ids, LOG_END)));
       for (const id of ids) if (endOf?.(id).error === KAFKA_ERRORS.none) ends[id] = endOf(id).offset;
     });
-    await unlessAborted(this.#gone, Promise.all(asked));
+    await unlessAborted(this.#disconnected, Promise.all(asked));
     return ends;
   }
 
@@ -260,11 +260,11 @@ export class KafkaOffsetLookup implements OffsetLookup {
     indexes: readonly number[],
     timeMs: number,
   ): Promise<ListedOffsets> {
-    if (this.#gone.aborted) throw this.#tooLate([leader]);
+    if (this.#disconnected.aborted) throw this.#tooLate([leader]);
     const found = new Map<number, ListedOffset>();
     const askFor = async (some: readonly number[]): Promise<void> => {
       const offsetOf = await this.#offsetsAt(leader, name, some, timeMs).catch((thrown: unknown) => {
-        if (!(thrown instanceof BrokerFault) || thrown.isFinal || this.#gone.aborted) throw thrown;
+        if (!(thrown instanceof BrokerFault) || thrown.isFinal || this.#disconnected.aborted) throw thrown;
         // Another topic in the request, or one before it on the line, may have been too slow.
         return this.#cluster.ask(leader, offsetsAt(name, some, timeMs), `time ${name.topic}`);
       });
@@ -275,8 +275,8 @@ export class KafkaOffsetLookup implements OffsetLookup {
     const parts: Promise<void>[] = [];
     for (let at = 0; at < indexes.length; at += TIME_LOOKUP_PARTITIONS_MAX)
       parts.push(askFor(indexes.slice(at, at + TIME_LOOKUP_PARTITIONS_MAX)));
-    await unlessAborted(this.#gone, Promise.all(parts)).catch((thrown: unknown) => {
-      if (this.#gone.aborted) throw this.#tooLate([leader]);
+    await unlessAborted(this.#disconnected, Promise.all(parts)).catch((thrown: unknown) => {
+      if (this.#disconnected.aborted) throw this.#tooLate([leader]);
       throw thrown instanceof BrokerFault ? this.#cluster.refusalOf(thrown) : thrown;
     });
     return (index) => found.get(index)!;
@@ -380,13 +380,13 @@ export class KafkaOffsetLookup implements OffsetLookup {
     const tried = address === undefined ? this.#cluster.addresses : [address];
     let late: AbortSignal | undefined;
     try {
-      const keys = this.#cluster.findKeys(this.#gone);
+      const keys = this.#cluster.findKeys(this.#disconnected);
       // Other logins don't wait at all, so that questions of one turn still share a request.
       if (keys !== undefined) await keys;
       late = AbortSignal.timeout(LOOKUP_ANSWER_MS_MAX + (tried.length - 1) * BROKER_TURN_MS);
-      return await unlessAborted(late, this.#cluster.settled(this.#gone, ask, LOOKUP_RETRY_MS_MAX));
+      return await unlessAborted(late, this.#cluster.settled(this.#disconnected, ask, LOOKUP_RETRY_MS_MAX));
     } catch (thrown) {
-      this.#down.set(key, late?.aborted || this.#gone.aborted ? this.#tooLate(tried) : asRefusal(thrown));
+      this.#down.set(key, late?.aborted || this.#disconnected.aborted ? this.#tooLate(tried) : asRefusal(thrown));
       throw this.#down.get(key)!;
     }
   }

@@ -55,8 +55,8 @@ export const COLUMNS: RouteGroup = {
             checkOwner: (owner) => permitUnnamed(trace.permit, ['filter:read'], owner),
           },
           trace,
-          trace.gone,
-          (prepared) => index().build(prepared, fromPath, trace.gone),
+          trace.disconnected,
+          (prepared) => index().build(prepared, fromPath, trace.disconnected),
         ),
     }),
     route({

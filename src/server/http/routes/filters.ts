@@ -140,7 +140,7 @@ export const FILTERS: RouteGroup = {
       ],
       reply: TEST_REPLY,
       handle: ({ body, trace, runner }) =>
-        withWarnings({ trace, runner }, runner().test(body, trace, trace.gone), body, body),
+        withWarnings({ trace, runner }, runner().test(body, trace, trace.disconnected), body, body),
     }),
     route({
       id: 'previewFilter',
@@ -207,9 +207,9 @@ export function explained<Answer extends RangeRead>(
   const partitions = partition_id === undefined ? undefined : [partition_id];
   const mayScan = source && segments === undefined && topicAccess(trace, { ...request, source, partitions });
   const mayRead = mayScan && ((): boolean => mayScan() && view?.mayRead() !== false);
-  const { shard, callerId, arrivedAtMs, requestId, mayList, baseOfView, rights, gone } = trace;
+  const { shard, callerId, arrivedAtMs, requestId, mayList, baseOfView, rights, disconnected } = trace;
   const asker = { shard, callerId, arrivedAtMs, requestId, mayList, baseOfView, rights, ...(mayRead && { mayRead }) };
-  return explainRange<Answer>(runner(), question, { ...asker, onPart }, gone, view?.log).then(noted);
+  return explainRange<Answer>(runner(), question, { ...asker, onPart }, disconnected, view?.log).then(noted);
 }
 
 /** Like {@link explained}, but the topic may be a view. */

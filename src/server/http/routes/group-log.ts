@@ -72,7 +72,7 @@ export function lagMeasurementOf(
     catalog(): Catalog;
     trace?: RequestTrace;
   },
-  more: Pick<LagOptions, 'gone' | 'groupMsMax' | 'isEstimating' | 'checkAccess' | 'kafkaGroups'>,
+  more: Pick<LagOptions, 'disconnected' | 'groupMsMax' | 'isEstimating' | 'checkAccess' | 'kafkaGroups'>,
 ): LagMeasurement {
   const { runner, clock, config, kafka, groupMonitor, metrics } = options;
   const defaultPlace: LagOptions['defaultPlace'] = (stream) =>

@@ -248,7 +248,7 @@ export const GROUPS: RouteGroup = {
       handle: async ({ body: { expected_revision, operation_id, ...entry }, ...call }) => {
         const { request, trace, runner, catalog, group } = call;
         const operationId = operationIdOf(request, operation_id);
-        const definition = await runner().define({ ...entry, stream: group.stream }, trace, trace.gone);
+        const definition = await runner().define({ ...entry, stream: group.stream }, trace, trace.disconnected);
         // Check for a retry first. The path doesn't name the filter, and the group may have a different one by now.
         const first = await firstOutcome(call, operationId);
         if (first !== undefined && isRevisionTo(first, expected_revision, definition))
@@ -279,7 +279,7 @@ export const GROUPS: RouteGroup = {
       handle: async ({ group, body, trace, runner, catalog }) => {
         const { revision } = await groupFilter(catalog(), group);
         const request = { ...runnableEntryOf(revision), ...body, stream: group.stream };
-        const reply = await runner().test(request, trace, trace.gone);
+        const reply = await runner().test(request, trace, trace.disconnected);
         return withWarnings({ trace, runner }, reply, request, group);
       },
     }),
@@ -318,11 +318,11 @@ async function listGroups(
   query: Query<'page_size' | 'before_id' | 'estimate' | keyof GroupKey>,
 ): Promise<GroupList> {
   const { trace, catalog, groupMonitor, clock } = call;
-  const { caller, gone, arrivedAtMs } = trace;
+  const { caller, disconnected, arrivedAtMs } = trace;
   const { progress } = catalog();
   const { page_size, before_id } = listQueryOf(query);
   const lags = lagMeasurementOf(call, {
-    gone,
+    disconnected,
     groupMsMax: STATUS_LIST_MS,
     isEstimating: flagOf('estimate', query.estimate ?? 'true'),
     checkAccess: (place, group) => scanAccess(trace, { ...place, filters: [{ group }] }),
@@ -337,7 +337,7 @@ async function listGroups(
   let lastId: number | undefined;
   for await (const { group, identity } of progress.groups(before_id, query)) {
     if (caller !== undefined && !mayDo(caller, 'source:read', group)) continue;
-    const isOver = groups.length === page_size || gone.aborted || clock.nowMs() > arrivedAtMs + STATUS_LIST_MS;
+    const isOver = groups.length === page_size || disconnected.aborted || clock.nowMs() > arrivedAtMs + STATUS_LIST_MS;
     if (isOver && lastId !== undefined) return { groups, next_before_id: lastId };
     // The key may have been revoked since the request arrived.
     trace.permit(['source:read'], group);
@@ -443,7 +443,7 @@ export async function filterUseOf(
 ): Promise<FilterUse> {
   if (filter_id === undefined && revision === undefined) {
     const named = entry.codec === 'auto' || entry.codec === 'json' ? { named_codec: entry.codec } : {};
-    return { use: { definition: await runner().define({ ...place, ...entry }, trace, trace.gone) }, ...named };
+    return { use: { definition: await runner().define({ ...place, ...entry }, trace, trace.disconnected) }, ...named };
   }
   if (filter_id === undefined || revision === undefined) {
     refuse('invalid_request', 'To use a saved filter, send both "filter_id" and "revision".', { field: '' });

@@ -65,7 +65,7 @@ export async function findView(
   if (broker === call.trace.listenersBroker) return view;
   // An entry of `[brokers]` has taken the name. It may be another cluster, where this topic has records of its own.
   const { remote } = call.runner().logs.broker(view.stream);
-  return (await remote.isViewTopic?.(view.name, true, call.trace.gone)) === true ? view : undefined;
+  return (await remote.isViewTopic?.(view.name, true, call.trace.disconnected)) === true ? view : undefined;
 }
 
 export function mayReadView(call: ViewCall, view: StoredView): boolean {

@@ -164,7 +164,7 @@ export const OFFSETS: RouteGroup = {
             async (query) => {
               // The answer tells which record matches next, so the caller must be allowed to read the partition.
               scanAccess(trace, { ...query.place, filters: query.filters });
-              return notedOffsets(trace.audit, query, await runner().readPage({ query }, trace, trace.gone));
+              return notedOffsets(trace.audit, query, await runner().readPage({ query }, trace, trace.disconnected));
             },
             permitOf(call),
           );
@@ -201,7 +201,7 @@ async function resetOffset(
     try {
       const log = logOf(await namedOrLast(call, named), group.stream, config);
       const place = { group, partitionId: partition_id, log, to };
-      return await locateOffset(runner(), place, trace, trace.gone);
+      return await locateOffset(runner(), place, trace, trace.disconnected);
     } catch (thrown) {
       // An explicit offset doesn't need the log, which may be damaged or only ever sent inline. The next read will
       // record the log's identity.

@@ -76,7 +76,7 @@ export const SAVED_FILTERS: RouteGroup = {
           actions: ['filter:write'],
           resource: undefined,
           mutation: async () => {
-            const definition = await call.runner().define(entry, call.trace, call.trace.gone);
+            const definition = await call.runner().define(entry, call.trace, call.trace.disconnected);
             return { kind: 'register', name, description, definition };
           },
         });
@@ -192,7 +192,7 @@ export const SAVED_FILTERS: RouteGroup = {
         const outcome = await changeFilter(call, operation_id, 'filter:write', async () => {
           const definition = await call
             .runner()
-            .define({ ...entry, stream: filter?.owner?.stream }, call.trace, call.trace.gone);
+            .define({ ...entry, stream: filter?.owner?.stream }, call.trace, call.trace.disconnected);
           return { kind: 'revise', filter_id, expected_revision, definition };
         });
         return withWarnings(call, outcome, entry, filter?.owner);

@@ -166,7 +166,7 @@ interface Held {
 async function takeSlot({ request, reply, trace, runner }: RouteCall, formOf: FormChoice): Promise<void> {
   const accept = new Accept(request.headers.accept);
   if (!acceptsAnyScanReply(accept, formOf)) refuseAccept(accept);
-  trace.slot = await runner().admit(trace.shard, trace.arrivedAtMs, trace.gone, trace.callerId);
+  trace.slot = await runner().admit(trace.shard, trace.arrivedAtMs, trace.disconnected, trace.callerId);
   // The client disconnected while it was queued, so send no reply.
   if (trace.slot === null) reply.hijack();
 }
@@ -205,17 +205,17 @@ async function prepare(
   };
   held.onRefusal = groupMonitor?.refusalListener(query, trace.rights, preparerFor(call, held));
   const wait = waitOf(body, Number(request.headers['content-length'] ?? config.http.json_body_max));
-  if (wait !== undefined) held.slot = await runner().waits.wait(run, wait, trace.gone);
-  const prepared = audit.watched(await runner().prepare({ ...run, slot: held.slot }, trace.gone));
+  if (wait !== undefined) held.slot = await runner().waits.wait(run, wait, trace.disconnected);
+  const prepared = audit.watched(await runner().prepare({ ...run, slot: held.slot }, trace.disconnected));
   return { form, prepared: summary.watched(groupMonitor?.monitored(query, prepared, trace.rights) ?? prepared) };
 }
 
 /** Returns a function that prepares a scan as this caller, only to see whether it is refused. */
 function preparerFor({ trace, runner }: RouteCall, held: Held): (query: ScanQuery) => Promise<void> {
   return async (query) => {
-    const { rights, baseOfView, requestId, gone } = trace;
+    const { rights, baseOfView, requestId, disconnected } = trace;
     const run = { slot: held.slot, rights, baseOfView, requestId, query, encoding: 'plain', framed: true } as const;
-    await runner().prepare(run, gone);
+    await runner().prepare(run, disconnected);
   };
 }
 
@@ -225,7 +225,7 @@ async function sendPage(
   prepared: PreparedScan,
 ): Promise<void> {
   const sink = new SinglePageSink(reply.raw);
-  trace.outcome = await runner().scan(prepared, sink, trace.gone).catch(reported(prepared));
+  trace.outcome = await runner().scan(prepared, sink, trace.disconnected).catch(reported(prepared));
   if (sink.body === undefined) return void reply.hijack();
   cutWhenNotTaken(reply.raw, config.http.reply_timeout, () => trace.cut());
   // Fastify doesn't recognize bytes in shared memory, and would encode them as a JSON object.
@@ -240,7 +240,7 @@ async function stream(
 ): Promise<void> {
   try {
     trace.outcome = await runner()
-      .scan(prepared, new ScanStream(reply.raw, form, trace.requestId), trace.gone)
+      .scan(prepared, new ScanStream(reply.raw, form, trace.requestId), trace.disconnected)
       .catch(reported(prepared));
     cutWhenNotTaken(reply.raw, config.http.reply_timeout, () => trace.cut());
   } catch (thrown) {

@@ -30,14 +30,14 @@ export async function validated(call: ViewCall, filter: Filter, source: Source):
   const { runner, trace } = call;
   const { stream = '', topic, group } = source;
   const request = { ...filter, ...(stream !== '' && { stream }) };
-  if (topic === undefined) return runner().validate(request, trace, trace.gone);
+  if (topic === undefined) return runner().validate(request, trace, trace.disconnected);
   const { caller } = trace;
   const grant = caller && grantOnRegistry(caller.grant, runner().registries.choose(request, trace.rights));
   const mayRead =
     caller === undefined ||
     (grant !== undefined && mayReadTopic({ ...caller, grant }, { stream, topic, group }, runner().logs));
   const base = await baseForWarnings(call, { stream, topic });
-  return runner().validate({ ...request, topic }, trace, trace.gone, mayRead, base);
+  return runner().validate({ ...request, topic }, trace, trace.disconnected, mayRead, base);
 }
 
 /** Returns undefined if there are no warnings. */

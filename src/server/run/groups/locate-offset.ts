@@ -28,7 +28,7 @@ export async function locateOffset(
   runner: Pick<Runner, 'readPage'>,
   wanted: WantedPlace,
   asker: RequestContext,
-  gone: AbortSignal,
+  disconnected: AbortSignal,
 ): Promise<StoredOffset | null> {
   const { partitionId, log, to } = wanted;
   const { stream, topic } = wanted.group;
@@ -40,11 +40,13 @@ export async function locateOffset(
     // Records before the time are skipped without being counted, so only the deadline limits the search.
     budgets: { max_examined: 1, deadline_ms: DEADLINE_MS_MAX },
   };
-  const page = await runner.readPage({ query }, asker, gone);
+  const page = await runner.readPage({ query }, asker, disconnected);
   const stored = storedBefore(to, page);
   // A time after the last record has read none, so its page can't identify the log up to there.
   const isAfterEnd = stored !== null && to !== 'latest' && 'timestamp' in to && page.examined === 0;
-  return isAfterEnd ? locateOffset(runner, { ...wanted, to: { offset: stored.offset + 1 } }, asker, gone) : stored;
+  return isAfterEnd
+    ? locateOffset(runner, { ...wanted, to: { offset: stored.offset + 1 } }, asker, disconnected)
+    : stored;
 }
 
 function startFor(to: WantedPlace['to']): StartInput {

@@ -35,7 +35,7 @@ export interface LogsOptions extends Omit<StoreLogDeps, 'partitionList'> {
   /** True if measuring a partition may take any time. */
   readonly isPatient: boolean;
   /** Runs a scan that stays out of the metrics. */
-  readPage(query: ScanQuery, asker: RequestContext, gone: AbortSignal): Promise<PlainPage>;
+  readPage(query: ScanQuery, asker: RequestContext, disconnected: AbortSignal): Promise<PlainPage>;
 }
 
 export class Logs {

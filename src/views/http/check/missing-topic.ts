@@ -14,7 +14,7 @@ export async function missingTopicWarnings(call: GroupCall): Promise<Warning[]> 
   const { trace, group } = call;
   const { caller } = trace;
   if (caller !== undefined && !mayDo(caller, 'filter:admin', group)) return [];
-  const ending = abortedBy([trace.gone], TOPIC_LOOKUP_MS_MAX);
+  const ending = abortedBy([trace.disconnected], TOPIC_LOOKUP_MS_MAX);
   try {
     // The names of a group that has read have proved right.
     const progress = await call.catalog().progress.of(group);

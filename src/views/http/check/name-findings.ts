@@ -47,7 +47,7 @@ async function rethrowWithNearTopic(thrown: unknown, call: RouteCall, base: stri
   const { stream } = viewOf(call);
   const views = new Set((await kafkaOf(call).topics()).views.map(({ name }) => name));
   const log = { broker: stream, source: { stream, topic: base } };
-  const near = await similarTopic(call.runner(), log, call.trace, call.trace.gone, views);
+  const near = await similarTopic(call.runner(), log, call.trace, call.trace.disconnected, views);
   if (near === undefined) throw thrown;
   refuse('not_found', `The broker has no topic ${base}. Did you mean ${near}?`, { field });
 }

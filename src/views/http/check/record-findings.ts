@@ -127,7 +127,7 @@ async function oldestRowNotes(newest: Trial, tryOn: (range: CheckSample) => Prom
 
 async function schemasFor(call: RouteCall, filter: Filter, log: FoundLog): Promise<TrialSchemas> {
   const of = (part: string): Promise<SubjectSchemas> =>
-    call.runner().latestSchema(log, log.source.topic, call.trace.gone, part);
+    call.runner().latestSchema(log, log.source.topic, call.trace.disconnected, part);
   const entersKey = pathsOf(filter).some(({ part, steps }) => part === 'key' && steps.length > 0);
   const [latest, ofKeys] = await Promise.all([of('value'), entersKey ? of('key') : {}]);
   return { latest, ofKeys };

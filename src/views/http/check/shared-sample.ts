@@ -40,6 +40,6 @@ export async function oncePerSample<Result>(
   if (kept !== undefined && nowMs < kept.staleAtMs) return kept.result as Result;
   const result = await read();
   // A caller that has left has cut the reading short.
-  if (!trace.gone.aborted) keptBy(config).set(key, { result, staleAtMs: nowMs + SAMPLE_MS_MAX }, 1);
+  if (!trace.disconnected.aborted) keptBy(config).set(key, { result, staleAtMs: nowMs + SAMPLE_MS_MAX }, 1);
   return result;
 }

@@ -33,7 +33,7 @@ export async function findLog(
   call: RouteCall,
   source: CheckedTopic,
   place?: LogSource,
-  signal = call.trace.gone,
+  signal = call.trace.disconnected,
 ): Promise<FoundLog | Finding> {
   const { config, runner, trace } = call;
   const { stream, topic } = source;
@@ -74,7 +74,7 @@ export async function viewFinding(call: RouteCall, log: FoundLog): Promise<Findi
   const { stream, topic } = log.source;
   const isListed = (await ifThere(() => call.catalog().view(stream, topic))) !== undefined;
   // If the broker fails, the checks of the records say so.
-  const isView = isListed || (await remote.isViewTopic?.(topic, false, call.trace.gone).catch(asRefusal));
+  const isView = isListed || (await remote.isViewTopic?.(topic, false, call.trace.disconnected).catch(asRefusal));
   if (isView !== true) return undefined;
   const whose = isListed ? 'a view' : "a view that this catalog doesn't have";
   const fact = `${topic} is the empty topic of ${whose}, so a filter on it gets no records.`;
@@ -89,7 +89,7 @@ export async function compactionFindings(
 ): Promise<Finding[]> {
   const remote = 'broker' in log && runner().logs.broker(log.broker).remote;
   const { topic } = log.source;
-  const answer = remote instanceof Cluster && (await isCompacted(remote, topic, trace.gone).catch(asRefusal));
+  const answer = remote instanceof Cluster && (await isCompacted(remote, topic, trace.disconnected).catch(asRefusal));
   if (answer instanceof Refusal)
     return [unchecked('compaction_not_checked', `whether ${topic} is compacted`, answer.problem.detail)];
   return answer ? [mistake('topic_compacted', compactionHint(topic, view))] : [];

@@ -106,7 +106,9 @@ async function gainsOf(call: RouteCall, before: Delivery | undefined, after: Del
     before === undefined || before.topic === after.topic
       ? []
       : [plainGain('records', `Readers get the records of another base, ${after.topic}.`)];
-  const gains = await runner().compare(before?.definition, after.definition, trace, trace.gone).catch(asRefusal);
+  const gains = await runner()
+    .compare(before?.definition, after.definition, trace, trace.disconnected)
+    .catch(asRefusal);
   if (!(gains instanceof Refusal)) return [...ofBase, ...gains];
   // The service is busy. Where the answer decides, the caller should try again, and not be told to widen.
   if (config.views.strict) throw gains;

@@ -154,7 +154,7 @@ async function checkOfView(call: RouteCall, name: string, request: CheckRequest)
 async function aboutRegistry(call: RouteCall, { stream, topic }: PlannedView): Promise<Omit<FilterCheck, 'findings'>> {
   const registry = registryOf(call.config, stream);
   if (registry === undefined || registry.glue !== undefined) return {};
-  const { schema, failure } = await call.runner().latestSchema({ broker: stream }, topic, call.trace.gone);
+  const { schema, failure } = await call.runner().latestSchema({ broker: stream }, topic, call.trace.disconnected);
   return { registry_url: registry.url, ...(failure === undefined && { has_subject: schema !== undefined }) };
 }
 

@@ -49,7 +49,7 @@ async function recommitGroups(call: RouteCall, request: wire.RecommitRequest): P
     return done;
   };
   const groups: wire.RecommittedGroup[][] = [];
-  for (let at = 0; at < targets.length && !call.trace.gone.aborted; at += GROUP_QUESTIONS_AT_ONCE)
+  for (let at = 0; at < targets.length && !call.trace.disconnected.aborted; at += GROUP_QUESTIONS_AT_ONCE)
     groups.push(await Promise.all(targets.slice(at, at + GROUP_QUESTIONS_AT_ONCE).map(recommitOne)));
   return {
     groups: groups.flat().filter(({ partitions, obstacle }) => partitions.length > 0 || obstacle !== undefined),

@@ -41,7 +41,11 @@ export async function statusesOf(
   const { admin, reconciler, address, settings } = kafka;
   const isAnyMeasured = hasMatchLag && views.some((view) => kafka.matchLag.whyOff(view) === undefined);
   if (isAnyMeasured) await call.groupGauges.refreshMatchLags(isReused);
-  const lags = lagMeasurementOf(call, { gone: call.trace.gone, groupMsMax: STATUS_LIST_MS, kafkaGroups });
+  const lags = lagMeasurementOf(call, {
+    disconnected: call.trace.disconnected,
+    groupMsMax: STATUS_LIST_MS,
+    kafkaGroups,
+  });
   await call.groupMonitor?.saved();
   const measured = async (
     view: StoredView,

@@ -49,14 +49,14 @@ type Found = Pick<WhyReply, 'record' | 'detail'> & { readonly stored?: StoredRec
 export async function findRecord(asked: AskedRecord): Promise<Found> {
   const { call, view, partition, offset } = asked;
   const { stream, topic } = view;
-  const { gone } = call.trace;
+  const { disconnected } = call.trace;
   const { remote } = call.runner().logs.broker(stream);
-  const log = await remote.open({ stream, topic, isCommitted: false }, partition, gone);
-  if ((await log.stateFor([], [], gone)).topicId !== printedId(view.base_id))
+  const log = await remote.open({ stream, topic, isCommitted: false }, partition, disconnected);
+  if ((await log.stateFor([], [], disconnected)).topicId !== printedId(view.base_id))
     refuse('source_changed', `The base of the view ${view.name} was created again, so its offsets mean other records.`);
-  const end = await log.end(gone);
+  const end = await log.end(disconnected);
   if (offset >= end) return { record: 'unwritten', detail: `It isn't written yet. The next offset is ${end}.` };
-  const chunk = await log.read(offset, VIEW_FETCH_BYTES, gone);
+  const chunk = await log.read(offset, VIEW_FETCH_BYTES, disconnected);
   if (offset < chunk.logStart)
     return { record: 'deleted', detail: `It was deleted. The log starts at offset ${chunk.logStart}.` };
   const seen = await preview(asked, EVERY_RECORD).catch((thrown: unknown) => {
@@ -67,8 +67,8 @@ export async function findRecord(asked: AskedRecord): Promise<Found> {
   if (isAbsent(seen, offset))
     return { record: 'absent', detail: "It has no record. It was compacted away, or is a transaction's marker." };
   const stored = { ...asked, chunk, timeMicros: Number(seen.records[0]?.timestamp ?? 0) };
-  const committed = await remote.open({ stream, topic, isCommitted: true }, partition, gone);
-  if (offset >= (await committed.end(gone)))
+  const committed = await remote.open({ stream, topic, isCommitted: true }, partition, disconnected);
+  if (offset >= (await committed.end(disconnected)))
     return { record: 'held_back', detail: 'An open transaction holds it back from read_committed consumers.', stored };
   if (isAbsent(await preview(asked, { ...EVERY_RECORD, isolation: 'committed' }), offset))
     return { record: 'aborted', detail: 'Its transaction was aborted.', stored };
@@ -91,7 +91,7 @@ export async function tryRevision(
     ...(view.private && { isPrivate: true }),
   };
   const filter = await kafkaOf(call).filterOf(entry, view.topic, call.trace.shard);
-  const { isDelivered, stop, leftOut } = await filter.fateOf(chunk, partition, offset, call.trace.gone);
+  const { isDelivered, stop, leftOut } = await filter.fateOf(chunk, partition, offset, call.trace.disconnected);
   if (stop !== undefined) {
     const [{ reason }, stops] = [stop, `stops at it (${faultText(stop)})`];
     return isSkipped
@@ -127,11 +127,11 @@ async function preview(
   { call, view, partition, offset }: AskedRecord,
   filter: PreviewRequest & AsksWhy,
 ): Promise<Previewed> {
-  const { shard, callerId, arrivedAtMs, requestId, mayList, baseOfView, rights, gone } = call.trace;
+  const { shard, callerId, arrivedAtMs, requestId, mayList, baseOfView, rights, disconnected } = call.trace;
   const asker = { shard, callerId, arrivedAtMs, requestId, mayList, baseOfView, rights };
   const log = { source: { stream: view.stream, topic: view.topic }, broker: view.stream, partition_id: partition };
   const request = { isolation: 'uncommitted', ...filter, ...log, from_offset: offset, max_examined: 1 } as const;
-  const reply = await explainRange<Previewed>(call.runner(), ['preview', request], asker, gone);
+  const reply = await explainRange<Previewed>(call.runner(), ['preview', request], asker, disconnected);
   const [problem] = reply.sample?.problems ?? [];
   const isCut = reply.records.length === 0 && reply.fault === undefined && reply.stop !== 'end_of_visible';
   if (problem !== undefined || isCut)

@@ -6,7 +6,7 @@ import type { ReaderOfTopic, Selection } from './selections.js';
 
 /** Call it before the reply is sent, so that no record leaves without a trace. */
 export function noteDelivered(call: FetchCall, reading: ReaderOfTopic, selection: Selection, records: number): void {
-  if (call.gone.aborted) return;
+  if (call.disconnected.aborted) return;
   const digest = selection.is === 'filtered' ? selection.common.entry.definition?.digest : undefined;
   call.audit?.noteRead(readOf(reading, digest), records);
 }

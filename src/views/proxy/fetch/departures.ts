@@ -31,7 +31,7 @@ interface Connection {
 export class Departures {
   readonly #clock: Clock;
   readonly #warnings: Warnings;
-  readonly #connections = new WeakMap<FetchCall['gone'], Connection>();
+  readonly #connections = new WeakMap<FetchCall['disconnected'], Connection>();
   readonly #counts = new RecentlyUsed<number>(GAP_DEPARTURES_KEPT, Infinity);
 
   constructor(clock: Clock, warnings: Warnings) {
@@ -45,7 +45,7 @@ export class Departures {
     { common }: FilteredSelection,
     filtered: FilteredRecords,
   ): void {
-    const connection = this.#connections.get(call.gone) ?? this.#watch(call);
+    const connection = this.#connections.get(call.disconnected) ?? this.#watch(call);
     if (filtered.lastKept >= 0) connection.matchedAtMs = this.#clock.nowMs();
     const start = connection.starts.get(key) ?? {
       key: `${asked.offset} ${key} ${versionOf(common.entry)}`,
@@ -61,10 +61,10 @@ export class Departures {
     if (hasArrived) this.#counts.delete(start.key);
   }
 
-  #watch({ gone, clientId }: FetchCall): Connection {
+  #watch({ disconnected, clientId }: FetchCall): Connection {
     const connection: Connection = { starts: new Map(), matchedAtMs: -Infinity };
-    this.#connections.set(gone, connection);
-    gone.addEventListener('abort', () => {
+    this.#connections.set(disconnected, connection);
+    disconnected.addEventListener('abort', () => {
       if (this.#clock.nowMs() - connection.matchedAtMs < GAP_DEPARTURE_IDLE_MS) return;
       for (const start of connection.starts.values()) {
         if (start === 'arrived') continue;

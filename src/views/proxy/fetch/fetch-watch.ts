@@ -136,7 +136,7 @@ export class FetchWatch {
     clearInterval(this.#timer);
     this.#step = undefined;
     // A client that the broker hasn't answered may not even have logged in.
-    if (this.#answers === undefined || this.#call.gone.aborted) return;
+    if (this.#answers === undefined || this.#call.disconnected.aborted) return;
     let hasOthersServed = false;
     for (const answer of this.#answers) {
       const { asked, sent } = answer;
@@ -153,7 +153,7 @@ export class FetchWatch {
   }
 
   #judgeOverdue(): void {
-    if (this.#call.gone.aborted || this.#context.options.clock.nowMs() - this.#dueAtMs < PAUSE_MS) return;
+    if (this.#call.disconnected.aborted || this.#context.options.clock.nowMs() - this.#dueAtMs < PAUSE_MS) return;
     for (const answer of this.#answers ?? []) this.#judge(answer, answer);
     this.#judgeUnanswered();
   }

@@ -108,7 +108,7 @@ export class Fetches {
   readonly #serving: FetchServing;
   readonly #viewLogs: ViewLogs | undefined;
   readonly #watching: WatchContext;
-  readonly #connections = new WeakMap<FetchCall['gone'], Connection>();
+  readonly #connections = new WeakMap<FetchCall['disconnected'], Connection>();
 
   /** Without `viewLogs`, ordinary views too are fetched over their clients' connections. */
   constructor(options: FilteringOptions, selections: Selections, warnings: Warnings, viewLogs?: ViewLogs) {
@@ -193,7 +193,7 @@ export class Fetches {
     if (before === undefined || request.bytesMin <= 0) return undefined;
     const awake = this.#awakeOf(call, request);
     if (awake.length < request.partitions.length) return undefined;
-    call.gone.throwIfAborted();
+    call.disconnected.throwIfAborted();
     return { awake, before, sources: this.#sourcesOf(call, request, awake, before) };
   }
 
@@ -290,7 +290,7 @@ export class Fetches {
   async #gateBefore(call: FetchCall, guessed: Routes, trustedMs: number): Promise<Gates> {
     const mayShare = (view: StoredView): boolean => this.#mayShare(call, view);
     const { routes, untold } = await passGate(guessed, call, mayShare, this.#options.settings, trustedMs);
-    call.gone.throwIfAborted();
+    call.disconnected.throwIfAborted();
     for (const view of untold) this.#viewLogs!.noteUntold(call, view);
     return routes;
   }
@@ -418,8 +418,8 @@ export class Fetches {
     return errors;
   }
 
-  #connectionOf({ gone }: FetchCall): Connection {
-    const known = this.#connections.get(gone);
+  #connectionOf({ disconnected }: FetchCall): Connection {
+    const known = this.#connections.get(disconnected);
     if (known !== undefined) return known;
     const connection: Connection = {
       turns: new PartitionTurns(),
@@ -432,7 +432,7 @@ export class Fetches {
       pace: new PollPace(),
       throttle: new Throttle(this.#options),
     };
-    this.#connections.set(gone, connection);
+    this.#connections.set(disconnected, connection);
     return connection;
   }
 }

@@ -98,7 +98,7 @@ export async function gather(
     watch.noteStep('fetching');
     await timed.waiting(read.wait(timed.endOf(ownWaitMs)));
   }
-  call.gone.throwIfAborted();
+  call.disconnected.throwIfAborted();
   return { answers, waitMs, reply };
 }
 

@@ -141,7 +141,7 @@ export class FetchServing {
     for (const { route, ready } of chunks) {
       const selection = ready === undefined || filters.has(route) ? undefined : selections.get(route);
       if (selection?.is === 'filtered')
-        filters.set(route, await this.#options.fetchFilter.plan(selection.common.entry, call.gone));
+        filters.set(route, await this.#options.fetchFilter.plan(selection.common.entry, call.disconnected));
     }
     return filters;
   }
@@ -220,7 +220,9 @@ export class FetchServing {
     }
     const marker = markerFor(call, request);
     const startedAtMs = clock.nowMs();
-    const results = (filterRequests.length === 0 ? [] : await fetchFilter.filter(filterRequests, call.gone)).values();
+    const results = (
+      filterRequests.length === 0 ? [] : await fetchFilter.filter(filterRequests, call.disconnected)
+    ).values();
     const tookMs = clock.nowMs() - startedAtMs;
     const stepMs = clock.nowMs() - fetching.startedAtMs;
     let bytesServed = 0;
@@ -315,7 +317,7 @@ export class FetchServing {
 
   #withhold(fetching: Fetching, chunk: Chunk, problem: Problem): void {
     const { route, asked, sent } = chunk;
-    if (fetching.call.gone.aborted) return;
+    if (fetching.call.disconnected.aborted) return;
     if (problem.code === 'revision_disabled') fetching.watch.excuse(asked);
     else fetching.watch.explain(asked, problemWait(sent.index, Number(sent.offset), problem));
     this.#warnings.problem(fetching.call, route.reader, route.topic, problem);

@@ -75,7 +75,7 @@ export class ShareFetches {
   readonly #warnings: Warnings;
   readonly #checks: FilterChecks;
   /** By connection. A broker also ends a session with its connection. */
-  readonly #sessions = new WeakMap<FetchCall['gone'], Session>();
+  readonly #sessions = new WeakMap<FetchCall['disconnected'], Session>();
 
   constructor(options: FilteringOptions, selections: Selections, warnings: Warnings) {
     this.#options = options;
@@ -126,10 +126,10 @@ export class ShareFetches {
   }
 
   /** Applies a request to its session. Returns undefined if the session wasn't opened on this connection. */
-  #partitionsAfter(request: ShareRequest, { gone }: FetchCall): FetchedPartitionName[] | undefined {
+  #partitionsAfter(request: ShareRequest, { disconnected }: FetchCall): FetchedPartitionName[] | undefined {
     const { group, member, epoch } = request;
-    if (epoch === 0) this.#sessions.set(gone, { group, member, partitions: new Map() });
-    const session = this.#sessions.get(gone);
+    if (epoch === 0) this.#sessions.set(disconnected, { group, member, partitions: new Map() });
+    const session = this.#sessions.get(disconnected);
     if (session?.group !== group || session.member !== member) return undefined;
     // The last request of a session only acknowledges.
     if (epoch < 0) return [];
@@ -183,7 +183,8 @@ export class ShareFetches {
     const { topic, selection } = selected;
     if (selection.is === 'everything') return true;
     if (selection.is === 'filtered' && this.#isHeld({ call, reader }, selection, index)) return false;
-    const problem = selection.is === 'problem' ? selection.problem : await this.#checks.check(selection, call.gone);
+    const problem =
+      selection.is === 'problem' ? selection.problem : await this.#checks.check(selection, call.disconnected);
     if (problem !== undefined) this.#warnings.problem(call, reader, topic, problem);
     return problem === undefined;
   }
@@ -247,9 +248,9 @@ export class ShareFetches {
       const from = acquired[0]!.first;
       const skips = stops?.skipsIn(partition);
       const request: FetchFilterRequest = { ...terms, partition, records, from, acquired, skips };
-      const filtered = (await fetchFilter.filter([request], call.gone))[0]!;
+      const filtered = (await fetchFilter.filter([request], call.disconnected))[0]!;
       if ('problem' in filtered) {
-        if (!call.gone.aborted) this.#checks.keep(request, filtered.problem);
+        if (!call.disconnected.aborted) this.#checks.keep(request, filtered.problem);
         this.#warnings.problem(call, reader, request.topic, filtered.problem);
         break;
       }
@@ -350,12 +351,14 @@ class FilterChecks {
   }
 
   /** Returns why the filter still can't run, if it can't. */
-  async check({ common, stops }: FilteredSelection, gone: AbortSignal): Promise<Problem | undefined> {
+  async check({ common, stops }: FilteredSelection, disconnected: AbortSignal): Promise<Problem | undefined> {
     const { clock, fetchFilter } = this.#options;
     const check = this.#checks.get(checkKeyOf(common));
     if (check === undefined || clock.nowMs() < check.dueAtMs) return check?.problem;
     check.dueAtMs = Infinity;
-    const tried = fetchFilter.filter([check.request], gone).finally(() => (check.dueAtMs = clock.nowMs() + PAUSE_MS));
+    const tried = fetchFilter
+      .filter([check.request], disconnected)
+      .finally(() => (check.dueAtMs = clock.nowMs() + PAUSE_MS));
     const filtered = (await tried)[0]!;
     const { partition, from } = check.request;
     stops?.noteWait(partition, 'problem' in filtered ? problemWait(partition, from, filtered.problem) : undefined);

@@ -46,9 +46,9 @@ export class Throttle {
     for (const name of names) {
       const view = call.version >= FETCH_TOPIC_IDS_FROM ? viewWithId(name, call, topics) : topics?.viewNamed(name);
       if (view?.byte_rate === undefined) continue;
-      call.gone.throwIfAborted();
+      call.disconnected.throwIfAborted();
       if (this.#entered.size === 0)
-        call.gone.addEventListener('abort', () => this.#entered.forEach((one) => one.leave(this)));
+        call.disconnected.addEventListener('abort', () => this.#entered.forEach((one) => one.leave(this)));
       const account = groupMonitor.byteRates.accountOf(view.name, view.byte_rate);
       account.enter(this, view.byte_rate);
       this.#entered.add(account);

@@ -40,7 +40,8 @@ export class TimedCall {
 
   async sleep(ms: number): Promise<void> {
     // The timer rejects only if the client is gone.
-    if (ms > 0) await this.waiting(setTimeout(ms, undefined, { signal: this.#call.gone }).catch(() => undefined));
+    if (ms > 0)
+      await this.waiting(setTimeout(ms, undefined, { signal: this.#call.disconnected }).catch(() => undefined));
   }
 
   waiting<Result>(waited: Promise<Result>): Promise<Result> {

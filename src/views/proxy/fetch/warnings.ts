@@ -101,7 +101,7 @@ export class Warnings {
   }
 
   #report(call: FetchCall, reason: WithheldReason, fields: object, message: string, more: object = {}): void {
-    if (call.gone.aborted) return;
+    if (call.disconnected.aborted) return;
     this.#options.metrics.fetches.recordWithheld(reason);
     this.#log(call, fields, message, more);
   }

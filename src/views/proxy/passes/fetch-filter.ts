@@ -82,22 +82,23 @@ export class FetchFilter implements FiltersFetches {
     return this.filters.find(entry);
   }
 
-  async plan(entry: ResolvedEntry, gone: AbortSignal): Promise<PlannedFilter | { readonly problem: Problem }> {
+  async plan(entry: ResolvedEntry, disconnected: AbortSignal): Promise<PlannedFilter | { readonly problem: Problem }> {
     try {
       const endsAtMs = this.options.clock.nowMs() + FETCH_FILTER_MS_MAX;
-      return this.filters.find(entry) ?? (await this.filters.plan(entry, endsAtMs, gone));
+      return this.filters.find(entry) ?? (await this.filters.plan(entry, endsAtMs, disconnected));
     } catch (thrown) {
       return { problem: this.problemOf(thrown) };
     }
   }
 
-  async filter(requests: readonly FetchFilterRequest[], gone: AbortSignal): Promise<FilterResult[]> {
+  async filter(requests: readonly FetchFilterRequest[], disconnected: AbortSignal): Promise<FilterResult[]> {
     const endsAtMs = this.options.clock.nowMs() + FETCH_FILTER_MS_MAX;
     // A request whose filter can't be planned has its result at once.
     const runs: (FilterRun | FilterResult)[] = [];
     for (const request of requests) {
       try {
-        const filter = this.filters.find(request.entry) ?? (await this.filters.plan(request.entry, endsAtMs, gone));
+        const filter =
+          this.filters.find(request.entry) ?? (await this.filters.plan(request.entry, endsAtMs, disconnected));
         runs.push(new FilterRun(request, filter));
       } catch (thrown) {
         runs.push({ problem: this.problemOf(thrown) });
@@ -110,7 +111,7 @@ export class FetchFilter implements FiltersFetches {
       this.stops.apply(run);
     }
     try {
-      await this.finishRuns(unfinished, endsAtMs, gone);
+      await this.finishRuns(unfinished, endsAtMs, disconnected);
     } catch (thrown) {
       const problem = this.problemOf(thrown);
       for (const run of unfinished) run.fail(problem);
@@ -125,14 +126,14 @@ export class FetchFilter implements FiltersFetches {
   }
 
   /** Goes on until `unfinished` is empty. Throws a `Refusal` if it gets no turn. */
-  private async finishRuns(unfinished: Set<FilterRun>, endsAtMs: number, gone: AbortSignal): Promise<void> {
+  private async finishRuns(unfinished: Set<FilterRun>, endsAtMs: number, disconnected: AbortSignal): Promise<void> {
     while (unfinished.size > 0) {
       const { owners, awaited } = this.nextWork(unfinished, endsAtMs);
       if (owners.length === 0) {
         await this.waitFor(awaited, endsAtMs);
         continue;
       }
-      await this.turns.take(`filter ${owners[0]!.filter.serial}`, gone, () => {
+      await this.turns.take(`filter ${owners[0]!.filter.serial}`, disconnected, () => {
         let endTurn!: () => void;
         const ended = new Promise<void>((resolve) => (endTurn = resolve));
         // Other fetches may have done the work during the wait for the turn.

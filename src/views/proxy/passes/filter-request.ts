@@ -58,9 +58,9 @@ export interface FiltersFetches {
   /**
    * Returns one result for each request. It never rejects, and no worker reads the requests' bytes after it resolves.
    */
-  filter(requests: readonly FetchFilterRequest[], gone: AbortSignal): Promise<FilterResult[]>;
+  filter(requests: readonly FetchFilterRequest[], disconnected: AbortSignal): Promise<FilterResult[]>;
   /** Returns the filter that view logs go by, or why it can't run. It never rejects. */
-  plan(entry: ResolvedEntry, gone: AbortSignal): Promise<PlannedFilter | { readonly problem: Problem }>;
+  plan(entry: ResolvedEntry, disconnected: AbortSignal): Promise<PlannedFilter | { readonly problem: Problem }>;
   /** Returns the filter if it is planned already. */
   find(entry: ResolvedEntry): PlannedFilter | undefined;
   readonly costly: CostlyRecords;

@@ -61,9 +61,9 @@ export class PlannedFilters {
   }
 
   /** Throws a `Refusal` if this version can't run the filter, or if the registry doesn't give its schemas in time. */
-  async plan(resolved: ResolvedEntry, deadlineAtMs: number, gone: AbortSignal): Promise<PlannedFilter> {
+  async plan(resolved: ResolvedEntry, deadlineAtMs: number, disconnected: AbortSignal): Promise<PlannedFilter> {
     const entry = planResolvedFilter({ id: '', group: '' }, resolved, '');
-    const schemas = (await this.fetched?.complete([], [entry], { deadlineAtMs, signals: [gone] })) ?? [];
+    const schemas = (await this.fetched?.complete([], [entry], { deadlineAtMs, signals: [disconnected] })) ?? [];
     const filter = this.find(resolved) ?? {
       serial: programs,
       entry,

@@ -57,7 +57,7 @@ export class Turns {
   }
 
   /** Waits for a turn, or throws a `Refusal`. `work` may then `run` one task. `shard` may also name a filter. */
-  async take<T>(shard: string, gone: AbortSignal, work: () => Promise<T>): Promise<T> {
+  async take<T>(shard: string, disconnected: AbortSignal, work: () => Promise<T>): Promise<T> {
     const { admission, clock } = this.#options;
     const permits: Permit[] = [];
     try {
@@ -65,7 +65,7 @@ export class Turns {
       for (const semaphore of [...(isLive ? [] : [this.#byFilter]), this.#queue, admission.tasks, admission.turns]) {
         const name = isLive || semaphore === this.#byFilter ? shard : SHARD;
         const ask = { shard: name, units: 1, deadlineAtMs: clock.nowMs() + DEADLINE_MS_DEFAULT };
-        const entry = (await acquire(semaphore, ask, clock, gone)) ?? refuseClientGone();
+        const entry = (await acquire(semaphore, ask, clock, disconnected)) ?? refuseClientGone();
         permits.push('permit' in entry ? entry.permit : refusePermit(entry.refusal));
       }
       return await work();

@@ -59,7 +59,7 @@ export class ViewLogs {
   readonly #sweeps: NodeJS.Timeout;
   /** By `HOST:PORT`. */
   readonly #brokers = new Map<string, Broker>();
-  readonly #connections = new WeakMap<FetchCall['gone'], Connection>();
+  readonly #connections = new WeakMap<FetchCall['disconnected'], Connection>();
 
   constructor(options: FilteringOptions) {
     const { settings, clock, metrics, groupMonitor, log, onFault } = options;
@@ -216,12 +216,12 @@ export class ViewLogs {
     return reader;
   }
 
-  #connectionOf({ gone }: FetchCall): Connection {
-    const known = this.#connections.get(gone);
+  #connectionOf({ disconnected }: FetchCall): Connection {
+    const known = this.#connections.get(disconnected);
     if (known !== undefined) return known;
     const connection: Connection = { readers: new Map(), positionCount: 0, read: undefined };
-    this.#connections.set(gone, connection);
-    gone.addEventListener('abort', () => {
+    this.#connections.set(disconnected, connection);
+    disconnected.addEventListener('abort', () => {
       this.#leave(connection);
       connection.read?.noteGone();
     });

@@ -336,7 +336,7 @@ export class ViewRead implements PositionFetch {
       const ready = mayMove ? new ReadyRecords(this, member, log, catalog?.viewNamed(view.name)) : undefined;
       answers.push({ key, asked, sent, view, fetched, leaderEpoch, answeredAtMs, ready });
     }
-    if (hasMatches) rounds?.noteReply(this.#call.gone, this.#members.length);
+    if (hasMatches) rounds?.noteReply(this.#call.disconnected, this.#members.length);
     return { answers, quiet };
   }
 

@@ -49,12 +49,12 @@ export function successorsIn(
     const passed = ignored.map(bareName);
     const lacking = (some: ReadonlySet<string>, other: ReadonlySet<string>): string[] =>
       [...some].filter((name) => !other.has(name) && !passed.includes(name));
-    const [gone, added] = [lacking(before, after), lacking(after, before)];
+    const [disconnected, added] = [lacking(before, after), lacking(after, before)];
     const renamed = Math.min(
-      gone.filter((name) => renamable.some((one) => bareName(one) === name)).length,
+      disconnected.filter((name) => renamable.some((one) => bareName(one) === name)).length,
       added.length,
     );
-    return Math.max(gone.length, added.length) - renamed <= share * Math.max(before.size, after.size);
+    return Math.max(disconnected.length, added.length) - renamed <= share * Math.max(before.size, after.size);
   };
   const isAlikeAround = (to?: Place): boolean => {
     const recurs = to !== undefined && oldValues.has(textOf(now.at(to)));

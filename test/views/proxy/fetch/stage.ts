@@ -96,7 +96,7 @@ export class FetchStage {
   readonly graceLines: string[] = [];
   /** The broker's answer to Winnow's own question where a log ends. */
   rangesOf: OffsetLookup['ranges'] = () => Promise.reject(new Refusal({ code: 'unavailable', detail: 'No answer.' }));
-  readonly #gone = new AbortController().signal;
+  readonly #disconnected = new AbortController().signal;
   readonly #clock = { ms: 0, nowMs: () => this.#clock.ms as number };
   #handle!: FetchHandler;
 
@@ -248,7 +248,7 @@ export class FetchStage {
       clientId: 'till',
       software: this.software,
       body: Buffer.from(requests.write(request, version)),
-      gone: this.#gone,
+      disconnected: this.#disconnected,
       audit: {
         noteRead: (read, records) => void this.audited.push({ ...read, records }),
         noteForbidden: (read) => void this.audited.push({ ...read, isForbidden: true }),

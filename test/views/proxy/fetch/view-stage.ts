@@ -151,7 +151,7 @@ export class Consumer {
   partition: Message = {};
   readonly #views: ViewStage;
   readonly #library: Library;
-  readonly #gone = new AbortController().signal;
+  readonly #disconnected = new AbortController().signal;
 
   constructor(views: ViewStage, library: Library, positions: Record<string, number>) {
     this.#views = views;
@@ -171,7 +171,7 @@ export class Consumer {
     });
     const call: Partial<FetchCall> = {
       software,
-      gone: this.#gone,
+      disconnected: this.#disconnected,
       topicNamed: (id) => views.nameOf(id),
       hasLoginEnded: () => false,
       paceSeeks: async () => undefined,

@@ -145,9 +145,9 @@ describe('turns', () => {
 
   test('a client that is gone gets no further turn', async () => {
     const stage = inPairs();
-    const gone = new AbortController();
-    stage.onTask = () => gone.abort();
-    await stage.fetchFilter.filter([requestOf({ entry: stage.group('n == 1'), records })], gone.signal);
+    const disconnected = new AbortController();
+    stage.onTask = () => disconnected.abort();
+    await stage.fetchFilter.filter([requestOf({ entry: stage.group('n == 1'), records })], disconnected.signal);
     expect(stage.tasks).toHaveLength(1);
   });
 

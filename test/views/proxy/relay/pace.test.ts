@@ -9,12 +9,12 @@ function scene() {
   const clock = { atMs: 0, nowMs: () => clock.atMs };
   const pace = new Pace(clock);
   const connect = (client = 'app') => {
-    const gone = new AbortController();
+    const disconnected = new AbortController();
     const ask = (kind: PacedKind = 'seek', partitions: readonly NamedPartition[] = ONE): number =>
-      pace.charge(gone.signal, client, kind, partitions);
+      pace.charge(disconnected.signal, client, kind, partitions);
     /** Uses up the allowance. */
     const flood = (): number[] => Array.from({ length: 20 }, () => ask());
-    return { ask, flood, close: () => gone.abort() };
+    return { ask, flood, close: () => disconnected.abort() };
   };
   return { clock, connect };
 }

@@ -17,5 +17,5 @@ it('a Fetch ends if its client leaves while new connections are let in', async (
   await until(() => expect(relay.request).toBeDefined());
   await reader.disconnect();
   await reply;
-  await until(() => expect(relay.gone.signal.aborted).toBe(true));
+  await until(() => expect(relay.disconnected.signal.aborted).toBe(true));
 });
