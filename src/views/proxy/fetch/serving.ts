@@ -26,7 +26,7 @@ import { problemWait, schemaWait, stopOf, stopWait } from './group-stops.js';
 import type { FilteringOptions } from '../fetch-options.js';
 import type { FilteredSelection, ReaderOfTopic, Selection, Selections } from './selections.js';
 import type { Warnings } from './warnings.js';
-import { NONE_ABORTED } from '../view-logs/kept-log.js';
+import { NONE_ABORTED } from '../view-logs/fetch-cache.js';
 import { mayMislead } from '../views/lost-views.js';
 import { compressionFor } from './compression.js';
 import { Departures } from './departures.js';

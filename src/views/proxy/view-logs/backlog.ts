@@ -17,7 +17,7 @@ import type { Clock } from '../../../core/clock.js';
 import type { Base } from './base.js';
 import type { BatchMemory } from './batch-memory.js';
 import type { Filling } from './filling.js';
-import { type KeptLog, type LogReader, wake } from './kept-log.js';
+import { type FetchCache, type LogReader, wake } from './fetch-cache.js';
 import {
   CATCH_UP_FETCHES,
   CATCH_UP_TURN_MS,
@@ -55,7 +55,7 @@ export class Backlog {
   readonly #filling: Filling;
   readonly #memory: BatchMemory;
   readonly #clock: Clock;
-  readonly #behind = new Map<KeptLog, Behind>();
+  readonly #behind = new Map<FetchCache, Behind>();
   /** By view: the bytes that it has got more than others. A view without a lead has no entry. */
   readonly #leads = new Map<string, number>();
   /** The number of the fetch in which a reader last had its turn, or before which it came. */
@@ -72,7 +72,7 @@ export class Backlog {
   }
 
   /** A reader of this log lacks batches before its end. */
-  note(base: Base, log: KeptLog): void {
+  note(base: Base, log: FetchCache): void {
     if (!this.#behind.has(log)) this.#behind.set(log, { base, from: -1, offsetsPerFetch: 0, turnBeganAtMs: 0 });
     if (!this.#isRunning) void this.#loop();
   }
@@ -181,7 +181,7 @@ function addTo(sums: Map<string, number>, key: string, amount: number): void {
 }
 
 /** A broker answers only one entry for a partition, so its gaps take turns. The first of `gaps` has the best claim. */
-function takeTurn(log: KeptLog, gaps: readonly Gap[], behind: Behind, nowMs: number): Gap | undefined {
+function takeTurn(log: FetchCache, gaps: readonly Gap[], behind: Behind, nowMs: number): Gap | undefined {
   const fetched = log.pieceAt(behind.from);
   if (fetched !== undefined) behind.offsetsPerFetch = fetched.next - fetched.from;
   // The gap that has the turn has moved on to here.
@@ -196,7 +196,7 @@ function takeTurn(log: KeptLog, gaps: readonly Gap[], behind: Behind, nowMs: num
   return gaps[0];
 }
 
-function gapsOf(log: KeptLog, nowMs: number, hasEnough: (reader: LogReader) => boolean): Gap[] {
+function gapsOf(log: FetchCache, nowMs: number, hasEnough: (reader: LogReader) => boolean): Gap[] {
   const gaps: Gap[] = [];
   for (const reader of log.readers) {
     const { ownPassAt, unjudged, windowBytes } = reader;

@@ -13,7 +13,7 @@ import { KAFKA_ERRORS } from '../../../connectors/kafka/protocol/error-codes.js'
 import { BrokerFault } from '../../../connectors/remote/retries.js';
 import type { Base as BaseName } from '../exchange.js';
 import type { FetchedPartition } from '../fetch-messages.js';
-import { type Isolation, KeptLog } from './kept-log.js';
+import { type Isolation, FetchCache } from './fetch-cache.js';
 import { BASE_KEPT_MS, FALLBACK_MS_MAX, FALLBACK_MS_MIN, LOG_KEPT_MS, RETRY_MS_MAX, UNCLAIMED_MS } from './limits.js';
 import type { BrokerClient } from './broker-client.js';
 
@@ -37,7 +37,7 @@ export class Base {
   readonly id: string;
   readonly brokerClient: BrokerClient;
   /** By partition and isolation. */
-  readonly logs = new Map<string, KeptLog>();
+  readonly logs = new Map<string, FetchCache>();
   /** True if the last failure was that the broker lacks a topic with this id. */
   isGone = false;
   readonly #options: BaseOptions;
@@ -78,7 +78,7 @@ export class Base {
   }
 
   /** Returns the log for a reader that the broker has just answered without an error, unless that answer is outdated. */
-  logFor(answer: FetchedPartition, leaderEpoch: number, isCommitted: boolean): KeptLog | undefined {
+  logFor(answer: FetchedPartition, leaderEpoch: number, isCommitted: boolean): FetchCache | undefined {
     const { index } = answer;
     const nowMs = this.#options.clock.nowMs();
     if (nowMs < this.#retryAtMs) return undefined;
@@ -91,7 +91,7 @@ export class Base {
     const isolation = this.#transactional.has(index) ? own : 'both';
     let log = this.logs.get(keyOf(index, isolation));
     if (log === undefined)
-      this.logs.set(keyOf(index, isolation), (log = new KeptLog(this.topic, index, leaderEpoch, isolation)));
+      this.logs.set(keyOf(index, isolation), (log = new FetchCache(this.topic, index, leaderEpoch, isolation)));
     log.noteAnswer(answer, 0, nowMs);
     return log;
   }
@@ -117,7 +117,7 @@ export class Base {
     this.#options.onFallback(this.topic, undefined);
   }
 
-  end(log: KeptLog): void {
+  end(log: FetchCache): void {
     if (log.hasEnded) return;
     this.logs.delete(keyOf(log.index, log.isolation));
     log.close();
@@ -165,7 +165,7 @@ export class Base {
     return isUnused;
   }
 
-  logsOf(index: number): KeptLog[] {
+  logsOf(index: number): FetchCache[] {
     return (['both', 'committed', 'uncommitted'] as const).flatMap((one) => this.logs.get(keyOf(index, one)) ?? []);
   }
 }

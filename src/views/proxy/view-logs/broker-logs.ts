@@ -4,7 +4,7 @@ import { Backlog } from './backlog.js';
 import type { Base } from './base.js';
 import type { BatchMemory } from './batch-memory.js';
 import type { Filling } from './filling.js';
-import type { KeptLog } from './kept-log.js';
+import type { FetchCache } from './fetch-cache.js';
 import { LogFetcher } from './log-fetch.js';
 import type { BrokerClient } from './broker-client.js';
 import { Rounds } from './rounds.js';
@@ -30,7 +30,7 @@ export class BrokerLogs {
   }
 
   /** Sees to it that a log gets its batches from `from` on. With `needsPass`, those that it has are filtered too. */
-  want(base: Base, log: KeptLog, from: number, needsPass: boolean, nowMs: number): void {
+  want(base: Base, log: FetchCache, from: number, needsPass: boolean, nowMs: number): void {
     const missing = log.firstMissing(from);
     if (needsPass && missing !== from) this.#filling.note(log, from >= (log.tail?.from ?? Infinity));
     if (missing === undefined) return;

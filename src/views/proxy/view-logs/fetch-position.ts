@@ -16,7 +16,7 @@ import type { PlannedFilter } from '../passes/planned-filters.js';
 import type { ResultMemory } from '../passes/result-memory.js';
 import type { Base } from './base.js';
 import type { BrokerLogs } from './broker-logs.js';
-import type { KeptLog, LogReader, Sleeper } from './kept-log.js';
+import type { FetchCache, LogReader, Sleeper } from './fetch-cache.js';
 import { FIRST_WINDOW_BYTES, LOG_TRUSTED_MS, OWN_FETCH_BYTES, READER_ACTIVE_MS, WINDOW_GROWTH } from './limits.js';
 import type { FetchReply } from './broker-client.js';
 import type { ViewLog, ViewLogReader } from './view-log.js';
@@ -24,7 +24,7 @@ import type { ViewLog, ViewLogReader } from './view-log.js';
 export type PositionState =
   /** Until the broker has answered the reader's own offset and epoch. */
   | { readonly is: 'checking' }
-  | { readonly is: 'reading'; readonly log: KeptLog; readonly source: BrokerLogs }
+  | { readonly is: 'reading'; readonly log: FetchCache; readonly source: BrokerLogs }
   | { readonly is: 'refused'; readonly answer: FetchedPartition; readonly endpoints: FetchReply['endpoints'] }
   | { readonly is: 'outdated' };
 
@@ -45,7 +45,7 @@ export interface PositionOwner {
   readonly isFull: boolean;
   noteWaiting(bytes: number): void;
   bytesAhead(nowMs: number): number;
-  sourceOf(log: KeptLog): BrokerLogs;
+  sourceOf(log: FetchCache): BrokerLogs;
 }
 
 const CHECKING: PositionState = { is: 'checking' };
@@ -210,7 +210,7 @@ export class FetchPosition implements LogReader, ViewLogReader {
   }
 
   /** Ends its check. Without a log, it is worth asking again. */
-  join(log: KeptLog | undefined, nowMs: number): void {
+  join(log: FetchCache | undefined, nowMs: number): void {
     if (this.#state.is !== 'checking') return;
     if (log === undefined) return this.leave();
     this.#state = { is: 'reading', log, source: this.owner.sourceOf(log) };

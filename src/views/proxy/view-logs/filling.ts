@@ -14,7 +14,7 @@ import type { TopicPrograms } from '../passes/topic-programs.js';
 import { Unjudged } from '../passes/unjudged.js';
 import type { PassOutcome, ViewPass } from '../passes/view-passes.js';
 import type { BatchMemory } from './batch-memory.js';
-import { type KeptLog, type Piece, wake } from './kept-log.js';
+import { type FetchCache, type Piece, wake } from './fetch-cache.js';
 import { OWN_FETCH_BYTES, PART_BYTES, TASK_BYTES_MIN, TASK_PASSES_MAX } from './limits.js';
 import { Stretch, type ViewLog } from './view-log.js';
 
@@ -29,10 +29,10 @@ interface Lane {
 }
 
 /** The logs that may need passes, each with the lowest offset to look at. */
-type Work = Map<KeptLog, number>;
+type Work = Map<FetchCache, number>;
 
 interface PlannedPass extends ViewPass {
-  readonly log: KeptLog;
+  readonly log: FetchCache;
   readonly piece: Piece;
   /** In the order of the filters. */
   readonly members: readonly { readonly view: ViewLog; readonly reserved: Stretch }[];
@@ -46,14 +46,14 @@ export class Filling {
   /** The logs whose readers have found pieces that nobody filters. */
   #noted: Work = new Map();
   /** The logs whose readers haven't heard of their last round yet. */
-  readonly #unwoken = new Set<KeptLog>();
+  readonly #unwoken = new Set<FetchCache>();
   #isPumping = false;
   /** By log: the latest piece of its backlog, until that is filtered. Its readers ask again then. */
-  readonly #filling = new Map<KeptLog, Piece>();
+  readonly #filling = new Map<FetchCache, Piece>();
   /** What waits for each trial. The piece is held, because one that is too large to be kept would go. */
-  readonly #apart = new Map<SharedProgram, Map<KeptLog, Piece>>();
+  readonly #apart = new Map<SharedProgram, Map<FetchCache, Piece>>();
   /** By log: the offset of the pass that last filled a task. Readers beyond the next gap in its pieces come next. */
-  readonly #turns = new WeakMap<KeptLog, number>();
+  readonly #turns = new WeakMap<FetchCache, number>();
 
   constructor(memory: BatchMemory, options: FilteringOptions) {
     this.#memory = memory;
@@ -61,7 +61,7 @@ export class Filling {
   }
 
   /** Filters the pieces of a round, and wakes their readers. It never rejects. */
-  async fillRound(pieces: ReadonlyMap<KeptLog, Piece>): Promise<void> {
+  async fillRound(pieces: ReadonlyMap<FetchCache, Piece>): Promise<void> {
     for (const log of pieces.keys()) this.#unwoken.add(log);
     await this.#fill(pieces, this.#live);
     // A log has no pass if its readers have no filter yet, or run passes of their own.
@@ -69,14 +69,14 @@ export class Filling {
   }
 
   /** The same for a backlog. It begins once the pieces `before` these are done. */
-  async fillBacklog(pieces: ReadonlyMap<KeptLog, Piece>, before: Promise<void> | undefined): Promise<void> {
+  async fillBacklog(pieces: ReadonlyMap<FetchCache, Piece>, before: Promise<void> | undefined): Promise<void> {
     for (const [log, piece] of pieces) this.#filling.set(log, piece);
     await before;
     await this.#fill(pieces, this.#behind);
     for (const [log, piece] of pieces) if (this.#filling.get(log) === piece) this.#filling.delete(log);
   }
 
-  async #fill(pieces: ReadonlyMap<KeptLog, Piece>, lane: Lane): Promise<void> {
+  async #fill(pieces: ReadonlyMap<FetchCache, Piece>, lane: Lane): Promise<void> {
     const parts: Work[] = [];
     let bytes = Infinity;
     const partBytes = partBytesOf(pieces, this.#options.fetchFilter.viewPasses.workers);
@@ -92,7 +92,7 @@ export class Filling {
   }
 
   /** A reader of this log needs a pass over a piece that is there. */
-  note(log: KeptLog, isLive: boolean): void {
+  note(log: FetchCache, isLive: boolean): void {
     // A reader at the end may have missed a round, and must not wait for the backlog.
     if (this.#filling.has(log) && !isLive) return;
     this.#noted.set(log, 0);
@@ -172,7 +172,7 @@ export class Filling {
 
   /** Plans the pass for the slowest reader from `fromMin` on that has a piece to go on with. */
   #planPass(
-    log: KeptLog,
+    log: FetchCache,
     fromMin: number,
     lane: Lane,
     programs: TopicPrograms,
@@ -224,11 +224,11 @@ export class Filling {
   }
 
   /** A trial is handed to its own lane. */
-  #isInLane(program: SharedProgram, log: KeptLog, piece: Piece, lane: Lane): boolean {
+  #isInLane(program: SharedProgram, log: FetchCache, piece: Piece, lane: Lane): boolean {
     if (lane.trial !== undefined) return program === lane.trial;
     if (!program.isTrial) return true;
     const isRunning = this.#apart.has(program);
-    const held = this.#apart.get(program) ?? new Map<KeptLog, Piece>();
+    const held = this.#apart.get(program) ?? new Map<FetchCache, Piece>();
     if (!held.has(log)) {
       this.#memory.hold(piece.block);
       this.#apart.set(program, held.set(log, piece));
@@ -240,7 +240,7 @@ export class Filling {
   #settle(passes: readonly PlannedPass[], outcomes: readonly PassOutcome[], work: Work, lane: Lane): void {
     const { clock, fetchFilter } = this.#options;
     const nowMs = clock.nowMs();
-    const logs = new Set<KeptLog>();
+    const logs = new Set<FetchCache>();
     for (const [index, pass] of passes.entries()) {
       const { log, piece, members } = pass;
       const outcome = outcomes[index] ?? { is: 'failed' };
@@ -305,7 +305,7 @@ function giveResults(pass: PlannedPass, outcome: Extract<PassOutcome, { is: 'jud
 }
 
 /** PERF: with more parts than workers, a task would always wait, and so cut every turn down to one slice. */
-function partBytesOf(pieces: ReadonlyMap<KeptLog, Piece>, workers: number): number {
+function partBytesOf(pieces: ReadonlyMap<FetchCache, Piece>, workers: number): number {
   // One worker keeps up with a reader that is alone, and a second one would only add CPU time.
   if (hasOneReader(pieces.keys())) return Infinity;
   let bytes = 0;
@@ -313,7 +313,7 @@ function partBytesOf(pieces: ReadonlyMap<KeptLog, Piece>, workers: number): numb
   return Math.max(PART_BYTES, bytes / workers);
 }
 
-function hasOneReader(logs: Iterable<KeptLog>): boolean {
+function hasOneReader(logs: Iterable<FetchCache>): boolean {
   let only: unknown;
   for (const log of logs) for (const { sleeper } of log.readers) if (sleeper !== (only ??= sleeper)) return false;
   return true;

@@ -10,13 +10,13 @@ import { type FetchedPartition, inOrderOf } from '../fetch-messages.js';
 import { firstMissed } from '../missed.js';
 import type { Base } from './base.js';
 import type { BatchMemory, Block } from './batch-memory.js';
-import { type KeptLog, NONE_ABORTED, type Piece } from './kept-log.js';
+import { type FetchCache, NONE_ABORTED, type Piece } from './fetch-cache.js';
 import { GAP_MARGIN, OWN_FETCH_BYTES, OWN_FETCH_SHARE, OWN_PARTITION_BYTES, ROUND_WAIT } from './limits.js';
 import type { BrokerClient } from './broker-client.js';
 
 export interface WantedLog {
   readonly base: Base;
-  readonly log: KeptLog;
+  readonly log: FetchCache;
   readonly from: number;
   /** The most that its readers have use for, if that is known. */
   readonly windowBytes?: number;
@@ -27,7 +27,7 @@ export interface WantedLog {
 /** An answer whose pieces are in their logs. Release its block when they are filtered. */
 export interface Landed {
   readonly block: Block | undefined;
-  readonly pieces: ReadonlyMap<KeptLog, Piece>;
+  readonly pieces: ReadonlyMap<FetchCache, Piece>;
 }
 
 /** Any reader would get these errors too, and gets them by asking again. */
@@ -81,7 +81,7 @@ export class LogFetcher {
       const bytes = Math.min(shareBytes, windowBytes, GAP_MARGIN * log.gapBytes(from), log.pace.bytesMax);
       return { topic: isByName ? base.topic : base.id, index, leaderEpoch, offset: BigInt(from), bytesMax: bytes };
     });
-    const pieces = new Map<KeptLog, Piece>();
+    const pieces = new Map<FetchCache, Piece>();
     let block: Block | undefined;
     try {
       const isSlowed = wanted.some(({ log, from }) => log.pace.isSlowed && from < log.end);

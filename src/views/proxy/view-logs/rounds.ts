@@ -13,7 +13,7 @@ import type { FilteringOptions } from '../fetch-options.js';
 import type { Base } from './base.js';
 import type { BatchMemory } from './batch-memory.js';
 import type { Filling } from './filling.js';
-import { type KeptLog, type Piece, wake } from './kept-log.js';
+import { type FetchCache, type Piece, wake } from './fetch-cache.js';
 import { CROWD_READERS_MIN, ROUND_CONNECTIONS, TAIL_IDLE_MS } from './limits.js';
 import type { LogFetcher, WantedLog } from './log-fetch.js';
 import { RoundRest, type RoundSize } from './round-rest.js';
@@ -31,7 +31,7 @@ export class Rounds {
   readonly #filling: Filling;
   readonly #memory: BatchMemory;
   readonly #options: FilteringOptions;
-  readonly #followed = new Map<KeptLog, Followed>();
+  readonly #followed = new Map<FetchCache, Followed>();
   /** The connections that are free, and how many of the others are resting, or have their answer filtered. */
   readonly #free = Array.from({ length: ROUND_CONNECTIONS }, (_, at) => ROUND_CONNECTIONS - at);
   #resting = 0;
@@ -51,7 +51,7 @@ export class Rounds {
   }
 
   /** Has the rounds fetch the end of a log, for some time from now. */
-  follow(base: Base, log: KeptLog, nowMs: number): void {
+  follow(base: Base, log: FetchCache, nowMs: number): void {
     const followed = this.#followed.get(log);
     if (followed === undefined) this.#followed.set(log, { base, awaitedAtMs: nowMs, isBusy: false });
     else followed.awaitedAtMs = nowMs;
@@ -98,7 +98,7 @@ export class Rounds {
       this.#filtering -= 1;
       void this.#watchCatalog();
     }
-    const behind: KeptLog[] = [];
+    const behind: FetchCache[] = [];
     for (const { log } of wanted) {
       this.#followed.get(log)!.isBusy = false;
       if (log.tail === undefined) behind.push(log);
@@ -161,12 +161,12 @@ function offsetsIn(pieces: Iterable<Piece>): number {
   return offsets;
 }
 
-function crowdReadersOf(logs: Iterable<KeptLog>): number {
+function crowdReadersOf(logs: Iterable<FetchCache>): number {
   let readers = 0;
   for (const log of logs) if (log.readers.size >= CROWD_READERS_MIN) readers += log.readers.size;
   return readers;
 }
 
-function askForMore(logs: readonly KeptLog[], nowMs: number): void {
+function askForMore(logs: readonly FetchCache[], nowMs: number): void {
   for (const log of logs) for (const reader of log.readers) reader.askForMore(nowMs);
 }

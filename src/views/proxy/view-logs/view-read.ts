@@ -41,7 +41,7 @@ import type { PlannedFilter } from '../passes/planned-filters.js';
 import type { StallCause } from '../stall-causes.js';
 import type { BatchMemory } from './batch-memory.js';
 import type { FetchPosition, PositionFetch } from './fetch-position.js';
-import type { KeptLog, Piece } from './kept-log.js';
+import type { FetchCache, Piece } from './fetch-cache.js';
 import {
   CROWD_MARKER_MS,
   CROWD_READERS_MIN,
@@ -97,7 +97,7 @@ export class ReadyRecords {
   /** The view as it was before the filter was looked up. */
   readonly #view: StoredView | undefined;
 
-  constructor(read: ViewRead, member: Member, log: KeptLog, view: StoredView | undefined) {
+  constructor(read: ViewRead, member: Member, log: FetchCache, view: StoredView | undefined) {
     this.bytes = member.position.matchBytes + PROGRESS_BATCH_BYTES;
     this.#read = read;
     this.#member = member;
@@ -367,7 +367,7 @@ export class ViewRead implements PositionFetch {
   }
 
   /** Keeps the batches for a pass of the reader's own. Returns false if they aren't there. */
-  #hold(log: KeptLog, offset: number): boolean {
+  #hold(log: FetchCache, offset: number): boolean {
     const piece = log.pieceAt(offset);
     if (piece === undefined || this.#held?.has(piece)) return piece !== undefined;
     (this.#held ??= new Set()).add(piece);

@@ -6,7 +6,7 @@ import type { PlannedFilter } from '../passes/planned-filters.js';
 import type { ResultMemory } from '../passes/result-memory.js';
 import type { BrokerLogs } from './broker-logs.js';
 import type { FetchPosition, PositionOwner } from './fetch-position.js';
-import type { KeptLog } from './kept-log.js';
+import type { FetchCache } from './fetch-cache.js';
 import { PIECES_AHEAD, READER_SHARE_MAX } from './limits.js';
 
 export class ViewReader implements PositionOwner {
@@ -44,7 +44,7 @@ export class ViewReader implements PositionOwner {
     return this.#waitingBytes >= this.memory.bytesMax * READER_SHARE_MAX;
   }
 
-  sourceOf({ isolation }: KeptLog): BrokerLogs {
+  sourceOf({ isolation }: FetchCache): BrokerLogs {
     return this.#sources[isolation === 'committed' ? 1 : 0];
   }
 

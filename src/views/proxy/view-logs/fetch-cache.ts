@@ -74,7 +74,7 @@ interface Tail {
 
 export const NONE_ABORTED: FetchedPartition['aborted'] = [];
 
-export class KeptLog {
+export class FetchCache {
   readonly topic: string;
   readonly index: number;
   readonly leaderEpoch: number;
@@ -281,11 +281,11 @@ export class KeptLog {
 }
 
 /** Calls each Fetch that reads these logs once. */
-export function wake(logs: Iterable<KeptLog>): void {
+export function wake(logs: Iterable<FetchCache>): void {
   for (const sleeper of sleepersOf(logs)) sleeper.look();
 }
 
-function sleepersOf(logs: Iterable<KeptLog>): Set<Sleeper> {
+function sleepersOf(logs: Iterable<FetchCache>): Set<Sleeper> {
   const sleepers = new Set<Sleeper>();
   for (const log of logs) for (const { sleeper } of log.readers) sleepers.add(sleeper);
   return sleepers;
