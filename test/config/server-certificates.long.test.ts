@@ -12,7 +12,7 @@ import { findServerFaults } from '../../src/config/server-certificate.js';
 import type { ServerTls } from '../../src/config/tls-settings.js';
 import { WALL_CLOCK } from '../../src/core/clock.js';
 import { TlsPort } from '../../src/server/http/tls-port.js';
-import { greeterOf } from '../../src/views/proxy/transport.js';
+import { createAcceptor } from '../../src/views/proxy/transport.js';
 import { type Identity, issueIdentity } from '../support/certificates.js';
 import { newFolder, removeFolders, writeUnder } from '../support/scan/column-store.js';
 
@@ -70,7 +70,7 @@ const PORTS: Record<string, Port> = {
     return (socket) => port.greet(socket, 60_000, (secure) => secure.end(port.refusalOf(secure) ? 'out' : 'in'));
   },
   kafka(tls, renewals) {
-    const greet = greeterOf({ tls, logins_file: '' } as never, () => undefined, { renewals, onNames() {} });
+    const greet = createAcceptor({ tls, logins_file: '' } as never, () => undefined, { renewals, onNames() {} });
     return (socket) => greet(socket, (secure, { subject }) => secure.end(subject === undefined ? 'out' : 'in'));
   },
 };

@@ -79,7 +79,7 @@ async function checkFiles(config: Config): Promise<void> {
       'warning: auth.groups is empty, so nobody who signs in at auth.oidc_issuer has any permissions',
     );
   if (kafka !== undefined) {
-    (await import('../../views/proxy/transport.js')).greeterOf(kafka, ignore, { renewals, onNames: ignore });
+    (await import('../../views/proxy/transport.js')).createAcceptor(kafka, ignore, { renewals, onNames: ignore });
     if (kafka.logins_file !== '')
       (await import('../../config/logins-file.js')).followLoginsFile(kafka, renewals, ignore);
     const fault = (await import('../../config/certified-names.js')).CertifiedNames.of(kafka)?.bootstrapFault();

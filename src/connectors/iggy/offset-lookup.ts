@@ -33,7 +33,7 @@ export class IggyOffsetLookup implements OffsetLookup {
   async ranges(topic: TopicName, wanted: WantedRanges = {}): Promise<TopicRanges> {
     if (this.#down !== undefined) throw this.#down;
     const indexes = wanted.indexes && new Set(wanted.indexes);
-    const sizes = await this.#briefly(() => this.#server.listed(topic)).catch((thrown: unknown) => {
+    const sizes = await this.#withShortTimeout(() => this.#server.listed(topic)).catch((thrown: unknown) => {
       const refusal = asRefusal(thrown);
       // A final fault comes at once, and may concern only this topic.
       if (refusal.problem.retryable !== false) this.#down = refusal;
@@ -50,7 +50,7 @@ export class IggyOffsetLookup implements OffsetLookup {
   }
 
   async ends(topic: TopicName): Promise<(number | undefined)[]> {
-    const sizes = await this.#briefly(() => this.#server.listed(topic), 0).catch(() => null);
+    const sizes = await this.#withShortTimeout(() => this.#server.listed(topic), 0).catch(() => null);
     const ends = (sizes ?? []).map(async (size, partition) => {
       const confirmed = await ifTold(this.#disconnected, () => this.#server.confirmed({ ...topic, partition }, size));
       return confirmed?.end;
@@ -58,7 +58,7 @@ export class IggyOffsetLookup implements OffsetLookup {
     return Promise.all(ends);
   }
 
-  async #briefly<Answer>(ask: () => Promise<Answer>, retryMsMax = LOOKUP_RETRY_MS_MAX): Promise<Answer> {
+  async #withShortTimeout<Answer>(ask: () => Promise<Answer>, retryMsMax = LOOKUP_RETRY_MS_MAX): Promise<Answer> {
     const late = AbortSignal.timeout(LOOKUP_ANSWER_MS_MAX);
     try {
       return await unlessAborted(late, this.#server.settled(this.#disconnected, ask, retryMsMax));

@@ -31,7 +31,7 @@ import { Readers } from './readers.js';
 import type { RelayContext } from './relay-context.js';
 import { Relay } from './relay.js';
 import { TopicIds } from './topic-ids.js';
-import { dialerOf, type Greet, greeterOf, type OnGreeted } from './transport.js';
+import { createConnector, type Greet, createAcceptor, type OnGreeted } from './transport.js';
 import { UserConnections } from './user-connections.js';
 import type { FindsLostViews } from './views/lost-views.js';
 import { PrivateBases } from './views/private-bases.js';
@@ -96,7 +96,7 @@ export class KafkaListener {
       onNewBroker: (nodeId) => this.warnOfCertificate(this.certified?.brokerFault(nodeId)),
     });
     const watch = { renewals, onNames: (names: CertifiedNames) => this.useNames(names) };
-    this.greet = greeterOf(settings, (reason, client) => this.warn(CLOSED, reason, client), watch);
+    this.greet = createAcceptor(settings, (reason, client) => this.warn(CLOSED, reason, client), watch);
     if (settings.logins_file !== '') followLoginsFile(settings, renewals, (table) => this.useLogins(table));
     this.context = {
       settings,
@@ -118,7 +118,7 @@ export class KafkaListener {
       audit: options.audit,
       pace: new Pace(clock),
       arrivals: new Arrivals(clock),
-      dial: dialerOf(settings),
+      dial: createConnector(settings),
       logins: () => this.logins,
       hasOneBroker: () => [...this.ports.nodeIds].length < 2,
       onSaslRefused: (fields) => this.warn('a SASL request was refused', NO_SASL, fields),

@@ -62,7 +62,7 @@ export function reset(socket: Socket): void {
  * a socket thread from the start if views are fetched over it with TLS. With `kafka.fetch_once`, their readers ask the
  * broker only small questions. Without TLS, a small reply costs the main thread less to read than to be told about.
  */
-export function dialerOf({ broker, fetch_once }: ListenerSettings): Dial {
+export function createConnector({ broker, fetch_once }: ListenerSettings): Dial {
   const files = broker.tls && followedTls('kafka.broker', broker.tls);
   const optionsOf = onceForEach(({ ca }: SecureContextOptions) =>
     onceForEach(({ cert, key }: SecureContextOptions): SecureContextOptions => ({
@@ -81,7 +81,7 @@ export function dialerOf({ broker, fetch_once }: ListenerSettings): Dial {
   };
 }
 
-export function greeterOf(settings: ListenerSettings, onFault: OnHandshakeFault, watch?: CertificateWatch): Greet {
+export function createAcceptor(settings: ListenerSettings, onFault: OnHandshakeFault, watch?: CertificateWatch): Greet {
   const { tls, serverNames, logins_file, transfer_timeout } = settings;
   if (tls === undefined) return (socket, onReady) => onReady(socket, {});
   // Node tells no server name for a resumed session of TLS 1.2, which would then reach the wrong broker. And a resumed

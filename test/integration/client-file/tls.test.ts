@@ -16,7 +16,7 @@ import { followedTls } from '../../../src/config/followed-tls.js';
 import { configFrom, givenIn } from '../../../src/config/load.js';
 import { readTlsFiles } from '../../../src/config/tls-files.js';
 import { tokenFor } from '../../../src/connectors/kafka/client/tokens.js';
-import { dialerOf } from '../../../src/views/proxy/transport.js';
+import { createConnector } from '../../../src/views/proxy/transport.js';
 import { connectBroker } from '../../../src/connectors/remote/connect-broker.js';
 import { issueIdentity } from '../../support/certificates.js';
 
@@ -151,7 +151,7 @@ it("gives the listener's connections the stores and the rules", async () => {
   read(['ssl.truststore.location=ca.jks', ...OWN, 'ssl.enabled.protocols=TLSv1.2']);
   const toml = 'brokers.prod = "file:client.properties"\nkafka.listen = "127.0.0.1:9192"\nkafka.broker = "prod"';
   const { kafka } = configFrom(givenIn(toml, {}, join(folder, 'winnow.toml')));
-  const socket = dialerOf(kafka!)({ host: 'localhost', port }, undefined as never, () => undefined);
+  const socket = createConnector(kafka!)({ host: 'localhost', port }, undefined as never, () => undefined);
   socket.write('GET / HTTP/1.0\r\n\r\n');
   expect(await text(socket)).toContain('me/TLSv1.2');
 });

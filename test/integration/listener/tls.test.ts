@@ -6,7 +6,7 @@ import { type AddressInfo, connect, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { greeterOf } from '../../../src/views/proxy/transport.js';
+import { createAcceptor } from '../../../src/views/proxy/transport.js';
 import { HOST, listenTo, MIB, MockBroker, portOf, RawClient } from '../../views/proxy/relay/stage.js';
 import { makeIdentity } from '../../support/certificates.js';
 
@@ -50,7 +50,7 @@ describe('TLS', () => {
       const expired = makeIdentity(folder, 'billing', -1);
       const tls = { cert: ours.files.tls_cert, key: ours.files.tls_key, ca: expired.cert };
       const [onFault, onReady] = [vi.fn(), vi.fn()];
-      const greet = greeterOf({ tls, logins_file: '' } as never, onFault);
+      const greet = createAcceptor({ tls, logins_file: '' } as never, onFault);
       const server = createServer((socket) => greet(socket, onReady));
       onTestFinished(() => void server.close());
       await once(server.listen(0, HOST), 'listening');

@@ -138,7 +138,7 @@ export class KafkaOffsetLookup implements OffsetLookup {
   async ends(name: Topic, identity: string | undefined): Promise<(number | undefined)[]> {
     const known = this.#outlines.get(name.topic);
     if (known === undefined || known.staleAtMs <= PROCESS_CLOCK.nowMs()) {
-      const topic = await briefly(this.#cluster.jointTopic(name.topic));
+      const topic = await withShortTimeout(this.#cluster.jointTopic(name.topic));
       if (topic === undefined || topic.error !== KAFKA_ERRORS.none) return [];
       this.#outlines.set(name.topic, { ...topic, staleAtMs: PROCESS_CLOCK.nowMs() + LEADERS_AGE_MS_MAX });
     }
@@ -147,7 +147,7 @@ export class KafkaOffsetLookup implements OffsetLookup {
     const ends = leaders.map((): number | undefined => undefined);
     const asked = [...new Set(leaders)].map(async (leader) => {
       const ids = [...leaders.keys()].filter((id) => leaders[id] === leader);
-      const endOf = leader && (await briefly(this.#offsetsAt(leader, name, ids, LOG_END)));
+      const endOf = leader && (await withShortTimeout(this.#offsetsAt(leader, name, ids, LOG_END)));
       for (const id of ids) if (endOf?.(id).error === KAFKA_ERRORS.none) ends[id] = endOf(id).offset;
     });
     await unlessAborted(this.#disconnected, Promise.all(asked));
@@ -416,7 +416,7 @@ function hasRoomForTimes(asked: readonly TopicPartitions[], more: TopicPartition
 }
 
 /** Returns undefined if the broker fails or is slow. */
-function briefly<Answer>(asked: Promise<Answer>): Promise<Answer | undefined> {
+function withShortTimeout<Answer>(asked: Promise<Answer>): Promise<Answer | undefined> {
   const late = AbortSignal.timeout(LEADERS_AGE_MS_MAX);
   return unlessAborted(late, asked).catch((thrown: unknown) => {
     if (thrown instanceof BrokerFault || late.aborted) return undefined;
