@@ -143,8 +143,8 @@ export class TopicAdmin {
       const { answers, isEveryone } = await this.#askEach(topicsNamed(asked, METADATA_WITH_IDS));
       for (const [index, at] of places.entries()) {
         const seen = answers.map((answer) => answer[index]!);
-        const disconnected = seen.filter((topic) => isGone(topic, ids[at]!)).length;
-        const isAgreed = disconnected === 0 ? seen.length > 0 : disconnected === seen.length && isEveryone;
+        const deletedCount = seen.filter((topic) => isGone(topic, ids[at]!)).length;
+        const isAgreed = deletedCount === 0 ? seen.length > 0 : deletedCount === seen.length && isEveryone;
         if (isAgreed && doubted.delete(at)) topics[at] = seen[0]!;
       }
       return doubted.size === 0;
