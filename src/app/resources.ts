@@ -8,11 +8,12 @@ import { OFFSETS } from '../server/http/routes/offsets.js';
 import { SAVED_FILTERS } from '../server/http/routes/saved-filters.js';
 import { SCANS } from '../server/http/routes/scan.js';
 import { SERVICE } from '../server/http/routes/service.js';
+import { SEARCH } from '../search/http/search.js';
 import { TOPICS } from '../search/http/topics.js';
 import { VIEWS } from '../views/http/routes/views.js';
 
 export const RESOURCES: readonly RouteGroup[] = [
-  SCANS,
+  { ...SCANS, routes: [...SCANS.routes, SEARCH] },
   TOPICS,
   FILTERS,
   SAVED_FILTERS,

@@ -36,7 +36,6 @@ import { route, type Route, type RouteCall, type RouteGroup } from '../route.js'
 import { dropUnset, queryOf, waitOf } from '../scan-query.js';
 import { ScanSummary } from '../scan-summary.js';
 import { DELETIONS, OTHER_LANGUAGES, RECORD, REQUEST_ID, SATELLITES_POLICY, SCAN_EXAMPLE } from './openapi-examples.js';
-import { SEARCH } from '../../../search/http/search.js';
 
 /** The parts of the example replies. */
 const HEAD = {
@@ -115,7 +114,6 @@ export const SCANS: RouteGroup = {
         },
       },
     }),
-    SEARCH,
   ],
 };
 
