@@ -3,7 +3,7 @@
  * is fetched from the broker and through the listener, in alternating order, one request at a time.
  */
 import { BrokerConnection } from '../../src/connectors/kafka/client/connection.js';
-import { batchesFrom } from '../../src/connectors/kafka/client/questions.js';
+import { batchesFrom } from '../../src/connectors/kafka/client/requests.js';
 import { APIS } from '../../src/connectors/kafka/protocol/apis.js';
 import { OFFSET_FETCH } from '../../src/connectors/kafka/protocol/group-messages.js';
 import { readAddress } from '../../src/config/broker-url.js';

@@ -6,7 +6,7 @@ import { crc32 } from 'node:zlib';
 import { figure } from '../../src/cli/terminal-text.js';
 import { readAddress } from '../../src/config/broker-url.js';
 import { BrokerConnection } from '../../src/connectors/kafka/client/connection.js';
-import { batchesFrom, topicsNamed } from '../../src/connectors/kafka/client/questions.js';
+import { batchesFrom, topicsNamed } from '../../src/connectors/kafka/client/requests.js';
 import { BATCH_ATTRIBUTES_AT, CONTROL_BIT, readLong } from '../../src/engine/segment/kafka/layout.js';
 import { spreadOf } from '../support/harness.js';
 import { processNanoseconds } from '../engine/macro/process-usage.js';

@@ -13,7 +13,7 @@ import { Renewals } from '../../src/config/renewals.js';
 import { readTlsFiles } from '../../src/config/tls-files.js';
 import { IggyServer } from '../../src/connectors/iggy/server.js';
 import { Cluster } from '../../src/connectors/kafka/client/cluster.js';
-import { VERSIONS } from '../../src/connectors/kafka/client/questions.js';
+import { VERSIONS } from '../../src/connectors/kafka/client/requests.js';
 import { makeIdentity } from '../support/certificates.js';
 import { IggyStandIn } from '../support/iggy/stand-in.js';
 import { newFolder, removeFolders } from '../support/scan/column-store.js';

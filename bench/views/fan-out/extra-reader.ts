@@ -4,7 +4,7 @@
  *
  * Arguments: `KIND ADDRESS PARTITIONS END_OFFSET USER|- CA|- VIEW`. It stays in the offsets before the end.
  */
-import { LOG_END, LOG_START, offsetsAt } from '../../../src/connectors/kafka/client/questions.js';
+import { LOG_END, LOG_START, offsetsAt } from '../../../src/connectors/kafka/client/requests.js';
 import type { ExtraReader } from './options.js';
 import { connectAs, fetchOnce } from './record-walk.js';
 

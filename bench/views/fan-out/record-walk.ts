@@ -4,7 +4,7 @@ import { gunzipSync } from 'node:zlib';
 import { decompress, init } from '@bokuweb/zstd-wasm';
 import { readAddress } from '../../../src/config/broker-url.js';
 import { BrokerConnection } from '../../../src/connectors/kafka/client/connection.js';
-import { FETCH_BY_NAME } from '../../../src/connectors/kafka/client/questions.js';
+import { FETCH_BY_NAME } from '../../../src/connectors/kafka/client/requests.js';
 import * as layout from '../../../src/engine/segment/kafka/layout.js';
 import { GZIP } from '../../../src/engine/segment/kafka/pack.js';
 import { Varints } from '../../../src/engine/segment/kafka/varints.js';
@@ -34,7 +34,7 @@ export async function fetchOnce(
 ): Promise<void> {
   const partitions = positions.map((at, index) => ({ index, offset: BigInt(at), bytesMax: PARTITION_BYTES_MAX }));
   const request = { ...FETCH_DEFAULTS, topics: [{ name, partitions }] };
-  const reply = await connection.ask(FETCH_BY_NAME.question(request, (whole) => whole));
+  const reply = await connection.ask(FETCH_BY_NAME.createRequest(request, (whole) => whole));
   if (reply.error !== 0) throw new Error(`A fetch of ${name} returned Kafka error ${reply.error}`);
   for (const { index, error, records } of reply.topics[0]?.partitions ?? []) {
     if (error !== 0) throw new Error(`A fetch of ${name} returned Kafka error ${error}`);

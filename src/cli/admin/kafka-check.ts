@@ -12,7 +12,7 @@ import {
   isNoTopic,
   topicsNamed,
   VERSIONS,
-} from '../../connectors/kafka/client/questions.js';
+} from '../../connectors/kafka/client/requests.js';
 import { APIS_BY_KEY } from '../../connectors/kafka/protocol/apis.js';
 import { addressText, type BrokerAddress, readAddress, readBrokerUrl } from '../../config/broker-url.js';
 import { anchorBrokerUrl, type BrokerSettings, NOT_KAFKA } from '../../config/broker-url.js';
@@ -33,7 +33,7 @@ import { checkHostAcls, checkLogins } from './kafka-rights.js';
 import type { ServiceAccess } from './service-command.js';
 
 /** With 1,000 partitions each, the reply has 4 MB. */
-const TOPICS_PER_QUESTION = 100;
+const TOPICS_PER_REQUEST = 100;
 
 /** The service doesn't tell `broker`, which may hold a password. Without it, only the listener is asked. */
 type Settings = Pick<
@@ -105,8 +105,8 @@ export async function checkListener(
     const readers = await checkReaders(settings, groups.flat(), access, findings, known);
     if (seen !== undefined) {
       const topics = [...new Set(readers.flatMap(({ topic, view }) => (view === undefined ? (topic ?? []) : [])))];
-      for (let at = 0; at < topics.length; at += TOPICS_PER_QUESTION)
-        await checkTopics(listener, topics.slice(at, at + TOPICS_PER_QUESTION), findings);
+      for (let at = 0; at < topics.length; at += TOPICS_PER_REQUEST)
+        await checkTopics(listener, topics.slice(at, at + TOPICS_PER_REQUEST), findings);
     }
     const answering = direct instanceof BrokerFault ? undefined : broker;
     await checkRights(settings, known, answering, seen && listener, findings);
@@ -293,7 +293,7 @@ function bypassAt(address: BrokerAddress): string {
 }
 
 function askAt(cluster: Cluster, address: BrokerAddress | undefined): AskBroker {
-  return (question) => cluster.ask(address, question);
+  return (request) => cluster.ask(address, request);
 }
 
 async function orFault<Result>(work: Promise<Result>): Promise<Result | BrokerFault> {

@@ -12,7 +12,7 @@ import type { Destination } from '../../core/destination.js';
 import { Refusal } from '../../core/error-codes.js';
 import type { Cluster } from '../../connectors/kafka/client/cluster.js';
 import { BrokerConnection, MAPPED_ADVICE } from '../../connectors/kafka/client/connection.js';
-import { OUTLINE } from '../../connectors/kafka/client/questions.js';
+import { OUTLINE } from '../../connectors/kafka/client/requests.js';
 import { BrokerFault } from '../../connectors/remote/retries.js';
 import { someOf } from '../../views/topics/acl-rules.js';
 import { ALL_ACLS, hostAclWarnings, uncheckedText, whyUnlisted } from '../../views/topics/host-acls.js';

@@ -7,8 +7,8 @@ import {
   type ClusterOutline,
   METADATA_WITH_IDS,
   OUTLINE,
-} from '../../connectors/kafka/client/questions.js';
-import { topicsNamed } from '../../connectors/kafka/client/questions.js';
+} from '../../connectors/kafka/client/requests.js';
+import { topicsNamed } from '../../connectors/kafka/client/requests.js';
 import { openRemoteLog } from '../../connectors/open-remote-log.js';
 import { BrokerFault } from '../../connectors/remote/retries.js';
 import { type BrokerArgument, refuseNoTopic } from '../input/broker-argument.js';
@@ -54,7 +54,7 @@ export async function visitBroker(
 /** Asks the cluster behind the Kafka listener. */
 export async function visitCluster(name: string, settings: BrokerSettings): Promise<VisitedCluster> {
   const [cluster, { signal }] = [new Cluster(name, settings), new AbortController()];
-  const ask: AskBroker = (question) => cluster.settled(signal, () => cluster.ask(undefined, question), RETRY_MS_MAX);
+  const ask: AskBroker = (request) => cluster.settled(signal, () => cluster.ask(undefined, request), RETRY_MS_MAX);
   try {
     const outline = await ask(OUTLINE);
     const withIds = await cluster.ask(undefined, topicsNamed([], METADATA_WITH_IDS)).catch((thrown: unknown) => thrown);

@@ -1,8 +1,8 @@
 /**
  * Reads a cluster of Iggy 0.10. Each partition has its own nodes, which elect its primary.
  *
- * Invariant: an answer about a partition includes all that a producer had seen confirmed before the question. Two
- * steps before each question ensure that:
+ * Invariant: an answer about a partition includes all that a producer had seen confirmed before the request. Two
+ * steps before each request ensure that:
  * 1. A majority of the partition's nodes names the same primary. An election takes a majority too, so one of them
  *    knows of the latest. A primary's own word isn't enough: one that is cut off doesn't know that it was replaced.
  * 2. That node says that it is ready. A new primary lacks the last records of the old one for a moment.

@@ -61,7 +61,7 @@ export class IggyNode {
     return this.#named(asked);
   }
 
-  /** As {@link askBriefly}, but all who ask the same before it is sent share it. So no answer is older than its question. */
+  /** As {@link askBriefly}, but equal calls share a request that is not sent yet. So no answer predates its call. */
   askTogether<Answer>(command: Command<Answer>): Promise<Answer> {
     const key = `${command.code} ${Buffer.from(command.body).toString('hex')}`;
     const waiting = this.#unsent.get(key);

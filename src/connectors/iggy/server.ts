@@ -18,7 +18,7 @@ import { type Connect, IggyNode } from './node.js';
 /** The partitions whose size of records is remembered. A dropped one starts with small polls again. */
 const PARTITIONS_KEPT = 4096;
 
-/** Each question throws a {@link BrokerFault}. */
+/** Each request throws a {@link BrokerFault}. */
 export class IggyServer extends Retries {
   /** By partition, the bytes that a record is expected to take in a reply. */
   readonly recordBytes = new RecentlyUsed<number>(PARTITIONS_KEPT, Infinity);

@@ -120,7 +120,7 @@ export const LOOKUP_RETRY_MS_MAX = 2000;
 export const LOOKUP_ANSWER_MS_MAX = 5000;
 
 /** The groups whose commits one request asks for. With 1,000 partitions each, the reply has 2 MB. */
-export const GROUPS_PER_QUESTION = 100;
+export const GROUPS_PER_REQUEST = 100;
 
 /** So many of those requests go to a broker together. In a busy service, each round trip takes a long turn of the loop. */
-export const GROUP_QUESTIONS_AT_ONCE = 8;
+export const GROUP_REQUESTS_AT_ONCE = 8;

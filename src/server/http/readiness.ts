@@ -8,7 +8,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import type { Catalog } from '../catalog/catalog.js';
 import type { Clock } from '../../core/clock.js';
 import { Refusal } from '../../core/error-codes.js';
-import { OUTLINE } from '../../connectors/kafka/client/questions.js';
+import { OUTLINE } from '../../connectors/kafka/client/requests.js';
 import type { KafkaSide } from './app-options.js';
 
 /**

@@ -12,7 +12,7 @@ import { Refusal, refuse } from '../../core/error-codes.js';
 import { listedPartitions } from '../../api/partition-list.js';
 import { shellWord } from '../../core/shell-word.js';
 import type { WarningCode } from '../../api/warning-codes.js';
-import type { Commits } from '../../connectors/kafka/client/questions.js';
+import type { Commits } from '../../connectors/kafka/client/requests.js';
 import { isReset, metadataOf } from '../../connectors/kafka/floor.js';
 import { KAFKA_ERRORS } from '../../connectors/kafka/protocol/error-codes.js';
 import { check } from '../topics/empty-topic.js';

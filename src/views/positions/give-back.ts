@@ -11,7 +11,7 @@ import type { TopicNotes, StoredView } from '../../server/catalog/views/view.js'
 import { asRefusal, refuse } from '../../core/error-codes.js';
 import { type Remedy, viewDeletion } from '../../core/remedy.js';
 import { shellWord } from '../../core/shell-word.js';
-import type { Commits } from '../../connectors/kafka/client/questions.js';
+import type { Commits } from '../../connectors/kafka/client/requests.js';
 import type { KafkaOffsetLookup } from '../../connectors/kafka/client/offset-lookup.js';
 import { isWriteLock, WRITE_LIMIT, WRITE_LOCK } from '../../connectors/kafka/client/view-topics.js';
 import { KAFKA_ERRORS } from '../../connectors/kafka/protocol/error-codes.js';

@@ -9,7 +9,7 @@
  */
 import type { Jump, KnownOffset, TopicNotes } from '../../server/catalog/views/view.js';
 import { WALL_CLOCK } from '../../core/clock.js';
-import type { Commits } from '../../connectors/kafka/client/questions.js';
+import type { Commits } from '../../connectors/kafka/client/requests.js';
 
 /** For each partition. An incident takes a few tries, and the row is written again with each new commit. */
 const JUMPS_KEPT_MAX = 8;

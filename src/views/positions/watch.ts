@@ -11,7 +11,7 @@ import { asRefusal, Refusal } from '../../core/error-codes.js';
 import { SNAPSHOT_GROUPS_MAX } from '../../core/limits/catalog-limits.js';
 import { NOTES_PER_WRITE } from '../../core/limits/status-limits.js';
 import type { TopicReaders } from '../../connectors/kafka/client/offset-lookup.js';
-import type { Commits } from '../../connectors/kafka/client/questions.js';
+import type { Commits } from '../../connectors/kafka/client/requests.js';
 import { repeat } from '../topics/repeat.js';
 import type { TopicAdmin } from '../topics/topic-admin.js';
 import type { OffsetAges } from './ages.js';

@@ -5,7 +5,7 @@
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { Cluster } from '../../connectors/kafka/client/cluster.js';
-import { OUTLINE } from '../../connectors/kafka/client/questions.js';
+import { OUTLINE } from '../../connectors/kafka/client/requests.js';
 import type { BrokerSettings } from '../../config/broker-url.js';
 import { BROKER_PAUSE_MS_MAX } from '../../core/limits/broker-limits.js';
 import { DISCOVERY_PAUSE_MS_MAX } from './limits.js';

@@ -16,7 +16,7 @@ import { LOGIN_APIS } from '../../connectors/kafka/protocol/apis.js';
 import { SASL_AUTHENTICATE, SASL_LIFE_FROM } from '../../connectors/kafka/protocol/messages.js';
 import { KEEP_ALIVE_MS, OVERLAPPING_SHARE, ROOM_BYTES_MIN, ROOM_SHARE_MAX, SMALL_MESSAGE_BYTES } from './limits.js';
 import { failureOf } from './broker-failure.js';
-import { BrokerRequests } from './broker-questions.js';
+import { BrokerRequests } from './broker-requests.js';
 import type { BrokerSocket } from './broker-socket.js';
 import { ClientIdentity } from './client-identity.js';
 import { ConnectionAudit } from './connection-audit.js';
@@ -37,10 +37,10 @@ import type { PortRoute } from './ports.js';
 import { Link, type ClientProgram } from './readers.js';
 import type { RelayContext } from './relay-context.js';
 import { askOlderVersion } from './replies.js';
-import { hasReply, questionAfter, readRequest, replyBody, replyHeader } from './request.js';
+import { hasReply, requestAfter, readRequest, replyBody, replyHeader } from './request.js';
 import { forAnyBroker, type Request, softwareNamed } from './request.js';
 import { Rights } from './rights.js';
-import { type AskTopics, topicsQuestion } from './topic-ids.js';
+import { type AskTopics, topicsRequest } from './topic-ids.js';
 import { FIRST_REQUEST, LAST_REPLIES, TransferWatch } from './transfer-watch.js';
 import { reset } from './transport.js';
 import { Upstream } from './upstream.js';
@@ -60,7 +60,7 @@ export class Relay {
   private readonly audit: ConnectionAudit | undefined;
   private readonly subject: string | undefined;
   private readonly upstream: Upstream;
-  private readonly questions: BrokerRequests;
+  private readonly brokerRequests: BrokerRequests;
   private readonly watch: TransferWatch;
   private readonly pipeline = new Pipeline(this.fail.bind(this), this.endIfOver.bind(this));
   private software: ClientProgram['software'];
@@ -111,7 +111,7 @@ export class Relay {
         reset(socket);
       },
     });
-    this.questions = new BrokerRequests({
+    this.brokerRequests = new BrokerRequests({
       cluster: context.cluster,
       brokerFor: this.brokerFor.bind(this),
       readReply: this.readReply.bind(this),
@@ -340,7 +340,7 @@ export class Relay {
     if (this.link?.isAccepted) this.learn(request, groups);
     const call = this.newCall(request, overlap);
     if (overlap === 'lookup') {
-      const reply = this.questions.ask(request).then((answer) => {
+      const reply = this.brokerRequests.ask(request).then((answer) => {
         this.learn(request, groups);
         return this.correct(call, answer);
       });
@@ -384,12 +384,12 @@ export class Relay {
       broker: () => this.upstream.address!,
       ask: (...asked) =>
         overlap === 'lookup'
-          ? this.questions.jointTopics(topicsQuestion(request, ...asked))
+          ? this.brokerRequests.jointTopics(topicsRequest(request, ...asked))
           : this.askTopics(request, ...asked),
       topicNamed: (id) => topicIds.nameOf(id),
       forward: (changed) => {
         this.releaseBrokerReply();
-        return this.questions.ask(request, changed);
+        return this.brokerRequests.ask(request, changed);
       },
       warn: (view, reason) => onViewTrouble(reason, { view: view.name, topic: view.topic, address: this.address }),
     };
@@ -413,7 +413,8 @@ export class Relay {
         hasAskedVersions: this.hasAskedVersions,
       },
       confirmLogin: async () => void (link.isAccepted || (await this.askTopics(this.request!, [], 4))),
-      ask: (name, version, body) => this.questions.ask(questionAfter(this.request!, name, version, Buffer.from(body))),
+      ask: (name, version, body) =>
+        this.brokerRequests.ask(requestAfter(this.request!, name, version, Buffer.from(body))),
     });
   }
 
@@ -428,7 +429,7 @@ export class Relay {
   private newFetchCall(kind: FetchCall['kind']): FetchCall {
     const { settings, cluster, readers, replies, topicIds, lostViews } = this.context;
     const { version, clientId, body } = this.request!;
-    const ask: AskTopics = (...question) => this.askTopics(this.request!, ...question);
+    const ask: AskTopics = (...asked) => this.askTopics(this.request!, ...asked);
     return {
       kind,
       version,
@@ -469,7 +470,7 @@ export class Relay {
    */
   private async authenticate(request: Request): Promise<Parts> {
     const isTooOld = request.version < SASL_LIFE_FROM;
-    const sent = isTooOld ? questionAfter(request, request.name, SASL_LIFE_FROM, request.body) : request;
+    const sent = isTooOld ? requestAfter(request, request.name, SASL_LIFE_FROM, request.body) : request;
     const sentAtMs = this.context.clock.nowMs();
     const body = await this.forward(sent, sent.body);
     const reply = SASL_AUTHENTICATE.reply.read(body, sent.version);
@@ -478,19 +479,19 @@ export class Relay {
   }
 
   /**
-   * In the middle of a login, a broker answers one other request with an error, and then closes. So a question of ours
+   * In the middle of a login, a broker answers one other request with an error, and then closes. So a request of ours
    * goes first, which needs no rights. If the client's request is answered too, the login was complete.
    */
   private async endLogin(next: Request): Promise<void> {
     this.isLoggingIn = false;
-    const question = topicsQuestion(next, [], 4);
-    const broker = await this.sendToBroker(question, question.body);
+    const metadata = topicsRequest(next, [], 4);
+    const broker = await this.sendToBroker(metadata, metadata.body);
     (await broker.read())?.release();
   }
 
   private async askTopics(request: Request, ...asked: Parameters<AskTopics>): ReturnType<AskTopics> {
     await this.pipeline.answered;
-    return this.questions.topics(topicsQuestion(request, ...asked));
+    return this.brokerRequests.topics(topicsRequest(request, ...asked));
   }
 
   private async forward(request: Request, body: Uint8Array): Promise<Buffer> {

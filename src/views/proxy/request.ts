@@ -50,7 +50,7 @@ export function readRequest(message: Buffer): Request {
 }
 
 /** A request of the listener's own in the same client's name. */
-export function questionAfter(request: Request, name: ApiName, version: number, body: Buffer): Request {
+export function requestAfter(request: Request, name: ApiName, version: number, body: Buffer): Request {
   const { correlationId, clientId } = request;
   const start = { key: APIS[name].key, version, correlationId, clientId };
   const header = Buffer.from(REQUEST_HEADER.write(start, headerVersions(APIS[name], version).request));

@@ -8,7 +8,7 @@ import { type Writable, NO_UUID, type ValueOf } from '../../connectors/kafka/pro
 import { METADATA, METADATA_BY_ID_FROM, METADATA_IDS_FROM } from '../../connectors/kafka/protocol/messages.js';
 import type { Base } from './exchange.js';
 import { BASE_TRUSTED_MS, TOPIC_NAME_CHARACTERS_MAX, TOPIC_NAMES_MAX } from './limits.js';
-import { questionAfter, type Request } from './request.js';
+import { requestAfter, type Request } from './request.js';
 
 export type TopicMetadata = ValueOf<typeof METADATA.reply>['topics'][number];
 
@@ -20,12 +20,12 @@ export type AskTopics = (
 ) => Promise<readonly TopicMetadata[]>;
 
 /** The request for an {@link AskTopics}, in the name of the client that has sent `request`. */
-export function topicsQuestion(
+export function topicsRequest(
   request: Request,
   ...[topics, version, wantsTopicOperations = false]: Parameters<AskTopics>
 ): Request {
   const body = METADATA.request.write({ topics, createsTopics: false, wantsTopicOperations }, version);
-  return questionAfter(request, 'Metadata', version, Buffer.from(body));
+  return requestAfter(request, 'Metadata', version, Buffer.from(body));
 }
 
 export class TopicIds {

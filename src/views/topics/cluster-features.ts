@@ -12,8 +12,8 @@ import {
   type BrokerRequest,
   FETCH_BY_NAME,
   METADATA_WITH_IDS,
-} from '../../connectors/kafka/client/questions.js';
-import { topicList, type TopicOutline, VERSIONS, type Versions } from '../../connectors/kafka/client/questions.js';
+} from '../../connectors/kafka/client/requests.js';
+import { topicList, type TopicOutline, VERSIONS, type Versions } from '../../connectors/kafka/client/requests.js';
 import { isWriteLock, WRITE_LIMIT, WRITE_LOCK, writeLimitsOf } from '../../connectors/kafka/client/view-topics.js';
 import type { Api } from '../../connectors/kafka/protocol/apis.js';
 import { KAFKA_ERRORS } from '../../connectors/kafka/protocol/error-codes.js';
@@ -185,7 +185,7 @@ async function triedOperations(
 /** Answers with the error of the first partition. */
 function fetchBeyondEnd(name: string): BrokerRequest<number | undefined> {
   const topics = [{ name, partitions: [{ index: 0, offset: BEYOND_ANY_END }] }];
-  return FETCH_BY_NAME.question({ topics }, (reply) => reply.topics[0]?.partitions[0]?.error);
+  return FETCH_BY_NAME.createRequest({ topics }, (reply) => reply.topics[0]?.partitions[0]?.error);
 }
 
 /** Returns the first `no`, or else the first `unknown`, or else the last verdict. */

@@ -8,7 +8,7 @@
 import type { TakeOver, StoredView, ViewTopics } from '../../server/catalog/views/view.js';
 import { refuse } from '../../core/error-codes.js';
 import { viewDeletion } from '../../core/remedy.js';
-import type { TopicOutline } from '../../connectors/kafka/client/questions.js';
+import type { TopicOutline } from '../../connectors/kafka/client/requests.js';
 import { isWriteLock, WRITE_LIMIT, WRITE_LOCK } from '../../connectors/kafka/client/view-topics.js';
 import { KAFKA_ERRORS } from '../../connectors/kafka/protocol/error-codes.js';
 import { NO_UUID } from '../../connectors/kafka/protocol/fields.js';

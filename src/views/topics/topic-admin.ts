@@ -9,8 +9,8 @@ import { JointRequests } from '../../core/joint-requests.js';
 import { shellWord } from '../../core/shell-word.js';
 import type { Cluster } from '../../connectors/kafka/client/cluster.js';
 import { GroupOffsets } from '../../connectors/kafka/client/group-offsets.js';
-import { METADATA_WITH_IDS, OUTLINE, speak, topicsNamed, VERSIONS } from '../../connectors/kafka/client/questions.js';
-import type { BrokerRequest, TopicOutline } from '../../connectors/kafka/client/questions.js';
+import { METADATA_WITH_IDS, OUTLINE, speak, topicsNamed, VERSIONS } from '../../connectors/kafka/client/requests.js';
+import type { BrokerRequest, TopicOutline } from '../../connectors/kafka/client/requests.js';
 import { KafkaOffsetLookup } from '../../connectors/kafka/client/offset-lookup.js';
 import { answersOf, TOPIC_RESOURCE, WRITE_LIMIT, WRITE_LOCK } from '../../connectors/kafka/client/view-topics.js';
 import {
@@ -173,13 +173,13 @@ export class TopicAdmin {
 
   async create(size: TopicSize, replicas: number, isTrial = false): Promise<TopicAnswer & { readonly id: string }> {
     const topics = [{ ...size, replicas, settings: [{ name: WRITE_LIMIT, value: WRITE_LOCK }] }];
-    return (await this.#change(CREATE.question({ topics, timeoutMs, isTrial }, ({ results }) => results)))[0]!;
+    return (await this.#change(CREATE.createRequest({ topics, timeoutMs, isTrial }, ({ results }) => results)))[0]!;
   }
 
   /** Returns the failures by name. A topic that another replica has just grown is none. */
   async grow(topics: readonly TopicSize[], isTrial = false): Promise<ReadonlyMap<string, TopicAnswer>> {
     if (topics.length === 0) return new Map();
-    const verdicts = await this.#change(GROW.question({ topics, timeoutMs, isTrial }, ({ results }) => results));
+    const verdicts = await this.#change(GROW.createRequest({ topics, timeoutMs, isTrial }, ({ results }) => results));
     const failed = verdicts.filter(({ error }) => error && error !== KAFKA_ERRORS.invalidPartitions);
     return new Map(failed.map((verdict) => [verdict.name, verdict]));
   }
@@ -192,13 +192,13 @@ export class TopicAdmin {
   /** Returns the login's authorized operations on a topic, for `isAuthorized`. It is 0 if the login can't describe it. */
   async operations(name: string): Promise<number> {
     const asked = { topics: [{ name }], createsTopics: false, wantsTopicOperations: true };
-    const [topic] = await this.#ask(METADATA_WITH_IDS.question(asked, ({ topics }) => topics));
+    const [topic] = await this.#ask(METADATA_WITH_IDS.createRequest(asked, ({ topics }) => topics));
     return topic?.error === KAFKA_ERRORS.topicForbidden ? 0 : (topic?.operations ?? -1);
   }
 
   /** Returns the login's authorized operations on the cluster. They are the int32 that follows the reply's topics. */
   clusterOperations(): Promise<number> {
-    const question = METADATA_WITH_CLUSTER_OPERATIONS.question(
+    const question = METADATA_WITH_CLUSTER_OPERATIONS.createRequest(
       { topics: [], createsTopics: false, wantsClusterOperations: true },
       ({ rest }) => (rest.length < 4 ? -1 : Buffer.from(rest).readInt32BE()),
     );
@@ -212,7 +212,7 @@ export class TopicAdmin {
       createsTopics: false,
       wantsTopicOperations: true,
     };
-    const topics = await this.#ask(METADATA_WITH_IDS.question(asked, (reply) => reply.topics));
+    const topics = await this.#ask(METADATA_WITH_IDS.createRequest(asked, (reply) => reply.topics));
     const known = topics.filter(({ error }) => !error || error === KAFKA_ERRORS.topicForbidden);
     return new Map(known.map(({ name, error, operations }) => [name!, !error && isAuthorized(operations, 'Read')]));
   }
@@ -238,7 +238,7 @@ export class TopicAdmin {
   #acls(type: number, name: string | null): Promise<AclAnswer> {
     const asked = { type, name, patternType: name === null ? ANY : MATCHING, operation: ANY, permissionType: ANY };
     const otherwise = (): AclAnswer => ({ error: KAFKA_ERRORS.unsupportedVersion, resources: [] });
-    return this.#ask({ ...ACLS.question(asked, (reply): AclAnswer => reply), otherwise });
+    return this.#ask({ ...ACLS.createRequest(asked, (reply): AclAnswer => reply), otherwise });
   }
 
   /** True if the broker lets everyone do everything. One that doesn't use ACLs may answer as if it did. */
@@ -248,7 +248,9 @@ export class TopicAdmin {
 
   /** By id, so that it never hits a later topic of the same name. */
   async delete(name: string, id: string): Promise<TopicAnswer> {
-    const [verdict] = await this.#change(DELETE.question({ topics: [{ id }], timeoutMs }, ({ results }) => results));
+    const [verdict] = await this.#change(
+      DELETE.createRequest({ topics: [{ id }], timeoutMs }, ({ results }) => results),
+    );
     if (!verdict!.error) await this.spread(name, (topic) => topic.id !== id);
     return verdict!;
   }
@@ -267,7 +269,7 @@ export class TopicAdmin {
     const resources = [
       { type: TOPIC_RESOURCE, name, settings: [{ name: WRITE_LIMIT, operation: value === null ? UNSET : SET, value }] },
     ];
-    const [verdict] = await this.#change(ALTER.question({ resources, isTrial }, ({ results }) => results));
+    const [verdict] = await this.#change(ALTER.createRequest({ resources, isTrial }, ({ results }) => results));
     if (!verdict!.error && !isTrial) await this.#spread(writeLimitsOf([name]), ([one]) => one!.limit === value);
     return verdict!;
   }
@@ -282,7 +284,7 @@ export class TopicAdmin {
   async brokerSettings(key: string): Promise<string[]> {
     const { nodes } = await this.#ask(OUTLINE);
     const asked = Array.from(nodes, ([id, node]) => {
-      const question = SETTINGS.question(
+      const question = SETTINGS.createRequest(
         { resources: [{ type: BROKER_RESOURCE, name: String(id), keys: [key] }] },
         ({ results }) => results[0]?.settings.find(({ name }) => name === key)?.value ?? '',
       );

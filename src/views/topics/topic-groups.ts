@@ -1,6 +1,6 @@
 /** Finds and names the groups that have offsets on a view's empty topic. */
 import type { TopicReaders } from '../../connectors/kafka/client/offset-lookup.js';
-import type { Commits } from '../../connectors/kafka/client/questions.js';
+import type { Commits } from '../../connectors/kafka/client/requests.js';
 
 /** A message names this many groups, and counts the others. */
 const GROUPS_NAMED_MAX = 5;

@@ -1,7 +1,7 @@
 /** Words what is wrong with a view's topics, each problem with the way out (docs/contract/views.md). */
 import type { StoredView } from '../../server/catalog/views/view.js';
 import { type Remedy, viewDeletion } from '../../core/remedy.js';
-import type { TopicOutline } from '../../connectors/kafka/client/questions.js';
+import type { TopicOutline } from '../../connectors/kafka/client/requests.js';
 import { KAFKA_ERRORS } from '../../connectors/kafka/protocol/error-codes.js';
 import type { ViewProblem } from '../../api/views.js';
 import { declined, growAdvice, lockAdvice } from './empty-topic.js';

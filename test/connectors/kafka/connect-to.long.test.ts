@@ -8,7 +8,7 @@ import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { type BrokerSettings, readBrokerUrl } from '../../../src/config/broker-url.js';
 import { publicBrokerUrl } from '../../../src/config/public-url.js';
 import { Cluster } from '../../../src/connectors/kafka/client/cluster.js';
-import { OUTLINE } from '../../../src/connectors/kafka/client/questions.js';
+import { OUTLINE } from '../../../src/connectors/kafka/client/requests.js';
 import { newCatalog } from '../../support/catalog/catalog.js';
 import { makeIdentity } from '../../support/certificates.js';
 import { winnow } from '../../support/command.js';

@@ -8,7 +8,7 @@ import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { PROCESS_CLOCK } from '../../../src/core/clock.js';
 import { BrokerConnection } from '../../../src/connectors/kafka/client/connection.js';
 import { chunkOf } from '../../../src/connectors/kafka/client/log-chunk.js';
-import { batchesFrom, OUTLINE, topicsNamed } from '../../../src/connectors/kafka/client/questions.js';
+import { batchesFrom, OUTLINE, topicsNamed } from '../../../src/connectors/kafka/client/requests.js';
 import { METADATA } from '../../../src/connectors/kafka/protocol/messages.js';
 import { fuzzScale, fuzzSeed } from '../../support/fuzz-mode.js';
 import { RawWriter } from '../../support/kafka/raw-writer.js';

@@ -4,7 +4,7 @@ import { type BrokerSettings, readBrokerUrl } from '../../../src/config/broker-u
 import { PROCESS_CLOCK } from '../../../src/core/clock.js';
 import { Cluster } from '../../../src/connectors/kafka/client/cluster.js';
 import { PartitionLog } from '../../../src/connectors/kafka/client/partition-log.js';
-import { LOG_START } from '../../../src/connectors/kafka/client/questions.js';
+import { LOG_START } from '../../../src/connectors/kafka/client/requests.js';
 import { KafkaOffsetLookup } from '../../../src/connectors/kafka/client/offset-lookup.js';
 import {
   OFFSET_FETCH_FULL,

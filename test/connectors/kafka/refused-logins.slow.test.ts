@@ -7,7 +7,7 @@ import { Cluster } from '../../../src/connectors/kafka/client/cluster.js';
 import { BrokerConnection } from '../../../src/connectors/kafka/client/connection.js';
 import { prepareLogin } from '../../../src/connectors/kafka/client/login.js';
 import { KafkaOffsetLookup } from '../../../src/connectors/kafka/client/offset-lookup.js';
-import type { AskBroker } from '../../../src/connectors/kafka/client/questions.js';
+import type { AskBroker } from '../../../src/connectors/kafka/client/requests.js';
 import { withoutLogin } from '../../../src/connectors/kafka/client/refusal-reason.js';
 import { SASL_AUTHENTICATE, SASL_HANDSHAKE } from '../../../src/connectors/kafka/protocol/messages.js';
 import type { BrokerFault } from '../../../src/connectors/remote/retries.js';

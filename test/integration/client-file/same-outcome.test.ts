@@ -8,7 +8,7 @@ import fc from 'fast-check';
 import { afterAll, afterEach, beforeAll, expect, it, vi } from 'vitest';
 import { readClientFile } from '../../../src/config/client-file/client-file.js';
 import { Cluster } from '../../../src/connectors/kafka/client/cluster.js';
-import { OUTLINE } from '../../../src/connectors/kafka/client/questions.js';
+import { OUTLINE } from '../../../src/connectors/kafka/client/requests.js';
 import { issueIdentity } from '../../support/certificates.js';
 import { winnow } from '../../support/command.js';
 import { freePorts } from '../../support/free-ports.js';

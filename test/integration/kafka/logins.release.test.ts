@@ -7,7 +7,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished, 
 import { type BrokerSettings, readBrokerUrl } from '../../../src/config/broker-url.js';
 import { Cluster } from '../../../src/connectors/kafka/client/cluster.js';
 import { BrokerConnection } from '../../../src/connectors/kafka/client/connection.js';
-import { OUTLINE } from '../../../src/connectors/kafka/client/questions.js';
+import { OUTLINE } from '../../../src/connectors/kafka/client/requests.js';
 import { makeIdentity } from '../../support/certificates.js';
 import { winnow } from '../../support/command.js';
 import { KAFKA_PASSWORD, KAFKA_USER } from '../../support/kafka/kafka-broker-security.js';

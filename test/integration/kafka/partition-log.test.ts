@@ -4,7 +4,7 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { KafkaLog } from '../../../src/connectors/kafka/client/kafka-log.js';
 import { PartitionLog } from '../../../src/connectors/kafka/client/partition-log.js';
-import { OUTLINE } from '../../../src/connectors/kafka/client/questions.js';
+import { OUTLINE } from '../../../src/connectors/kafka/client/requests.js';
 import { BROKER_CHUNK_BYTES } from '../../../src/core/limits/broker-limits.js';
 import { type BrokerSettings, readBrokerUrl } from '../../../src/config/broker-url.js';
 import { KafkaClient } from '../../support/kafka/kafka-broker-client.js';

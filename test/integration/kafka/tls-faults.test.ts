@@ -12,7 +12,7 @@ import { Connection } from '../../../src/client/connection.js';
 import { type BrokerSettings, readBrokerUrl } from '../../../src/config/broker-url.js';
 import { readTlsFiles } from '../../../src/config/tls-files.js';
 import { Cluster } from '../../../src/connectors/kafka/client/cluster.js';
-import { OUTLINE } from '../../../src/connectors/kafka/client/questions.js';
+import { OUTLINE } from '../../../src/connectors/kafka/client/requests.js';
 import { getJson } from '../../../src/connectors/registry/request.js';
 import { type Identity, makeIdentity } from '../../support/certificates.js';
 

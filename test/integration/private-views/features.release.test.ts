@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { type BrokerSettings, readBrokerUrl } from '../../../src/config/broker-url.js';
 import { Cluster } from '../../../src/connectors/kafka/client/cluster.js';
-import { topicList } from '../../../src/connectors/kafka/client/questions.js';
+import { topicList } from '../../../src/connectors/kafka/client/requests.js';
 import { featuresOf } from '../../../src/views/topics/cluster-features.js';
 import { BASE, loginOf, Stage } from './stage.js';
 

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { loadConfig } from '../../../src/config/load.js';
 import { PROCESS_CLOCK } from '../../../src/core/clock.js';
 import type { KafkaLog } from '../../../src/connectors/kafka/client/kafka-log.js';
-import { LOG_END, LOG_START } from '../../../src/connectors/kafka/client/questions.js';
+import { LOG_END, LOG_START } from '../../../src/connectors/kafka/client/requests.js';
 import { DESCRIBE_CONFIGS } from '../../../src/connectors/kafka/protocol/admin-messages.js';
 import { KAFKA_ERRORS } from '../../../src/connectors/kafka/protocol/error-codes.js';
 import {

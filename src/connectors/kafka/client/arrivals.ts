@@ -12,7 +12,7 @@ import { BrokerFault, unlessAborted } from '../../remote/retries.js';
 import { KAFKA_ERRORS } from '../protocol/error-codes.js';
 import type { Cluster } from './cluster.js';
 import { readableEnd } from './fetch-ends.js';
-import { FETCH_BY_NAME, type KafkaPartition } from './questions.js';
+import { FETCH_BY_NAME, type KafkaPartition } from './requests.js';
 
 /** How long one Fetch waits, as with Kafka's own consumer. A new wait joins the next one. */
 const FETCH_WAIT_MS = 500;
@@ -88,10 +88,10 @@ export class Arrivals {
       name,
       partitions: [...offsets].map(([index, offset]) => ({ index, offset: BigInt(offset), bytesMax: 1 })),
     }));
-    const request = { waitMs: FETCH_WAIT_MS, bytesMin: 1, bytesMax: 1, isCommitted, topics };
+    const fields = { waitMs: FETCH_WAIT_MS, bytesMin: 1, bytesMax: 1, isCommitted, topics };
     const fullWait = pause(FETCH_WAIT_MS, undefined, { ref: false });
-    const question = FETCH_BY_NAME.question(request, (reply) => reply);
-    const reply = await this.cluster.ask(leader, question, line);
+    const request = FETCH_BY_NAME.createRequest(fields, (reply) => reply);
+    const reply = await this.cluster.ask(leader, request, line);
     const reached = new Map<string, number>();
     for (const { name, partitions } of reply.topics) {
       for (const one of partitions) {

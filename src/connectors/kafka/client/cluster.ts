@@ -24,7 +24,7 @@ import { MissingRight, NeverReached } from './broker-fault.js';
 import { BrokerConnection, type BrokerConnectionOptions } from './connection.js';
 import { FetchLines } from './fetch-lines.js';
 import { JointFetches } from './joint-fetches.js';
-import { type BrokerRequest, OUTLINE, type TopicOutline, topicsNamed } from './questions.js';
+import { type BrokerRequest, OUTLINE, type TopicOutline, topicsNamed } from './requests.js';
 import { iamKeysFor } from './tokens.js';
 
 export class Cluster extends Retries {
@@ -84,12 +84,12 @@ export class Cluster extends Retries {
    */
   async ask<Answer>(
     address: BrokerAddress | undefined,
-    question: BrokerRequest<Answer>,
+    request: BrokerRequest<Answer>,
     line?: string,
   ): Promise<Answer> {
-    if (address === undefined) return this.askAny(this.addresses, question, line);
+    if (address === undefined) return this.askAny(this.addresses, request, line);
     try {
-      return await this.askOne(address, question, line);
+      return await this.askOne(address, request, line);
     } catch (thrown) {
       if (!(thrown instanceof BrokerFault)) throw thrown;
       // The connections of searches may have used up the broker's limit.
@@ -100,8 +100,8 @@ export class Cluster extends Retries {
   }
 
   /** A quota mutes the connection of a fetch, and remote storage holds it up. Other requests must not wait for that. */
-  askForBatches<Answer>(leader: BrokerAddress, question: BrokerRequest<Answer>, isSlowed = false): Promise<Answer> {
-    return this.ask(leader, question, isSlowed ? 'slow fetch' : 'fetch');
+  askForBatches<Answer>(leader: BrokerAddress, request: BrokerRequest<Answer>, isSlowed = false): Promise<Answer> {
+    return this.ask(leader, request, isSlowed ? 'slow fetch' : 'fetch');
   }
 
   /**
@@ -110,25 +110,25 @@ export class Cluster extends Retries {
    */
   askForSearch<Answer>(
     leader: BrokerAddress,
-    question: BrokerRequest<Answer>,
+    request: BrokerRequest<Answer>,
     { isSlowed = false, isFor }: { readonly isSlowed?: boolean; readonly isFor?: readonly AbortSignal[] },
   ): Promise<Answer> {
     const { closes } = this;
     const lines = this.linesTo(leader);
-    const read: typeof question.read = (body, ...rest) => {
+    const read: typeof request.read = (body, ...rest) => {
       this.byteRate?.count(body.length);
       lines.noteReply(body.length);
-      return question.read(body, ...rest);
+      return request.read(body, ...rest);
     };
     const isWanted = (): boolean => this.closes === closes && isFor?.every(({ aborted }) => aborted) !== true;
-    if (!isSlowed) return lines.fetch({ ...question, read }, { isUrgent: isFor === undefined, isWanted });
+    if (!isSlowed) return lines.fetch({ ...request, read }, { isUrgent: isFor === undefined, isWanted });
     lines.giveWay();
-    return this.askForBatches(leader, { ...question, read }, true);
+    return this.askForBatches(leader, { ...request, read }, true);
   }
 
   /** Remote storage can hold up a lookup by time, and other requests must not wait for that. */
-  askForOffsets<Answer>(leader: BrokerAddress, question: BrokerRequest<Answer>): Promise<Answer> {
-    return this.ask(leader, question, question.answerMsMax === undefined ? undefined : 'time');
+  askForOffsets<Answer>(leader: BrokerAddress, request: BrokerRequest<Answer>): Promise<Answer> {
+    return this.ask(leader, request, request.answerMsMax === undefined ? undefined : 'time');
   }
 
   /** Asks for a topic's id and leaders. Throws a {@link BrokerFault}. */
@@ -204,7 +204,7 @@ export class Cluster extends Retries {
   }
 
   /** Leaves the address out of its faults. */
-  private async askOne<Answer>(address: BrokerAddress, question: BrokerRequest<Answer>, line = ''): Promise<Answer> {
+  private async askOne<Answer>(address: BrokerAddress, request: BrokerRequest<Answer>, line = ''): Promise<Answer> {
     const open = async (wantsThread: boolean): Promise<BrokerConnection> => {
       const options = { ...this.options, wantsThread, tls: await currentTls(this.tls) };
       const opened = await BrokerConnection.open(destinationOf(address, this.settings), options);
@@ -219,7 +219,7 @@ export class Cluster extends Retries {
     const noteId = (id: string): void => {
       if (this.isConfigured(address)) this.id = id;
     };
-    const answer = await connection.ask(question, (ms) => this.noteThrottle(ms), noteId);
+    const answer = await connection.ask(request, (ms) => this.noteThrottle(ms), noteId);
     const lines = this.linesTo(address);
     lines.roundTripMs = Math.min(lines.roundTripMs, connection.roundTripMs);
     return answer;
@@ -231,7 +231,7 @@ export class Cluster extends Retries {
     if (known !== undefined) return known;
     const brokers = (): number => [...all.values()].filter(({ hasFetched }) => hasFetched).length;
     const lines = new FetchLines({
-      ask: (question, line) => this.ask(address, question, line),
+      ask: (request, line) => this.ask(address, request, line),
       retire: (line) => this.connections.retire(`${name} ${line}`),
       linesMax: () => Math.min(FETCH_LINES_MAX, Math.floor(CLUSTER_FETCH_LINES_MAX / brokers())),
     });
@@ -257,14 +257,14 @@ export class Cluster extends Retries {
 
   private async askAny<Answer>(
     addresses: readonly BrokerAddress[],
-    question: BrokerRequest<Answer>,
+    request: BrokerRequest<Answer>,
     line?: string,
   ): Promise<Answer> {
     const { closes } = this;
     const { address, answer } = await firstAnswer(addresses, this.textOf.bind(this), async (one) => {
       // A connection that is opened now would never be closed.
       if (this.closes > closes) throw new BrokerFault('was disconnected by Winnow');
-      return this.askOne(one, question, line);
+      return this.askOne(one, request, line);
     });
     this.preferred = address;
     return answer;

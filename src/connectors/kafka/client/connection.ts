@@ -15,7 +15,7 @@ import { type Api, headerVersions } from '../protocol/apis.js';
 import { BrokenMessage } from '../protocol/message-reader.js';
 import { REPLY_HEADER, REQUEST_HEADER } from '../protocol/messages.js';
 import { type LoginAdvice, prepareLogin } from './login.js';
-import { APIS_NEEDED, type BrokerRequest, VERSIONS, type Versions } from './questions.js';
+import { APIS_NEEDED, type BrokerRequest, VERSIONS, type Versions } from './requests.js';
 import { RENEWAL_SHARE } from './tokens.js';
 
 /** The TLS and login settings, with the TLS files already read. */
@@ -85,7 +85,7 @@ export class BrokerConnection extends ReplySocket {
       connection.versions = await connection.ask(VERSIONS);
       for (const api of APIS_NEEDED) connection.versionOf(api);
       if (logIn === undefined) return;
-      const lifeMs = await logIn((question) => connection.ask(question));
+      const lifeMs = await logIn((request) => connection.ask(request));
       // Asking for a new connection early enough is simpler than logging in again on this one.
       if (lifeMs > 0) connection.endsAtMs = PROCESS_CLOCK.nowMs() + lifeMs * RENEWAL_SHARE;
     });
@@ -108,11 +108,11 @@ export class BrokerConnection extends ReplySocket {
     const headers = headerVersions(api, version);
     const id = (this.lastId = (this.lastId + 1) & 0x7fff_ffff);
     const header = { key: api.key, version, correlationId: id, clientId: this.options.clientId ?? CLIENT_ID };
-    const request = Buffer.concat([REQUEST_HEADER.write(header, headers.request), write(version)]);
+    const message = Buffer.concat([REQUEST_HEADER.write(header, headers.request), write(version)]);
     const length = Buffer.alloc(LENGTH_BYTES);
-    length.writeInt32BE(request.length);
+    length.writeInt32BE(message.length);
     const sentAtMs = PROCESS_CLOCK.nowMs();
-    const { body: reply } = await this.exchange(length, request, memory, answerMsMax);
+    const { body: reply } = await this.exchange(length, message, memory, answerMsMax);
     this.roundTripMs = Math.min(this.roundTripMs, PROCESS_CLOCK.nowMs() - sentAtMs);
     if (reply.readInt32BE() !== id) throw this.end(new BrokerFault('sent a reply that belongs to another request'));
     const mute = (toldMs: number): void => {

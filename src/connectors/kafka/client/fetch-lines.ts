@@ -10,7 +10,7 @@
  */
 import { PROCESS_CLOCK } from '../../../core/clock.js';
 import { BrokerFault } from '../../remote/retries.js';
-import type { BrokerRequest } from './questions.js';
+import type { BrokerRequest } from './requests.js';
 
 /** At this round trip, one connection already takes four times as long as on the broker's machine. */
 const DISTANT_MS = 2;
@@ -25,7 +25,7 @@ const FETCHES_PER_LINE = 2;
 const GIVING_WAY_MS = 60_000;
 
 export interface FetchLinesDeps {
-  ask<Answer>(question: BrokerRequest<Answer>, line: string): Promise<Answer>;
+  ask<Answer>(request: BrokerRequest<Answer>, line: string): Promise<Answer>;
   /** Closes a line's connection once it is idle. */
   retire(line: string): void;
   linesMax(): number;
@@ -62,7 +62,7 @@ export class FetchLines {
   }
 
   /** Throws a {@link BrokerFault}. */
-  async fetch<Answer>(question: BrokerRequest<Answer>, turn: FetchTurn): Promise<Answer> {
+  async fetch<Answer>(request: BrokerRequest<Answer>, turn: FetchTurn): Promise<Answer> {
     this.hasFetched = true;
     if (this.#busy.every((fetches) => fetches === 0)) this.#measureAnew();
     const line = await new Promise<number>((begin) => {
@@ -73,7 +73,7 @@ export class FetchLines {
     const isWanted = turn.isWanted();
     try {
       if (!isWanted) throw new BrokerFault('was disconnected by Winnow');
-      return await this.#deps.ask(question, nameOf(line));
+      return await this.#deps.ask(request, nameOf(line));
     } catch (thrown) {
       if (line === 0 || !isWanted || !(thrown instanceof BrokerFault)) throw thrown;
       // A broker that limits connections must have some left for others at this address.
@@ -82,7 +82,7 @@ export class FetchLines {
       this.#busy[line]! -= 1;
       this.#deal();
     }
-    return this.fetch(question, { ...turn, isUrgent: true });
+    return this.fetch(request, { ...turn, isUrgent: true });
   }
 
   /** Counts a fetch's reply. */

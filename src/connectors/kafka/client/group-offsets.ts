@@ -11,7 +11,7 @@ import { groupRight } from '../rights-kind.js';
 import { COORDINATOR_ERRORS, faultOf, MissingRight } from './broker-fault.js';
 import type { Cluster } from './cluster.js';
 import { askGroups } from './group-members.js';
-import { type AskBroker, coordinatorOf, speak } from './questions.js';
+import { type AskBroker, coordinatorOf, speak } from './requests.js';
 
 // Every broker that can have views speaks these versions.
 const OFFSET_FETCH = speak(messages.OFFSET_FETCH_FULL, 8, 8);
@@ -41,12 +41,12 @@ export class GroupOffsets {
 
   /** Returns what is stored for a topic, by partition. It waits for transactions that are about to change that. */
   read(topic: string): Promise<ReadonlyMap<number, StoredOffset>> {
-    const question = OFFSET_FETCH.question(
+    const request = OFFSET_FETCH.createRequest(
       { groups: [{ group: this.#group }], isStable: true },
       ({ groups }) => groups[0],
     );
     return this.#atCoordinator(async (ask) => {
-      const { error = KAFKA_ERRORS.unknownServerError, topics = [] } = (await ask(question)) ?? {};
+      const { error = KAFKA_ERRORS.unknownServerError, topics = [] } = (await ask(request)) ?? {};
       if (error !== KAFKA_ERRORS.groupNotFound) throwIf(error);
       const stored = topics.filter(({ name }) => name === topic).flatMap(({ partitions }) => partitions.decode());
       if (stored.some((one) => one.error === UNSTABLE_COMMIT))
@@ -67,10 +67,10 @@ export class GroupOffsets {
 
   /** Says whether the login has Read on the group, which {@link write} needs. Undefined if the broker doesn't tell. */
   isWritable(): Promise<boolean | undefined> {
-    const question = DESCRIBE.question({ groups: [this.#group], wantsOperations: true }, ({ groups: [one] }) =>
+    const request = DESCRIBE.createRequest({ groups: [this.#group], wantsOperations: true }, ({ groups: [one] }) =>
       one?.error === KAFKA_ERRORS.none ? isAuthorized(one.operations, 'Read') : undefined,
     );
-    return this.#atCoordinator((ask) => ask({ ...question, otherwise: () => undefined }));
+    return this.#atCoordinator((ask) => ask({ ...request, otherwise: () => undefined }));
   }
 
   /**
@@ -78,12 +78,12 @@ export class GroupOffsets {
    * written. That is all of them while the group has members.
    */
   write(name: string, partitions: readonly StoredOffset[]): Promise<ReadonlyMap<number, number>> {
-    const question = COMMIT.question({ group: this.#group, topics: [{ name, partitions }] }, ({ topics }) =>
+    const request = COMMIT.createRequest({ group: this.#group, topics: [{ name, partitions }] }, ({ topics }) =>
       topics.flatMap((topic) => topic.partitions),
     );
     return this.#atCoordinator(async (ask) => {
       const errors = new Map<number, number>(partitions.map(({ index }) => [index, KAFKA_ERRORS.unknownServerError]));
-      for (const { index, error } of await ask(question)) {
+      for (const { index, error } of await ask(request)) {
         if (COORDINATOR_ERRORS.includes(error)) throw faultOf(error);
         if (error === KAFKA_ERRORS.none) errors.delete(index);
         else errors.set(index, error);
@@ -102,7 +102,7 @@ export class GroupOffsets {
             `its Kafka user ${groupRight(kind)} on that group, and ${groupRight(kind, 'Read')} to commit for it`,
         );
       throwIf(coordinator.error);
-      return work((question) => this.#cluster.ask(coordinator, question));
+      return work((request) => this.#cluster.ask(coordinator, request));
     });
   }
 }

@@ -10,7 +10,7 @@ import { copyBytes } from '../../../core/copy-bytes.js';
 import { JointRequests } from '../../../core/joint-requests.js';
 import { BROKER_CHUNK_BYTES, JOINT_FETCH_BYTES_MAX } from '../../../core/limits/broker-limits.js';
 import { replyMemory, reuseReplyMemory } from '../../remote/reply-memory.js';
-import { batchesOfEach, type BrokerRequest, type FetchAnswer, type PartitionFetch } from './questions.js';
+import { batchesOfEach, type BrokerRequest, type FetchAnswer, type PartitionFetch } from './requests.js';
 
 /** The signal aborts when its search has ended. */
 type WantedFetch = PartitionFetch & { readonly signal: AbortSignal };
@@ -19,7 +19,7 @@ interface Cluster {
   readonly hasLongRoundTrip: boolean;
   askForSearch<Answer>(
     leader: BrokerAddress,
-    question: BrokerRequest<Answer>,
+    request: BrokerRequest<Answer>,
     manner: { isFor: AbortSignal[] },
   ): Promise<Answer>;
 }

@@ -11,7 +11,7 @@ import { Arrivals } from './arrivals.js';
 import { faultOf } from './broker-fault.js';
 import { Cluster } from './cluster.js';
 import { PartitionLog } from './partition-log.js';
-import { isNoTopic, topicList } from './questions.js';
+import { isNoTopic, topicList } from './requests.js';
 import { KafkaOffsetLookup } from './offset-lookup.js';
 import { storageOf } from './topic-storage.js';
 import { areViewTopics, markedViews, type ViewTopicAnswer, writtenTopics } from './view-topics.js';
@@ -68,8 +68,8 @@ export class KafkaLog extends Cluster implements RemoteLog {
   async servedViews(topics: readonly string[], signal: AbortSignal): Promise<string[]> {
     const views: string[][] = [];
     for (let at = 0; at < topics.length; at += JOINT_TOPICS_MAX) {
-      const question = markedViews(topics.slice(at, at + JOINT_TOPICS_MAX));
-      views.push(await this.settled(signal, () => this.ask(undefined, question), LOOKUP_RETRY_MS_MAX));
+      const request = markedViews(topics.slice(at, at + JOINT_TOPICS_MAX));
+      views.push(await this.settled(signal, () => this.ask(undefined, request), LOOKUP_RETRY_MS_MAX));
     }
     return views.flat();
   }

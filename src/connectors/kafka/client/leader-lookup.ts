@@ -13,12 +13,12 @@ import { KAFKA_ERRORS } from '../protocol/error-codes.js';
 import { NO_UUID } from '../protocol/fields.js';
 import { faultOf } from './broker-fault.js';
 import type { Cluster } from './cluster.js';
-import { epochEnd, LOG_END, LOG_START, offsetsAt } from './questions.js';
+import { epochEnd, LOG_END, LOG_START, offsetsAt } from './requests.js';
 
 export class LeaderLookup {
   readonly #cluster: Cluster;
   readonly #clock: Clock;
-  /** Questions that are under way, or have failed lately. All views of a base share them. */
+  /** Requests that are under way, or have failed lately. All views of a base share them. */
   readonly #asked = new RecentlyUsed<{ answer: Promise<unknown>; untilMs: number }>(REQUEST_ITEMS_MAX, Infinity);
 
   constructor(cluster: Cluster, clock: Clock) {
@@ -60,7 +60,7 @@ export class LeaderLookup {
 
   async #shared<Answer>(key: string, ask: () => Promise<Answer>): Promise<Answer | undefined> {
     const known = this.#asked.get(key);
-    // SAFETY: a topic's name has no space, so the two kinds of question have different keys.
+    // SAFETY: a topic's name has no space, so the two kinds of request have different keys.
     if (known !== undefined && this.#clock.nowMs() < known.untilMs) return known.answer as Promise<Answer | undefined>;
     const answer = ifTold(AbortSignal.timeout(GAP_CHECK_MS_MAX), ask);
     this.#asked.set(key, { answer, untilMs: this.#clock.nowMs() + GAP_CHECK_REST_MS }, 0);

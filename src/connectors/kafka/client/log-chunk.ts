@@ -5,7 +5,7 @@ import type { RemotePartition } from '../../remote/remote-log.js';
 import { BrokerFault } from '../../remote/retries.js';
 import { readableEnd } from './fetch-ends.js';
 import { FetchedBatches } from './fetched-batches.js';
-import type { Fetched } from './questions.js';
+import type { Fetched } from './requests.js';
 
 /** Each step of the search for the last record goes back this many times as far. */
 const LOOK_BACK_GROWTH = 16;

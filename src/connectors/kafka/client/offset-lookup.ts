@@ -15,8 +15,8 @@ import { asRefusal, Refusal, refuse } from '../../../core/error-codes.js';
 import { JointRequests } from '../../../core/joint-requests.js';
 import { BROKER_TURN_MS, JOINT_TOPICS_MAX, TIME_LOOKUP_PARTITIONS_MAX } from '../../../core/limits/broker-limits.js';
 import {
-  GROUP_QUESTIONS_AT_ONCE,
-  GROUPS_PER_QUESTION,
+  GROUP_REQUESTS_AT_ONCE,
+  GROUPS_PER_REQUEST,
   LOOKUP_ANSWER_MS_MAX,
   LOOKUP_RETRY_MS_MAX,
 } from '../../../core/limits/status-limits.js';
@@ -39,7 +39,7 @@ import {
   LOG_START,
   offsetsAt,
   offsetsOfEach,
-} from './questions.js';
+} from './requests.js';
 import {
   isNoTopic,
   isTime,
@@ -51,7 +51,7 @@ import {
   type BrokerRequest,
   type TopicOutline,
   type TopicPartitions,
-} from './questions.js';
+} from './requests.js';
 
 const PAUSE_MS = LOOKUP_RETRY_MS_MAX / 10;
 
@@ -118,7 +118,7 @@ export class KafkaOffsetLookup implements OffsetLookup {
   constructor(cluster: Cluster, disconnected: AbortSignal) {
     this.#cluster = cluster;
     this.#disconnected = disconnected;
-    // Each open question adds a listener, and so does each fetch of a sample that follows.
+    // Each pending request adds an abort listener, and so does each fetch of a sample that follows.
     setMaxListeners(0, disconnected);
   }
 
@@ -188,11 +188,11 @@ export class KafkaOffsetLookup implements OffsetLookup {
     const found = new Map<string, KafkaGroup | Refusal>();
     const askNode = async (node: BrokerAddress | Refusal): Promise<void> => {
       if (node instanceof Refusal) throw node;
-      const ask: AskBroker = (question) => this.#ask(node, question);
+      const ask: AskBroker = (request) => this.#ask(node, request);
       const names = groups.filter((name) => this.#coordinators.get(name) === node);
       let listed: readonly ListedGroup[] | undefined;
-      for (let at = 0; at < names.length; at += GROUPS_PER_QUESTION) {
-        for (const one of await askGroups(ask, names.slice(at, at + GROUPS_PER_QUESTION))) {
+      for (let at = 0; at < names.length; at += GROUPS_PER_REQUEST) {
+        for (const one of await askGroups(ask, names.slice(at, at + GROUPS_PER_REQUEST))) {
           const isHidden =
             one.state === 'Dead' && (listed ??= await ask(GROUP_LIST)).some(({ group }) => group === one.group);
           found.set(one.group, one.error ? this.#refusal(one.error) : isHidden ? this.#cluster.refusalOf(HIDDEN) : one);
@@ -328,7 +328,7 @@ export class KafkaOffsetLookup implements OffsetLookup {
     const found: Assignments = { assigned: new Map(), running: new Set() };
     const askFor = async (node: BrokerAddress, names: readonly string[]): Promise<void> => {
       // Clients choose the size of what is described. A reply that is too large must not cost the lag too.
-      const ask: AskBroker = (question) => this.#ask(node, question, 'members');
+      const ask: AskBroker = (request) => this.#ask(node, request, 'members');
       for (const { group, error, members, state } of await askGroups(ask, names)) {
         if (error !== KAFKA_ERRORS.none) found.refusal ??= this.#refusal(error);
         else if (members.length === 0 && state !== 'Dead') found.running.delete(group);
@@ -355,9 +355,9 @@ export class KafkaOffsetLookup implements OffsetLookup {
       const names = (await list).filter(isWanted).map(({ group }) => group);
       for (const name of names) this.#coordinators.set(name, node);
       const askOn = async (): Promise<void> => {
-        while (names.length > 0) await askFor(node, names.splice(0, GROUPS_PER_QUESTION));
+        while (names.length > 0) await askFor(node, names.splice(0, GROUPS_PER_REQUEST));
       };
-      await Promise.all(Array.from({ length: GROUP_QUESTIONS_AT_ONCE }, askOn));
+      await Promise.all(Array.from({ length: GROUP_REQUESTS_AT_ONCE }, askOn));
     };
     const lists = await (this.#groupLists ??= this.#listGroups());
     const refusals = await Promise.all(Array.from(lists, ([node, list]) => askNode(node, list).catch(asRefusal)));
@@ -369,8 +369,8 @@ export class KafkaOffsetLookup implements OffsetLookup {
     return new Map(Array.from(nodes.values(), (node) => [node, this.#ask(node, GROUP_LIST)]));
   }
 
-  #ask<Answer>(address: BrokerAddress | undefined, question: BrokerRequest<Answer>, line?: string): Promise<Answer> {
-    return this.#reach(address, () => this.#cluster.ask(address, question, line), line);
+  #ask<Answer>(address: BrokerAddress | undefined, request: BrokerRequest<Answer>, line?: string): Promise<Answer> {
+    return this.#reach(address, () => this.#cluster.ask(address, request, line), line);
   }
 
   /** Retries only a broker that doesn't answer. A failure on a `line` of its own leaves the broker up for the others. */
@@ -381,7 +381,7 @@ export class KafkaOffsetLookup implements OffsetLookup {
     let late: AbortSignal | undefined;
     try {
       const keys = this.#cluster.findKeys(this.#disconnected);
-      // Other logins don't wait at all, so that questions of one turn still share a request.
+      // Other logins don't wait at all, so that lookups of one event loop turn still share a request.
       if (keys !== undefined) await keys;
       late = AbortSignal.timeout(LOOKUP_ANSWER_MS_MAX + (tried.length - 1) * BROKER_TURN_MS);
       return await unlessAborted(late, this.#cluster.settled(this.#disconnected, ask, LOOKUP_RETRY_MS_MAX));

@@ -2,7 +2,7 @@
 import type { BrokerSettings } from '../../../config/broker-url.js';
 import { DESCRIBE_CLIENT_QUOTAS } from '../protocol/admin-messages.js';
 import { CLIENT_ID } from './connection.js';
-import { type AskBroker, speak } from './questions.js';
+import { type AskBroker, speak } from './requests.js';
 
 const QUOTAS = speak(DESCRIBE_CLIENT_QUOTAS, 0, 1);
 const [MATCH_NAME, MATCH_DEFAULT] = [0, 1];
@@ -20,7 +20,7 @@ export async function ownQuota(settings: BrokerSettings, ask: AskBroker): Promis
   );
   const replies = entities
     .filter(({ length }) => length > 0)
-    .map((components) => ask(QUOTAS.question({ components, isStrict: true }, (reply) => reply)));
+    .map((components) => ask(QUOTAS.createRequest({ components, isStrict: true }, (reply) => reply)));
   for (const { error, entries } of await Promise.all(replies)) {
     if (error !== 0) return undefined;
     const rate = entries?.[0]?.values.find(({ key }) => key === 'consumer_byte_rate');

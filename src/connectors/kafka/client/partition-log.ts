@@ -39,7 +39,7 @@ import {
   printedId,
   type TopicOutline,
   topicsNamed,
-} from './questions.js';
+} from './requests.js';
 
 /** The latest leader epochs that are remembered. They travel with every slice, and a chunk rarely has more than two. */
 const EPOCHS_KEPT = 256;
@@ -249,10 +249,10 @@ export class PartitionLog implements RemotePartition {
     const { cluster, name, topicId, insistsOnLeader } = this;
     const { isSlowed } = this.pace;
     const manner = { isSlowed, insistsOnLeader };
-    const question = batchesFrom({ ...name, topicId }, fromOffset, bytesMax, leader.epoch, manner);
+    const request = batchesFrom({ ...name, topicId }, fromOffset, bytesMax, leader.epoch, manner);
     const answer = await (this.isOfSearch
-      ? cluster.askForSearch(leader.address, question, { isSlowed })
-      : cluster.askForBatches(leader.address, question, isSlowed));
+      ? cluster.askForSearch(leader.address, request, { isSlowed })
+      : cluster.askForBatches(leader.address, request, isSlowed));
     if (namesReplica(answer)) {
       this.insistsOnLeader = true;
       return this.fetchOnce(leader, fromOffset, bytesMax);

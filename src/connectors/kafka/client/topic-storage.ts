@@ -8,7 +8,7 @@ import { KAFKA_ERRORS } from '../protocol/error-codes.js';
 import { topicRight } from '../rights-kind.js';
 import { faultOf, MissingRight } from './broker-fault.js';
 import type { Cluster } from './cluster.js';
-import { type BrokerRequest, speak, type TopicOutline, topicsNamed } from './questions.js';
+import { type BrokerRequest, speak, type TopicOutline, topicsNamed } from './requests.js';
 import { TOPIC_RESOURCE } from './view-topics.js';
 
 const DESCRIBE = speak(DESCRIBE_CONFIGS, 1, 4);
@@ -21,7 +21,7 @@ const RETENTION_MS = 'retention.ms';
 const RETENTION_BYTES = 'retention.bytes';
 
 /** A broker answers in order, so other requests on the connection wait for the settings of this many topics. */
-const TOPICS_PER_QUESTION = 500;
+const TOPICS_PER_REQUEST = 500;
 
 interface TopicSettings {
   readonly error: number;
@@ -62,7 +62,7 @@ export async function storageOf(cluster: Cluster, names: readonly string[], unti
 function settingsOf(names: readonly string[]): BrokerRequest<Map<string, TopicSettings>> {
   const keys = [CLEANUP_POLICY, RETENTION_MS, RETENTION_BYTES];
   const resources = names.map((name) => ({ type: TOPIC_RESOURCE, name, keys }));
-  return DESCRIBE.question({ resources }, ({ results }) => {
+  return DESCRIBE.createRequest({ resources }, ({ results }) => {
     const found = new Map<string, TopicSettings>();
     for (const { name, error, settings } of results)
       found.set(name, { error, values: new Map(settings.map((one) => [one.name, one.value])) });
@@ -76,9 +76,9 @@ async function toldSettings(
   until: AbortSignal,
 ): Promise<Map<string, TopicSettings>> {
   const found = new Map<string, TopicSettings>();
-  for (let at = 0; at < names.length; at += TOPICS_PER_QUESTION) {
-    const question = { ...settingsOf(names.slice(at, at + TOPICS_PER_QUESTION)), otherwise: () => undefined };
-    const told = await ifTold(until, () => cluster.ask(undefined, question));
+  for (let at = 0; at < names.length; at += TOPICS_PER_REQUEST) {
+    const request = { ...settingsOf(names.slice(at, at + TOPICS_PER_REQUEST)), otherwise: () => undefined };
+    const told = await ifTold(until, () => cluster.ask(undefined, request));
     if (told === undefined) break;
     for (const [name, settings] of told) found.set(name, settings);
   }
@@ -134,7 +134,7 @@ function sizesAt(
     const partitions = [...leaders.keys()].filter((index) => leaders[index] === leader);
     return partitions.length === 0 ? [] : { name: names[at]!, partitions };
   });
-  const question = LOG_DIRS.question({ topics }, ({ folders }) => {
+  const request = LOG_DIRS.createRequest({ topics }, ({ folders }) => {
     const sizes = new Map<string, number>();
     for (const { name, partitions } of folders.flatMap((folder) => folder.topics)) {
       for (const { index, bytes, isFuture } of partitions)
@@ -142,5 +142,5 @@ function sizesAt(
     }
     return sizes;
   });
-  return { ...question, otherwise: () => new Map() };
+  return { ...request, otherwise: () => new Map() };
 }

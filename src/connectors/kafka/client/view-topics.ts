@@ -9,8 +9,8 @@ import { BrokerFault } from '../../remote/retries.js';
 import { DESCRIBE_CONFIGS } from '../protocol/admin-messages.js';
 import { KAFKA_ERRORS } from '../protocol/error-codes.js';
 import type { Cluster } from './cluster.js';
-import { isNoTopic, LIST_OFFSETS, LOG_END, speak, topicsNamed } from './questions.js';
-import type { BrokerRequest, TopicOutline } from './questions.js';
+import { isNoTopic, LIST_OFFSETS, LOG_END, speak, topicsNamed } from './requests.js';
+import type { BrokerRequest, TopicOutline } from './requests.js';
 
 /** The setting for the largest batch that a topic accepts. */
 export const WRITE_LIMIT = 'max.message.bytes';
@@ -66,10 +66,10 @@ export async function areViewTopics(
 /** Asks which of these names a listener serves as views. A broker itself names none. */
 export function markedViews(names: readonly string[]): BrokerRequest<string[]> {
   const resources = names.map((name) => ({ type: TOPIC_RESOURCE, name, keys: [VIEW_MARK] }));
-  const question = DESCRIBE.question({ resources }, ({ results }) =>
+  const request = DESCRIBE.createRequest({ resources }, ({ results }) =>
     results.filter(({ settings }) => settings.some(({ name }) => name === VIEW_MARK)).map(({ name }) => name),
   );
-  return { ...question, otherwise: () => [] };
+  return { ...request, otherwise: () => [] };
 }
 
 /** True if not even a batch's header fits the limit. */
@@ -88,7 +88,7 @@ export interface WriteLimit {
 /** Answers in the order of `names`, which must differ. */
 export function writeLimitsOf(names: readonly string[]): BrokerRequest<readonly WriteLimit[]> {
   const resources = names.map((name) => ({ type: TOPIC_RESOURCE, name, keys: [WRITE_LIMIT] }));
-  const question = DESCRIBE.question({ resources }, ({ results }) => {
+  const request = DESCRIBE.createRequest({ resources }, ({ results }) => {
     const found = new Map(results.map((result) => [result.name, result]));
     return names.map((name): WriteLimit => {
       const result = found.get(name);
@@ -98,7 +98,7 @@ export function writeLimitsOf(names: readonly string[]): BrokerRequest<readonly 
     });
   });
   const otherwise = () => names.map((name) => ({ name, error: KAFKA_ERRORS.unsupportedVersion, limit: null }));
-  return { ...question, otherwise };
+  return { ...request, otherwise };
 }
 
 /**
@@ -137,7 +137,7 @@ function endsAt(leader: BrokerAddress, names: readonly string[], outlines: reado
       one === leader ? [{ index, timeMs: BigInt(LOG_END) }] : [],
     ),
   }));
-  return LIST_OFFSETS.question({ topics }, (reply) => reply.topics);
+  return LIST_OFFSETS.createRequest({ topics }, (reply) => reply.topics);
 }
 
 /** What to do about an empty topic whose view the catalog doesn't have. */

@@ -2,7 +2,7 @@
 import { checkTopicName } from '../../../server/catalog/naming.js';
 import { permitUnnamed } from '../../../core/access/caller.js';
 import { refuse } from '../../../core/error-codes.js';
-import { GROUP_QUESTIONS_AT_ONCE } from '../../../core/limits/status-limits.js';
+import { GROUP_REQUESTS_AT_ONCE } from '../../../core/limits/status-limits.js';
 import { type FilteredGroup, filteredGroupsIn, filtersOf, placeKey } from '../../positions/filtered-groups.js';
 import { recommit } from '../../positions/recommit.js';
 import * as wire from '../../../api/recommit.js';
@@ -49,8 +49,8 @@ async function recommitGroups(call: RouteCall, request: wire.RecommitRequest): P
     return done;
   };
   const groups: wire.RecommittedGroup[][] = [];
-  for (let at = 0; at < targets.length && !call.trace.disconnected.aborted; at += GROUP_QUESTIONS_AT_ONCE)
-    groups.push(await Promise.all(targets.slice(at, at + GROUP_QUESTIONS_AT_ONCE).map(recommitOne)));
+  for (let at = 0; at < targets.length && !call.trace.disconnected.aborted; at += GROUP_REQUESTS_AT_ONCE)
+    groups.push(await Promise.all(targets.slice(at, at + GROUP_REQUESTS_AT_ONCE).map(recommitOne)));
   return {
     groups: groups.flat().filter(({ partitions, obstacle }) => partitions.length > 0 || obstacle !== undefined),
   };

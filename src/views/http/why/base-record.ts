@@ -11,7 +11,7 @@ import { VIEW_FETCH_BYTES } from '../../../core/limits/broker-limits.js';
 import { hidesFields, tableFormOf } from '../../../core/options/filter-options.js';
 import { withoutLists } from '../../../core/options/view-options.js';
 import { faultText } from '../../../core/record/fault-advice.js';
-import { printedId } from '../../../connectors/kafka/client/questions.js';
+import { printedId } from '../../../connectors/kafka/client/requests.js';
 import { runnableEntryOf } from '../../../server/run/definition.js';
 import { EVERY_RECORD, explainRange } from '../../../server/samples/newest-records.js';
 import type { LogChunk, ResolvedEntry } from '../../status/record-fate.js';

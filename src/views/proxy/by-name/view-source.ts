@@ -13,7 +13,7 @@ import { VIEW_FETCH_BYTES } from '../../../core/limits/broker-limits.js';
 import { identityOfTopic } from '../../../core/log-identity.js';
 import { hidesFields } from '../../../core/options/filter-options.js';
 import type { LogState } from '../../../core/same-log.js';
-import { printedId } from '../../../connectors/kafka/client/questions.js';
+import { printedId } from '../../../connectors/kafka/client/requests.js';
 import type { OffsetLookup, RemoteLog, RemotePartition } from '../../../connectors/remote/remote-log.js';
 import type { RemoteTopic, RemoteView } from '../../../connectors/remote/remote-log.js';
 import type { Policies } from '../../../server/run/groups/policies.js';

@@ -23,7 +23,7 @@ import { WALL_CLOCK } from '../../../core/clock.js';
 import { asRefusal, Refusal } from '../../../core/error-codes.js';
 import { REPLY_HELD_MS_MAX, UNWRITTEN_NOTES_AWAITED_MS } from '../../../core/limits/start-limits.js';
 import type { StoredGroupOffsets } from '../../../connectors/kafka/client/offset-lookup.js';
-import type { AskBroker, Commits } from '../../../connectors/kafka/client/questions.js';
+import type { AskBroker, Commits } from '../../../connectors/kafka/client/requests.js';
 import { type Commit, commitOf, floorOf, metadataOf, NO_OFFSET } from '../../../connectors/kafka/floor.js';
 import { KAFKA_ERRORS } from '../../../connectors/kafka/protocol/error-codes.js';
 import type { Range } from '../../../connectors/remote/remote-log.js';

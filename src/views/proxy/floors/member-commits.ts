@@ -1,5 +1,5 @@
 /** Reads and writes a group's commits on its member's own connection, and so with that member's rights. */
-import { type AskBroker, speak } from '../../../connectors/kafka/client/questions.js';
+import { type AskBroker, speak } from '../../../connectors/kafka/client/requests.js';
 import { type Commit, commitOf, floorOf } from '../../../connectors/kafka/floor.js';
 import { OFFSET_COMMIT } from '../../../connectors/kafka/protocol/commit-messages.js';
 import { KAFKA_ERRORS } from '../../../connectors/kafka/protocol/error-codes.js';
@@ -30,7 +30,7 @@ export async function describeMember(
   ask: AskBroker,
   { group, member }: Pick<Member, 'group' | 'member'>,
 ): Promise<Pick<Assigned, 'member' | 'partitions'> | { readonly error: number }> {
-  const described = await ask(DESCRIBE.question({ groups: [group] }, ({ groups }) => groups[0]));
+  const described = await ask(DESCRIBE.createRequest({ groups: [group] }, ({ groups }) => groups[0]));
   const found = described?.members.find(({ memberId }) => memberId === member);
   if (found === undefined) return { error: described?.error || KAFKA_ERRORS.unknownMember };
   return {
@@ -48,7 +48,7 @@ export async function readCommits(
   const topics = Array.from(partitions, ([name, indexes]) => ({ name, partitions: indexes }));
   const askFor = (isStable: boolean): Promise<Map<string, readonly (PartitionCommit & { error: number })[]>> =>
     ask(
-      OFFSET_FETCH_OF_ONE.question({ group, topics, isStable }, (reply) => {
+      OFFSET_FETCH_OF_ONE.createRequest({ group, topics, isStable }, (reply) => {
         const answered = reply.error === KAFKA_ERRORS.none ? reply.topics : [];
         return new Map(answered.map((topic) => [topic.name, topic.partitions.decode()]));
       }),
@@ -94,7 +94,7 @@ export async function replaceCommits(
     return { name, partitions: partitions.filter(({ index }) => unchanged.has(index)) };
   });
   return ask(
-    COMMIT.question({ ...member, topics: topics.filter(({ partitions }) => partitions.length > 0) }, (reply) =>
+    COMMIT.createRequest({ ...member, topics: topics.filter(({ partitions }) => partitions.length > 0) }, (reply) =>
       reply.topics.flatMap(({ name, partitions }) => {
         const failed = partitions.find(({ error }) => error !== KAFKA_ERRORS.none);
         return failed === undefined ? [] : { topic: name, error: failed.error };

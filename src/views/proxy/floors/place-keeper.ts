@@ -8,7 +8,7 @@ import type { NotedClient, StartNote } from '../../../server/catalog/groups/star
 import { mayBeMirrored } from '../../../server/catalog/groups/start-rules.js';
 import type { Clock } from '../../../core/clock.js';
 import { REPLY_HELD_MS_MAX } from '../../../core/limits/start-limits.js';
-import { type AskBroker, VERSIONS, type Versions } from '../../../connectors/kafka/client/questions.js';
+import { type AskBroker, VERSIONS, type Versions } from '../../../connectors/kafka/client/requests.js';
 import { floorOf, NO_OFFSET } from '../../../connectors/kafka/floor.js';
 import type { ApiName } from '../../../connectors/kafka/protocol/apis.js';
 import { KAFKA_ERRORS } from '../../../connectors/kafka/protocol/error-codes.js';

@@ -14,13 +14,13 @@ import type { Clock } from '../../../core/clock.js';
 import { tlsTrouble } from '../../../core/tls/diagnosis.js';
 import { MAPPED_ADVICE } from '../../../connectors/kafka/client/connection.js';
 import { prepareLogin } from '../../../connectors/kafka/client/login.js';
-import type { AskBroker } from '../../../connectors/kafka/client/questions.js';
+import type { AskBroker } from '../../../connectors/kafka/client/requests.js';
 import { RENEWAL_SHARE } from '../../../connectors/kafka/client/tokens.js';
 import { BrokerFault } from '../../../connectors/remote/retries.js';
 import type { ThreadSocket } from '../../../connectors/remote/thread-socket.js';
 import { ConnectionFault } from '../connection-fault.js';
 import type { MessageSocket } from '../message-socket.js';
-import { questionAfter, replyBody, type Request } from '../request.js';
+import { requestAfter, replyBody, type Request } from '../request.js';
 
 /** The subject isn't listed, or the broker doesn't take its login. */
 export class LoginRefusal extends ConnectionFault {}
@@ -117,7 +117,7 @@ function checkCertificateUse({ socket }: MessageSocket): 0 {
 /** Every broker since Kafka 2.2 speaks the newest versions of the questions of a login. */
 function askerOf(broker: MessageSocket, next: Request): AskBroker {
   return async ({ api, write, read }) => {
-    const question = questionAfter(next, api.name, api.newest, Buffer.from(write(api.newest)));
+    const question = requestAfter(next, api.name, api.newest, Buffer.from(write(api.newest)));
     await broker.write([question.header, question.body]);
     // The caller may hold memory, so it mustn't wait for more.
     const reply = await broker.read(false);

@@ -8,7 +8,7 @@
  */
 import type { Clock } from '../../../core/clock.js';
 import { FetchedBatches } from '../../../connectors/kafka/client/fetched-batches.js';
-import type { TopicOutline } from '../../../connectors/kafka/client/questions.js';
+import type { TopicOutline } from '../../../connectors/kafka/client/requests.js';
 import { KAFKA_ERRORS } from '../../../connectors/kafka/protocol/error-codes.js';
 import { BrokerFault } from '../../../connectors/remote/retries.js';
 import type { Base as BaseName } from '../exchange.js';

@@ -12,7 +12,7 @@ import { BROKER_THROTTLE_MS_MAX, JOINT_TOPICS_MAX } from '../../../core/limits/b
 import type { Cluster } from '../../../connectors/kafka/client/cluster.js';
 import { isBlank } from '../../../connectors/kafka/client/fetch-ends.js';
 import { ownQuota } from '../../../connectors/kafka/client/own-quota.js';
-import { METADATA_WITH_IDS, type TopicOutline, topicsNamed } from '../../../connectors/kafka/client/questions.js';
+import { METADATA_WITH_IDS, type TopicOutline, topicsNamed } from '../../../connectors/kafka/client/requests.js';
 import { KAFKA_ERRORS } from '../../../connectors/kafka/protocol/error-codes.js';
 import { FETCH, FETCH_TOPIC_IDS_FROM } from '../../../connectors/kafka/protocol/messages.js';
 import type { ReplyMemory } from '../../../connectors/remote/reply-socket.js';
@@ -115,7 +115,7 @@ export class BrokerClient {
   ): Promise<FetchReply> {
     await this.ready(connection);
     const line = this.#lineOf(connection);
-    const question = {
+    const brokerRequest = {
       api: (FETCH_APIS[newest] ??= { ...FETCH.api, oldest: Math.min(newest, FETCH_TOPIC_IDS_FROM), newest }),
       write: (version: number) => writeFetchRequest(request, version, line.bytesMax),
       read: (body: Buffer, version: number, onThrottle?: (ms: number) => void) => {
@@ -126,7 +126,7 @@ export class BrokerClient {
       },
       memory,
     };
-    const reply = await this.#cluster.ask(this.#broker, question, connection);
+    const reply = await this.#cluster.ask(this.#broker, brokerRequest, connection);
     resize(line, reply);
     this.#namesReplicas ||= reply.partitions.some(({ preferredReplica }) => preferredReplica >= 0);
     if (reply.throttleMs > 0) this.#noteThrottle(line, reply.throttleMs);
@@ -166,9 +166,9 @@ export class BrokerClient {
     if (this.#clock.nowMs() < this.#quotaDueAtMs) return;
     this.#quotaDueAtMs = this.#clock.nowMs() + QUOTA_ASKED_MS;
     try {
-      const quota = await ownQuota(this.#options.settings.broker, async (question) => {
+      const quota = await ownQuota(this.#options.settings.broker, async (request) => {
         await this.ready('quota');
-        return this.#cluster.ask(this.#broker, question, 'quota');
+        return this.#cluster.ask(this.#broker, request, 'quota');
       });
       if (quota !== undefined && quota > 0) this.budget.noteQuota(quota);
     } catch (thrown) {

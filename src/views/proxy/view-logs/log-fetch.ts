@@ -3,7 +3,7 @@ import type { Clock } from '../../../core/clock.js';
 import { isBlank, readableEnd } from '../../../connectors/kafka/client/fetch-ends.js';
 import { REMOTE_WAIT, STORAGE_WAIT } from '../../../connectors/kafka/client/fetch-pace.js';
 import { FetchedBatches } from '../../../connectors/kafka/client/fetched-batches.js';
-import { FETCH_FROM_LEADER } from '../../../connectors/kafka/client/questions.js';
+import { FETCH_FROM_LEADER } from '../../../connectors/kafka/client/requests.js';
 import { KAFKA_ERRORS } from '../../../connectors/kafka/protocol/error-codes.js';
 import { FETCH_TOPIC_IDS_FROM } from '../../../connectors/kafka/protocol/messages.js';
 import { type FetchedPartition, inOrderOf } from '../fetch-messages.js';

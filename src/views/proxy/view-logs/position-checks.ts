@@ -14,7 +14,7 @@
 import type { Clock } from '../../../core/clock.js';
 import { isBlank } from '../../../connectors/kafka/client/fetch-ends.js';
 import { REMOTE_WAIT, STORAGE_WAIT } from '../../../connectors/kafka/client/fetch-pace.js';
-import type { TopicOutline } from '../../../connectors/kafka/client/questions.js';
+import type { TopicOutline } from '../../../connectors/kafka/client/requests.js';
 import { KAFKA_ERRORS } from '../../../connectors/kafka/protocol/error-codes.js';
 import { FETCH_TOPIC_IDS_FROM } from '../../../connectors/kafka/protocol/messages.js';
 import { type AskedPartition, type FetchedPartition, keyOf } from '../fetch-messages.js';

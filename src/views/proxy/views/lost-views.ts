@@ -11,7 +11,7 @@ import { Refusal } from '../../../core/error-codes.js';
 import { WARNING_REPEAT_MS } from '../../../core/limits/fetch-limits.js';
 import { RecentlyUsed } from '../../../core/recently-used.js';
 import type { Cluster } from '../../../connectors/kafka/client/cluster.js';
-import { topicsNamed } from '../../../connectors/kafka/client/questions.js';
+import { topicsNamed } from '../../../connectors/kafka/client/requests.js';
 import {
   isWriteLock,
   lostViewAdvice,

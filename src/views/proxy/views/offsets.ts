@@ -8,7 +8,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { StoredView } from '../../../server/catalog/views/view.js';
 import type { KafkaTopics } from '../../../server/catalog/views/views.js';
 import { PROCESS_CLOCK } from '../../../core/clock.js';
-import { speak } from '../../../connectors/kafka/client/questions.js';
+import { speak } from '../../../connectors/kafka/client/requests.js';
 import { KAFKA_ERRORS } from '../../../connectors/kafka/protocol/error-codes.js';
 import type { ValueOf } from '../../../connectors/kafka/protocol/fields.js';
 import { ifReadable } from '../../../connectors/kafka/protocol/message-reader.js';
@@ -211,7 +211,7 @@ async function askAsWinnow(
   const { version } = call.request;
   const topics = bases.map((base) => ({ ...base, partitions: base.partitions.map((one) => ({ ...one, tags: [] })) }));
   const asked = { ...request, replicaId: CONSUMER_ID, topics, tags: [] };
-  const question = speak(messagesOf(call.request), version, version).question(asked, (reply) => reply.topics);
+  const question = speak(messagesOf(call.request), version, version).createRequest(asked, (reply) => reply.topics);
   const answered = (await call.privateBases.ask(call.broker(), question, purpose)) ?? [];
   return answered.filter(({ partitions }) => partitions.every(({ error }) => error !== KAFKA_ERRORS.topicForbidden));
 }

@@ -12,7 +12,7 @@ import { isListed } from '../../../config/name-patterns.js';
 import type { Clock } from '../../../core/clock.js';
 import { JointRequests } from '../../../core/joint-requests.js';
 import { Cluster } from '../../../connectors/kafka/client/cluster.js';
-import { type BrokerRequest, METADATA_WITH_IDS } from '../../../connectors/kafka/client/questions.js';
+import { type BrokerRequest, METADATA_WITH_IDS } from '../../../connectors/kafka/client/requests.js';
 import { BrokerFault } from '../../../connectors/remote/retries.js';
 import { PRIVATE_BASE_LIMITS } from '../limits.js';
 import type { TopicMetadata } from '../topic-ids.js';
@@ -49,7 +49,7 @@ export class PrivateBases {
 
   /**
    * Returns the topics by name, each with Winnow's client's operations. Those that aren't listed or answered are
-   * missing. The broker answers after all that was asked for this `purpose` before. Equal questions share a request.
+   * missing. The broker answers after all that was asked for this `purpose` before. Equal calls share a request.
    */
   async describe(
     broker: BrokerAddress,
@@ -60,8 +60,8 @@ export class PrivateBases {
     if (listed.length === 0) return new Map();
     return this.#joint.ask(`${addressText(broker)} ${purpose} ${listed.join()}`, undefined, async (all) => {
       const asked = { topics: listed.map((name) => ({ name })), createsTopics: false, wantsTopicOperations: true };
-      const question = METADATA_WITH_IDS.question(asked, (reply) => reply.topics);
-      const found = new Map((await this.ask(broker, question, purpose))?.map((topic) => [topic.name, topic]));
+      const request = METADATA_WITH_IDS.createRequest(asked, (reply) => reply.topics);
+      const found = new Map((await this.ask(broker, request, purpose))?.map((topic) => [topic.name, topic]));
       for (const name of listed) this.#partitionCounts.set(name, found.get(name)?.partitions.decode().length ?? 0);
       return all.map(() => found);
     });
@@ -79,7 +79,7 @@ export class PrivateBases {
 
   async ask<Answer>(
     broker: BrokerAddress,
-    question: BrokerRequest<Answer>,
+    request: BrokerRequest<Answer>,
     purpose: Purpose,
   ): Promise<Answer | undefined> {
     const waitMsMax = purpose === 'metadata' ? metadataMsMax : offsetsMsMax;
@@ -90,7 +90,7 @@ export class PrivateBases {
       timer = setTimeout(() => reject(new BrokerFault(`(${addressText(broker)}) doesn't answer in time`)), waitMsMax);
     });
     try {
-      return await Promise.race([this.#cluster.ask(broker, question, line), late]);
+      return await Promise.race([this.#cluster.ask(broker, request, line), late]);
     } catch (thrown) {
       if (!(thrown instanceof BrokerFault)) throw thrown;
       this.#restsUntilMs.set(line, this.#clock.nowMs() + restMs);

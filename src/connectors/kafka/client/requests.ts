@@ -1,4 +1,4 @@
-/** What Winnow's own client asks brokers. A question is a request, and what its sender wants to know from the reply. */
+/** The requests of Winnow's own Kafka client. Each writes its body, and reads what its sender needs from the reply. */
 import type { BrokerAddress } from '../../../config/broker-url.js';
 import { TIME_LOOKUP_MS_MAX } from '../../../core/limits/broker-limits.js';
 import type { EpochEnd } from '../../../core/same-log.js';
@@ -15,7 +15,7 @@ import { faultOf } from './broker-fault.js';
 import { REMOTE_WAIT, STORAGE_WAIT } from './fetch-pace.js';
 
 export interface BrokerRequest<Answer> {
-  /** With the versions in which the question may be asked. */
+  /** With the versions in which the request may be sent. */
   readonly api: Api;
   write(version: number): Uint8Array;
   /** Calls `onThrottle` if the reply says that a quota is used up, and `onClusterId` if it names its cluster. */
@@ -29,16 +29,19 @@ export interface BrokerRequest<Answer> {
 }
 
 /** Sends a request and reads its reply. */
-export type AskBroker = <Answer>(question: BrokerRequest<Answer>) => Promise<Answer>;
+export type AskBroker = <Answer>(request: BrokerRequest<Answer>) => Promise<Answer>;
 
-/** Narrows an API to some versions, and makes questions in them. */
+/** Narrows an API to some versions, and creates requests in those versions. */
 export function speak<Request, Reply>(
   { api, request, reply }: Messages<Request, Reply>,
   oldest: number,
   newest: number,
 ) {
   const spoken = { ...api, oldest, newest };
-  const question = <Answer>(value: Writable<Request>, answer: (reply: Reply) => Answer): BrokerRequest<Answer> => ({
+  const createRequest = <Answer>(
+    value: Writable<Request>,
+    answer: (reply: Reply) => Answer,
+  ): BrokerRequest<Answer> => ({
     api: spoken,
     write: (version) => request.write(value, version),
     read(body, version, onThrottle, onClusterId) {
@@ -49,7 +52,7 @@ export function speak<Request, Reply>(
       return answer(read);
     },
   });
-  return { api: spoken, question };
+  return { api: spoken, createRequest };
 }
 
 // The oldest versions are those of Kafka 1.0, which Event Hubs speaks. Raise a newest one only if you need its fields.
@@ -77,7 +80,7 @@ export const APIS_NEEDED: readonly Api[] = [METADATA.api, LIST_OFFSETS.api, FETC
 export type Versions = ReadonlyMap<number, { readonly oldest: number; readonly newest: number }>;
 
 /** A broker that is too new for version 0 answers with an error, and with the list all the same. */
-export const VERSIONS: BrokerRequest<Versions> = API_VERSIONS.question(
+export const VERSIONS: BrokerRequest<Versions> = API_VERSIONS.createRequest(
   {},
   ({ apis }) => new Map(apis.map((api) => [api.key, api])),
 );
@@ -89,7 +92,7 @@ export interface ClusterOutline {
   readonly controllerId: number;
 }
 
-export const OUTLINE: BrokerRequest<ClusterOutline> = METADATA.question(
+export const OUTLINE: BrokerRequest<ClusterOutline> = METADATA.createRequest(
   { topics: [], createsTopics: false },
   (reply) => ({
     id: reply.clusterId ?? '',
@@ -117,7 +120,7 @@ const NO_TOPIC: TopicOutline = { error: KAFKA_ERRORS.unknownTopic, id: NO_UUID, 
 /** Answers in the order of `names`. Creates no topic. */
 export function topicsNamed(names: readonly string[], metadata = METADATA): BrokerRequest<readonly TopicOutline[]> {
   const asked = [...new Set(names)].map((name) => ({ name }));
-  return metadata.question({ topics: asked, createsTopics: false }, ({ brokers, topics }) => {
+  return metadata.createRequest({ topics: asked, createsTopics: false }, ({ brokers, topics }) => {
     const nodes = new Map(brokers.map(({ nodeId, host, port }) => [nodeId, { host, port }]));
     const alive = [...nodes.values()];
     const found = new Map<string | null, TopicOutline>();
@@ -140,7 +143,7 @@ export interface ListedTopic {
 /** Lists the topics that the user may describe: all of them, or only the one that is named. */
 export function topicList(only?: string): BrokerRequest<readonly ListedTopic[]> {
   const asked = { topics: only === undefined ? null : [{ name: only }], createsTopics: false };
-  return METADATA.question(asked, ({ topics }) =>
+  return METADATA.createRequest(asked, ({ topics }) =>
     topics
       .filter(({ error }) => !isNoTopic(error))
       .map(({ name, partitions }) => ({ name: name ?? '', partitions: partitions.decode().length })),
@@ -203,7 +206,7 @@ export function offsetsOfEach(
     partitions: indexes.map((index) => ({ index, timeMs: BigInt(timeMs) })),
   }));
   const api = timeMs === NEWEST ? LIST_NEWEST : timeMs === LOCAL_START ? LIST_LOCAL_START : LIST_OFFSETS;
-  const question = api.question({ isCommitted, topics }, (reply) =>
+  const request = api.createRequest({ isCommitted, topics }, (reply) =>
     asked.map(({ topic }): ListedOffsets => {
       const found = byIndexIn(reply.topics.filter(({ name }) => asked.length === 1 || name === topic));
       return (index) => {
@@ -215,7 +218,7 @@ export function offsetsOfEach(
     }),
   );
   return {
-    ...question,
+    ...request,
     answerMsMax: isTime(timeMs) ? TIME_LOOKUP_MS_MAX : undefined,
     otherwise: () => asked.map(() => () => ({ error: KAFKA_ERRORS.none, offset: -1 })),
   };
@@ -237,9 +240,9 @@ function byIndexIn<One extends { index: number }>(
   return new Map(entries.flatMap(({ partitions }) => partitions).map((one) => [one.index, one]));
 }
 
-function forOne<Answer>({ read, otherwise, ...question }: BrokerRequest<Answer[]>): BrokerRequest<Answer> {
+function forOne<Answer>({ read, otherwise, ...request }: BrokerRequest<Answer[]>): BrokerRequest<Answer> {
   return {
-    ...question,
+    ...request,
     read: (body, version, onThrottle) => read(body, version, onThrottle)[0]!,
     ...(otherwise && { otherwise: async (ask: AskBroker) => (await otherwise(ask))[0]! }),
   };
@@ -251,13 +254,13 @@ export function epochEnd(
   leaderEpoch: number,
   asked: number,
 ): BrokerRequest<EpochEnd | undefined> {
-  const request = { topics: [{ name: topic, partitions: [{ index, leaderEpoch, epoch: asked }] }] };
-  const question = EPOCH_ENDS.question(request, ({ topics }) => {
+  const fields = { topics: [{ name: topic, partitions: [{ index, leaderEpoch, epoch: asked }] }] };
+  const request = EPOCH_ENDS.createRequest(fields, ({ topics }) => {
     const found = topics[0]?.partitions[0];
     if (found?.error !== KAFKA_ERRORS.none) throw faultOf(found?.error ?? KAFKA_ERRORS.unknownTopic);
     return found.endOffset < 0n ? undefined : { asked, epoch: found.epoch, end: offsetOf(found.endOffset) };
   });
-  return { ...question, otherwise: () => undefined };
+  return { ...request, otherwise: () => undefined };
 }
 
 export interface Fetched {
@@ -317,8 +320,8 @@ export function batchesOfEach(
   const bytesMax = fetches.reduce((sum, fetch) => sum + fetch.bytesMax, 0);
   const { topicId, isCommitted } = fetches[0]!;
   const api = insistsOnLeader ? FETCH_FROM_LEADER : topicId === '' ? FETCH_BY_NAME : FETCH;
-  const request = { bytesMax, isCommitted, topics: asked, ...(isSlowed ? REMOTE_WAIT : STORAGE_WAIT) };
-  return api.question(request, ({ throttleMs, error, topics }) => {
+  const fields = { bytesMax, isCommitted, topics: asked, ...(isSlowed ? REMOTE_WAIT : STORAGE_WAIT) };
+  return api.createRequest(fields, ({ throttleMs, error, topics }) => {
     // A reply has either names or ids.
     const entriesOf = (name: string, id: string): typeof topics =>
       asked.length === 1 ? topics : topics.filter((one) => one.name === name || one.id === id);
@@ -358,13 +361,13 @@ export interface ListedGroup {
 }
 
 /** The groups that a broker coordinates, as far as the user may see them. */
-export const GROUP_LIST: BrokerRequest<readonly ListedGroup[]> = LIST_GROUPS.question({}, ({ error, groups }) => {
+export const GROUP_LIST: BrokerRequest<readonly ListedGroup[]> = LIST_GROUPS.createRequest({}, ({ error, groups }) => {
   if (error !== KAFKA_ERRORS.none) throw new BrokerFault(`doesn't list its groups (Kafka error ${error})`);
   return groups.filter(({ protocolType }) => READING_PROTOCOLS.includes(protocolType));
 });
 
 export function coordinatorOf(group: string): BrokerRequest<{ readonly error: number } & BrokerAddress> {
-  return FIND_COORDINATOR.question({ key: group }, (reply) => reply);
+  return FIND_COORDINATOR.createRequest({ key: group }, (reply) => reply);
 }
 
 /** By partition: the offset at which a group goes on. */
@@ -389,9 +392,12 @@ export interface GroupCommits {
  * Asks a coordinator. It leaves out the topics that the user may not describe. A group that it lacks has no commits.
  */
 export function commitsOf(groups: readonly string[]): BrokerRequest<readonly GroupCommits[]> {
-  const one = (group: string) => OFFSET_FETCH_OF_ONE.question({ group }, (reply) => groupCommits({ ...reply, group }));
+  const one = (group: string) =>
+    OFFSET_FETCH_OF_ONE.createRequest({ group }, (reply) => groupCommits({ ...reply, group }));
   return {
-    ...OFFSET_FETCH.question({ groups: groups.map((group) => ({ group })) }, (reply) => reply.groups.map(groupCommits)),
+    ...OFFSET_FETCH.createRequest({ groups: groups.map((group) => ({ group })) }, (reply) =>
+      reply.groups.map(groupCommits),
+    ),
     otherwise: (ask) => Promise.all(groups.map((group) => ask(one(group)))),
   };
 }
