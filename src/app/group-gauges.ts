@@ -154,8 +154,8 @@ export class GroupGauges implements GaugeRounds {
 
   /** Returns what this replica last found out of a view's status, without asking anyone. A deleted view doesn't count. */
   #known(view: StoredView, revision?: ViewProgress['revision']): KnownView | undefined {
-    const { kafka, groupMonitor } = this.#options;
-    if (view.state === 'deleted' || kafka === undefined || groupMonitor === undefined) return undefined;
+    const { kafka } = this.#options;
+    if (view.state === 'deleted' || kafka === undefined) return undefined;
     const running = revision ? { revision } : {};
     return {
       ...view,
@@ -164,8 +164,8 @@ export class GroupGauges implements GaugeRounds {
       warnings: warningsInStatus({ ...view, ...running }),
       access: kafka.knownAccess.of(view),
       ...kafka.drift.membersOf(viewKey(view.stream, view.name), view, true),
-      fetching: { detail: groupMonitor.baseReads.of(view.topic).fallback },
-      ...(view.byte_rate !== undefined && groupMonitor.byteRates.isThrottled(view.name) && { throttled: true }),
+      fetching: { detail: kafka.proxyState.baseReads.of(view.topic).fallback },
+      ...(view.byte_rate !== undefined && kafka.proxyState.byteRates.isThrottled(view.name) && { throttled: true }),
     };
   }
 

@@ -44,8 +44,6 @@ import { TlsPort } from '../server/http/tls-port.js';
 import { ColumnIndex } from '../server/column-cache/column-index.js';
 import { ColumnCache } from '../server/column-cache/column-cache.js';
 import { KafkaService } from '../views/kafka-service.js';
-import type { Cluster } from '../connectors/kafka/client/cluster.js';
-import { LeaderLookup } from '../connectors/kafka/client/leader-lookup.js';
 import { type LiveFigures, Metrics } from '../server/metrics/metrics.js';
 import { renewalSeries } from '../server/metrics/renewal-figures.js';
 import { decompressionPaths } from '../engine/segment/kafka/codecs.js';
@@ -174,8 +172,10 @@ async function startWithCatalog(config: Config, options: ServiceOptions, renewal
   const keys = new KeyRing(config.auth.keys);
   const saved = catalog && { catalog, policies: policiesOf(catalog, config, metrics, log) };
   const cache = new ColumnCache({ config, metrics, warn: (fields, message) => log.warn(fields, message) });
+  const groupMonitor = saved && groupMonitorOf(saved, log);
   const kafka =
     saved &&
+    groupMonitor &&
     config.kafka &&
     new KafkaService({
       ...saved,
@@ -183,14 +183,13 @@ async function startWithCatalog(config: Config, options: ServiceOptions, renewal
       hashSecret: config.views.hash_secret,
       catalogGraceMs: config.catalog.grace,
       isTrial: options.isTrial === true,
-      groupMonitorOf: (cluster) => groupMonitorOf(saved, cluster, log),
+      groupMonitor,
       running,
       metrics,
       audit,
       renewals,
       log,
     });
-  const groupMonitor = kafka?.groupMonitor ?? (saved && groupMonitorOf(saved, undefined, log));
   const isRunning = () => runtime !== undefined && runtime.pool.workers > 0 && !runtime.runner.stopped.aborted;
   let isDraining = false;
   const app = await buildApp({
@@ -360,7 +359,6 @@ function policiesOf(catalog: Catalog, config: Config, metrics: Metrics, log: Log
 
 function groupMonitorOf(
   { catalog: { progress }, policies }: { readonly catalog: Catalog; readonly policies: Policies },
-  cluster: Cluster | undefined,
   log: Logger,
 ): GroupMonitor {
   const faults = new FaultLog({
@@ -370,7 +368,6 @@ function groupMonitorOf(
   });
   return new GroupMonitor({
     progress,
-    leaders: cluster && new LeaderLookup(cluster, PROCESS_CLOCK),
     clock: PROCESS_CLOCK,
     onEvent: (event) => faults.write(event),
     warn: (fields, message) => log.warn(fields, message),

@@ -16,6 +16,7 @@ import { DriftWatch } from './drift/drift-watch.js';
 import type { KafkaSide, ViewReader } from '../server/http/app-options.js';
 import { faultPlace, type Logger } from '../server/http/log.js';
 import { Cluster } from '../connectors/kafka/client/cluster.js';
+import { LeaderLookup } from '../connectors/kafka/client/leader-lookup.js';
 import { KafkaOffsetLookup } from '../connectors/kafka/client/offset-lookup.js';
 import { PartitionLog } from '../connectors/kafka/client/partition-log.js';
 import type { FilteringOptions } from './proxy/fetch-options.js';
@@ -29,6 +30,7 @@ import { STATUS_SHARD } from '../server/status/group-lag.js';
 import type { GroupMonitor } from '../server/status/group-monitor.js';
 import { JointPasses } from './status/joint-passes.js';
 import { MatchLag } from './status/match-lag.js';
+import { ProxyState } from './status/proxy-state.js';
 import type { FateFinder, ResolvedEntry } from './status/record-fate.js';
 import { OffsetAges } from './positions/ages.js';
 import { OffsetWatch } from './positions/watch.js';
@@ -49,8 +51,7 @@ export interface KafkaServiceParts {
   readonly isTrial: boolean;
   readonly catalog: Catalog;
   readonly policies: Policies;
-  /** Called once. The monitor asks that cluster for the leaders of partitions. */
-  groupMonitorOf(cluster: Cluster): GroupMonitor;
+  readonly groupMonitor: GroupMonitor;
   /** Not called before `open`. */
   running(): Runtime;
   readonly metrics: Metrics;
@@ -65,7 +66,7 @@ export class KafkaService implements KafkaSide {
   readonly isTrial: boolean;
   readonly cluster: Cluster;
   readonly admin: TopicAdmin;
-  readonly groupMonitor: GroupMonitor;
+  readonly proxyState: ProxyState;
   readonly privateProblems: PrivateProblems;
   readonly knownAccess: KnownAccess;
   readonly ages: OffsetAges;
@@ -88,7 +89,11 @@ export class KafkaService implements KafkaSide {
     this.isTrial = parts.isTrial;
     this.cluster = new Cluster('kafka.broker', settings.broker, ADMIN_ANSWER_MS_MAX);
     this.admin = new TopicAdmin(this.cluster, settings.broker, this.#stopping.signal);
-    this.groupMonitor = parts.groupMonitorOf(this.cluster);
+    this.proxyState = new ProxyState(parts.groupMonitor, {
+      clock: PROCESS_CLOCK,
+      leaders: new LeaderLookup(this.cluster, PROCESS_CLOCK),
+      onFault: (fault) => log.error({ fault: faultPlace(fault) }, 'catalog fault'),
+    });
     this.privateProblems = new PrivateProblems(this.admin, settings.private_bases);
     this.knownAccess = new KnownAccess(this.admin, PROCESS_CLOCK);
     const checks = {
@@ -171,11 +176,7 @@ function graceOf({ catalogGraceMs, settings, catalog, policies, log }: KafkaServ
 
 function matchLagOf(
   { settings, catalog, running, metrics, log }: KafkaServiceParts,
-  {
-    cluster,
-    groupMonitor: { gaps },
-    privateProblems,
-  }: Pick<KafkaService, 'cluster' | 'groupMonitor' | 'privateProblems'>,
+  { cluster, proxyState: { gaps }, privateProblems }: Pick<KafkaService, 'cluster' | 'proxyState' | 'privateProblems'>,
 ): MatchLag {
   const passes = new JointPasses((...turn) => running().runner.runPasses(STATUS_SHARD, ...turn));
   const runPass = passes.run.bind(passes);
@@ -229,8 +230,8 @@ function driftWatchOf(
 }
 
 async function openListener(
-  { settings, policies, running, metrics, audit, renewals, log }: KafkaServiceParts,
-  { cluster, grace, groupMonitor }: KafkaService,
+  { settings, policies, groupMonitor, running, metrics, audit, renewals, log }: KafkaServiceParts,
+  { cluster, grace, proxyState }: KafkaService,
   stopped: AbortSignal,
 ): Promise<KafkaListener> {
   const { KafkaListener } = await import('./proxy/kafka-listener.js');
@@ -250,11 +251,22 @@ async function openListener(
   logProxyRights(settings, broker, log).catch(shared.onFault);
   const onWithheld = (clientId: string, view: string): void => {
     metrics.fetches.recordWithheld('view_lost');
-    groupMonitor.lostViewReaders.note(clientId, view);
+    proxyState.lostViewReaders.note(clientId, view);
   };
   // A lookup remembers the brokers that have failed, so each question gets its own.
   const rangesOf: FilteringOptions['rangesOf'] = (...asked) => new KafkaOffsetLookup(cluster, stopped).ranges(...asked);
-  const fetching = { ...shared, policies, grace, groupMonitor, fetchFilter, metrics, settings, rangesOf, log };
+  const fetching = {
+    ...shared,
+    policies,
+    grace,
+    groupMonitor,
+    proxyState,
+    fetchFilter,
+    metrics,
+    settings,
+    rangesOf,
+    log,
+  };
   const listener = await KafkaListener.open({
     ...shared,
     audit,

@@ -10,6 +10,9 @@ import { commandText } from '../shell-word.js';
 import type { Cause } from './diagnosis.js';
 import type { REASON_NAMES } from './verdict.js';
 
+/** The reasons for leaving out a table's row that the status of a view also reports as problems. */
+export const UNJUDGED_REASONS = ['column_changed', 'old_row_unsure'] as const;
+
 /** A page's fault and a group's both fit. */
 export interface NamedFault {
   readonly reason: string;

@@ -16,16 +16,10 @@ import { isViewKey } from '../../core/view-key.js';
 import type { PageOut } from '../../engine/scan/task.js';
 import type { ScanQuery, TopicPlace } from '../../engine/scan/plan/query.js';
 import type { PreparedScan, Rights } from '../run/run-request.js';
-import { BaseReads } from '../../views/status/base-reads.js';
-import { ByteRates } from '../../views/status/byte-rates.js';
-import { Gaps, type GapsOptions } from '../../views/status/gaps.js';
-import { GroupTallies, type ReadCounts, type Warn } from './group-tallies.js';
-import { NamedReads } from '../../views/status/named-reads.js';
+import { GroupTallies, type Warn } from './group-tallies.js';
 import { SentIdentities } from './sent-identities.js';
-import { UNJUDGED_REASONS } from '../../views/status/unjudged-rows.js';
-import { WaitingClients } from '../../views/status/waiting-clients.js';
 
-export interface GroupMonitorOptions extends Pick<GapsOptions, 'leaders'> {
+export interface GroupMonitorOptions {
   readonly progress: GroupProgress;
   readonly clock: Clock;
   onEvent(event: FaultEvent): void;
@@ -43,15 +37,7 @@ export const keyOfReader = onceForEach((reader: NotedReader) => JSON.stringify(r
 
 export class GroupMonitor {
   readonly sent = new SentIdentities();
-  readonly namedReads = new NamedReads();
-  readonly gaps: Gaps;
   readonly tallies: GroupTallies;
-  readonly baseReads: BaseReads;
-  readonly byteRates: ByteRates;
-  /** The listener's clients that wait because their group is unknown. */
-  readonly unknownReaders: WaitingClients;
-  /** Those that wait for a view that the catalog doesn't have. */
-  readonly lostViewReaders: WaitingClients;
   readonly #options: GroupMonitorOptions;
   /** When each note is news again. */
   readonly #dueAtMs = new RecentlyUsed<number>(NOTES_KEPT, Infinity);
@@ -62,12 +48,7 @@ export class GroupMonitor {
 
   constructor(options: GroupMonitorOptions) {
     this.#options = options;
-    this.gaps = new Gaps(options);
     this.tallies = new GroupTallies(options.clock, options.warn ?? (() => undefined));
-    this.baseReads = new BaseReads(options.clock);
-    this.byteRates = new ByteRates(options.clock);
-    this.unknownReaders = new WaitingClients(options.clock);
-    this.lostViewReaders = new WaitingClients(options.clock);
   }
 
   start(): void {
@@ -160,12 +141,9 @@ export class GroupMonitor {
     this.#take(keyOfReader(reader), PLACE_REPEAT_MS, { place: 'listener', ...reader });
   }
 
-  /** Counts what the listener has served to a group or a view. */
-  takeServed(reader: NotedReader, counts: ReadCounts): void {
-    this.tallies.count(reader, counts);
-    for (const unjudged of UNJUDGED_REASONS)
-      if (counts.leftOut?.[unjudged])
-        this.#take(keyOfReader(reader) + unjudged, PLACE_REPEAT_MS, { ...reader, unjudged });
+  /** Takes note that a view has left out rows that its filter couldn't judge. `unjudged` is the reason. */
+  takeUnjudged(reader: NotedReader, unjudged: string): void {
+    this.#take(keyOfReader(reader) + unjudged, PLACE_REPEAT_MS, { ...reader, unjudged });
   }
 
   /** Takes note that a group has met a fault, or has passed one. */

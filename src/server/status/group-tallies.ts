@@ -16,12 +16,17 @@ import {
 } from '../../core/limits/status-limits.js';
 import { onceForEach } from '../../core/once-for-each.js';
 import { RecentlyUsed } from '../../core/recently-used.js';
-import { brokenOf, groupAdvice, leftOutText, type NamedFault } from '../../core/record/fault-advice.js';
+import {
+  brokenOf,
+  groupAdvice,
+  leftOutText,
+  type NamedFault,
+  UNJUDGED_REASONS,
+} from '../../core/record/fault-advice.js';
 import { kindOf, namesOf } from '../../core/view-key.js';
 import type { GroupFault, GroupStatus, ViewFigures } from '../../api/group-status.js';
 import type { LeftOut } from '../../api/page.js';
 import { ReaderWaits, type ShownWait, STOPPED } from './reader-waits.js';
-import { UNJUDGED_REASONS } from '../../views/status/unjudged-rows.js';
 
 export type Warn = (fields: object, message: string) => void;
 

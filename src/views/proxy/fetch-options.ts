@@ -6,6 +6,7 @@ import type { CatalogGrace } from '../../server/run/groups/catalog-grace.js';
 import type { GroupMonitor } from '../../server/status/group-monitor.js';
 import type { Policies } from '../../server/run/groups/policies.js';
 import type { OffsetLookup } from '../../connectors/remote/remote-log.js';
+import type { ProxyState } from '../status/proxy-state.js';
 import type { FiltersFetches } from './passes/filter-request.js';
 
 export interface FilteringOptions {
@@ -28,6 +29,7 @@ export interface FilteringOptions {
   /** Asks the broker with the principal in `kafka.broker`. */
   readonly rangesOf: OffsetLookup['ranges'];
   readonly groupMonitor: GroupMonitor;
+  readonly proxyState: ProxyState;
   readonly fetchFilter: FiltersFetches;
   readonly metrics: Metrics;
   readonly clock: Clock;

@@ -41,7 +41,7 @@ export interface FilteredPartition {
 
 export interface GapsOptions {
   readonly clock: Clock;
-  /** Absent without a Kafka listener. Both answers are undefined if the broker doesn't give them. */
+  /** Looks up the leaders of partitions. Both answers are undefined if the broker doesn't give them. */
   readonly leaders?:
     | {
         idOf(topic: string): Promise<string | undefined>;

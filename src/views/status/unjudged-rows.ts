@@ -4,11 +4,8 @@
  */
 import type { ViewProgress } from '../../server/catalog/catalog.js';
 import { tableFormOf } from '../../core/options/filter-options.js';
-import { faultAdvice } from '../../core/record/fault-advice.js';
+import { faultAdvice, UNJUDGED_REASONS } from '../../core/record/fault-advice.js';
 import type { ViewProblem } from '../../api/views.js';
-
-/** The reasons for leaving out a record that are problems too. */
-export const UNJUDGED_REASONS = ['column_changed', 'old_row_unsure'] as const;
 
 /** A fetch only counts such rows. `driftedFields` are the columns in which the watch for schema drift found a change. */
 export function unjudgedRowProblems(

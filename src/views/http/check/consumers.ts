@@ -37,7 +37,7 @@ export async function consumersOfGroup(call: RouteCall, source: CheckedTopic, gr
 export function consumersOfSaved(call: RouteCall, name: string, topic: string | undefined): Consumers {
   call.trace.permit(PLANS_REVISION, undefined);
   const isNamed = [...(call.config.kafka?.clients.values() ?? [])].includes(name);
-  const topics = topic === undefined ? (call.groupMonitor?.namedReads.topicsOf(name) ?? []) : [topic];
+  const topics = topic === undefined ? (call.kafka?.proxyState.namedReads.topicsOf(name) ?? []) : [topic];
   const readings = topics.map((one): Reading => {
     const stream = listenersStream(call);
     return { source: { stream, topic: one }, place: { broker: stream } };

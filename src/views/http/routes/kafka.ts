@@ -35,13 +35,13 @@ export const KAFKA_ROUTE = route({
       client_reads: [],
     },
   },
-  handle: async ({ kafka, config, groupMonitor, trace, query }): Promise<KafkaSummary> => {
+  handle: async ({ kafka, config, trace, query }): Promise<KafkaSummary> => {
     // The reply names clients of any topic.
     trace.permit(['filter:read'], undefined);
     if (kafka === undefined)
       return refuse('unsupported', 'This service has no Kafka listener. Start it with winnow serve --kafka HOST:PORT.');
     const { tls, server_names, stream, require_filter, clients, fetch_once, private_bases } = kafka.settings;
-    const bases = groupMonitor?.baseReads.list() ?? [];
+    const bases = kafka.proxyState.baseReads.list();
     const certificate_rights = certificateRights(kafka.settings);
     return {
       address: kafka.address(),
@@ -50,8 +50,8 @@ export const KAFKA_ROUTE = route({
       stream,
       require_filter,
       clients: Array.from(clients, ([client_id, filter]) => ({ client_id, ...(filter !== null && { filter }) })),
-      unknown_readers: groupMonitor?.unknownReaders.list() ?? [],
-      lost_view_readers: groupMonitor?.lostViewReaders.list() ?? [],
+      unknown_readers: kafka.proxyState.unknownReaders.list(),
+      lost_view_readers: kafka.proxyState.lostViewReaders.list(),
       fetch_once,
       is_strict: config.views.strict,
       has_private_bases: private_bases.length > 0,

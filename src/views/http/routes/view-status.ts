@@ -112,8 +112,7 @@ export async function statusesOf(
   const byGroup = byTopicAndGroup(known);
   const whole = statuses.map((status, at) => {
     const { stream, topic, state } = status;
-    // SAFETY: a service with a listener has a catalog, and so a monitor.
-    const fetching = fetchingOf(call.groupMonitor!.baseReads.of(topic), {
+    const fetching = fetchingOf(kafka.proxyState.baseReads.of(topic), {
       isOn: settings.fetch_once,
       isPrivate: status.private === true,
       login,
@@ -130,7 +129,7 @@ export async function statusesOf(
       ...(access && { access }),
       ...drift,
       ...(status.byte_rate !== undefined &&
-        call.groupMonitor!.byteRates.isThrottled(status.name) && { throttled: true as const }),
+        kafka.proxyState.byteRates.isThrottled(status.name) && { throttled: true as const }),
     };
   });
   return withSharedStops(call, whole);

@@ -281,7 +281,7 @@ export class FetchWatch {
     const route = this.#routes.get(asked.topic)!;
     if (route.is === 'closed') return STALL_CAUSES.unlisted;
     const needsLogin = 'way' in route && route.way === 'shared only';
-    const { fallback } = this.#context.options.groupMonitor.baseReads.of(topic);
+    const { fallback } = this.#context.options.proxyState.baseReads.of(topic);
     if (needsLogin && fallback !== undefined && (answer === undefined || this.#doubted?.has(asked)))
       return `Winnow's principal can't fetch the base. ${fallback}`;
     return STALL_CAUSES[this.#causeOf(asked, answer, needsLogin)];

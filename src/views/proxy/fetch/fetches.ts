@@ -424,7 +424,7 @@ export class Fetches {
     const connection: Connection = {
       turns: new PartitionTurns(),
       stretches: new RejectedStretches(),
-      gaps: new GapReader(this.#options.groupMonitor.gaps),
+      gaps: new GapReader(this.#options.proxyState.gaps),
       sizes: new FetchSizes(),
       filled: new Set(),
       silence: new Silence(),

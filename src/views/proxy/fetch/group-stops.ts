@@ -91,7 +91,7 @@ export class GroupStops {
 
   /** Counts what a client has got. */
   noteServed({ counts }: FilteredRecords): void {
-    this.#options.groupMonitor.takeServed(this.reader, counts);
+    this.#options.proxyState.countServed(this.reader, counts);
   }
 
   /** Notes why a share group waits. Without `wait`, it no longer does. */

@@ -10,7 +10,7 @@ export function rejectedRangeTest(
   options: FilteringOptions,
   clients: ReadonlyMap<string, string | null>,
 ): (range: ReaderRange) => Promise<boolean> {
-  const { policies, settings, grace, groupMonitor } = options;
+  const { policies, settings, grace, proxyState } = options;
   const selections = new Selections(options);
   const readerOf = ({ group, clientId }: ReaderRange): KnownReader => {
     const [name, filter = null] = clientEntry(clients, clientId) ?? [];
@@ -25,10 +25,10 @@ export function rejectedRangeTest(
       const reader: KnownReader = view === undefined ? readerOf(range) : { is: 'view', view };
       const [selection] = (await selections.ofAsked([{ reader, topic }])).values();
       if (selection?.is !== 'filtered') return false;
-      const id = view?.base_id ?? (await groupMonitor.gaps.currentId(topic));
+      const id = view?.base_id ?? (await proxyState.gaps.currentId(topic));
       if (id === undefined) return false;
       const place = { entry: selection.common.entry, topic, id, partition: range.partition };
-      const found = await groupMonitor.gaps.confirm(place, false, range.from);
+      const found = await proxyState.gaps.confirm(place, false, range.from);
       return found !== undefined && range.to <= found.gap.next;
     } catch (thrown) {
       if (!(thrown instanceof Refusal)) options.onFault(thrown);

@@ -126,8 +126,8 @@ export class Selections {
     confirmed: Confirmation,
   ): Promise<Selection> {
     if (filter === null) return { is: 'everything' };
-    const { settings, policies, groupMonitor } = this.#options;
-    if (isFetched) groupMonitor.namedReads.note(filter, topic);
+    const { settings, policies, proxyState } = this.#options;
+    if (isFetched) proxyState.namedReads.note(filter, topic);
     const entry = await policies.ofFilterNamed(filter, confirmed);
     return { is: 'filtered', common: { stream: settings.stream, topic, entry } };
   }

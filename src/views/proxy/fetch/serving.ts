@@ -293,7 +293,7 @@ export class FetchServing {
     const { reader, topic } = chunk.route;
     const { index } = chunk.asked;
     const { stops } = selection;
-    const { baseReads } = this.#options.groupMonitor;
+    const { baseReads } = this.#options.proxyState;
     if (chunk.leaderEpoch !== undefined) baseReads.noteServed(topic, filtered.counts.bytesExamined);
     else if (reader.is === 'view') baseReads.noteClientRead(topic, `view ${reader.view.name}`);
     else if (reader.is === 'group') baseReads.noteClientRead(topic, `group ${reader.group}`);

@@ -35,7 +35,7 @@ export class Throttle {
 
   /** Begins a Fetch. Returns true if one of its topics has a rate, and the Fetch then needs {@link admit}. */
   begin(call: FetchCall, names: readonly string[]): boolean {
-    const { policies, settings, groupMonitor } = this.#options;
+    const { policies, settings, proxyState } = this.#options;
     const topics = policies.lastKafkaTopics(settings.stream);
     if (this.#accounts.size > 0) {
       this.#accounts.clear();
@@ -49,7 +49,7 @@ export class Throttle {
       call.disconnected.throwIfAborted();
       if (this.#entered.size === 0)
         call.disconnected.addEventListener('abort', () => this.#entered.forEach((one) => one.leave(this)));
-      const account = groupMonitor.byteRates.accountOf(view.name, view.byte_rate);
+      const account = proxyState.byteRates.accountOf(view.name, view.byte_rate);
       account.enter(this, view.byte_rate);
       this.#entered.add(account);
       this.#accounts.set(name, account);

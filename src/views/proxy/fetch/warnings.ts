@@ -47,7 +47,7 @@ export class Warnings {
   }
 
   closed(call: FetchCall, { reason, ...fields }: Closed): void {
-    if (reason === 'group_unknown') this.#options.groupMonitor.unknownReaders.note(call.clientId, fields.topic!);
+    if (reason === 'group_unknown') this.#options.proxyState.unknownReaders.note(call.clientId, fields.topic!);
     this.#report(call, reason, fields, NOT_SERVED[reason]);
   }
 

@@ -62,8 +62,8 @@ export class ViewLogs {
   readonly #connections = new WeakMap<FetchCall['disconnected'], Connection>();
 
   constructor(options: FilteringOptions) {
-    const { settings, clock, metrics, groupMonitor, log, onFault } = options;
-    const { baseReads } = groupMonitor;
+    const { settings, clock, metrics, proxyState, log, onFault } = options;
+    const { baseReads } = proxyState;
     this.#memory = new BatchMemory(Math.floor(settings.cache_max * (1 - CACHE_RESULTS_SHARE)));
     metrics.fetches.watchPool('batches', this.#memory);
     this.#options = options;

@@ -11,6 +11,7 @@ import { createFetchHandler } from '../../../../src/views/proxy/fetch/handler.js
 import { Metrics } from '../../../../src/server/metrics/metrics.js';
 import { CatalogGrace } from '../../../../src/server/run/groups/catalog-grace.js';
 import { GroupMonitor } from '../../../../src/server/status/group-monitor.js';
+import { ProxyState } from '../../../../src/views/status/proxy-state.js';
 import { Policies } from '../../../../src/server/run/groups/policies.js';
 import type { OffsetLookup } from '../../../../src/connectors/remote/remote-log.js';
 import type { GroupStatus } from '../../../../src/api/group-status.js';
@@ -66,6 +67,7 @@ export class FetchStage {
   readonly filtering: FilterStage;
   readonly metrics = new Metrics('0', 1, [], () => ({ queueDepth: 0, workersBusy: 0, workersIdle: 0 }));
   readonly monitor: GroupMonitor;
+  readonly proxyState: ProxyState;
   readonly warnings: object[] = [];
   readonly events: FaultEvent[] = [];
   readonly forwarded: Message[] = [];
@@ -112,6 +114,7 @@ export class FetchStage {
       warn,
       onFault() {},
     });
+    this.proxyState = new ProxyState(this.monitor, { clock: this.#clock, onFault() {} });
     this.monitor.start();
     this.restart();
     onTestFinished(() => this.monitor.stop());
@@ -143,6 +146,7 @@ export class FetchStage {
       },
       policies: this.policies,
       groupMonitor: this.monitor,
+      proxyState: this.proxyState,
       fetchFilter: this.filtering.fetchFilter,
       log: { warn: (fields) => this.warnings.push(fields) },
     });

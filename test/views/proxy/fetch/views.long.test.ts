@@ -332,7 +332,7 @@ describe('a reader whose group is not known', () => {
     expect(await consumer.poll()).toMatchObject([SILENT, { error: 0 }]);
     expect(consumer.got).toEqual({ [BASE]: [], plain: [0, 1] });
     expect(views.stage.warnings).toEqual([{ client_id: 'till', topic: BASE }]);
-    expect(views.stage.monitor.unknownReaders.list()).toEqual([{ client_id: 'till', topic: BASE }]);
+    expect(views.stage.proxyState.unknownReaders.list()).toEqual([{ client_id: 'till', topic: BASE }]);
     await views.stage.scene.done({ kind: 'release', group: GROUP });
     expect(await consumer.polls(2)).toEqual({ [BASE]: [0, 1], plain: [0, 1] });
   });

@@ -22,7 +22,10 @@ async function fetchAll(client: RawClient): Promise<Uint8Array | undefined> {
 }
 
 it("batches that grow stay within the bound while many clients don't read, and all who read are served", async () => {
-  const [broker, { policies, monitor, metrics, filtering }] = [await MockBroker.start(), await FetchStage.open()];
+  const [broker, { policies, monitor, proxyState, metrics, filtering }] = [
+    await MockBroker.start(),
+    await FetchStage.open(),
+  ];
   const topics = [{ name: GROUP.topic, partitions: [{ records: BATCH, highWatermark: 25n }] }];
   broker.answers.Fetch = () => FETCH.reply.write({ topics }, 12);
   const handle = createFetchHandler({
@@ -31,6 +34,7 @@ it("batches that grow stay within the bound while many clients don't read, and a
     policies,
     metrics,
     groupMonitor: monitor,
+    proxyState,
     fetchFilter: filtering.fetchFilter,
     log: { warn() {} },
   });
