@@ -23,6 +23,7 @@ import { problemFrom, type SliceDeps, SliceRunner } from '../src/engine/scan/sli
 import { TURNS_AWAITED, TURNS_URGENT, type WorkerReply, type WorkerTask } from '../src/engine/scan/task.js';
 import type { WorkerSetup } from '../src/engine/scan/worker-setup.js';
 import { runFetchTask, runViewTask } from '../src/views/tasks/fetch/fetch-turn.js';
+import { withTransferList } from '../src/views/tasks/fetch/reply-buffers.js';
 import { Stores } from '../src/engine/source/files/store.js';
 import { runBodyTask } from '../src/engine/body/body.js';
 
@@ -82,9 +83,9 @@ function replyTo(task: WorkerTask, runner: SliceRunner, stores: Stores): WorkerR
     case 'chunks':
       return { ok: runChunksTask(runner, task) };
     case 'fetch':
-      return { ok: runFetchTask(runner, task) };
+      return withTransferList(runFetchTask(runner, task));
     case 'views':
-      return { ok: runViewTask(runner, task) };
+      return withTransferList(runViewTask(runner, task));
     case 'block':
       return { ok: runner.build(task) };
     case 'body':

@@ -3,7 +3,7 @@
  * records themselves are checked while the body is read (`segment/list/record-lists.ts`).
  */
 import * as Type from 'typebox';
-import { LISTED_RECORDS_MAX } from '../engine/segment/list/record-lists.js';
+import { LISTED_RECORDS_MAX } from '../core/limits/limits.js';
 import { HeaderValueSchema } from './page.js';
 import { Bytes, CLOSED, uint64Input } from './primitives.js';
 

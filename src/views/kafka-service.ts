@@ -41,6 +41,7 @@ import { logProxyRights } from './topics/proxy-rights.js';
 import { TopicAdmin } from './topics/topic-admin.js';
 import { ViewReconciler } from './topics/view-reconciler.js';
 import type { LoadReport } from '../api/kafka-load.js';
+import { runFetchPass, runFetchPasses } from './tasks/run-tasks.js';
 
 export interface KafkaServiceParts {
   readonly settings: ListenerSettings;
@@ -144,14 +145,14 @@ export class KafkaService implements KafkaSide {
     const { runner, fetched, fetchFilter } = this.#parts.running();
     const { costly } = fetchFilter;
     const broker = runner.logs.broker(view.stream).remote;
-    const runPass = runner.runPass.bind(runner, shard);
+    const runPass = runFetchPass.bind(null, runner, shard);
     return ViewSource.of(view, { clock: PROCESS_CLOCK, fetched, costly, policies, broker, mayReadBase, runPass });
   }
 
   async filterOf(entry: ResolvedEntry, base: string, shard: string): Promise<FateFinder> {
     const { ViewFilter } = await import('./proxy/by-name/view-filter.js');
     const { runner, fetched, fetchFilter } = this.#parts.running();
-    const runPass = runner.runPass.bind(runner, shard);
+    const runPass = runFetchPass.bind(null, runner, shard);
     return new ViewFilter(entry, base, { clock: PROCESS_CLOCK, fetched, costly: fetchFilter.costly, runPass });
   }
 
@@ -178,7 +179,7 @@ function matchLagOf(
   { settings, catalog, running, metrics, log }: KafkaServiceParts,
   { cluster, proxyState: { gaps }, privateProblems }: Pick<KafkaService, 'cluster' | 'proxyState' | 'privateProblems'>,
 ): MatchLag {
-  const passes = new JointPasses((...turn) => running().runner.runPasses(STATUS_SHARD, ...turn));
+  const passes = new JointPasses((...turn) => runFetchPasses(running().runner, STATUS_SHARD, ...turn));
   const runPass = passes.run.bind(passes);
   return new MatchLag({
     catalog,

@@ -303,6 +303,12 @@ export const DEADLINE_MS_DEFAULT = 10_000;
 export const PAGES_DEFAULT = 1;
 export const PROGRESS_MS_DEFAULT = 1_000;
 
+/**
+ * The most records in all lists of a request. A scan with the default budgets gets through as many, and a worker turns
+ * them into frames in about a tenth of a second.
+ */
+export const LISTED_RECORDS_MAX = MAX_EXAMINED_DEFAULT;
+
 /** Example offsets per funnel node or diff part. A few are enough; 128 nodes with ten each make 10 KiB of reply. */
 export const EXAMPLE_OFFSETS_MAX = 10;
 

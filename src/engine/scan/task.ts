@@ -31,12 +31,8 @@ import type { Warning } from '../../api/warnings.js';
 import type { LogState, ReaderPlace } from '../../core/same-log.js';
 import type { CountedRows, CountedRun, DeliveredRecord, PlainPage } from './pages/plain-page.js';
 import type { SchemaSpec, RowField, RowSpec, FilterTextSpec, ScanSpec, SearchSpec } from './plan/spec.js';
-import type { WatchTask } from '../../views/tasks/drift/drift-task.js';
-import type { FetchJob } from '../../views/tasks/fetch/fetch-task.js';
-import type { ViewJob } from '../../views/tasks/fetch/view-task.js';
 import type { FilterHints, ScanHint } from './hints/scan-hint.js';
 import type { SparseSlice } from './sparse-slice.js';
-import type { TrialFound, TrialTerms } from '../../views/tasks/trial/trial-task.js';
 
 export type { RegistrySchema, SchemaAnswers, SchemaName };
 
@@ -352,22 +348,6 @@ export interface DefinedFilter {
   readonly options: string;
 }
 
-/** A saved definition of a view, as it is compared with another. */
-export interface ComparedDefinition {
-  readonly filter: FilterTextSpec;
-  /** Equal if the schemas that two filters list are the same. */
-  readonly listedSchemas: string;
-  /** Equal if two views hash with the same secret. */
-  readonly secretMark: string | undefined;
-}
-
-/** Asks what a view's readers gain by `after`. A definition is absent if it isn't known, or is of a later release. */
-export interface CompareTask {
-  readonly kind: 'compare';
-  readonly before: ComparedDefinition | undefined;
-  readonly after: ComparedDefinition | undefined;
-}
-
 export interface TestTask {
   readonly kind: 'test';
   readonly filter: FilterTextSpec;
@@ -381,13 +361,22 @@ export interface TestTask {
  * A slice of a `preview` or `diff` (docs/contract/scan-protocol.md §2): a one-filter scan in which the oracle evaluates
  * the records. The filter is in the slice's spec; for a diff that is entry `a`.
  */
-export type ExplainTask = PreviewTask | DiffTask | FieldsTask | TrialTask;
+export type ExplainTask = ExplainTasks[keyof ExplainTasks];
+
+/** By `kind`. A feature can add a kind, as it does to {@link WorkerTasks}. */
+export interface ExplainTasks {
+  preview: PreviewTask;
+  diff: DiffTask;
+  fields: FieldsTask;
+}
 
 /** What all slices of an {@link ExplainTask} have in common, with what was found before the first of them. */
 export type ExplainJob<Task = ExplainTask> = Task extends unknown ? Omit<Task, 'slice'> : never;
 
-interface Explaining<Found> {
+export interface Explaining<Found> {
   readonly slice: SliceTask;
+  /** The time allowed for compiling what the task brings besides the slice's spec, such as more schemas. */
+  readonly compileMs?: number;
   /** What earlier slices found, also in earlier parts of a sample; `null` on the first. */
   readonly found: Found | null;
   /** Set in a sample. Examples and shown records then name it. */
@@ -411,8 +400,6 @@ export interface DiffTask extends Explaining<DiffFound> {
 export interface FieldsTask extends Explaining<Uint8Array> {
   readonly kind: 'fields';
 }
-
-export interface TrialTask extends Explaining<TrialFound>, TrialTerms {}
 
 /** Carried from slice to slice of a preview. */
 export interface PreviewFound extends SaysWhy {
@@ -493,20 +480,6 @@ export interface BlockReply {
   readonly next?: BlockTask['block'];
 }
 
-/** One turn of filtering fetched batches for the Kafka listener. */
-export interface FetchTask extends Pick<SliceTask, 'control' | 'bounds'> {
-  readonly kind: 'fetch';
-  readonly jobs: readonly FetchJob[];
-}
-
-/** One turn of filling the listener's view logs. */
-export interface ViewTask extends Pick<SliceTask, 'control' | 'bounds'> {
-  readonly kind: 'views';
-  readonly jobs: readonly ViewJob[];
-  /** The task ends once its results have this many bytes. */
-  readonly room: number;
-}
-
 /** A record that a search has found. Its frame has a buffer to itself, because a task is cloned with whole buffers. */
 export interface FoundRecord extends DeliveredRecord {
   /** Only in a search of several topics. */
@@ -547,24 +520,27 @@ export interface DescribeReply {
   readonly wanted?: { readonly part: keyof DescribeTask['told']; readonly names: readonly SchemaName[] } | undefined;
 }
 
-export type WorkerTask = (
-  | SliceTask
-  | ChunksTask
-  | ValidateTask
-  | DefineTask
-  | CompareTask
-  | TestTask
-  | ExplainTask
-  | SchemaTask
-  | ListTask
-  | TopicTask
-  | BlockTask
-  | FetchTask
-  | ViewTask
-  | DescribeTask
-  | WatchTask
-  | BodyTask
-) & {
+/**
+ * The tasks by `kind`. A feature adds its own kinds with `declare module`, so that the engine needn't import the feature.
+ * For example, `views/tasks/fetch/fetch-task.ts` adds `fetch`. `workers/task-runner.ts` must handle every kind.
+ */
+export interface WorkerTasks extends ExplainTasks {
+  slice: SliceTask;
+  chunks: ChunksTask;
+  validate: ValidateTask;
+  define: DefineTask;
+  test: TestTask;
+  schema: SchemaTask;
+  list: ListTask;
+  topic: TopicTask;
+  block: BlockTask;
+  describe: DescribeTask;
+  body: BodyTask;
+}
+
+export type WorkerTask = WorkerTasks[keyof WorkerTasks] & {
+  /** Set if the task accepts larger payloads than the service's limit. The kill timer then allows time for them. */
+  readonly payloadBytesMax?: number;
   /** Absent for the default schema registry. */
   readonly registry?: string | undefined;
   /** What the schema registry said about the names that earlier tasks wanted. */
@@ -579,6 +555,8 @@ export type WorkerReply<T> =
       readonly wanted?: readonly SchemaName[];
       /** How many strings `**` has emptied, if any. */
       readonly emptied?: number;
+      /** The buffers in `ok` to transfer instead of copying. The pool finds those of slices and bodies itself. */
+      readonly transfer?: ArrayBuffer[];
     }
   | { readonly problem: Problem };
 

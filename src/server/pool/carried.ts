@@ -3,10 +3,7 @@
  * (docs/internals/architecture.md). Cloning a page of 64 MiB takes 876 ms; transferring it takes 16. The sender's views
  * are empty afterwards. Pages in shared memory stay where they are.
  */
-import { FETCH_TRANSFER_BYTES_MIN } from '../../core/limits/fetch-filter-limits.js';
 import type { ChunksReply, ScanState, SliceReply, WorkerReply, WorkerTask } from '../../engine/scan/task.js';
-import type { FetchTaskReply } from '../../views/tasks/fetch/fetch-task.js';
-import type { ViewTaskReply } from '../../views/tasks/fetch/view-task.js';
 import { bytesIn } from '../../engine/body/segment-room.js';
 
 /** Returns a task's buffers: the progress table and the open pages, or a request's body. */
@@ -24,12 +21,11 @@ export function sharedBodyOf(task: WorkerTask): SharedArrayBuffer[] {
     .filter((memory) => memory instanceof SharedArrayBuffer);
 }
 
-/** Returns a reply's buffers: the finished pages, the progress table and the open pages, or filtered batches. */
+/** Returns a reply's buffers: the finished pages, the progress table and the open pages, or those that the reply lists. */
 export function replyBuffers({ kind }: WorkerTask, reply: WorkerReply<unknown>): ArrayBuffer[] {
   // The caller chose a body's members, so it may look like any other reply.
   if (kind === 'body') return 'ok' in reply ? bodyBuffers(reply.ok) : [];
-  if ('ok' in reply && isFetchTaskReply(reply.ok)) return fetchBuffers(reply.ok);
-  if ('ok' in reply && isViewTaskReply(reply.ok)) return viewBuffers(reply.ok);
+  if ('ok' in reply && reply.transfer !== undefined) return reply.transfer;
   if ('ok' in reply && isChunksReply(reply.ok)) return reply.ok.slices.flatMap((one) => (one ? sliceBuffers(one) : []));
   return 'ok' in reply && isSliceReply(reply.ok) ? sliceBuffers(reply.ok) : [];
 }
@@ -51,29 +47,8 @@ function stateBuffers({ table, pages }: ScanState): ArrayBuffer[] {
   return [table.buffer, ...ofPages.filter(isMovable)];
 }
 
-function fetchBuffers({ passes }: FetchTaskReply): ArrayBuffer[] {
-  const buffers = passes.flatMap((pass) => ('bytes' in pass ? [pass.bytes.buffer, pass.cells.buffer] : []));
-  return buffers.filter(isWorthMoving);
-}
-
-function viewBuffers({ cells, small, large }: ViewTaskReply): ArrayBuffer[] {
-  return [cells, small, ...large].map(({ buffer }) => buffer).filter(isWorthMoving);
-}
-
-function isWorthMoving({ byteLength }: ArrayBuffer): boolean {
-  return byteLength >= FETCH_TRANSFER_BYTES_MIN;
-}
-
 function isChunksReply(value: unknown): value is ChunksReply {
   return typeof value === 'object' && value !== null && 'slices' in value;
-}
-
-function isViewTaskReply(value: unknown): value is ViewTaskReply {
-  return typeof value === 'object' && value !== null && 'small' in value && 'large' in value;
-}
-
-function isFetchTaskReply(value: unknown): value is FetchTaskReply {
-  return typeof value === 'object' && value !== null && 'passes' in value;
 }
 
 function isMovable(buffer: ArrayBufferLike | undefined): buffer is ArrayBuffer {

@@ -6,7 +6,7 @@
  * `slice.kill_after` for each MiB of its largest record, up to the payload limit. Otherwise an allowed record could get
  * a worker killed on every try. Tasks with ordinary records get no extra time, whatever the limit.
  */
-import { FETCHED_PAYLOAD_BYTES, PAYLOAD_BYTES_MAX } from '../../core/limits/limits.js';
+import { PAYLOAD_BYTES_MAX } from '../../core/limits/limits.js';
 import { CONTROL_LARGE_RECORD, type WorkerTask } from '../../engine/scan/task.js';
 
 export interface KillTimes {
@@ -43,8 +43,7 @@ export class KillTimer {
     // process was stopped.
     let waitedMs = Math.min(FIRST_LOOK_MS, this.allowedMs);
     let [startMs, lastMs] = [Number.NaN, Number.NaN];
-    const isFetched = task.kind === 'fetch' || task.kind === 'views';
-    const bytesMax = Math.max(payloadBytesMax, isFetched ? FETCHED_PAYLOAD_BYTES : 0);
+    const bytesMax = Math.max(payloadBytesMax, task.payloadBytesMax ?? 0);
     const look = (): void => {
       const shares = Math.ceil(Math.min(largeRecordBytes(task), bytesMax) / PAYLOAD_BYTES_MAX);
       this.allowedMs = Math.max(1, shares) * killAfterMs + compileMs;

@@ -1,38 +1,19 @@
 /** The extra time that a task gets for compiling, on top of `slice.kill_after`, before its worker is killed. */
 import { CEL_COMPILE_MS_PER_KIB } from '../../core/limits/expression-limits.js';
 import { FILTER_COMPILE_MS_MAX, SCHEMA_COMPILE_MS_PER_MIB } from '../../core/limits/limits.js';
-import type { CompareTask, SchemaAnswers, ValidateTask, WorkerTask } from '../../engine/scan/task.js';
+import type { SchemaAnswers, ValidateTask, WorkerTask } from '../../engine/scan/task.js';
 
 const MIB = 1024 * 1024;
-
-/** Parsing a listed path and comparing it takes up to a fifth of this. */
-const COMPARED_PATH_MS = 1;
 
 /** A body of nothing but tiny values is the slowest to parse, and takes about a quarter of this. */
 const BODY_MS_PER_MIB = 1000;
 
-/** The tasks that take a single turn. */
-export type OneTask = Extract<
-  WorkerTask,
-  {
-    kind:
-      | 'validate'
-      | 'define'
-      | 'compare'
-      | 'describe'
-      | 'test'
-      | 'list'
-      | 'topic'
-      | 'body'
-      | 'drift'
-      | 'filter_fields';
-  }
->;
+/** The tasks about one filter, which bring its schemas, and the other tasks of the service that take a single turn. */
+export type OneTask = Extract<WorkerTask, { schemas: unknown } | { kind: 'list' | 'topic' | 'body' }>;
 
 /** Returns the time allowed for what such a task compiles or parses, in ms. */
 export function oneTaskCompileMs(task: OneTask): number {
   if (task.kind === 'body') return Math.ceil((task.bytes.length * BODY_MS_PER_MIB) / MIB);
-  if (task.kind === 'compare') return compareCompileMs(task);
   return 'store' in task ? 0 : taskCompileMs(task);
 }
 
@@ -68,12 +49,4 @@ export function compileMsOf(spec: {
   const celLength = spec.filters.reduce((sum, { text }) => sum + (/^\s*\{/.test(text) ? 0 : text.length), 0);
   const celMs = Math.ceil((celLength * CEL_COMPILE_MS_PER_KIB) / 1024);
   return (spec.filters.length - 1) * FILTER_COMPILE_MS_MAX + celMs + schemaCompileMs(spec.schemas);
-}
-
-/** Returns the time allowed for compiling both definitions of a comparison, in ms. */
-function compareCompileMs({ before, after }: CompareTask): number {
-  if (before === undefined || after === undefined) return 0;
-  const filters = [before.filter, after.filter];
-  const paths = filters.flatMap(({ keep = [], hide = [], hash = [] }) => [...keep, ...hide, ...hash]);
-  return compileMsOf({ filters, schemas: [] }) + paths.length * COMPARED_PATH_MS;
 }

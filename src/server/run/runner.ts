@@ -11,14 +11,11 @@ import { setMaxListeners } from 'node:events';
 import type { FairSemaphore, Permit } from '../admission/fair-semaphore.js';
 import { SHED_RETRY_AFTER_S } from '../admission/loop-delay.js';
 import type { Definition } from '../catalog/catalog.js';
-import { type Problem, Refusal, refuse } from '../../core/error-codes.js';
+import { type Problem, refuse } from '../../core/error-codes.js';
 import { DEADLINE_MS_DEFAULT } from '../../core/limits/limits.js';
 import { SHORT_PARSE_BYTES_MAX } from '../../core/limits/service-limits.js';
 import { collectingHeapGrowth } from '../../core/shared-garbage.js';
-import type { Gain } from '../../api/view-gain.js';
-import type { FetchJob, FetchPassReply, FetchTaskReply } from '../../views/tasks/fetch/fetch-task.js';
 import type { PlainPage } from '../../engine/scan/pages/plain-page.js';
-import { planCompare } from '../../views/tasks/plan-compare.js';
 import {
   type DefineRequest,
   followsRegistry,
@@ -31,8 +28,14 @@ import { withSchemas } from '../../engine/scan/plan/plan-schemas.js';
 import { plannedStarts } from '../../engine/scan/plan/plan-entries.js';
 import { planScan, type ScanPlan } from '../../engine/scan/plan/plan.js';
 import type { FilterTextSpec } from '../../engine/scan/plan/spec.js';
-import type { DefinedFilter, ExplainJob, ListTask, TopicTask, WorkerReply } from '../../engine/scan/task.js';
-import { CONTROL_CELLS } from '../../engine/scan/task.js';
+import type {
+  DefinedFilter,
+  ExplainJob,
+  ListTask,
+  TopicTask,
+  WorkerReply,
+  WorkerTask,
+} from '../../engine/scan/task.js';
 import { readingUpTo } from '../../connectors/remote/log-reading.js';
 import { type BodyTask, withOwnRoom } from '../../engine/body/body.js';
 import type { TestReply, TestRequest, ValidateReply, ValidateRequest } from '../../api/filter-request.js';
@@ -103,15 +106,15 @@ export class Runner {
       isPatient: this.isPatient,
       waitEndsAtMs: (call) => this.waitEndsAtMs(call),
       askWorker: async <Answer>(task: ListTask | TopicTask, call: LogCall) =>
-        (await this.onTurn<Answer>(task, call.shard, this.waitEndsAtMs(call), call.signal)).ok,
+        (await this.runOneTask<Answer>(task, call.shard, this.waitEndsAtMs(call), call.signal)).ok,
       readPage: (query, asker, disconnected) => this.readPage({ query, isCounted: false }, asker, disconnected),
     });
     // Every request body that is still arriving adds a listener.
     setMaxListeners(0, this.stopping.signal);
   }
 
-  /** The settings that a search needs. */
-  get settings(): Pick<RunnerOptions, 'scansPerShard' | 'continuationKeys'> {
+  /** The settings that searches and views need. */
+  get settings(): Pick<RunnerOptions, 'scansPerShard' | 'continuationKeys' | 'bounds'> {
     return this.options;
   }
 
@@ -226,7 +229,7 @@ export class Runner {
     const permit =
       task.bytes.length > SHORT_PARSE_BYTES_MAX && (await this.takePermit(admission.largeBodies, ask, disconnected));
     try {
-      const parse = (): Promise<Success<unknown>> => this.onTurn(task, shard, Infinity, disconnected);
+      const parse = (): Promise<Success<unknown>> => this.runOneTask(task, shard, Infinity, disconnected);
       const { ok: body } = await (permit ? collectingHeapGrowth(parse) : parse());
       return disconnected.aborted ? refuseClientGone() : withOwnRoom(body, task);
     } finally {
@@ -246,33 +249,7 @@ export class Runner {
     const metIn = (name: string) =>
       fetched && { payloads: fetched.metIn(name), keys: fetched.metIn(`keys of ${name}`) };
     const deps = { topic, metIn, clock, timeMaxMs: bounds.timeMaxMs, disconnected, stopped: this.stopped };
-    return new RecordDescriber(form, { ...deps, run: (task) => this.onTurn(task, shard, Infinity, disconnected) });
-  }
-
-  /** Waits for a turn and filters fetched batches. Its caller holds a scan's slot, and the signal has its deadline. */
-  async runPass(shard: string, job: FetchJob, compileMs: number, signal: AbortSignal): Promise<FetchPassReply> {
-    const pass = (await this.runPasses(shard, [job], compileMs, signal)).passes[0]!;
-    if ('problem' in pass) throw new Refusal(pass.problem);
-    return pass;
-  }
-
-  /** Like {@link runPass}, for as many of `jobs` as one turn gets to. Throws only if the whole turn fails. */
-  async runPasses(
-    shard: string,
-    jobs: readonly FetchJob[],
-    compileMs: number,
-    signal: AbortSignal,
-  ): Promise<FetchTaskReply> {
-    const { admission, clock, pool, bounds } = this.options;
-    const control = new SharedArrayBuffer(CONTROL_CELLS * Int32Array.BYTES_PER_ELEMENT);
-    const turn = await this.takePermit(admission.turns, { shard, units: 1, deadlineAtMs: Infinity }, signal);
-    try {
-      const reply = await pool.run<FetchTaskReply>({ kind: 'fetch', jobs, control, bounds }, compileMs);
-      if ('problem' in reply) throw new Refusal(reply.problem);
-      return reply.ok;
-    } finally {
-      turn.release(clock.nowMs());
-    }
+    return new RecordDescriber(form, { ...deps, run: (task) => this.runOneTask(task, shard, Infinity, disconnected) });
   }
 
   /**
@@ -402,17 +379,6 @@ export class Runner {
     const task = { ...planDefine(request), isPrivate: request.isPrivate };
     const registry = this.registries.choose(request, asker.rights, [task.filter]);
     return definitionOf(task, await this.task<DefinedFilter>(task, registry, asker, signal));
-  }
-
-  /** Returns what a view's readers gain if `after` replaces `before`, which is undefined if it isn't known. */
-  async compare(
-    before: Definition | undefined,
-    after: Definition,
-    asker: RequestContext,
-    disconnected: AbortSignal,
-  ): Promise<Gain[]> {
-    return (await this.onTurn<Gain[]>(planCompare(before, after), asker.shard, this.waitEndsAtMs(asker), disconnected))
-      .ok;
   }
 
   /** `POST /v1/filters/test` (docs/contract/scan-protocol.md §2). Throws the filter's or the record's refusal. */
@@ -563,7 +529,7 @@ export class Runner {
       const met = metSchemas(fetched, TESTED_RECORDS, ownSchemas);
       for (;;) {
         const told = { ...task, schemas, registry: name, answers: met?.answers };
-        const { ok, wanted } = await this.onTurn<T>(told, shard, deadlineAtMs, signal);
+        const { ok, wanted } = await this.runOneTask<T>(told, shard, deadlineAtMs, signal);
         if (met === undefined || wanted === undefined) return ok;
         await met.fetch(wanted, patience);
       }
@@ -578,7 +544,7 @@ export class Runner {
   }
 
   /** Returns when to stop waiting for a store or a permit, if the request's own deadline isn't known. */
-  private waitEndsAtMs({ arrivedAtMs }: Pick<ScanSlot, 'arrivedAtMs'>): number {
+  waitEndsAtMs({ arrivedAtMs }: Pick<ScanSlot, 'arrivedAtMs'>): number {
     return this.isPatient ? Infinity : this.defaultDeadlineAtMs(arrivedAtMs);
   }
 
@@ -586,9 +552,17 @@ export class Runner {
     return arrivedAtMs + Math.min(DEADLINE_MS_DEFAULT, this.options.caps.deadline_ms);
   }
 
-  /** Waits for a turn and runs one task. Throws if the semaphore or the worker refuses. */
-  private async onTurn<T>(
-    task: OneTask,
+  private runOneTask<T>(task: OneTask, shard: string, deadlineAtMs: number, signal: AbortSignal): Promise<Success<T>> {
+    return this.onTurn(task, oneTaskCompileMs(task), shard, deadlineAtMs, signal);
+  }
+
+  /**
+   * Waits for a turn and runs one task, which gets `compileMs` on top of `slice.kill_after`. Throws if the semaphore or
+   * the worker refuses.
+   */
+  async onTurn<T>(
+    task: WorkerTask,
+    compileMs: number,
     shard: string,
     deadlineAtMs: number,
     signal: AbortSignal,
@@ -596,7 +570,7 @@ export class Runner {
     const { admission, clock, pool } = this.options;
     const turn = await this.takePermit(admission.turns, { shard, units: 1, deadlineAtMs }, signal);
     try {
-      const reply = await pool.run<T>(task, oneTaskCompileMs(task));
+      const reply = await pool.run<T>(task, compileMs);
       if ('problem' in reply) refuse(reply.problem.code, reply.problem.detail, reply.problem);
       return reply;
     } finally {

@@ -17,7 +17,6 @@ import type { PageMemory } from '../../core/page-memory.js';
 import type { TaskPool } from '../pool/scan-pool.js';
 import type { ScanSpec } from '../../engine/scan/plan/spec.js';
 import { distrustsSchemas } from '../../engine/scan/plan/plan-schemas.js';
-import { schemasOf } from '../../views/tasks/plan-trial.js';
 import {
   type BlockTask,
   type ChunksTask,
@@ -175,7 +174,7 @@ export async function driveSlices<Result>(
       try {
         if (scan.mayRead?.() === false) return { problem: REVOKED };
         const told = met === undefined ? task : { ...task, registry, answers: met.answers };
-        const extraMs = (met?.compileMs ?? 0) + (task.kind === 'trial' ? schemaCompileMs(schemasOf(task)) : 0);
+        const extraMs = (met?.compileMs ?? 0) + ('slice' in task ? (task.compileMs ?? 0) : 0);
         return await pool.run<T>(told, compileMs + extraMs, (silent) => {
           driver.lostWorker = silent;
           scan.bodyMemory?.abandon();

@@ -13,7 +13,6 @@ import { expressionEntry } from '../../engine/scan/plan/expression-entry.js';
 import { planFields } from '../../engine/scan/plan/plan-fields.js';
 import { offsetOf } from '../../engine/scan/plan/plan-offset.js';
 import { type ExplainPlan, planDiff, planPreview, type RangeInput } from '../../engine/scan/plan/plan-preview.js';
-import { planTrial } from '../../views/tasks/plan-trial.js';
 import type { RemoteView } from '../../connectors/remote/remote-log.js';
 import type { FieldsReply } from '../../api/browse/fields.js';
 import type { Origin, RangeRead, RangeRequest } from '../../api/preview.js';
@@ -26,17 +25,19 @@ export const EVERY_RECORD = expressionEntry('true');
 /** A window without a record is followed by one this many times as wide. A million offsets take ten steps. */
 const WINDOW_GROWTH = 4;
 
-const PLANS = { preview: planPreview, diff: planDiff, fields: planFields, trial: planTrial };
+const PLANS = { preview: planPreview, diff: planDiff, fields: planFields };
 
 /** With `from_offset`: reading ends here, or `max_examined` offsets on. Only the service itself sets it. */
 interface RangeEnd {
   readonly endOffset?: number;
 }
 
-/** A request with the name of its route. */
-export type SampleRequest = {
-  [Kind in keyof typeof PLANS]: [kind: Kind, request: Parameters<(typeof PLANS)[Kind]>[0] & RangeEnd];
-}[keyof typeof PLANS];
+/** A request with the name of its route. A kind of sample that a feature adds comes with its planner instead. */
+export type SampleRequest =
+  | {
+      [Kind in keyof typeof PLANS]: [kind: Kind, request: Parameters<(typeof PLANS)[Kind]>[0] & RangeEnd];
+    }[keyof typeof PLANS]
+  | [plan: (input: RangeInput) => ExplainPlan, request: RangeRequest & RangeEnd];
 
 /**
  * Answers a request for its `segments`, or for a topic in its `store` or on its `broker`, which may be this `view`.
@@ -49,7 +50,10 @@ export function explainRange<Answer extends RangeRead>(
   disconnected: AbortSignal,
   view?: RemoteView,
 ): Promise<Answer> {
-  const plan = (PLANS[kind] as (request: RangeRequest, input: RangeInput) => ExplainPlan).bind(null, request);
+  const plan =
+    typeof kind === 'function'
+      ? kind
+      : (PLANS[kind] as (request: RangeRequest, input: RangeInput) => ExplainPlan).bind(null, request);
   checkLogName(request);
   // A check takes several samples in one request, and each has its own time.
   if (request.segments === undefined)

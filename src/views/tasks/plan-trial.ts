@@ -1,9 +1,9 @@
 /** Plans the trial of a view's lists on recent records (docs/contract/filter-check.md "Hidden fields"). */
-import type { RegistrySchema } from '../../engine/codec/schema-source.js';
 import type { RangeRequest } from '../../api/preview.js';
-import type { TrialTask } from '../../engine/scan/task.js';
 import { type DefineRequest, planFilterText } from '../../engine/scan/plan/plan-filter.js';
 import { type ExplainPlan, planRange, type RangeInput } from '../../engine/scan/plan/plan-preview.js';
+import { schemaCompileMs } from '../../server/run/compile-time.js';
+import type { TrialTask } from './trial/trial-task.js';
 
 type TrialRequest = DefineRequest &
   RangeRequest &
@@ -18,13 +18,12 @@ const TRIAL_MS = 15_000;
 export function planTrial(request: TrialRequest, input: RangeInput): ExplainPlan {
   const { latest, ofKeys, isPrivate, max_records: maxRecords = 0 } = request;
   const deadlineMs = Math.min(TRIAL_MS, input.caps.deadline_ms);
+  const schemas = [latest, ofKeys].flatMap(({ schema, earlier }) => [
+    ...(schema ? [schema] : []),
+    ...(earlier?.schemas ?? []),
+  ]);
   return {
     scan: planRange(request, planFilterText({ ...request, validate: 'all' }, ''), { deadlineMs, ...input }),
-    job: { kind: 'trial', maxRecords, latest, ofKeys, isPrivate, found: null },
+    job: { kind: 'trial', maxRecords, latest, ofKeys, isPrivate, found: null, compileMs: schemaCompileMs(schemas) },
   };
-}
-
-/** Returns the schemas that the first slice compiles. */
-export function schemasOf({ latest, ofKeys }: TrialTask): RegistrySchema[] {
-  return [latest, ofKeys].flatMap(({ schema, earlier }) => [...(schema ? [schema] : []), ...(earlier?.schemas ?? [])]);
 }

@@ -1,7 +1,7 @@
 /** A segment as a list of records gives the same results in both encodings, wherever its body is read. */
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
 import { FrameWriter } from '../../../src/engine/segment/list/frame-writer.js';
-import { LISTED_RECORDS_MAX } from '../../../src/engine/segment/list/record-lists.js';
+import { LISTED_RECORDS_MAX } from '../../../src/core/limits/limits.js';
 import { Runner } from '../../../src/server/run/runner.js';
 import { decodeMsgpack, encodeMsgpack } from '../../../src/api/msgpack.js';
 import { ask, scanBody, serviceWith, stopServices, type TestService } from '../../support/http-service.js';

@@ -8,6 +8,7 @@ import { driveSlices } from '../../../src/server/run/slice-driver.js';
 import { startRuntime } from '../../../src/app/runtime.js';
 import { TURNS_AWAITED, TURNS_URGENT } from '../../../src/engine/scan/task.js';
 import { plannedScan } from '../../support/scan/scan-stage.js';
+import { runFetchPasses } from '../../../src/views/tasks/run-tasks.js';
 
 interface Waiter {
   readonly shard?: string;
@@ -84,7 +85,7 @@ it.each<[string, number, Waiter]>([
 it('any other task of a busy shard is urgent, until its caller disconnects', async () => {
   const { runtime, counts } = await startOccupied();
   const disconnected = new AbortController();
-  const passes = runtime.runner.runPasses('busy', [], 0, disconnected.signal);
+  const passes = runFetchPasses(runtime.runner, 'busy', [], 0, disconnected.signal);
   expect(counts()).toEqual({ waiting: 1, urgent: 1 });
   disconnected.abort();
   await expect(passes).rejects.toThrow('disconnected');

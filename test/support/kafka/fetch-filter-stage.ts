@@ -19,10 +19,11 @@ import { FetchFilter, type FetchFilterOptions } from '../../../src/views/proxy/p
 import { defineFilter } from '../../../src/engine/scan/compile/filter-tasks.js';
 import { type DefineRequest, planDefine } from '../../../src/engine/scan/plan/plan-filter.js';
 import type { ResolvedEntry } from '../../../src/engine/scan/plan/plan-resolved.js';
-import type { FetchTask, WorkerReply, WorkerTask } from '../../../src/engine/scan/task.js';
+import type { WorkerReply, WorkerTask } from '../../../src/engine/scan/task.js';
 import type { SliceRunner } from '../../../src/engine/scan/slice.js';
 import { runFetchTask } from '../../../src/views/tasks/fetch/fetch-turn.js';
 import { newRunner, SteppingClock, WIDE_BOUNDS } from '../scan/scan-harness.js';
+import type { FetchTask } from '../../../src/views/tasks/fetch/fetch-task.js';
 
 export const STAYS: AbortSignal = new AbortController().signal;
 // Each connection has a signal of its own, but here all fetches share this one.

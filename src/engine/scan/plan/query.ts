@@ -6,7 +6,6 @@
  */
 import type { GivenOptions, ViewOptionName } from '../../../core/options/filter-options.js';
 import type { TopicName } from '../../source/files/listed-partition.js';
-import type { RemoteView } from '../../../connectors/remote/remote-log.js';
 import type { FilterEntryInput, SchemaInput, SegmentInput, StartInput } from '../../../api/scan-request.js';
 import type { ResolvedEntry } from './plan-resolved.js';
 import type { Budgets, ReplyForm, RowSpec } from './spec.js';
@@ -16,8 +15,6 @@ export interface LogName {
   readonly store?: string;
   readonly broker?: string;
   readonly segments?: readonly SegmentInput[];
-  /** With `broker`: the view that the topic's name stands for. It is read in place of its empty topic. */
-  readonly view?: RemoteView | undefined;
 }
 
 export interface TopicPlace extends LogName {

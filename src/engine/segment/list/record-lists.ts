@@ -3,7 +3,7 @@
  * That happens once, where the body is read, so the main thread never sees the records of a large list.
  */
 import { Refusal, refuse } from '../../../core/error-codes.js';
-import { FRAME_BYTES_MAX, MAX_EXAMINED_DEFAULT, OFFSET_MAX } from '../../../core/limits/limits.js';
+import { FRAME_BYTES_MAX, LISTED_RECORDS_MAX, OFFSET_MAX } from '../../../core/limits/limits.js';
 import {
   bytesOf,
   contentOf,
@@ -17,12 +17,6 @@ import {
 import { TEXT_KEY_KIND } from '../../../core/record/header-value.js';
 import { type DoubtedMember, UnencodedText } from '../../../core/record/unencoded-text.js';
 import { FrameWriter, type ListedHeader, type ListedRecord } from './frame-writer.js';
-
-/**
- * The most records in all lists of a request. A scan with the default budgets gets through as many, and a worker turns
- * them into frames in about a tenth of a second.
- */
-export const LISTED_RECORDS_MAX = MAX_EXAMINED_DEFAULT;
 
 const RECORD_MEMBERS = ['offset', 'payload', 'payload_text', 'key', 'key_text', 'headers', 'timestamp'];
 const HEADER_MEMBERS = ['key', 'key_kind', 'value'];

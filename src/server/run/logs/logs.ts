@@ -21,6 +21,14 @@ import { StoreLog, type StoreLogDeps } from './store-log.js';
 
 export type { FoundTopic, RemoteView };
 
+// The engine plans without this member, and knows no connector.
+declare module '../../../engine/scan/plan/query.js' {
+  interface LogName {
+    /** With `broker`: the view that the topic's name stands for. It is read in place of its empty topic. */
+    readonly view?: RemoteView | undefined;
+  }
+}
+
 /** Lets a command show its own log in place of the stores. It can still read those, with `storeOf`. */
 export type InPlaceOfStores = (storeOf: (name: string) => Log) => Log;
 

@@ -26,6 +26,7 @@ import { explained } from '../../../server/http/routes/filters.js';
 import { PartitionCounts } from './idle-partitions.js';
 import { gapOf, RECORDS_MIN, trialGapOf } from './sample-gap.js';
 import type { FoundLog } from './topic-findings.js';
+import { planTrial } from '../../tasks/plan-trial.js';
 
 /** As many fields as the hints of a preview follow. */
 const PATHS_MAX = 32;
@@ -60,8 +61,10 @@ export async function checkRecords(
     const request = { ...withoutLists(tried), ...log, ...sample, max_records: 0 };
     return { ...(await explained<PreviewReply>({ ...call, onPart: counts.add }, ['preview', request])), counts };
   };
-  const tryOn = async (range: CheckSample | undefined): Promise<Trial> =>
-    explained(call, ['trial', { ...filter, ...log, ...range, ...(await schemasFor(call, filter, log)), isPrivate }]);
+  const tryOn = async (range: CheckSample | undefined): Promise<Trial> => {
+    const request = { ...filter, ...log, ...range, ...(await schemasFor(call, filter, log)), isPrivate };
+    return explained(call, [(input) => planTrial(request, input), request]);
+  };
   try {
     // Only a record that stops the filter comes with the cause, and only a filter that goes on counts them all.
     const hasPolicy = call.dialects.some(

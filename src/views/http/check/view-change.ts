@@ -16,6 +16,7 @@ import type { Finding } from '../../../api/filter-request.js';
 import type { RouteCall } from '../../../server/http/route.js';
 import type { WantedFilter } from '../routes/view-filter.js';
 import { twinNotes } from './twin-views.js';
+import { runCompare } from '../../tasks/run-tasks.js';
 
 /** A view as a request wants it, but for its filter. */
 export interface PlannedView extends ViewName, Omit<Delivery, 'definition'> {}
@@ -106,9 +107,9 @@ async function gainsOf(call: RouteCall, before: Delivery | undefined, after: Del
     before === undefined || before.topic === after.topic
       ? []
       : [plainGain('records', `Readers get the records of another base, ${after.topic}.`)];
-  const gains = await runner()
-    .compare(before?.definition, after.definition, trace, trace.disconnected)
-    .catch(asRefusal);
+  const gains = await runCompare(runner(), before?.definition, after.definition, trace, trace.disconnected).catch(
+    asRefusal,
+  );
   if (!(gains instanceof Refusal)) return [...ofBase, ...gains];
   // The service is busy. Where the answer decides, the caller should try again, and not be told to widen.
   if (config.views.strict) throw gains;

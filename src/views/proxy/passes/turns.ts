@@ -10,12 +10,12 @@ import {
   FILTERS_PER_SLICE,
   TURN_SLICES_MAX,
 } from '../../../core/limits/fetch-filter-limits.js';
-import { DEADLINE_MS_DEFAULT } from '../../../core/limits/limits.js';
+import { DEADLINE_MS_DEFAULT, FETCHED_PAYLOAD_BYTES } from '../../../core/limits/limits.js';
 import { acquire, refuseClientGone, refusePermit } from '../../../server/run/acquire.js';
 import type { RunnerOptions } from '../../../server/run/runner-options.js';
-import type { FetchJob, FetchTaskReply } from '../../tasks/fetch/fetch-task.js';
-import type { ViewJob, ViewTaskReply } from '../../tasks/fetch/view-task.js';
-import { CONTROL_CELLS, type FetchTask, type ViewTask, type WorkerReply } from '../../../engine/scan/task.js';
+import type { FetchJob, FetchTask, FetchTaskReply } from '../../tasks/fetch/fetch-task.js';
+import type { ViewJob, ViewTask, ViewTaskReply } from '../../tasks/fetch/view-task.js';
+import { CONTROL_CELLS, type WorkerReply } from '../../../engine/scan/task.js';
 import type { PlannedFilter } from './planned-filters.js';
 
 export type TurnOptions = Pick<RunnerOptions, 'pool' | 'admission' | 'clock' | 'bounds'>;
@@ -77,7 +77,13 @@ export class Turns {
   /** Runs the passes that readers own. */
   run(passes: readonly PlannedJob<FetchJob>[]): Promise<WorkerReply<FetchTaskReply>> {
     const jobs = passes.map(({ job }) => job);
-    return this.#run(passes, (control, bounds) => ({ kind: 'fetch', jobs, control, bounds }));
+    return this.#run(passes, (control, bounds) => ({
+      kind: 'fetch',
+      jobs,
+      control,
+      bounds,
+      payloadBytesMax: FETCHED_PAYLOAD_BYTES,
+    }));
   }
 
   /** Runs the passes that fill view logs. */
@@ -86,7 +92,7 @@ export class Turns {
     const slices = Math.min(Math.ceil(jobs[0]!.filters.length / FILTERS_PER_SLICE), TURN_SLICES_MAX);
     return this.#run(all, (control, { recordsMax, bytesMax, timeMaxMs }) => {
       const bounds = { recordsMax: slices * recordsMax, bytesMax: slices * bytesMax, timeMaxMs: slices * timeMaxMs };
-      return { kind: 'views', jobs, room, control, bounds };
+      return { kind: 'views', jobs, room, control, bounds, payloadBytesMax: FETCHED_PAYLOAD_BYTES };
     });
   }
 

@@ -19,7 +19,7 @@ import { scopeOf } from '../../../engine/filter/table/conditions.js';
 import { lookupsOf, readsOf } from '../../../engine/filter/term-reads.js';
 import type { RegexEngine } from '../../../engine/filter/text/regex.js';
 import { pathsOf, type RecordPath, rulesOf } from '../../../engine/scan/plan/field-lists.js';
-import type { ComparedDefinition, CompareTask } from '../../../engine/scan/task.js';
+import type { ComparedDefinition, CompareTask } from './compare-task.js';
 import { fieldGains } from './field-gains.js';
 
 export interface CompareDeps {

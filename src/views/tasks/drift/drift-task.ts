@@ -59,6 +59,13 @@ export interface DriftTask extends OfFilter {
 
 export type WatchTask = FilterFieldsTask | DriftTask;
 
+declare module '../../../engine/scan/task.js' {
+  interface WorkerTasks {
+    filter_fields: FilterFieldsTask;
+    drift: DriftTask;
+  }
+}
+
 export interface DriftReply {
   readonly added: readonly SampledRecord[];
   /** Where the reading of the last chunk has ended. */

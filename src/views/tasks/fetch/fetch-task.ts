@@ -7,8 +7,23 @@ import type { NamedFault } from '../../../core/record/fault-advice.js';
 import type { AbortedTransaction } from '../../../engine/segment/frame.js';
 import type { Compression } from '../../../engine/segment/kafka/filtered-batches.js';
 import type { RecordFault } from '../../../engine/source/log-chunk.js';
+import type { SliceTask } from '../../../engine/scan/task.js';
 
 export type { Compression, SchemaName };
+
+declare module '../../../engine/scan/task.js' {
+  interface WorkerTasks {
+    fetch: FetchTask;
+  }
+}
+
+/** One turn of filtering fetched batches for the Kafka listener. */
+export interface FetchTask extends Pick<SliceTask, 'control' | 'bounds'> {
+  readonly kind: 'fetch';
+  readonly jobs: readonly FetchJob[];
+  /** Always `FETCHED_PAYLOAD_BYTES`. */
+  readonly payloadBytesMax: number;
+}
 
 /** `last` is included. */
 export interface OffsetRange {

@@ -10,11 +10,10 @@ import type { Problem } from '../../../core/error-codes.js';
 import { SLOW_PASS_BYTES_PER_MS } from '../../../core/limits/fetch-filter-limits.js';
 import { CHECK_GO_ON, SliceControl } from '../../../engine/scan/control.js';
 import { problemFrom, type SliceRunner } from '../../../engine/scan/slice.js';
-import type { FetchTask, ViewTask } from '../../../engine/scan/task.js';
 import { FetchPass, type PassTurn } from './fetch-pass.js';
-import type { FetchTaskReply } from './fetch-task.js';
+import type { FetchTask, FetchTaskReply } from './fetch-task.js';
 import type { PassJob } from './pass-place.js';
-import { type ViewPassResult, ViewReplyWriter, type ViewTaskReply } from './view-task.js';
+import { type ViewPassResult, ViewReplyWriter, type ViewTask, type ViewTaskReply } from './view-task.js';
 
 /** Runs the task's jobs in order, until the turn is over. Throws only if memory runs out. */
 export function runFetchTask(runner: SliceRunner, task: FetchTask): FetchTaskReply {

@@ -10,9 +10,23 @@
  */
 import type { Problem } from '../../../core/error-codes.js';
 import { FETCH_TRANSFER_BYTES_MIN } from '../../../core/limits/fetch-filter-limits.js';
-import type { FetchJob, FetchPassReply, FetchTaskReply } from './fetch-task.js';
+import type { FetchJob, FetchPassReply, FetchTask, FetchTaskReply } from './fetch-task.js';
 import type { PassJob } from './pass-place.js';
 import type { FilterResults } from './pass-reply.js';
+
+declare module '../../../engine/scan/task.js' {
+  interface WorkerTasks {
+    views: ViewTask;
+  }
+}
+
+/** One turn of filling the listener's view logs. */
+export interface ViewTask extends Omit<FetchTask, 'kind' | 'jobs'> {
+  readonly kind: 'views';
+  readonly jobs: readonly ViewJob[];
+  /** The task ends once its results have this many bytes. */
+  readonly room: number;
+}
 
 /** Passes without an owner, which run the same filters over several partitions of a topic. */
 export interface ViewJob extends Pick<FetchJob, 'scanKey' | 'spec' | 'filters' | 'topic' | 'compression'> {

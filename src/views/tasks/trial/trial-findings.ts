@@ -14,7 +14,7 @@ import { type Addition, listsAdvice } from './list-advice.js';
 import { type MissingPath, SUGGESTIONS_MAX } from './missing-paths.js';
 import { namesakeFindings, namesakeOf } from './part-namesakes.js';
 import { encryptedPayloadFindings } from './schema-traps.js';
-import type { TrialFound, TrialTerms } from './trial-task.js';
+import type { TrialFound, TrialTask } from './trial-task.js';
 import { typeHeaderFindings } from './type-headers.js';
 
 const KEY_HIDDEN =
@@ -30,7 +30,7 @@ const VERSIONS_CUT =
   "The topic's schema has too many versions or fields to compare all. If a listed field had another name in an old " +
   'version, list that name too.';
 
-export function trialFindings(found: TrialFound, paths: readonly RecordPath[], { latest }: TrialTerms): Finding[] {
+export function trialFindings(found: TrialFound, paths: readonly RecordPath[], { latest }: TrialTask): Finding[] {
   const { ofSchema, ofMatches, ofRejected, schemaFailure } = found;
   const ofRecords = ofMatches.records > 0 ? ofMatches : ofRejected;
   const twins = new Map(ofRecords.twins);

@@ -2,6 +2,7 @@
 import type { HintState } from '../../../engine/filter/advice/hints.js';
 import type { Finding } from '../../../api/filter-request.js';
 import type { SubjectSchemas } from '../../../engine/scan/plan/subject-schemas.js';
+import type { Explaining } from '../../../engine/scan/task.js';
 import type { ColumnSample } from './changed-columns.js';
 import type { Effects } from './effects.js';
 import type { FeedSample } from './feed-sample.js';
@@ -11,7 +12,13 @@ import type { MissingPath } from './missing-paths.js';
 import type { Namesakes } from './part-namesakes.js';
 import type { LostTypeHeaders } from './type-headers.js';
 
-export interface TrialTerms {
+declare module '../../../engine/scan/task.js' {
+  interface ExplainTasks {
+    trial: TrialTask;
+  }
+}
+
+export interface TrialTask extends Explaining<TrialFound> {
   readonly kind: 'trial';
   /** How many matches to show before and after. */
   readonly maxRecords: number;

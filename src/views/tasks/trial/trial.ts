@@ -36,7 +36,7 @@ import { copyOf } from '../../../engine/scan/preview/explained-record.js';
 import { ExplainingProgram } from '../../../engine/scan/preview/explaining-program.js';
 import { explainSlice, progressMembers } from '../../../engine/scan/preview/preview.js';
 import type { SliceRunner } from '../../../engine/scan/slice.js';
-import type { ExplainReply, ScanState, TrialTask, WorkerReply } from '../../../engine/scan/task.js';
+import type { ExplainReply, ScanState, WorkerReply } from '../../../engine/scan/task.js';
 import { columnFindings, columnNoter, oldestRowNotes } from './changed-columns.js';
 import { consumerFindings } from './consumer-findings.js';
 import { type Effects, noEffects, NOTED_MAX, noteEffects } from './effects.js';
@@ -55,7 +55,7 @@ import { recordTree } from './record-tree.js';
 import { noteSchemaTraps } from './schema-traps.js';
 import { likelyType, schemaTree } from './schema-tree.js';
 import { trialFindings } from './trial-findings.js';
-import type { TrialFound } from './trial-task.js';
+import type { TrialFound, TrialTask } from './trial-task.js';
 import { noteTypeHeaders } from './type-headers.js';
 
 /** Binary keys can look like prefixes. After this many lookups they stay undecoded, to spare the registry. */

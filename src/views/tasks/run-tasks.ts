@@ -1,0 +1,50 @@
+/** Runs tasks of views from the main thread, each in one turn of the scan service's workers. */
+import { Refusal } from '../../core/error-codes.js';
+import { FETCHED_PAYLOAD_BYTES } from '../../core/limits/limits.js';
+import type { Gain } from '../../api/view-gain.js';
+import type { SavedDefinition } from '../../engine/scan/plan/plan-resolved.js';
+import { CONTROL_CELLS } from '../../engine/scan/task.js';
+import type { RequestContext } from '../../server/run/run-request.js';
+import type { Runner } from '../../server/run/runner.js';
+import type { FetchJob, FetchPassReply, FetchTask, FetchTaskReply } from './fetch/fetch-task.js';
+import { compareCompileMs, planCompare } from './plan-compare.js';
+
+/** Waits for a turn and filters fetched batches. The caller holds a scan's slot, and `signal` has the scan's deadline. */
+export async function runFetchPass(
+  runner: Runner,
+  shard: string,
+  job: FetchJob,
+  compileMs: number,
+  signal: AbortSignal,
+): Promise<FetchPassReply> {
+  const pass = (await runFetchPasses(runner, shard, [job], compileMs, signal)).passes[0]!;
+  if ('problem' in pass) throw new Refusal(pass.problem);
+  return pass;
+}
+
+/** Like {@link runFetchPass}, for as many of `jobs` as one turn gets to. Throws only if the whole turn fails. */
+export async function runFetchPasses(
+  runner: Runner,
+  shard: string,
+  jobs: readonly FetchJob[],
+  compileMs: number,
+  signal: AbortSignal,
+): Promise<FetchTaskReply> {
+  const control = new SharedArrayBuffer(CONTROL_CELLS * Int32Array.BYTES_PER_ELEMENT);
+  const { bounds } = runner.settings;
+  const task: FetchTask = { kind: 'fetch', jobs, control, bounds, payloadBytesMax: FETCHED_PAYLOAD_BYTES };
+  return (await runner.onTurn<FetchTaskReply>(task, compileMs, shard, Infinity, signal)).ok;
+}
+
+/** Returns what a view's readers gain if `after` replaces `before`, which is undefined if it isn't known. */
+export async function runCompare(
+  runner: Runner,
+  before: SavedDefinition | undefined,
+  after: SavedDefinition,
+  context: RequestContext,
+  disconnected: AbortSignal,
+): Promise<Gain[]> {
+  const task = planCompare(before, after);
+  const deadlineAtMs = runner.waitEndsAtMs(context);
+  return (await runner.onTurn<Gain[]>(task, compareCompileMs(task), context.shard, deadlineAtMs, disconnected)).ok;
+}
