@@ -26,7 +26,7 @@ export async function timeFetches(stage: Stage, topic: string, group: string, ba
   const times: FetchTimes = { direct: [], through: [] };
   try {
     // This tells the listener the client's group.
-    await connections.through.ask({
+    await connections.through.send({
       api: { ...APIS.OffsetFetch, oldest: 5, newest: 5 },
       // The rest is a null list of topics, which asks for all.
       write: (version) => OFFSET_FETCH.request.write({ group, rest: Buffer.alloc(4, 0xff) }, version),
@@ -38,7 +38,7 @@ export async function timeFetches(stage: Stage, topic: string, group: string, ba
       const fetch = batchesFrom({ topic, topicId: '', partition: 0, isCommitted: false }, fromOffset, FETCH_BYTES);
       for (const side of batch % 2 === 0 ? (['direct', 'through'] as const) : (['through', 'direct'] as const)) {
         const startMs = performance.now();
-        const reply = await connections[side].ask(fetch);
+        const reply = await connections[side].send(fetch);
         if (batch >= batches / 3) times[side].push(performance.now() - startMs);
         if (!('records' in reply) || reply.records.length === 0) {
           throw new Error(`The fetch at ${fromOffset} (${side}) returned no batch: Kafka error ${reply.error}`);

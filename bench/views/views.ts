@@ -74,7 +74,7 @@ export async function compareViews(few: Stage, records: number, rounds: number, 
 
 function askMetadata(stage: Stage, count: number): Promise<number> {
   return repeat(stage, count, async (connection) => {
-    const { error, id, leaders } = (await connection.ask(topicsNamed(['view-0'])))[0]!;
+    const { error, id, leaders } = (await connection.send(topicsNamed(['view-0'])))[0]!;
     if (error !== 0) throw new Error(`Metadata returned Kafka error ${error}`);
     return `${id} ${leaders.length}`;
   });
@@ -90,7 +90,7 @@ async function nextMatch(connection: BrokerConnection, from: number): Promise<Ui
   const view = { topic: 'view-0', topicId: '', partition: 0, isCommitted: false };
   let offset = from;
   for (let fetches = 0; fetches < FETCHES_MAX; fetches += 1) {
-    const reply = await connection.ask(batchesFrom(view, offset, FETCH_BYTES));
+    const reply = await connection.send(batchesFrom(view, offset, FETCH_BYTES));
     if (!('records' in reply) || reply.error !== 0) throw new Error(`A fetch returned Kafka error ${reply.error}`);
     const { records } = reply;
     if (records.length === 0) continue;

@@ -142,7 +142,7 @@ it("a new connection to Kafka has the last pair and authority that loaded, also 
   const { lines, renewals } = logged();
   followBrokers(config, renewals);
   const [one, other] = [new Cluster('main', settings), new Cluster('main', settings)];
-  const connect = (cluster: Cluster) => cluster.ask(settings.addresses[0], VERSIONS).catch(String);
+  const connect = (cluster: Cluster) => cluster.send(settings.addresses[0], VERSIONS).catch(String);
 
   await connect(one);
   server.setSecureContext({ ...pairOf(NEW), ca: trusted });

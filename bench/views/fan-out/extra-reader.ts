@@ -35,7 +35,7 @@ const REQUESTS: Record<ExtraReader, () => Promise<void>> = {
   async 'list-offsets'() {
     const timeMs = [LOG_END, LOG_START, Date.now() - LOOKUP_AGE_MS][answers % 3]!;
     const indexes = [...positions.keys()];
-    const listed = await connection.ask(offsetsAt({ topic: view!, isCommitted: true }, indexes, timeMs));
+    const listed = await connection.send(offsetsAt({ topic: view!, isCommitted: true }, indexes, timeMs));
     const failed = indexes.map(listed).find(({ error }) => error !== 0);
     if (failed !== undefined) throw new Error(`ListOffsets of ${view} returned Kafka error ${failed.error}`);
   },

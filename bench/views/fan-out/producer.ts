@@ -315,7 +315,7 @@ export class Producer {
 
   private ask(name: keyof typeof APIS, version: number, request: RawWriter): Promise<Buffer> {
     const api = { ...APIS[name], oldest: version, newest: version };
-    return this.connection.ask({ api, write: () => request.finish(), read: (reply) => reply });
+    return this.connection.send({ api, write: () => request.finish(), read: (reply) => reply });
   }
 }
 

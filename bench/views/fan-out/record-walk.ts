@@ -34,7 +34,7 @@ export async function fetchOnce(
 ): Promise<void> {
   const partitions = positions.map((at, index) => ({ index, offset: BigInt(at), bytesMax: PARTITION_BYTES_MAX }));
   const request = { ...FETCH_DEFAULTS, topics: [{ name, partitions }] };
-  const reply = await connection.ask(FETCH_BY_NAME.createRequest(request, (whole) => whole));
+  const reply = await connection.send(FETCH_BY_NAME.createRequest(request, (whole) => whole));
   if (reply.error !== 0) throw new Error(`A fetch of ${name} returned Kafka error ${reply.error}`);
   for (const { index, error, records } of reply.topics[0]?.partitions ?? []) {
     if (error !== 0) throw new Error(`A fetch of ${name} returned Kafka error ${error}`);

@@ -4,9 +4,9 @@
  * on.
  */
 import { Cluster } from '../../connectors/kafka/client/cluster.js';
-import { askGroups, type KafkaGroup } from '../../connectors/kafka/client/group-members.js';
+import { describeGroups, type KafkaGroup } from '../../connectors/kafka/client/group-members.js';
 import {
-  type AskBroker,
+  type SendRequest,
   type ClusterOutline,
   OUTLINE,
   isNoTopic,
@@ -79,7 +79,7 @@ export async function checkListener(
   const listener = new Cluster('listener', entrance);
   const broker = settings.broker && new Cluster('kafka.broker', settings.broker);
   try {
-    const direct = broker && (await orFault(broker.ask(undefined, OUTLINE)));
+    const direct = broker && (await orFault(broker.send(undefined, OUTLINE)));
     const seen = await outlineOfListener(listener, entrance.addresses[0]!, settings, findings);
     if (direct instanceof BrokerFault) {
       // A broker may be closed to this machine, or want a login that only clients have.
@@ -204,8 +204,8 @@ async function outlineOfListener(
   { server_names, advertised_host, logins_file }: Settings,
   findings: KafkaFindings,
 ): Promise<ClusterOutline | undefined> {
-  const ask = askAt(listener, address);
-  const outline = await orFault(isListener(ask).then((isOurs) => (isOurs ? ask(OUTLINE) : undefined)));
+  const send = senderTo(listener, address);
+  const outline = await orFault(isListener(send).then((isOurs) => (isOurs ? send(OUTLINE) : undefined)));
   if (outline instanceof BrokerFault) {
     const loginAdvice = logins_file
       ? "See the service's log. Give this command a certificate that kafka.logins_file lists, and no user. Add this URL: 'kafkas://HOST:PORT?ca=FILE&cert=FILE&key=FILE'"
@@ -232,14 +232,14 @@ async function visitNode(
   { server_names }: Settings,
   findings: KafkaFindings,
 ): Promise<readonly KafkaGroup[]> {
-  const ask = askAt(listener, address);
-  const isOurs = await orFault(isListener(ask));
+  const send = senderTo(listener, address);
+  const isOurs = await orFault(isListener(send));
   if (isOurs instanceof BrokerFault) {
     findings.problem('listener_unreachable', nodeProblem(isOurs, nodeId, address, server_names !== ''));
     return [];
   }
   if (!isOurs) findings.problem('listener_bypassed', bypassAt(address));
-  const groups = await orFault(askGroups(ask));
+  const groups = await orFault(describeGroups(send));
   if (!(groups instanceof BrokerFault)) return groups;
   findings.warn(
     'groups_not_listed',
@@ -271,7 +271,7 @@ function nameProblem({ kind }: BrokerFault, { host, port }: BrokerAddress, role:
 }
 
 async function checkTopics(listener: Cluster, topics: readonly string[], findings: KafkaFindings): Promise<void> {
-  const found = await orFault(listener.ask(undefined, topicsNamed(topics)));
+  const found = await orFault(listener.send(undefined, topicsNamed(topics)));
   for (const [at, topic] of topics.entries()) {
     if (found instanceof BrokerFault)
       findings.warn('topic_not_checked', `The topic ${topic} wasn't checked: the listener ${found.message}.`);
@@ -284,16 +284,16 @@ async function checkTopics(listener: Cluster, topics: readonly string[], finding
 }
 
 /** A broker offers requests that the listener never passes on, such as those between brokers. */
-async function isListener(ask: AskBroker): Promise<boolean> {
-  return [...(await ask(VERSIONS)).keys()].every((key) => APIS_BY_KEY.has(key));
+async function isListener(send: SendRequest): Promise<boolean> {
+  return [...(await send(VERSIONS)).keys()].every((key) => APIS_BY_KEY.has(key));
 }
 
 function bypassAt(address: BrokerAddress): string {
   return `${addressText(address)} is a broker, not Winnow's listener. Consumers that connect there receive every record.`;
 }
 
-function askAt(cluster: Cluster, address: BrokerAddress | undefined): AskBroker {
-  return (request) => cluster.ask(address, request);
+function senderTo(cluster: Cluster, address: BrokerAddress | undefined): SendRequest {
+  return (request) => cluster.send(address, request);
 }
 
 async function orFault<Result>(work: Promise<Result>): Promise<Result | BrokerFault> {

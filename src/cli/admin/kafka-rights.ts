@@ -30,7 +30,7 @@ export async function checkHostAcls(
   // Kafka's tools work through the listener too.
   const broker = configured ?? { addresses: cluster.addresses };
   try {
-    const answer = await cluster.ask(undefined, ALL_ACLS);
+    const answer = await cluster.send(undefined, ALL_ACLS);
     const why = whyUnlisted(answer);
     if (why !== undefined) findings.warn('acls_not_checked', uncheckedText(why, broker));
     for (const warning of await hostAclWarnings(answer, broker)) findings.warn('rights_in_doubt', warning);
@@ -126,7 +126,7 @@ async function faultOf(
   let connection: BrokerConnection | undefined;
   try {
     connection = await BrokerConnection.open(address, { login, tls, advice: MAPPED_ADVICE });
-    await connection.ask(OUTLINE);
+    await connection.send(OUTLINE);
     return undefined;
   } catch (thrown) {
     if (thrown instanceof BrokerFault) return thrown;

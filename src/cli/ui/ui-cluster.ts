@@ -3,7 +3,7 @@ import type { BrokerSettings } from '../../config/broker-url.js';
 import type { RemoteSettings } from '../../config/remote-url.js';
 import { Cluster } from '../../connectors/kafka/client/cluster.js';
 import {
-  type AskBroker,
+  type SendRequest,
   type ClusterOutline,
   METADATA_WITH_IDS,
   OUTLINE,
@@ -54,10 +54,12 @@ export async function visitBroker(
 /** Asks the cluster behind the Kafka listener. */
 export async function visitCluster(name: string, settings: BrokerSettings): Promise<VisitedCluster> {
   const [cluster, { signal }] = [new Cluster(name, settings), new AbortController()];
-  const ask: AskBroker = (request) => cluster.settled(signal, () => cluster.ask(undefined, request), RETRY_MS_MAX);
+  const send: SendRequest = (request) => cluster.settled(signal, () => cluster.send(undefined, request), RETRY_MS_MAX);
   try {
-    const outline = await ask(OUTLINE);
-    const withIds = await cluster.ask(undefined, topicsNamed([], METADATA_WITH_IDS)).catch((thrown: unknown) => thrown);
+    const outline = await send(OUTLINE);
+    const withIds = await cluster
+      .send(undefined, topicsNamed([], METADATA_WITH_IDS))
+      .catch((thrown: unknown) => thrown);
     const isOld = withIds instanceof BrokerFault && withIds.isFinal;
     return { ...outline, obstacle: settings.tls?.cert ? LENDS : isOld ? TOO_OLD : undefined };
   } finally {

@@ -43,23 +43,23 @@ export class IggyCluster {
   }
 
   /** Asks the node that keeps the streams and topics. Its sizes of partitions may lag. */
-  async ask<Answer>(command: Command<Answer>): Promise<Answer> {
-    return this.#node(await this.#agreed([...this.#nodes.keys()], LEADER_ID, 'a leader')).ask(command);
+  async send<Answer>(command: Command<Answer>): Promise<Answer> {
+    return this.#node(await this.#agreed([...this.#nodes.keys()], LEADER_ID, 'a leader')).send(command);
   }
 
   /** Null if there is no such partition. */
-  async askPrimary<Answer>(place: PartitionName, command: Command<Answer>): Promise<Answer | null> {
+  async sendToPrimary<Answer>(place: PartitionName, command: Command<Answer>): Promise<Answer | null> {
     const key = JSON.stringify([place.stream, place.topic]);
     let listed = this.#topics.get(key)?.[place.partition];
     if (listed === undefined) {
-      const partitions = (await this.ask(partitionsOf(place))) ?? [];
+      const partitions = (await this.send(partitionsOf(place))) ?? [];
       this.#topics.set(key, partitions, 0);
       listed = partitions[place.partition];
     }
     if (listed === undefined) return null;
     try {
       const primary = await this.#primary(place, listed);
-      return await primary.ask(command.place ? { ...command, context: contextOf(listed.incarnation!) } : command);
+      return await primary.send(command.place ? { ...command, context: contextOf(listed.incarnation!) } : command);
     } catch (thrown) {
       // The topic may have been deleted, or created again on other nodes.
       this.#topics.delete(key);
@@ -70,7 +70,7 @@ export class IggyCluster {
   /** Asks the primary for a size that was `listed`. Partitions that are asked for together share its reply. */
   async confirmed(place: PartitionName, listed: PartitionSize): Promise<PartitionSize> {
     const primary = await this.#primary(place, listed);
-    const size = (await primary.askTogether(partitionsOf(place)))?.[place.partition];
+    const size = (await primary.sendShared(partitionsOf(place)))?.[place.partition];
     if (size !== undefined && size.incarnation === listed.incarnation) return size;
     throw primary.fault(`has another incarnation of ${placeText(place)}`);
   }
@@ -89,7 +89,7 @@ export class IggyCluster {
   async #primary(place: PartitionName, { incarnation = 0n, nodes = [] }: PartitionSize): Promise<IggyNode> {
     const what = `a primary for ${placeText(place)}`;
     const primary = this.#node(await this.#agreed(nodes, primaryId(place, incarnation), what));
-    await primary.askBriefly(readiness(place, incarnation));
+    await primary.sendBriefly(readiness(place, incarnation));
     return primary;
   }
 
@@ -102,7 +102,7 @@ export class IggyCluster {
     let isOpen = true;
     const vote = async (node: IggyNode): Promise<number> => {
       const answer = await node
-        .askBriefly(command, () => isOpen)
+        .sendBriefly(command, () => isOpen)
         .catch((thrown: unknown) => {
           if (thrown instanceof BrokerFault) faults.push(thrown);
           throw thrown;

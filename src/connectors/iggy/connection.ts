@@ -92,15 +92,15 @@ export class IggyConnection extends ReplySocket {
       const second = new IggyConnection(address, options);
       return second.greet(async () => {
         second.#protocol = '0.8';
-        await second.ask(PING).catch(() => Promise.reject(thrown));
+        await second.send(PING).catch(() => Promise.reject(thrown));
         await second.#begin('0.8', secrets, 'before 0.8');
       });
     }
   }
 
   /** Sends a command once the earlier ones are answered. Throws a {@link BrokerFault} or {@link Unsent}. */
-  ask<Answer>(command: Command<Answer>): Promise<Answer> {
-    const asked = this.#turn.then(() => this.#askNow(command));
+  send<Answer>(command: Command<Answer>): Promise<Answer> {
+    const asked = this.#turn.then(() => this.#sendNow(command));
     this.#turn = asked.then(
       () => undefined,
       () => undefined,
@@ -143,7 +143,7 @@ export class IggyConnection extends ReplySocket {
     const release = (await this.#logIn(protocol, secrets)) || assumed;
     // A later server has accepted the protocol's number. Between stable releases, that promises its layouts.
     if (protocol === '0.8' && !release.startsWith('0.8.')) throw unread(`is Iggy ${release.slice(0, 32)}`);
-    this.roster = await this.ask(ROSTER);
+    this.roster = await this.send(ROSTER);
   }
 
   /** Returns the server's version, or nothing if it doesn't tell. */
@@ -157,7 +157,7 @@ export class IggyConnection extends ReplySocket {
         ? [...given, ...(isToken ? [] : [u32(0), u32(0)])]
         : [u32(PROTOCOL_NUMBERS[protocol]), name('winnow'), name(VERSION), bindSecret, ...given, u32(0)],
     );
-    const reply = await this.#send(OPERATION.login, isToken ? CODE.token : CODE.password, body);
+    const reply = await this.#sendFrame(OPERATION.login, isToken ? CODE.token : CODE.password, body);
     const status = this.#statusOf(reply);
     if (status === WRONG_PROTOCOL)
       throw new OtherProtocol(reply.header.readUInt32LE(148), reply.header.readUInt32LE(144));
@@ -168,7 +168,7 @@ export class IggyConnection extends ReplySocket {
       throw new BrokerFault(`refuses ${advice}`, true);
     }
     if (status !== 0) throw faultOf(status, 'a login');
-    if (protocol === '0.8') return this.ask(RELEASE);
+    if (protocol === '0.8') return this.send(RELEASE);
     // Failures u32, each an index and a status; user u32, session u64, protocol u32, version.
     const fields = new BodyReader(reply.body, reply.body.length, 'a login');
     if (fields.u32() > 0) throw faultOf(reply.body.readUInt32LE(fields.skip(8) + 4), 'a login');
@@ -176,7 +176,7 @@ export class IggyConnection extends ReplySocket {
     return fields.name();
   }
 
-  async #askNow<Answer>(command: Command<Answer>): Promise<Answer> {
+  async #sendNow<Answer>(command: Command<Answer>): Promise<Answer> {
     if (this.#hasDroppedReply) throw new Unsent();
     const { what, read, refused } = command;
     const reply = await this.#sendInContext(command);
@@ -204,20 +204,20 @@ export class IggyConnection extends ReplySocket {
    * created again. It is then sent once more. The reader notices a new log by its records, as on the other versions.
    */
   async #sendInContext({ code, body, bytesMax, place, context: given }: Command<unknown>): Promise<Reply> {
-    const send = (context?: Uint8Array): Promise<Reply> => {
+    const sendRead = (context?: Uint8Array): Promise<Reply> => {
       this.#bytesMax = bytesMax;
-      return this.#send(OPERATION.read, code, body, context);
+      return this.#sendFrame(OPERATION.read, code, body, context);
     };
-    if (place === undefined || given !== undefined || this.#protocol !== '0.10') return send(given);
+    if (place === undefined || given !== undefined || this.#protocol !== '0.10') return sendRead(given);
     const key = JSON.stringify([place.stream, place.topic, place.partition]);
-    const reply = await send(this.#contexts.get(key));
+    const reply = await sendRead(this.#contexts.get(key));
     if (this.#statusOf(reply) !== OTHER_CONTEXT) return reply;
-    const route = await this.#askNow(routeOf(place));
+    const route = await this.#sendNow(routeOf(place));
     if (route !== null) this.#contexts.set(key, route.context, 0);
-    return send(route?.context);
+    return sendRead(route?.context);
   }
 
-  #send(operation: number, code: number, body: Uint8Array, context?: Uint8Array): Promise<Reply> {
+  #sendFrame(operation: number, code: number, body: Uint8Array, context?: Uint8Array): Promise<Reply> {
     const isShort = this.#protocol === '0.8';
     return this.exchange(
       isShort ? shortHeader(code, body.length) : this.#longHeader(operation, code, body.length, context),

@@ -21,13 +21,13 @@ export class IggyLog extends IggyServer implements RemoteLog {
   readonly #looks = new Map<string, Promise<PartitionSize[] | null>>();
 
   async topics(_only: string | undefined, signal: AbortSignal, onlyStream?: string): Promise<FoundTopic[]> {
-    const ask = <Answer>(command: Command<Answer>): Promise<Answer> =>
-      this.settled(signal, () => this.ask(command), LOOKUP_RETRY_MS_MAX);
+    const send = <Answer>(command: Command<Answer>): Promise<Answer> =>
+      this.settled(signal, () => this.send(command), LOOKUP_RETRY_MS_MAX);
     const found: FoundTopic[] = [];
-    for (const stream of onlyStream === undefined ? await ask(STREAMS) : [onlyStream].filter(isName)) {
+    for (const stream of onlyStream === undefined ? await send(STREAMS) : [onlyStream].filter(isName)) {
       // A failure must not name a stream that the caller hasn't named, because its grants may not cover it.
       const unnamed = onlyStream === undefined && { what: 'the topics of one of its streams' };
-      for (const { topic, partitions } of await ask({ ...topicsOf(stream), ...unnamed }))
+      for (const { topic, partitions } of await send({ ...topicsOf(stream), ...unnamed }))
         found.push({ stream, topic, ids: [...Array(partitions).keys()] });
     }
     return found;
@@ -55,7 +55,7 @@ export class IggyLog extends IggyServer implements RemoteLog {
   async storage(topics: readonly TopicName[], until: AbortSignal): Promise<Storage[]> {
     const byStream = new Map<string, Map<string, Storage>>();
     for (const stream of new Set(topics.map((one) => one.stream))) {
-      const told = await ifTold(until, () => this.ask(topicsOf(stream)));
+      const told = await ifTold(until, () => this.send(topicsOf(stream)));
       byStream.set(stream, new Map(told?.map(({ topic, storage }) => [topic, storage])));
     }
     return topics.map(({ stream, topic }) => byStream.get(stream)!.get(topic) ?? {});

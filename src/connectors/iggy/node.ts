@@ -23,7 +23,7 @@ export class IggyNode {
   /** Until a login has worked there is one connection, so that a wrong password is tried only once. */
   #hasLoggedIn = false;
   #briefTurn: Promise<unknown> = Promise.resolve();
-  /** By command, the answers of {@link askTogether} whose request isn't sent yet. */
+  /** By command, the answers of {@link sendShared} whose request isn't sent yet. */
   readonly #unsent = new Map<string, Promise<unknown>>();
 
   constructor(address: BrokerAddress, connect: Connect) {
@@ -36,33 +36,33 @@ export class IggyNode {
     return (await this.#connection('0')).roster;
   }
 
-  async ask<Answer>(command: Command<Answer>): Promise<Answer> {
+  async send<Answer>(command: Command<Answer>): Promise<Answer> {
     const line = this.#hasLoggedIn ? this.#loads.indexOf(Math.min(...this.#loads)) : 0;
     this.#loads[line]! += 1;
     try {
-      return await this.#named(this.#connection(`${line}`).then((connection) => connection.ask(command)));
+      return await this.#named(this.#connection(`${line}`).then((connection) => connection.send(command)));
     } catch (thrown) {
       if (!(thrown instanceof Unsent)) throw thrown;
     } finally {
       this.#loads[line]! -= 1;
     }
     // The server isn't at fault, so this doesn't count as a retry.
-    return this.ask(command);
+    return this.send(command);
   }
 
   /**
    * For a command with a short reply. These have their own connection, where they wait for no records and a silent
    * node is noticed early. One that is no longer wanted at its turn isn't sent, so a slow node builds up no queue.
    */
-  async askBriefly<Answer>(command: Command<Answer>, isWanted = (): boolean => true): Promise<Answer> {
+  async sendBriefly<Answer>(command: Command<Answer>, isWanted = (): boolean => true): Promise<Answer> {
     const connection = await this.#named(this.#connection('brief', BROKER_CONNECT_MS_MAX));
-    const asked = this.#briefTurn.then(() => (isWanted() ? connection.ask(command) : Promise.reject(new Unsent())));
+    const asked = this.#briefTurn.then(() => (isWanted() ? connection.send(command) : Promise.reject(new Unsent())));
     this.#briefTurn = asked.catch(() => undefined);
     return this.#named(asked);
   }
 
-  /** As {@link askBriefly}, but equal calls share a request that is not sent yet. So no answer predates its call. */
-  askTogether<Answer>(command: Command<Answer>): Promise<Answer> {
+  /** As {@link sendBriefly}, but equal calls share a request that is not sent yet. So no answer predates its call. */
+  sendShared<Answer>(command: Command<Answer>): Promise<Answer> {
     const key = `${command.code} ${Buffer.from(command.body).toString('hex')}`;
     const waiting = this.#unsent.get(key);
     if (waiting !== undefined) return waiting as Promise<Answer>;
@@ -70,7 +70,7 @@ export class IggyNode {
       if (this.#unsent.get(key) === asked) this.#unsent.delete(key);
       return true;
     };
-    const asked: Promise<Answer> = this.askBriefly(command, leave).finally(leave);
+    const asked: Promise<Answer> = this.sendBriefly(command, leave).finally(leave);
     this.#unsent.set(key, asked);
     return asked;
   }

@@ -58,10 +58,10 @@ export class IggyOffsetLookup implements OffsetLookup {
     return Promise.all(ends);
   }
 
-  async #withShortTimeout<Answer>(ask: () => Promise<Answer>, retryMsMax = LOOKUP_RETRY_MS_MAX): Promise<Answer> {
+  async #withShortTimeout<Answer>(send: () => Promise<Answer>, retryMsMax = LOOKUP_RETRY_MS_MAX): Promise<Answer> {
     const late = AbortSignal.timeout(LOOKUP_ANSWER_MS_MAX);
     try {
-      return await unlessAborted(late, this.#server.settled(this.#disconnected, ask, retryMsMax));
+      return await unlessAborted(late, this.#server.settled(this.#disconnected, send, retryMsMax));
     } catch (thrown) {
       if (!late.aborted && !this.#disconnected.aborted) throw thrown;
       throw this.#server.refusalOf(this.#server.fault("didn't answer in time"));

@@ -63,7 +63,7 @@ export class IggyPartition implements RemotePartition {
       // A poll is cheaper than the list of a wide topic.
       const mayExist = isName(stream) && isName(topic);
       const polled = mayExist
-        ? await server.askPrimary(place, poll(place, { offset: OFFSET_MAX }, 1, POLL_BYTES_MAX))
+        ? await server.sendToPrimary(place, poll(place, { offset: OFFSET_MAX }, 1, POLL_BYTES_MAX))
         : null;
       if (polled !== null && polled.current > 0) return void (opened.#end = polled.current + 1);
       const sizes = (await server.listed(place)) ?? server.refuseMissing(place);
@@ -226,7 +226,7 @@ export class IggyPartition implements RemotePartition {
   async #poll(start: PollStart, count = 1): Promise<Found> {
     const bytesMax = count > 1 ? POLL_BYTES_MAX : BROKER_REPLY_BYTES_MAX;
     const command = poll(this.#place, start, count, bytesMax, this.#server.settings.isEncrypted);
-    const polled = (await this.#server.askPrimary(this.#place, command)) ?? this.#refuseDeleted();
+    const polled = (await this.#server.sendToPrimary(this.#place, command)) ?? this.#refuseDeleted();
     const { protocol, current, first, records, size } = polled;
     const reached = first === undefined ? -1 : first.offset + records - 1;
     // A wrong end would cut a scan short, so one that is 0, has fallen or doesn't fit is asked for in another way.
@@ -240,7 +240,7 @@ export class IggyPartition implements RemotePartition {
 
   async #size(): Promise<PartitionSize> {
     return (
-      (await this.#server.askPrimary(this.#place, partitionsOf(this.#place)))?.[this.#place.partition] ??
+      (await this.#server.sendToPrimary(this.#place, partitionsOf(this.#place)))?.[this.#place.partition] ??
       this.#refuseDeleted()
     );
   }

@@ -43,20 +43,20 @@ export class IggyServer extends Retries {
   }
 
   /** For a command about streams and topics. */
-  ask<Answer>(command: Command<Answer>): Promise<Answer> {
-    return this.#using((server) => server.ask(command));
+  send<Answer>(command: Command<Answer>): Promise<Answer> {
+    return this.#using((server) => server.send(command));
   }
 
   /** For a command about one partition. In a cluster, the answer is null if there is no such partition. */
-  askPrimary<Answer>(place: PartitionName, command: Command<Answer>): Promise<Answer | null> {
+  sendToPrimary<Answer>(place: PartitionName, command: Command<Answer>): Promise<Answer | null> {
     return this.#using((server) =>
-      server instanceof IggyCluster ? server.askPrimary(place, command) : server.ask(command),
+      server instanceof IggyCluster ? server.sendToPrimary(place, command) : server.send(command),
     );
   }
 
   /** Null if there is no such topic. In a cluster, the sizes may lag. */
   async listed(topic: TopicName): Promise<PartitionSize[] | null> {
-    return [topic.stream, topic.topic].every(isName) ? this.ask(partitionsOf(topic)) : null;
+    return [topic.stream, topic.topic].every(isName) ? this.send(partitionsOf(topic)) : null;
   }
 
   /** Brings a size that was {@link listed} just now up to date. */
@@ -87,10 +87,10 @@ export class IggyServer extends Retries {
     await Promise.all([...this.#given, this.#cluster].map(async (server) => server?.close()));
   }
 
-  async #using<Answer>(ask: (server: IggyNode | IggyCluster) => Promise<Answer>): Promise<Answer> {
+  async #using<Answer>(send: (server: IggyNode | IggyCluster) => Promise<Answer>): Promise<Answer> {
     const server = this.#cluster ?? (await this.#find());
     try {
-      return await ask(server);
+      return await send(server);
     } catch (thrown) {
       // Its nodes may have new addresses. The retry doesn't wait for that, because those of the URL may be down.
       if (server instanceof IggyCluster) this.#find().catch(() => undefined);

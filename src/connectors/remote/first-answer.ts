@@ -13,35 +13,35 @@ import { BrokerFault } from './retries.js';
 export function firstAnswer<Address, Answer>(
   addresses: readonly Address[],
   textOf: (address: Address) => string,
-  ask: (address: Address) => Promise<Answer>,
+  send: (address: Address) => Promise<Answer>,
 ): Promise<{ readonly address: Address; readonly answer: Answer }> {
   return new Promise((resolve, reject) => {
     const faults = new Map<Address, BrokerFault>();
     const left = [...addresses];
     let timer: NodeJS.Timeout | undefined;
-    const askNoMore = (): void => {
+    const stopSending = (): void => {
       left.length = 0;
       clearTimeout(timer);
     };
-    const askNext = async (): Promise<void> => {
+    const sendToNext = async (): Promise<void> => {
       const address = left.shift();
       if (address === undefined) return;
       clearTimeout(timer);
-      if (left.length > 0) timer = setTimeout(askNext, BROKER_TURN_MS);
+      if (left.length > 0) timer = setTimeout(sendToNext, BROKER_TURN_MS);
       try {
-        resolve({ address, answer: await ask(address) });
-        askNoMore();
+        resolve({ address, answer: await send(address) });
+        stopSending();
       } catch (thrown) {
         if (!(thrown instanceof BrokerFault)) {
-          askNoMore();
+          stopSending();
           return reject(thrown);
         }
         faults.set(address, thrown);
-        if (faults.size < addresses.length) return askNext();
+        if (faults.size < addresses.length) return sendToNext();
         reject(faultOfAll(addresses.map((one) => [textOf(one), faults.get(one)!])));
       }
     };
-    void askNext();
+    void sendToNext();
   });
 }
 

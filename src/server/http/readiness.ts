@@ -70,7 +70,7 @@ function lastingFault(thrown: unknown): string | undefined {
 /** One broker is enough. The question has its own line, so it never waits behind a slow one. */
 async function brokerFault({ cluster }: BrokerSide): Promise<string | undefined> {
   try {
-    await cluster.ask(undefined, OUTLINE, 'readiness');
+    await cluster.send(undefined, OUTLINE, 'readiness');
     return undefined;
   } catch (thrown) {
     return `Broker ${cluster.name} ${(thrown as Error).message}.`;

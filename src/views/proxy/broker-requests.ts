@@ -30,7 +30,7 @@ export class BrokerRequests {
   }
 
   /** Returns the reply's body. */
-  ask(request: Request, body: Uint8Array = request.body): Promise<Buffer> {
+  send(request: Request, body: Uint8Array = request.body): Promise<Buffer> {
     const earlier = this.#read;
     const sent = this.#sent.then(async () => {
       const broker = await this.#options.brokerFor(request, earlier);
@@ -45,7 +45,7 @@ export class BrokerRequests {
 
   /** `request` is a Metadata request. */
   async topics(request: Request): Promise<readonly TopicMetadata[]> {
-    return readTopics(await this.ask(request), request.version, this.#options.cluster);
+    return readTopics(await this.send(request), request.version, this.#options.cluster);
   }
 
   /** Like {@link topics}, but equal calls share a request that isn't sent yet. So no answer predates its call. */

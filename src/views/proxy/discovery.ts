@@ -51,7 +51,7 @@ export class Discovery {
   }
 
   private async ask(): Promise<void> {
-    const { nodes } = await this.cluster.ask(undefined, OUTLINE);
+    const { nodes } = await this.cluster.send(undefined, OUTLINE);
     const brokers = [...nodes].map(([nodeId, address]) => ({ nodeId, ...address }));
     await advertise(brokers, this.options.view);
   }

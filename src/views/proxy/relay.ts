@@ -340,7 +340,7 @@ export class Relay {
     if (this.link?.isAccepted) this.learn(request, groups);
     const call = this.newCall(request, overlap);
     if (overlap === 'lookup') {
-      const reply = this.brokerRequests.ask(request).then((answer) => {
+      const reply = this.brokerRequests.send(request).then((answer) => {
         this.learn(request, groups);
         return this.correct(call, answer);
       });
@@ -389,7 +389,7 @@ export class Relay {
       topicNamed: (id) => topicIds.nameOf(id),
       forward: (changed) => {
         this.releaseBrokerReply();
-        return this.brokerRequests.ask(request, changed);
+        return this.brokerRequests.send(request, changed);
       },
       warn: (view, reason) => onViewTrouble(reason, { view: view.name, topic: view.topic, address: this.address }),
     };
@@ -414,7 +414,7 @@ export class Relay {
       },
       confirmLogin: async () => void (link.isAccepted || (await this.askTopics(this.request!, [], 4))),
       ask: (name, version, body) =>
-        this.brokerRequests.ask(requestAfter(this.request!, name, version, Buffer.from(body))),
+        this.brokerRequests.send(requestAfter(this.request!, name, version, Buffer.from(body))),
     });
   }
 

@@ -64,7 +64,7 @@ export async function featuresOf(
   bases: readonly string[],
 ): Promise<ClusterFeatures> {
   const admin = new TopicAdmin(cluster, broker, new AbortController().signal);
-  const versions = await cluster.ask(undefined, VERSIONS);
+  const versions = await cluster.send(undefined, VERSIONS);
   const sample = (await sampleOf(cluster, bases)) ?? (await sampleOf(cluster, await listedNames(cluster)));
   const onSample = async (apis: readonly Api[], test: (topic: Sample) => Promise<Verdict>): Promise<Verdict> =>
     lacking(versions, apis) ?? (sample === undefined ? NO_SAMPLE : test(sample).catch(untested));
@@ -95,7 +95,7 @@ export async function featuresOf(
 }
 
 async function listedNames(cluster: Cluster): Promise<string[]> {
-  const names = (await cluster.ask(undefined, topicList())).map(({ name }) => name);
+  const names = (await cluster.send(undefined, topicList())).map(({ name }) => name);
   return names.filter((name) => !name.startsWith('_')).toSorted();
 }
 
@@ -105,7 +105,7 @@ async function sampleOf(cluster: Cluster, names: readonly string[]): Promise<Sam
   const topics = await Promise.all(some.map(async (name) => ({ ...(await cluster.jointTopic(name)), name })));
   const seen = topics.filter(({ error, leaders }) => !error && leaders[0] !== undefined);
   if (seen.length === 0) return undefined;
-  const limits = await cluster.ask(undefined, writeLimitsOf(seen.map(({ name }) => name)));
+  const limits = await cluster.send(undefined, writeLimitsOf(seen.map(({ name }) => name)));
   return seen.find((_, at) => !isWriteLock(limits[at]!.limit)) ?? seen[0];
 }
 
@@ -173,7 +173,7 @@ async function triedOperations(
   const growing = await admin.grow([{ name, partitions: leaders.length }], true).catch(asRefusal);
   const errors: (readonly [TopicOperation, number | undefined])[] = [
     ['Describe', none],
-    ['Read', await cluster.ask(leaders[0], fetchBeyondEnd(name))],
+    ['Read', await cluster.send(leaders[0], fetchBeyondEnd(name))],
     ['DescribeConfigs', (await admin.writeLimit(name)).error],
     ['Alter', growing instanceof Refusal ? undefined : (growing.get(name)?.error ?? none)],
   ];

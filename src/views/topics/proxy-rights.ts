@@ -89,8 +89,8 @@ export async function logProxyRights(
 async function askPatiently(cluster: Cluster, stopped: AbortSignal): Promise<AclAnswer> {
   for (let attempt = 1; ; attempt++) {
     try {
-      // A long list must not hold up the other questions, so it has a connection of its own.
-      return await unlessAborted(stopped, cluster.ask(undefined, ALL_ACLS, 'acls'));
+      // A long list must not hold up the other requests, so it has a connection of its own.
+      return await unlessAborted(stopped, cluster.send(undefined, ALL_ACLS, 'acls'));
     } catch (thrown) {
       if (!(thrown instanceof BrokerFault) || thrown.isFinal || attempt === ATTEMPTS_MAX) throw thrown;
     }

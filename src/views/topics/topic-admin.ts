@@ -104,7 +104,7 @@ export class TopicAdmin {
     this.broker = broker;
     this.rightsKind = rightsKindOf(broker);
     this.#signal = stopped;
-    // Every question in flight listens to it.
+    // Every request in flight listens to it.
     setMaxListeners(0, stopped);
   }
 
@@ -134,13 +134,13 @@ export class TopicAdmin {
    * so such a topic is gone only if every broker says so. If they don't come to agree, it has the error {@link IN_DOUBT}.
    */
   async topics(names: readonly string[], ids: readonly (string | undefined)[] = []): Promise<readonly TopicOutline[]> {
-    const topics = [...(await this.#ask(topicsNamed(names, METADATA_WITH_IDS)))];
+    const topics = [...(await this.#send(topicsNamed(names, METADATA_WITH_IDS)))];
     const doubted = new Set(ids.flatMap((id, at) => (id !== undefined && isGone(topics[at]!, id) ? at : [])));
     if (doubted.size === 0) return topics;
     await this.#until(async () => {
       const places = [...doubted];
       const asked = places.map((at) => names[at]!);
-      const { answers, isEveryone } = await this.#askEach(topicsNamed(asked, METADATA_WITH_IDS));
+      const { answers, isEveryone } = await this.#sendToEach(topicsNamed(asked, METADATA_WITH_IDS));
       for (const [index, at] of places.entries()) {
         const seen = answers.map((answer) => answer[index]!);
         const deletedCount = seen.filter((topic) => isGone(topic, ids[at]!)).length;
@@ -154,12 +154,12 @@ export class TopicAdmin {
 
   /** Says why the login can't fetch from some broker that answers. Its kept logs name their topics by id. */
   async whyNoFetching(): Promise<string | undefined> {
-    const { nodes } = await this.#ask(OUTLINE);
+    const { nodes } = await this.#send(OUTLINE);
     const asked = Array.from(nodes.values(), (node) =>
-      ifTold(AbortSignal.timeout(VERSIONS_MS_MAX), () => this.#cluster.ask(node, VERSIONS)),
+      ifTold(AbortSignal.timeout(VERSIONS_MS_MAX), () => this.#cluster.send(node, VERSIONS)),
     );
     const answers = (await Promise.all(asked)).filter((versions) => versions !== undefined);
-    if (answers.length === 0) answers.push(await this.#ask(VERSIONS));
+    if (answers.length === 0) answers.push(await this.#send(VERSIONS));
     const newest = answers.reduce(
       (least, versions) => Math.min(least, versions.get(FETCH.api.key)?.newest ?? 0),
       Infinity,
@@ -192,17 +192,17 @@ export class TopicAdmin {
   /** Returns the login's authorized operations on a topic, for `isAuthorized`. It is 0 if the login can't describe it. */
   async operations(name: string): Promise<number> {
     const asked = { topics: [{ name }], createsTopics: false, wantsTopicOperations: true };
-    const [topic] = await this.#ask(METADATA_WITH_IDS.createRequest(asked, ({ topics }) => topics));
+    const [topic] = await this.#send(METADATA_WITH_IDS.createRequest(asked, ({ topics }) => topics));
     return topic?.error === KAFKA_ERRORS.topicForbidden ? 0 : (topic?.operations ?? -1);
   }
 
   /** Returns the login's authorized operations on the cluster. They are the int32 that follows the reply's topics. */
   clusterOperations(): Promise<number> {
-    const question = METADATA_WITH_CLUSTER_OPERATIONS.createRequest(
+    const request = METADATA_WITH_CLUSTER_OPERATIONS.createRequest(
       { topics: [], createsTopics: false, wantsClusterOperations: true },
       ({ rest }) => (rest.length < 4 ? -1 : Buffer.from(rest).readInt32BE()),
     );
-    return this.#ask({ ...question, otherwise: () => -1 });
+    return this.#send({ ...request, otherwise: () => -1 });
   }
 
   /** Says for each topic that exists whether the login may read it, or undefined if the broker doesn't tell. */
@@ -212,7 +212,7 @@ export class TopicAdmin {
       createsTopics: false,
       wantsTopicOperations: true,
     };
-    const topics = await this.#ask(METADATA_WITH_IDS.createRequest(asked, (reply) => reply.topics));
+    const topics = await this.#send(METADATA_WITH_IDS.createRequest(asked, (reply) => reply.topics));
     const known = topics.filter(({ error }) => !error || error === KAFKA_ERRORS.topicForbidden);
     return new Map(known.map(({ name, error, operations }) => [name!, !error && isAuthorized(operations, 'Read')]));
   }
@@ -238,7 +238,7 @@ export class TopicAdmin {
   #acls(type: number, name: string | null): Promise<AclAnswer> {
     const asked = { type, name, patternType: name === null ? ANY : MATCHING, operation: ANY, permissionType: ANY };
     const otherwise = (): AclAnswer => ({ error: KAFKA_ERRORS.unsupportedVersion, resources: [] });
-    return this.#ask({ ...ACLS.createRequest(asked, (reply): AclAnswer => reply), otherwise });
+    return this.#send({ ...ACLS.createRequest(asked, (reply): AclAnswer => reply), otherwise });
   }
 
   /** True if the broker lets everyone do everything. One that doesn't use ACLs may answer as if it did. */
@@ -256,12 +256,12 @@ export class TopicAdmin {
   }
 
   async writeLimit(name: string): Promise<WriteLimit> {
-    return (await this.#ask(writeLimitsOf([name])))[0]!;
+    return (await this.#send(writeLimitsOf([name])))[0]!;
   }
 
   /** Returns those of the topics that are known to accept writes. */
   async unlocked(names: readonly string[]): Promise<ReadonlySet<string>> {
-    const limits = names.length === 0 ? [] : await this.#ask(writeLimitsOf(names));
+    const limits = names.length === 0 ? [] : await this.#send(writeLimitsOf(names));
     return new Set(limits.flatMap(({ name, error, limit }) => (error || isWriteLock(limit) ? [] : name)));
   }
 
@@ -282,13 +282,13 @@ export class TopicAdmin {
 
   /** Returns a setting's value on each broker that answers. It is empty if that broker doesn't tell. */
   async brokerSettings(key: string): Promise<string[]> {
-    const { nodes } = await this.#ask(OUTLINE);
+    const { nodes } = await this.#send(OUTLINE);
     const asked = Array.from(nodes, ([id, node]) => {
-      const question = SETTINGS.createRequest(
+      const request = SETTINGS.createRequest(
         { resources: [{ type: BROKER_RESOURCE, name: String(id), keys: [key] }] },
         ({ results }) => results[0]?.settings.find(({ name }) => name === key)?.value ?? '',
       );
-      return this.#cluster.ask(node, question);
+      return this.#cluster.send(node, request);
     });
     return answersOf(asked);
   }
@@ -322,29 +322,29 @@ export class TopicAdmin {
     return this.#spread(topicsNamed([name]), ([topic]) => isExpected(topic!));
   }
 
-  #spread<Answer>(question: BrokerRequest<Answer>, isExpected: (answer: Answer) => boolean): Promise<boolean> {
+  #spread<Answer>(request: BrokerRequest<Answer>, isExpected: (answer: Answer) => boolean): Promise<boolean> {
     return this.#until(async () => {
-      const { answers } = await this.#askEach(question);
+      const { answers } = await this.#sendToEach(request);
       return answers.length > 0 && answers.every(isExpected);
     });
   }
 
   /** Asks every broker once. A cluster stops listing a dead broker within seconds. */
-  async #askEach<Answer>(question: BrokerRequest<Answer>): Promise<{ answers: Answer[]; isEveryone: boolean }> {
-    const { nodes } = await this.#cluster.ask(undefined, OUTLINE);
-    const answers = await answersOf([...nodes.values()].map((node) => this.#cluster.ask(node, question)));
+  async #sendToEach<Answer>(request: BrokerRequest<Answer>): Promise<{ answers: Answer[]; isEveryone: boolean }> {
+    const { nodes } = await this.#cluster.send(undefined, OUTLINE);
+    const answers = await answersOf([...nodes.values()].map((node) => this.#cluster.send(node, request)));
     return { answers, isEveryone: answers.length === nodes.size };
   }
 
-  #ask<Answer>(question: BrokerRequest<Answer>): Promise<Answer> {
-    return this.#cluster.settled(this.#signal, () => this.#cluster.ask(undefined, question));
+  #send<Answer>(request: BrokerRequest<Answer>): Promise<Answer> {
+    return this.#cluster.settled(this.#signal, () => this.#cluster.send(undefined, request));
   }
 
   /** With ZooKeeper only the controller takes changes. With KRaft, Metadata names a broker that passes them on. */
-  #change<One extends TopicAnswer>(question: BrokerRequest<readonly One[]>): Promise<readonly One[]> {
+  #change<One extends TopicAnswer>(request: BrokerRequest<readonly One[]>): Promise<readonly One[]> {
     return this.#cluster.settled(this.#signal, async () => {
-      const { nodes, controllerId } = await this.#cluster.ask(undefined, OUTLINE);
-      const verdicts = await this.#cluster.ask(nodes.get(controllerId), question);
+      const { nodes, controllerId } = await this.#cluster.send(undefined, OUTLINE);
+      const verdicts = await this.#cluster.send(nodes.get(controllerId), request);
       const isLost = ({ error }: TopicAnswer): boolean =>
         error === KAFKA_ERRORS.notController || error === KAFKA_ERRORS.timedOut;
       if (verdicts.length === 0 || verdicts.some(isLost)) throw new BrokerFault('gets no answer from its controller');

@@ -60,7 +60,7 @@ describe.each(IGGY_VERSIONS)('a connection to Iggy %s', (version) => {
   it('sends the commands that wait behind a dropped reply on a new connection', async () => {
     const log = logAt((await standInWith({ version }, numbered(4, 'x'.repeat(4096)))).url());
     const place = { ...TOPIC, partition: 0 };
-    const polls = [0, 1, 2].map((offset) => log.ask(poll(place, { offset }, 2, 4096)));
+    const polls = [0, 1, 2].map((offset) => log.send(poll(place, { offset }, 2, 4096)));
     const answers = await Promise.all(polls);
     expect(answers.map(({ first }) => first.offset)).toEqual([0, 1, 2]);
     expect(answers.filter(({ whole }) => whole !== undefined)).toEqual([]);
@@ -118,7 +118,7 @@ it("asks 0.10 for a partition's route once, and again when the topic is a new on
   const iggy = await standInWith({ version: '0.10' }, ['old']);
   const log = logAt(iggy.url());
   const polled = async (): Promise<number> =>
-    (await log.ask(poll({ ...TOPIC, partition: 0 }, 'first', 9, 4096)))!.records;
+    (await log.send(poll({ ...TOPIC, partition: 0 }, 'first', 9, 4096)))!.records;
   const routes = (): number => iggy.requests.filter(({ code }) => code === CODES.route).length;
   expect([await polled(), await polled(), routes()]).toEqual([1, 1, 1]);
   iggy.createTopic('fleet', 'changes');

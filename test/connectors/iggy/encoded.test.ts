@@ -59,9 +59,9 @@ async function encodedServer(): Promise<{ address: string; asked: string[] }> {
 it('logs in with a token, and reads the lists and the limits of a topic', async () => {
   const { address, asked } = await encodedServer();
   const log = logAt(`iggy://${address}?token=token`);
-  expect(await log.ask(STREAMS)).toEqual(['fleet', 'other']);
+  expect(await log.send(STREAMS)).toEqual(['fleet', 'other']);
   const storage = { isCompacted: false, retentionMs: 3_600_000, retentionBytes: 2 ** 30, sizeBytes: 900 };
-  expect(await log.ask(topicsOf('fleet'))).toEqual([{ topic: 'changes', partitions: 2, storage }]);
+  expect(await log.send(topicsOf('fleet'))).toEqual([{ topic: 'changes', partitions: 2, storage }]);
   expect(await log.listed(TOPIC)).toEqual([
     { end: 9, count: 4, bytes: 900, incarnation: 0x1122334455667788n, nodes: [0, 1, 2] },
     { end: 0, count: 0, bytes: 0, incarnation: 0x1122334455667788n, nodes: [0] },
@@ -73,11 +73,11 @@ it("logs in with a password, and polls with the partition's context", async () =
   const { address, asked } = await encodedServer();
   const log = logAt(`iggy://iggy:secret@${address}`);
   const place = { ...TOPIC, partition: 0 };
-  const polled = (await log.ask(poll(place, { offset: 5 }, 10, 4096)))!;
+  const polled = (await log.send(poll(place, { offset: 5 }, 10, 4096)))!;
   expect(polled).toMatchObject({ current: 8, records: 4, first: { offset: 5 }, whole: { last: { offset: 8 } } });
   expect(recordsOf(polled.whole!.bytes).map(({ payload }) => payload)).toEqual([5, 6, 7, 8].map((n) => `{"n":${n}}`));
   expect(asked).toEqual(['password', 'nodes', 'poll_without_context', 'route', 'poll']);
-  expect(await log.ask(routeOf(place))).toMatchObject({ primary: 2 });
+  expect(await log.send(routeOf(place))).toMatchObject({ primary: 2 });
 });
 
 it("reads a cluster's nodes, and asks a primary whether it is ready", async () => {
@@ -86,6 +86,6 @@ it("reads a cluster's nodes, and asks a primary whether it is ready", async () =
   const nodes = [5, 2, 9].map((id) => ({ id, address: { host: `iggy-${id}.example`, port: 8090 + id } }));
   expect([ROSTER.read(body(), '0.10'), LEADER_ID.read(body(), '0.10')]).toEqual([{ name: 'fleet', nodes }, 2]);
   const { address, asked } = await encodedServer();
-  await logAt(`iggy://${address}?token=token`).ask(readiness({ ...TOPIC, partition: 0 }, 0x1122334455667788n));
+  await logAt(`iggy://${address}?token=token`).send(readiness({ ...TOPIC, partition: 0 }, 0x1122334455667788n));
   expect(asked).toEqual(['token', 'nodes', 'readiness']);
 });

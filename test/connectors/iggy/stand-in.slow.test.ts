@@ -13,7 +13,7 @@ it.each(RECORDED_VERSIONS)('sends the bytes that Iggy %s sent for each poll by o
   expect(polls.length).toBeGreaterThan(4);
   for (const [key, reply] of polls) {
     const body = Buffer.from(key.split(' ')[1]!, 'hex');
-    const sent = await log.ask({
+    const sent = await log.send({
       code: CODES.poll,
       what: key,
       body,

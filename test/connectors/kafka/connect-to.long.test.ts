@@ -51,7 +51,7 @@ afterAll(() => {
 it('says where an address comes from, unless the user has given it', async () => {
   const address = { host: '127.0.0.1', port: broker.ports[0]! };
   const ask = (cluster: Cluster) =>
-    cluster.settled(new AbortController().signal, () => cluster.ask(address, OUTLINE), 0);
+    cluster.settled(new AbortController().signal, () => cluster.send(address, OUTLINE), 0);
   await expect(ask(clusterAt(url))).rejects.toThrow(new RegExp(`advertises.*connect_to=127.0.0.1:${address.port}=`));
   await expect(ask(clusterAt(`kafka://127.0.0.1:${address.port}`))).rejects.toThrow(/^(?!.*advertises)/);
 });
@@ -108,7 +108,10 @@ it.each([
   onTestFinished(() => void server.close());
   const [advertised, reached] = [`kafka.localhost:${broker.ports[0]}`, `127.0.0.1:${await portOf(server)}`];
   for (const first of [advertised, reached]) {
-    const asked = clusterAt(`kafkas://${first}?ca=${cert}&connect_to=${advertised}=${reached}`).ask(undefined, OUTLINE);
+    const asked = clusterAt(`kafkas://${first}?ca=${cert}&connect_to=${advertised}=${reached}`).send(
+      undefined,
+      OUTLINE,
+    );
     expect(await asked.then(() => 'accepted', String)).toContain(outcome);
   }
 });

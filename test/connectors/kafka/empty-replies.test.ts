@@ -22,8 +22,8 @@ const FROM_3 = { ...EMPTY, records: Buffer.from(kafkaBatch({ baseOffset: 3, reco
 /** A partition whose broker gives these replies in turn. Nothing is connected. */
 function logWith(...replies: readonly object[]): Promise<PartitionLog> {
   const cluster = new Cluster('main', readBrokerUrl('kafka://broker.invalid:9092') as BrokerSettings);
-  const ask = vi.spyOn(cluster, 'ask').mockRejectedValue(new Error('no reply is left'));
-  for (const reply of [[{ error: 0, id: NO_UUID, leaders: [{}] }], ...replies]) ask.mockResolvedValueOnce(reply);
+  const send = vi.spyOn(cluster, 'send').mockRejectedValue(new Error('no reply is left'));
+  for (const reply of [[{ error: 0, id: NO_UUID, leaders: [{}] }], ...replies]) send.mockResolvedValueOnce(reply);
   vi.spyOn(cluster, 'settled').mockImplementation((_, attempt) => attempt());
   return PartitionLog.open(cluster, { topic: 'orders', partition: 0, isCommitted: true }, signal);
 }

@@ -167,6 +167,6 @@ it('asks the brokers that the cluster has named once the configured one is dead,
   const log = connect();
   await log.topic(topic().name);
   killAt('Metadata', 1, () => {});
-  const { nodes } = await log.ask(undefined, OUTLINE);
+  const { nodes } = await log.send(undefined, OUTLINE);
   expect(addressText(log.addresses[0]!)).toBe(addressText(nodes.get(0)!));
 });

@@ -19,7 +19,7 @@ function brokerAt(roundTripMs: number, { linkMb = 1000, connectionsMax = Infinit
   const lines: FetchLines = new FetchLines({
     linesMax: () => 16,
     retire: (line) => void open.delete(line),
-    ask: async (_, line) => {
+    send: async (_, line) => {
       if (!open.has(line) && open.size >= connectionsMax) throw new BrokerFault('closed the connection');
       const answered = Promise.resolve(open.get(line)).then(async () => {
         sending += 1;

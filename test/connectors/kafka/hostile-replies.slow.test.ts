@@ -80,7 +80,7 @@ describe('a connection', () => {
   it('that was replaced answers the request that waits, and then closes', async () => {
     const reply = framed(2, new RawWriter().noTags().int32(7));
     const connection = await BrokerConnection.open(await serverOf(versions(), reply), NO_LOGIN);
-    const asked = connection.ask({ ...OUTLINE, read: (body) => body.readInt32BE() });
+    const asked = connection.send({ ...OUTLINE, read: (body) => body.readInt32BE() });
     connection.closeWhenIdle();
     expect(await asked).toBe(7);
     expect(connection.isUsable).toBe(false);
@@ -93,8 +93,8 @@ describe('a connection', () => {
     vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'Date'] });
     const clock = vi.spyOn(PROCESS_CLOCK, 'nowMs').mockImplementation(() => Date.now());
     onTestFinished(() => void (vi.useRealTimers(), clock.mockRestore()));
-    await connection.ask(OUTLINE);
-    const asked = connection.ask(OUTLINE);
+    await connection.send(OUTLINE);
+    const asked = connection.send(OUTLINE);
     vi.advanceTimersByTime(79_999);
     expect(connection.isUsable).toBe(true);
     vi.advanceTimersByTime(1);
@@ -106,7 +106,7 @@ describe('a connection', () => {
       await serverOf(versions(), framed(2, new RawWriter().varint(200))),
       NO_LOGIN,
     );
-    const ask = () => connection.ask(topicsNamed(['orders']));
+    const ask = () => connection.send(topicsNamed(['orders']));
     const answers = await Promise.allSettled([ask(), ask(), ask()]);
     expect(answers.map(({ status }) => status)).toEqual(['rejected', 'rejected', 'rejected']);
     expect(connection.isUsable).toBe(false);

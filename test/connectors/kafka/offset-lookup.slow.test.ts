@@ -40,7 +40,7 @@ class FakeCluster {
   errors: number[] = [];
 
   constructor() {
-    vi.spyOn(this.cluster, 'ask').mockImplementation(async (address, { api, write, read }) => {
+    vi.spyOn(this.cluster, 'send').mockImplementation(async (address, { api, write, read }) => {
       const node = address?.port ?? 1;
       this.asked.push(`${api.name} ${node}`);
       if (node === this.down || api.name === this.failing) throw new BrokerFault("can't be reached", true);

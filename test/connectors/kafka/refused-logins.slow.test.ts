@@ -7,7 +7,7 @@ import { Cluster } from '../../../src/connectors/kafka/client/cluster.js';
 import { BrokerConnection } from '../../../src/connectors/kafka/client/connection.js';
 import { prepareLogin } from '../../../src/connectors/kafka/client/login.js';
 import { KafkaOffsetLookup } from '../../../src/connectors/kafka/client/offset-lookup.js';
-import type { AskBroker } from '../../../src/connectors/kafka/client/requests.js';
+import type { SendRequest } from '../../../src/connectors/kafka/client/requests.js';
 import { withoutLogin } from '../../../src/connectors/kafka/client/refusal-reason.js';
 import { SASL_AUTHENTICATE, SASL_HANDSHAKE } from '../../../src/connectors/kafka/protocol/messages.js';
 import type { BrokerFault } from '../../../src/connectors/remote/retries.js';
@@ -24,13 +24,13 @@ const ILLEGAL_SASL_STATE = 34;
 
 /** The broker answers the login's first message with what `answer` makes of it. */
 async function faultOf(login: Login, answer: (message: string) => object): Promise<BrokerFault> {
-  const ask: AskBroker = async ({ api, write, read }) => {
+  const send: SendRequest = async ({ api, write, read }) => {
     if (api.name === 'SaslHandshake') return read(Buffer.from(SASL_HANDSHAKE.reply.write({ error: 0 }, 1)), 1);
     const { bytes } = SASL_AUTHENTICATE.request.read(Buffer.from(write(1)), 1);
     return read(Buffer.from(SASL_AUTHENTICATE.reply.write(answer(Buffer.from(bytes).toString()), 1)), 1);
   };
   const logIn = await prepareLogin(login);
-  return logIn(ask).then(
+  return logIn(send).then(
     () => expect.unreachable(),
     (fault: BrokerFault) => fault,
   );

@@ -144,7 +144,7 @@ async function tryWinnow(file: string): Promise<string> {
   const settings = readClientFile(file);
   if ('fault' in settings) return settings.fault;
   const cluster = new Cluster('prod', settings, 60_000);
-  const outcome = await cluster.ask(undefined, OUTLINE).then(() => 'connects', String);
+  const outcome = await cluster.send(undefined, OUTLINE).then(() => 'connects', String);
   await cluster.close();
   return outcome;
 }

@@ -80,7 +80,7 @@ async function createTopic(topic: string, lengths: readonly number[]): Promise<v
 
 function send(name: ApiName, version: number, body: Uint8Array): Promise<Buffer> {
   const api = { ...APIS[name], oldest: version, newest: version };
-  return cluster.ask(undefined, { api, write: () => body, read: (reply) => reply });
+  return cluster.send(undefined, { api, write: () => body, read: (reply) => reply });
 }
 
 interface Floor {
@@ -138,7 +138,7 @@ async function aloneStatusOf(group: string): Promise<GroupStatus> {
 
 /** Returns a function that counts the requests of one kind that were sent since, and have `text` in them. */
 function countRequests(text = ''): (name: ApiName) => number {
-  const { calls } = vi.spyOn(Cluster.prototype, 'ask').mockClear().mock;
+  const { calls } = vi.spyOn(Cluster.prototype, 'send').mockClear().mock;
   return (name) =>
     calls.filter(([, { api, write }]) => api.name === name && Buffer.from(write(api.newest)).includes(text)).length;
 }

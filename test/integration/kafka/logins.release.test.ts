@@ -90,7 +90,7 @@ function clusterAt(url: string): Cluster {
 }
 
 function visit(url: string): Promise<unknown> {
-  return clusterAt(url).ask(undefined, OUTLINE);
+  return clusterAt(url).send(undefined, OUTLINE);
 }
 
 /** Asks without a pause until the third login. Only a process that was held up may need a retry. */
@@ -100,7 +100,7 @@ async function outlastLogins(url: string, beforeEachRequest = (): void => undefi
   onTestFinished(() => opened.mockRestore());
   while (opened.mock.calls.length < 3) {
     beforeEachRequest();
-    await cluster.settled(new AbortController().signal, () => cluster.ask(undefined, OUTLINE));
+    await cluster.settled(new AbortController().signal, () => cluster.send(undefined, OUTLINE));
   }
 }
 

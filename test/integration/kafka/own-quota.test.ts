@@ -18,7 +18,7 @@ import { sharedBroker } from '../../support/kafka/shared-broker.js';
 async function quotaOf(address: string, clientId: string): Promise<number | undefined> {
   const settings = { addresses: [readAddress(address)!], clientId };
   const cluster = new Cluster('test', settings);
-  return ownQuota(settings, (question) => cluster.ask(undefined, question)).finally(() => cluster.close());
+  return ownQuota(settings, (question) => cluster.send(undefined, question)).finally(() => cluster.close());
 }
 
 async function limit(address: string, who: QuotaEntity, rate: number): Promise<void> {

@@ -170,7 +170,7 @@ describe('a login', () => {
     const { address, ca } = broker.secure!;
     await expect(topicSeenBy(`kafka://${address}`)).rejects.toThrow(/speaks TLS: write kafkas:/);
     const withoutTls = clusterAt(`kafkas://${broker.address}`);
-    const asked = withoutTls.ask(undefined, OUTLINE);
+    const asked = withoutTls.send(undefined, OUTLINE);
     await expect(asked).rejects.toThrow(/If it doesn't use TLS, write kafka:/);
     await expect(topicSeenBy(`kafkas://${address}`)).rejects.toThrow(/certificate that isn't trusted/);
     const byAddress = address.replace('localhost', '127.0.0.1');

@@ -29,7 +29,7 @@ async function addressOf(identity?: Identity): Promise<string> {
 }
 
 function visit(url: string): Promise<unknown> {
-  return new Cluster('main', readBrokerUrl(url) as BrokerSettings).ask(undefined, OUTLINE);
+  return new Cluster('main', readBrokerUrl(url) as BrokerSettings).send(undefined, OUTLINE);
 }
 
 describe('a failed handshake', () => {

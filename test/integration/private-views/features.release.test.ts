@@ -20,9 +20,9 @@ async function check(user = 'winnow'): Promise<string[]> {
   const broker = readBrokerUrl(url) as BrokerSettings;
   const cluster = new Cluster('kafka.broker', broker);
   try {
-    const before = await cluster.ask(undefined, topicList());
+    const before = await cluster.send(undefined, topicList());
     const { features, warning } = await featuresOf(cluster, broker, [BASE]);
-    expect([warning, await cluster.ask(undefined, topicList())]).toEqual([undefined, before]);
+    expect([warning, await cluster.send(undefined, topicList())]).toEqual([undefined, before]);
     return features.map(({ works, detail = '' }) => `${works} ${detail}`.trim());
   } finally {
     await cluster.close();

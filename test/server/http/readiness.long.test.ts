@@ -66,7 +66,7 @@ it('is ready while one of the addresses answers', async () => {
 it('bears with a slow broker, but not with a silent one', async () => {
   const { check, cluster } = checkOf((await startBroker()).address);
   await expect.poll(check).toBeUndefined();
-  cluster.ask = () => new Promise(() => {});
+  cluster.send = () => new Promise(() => {});
   clock.atMs += 1000;
   expect(await check()).toBeUndefined();
   clock.atMs += 3000;

@@ -22,6 +22,6 @@ export async function setQuota(address: string, who: QuotaEntity, bytesPerSecond
   const fields = { entries: [{ entity, changes: [{ key: 'consumer_byte_rate', floatBits }] }] };
   const request = speak(ALTER_QUOTAS, 0, 1).createRequest(fields, ({ entries }) => entries[0]!);
   const connection = await BrokerConnection.open(readAddress(address)!, { tls: undefined, login: undefined });
-  const { error, errorMessage } = await connection.ask(request).finally(() => connection.close());
+  const { error, errorMessage } = await connection.send(request).finally(() => connection.close());
   if (error !== 0) throw new Error(`The broker refused a quota with error ${error}: ${errorMessage}`);
 }

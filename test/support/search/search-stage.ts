@@ -87,7 +87,7 @@ export class SearchStage {
       inputs,
       startPool: (options, warmUp) => ScanPool.start({ ...options, ...THREADS, onRestart() {}, onFault() {} }, warmUp),
     });
-    (stage.runtime.runner.logs.of({ broker: 'main' }).remote as KafkaLog).ask = async (
+    (stage.runtime.runner.logs.of({ broker: 'main' }).remote as KafkaLog).send = async (
       address,
       { api, write, read },
     ) => {

@@ -67,7 +67,7 @@ describe('the start-up log', () => {
     const at = (level: string) => (_fields: object, message: string) => void lines.push(`${level}: ${message}`);
     const stop = new AbortController();
     const broker = {
-      cluster: { ask: async () => ask(await Promise.resolve(stop)) } as unknown as Cluster,
+      cluster: { send: async () => ask(await Promise.resolve(stop)) } as unknown as Cluster,
       stopped: stop.signal,
     };
     await logProxyRights(SETTINGS, broker, { info: at('info'), warn: at('warn') });

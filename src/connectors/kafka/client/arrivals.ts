@@ -91,7 +91,7 @@ export class Arrivals {
     const fields = { waitMs: FETCH_WAIT_MS, bytesMin: 1, bytesMax: 1, isCommitted, topics };
     const fullWait = pause(FETCH_WAIT_MS, undefined, { ref: false });
     const request = FETCH_BY_NAME.createRequest(fields, (reply) => reply);
-    const reply = await this.cluster.ask(leader, request, line);
+    const reply = await this.cluster.send(leader, request, line);
     const reached = new Map<string, number>();
     for (const { name, partitions } of reply.topics) {
       for (const one of partitions) {

@@ -82,14 +82,14 @@ export class Cluster extends Retries {
    * Sends a request to `address`. If that is undefined, several of the {@link addresses} may get it, so it must change
    * nothing. One that the broker holds back names a `line`. Throws a {@link BrokerFault}.
    */
-  async ask<Answer>(
+  async send<Answer>(
     address: BrokerAddress | undefined,
     request: BrokerRequest<Answer>,
     line?: string,
   ): Promise<Answer> {
-    if (address === undefined) return this.askAny(this.addresses, request, line);
+    if (address === undefined) return this.sendToAny(this.addresses, request, line);
     try {
-      return await this.askOne(address, request, line);
+      return await this.sendToOne(address, request, line);
     } catch (thrown) {
       if (!(thrown instanceof BrokerFault)) throw thrown;
       // The connections of searches may have used up the broker's limit.
@@ -100,15 +100,15 @@ export class Cluster extends Retries {
   }
 
   /** A quota mutes the connection of a fetch, and remote storage holds it up. Other requests must not wait for that. */
-  askForBatches<Answer>(leader: BrokerAddress, request: BrokerRequest<Answer>, isSlowed = false): Promise<Answer> {
-    return this.ask(leader, request, isSlowed ? 'slow fetch' : 'fetch');
+  sendFetch<Answer>(leader: BrokerAddress, request: BrokerRequest<Answer>, isSlowed = false): Promise<Answer> {
+    return this.send(leader, request, isSlowed ? 'slow fetch' : 'fetch');
   }
 
   /**
    * The same for a search, whose fetches count against `byteRate` and may use further connections. One that is begun
    * ahead names the searches that it `isFor`, and is dropped if they have ended before its turn.
    */
-  askForSearch<Answer>(
+  sendSearchFetch<Answer>(
     leader: BrokerAddress,
     request: BrokerRequest<Answer>,
     { isSlowed = false, isFor }: { readonly isSlowed?: boolean; readonly isFor?: readonly AbortSignal[] },
@@ -123,12 +123,12 @@ export class Cluster extends Retries {
     const isWanted = (): boolean => this.closes === closes && isFor?.every(({ aborted }) => aborted) !== true;
     if (!isSlowed) return lines.fetch({ ...request, read }, { isUrgent: isFor === undefined, isWanted });
     lines.giveWay();
-    return this.askForBatches(leader, { ...request, read }, true);
+    return this.sendFetch(leader, { ...request, read }, true);
   }
 
   /** Remote storage can hold up a lookup by time, and other requests must not wait for that. */
-  askForOffsets<Answer>(leader: BrokerAddress, request: BrokerRequest<Answer>): Promise<Answer> {
-    return this.ask(leader, request, request.answerMsMax === undefined ? undefined : 'time');
+  sendListOffsets<Answer>(leader: BrokerAddress, request: BrokerRequest<Answer>): Promise<Answer> {
+    return this.send(leader, request, request.answerMsMax === undefined ? undefined : 'time');
   }
 
   /** Asks for a topic's id and leaders. Throws a {@link BrokerFault}. */
@@ -164,7 +164,7 @@ export class Cluster extends Retries {
     const { replicas = 0, brokers = [] } = (await ifTold(signal, () => this.sharedTopic(topic))) ?? {};
     if (replicas < 2 || brokers.length === 0) return false;
     const some = this.preferredFirst(brokers).slice(0, SPARE_BROKERS_MAX);
-    return (await ifTold(signal, () => this.askAny(some, OUTLINE))) !== undefined;
+    return (await ifTold(signal, () => this.sendToAny(some, OUTLINE))) !== undefined;
   }
 
   override refusalOf(fault: BrokerFault): Refusal {
@@ -204,7 +204,7 @@ export class Cluster extends Retries {
   }
 
   /** Leaves the address out of its faults. */
-  private async askOne<Answer>(address: BrokerAddress, request: BrokerRequest<Answer>, line = ''): Promise<Answer> {
+  private async sendToOne<Answer>(address: BrokerAddress, request: BrokerRequest<Answer>, line = ''): Promise<Answer> {
     const open = async (wantsThread: boolean): Promise<BrokerConnection> => {
       const options = { ...this.options, wantsThread, tls: await currentTls(this.tls) };
       const opened = await BrokerConnection.open(destinationOf(address, this.settings), options);
@@ -219,7 +219,7 @@ export class Cluster extends Retries {
     const noteId = (id: string): void => {
       if (this.isConfigured(address)) this.id = id;
     };
-    const answer = await connection.ask(request, (ms) => this.noteThrottle(ms), noteId);
+    const answer = await connection.send(request, (ms) => this.noteThrottle(ms), noteId);
     const lines = this.linesTo(address);
     lines.roundTripMs = Math.min(lines.roundTripMs, connection.roundTripMs);
     return answer;
@@ -231,7 +231,7 @@ export class Cluster extends Retries {
     if (known !== undefined) return known;
     const brokers = (): number => [...all.values()].filter(({ hasFetched }) => hasFetched).length;
     const lines = new FetchLines({
-      ask: (request, line) => this.ask(address, request, line),
+      send: (request, line) => this.send(address, request, line),
       retire: (line) => this.connections.retire(`${name} ${line}`),
       linesMax: () => Math.min(FETCH_LINES_MAX, Math.floor(CLUSTER_FETCH_LINES_MAX / brokers())),
     });
@@ -246,7 +246,7 @@ export class Cluster extends Retries {
   private async checkCluster(address: BrokerAddress, connection: BrokerConnection): Promise<void> {
     const mayMislead = isLoopback(address.host) || this.settings.connectTo !== undefined;
     if (this.id === undefined || !mayMislead || this.isConfigured(address)) return;
-    const { id } = await connection.ask(OUTLINE);
+    const { id } = await connection.send(OUTLINE);
     if (id !== this.id)
       throw new BrokerFault(`belongs to another cluster: its cluster id is "${id}", not "${this.id}"`);
   }
@@ -255,7 +255,7 @@ export class Cluster extends Retries {
     return this.settings.addresses.some((one) => isSameAddress(one, address));
   }
 
-  private async askAny<Answer>(
+  private async sendToAny<Answer>(
     addresses: readonly BrokerAddress[],
     request: BrokerRequest<Answer>,
     line?: string,
@@ -264,7 +264,7 @@ export class Cluster extends Retries {
     const { address, answer } = await firstAnswer(addresses, this.textOf.bind(this), async (one) => {
       // A connection that is opened now would never be closed.
       if (this.closes > closes) throw new BrokerFault('was disconnected by Winnow');
-      return this.askOne(one, request, line);
+      return this.sendToOne(one, request, line);
     });
     this.preferred = address;
     return answer;
@@ -272,7 +272,7 @@ export class Cluster extends Retries {
 
   private async outlines(names: readonly string[]): Promise<readonly TopicOutline[]> {
     const untilMs = PROCESS_CLOCK.nowMs() + RECENT_TOPIC_MS_MAX;
-    const topics = await this.ask(undefined, topicsNamed(names));
+    const topics = await this.send(undefined, topicsNamed(names));
     this.noteBrokers(topics.find(({ brokers }) => brokers !== undefined)?.brokers);
     for (const [at, name] of names.entries()) {
       const topic = topics[at]!;

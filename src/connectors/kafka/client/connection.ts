@@ -82,10 +82,10 @@ export class BrokerConnection extends ReplySocket {
     const logIn = options.login && (await prepareLogin(options.login, options.advice));
     const connection = new BrokerConnection(address, options);
     return connection.greet(async () => {
-      connection.versions = await connection.ask(VERSIONS);
+      connection.versions = await connection.send(VERSIONS);
       for (const api of APIS_NEEDED) connection.versionOf(api);
       if (logIn === undefined) return;
-      const lifeMs = await logIn((request) => connection.ask(request));
+      const lifeMs = await logIn((request) => connection.send(request));
       // Asking for a new connection early enough is simpler than logging in again on this one.
       if (lifeMs > 0) connection.endsAtMs = PROCESS_CLOCK.nowMs() + lifeMs * RENEWAL_SHARE;
     });
@@ -97,13 +97,13 @@ export class BrokerConnection extends ReplySocket {
   }
 
   /** Sends a request in the newest version that both sides speak, and reads its reply. Throws a {@link BrokerFault}. */
-  async ask<Answer>(
+  async send<Answer>(
     { api, write, read, memory, answerMsMax, otherwise }: BrokerRequest<Answer>,
     onThrottle?: (ms: number) => void,
     onClusterId?: (id: string) => void,
   ): Promise<Answer> {
     if (otherwise !== undefined && this.sharedVersionOf(api) < 0)
-      return otherwise((next) => this.ask(next, onThrottle, onClusterId));
+      return otherwise((next) => this.send(next, onThrottle, onClusterId));
     const version = this.versionOf(api);
     const headers = headerVersions(api, version);
     const id = (this.lastId = (this.lastId + 1) & 0x7fff_ffff);

@@ -25,7 +25,7 @@ const FETCHES_PER_LINE = 2;
 const GIVING_WAY_MS = 60_000;
 
 export interface FetchLinesDeps {
-  ask<Answer>(request: BrokerRequest<Answer>, line: string): Promise<Answer>;
+  send<Answer>(request: BrokerRequest<Answer>, line: string): Promise<Answer>;
   /** Closes a line's connection once it is idle. */
   retire(line: string): void;
   linesMax(): number;
@@ -73,7 +73,7 @@ export class FetchLines {
     const isWanted = turn.isWanted();
     try {
       if (!isWanted) throw new BrokerFault('was disconnected by Winnow');
-      return await this.#deps.ask(request, nameOf(line));
+      return await this.#deps.send(request, nameOf(line));
     } catch (thrown) {
       if (line === 0 || !isWanted || !(thrown instanceof BrokerFault)) throw thrown;
       // A broker that limits connections must have some left for others at this address.

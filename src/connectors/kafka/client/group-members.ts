@@ -3,7 +3,7 @@ import { KAFKA_ERRORS } from '../protocol/error-codes.js';
 import type { Message } from '../protocol/fields.js';
 import * as messages from '../protocol/group-messages.js';
 import { BrokenMessage } from '../protocol/message-reader.js';
-import { type AskBroker, GROUP_LIST, speak } from './requests.js';
+import { type SendRequest, GROUP_LIST, speak } from './requests.js';
 
 const DESCRIBE_GROUPS = speak(messages.DESCRIBE_GROUPS, 1, 2);
 const CONSUMER_GROUP_DESCRIBE = speak(messages.CONSUMER_GROUP_DESCRIBE, 0, 0);
@@ -32,12 +32,12 @@ export interface KafkaGroup {
 }
 
 /** Describes the named groups, or else all that the broker coordinates. */
-export async function askGroups(ask: AskBroker, named?: readonly string[]): Promise<readonly KafkaGroup[]> {
-  const groups = named ?? (await ask(GROUP_LIST)).map(({ group }) => group);
+export async function describeGroups(send: SendRequest, named?: readonly string[]): Promise<readonly KafkaGroup[]> {
+  const groups = named ?? (await send(GROUP_LIST)).map(({ group }) => group);
   if (groups.length === 0) return [];
-  const classic = await ask(DESCRIBE_GROUPS.createRequest({ groups }, (reply) => reply.groups));
+  const classic = await send(DESCRIBE_GROUPS.createRequest({ groups }, (reply) => reply.groups));
   const request = CONSUMER_GROUP_DESCRIBE.createRequest({ groups }, (reply) => reply.groups);
-  const newer = new Map((await ask({ ...request, otherwise: () => [] })).map((one) => [one.group, one]));
+  const newer = new Map((await send({ ...request, otherwise: () => [] })).map((one) => [one.group, one]));
   return classic.map((old): KafkaGroup => {
     const described = newer.get(old.group);
     if (described?.error === KAFKA_ERRORS.none) {

@@ -10,8 +10,8 @@ import { isAuthorized } from '../protocol/operations.js';
 import { groupRight } from '../rights-kind.js';
 import { COORDINATOR_ERRORS, faultOf, MissingRight } from './broker-fault.js';
 import type { Cluster } from './cluster.js';
-import { askGroups } from './group-members.js';
-import { type AskBroker, coordinatorOf, speak } from './requests.js';
+import { describeGroups } from './group-members.js';
+import { type SendRequest, coordinatorOf, speak } from './requests.js';
 
 // Every broker that can have views speaks these versions.
 const OFFSET_FETCH = speak(messages.OFFSET_FETCH_FULL, 8, 8);
@@ -45,8 +45,8 @@ export class GroupOffsets {
       { groups: [{ group: this.#group }], isStable: true },
       ({ groups }) => groups[0],
     );
-    return this.#atCoordinator(async (ask) => {
-      const { error = KAFKA_ERRORS.unknownServerError, topics = [] } = (await ask(request)) ?? {};
+    return this.#atCoordinator(async (send) => {
+      const { error = KAFKA_ERRORS.unknownServerError, topics = [] } = (await send(request)) ?? {};
       if (error !== KAFKA_ERRORS.groupNotFound) throwIf(error);
       const stored = topics.filter(({ name }) => name === topic).flatMap(({ partitions }) => partitions.decode());
       if (stored.some((one) => one.error === UNSTABLE_COMMIT))
@@ -58,8 +58,8 @@ export class GroupOffsets {
 
   /** The members of a share group or a streams group don't show. Kafka still refuses {@link write} for them. */
   hasMembers(): Promise<boolean> {
-    return this.#atCoordinator(async (ask) => {
-      const [described] = await askGroups(ask, [this.#group]);
+    return this.#atCoordinator(async (send) => {
+      const [described] = await describeGroups(send, [this.#group]);
       throwIf(described?.error ?? KAFKA_ERRORS.unknownServerError);
       return described!.members.length > 0;
     });
@@ -70,7 +70,7 @@ export class GroupOffsets {
     const request = DESCRIBE.createRequest({ groups: [this.#group], wantsOperations: true }, ({ groups: [one] }) =>
       one?.error === KAFKA_ERRORS.none ? isAuthorized(one.operations, 'Read') : undefined,
     );
-    return this.#atCoordinator((ask) => ask({ ...request, otherwise: () => undefined }));
+    return this.#atCoordinator((send) => send({ ...request, otherwise: () => undefined }));
   }
 
   /**
@@ -81,9 +81,9 @@ export class GroupOffsets {
     const request = COMMIT.createRequest({ group: this.#group, topics: [{ name, partitions }] }, ({ topics }) =>
       topics.flatMap((topic) => topic.partitions),
     );
-    return this.#atCoordinator(async (ask) => {
+    return this.#atCoordinator(async (send) => {
       const errors = new Map<number, number>(partitions.map(({ index }) => [index, KAFKA_ERRORS.unknownServerError]));
-      for (const { index, error } of await ask(request)) {
+      for (const { index, error } of await send(request)) {
         if (COORDINATOR_ERRORS.includes(error)) throw faultOf(error);
         if (error === KAFKA_ERRORS.none) errors.delete(index);
         else errors.set(index, error);
@@ -92,9 +92,9 @@ export class GroupOffsets {
     });
   }
 
-  #atCoordinator<Result>(work: (ask: AskBroker) => Promise<Result>): Promise<Result> {
+  #atCoordinator<Result>(work: (send: SendRequest) => Promise<Result>): Promise<Result> {
     return this.#cluster.settled(this.#signal, async () => {
-      const coordinator = await this.#cluster.ask(undefined, coordinatorOf(this.#group));
+      const coordinator = await this.#cluster.send(undefined, coordinatorOf(this.#group));
       if (coordinator.error === KAFKA_ERRORS.groupForbidden)
         throw new MissingRight(
           `doesn't let Winnow see the group ${this.#group}`,
@@ -102,7 +102,7 @@ export class GroupOffsets {
             `its Kafka user ${groupRight(kind)} on that group, and ${groupRight(kind, 'Read')} to commit for it`,
         );
       throwIf(coordinator.error);
-      return work((request) => this.#cluster.ask(coordinator, request));
+      return work((request) => this.#cluster.send(coordinator, request));
     });
   }
 }

@@ -17,7 +17,7 @@ type WantedFetch = PartitionFetch & { readonly signal: AbortSignal };
 
 interface Cluster {
   readonly hasLongRoundTrip: boolean;
-  askForSearch<Answer>(
+  sendSearchFetch<Answer>(
     leader: BrokerAddress,
     request: BrokerRequest<Answer>,
     manner: { isFor: AbortSignal[] },
@@ -38,7 +38,7 @@ export class JointFetches {
   /** The answer's records share their memory with no other's. Throws a `BrokerFault`. */
   async fetch(leader: BrokerAddress, fetch: WantedFetch): Promise<FetchAnswer> {
     const send = (fetches: readonly WantedFetch[]): Promise<FetchAnswer[]> =>
-      this.#cluster.askForSearch(leader, batchesOfEach(fetches), { isFor: fetches.map(({ signal }) => signal) });
+      this.#cluster.sendSearchFetch(leader, batchesOfEach(fetches), { isFor: fetches.map(({ signal }) => signal) });
     if (fetch.bytesMax > JOINT_FETCH_BYTES_MAX) return (await send([fetch]))[0]!;
     const key = [leader.host, leader.port, fetch.topicId === '', fetch.isCommitted].join(' ');
     return this.#requests.ask(key, fetch, async (fetches) => apart(await send(fetches)));

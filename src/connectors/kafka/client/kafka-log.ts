@@ -24,7 +24,7 @@ export class KafkaLog extends Cluster implements RemoteLog {
   readonly #viewRequests = new JointRequests<string, ViewTopicAnswer>((names) => names.length < JOINT_TOPICS_MAX);
 
   async topics(only: string | undefined, signal: AbortSignal): Promise<FoundTopic[]> {
-    const listed = await this.settled(signal, () => this.ask(undefined, topicList(only)), LOOKUP_RETRY_MS_MAX);
+    const listed = await this.settled(signal, () => this.send(undefined, topicList(only)), LOOKUP_RETRY_MS_MAX);
     return listed.map(({ name, partitions }) => ({
       stream: this.name,
       topic: name,
@@ -69,7 +69,7 @@ export class KafkaLog extends Cluster implements RemoteLog {
     const views: string[][] = [];
     for (let at = 0; at < topics.length; at += JOINT_TOPICS_MAX) {
       const request = markedViews(topics.slice(at, at + JOINT_TOPICS_MAX));
-      views.push(await this.settled(signal, () => this.ask(undefined, request), LOOKUP_RETRY_MS_MAX));
+      views.push(await this.settled(signal, () => this.send(undefined, request), LOOKUP_RETRY_MS_MAX));
     }
     return views.flat();
   }

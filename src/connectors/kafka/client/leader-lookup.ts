@@ -39,12 +39,15 @@ export class LeaderLookup {
       const [leader, leaderEpoch = -1] = [leaders[partition], leaderEpochs?.[partition]];
       if (leader === undefined || leaderEpoch < 0) throw new BrokerFault('names no leader with an epoch');
       // The leader refuses this if the metadata was out of date.
-      const found = await this.#cluster.ask(
+      const found = await this.#cluster.send(
         leader,
         epochEnd({ topic, partition, isCommitted: false }, leaderEpoch, epoch),
       );
       const offsetAt = async (time: number, isCommitted = false): Promise<number> => {
-        const listed = await this.#cluster.askForOffsets(leader, offsetsAt({ topic, isCommitted }, [partition], time));
+        const listed = await this.#cluster.sendListOffsets(
+          leader,
+          offsetsAt({ topic, isCommitted }, [partition], time),
+        );
         const { error, offset } = listed(partition);
         if (error !== KAFKA_ERRORS.none) throw faultOf(error);
         return offset;
@@ -58,11 +61,11 @@ export class LeaderLookup {
     });
   }
 
-  async #shared<Answer>(key: string, ask: () => Promise<Answer>): Promise<Answer | undefined> {
+  async #shared<Answer>(key: string, send: () => Promise<Answer>): Promise<Answer | undefined> {
     const known = this.#asked.get(key);
     // SAFETY: a topic's name has no space, so the two kinds of request have different keys.
     if (known !== undefined && this.#clock.nowMs() < known.untilMs) return known.answer as Promise<Answer | undefined>;
-    const answer = ifTold(AbortSignal.timeout(GAP_CHECK_MS_MAX), ask);
+    const answer = ifTold(AbortSignal.timeout(GAP_CHECK_MS_MAX), send);
     this.#asked.set(key, { answer, untilMs: this.#clock.nowMs() + GAP_CHECK_REST_MS }, 0);
     if ((await answer) !== undefined) this.#asked.delete(key);
     return answer;

@@ -5,13 +5,13 @@
 import { type IamLogin, kafkaMechanismOf, type Login, type TokenLogin } from '../../../config/broker-url.js';
 import { BrokerFault } from '../../remote/retries.js';
 import { KAFKA_ERRORS } from '../protocol/error-codes.js';
-import { type AskBroker, SASL_AUTHENTICATE, SASL_HANDSHAKE } from './requests.js';
+import { type SendRequest, SASL_AUTHENTICATE, SASL_HANDSHAKE } from './requests.js';
 import { quotedReason, refusedUser } from './refusal-reason.js';
 import { ScramFault, scramLogin } from './scram.js';
 import { type BearerToken, iamTokenFor, tokenFor } from './tokens.js';
 
 /** Returns how many ms the login is valid, or 0 if it doesn't expire. Throws a {@link BrokerFault}. */
-export type LogIn = (ask: AskBroker) => Promise<number>;
+export type LogIn = (send: SendRequest) => Promise<number>;
 
 /** Sends a message to the broker, and returns its answer. */
 type Exchange = (message: string) => Promise<string>;
@@ -77,15 +77,15 @@ function loginBy(
   talk: (exchange: Exchange) => Promise<unknown>,
 ): LogIn {
   const name = kafkaMechanismOf(login);
-  return async (ask) => {
-    const { error, mechanisms } = await ask(SASL_HANDSHAKE.createRequest({ mechanism: name }, (reply) => reply));
+  return async (send) => {
+    const { error, mechanisms } = await send(SASL_HANDSHAKE.createRequest({ mechanism: name }, (reply) => reply));
     if (error !== KAFKA_ERRORS.none) {
       const others = mechanisms.join(', ') || `none on this port, so ${advice.noSasl}`;
       throw new BrokerFault(`doesn't accept authentication with ${name}. It accepts: ${others}`, true);
     }
     let lifeMs = 0;
     await talk(async (message) => {
-      const answer = await ask(SASL_AUTHENTICATE.createRequest({ bytes: Buffer.from(message) }, (reply) => reply));
+      const answer = await send(SASL_AUTHENTICATE.createRequest({ bytes: Buffer.from(message) }, (reply) => reply));
       if (answer.error === KAFKA_ERRORS.wrongPassword) throw refusal(answer.errorMessage);
       if (answer.error !== KAFKA_ERRORS.none)
         throw new BrokerFault(

@@ -26,9 +26,9 @@ import { BrokerFault, unlessAborted } from '../../remote/retries.js';
 import { KAFKA_ERRORS } from '../protocol/error-codes.js';
 import { faultOf } from './broker-fault.js';
 import type { Cluster } from './cluster.js';
-import { askGroups, type KafkaGroup } from './group-members.js';
+import { describeGroups, type KafkaGroup } from './group-members.js';
 import {
-  type AskBroker,
+  type SendRequest,
   type Commits,
   commitsOf,
   coordinatorOf,
@@ -156,9 +156,9 @@ export class KafkaOffsetLookup implements OffsetLookup {
 
   /** Returns a group's commits and floors on one topic. An unknown group has none, and so has a share group. */
   async places(group: string, topic: string): Promise<StoredGroupOffsets> {
-    const coordinator = await this.#ask(undefined, coordinatorOf(group));
+    const coordinator = await this.#send(undefined, coordinatorOf(group));
     this.#coordinators.set(group, coordinator.error ? this.#refusal(coordinator.error) : coordinator);
-    const [answer] = coordinator.error ? [] : await this.#ask(coordinator, commitsOf([group]));
+    const [answer] = coordinator.error ? [] : await this.#send(coordinator, commitsOf([group]));
     const error = coordinator.error || (answer?.error ?? KAFKA_ERRORS.unknownServerError);
     if (error === KAFKA_ERRORS.none)
       return {
@@ -186,22 +186,22 @@ export class KafkaOffsetLookup implements OffsetLookup {
   /** Describes groups whose commits this lookup has asked for, in their order. */
   async describe(groups: readonly string[]): Promise<(KafkaGroup | Refusal)[]> {
     const found = new Map<string, KafkaGroup | Refusal>();
-    const askNode = async (node: BrokerAddress | Refusal): Promise<void> => {
+    const queryNode = async (node: BrokerAddress | Refusal): Promise<void> => {
       if (node instanceof Refusal) throw node;
-      const ask: AskBroker = (request) => this.#ask(node, request);
+      const send: SendRequest = (request) => this.#send(node, request);
       const names = groups.filter((name) => this.#coordinators.get(name) === node);
       let listed: readonly ListedGroup[] | undefined;
       for (let at = 0; at < names.length; at += GROUPS_PER_REQUEST) {
-        for (const one of await askGroups(ask, names.slice(at, at + GROUPS_PER_REQUEST))) {
+        for (const one of await describeGroups(send, names.slice(at, at + GROUPS_PER_REQUEST))) {
           const isHidden =
-            one.state === 'Dead' && (listed ??= await ask(GROUP_LIST)).some(({ group }) => group === one.group);
+            one.state === 'Dead' && (listed ??= await send(GROUP_LIST)).some(({ group }) => group === one.group);
           found.set(one.group, one.error ? this.#refusal(one.error) : isHidden ? this.#cluster.refusalOf(HIDDEN) : one);
         }
       }
     };
     let refusal = this.#cluster.refusalOf(new BrokerFault("didn't say which broker has this group. Try again"));
     const nodes = new Set(groups.flatMap((name) => this.#coordinators.get(name) ?? []));
-    await Promise.all([...nodes].map((node) => askNode(node).catch((thrown) => (refusal = asRefusal(thrown)))));
+    await Promise.all([...nodes].map((node) => queryNode(node).catch((thrown) => (refusal = asRefusal(thrown)))));
     return groups.map((name) => found.get(name) ?? refusal);
   }
 
@@ -213,28 +213,28 @@ export class KafkaOffsetLookup implements OffsetLookup {
     const noLeader = this.#cluster.refusalOf(new BrokerFault('has no leader for this partition'));
     const partitions = leaders.map((): Range | Refusal => noLeader);
     const asked = [...new Set(wanted.indexes ?? leaders.keys())];
-    const askLeader = async (leader: BrokerAddress): Promise<void> => {
+    const queryLeader = async (leader: BrokerAddress): Promise<void> => {
       const indexes = asked.filter((index) => leaders[index] === leader);
-      const askAt = (timeMs: number, name: Topic = { topic, isCommitted }): Promise<ListedOffsets> =>
+      const listAt = (timeMs: number, name: Topic = { topic, isCommitted }): Promise<ListedOffsets> =>
         isTime(timeMs)
           ? this.#offsetsByTime(leader, name, indexes, timeMs)
           : this.#reach(leader, () => this.#offsetsAt(leader, name, indexes, timeMs));
-      const ask = (...times: (number | undefined)[]) =>
-        Promise.all(times.map(async (time) => (time === undefined ? time : askAt(time))));
+      const listAtEach = (...times: (number | undefined)[]) =>
+        Promise.all(times.map(async (time) => (time === undefined ? time : listAt(time))));
       // In this order, a record that arrives between two answers neither seems hidden nor is skipped.
-      const askAll = async () => {
+      const listAll = async () => {
         const mayHide = isCommitted && wanted.wantsVisibleEnd === true;
-        const written = mayHide ? await askAt(LOG_END, { topic, isCommitted: false }) : undefined;
-        const bounds = await ask(LOG_START, LOG_END);
-        return [written, ...bounds, ...(await ask(sinceMs, untilMs, wanted.wantsNewest && NEWEST))];
+        const written = mayHide ? await listAt(LOG_END, { topic, isCommitted: false }) : undefined;
+        const bounds = await listAtEach(LOG_START, LOG_END);
+        return [written, ...bounds, ...(await listAtEach(sinceMs, untilMs, wanted.wantsNewest && NEWEST))];
       };
-      const answers = await askAll().catch(asRefusal);
+      const answers = await listAll().catch(asRefusal);
       for (const index of indexes) {
         const own = answers instanceof Refusal ? answers : answers.map((of) => of?.(index));
         partitions[index] = own instanceof Refusal ? own : this.#rangeOf(own, wanted);
       }
     };
-    await Promise.all([...new Set(asked.flatMap((index) => leaders[index] ?? []))].map(askLeader));
+    await Promise.all([...new Set(asked.flatMap((index) => leaders[index] ?? []))].map(queryLeader));
     return { id, log: { topicId: printedId(id) || undefined }, partitions };
   }
 
@@ -246,7 +246,7 @@ export class KafkaOffsetLookup implements OffsetLookup {
   ): Promise<ListedOffsets> {
     const key = [leader.host, leader.port, isCommitted, timeMs].join(' ');
     return (isTime(timeMs) ? this.#timeRequests : this.#offsetRequests).ask(key, { topic, indexes }, (asked) =>
-      this.#cluster.askForOffsets(leader, offsetsOfEach(asked, isCommitted, timeMs)),
+      this.#cluster.sendListOffsets(leader, offsetsOfEach(asked, isCommitted, timeMs)),
     );
   }
 
@@ -262,19 +262,19 @@ export class KafkaOffsetLookup implements OffsetLookup {
   ): Promise<ListedOffsets> {
     if (this.#disconnected.aborted) throw this.#tooLate([leader]);
     const found = new Map<number, ListedOffset>();
-    const askFor = async (some: readonly number[]): Promise<void> => {
+    const query = async (some: readonly number[]): Promise<void> => {
       const offsetOf = await this.#offsetsAt(leader, name, some, timeMs).catch((thrown: unknown) => {
         if (!(thrown instanceof BrokerFault) || thrown.isFinal || this.#disconnected.aborted) throw thrown;
         // Another topic in the request, or one before it on the line, may have been too slow.
-        return this.#cluster.ask(leader, offsetsAt(name, some, timeMs), `time ${name.topic}`);
+        return this.#cluster.send(leader, offsetsAt(name, some, timeMs), `time ${name.topic}`);
       });
       for (const index of some) found.set(index, offsetOf(index));
       const failed = some.filter((index) => REMOTE_ERRORS.includes(offsetOf(index).error));
-      if (failed.length > 0 && failed.length < some.length) await askFor(failed);
+      if (failed.length > 0 && failed.length < some.length) await query(failed);
     };
     const parts: Promise<void>[] = [];
     for (let at = 0; at < indexes.length; at += TIME_LOOKUP_PARTITIONS_MAX)
-      parts.push(askFor(indexes.slice(at, at + TIME_LOOKUP_PARTITIONS_MAX)));
+      parts.push(query(indexes.slice(at, at + TIME_LOOKUP_PARTITIONS_MAX)));
     await unlessAborted(this.#disconnected, Promise.all(parts)).catch((thrown: unknown) => {
       if (this.#disconnected.aborted) throw this.#tooLate([leader]);
       throw thrown instanceof BrokerFault ? this.#cluster.refusalOf(thrown) : thrown;
@@ -306,8 +306,8 @@ export class KafkaOffsetLookup implements OffsetLookup {
   async #findReaders(): Promise<TopicReaders> {
     const readers: TopicReaders = { commits: new Map(), floors: new Map(), resets: new Map(), hasOldFloor: new Map() };
     const failed = new Map<string, number>();
-    const askFor = async (node: BrokerAddress, names: readonly string[]): Promise<void> => {
-      for (const { group, error, topics, floors, resets, hasOldFloor } of await this.#ask(node, commitsOf(names))) {
+    const query = async (node: BrokerAddress, names: readonly string[]): Promise<void> => {
+      for (const { group, error, topics, floors, resets, hasOldFloor } of await this.#send(node, commitsOf(names))) {
         if (error !== KAFKA_ERRORS.none) {
           readers.refusal ??= this.#refusal(error);
           failed.set(group, error);
@@ -318,7 +318,7 @@ export class KafkaOffsetLookup implements OffsetLookup {
         for (const [topic, read] of resets) groupsOn(readers.resets, topic).set(group, read);
       }
     };
-    const refusal = await this.#forGroups(() => true, askFor);
+    const refusal = await this.#forGroups(() => true, query);
     if (refusal !== undefined) return { ...readers, refusal };
     const areForbidden = [...failed.values()].every((error) => error === KAFKA_ERRORS.groupForbidden);
     return { ...readers, ...(areForbidden && { onlyForbidden: new Set(failed.keys()) }) };
@@ -326,10 +326,10 @@ export class KafkaOffsetLookup implements OffsetLookup {
 
   async #findAssignments(): Promise<Assignments> {
     const found: Assignments = { assigned: new Map(), running: new Set() };
-    const askFor = async (node: BrokerAddress, names: readonly string[]): Promise<void> => {
+    const query = async (node: BrokerAddress, names: readonly string[]): Promise<void> => {
       // Clients choose the size of what is described. A reply that is too large must not cost the lag too.
-      const ask: AskBroker = (request) => this.#ask(node, request, 'members');
-      for (const { group, error, members, state } of await askGroups(ask, names)) {
+      const send: SendRequest = (request) => this.#send(node, request, 'members');
+      for (const { group, error, members, state } of await describeGroups(send, names)) {
         if (error !== KAFKA_ERRORS.none) found.refusal ??= this.#refusal(error);
         else if (members.length === 0 && state !== 'Dead') found.running.delete(group);
         for (const { name, partitions } of members.flatMap(({ assigned = [] }) => assigned)) {
@@ -342,39 +342,39 @@ export class KafkaOffsetLookup implements OffsetLookup {
       if (state !== 'Empty') found.running.add(group);
       return state !== 'Empty';
     };
-    const refusal = await this.#forGroups(mayRun, askFor);
+    const refusal = await this.#forGroups(mayRun, query);
     return { ...found, ...(refusal && { refusal }) };
   }
 
-  /** Calls `askFor` with each coordinator, and a hundred of its groups at a time. Returns why some were left out. */
+  /** Calls `query` with each coordinator, and a hundred of its groups at a time. Returns why some were left out. */
   async #forGroups(
     isWanted: (group: ListedGroup) => boolean,
-    askFor: (node: BrokerAddress, names: readonly string[]) => Promise<void>,
+    query: (node: BrokerAddress, names: readonly string[]) => Promise<void>,
   ): Promise<Refusal | undefined> {
-    const askNode = async (node: BrokerAddress, list: Promise<readonly ListedGroup[]>): Promise<undefined> => {
+    const queryNode = async (node: BrokerAddress, list: Promise<readonly ListedGroup[]>): Promise<undefined> => {
       const names = (await list).filter(isWanted).map(({ group }) => group);
       for (const name of names) this.#coordinators.set(name, node);
-      const askOn = async (): Promise<void> => {
-        while (names.length > 0) await askFor(node, names.splice(0, GROUPS_PER_REQUEST));
+      const queryRemaining = async (): Promise<void> => {
+        while (names.length > 0) await query(node, names.splice(0, GROUPS_PER_REQUEST));
       };
-      await Promise.all(Array.from({ length: GROUP_REQUESTS_AT_ONCE }, askOn));
+      await Promise.all(Array.from({ length: GROUP_REQUESTS_AT_ONCE }, queryRemaining));
     };
     const lists = await (this.#groupLists ??= this.#listGroups());
-    const refusals = await Promise.all(Array.from(lists, ([node, list]) => askNode(node, list).catch(asRefusal)));
+    const refusals = await Promise.all(Array.from(lists, ([node, list]) => queryNode(node, list).catch(asRefusal)));
     return refusals.find((refusal) => refusal !== undefined);
   }
 
   async #listGroups(): Promise<GroupLists> {
-    const { nodes } = await this.#ask(undefined, OUTLINE);
-    return new Map(Array.from(nodes.values(), (node) => [node, this.#ask(node, GROUP_LIST)]));
+    const { nodes } = await this.#send(undefined, OUTLINE);
+    return new Map(Array.from(nodes.values(), (node) => [node, this.#send(node, GROUP_LIST)]));
   }
 
-  #ask<Answer>(address: BrokerAddress | undefined, request: BrokerRequest<Answer>, line?: string): Promise<Answer> {
-    return this.#reach(address, () => this.#cluster.ask(address, request, line), line);
+  #send<Answer>(address: BrokerAddress | undefined, request: BrokerRequest<Answer>, line?: string): Promise<Answer> {
+    return this.#reach(address, () => this.#cluster.send(address, request, line), line);
   }
 
   /** Retries only a broker that doesn't answer. A failure on a `line` of its own leaves the broker up for the others. */
-  async #reach<Answer>(address: BrokerAddress | undefined, ask: () => Promise<Answer>, line = ''): Promise<Answer> {
+  async #reach<Answer>(address: BrokerAddress | undefined, send: () => Promise<Answer>, line = ''): Promise<Answer> {
     const key = `${address === undefined ? '' : addressText(address)} ${line}`;
     if (this.#down.has(key)) throw this.#down.get(key)!;
     const tried = address === undefined ? this.#cluster.addresses : [address];
@@ -384,7 +384,7 @@ export class KafkaOffsetLookup implements OffsetLookup {
       // Other logins don't wait at all, so that lookups of one event loop turn still share a request.
       if (keys !== undefined) await keys;
       late = AbortSignal.timeout(LOOKUP_ANSWER_MS_MAX + (tried.length - 1) * BROKER_TURN_MS);
-      return await unlessAborted(late, this.#cluster.settled(this.#disconnected, ask, LOOKUP_RETRY_MS_MAX));
+      return await unlessAborted(late, this.#cluster.settled(this.#disconnected, send, LOOKUP_RETRY_MS_MAX));
     } catch (thrown) {
       this.#down.set(key, late?.aborted || this.#disconnected.aborted ? this.#tooLate(tried) : asRefusal(thrown));
       throw this.#down.get(key)!;

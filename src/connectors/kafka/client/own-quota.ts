@@ -2,7 +2,7 @@
 import type { BrokerSettings } from '../../../config/broker-url.js';
 import { DESCRIBE_CLIENT_QUOTAS } from '../protocol/admin-messages.js';
 import { CLIENT_ID } from './connection.js';
-import { type AskBroker, speak } from './requests.js';
+import { type SendRequest, speak } from './requests.js';
 
 const QUOTAS = speak(DESCRIBE_CLIENT_QUOTAS, 0, 1);
 const [MATCH_NAME, MATCH_DEFAULT] = [0, 1];
@@ -11,7 +11,7 @@ const [MATCH_NAME, MATCH_DEFAULT] = [0, 1];
 type EntityName = string | null | undefined;
 
 /** Returns bytes a second, Infinity if there is no quota, or undefined if that isn't told. Throws a `BrokerFault`. */
-export async function ownQuota(settings: BrokerSettings, ask: AskBroker): Promise<number | undefined> {
+export async function ownQuota(settings: BrokerSettings, send: SendRequest): Promise<number | undefined> {
   const ownUser = userOf(settings);
   if (ownUser === undefined) return undefined;
   // This is the order in which a broker looks for the quota that applies.
@@ -20,7 +20,7 @@ export async function ownQuota(settings: BrokerSettings, ask: AskBroker): Promis
   );
   const replies = entities
     .filter(({ length }) => length > 0)
-    .map((components) => ask(QUOTAS.createRequest({ components, isStrict: true }, (reply) => reply)));
+    .map((components) => send(QUOTAS.createRequest({ components, isStrict: true }, (reply) => reply)));
   for (const { error, entries } of await Promise.all(replies)) {
     if (error !== 0) return undefined;
     const rate = entries?.[0]?.values.find(({ key }) => key === 'consumer_byte_rate');

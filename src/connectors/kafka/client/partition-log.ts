@@ -111,7 +111,8 @@ export class PartitionLog implements RemotePartition {
     const runs = identities.flatMap((one) => (one && !areOfTwoLogs(one, own) && markOfIdentity(one)) || []);
     const ends = new Map<number, EpochEnd | undefined>();
     for (const run of runs)
-      if (!ends.has(run.epoch)) ends.set(run.epoch, await this.asked(signal, (leader) => this.endOf(leader, run)));
+      if (!ends.has(run.epoch))
+        ends.set(run.epoch, await this.sendToLeader(signal, (leader) => this.endOf(leader, run)));
     this.remember(
       runs.flatMap((run) => {
         const found = ends.get(run.epoch);
@@ -121,7 +122,7 @@ export class PartitionLog implements RemotePartition {
     );
     for (const { offset, log_identity } of stored)
       if (offset >= 0 && markOfIdentity(log_identity) === undefined)
-        this.remember(await this.asked(signal, (leader) => this.epochAt(leader, offset)));
+        this.remember(await this.sendToLeader(signal, (leader) => this.epochAt(leader, offset)));
     const epochEnds = [...ends.values()].filter((found) => found !== undefined);
     return { ...this.stateWith(epochEnds), ...(stored.length > 0 && { end: await this.highWatermark(signal) }) };
   }
@@ -133,17 +134,19 @@ export class PartitionLog implements RemotePartition {
 
   /** The first offset that exists. */
   start(signal: AbortSignal): Promise<number> {
-    return this.asked(signal, (leader) => this.listOffsets(leader, LOG_START));
+    return this.sendToLeader(signal, (leader) => this.listOffsets(leader, LOG_START));
   }
 
   /** The offset after the last visible record: the last stable offset, or the high watermark for uncommitted reads. */
   end(signal: AbortSignal): Promise<number> {
-    return this.asked(signal, (leader) => this.listOffsets(leader, LOG_END));
+    return this.sendToLeader(signal, (leader) => this.listOffsets(leader, LOG_END));
   }
 
   /** Past the last offset that all replicas have, whatever the isolation: an open transaction doesn't hold it back. */
   highWatermark(signal: AbortSignal): Promise<number> {
-    return this.asked(signal, (leader) => this.listOffsets(leader, LOG_END, { ...this.name, isCommitted: false }));
+    return this.sendToLeader(signal, (leader) =>
+      this.listOffsets(leader, LOG_END, { ...this.name, isCommitted: false }),
+    );
   }
 
   async nearLast(signal: AbortSignal): Promise<number> {
@@ -151,7 +154,7 @@ export class PartitionLog implements RemotePartition {
   }
 
   offsetAt(timeUs: number, signal: AbortSignal): Promise<number> {
-    return this.asked(signal, (leader) => this.listOffsets(leader, Math.ceil(timeUs / 1000)));
+    return this.sendToLeader(signal, (leader) => this.listOffsets(leader, Math.ceil(timeUs / 1000)));
   }
 
   /**
@@ -160,7 +163,7 @@ export class PartitionLog implements RemotePartition {
    */
   async read(fromOffset: number, bytesMax: number, signal: AbortSignal): Promise<LogChunk> {
     const fetch = (bytes: number) =>
-      this.asked(signal, async (leader) => {
+      this.sendToLeader(signal, async (leader) => {
         await this.checkUncut(leader);
         const found = await this.fetch(leader, fromOffset, bytes);
         if (found === undefined || 'throttleMs' in found || found.bytes.length > 0) return found;
@@ -210,7 +213,7 @@ export class PartitionLog implements RemotePartition {
         }
         // A leader can't have cut what it has written itself.
         const isOfLeader = this.epochs.every(({ epoch }) => epoch === leader.epoch);
-        if (!isOfLeader) await this.asked(signal, (now) => this.checkUncut(now));
+        if (!isOfLeader) await this.sendToLeader(signal, (now) => this.checkUncut(now));
         return this.leader === leader ? { ...chunk, epochs: this.remember(chunk.epochs ?? []) } : undefined;
       },
     };
@@ -251,8 +254,8 @@ export class PartitionLog implements RemotePartition {
     const manner = { isSlowed, insistsOnLeader };
     const request = batchesFrom({ ...name, topicId }, fromOffset, bytesMax, leader.epoch, manner);
     const answer = await (this.isOfSearch
-      ? cluster.askForSearch(leader.address, request, { isSlowed })
-      : cluster.askForBatches(leader.address, request, isSlowed));
+      ? cluster.sendSearchFetch(leader.address, request, { isSlowed })
+      : cluster.sendFetch(leader.address, request, isSlowed));
     if (namesReplica(answer)) {
       this.insistsOnLeader = true;
       return this.fetchOnce(leader, fromOffset, bytesMax);
@@ -265,7 +268,7 @@ export class PartitionLog implements RemotePartition {
 
   /** Another broker may not have heard yet that the topic was created again. */
   private async idAt({ address }: Leader): Promise<string> {
-    const [outline] = await this.cluster.ask(address, topicsNamed([this.name.topic]));
+    const [outline] = await this.cluster.send(address, topicsNamed([this.name.topic]));
     if (outline!.error !== KAFKA_ERRORS.none) throw faultOf(outline!.error);
     return outline!.id;
   }
@@ -303,7 +306,7 @@ export class PartitionLog implements RemotePartition {
       throw new BrokerFault(`is at leader epoch ${current}, but records of epoch ${epoch} were read. ${advice}`);
     }
     if (ends.has(epoch)) return ends.get(epoch);
-    let found = await this.cluster.ask(address, epochEnd(this.name, current, epoch));
+    let found = await this.cluster.send(address, epochEnd(this.name, current, epoch));
     if (found !== undefined && found.epoch < epoch && found.end > first) {
       // A replica that was made after compaction emptied an epoch lacks it too, but has no older records in its place.
       const there = await this.fetch(leader, first, 1);
@@ -326,18 +329,18 @@ export class PartitionLog implements RemotePartition {
   }
 
   private async listOffsets(leader: Leader, time: number, name: KafkaPartition = this.name): Promise<number> {
-    const offsetOf = await this.cluster.askForOffsets(leader.address, offsetsAt(name, [name.partition], time));
+    const offsetOf = await this.cluster.sendListOffsets(leader.address, offsetsAt(name, [name.partition], time));
     const { error, offset } = offsetOf(name.partition);
     if (error !== KAFKA_ERRORS.none) throw faultOf(error);
     return offset;
   }
 
   /** Sends a request to the leader, and looks the leader up again after a failure. */
-  private asked<Result>(signal: AbortSignal, ask: (leader: Leader) => Promise<Result>): Promise<Result> {
+  private sendToLeader<Result>(signal: AbortSignal, send: (leader: Leader) => Promise<Result>): Promise<Result> {
     return this.cluster.settled(signal, async () => {
       this.leader ??= await this.findLeader();
       try {
-        return await ask(this.leader);
+        return await send(this.leader);
       } catch (thrown) {
         this.leader = undefined;
         throw thrown;

@@ -25,11 +25,11 @@ export interface BrokerRequest<Answer> {
   /** The timeout for the reply, if it isn't the connection's. */
   readonly answerMsMax?: number | undefined;
   /** Finds the answer if the broker speaks none of those versions. Without it, that is a fault. */
-  readonly otherwise?: (ask: AskBroker) => Answer | Promise<Answer>;
+  readonly otherwise?: (send: SendRequest) => Answer | Promise<Answer>;
 }
 
 /** Sends a request and reads its reply. */
-export type AskBroker = <Answer>(request: BrokerRequest<Answer>) => Promise<Answer>;
+export type SendRequest = <Answer>(request: BrokerRequest<Answer>) => Promise<Answer>;
 
 /** Narrows an API to some versions, and creates requests in those versions. */
 export function speak<Request, Reply>(
@@ -244,7 +244,7 @@ function forOne<Answer>({ read, otherwise, ...request }: BrokerRequest<Answer[]>
   return {
     ...request,
     read: (body, version, onThrottle) => read(body, version, onThrottle)[0]!,
-    ...(otherwise && { otherwise: async (ask: AskBroker) => (await otherwise(ask))[0]! }),
+    ...(otherwise && { otherwise: async (send: SendRequest) => (await otherwise(send))[0]! }),
   };
 }
 
@@ -398,7 +398,7 @@ export function commitsOf(groups: readonly string[]): BrokerRequest<readonly Gro
     ...OFFSET_FETCH.createRequest({ groups: groups.map((group) => ({ group })) }, (reply) =>
       reply.groups.map(groupCommits),
     ),
-    otherwise: (ask) => Promise.all(groups.map((group) => ask(one(group)))),
+    otherwise: (send) => Promise.all(groups.map((group) => send(one(group)))),
   };
 }
 

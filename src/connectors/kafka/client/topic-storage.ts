@@ -31,9 +31,9 @@ interface TopicSettings {
 
 /** Refuses with `unavailable` if the broker is down or won't tell. */
 export function isCompacted(cluster: Cluster, name: string, signal: AbortSignal): Promise<boolean> {
-  const ask = async (): Promise<boolean> => {
+  const send = async (): Promise<boolean> => {
     const { error = KAFKA_ERRORS.unknownTopic, values } =
-      (await cluster.ask(undefined, settingsOf([name]))).get(name) ?? {};
+      (await cluster.send(undefined, settingsOf([name]))).get(name) ?? {};
     if (error === KAFKA_ERRORS.topicForbidden)
       throw new MissingRight(
         "hides the topic's settings",
@@ -42,12 +42,12 @@ export function isCompacted(cluster: Cluster, name: string, signal: AbortSignal)
     if (error !== KAFKA_ERRORS.none) throw faultOf(error);
     return values?.get(CLEANUP_POLICY)?.includes('compact') === true;
   };
-  return cluster.settled(signal, ask, LOOKUP_RETRY_MS_MAX);
+  return cluster.settled(signal, send, LOOKUP_RETRY_MS_MAX);
 }
 
 /** Answers in the order of `names`, with what the brokers have told when `until` aborts. It tries once. */
 export async function storageOf(cluster: Cluster, names: readonly string[], until: AbortSignal): Promise<Storage[]> {
-  const outlines = await ifTold(until, () => cluster.ask(undefined, topicsNamed(names)));
+  const outlines = await ifTold(until, () => cluster.send(undefined, topicsNamed(names)));
   if (outlines === undefined) return names.map(() => ({}));
   const [settings, sizes] = await Promise.all([
     toldSettings(cluster, names, until),
@@ -78,7 +78,7 @@ async function toldSettings(
   const found = new Map<string, TopicSettings>();
   for (let at = 0; at < names.length; at += TOPICS_PER_REQUEST) {
     const request = { ...settingsOf(names.slice(at, at + TOPICS_PER_REQUEST)), otherwise: () => undefined };
-    const told = await ifTold(until, () => cluster.ask(undefined, request));
+    const told = await ifTold(until, () => cluster.send(undefined, request));
     if (told === undefined) break;
     for (const [name, settings] of told) found.set(name, settings);
   }
@@ -111,13 +111,13 @@ async function toldSizes(
   until: AbortSignal,
 ): Promise<(number | undefined)[]> {
   const byLeader = new Map<BrokerAddress | undefined, Map<string, number> | undefined>();
-  const askLeader = async (leader: BrokerAddress): Promise<void> => {
+  const queryLeader = async (leader: BrokerAddress): Promise<void> => {
     // A slow disk must not hold up the requests for offsets, so this has a connection of its own.
     const line = `sizes ${leader.host}:${leader.port}`;
-    byLeader.set(leader, await ifTold(until, () => cluster.ask(leader, sizesAt(leader, names, outlines), line)));
+    byLeader.set(leader, await ifTold(until, () => cluster.send(leader, sizesAt(leader, names, outlines), line)));
   };
   const all = new Set(outlines.flatMap(({ leaders }) => leaders).filter((leader) => leader !== undefined));
-  await Promise.all([...all].map(askLeader));
+  await Promise.all([...all].map(queryLeader));
   return outlines.map(({ leaders }, at) => {
     const sizes = leaders.map((leader, index) => byLeader.get(leader)?.get(`${names[at]}/${index}`) ?? NaN);
     return sizes.length === 0 || sizes.includes(NaN) ? undefined : sizes.reduce((sum, size) => sum + size);

@@ -43,14 +43,14 @@ export type ViewTopicAnswer = 'yes' | 'no' | 'cannot_ask' | 'no_answer';
  * writes, and otherwise two and one for each leader.
  */
 export async function areViewTopics(
-  cluster: Pick<Cluster, 'ask'>,
+  cluster: Pick<Cluster, 'send'>,
   names: readonly string[],
 ): Promise<ReadonlyMap<string, ViewTopicAnswer>> {
   const answers = new Map<string, ViewTopicAnswer>(names.map((name) => [name, 'no_answer']));
   if (answers.size === 0) return answers;
   try {
     const locked: string[] = [];
-    for (const { name, error, limit } of await cluster.ask(undefined, writeLimitsOf([...answers.keys()]))) {
+    for (const { name, error, limit } of await cluster.send(undefined, writeLimitsOf([...answers.keys()]))) {
       if (error === KAFKA_ERRORS.none && isWriteLock(limit)) locked.push(name);
       else if (error === KAFKA_ERRORS.none || isNoTopic(error)) answers.set(name, 'no');
       else if (error === KAFKA_ERRORS.topicForbidden || error === KAFKA_ERRORS.unsupportedVersion)
@@ -106,14 +106,14 @@ export function writeLimitsOf(names: readonly string[]): BrokerRequest<readonly 
  * doesn't answer. Throws a {@link BrokerFault} if no broker does.
  */
 export async function writtenTopics(
-  cluster: Pick<Cluster, 'ask'>,
+  cluster: Pick<Cluster, 'send'>,
   names: readonly string[],
 ): Promise<ReadonlyMap<string, boolean>> {
   const written = new Map<string, boolean>();
   if (names.length === 0) return written;
-  const topics = await cluster.ask(undefined, topicsNamed(names));
+  const topics = await cluster.send(undefined, topicsNamed(names));
   const leaders = new Set(topics.flatMap((topic) => topic.leaders).filter((leader) => leader !== undefined));
-  const replies = await answersOf([...leaders].map((leader) => cluster.ask(leader, endsAt(leader, names, topics))));
+  const replies = await answersOf([...leaders].map((leader) => cluster.send(leader, endsAt(leader, names, topics))));
   const ends = new Map(names.map((name): [string, number[]] => [name, []]));
   for (const { name, partitions } of replies.flat())
     for (const { error, offset } of partitions) if (!error && offset >= 0) ends.get(name)?.push(offset);

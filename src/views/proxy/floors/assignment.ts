@@ -23,7 +23,7 @@ import { WALL_CLOCK } from '../../../core/clock.js';
 import { asRefusal, Refusal } from '../../../core/error-codes.js';
 import { REPLY_HELD_MS_MAX, UNWRITTEN_NOTES_AWAITED_MS } from '../../../core/limits/start-limits.js';
 import type { StoredGroupOffsets } from '../../../connectors/kafka/client/offset-lookup.js';
-import type { AskBroker, Commits } from '../../../connectors/kafka/client/requests.js';
+import type { SendRequest, Commits } from '../../../connectors/kafka/client/requests.js';
 import { type Commit, commitOf, floorOf, metadataOf, NO_OFFSET } from '../../../connectors/kafka/floor.js';
 import { KAFKA_ERRORS } from '../../../connectors/kafka/protocol/error-codes.js';
 import type { Range } from '../../../connectors/remote/remote-log.js';
@@ -56,7 +56,7 @@ const GONE: ReadonlySet<number> = new Set([KAFKA_ERRORS.unknownMember, KAFKA_ERR
 export interface Assigning extends Required<Pick<StartNote, 'recovery' | 'asksForEnd'>> {
   readonly floors: Floors;
   readonly call: ViewCall;
-  readonly ask: AskBroker;
+  readonly send: SendRequest;
   readonly client: ClientOfConnection;
   readonly noted: NotedClient;
 }
@@ -72,7 +72,7 @@ type Found = ReadonlyMap<string, readonly FoundCommit[]>;
 
 /** `assigned` has names, and only topics that may be filtered. Returns false if the member must join again. */
 export async function prepareAssignment(assigning: Assigning, assigned: Assigned): Promise<boolean> {
-  const { floors, call, ask, client } = assigning;
+  const { floors, call, send, client } = assigning;
   const { member } = assigned;
   const late = AbortSignal.timeout(assigned.heldMsMax);
   // Each topic's questions add a listener.
@@ -84,14 +84,14 @@ export async function prepareAssignment(assigning: Assigning, assigned: Assigned
   const asked = new Map(partitions);
   for (const { name, topic: base } of views.filter((view) => !view.private))
     asked.set(base, [...new Set([...(asked.get(base) ?? []), ...partitions.get(name)!])]);
-  const [bases, found] = await Promise.all([basesOf(call, topics, views), readCommits(ask, member, asked)]);
+  const [bases, found] = await Promise.all([basesOf(call, topics, views), readCommits(send, member, asked)]);
   const commits = new Map<string, PartitionCommit[]>();
   const prepared = Array.from(bases, async ([topic, base]) => {
     const changed = await prepareTopic({ ...assigning, ...assigned, topic, late }, base, found);
     if (changed !== NOT_STORED) commits.set(topic, changed);
   });
   await Promise.all(prepared);
-  for (const { topic, error } of await replaceCommits(ask, member, found, commits)) {
+  for (const { topic, error } of await replaceCommits(send, member, found, commits)) {
     if (SUPERSEDED.has(error)) continue;
     reportNoFloor({ floors, client, member, topic }, `the broker refused its floor (Kafka error ${error})`);
   }
@@ -100,14 +100,14 @@ export async function prepareAssignment(assigning: Assigning, assigned: Assigned
 
 /** For a KIP-848 member that leaves. It has stopped reading, and still owns its partitions. */
 export async function renewCommits(
-  { floors, ask, client, views }: Pick<Assigning, 'floors' | 'ask' | 'client'> & { readonly views: ViewRequests },
+  { floors, send, client, views }: Pick<Assigning, 'floors' | 'send' | 'client'> & { readonly views: ViewRequests },
   named: Pick<Member, 'group' | 'member'>,
 ): Promise<void> {
   const warn = (what: string, error: number, topic?: string): void => {
     const why = `the broker refused to ${what} when a member left (Kafka error ${error})`;
     floors.options.warn("a group's offsets may expire", why, { group: named.group, topic, client_id: client.clientId });
   };
-  const leaving = await describeMember(ask, named);
+  const leaving = await describeMember(send, named);
   if ('error' in leaving) return GONE.has(leaving.error) ? undefined : warn('describe the group', leaving.error);
   await views.recent();
   const { member } = leaving;
@@ -115,9 +115,9 @@ export async function renewCommits(
   setMaxListeners(0, late);
   const partitions = await filteredOf(floors, client, leaving, late);
   if (partitions.size === 0) return;
-  const found = await readCommits(ask, member, partitions);
+  const found = await readCommits(send, member, partitions);
   const commits = new Map(Array.from(found, ([topic, stored]) => [topic, stored.flatMap(renewed)]));
-  for (const { topic, error } of await replaceCommits(ask, member, found, commits)) warn('renew them', error, topic);
+  for (const { topic, error } of await replaceCommits(send, member, found, commits)) warn('renew them', error, topic);
 }
 
 async function filteredOf(

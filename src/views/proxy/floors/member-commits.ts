@@ -1,5 +1,5 @@
 /** Reads and writes a group's commits on its member's own connection, and so with that member's rights. */
-import { type AskBroker, speak } from '../../../connectors/kafka/client/requests.js';
+import { type SendRequest, speak } from '../../../connectors/kafka/client/requests.js';
 import { type Commit, commitOf, floorOf } from '../../../connectors/kafka/floor.js';
 import { OFFSET_COMMIT } from '../../../connectors/kafka/protocol/commit-messages.js';
 import { KAFKA_ERRORS } from '../../../connectors/kafka/protocol/error-codes.js';
@@ -27,10 +27,10 @@ export interface FoundCommit extends PartitionCommit {
  * change, so a new connection never sees them.
  */
 export async function describeMember(
-  ask: AskBroker,
+  send: SendRequest,
   { group, member }: Pick<Member, 'group' | 'member'>,
 ): Promise<Pick<Assigned, 'member' | 'partitions'> | { readonly error: number }> {
-  const described = await ask(DESCRIBE.createRequest({ groups: [group] }, ({ groups }) => groups[0]));
+  const described = await send(DESCRIBE.createRequest({ groups: [group] }, ({ groups }) => groups[0]));
   const found = described?.members.find(({ memberId }) => memberId === member);
   if (found === undefined) return { error: described?.error || KAFKA_ERRORS.unknownMember };
   return {
@@ -41,13 +41,13 @@ export async function describeMember(
 
 /** By topic. Leaves out a partition for which the broker has an error. */
 export async function readCommits(
-  ask: AskBroker,
+  send: SendRequest,
   { group }: Member,
   partitions: ReadonlyMap<string, readonly number[]>,
 ): Promise<Map<string, FoundCommit[]>> {
   const topics = Array.from(partitions, ([name, indexes]) => ({ name, partitions: indexes }));
   const askFor = (isStable: boolean): Promise<Map<string, readonly (PartitionCommit & { error: number })[]>> =>
-    ask(
+    send(
       OFFSET_FETCH_OF_ONE.createRequest({ group, topics, isStable }, (reply) => {
         const answered = reply.error === KAFKA_ERRORS.none ? reply.topics : [];
         return new Map(answered.map((topic) => [topic.name, topic.partitions.decode()]));
@@ -73,7 +73,7 @@ export async function readCommits(
  * Returns the first error of each topic that has one.
  */
 export async function replaceCommits(
-  ask: AskBroker,
+  send: SendRequest,
   member: Member,
   before: ReadonlyMap<string, readonly FoundCommit[]>,
   commits: ReadonlyMap<string, readonly PartitionCommit[]>,
@@ -81,7 +81,7 @@ export async function replaceCommits(
   const wanted = [...commits].filter(([, partitions]) => partitions.length > 0);
   if (wanted.length === 0) return [];
   const indexes = new Map(wanted.map(([name, partitions]) => [name, partitions.map(({ index }) => index)]));
-  const now = await readCommits(ask, member, indexes);
+  const now = await readCommits(send, member, indexes);
   const topics = wanted.map(([name, partitions]) => {
     const known = new Map(before.get(name)!.map((one) => [one.index, one]));
     const same = now
@@ -93,7 +93,7 @@ export async function replaceCommits(
     const unchanged = new Set(same?.map(({ index }) => index));
     return { name, partitions: partitions.filter(({ index }) => unchanged.has(index)) };
   });
-  return ask(
+  return send(
     COMMIT.createRequest({ ...member, topics: topics.filter(({ partitions }) => partitions.length > 0) }, (reply) =>
       reply.topics.flatMap(({ name, partitions }) => {
         const failed = partitions.find(({ error }) => error !== KAFKA_ERRORS.none);

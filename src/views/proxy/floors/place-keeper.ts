@@ -8,7 +8,7 @@ import type { NotedClient, StartNote } from '../../../server/catalog/groups/star
 import { mayBeMirrored } from '../../../server/catalog/groups/start-rules.js';
 import type { Clock } from '../../../core/clock.js';
 import { REPLY_HELD_MS_MAX } from '../../../core/limits/start-limits.js';
-import { type AskBroker, VERSIONS, type Versions } from '../../../connectors/kafka/client/requests.js';
+import { type SendRequest, VERSIONS, type Versions } from '../../../connectors/kafka/client/requests.js';
 import { floorOf, NO_OFFSET } from '../../../connectors/kafka/floor.js';
 import type { ApiName } from '../../../connectors/kafka/protocol/apis.js';
 import { KAFKA_ERRORS } from '../../../connectors/kafka/protocol/error-codes.js';
@@ -62,7 +62,7 @@ export class PlaceKeeper implements FloorReader {
     this.#readsAssignment = ifReadable(() => this.#membership[step](call.request));
     const { leaving } = this.#membership;
     if (step !== 'heartbeat' || leaving === undefined) return;
-    await renewCommits({ ...this.#options, ask: this.#ask }, leaving);
+    await renewCommits({ ...this.#options, send: this.#send }, leaving);
   }
 
   /** The reply is held until this is done. Returns another one if the member must join again. */
@@ -72,7 +72,7 @@ export class PlaceKeeper implements FloorReader {
     const { floors, views, client } = this.#options;
     await views.recent();
     const partitions = await this.#maybeFiltered(call, assigned);
-    const assigning = { floors, call, client, noted: this.#noted, ...this.#habits, ask: this.#ask };
+    const assigning = { floors, call, client, noted: this.#noted, ...this.#habits, send: this.#send };
     if (await prepareAssignment(assigning, { ...assigned, partitions })) return undefined;
     this.#membership.withdraw(assigned);
     // A KIP-848 member gets its assignment again after a lost reply, but not after every error.
@@ -199,8 +199,8 @@ export class PlaceKeeper implements FloorReader {
     return byPartition;
   }
 
-  /** Asks on the client's connection, in the newest version that the broker offers and the question allows. */
-  readonly #ask: AskBroker = async ({ api, write, read }) => {
+  /** Sends on the client's connection, in the newest version that the broker offers and the request allows. */
+  readonly #send: SendRequest = async ({ api, write, read }) => {
     const { ask } = this.#options;
     this.#versions ??= VERSIONS.read(await ask('ApiVersions', 0, VERSIONS.write(0)), 0);
     const version = Math.min(api.newest, this.#versions.get(api.key)?.newest ?? api.oldest);

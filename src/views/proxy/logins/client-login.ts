@@ -14,7 +14,7 @@ import type { Clock } from '../../../core/clock.js';
 import { tlsTrouble } from '../../../core/tls/diagnosis.js';
 import { MAPPED_ADVICE } from '../../../connectors/kafka/client/connection.js';
 import { prepareLogin } from '../../../connectors/kafka/client/login.js';
-import type { AskBroker } from '../../../connectors/kafka/client/requests.js';
+import type { SendRequest } from '../../../connectors/kafka/client/requests.js';
 import { RENEWAL_SHARE } from '../../../connectors/kafka/client/tokens.js';
 import { BrokerFault } from '../../../connectors/remote/retries.js';
 import type { ThreadSocket } from '../../../connectors/remote/thread-socket.js';
@@ -87,9 +87,9 @@ export class ClientLogin {
     }
   }
 
-  async #logInBy(sasl: PasswordLogin, ask: AskBroker): Promise<number> {
+  async #logInBy(sasl: PasswordLogin, send: SendRequest): Promise<number> {
     const startMs = this.#clock.nowMs();
-    const lifeMs = await (await prepareLogin(sasl, MAPPED_ADVICE))(ask);
+    const lifeMs = await (await prepareLogin(sasl, MAPPED_ADVICE))(send);
     this.#renewAtMs = lifeMs > 0 ? startMs + lifeMs * RENEWAL_SHARE : Infinity;
     return lifeMs;
   }
@@ -115,7 +115,7 @@ function checkCertificateUse({ socket }: MessageSocket): 0 {
 }
 
 /** Every broker since Kafka 2.2 speaks the newest versions of the questions of a login. */
-function askerOf(broker: MessageSocket, next: Request): AskBroker {
+function askerOf(broker: MessageSocket, next: Request): SendRequest {
   return async ({ api, write, read }) => {
     const question = requestAfter(next, api.name, api.newest, Buffer.from(write(api.newest)));
     await broker.write([question.header, question.body]);

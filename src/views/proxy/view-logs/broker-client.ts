@@ -98,7 +98,7 @@ export class BrokerClient {
   topic(name: string): Promise<TopicOutline> {
     return this.#topics.ask('', name, async (names) => {
       await this.ready();
-      return this.#cluster.ask(this.#broker, topicsNamed(names, METADATA_WITH_IDS));
+      return this.#cluster.send(this.#broker, topicsNamed(names, METADATA_WITH_IDS));
     });
   }
 
@@ -126,7 +126,7 @@ export class BrokerClient {
       },
       memory,
     };
-    const reply = await this.#cluster.ask(this.#broker, brokerRequest, connection);
+    const reply = await this.#cluster.send(this.#broker, brokerRequest, connection);
     resize(line, reply);
     this.#namesReplicas ||= reply.partitions.some(({ preferredReplica }) => preferredReplica >= 0);
     if (reply.throttleMs > 0) this.#noteThrottle(line, reply.throttleMs);
@@ -168,7 +168,7 @@ export class BrokerClient {
     try {
       const quota = await ownQuota(this.#options.settings.broker, async (request) => {
         await this.ready('quota');
-        return this.#cluster.ask(this.#broker, request, 'quota');
+        return this.#cluster.send(this.#broker, request, 'quota');
       });
       if (quota !== undefined && quota > 0) this.budget.noteQuota(quota);
     } catch (thrown) {

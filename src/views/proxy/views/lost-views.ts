@@ -38,7 +38,7 @@ export function mayMislead({ error }: { readonly error: number }): boolean {
 export type FindsLostViews = Pick<LostViews, keyof LostViews>;
 
 export interface LostViewOptions {
-  readonly cluster: Pick<Cluster, 'ask' | 'settled'>;
+  readonly cluster: Pick<Cluster, 'send' | 'settled'>;
   readonly stopped: AbortSignal;
   readonly clock: Clock;
   /** Called each time that a reader is held back. */
@@ -121,7 +121,7 @@ export class LostViews {
 
   async #ask(findings: ReadonlyMap<string, Finding>): Promise<void> {
     const { cluster, clock } = this.#options;
-    const limits = await cluster.ask(undefined, writeLimitsOf([...findings.keys()]));
+    const limits = await cluster.send(undefined, writeLimitsOf([...findings.keys()]));
     const lost = await this.#neverWritten(limits.flatMap(({ name, limit }) => (isWriteLock(limit) ? [name] : [])));
     for (const { name, error } of limits) {
       const finding = findings.get(name)!;
@@ -135,7 +135,7 @@ export class LostViews {
     const { cluster } = this.#options;
     if (locked.length === 0) return new Set();
     const [outlines, written] = [
-      await cluster.ask(undefined, topicsNamed(locked)),
+      await cluster.send(undefined, topicsNamed(locked)),
       await writtenTopics(cluster, locked),
     ];
     return new Set(locked.filter((name, at) => mayMislead(outlines[at]!) && written.get(name) !== true));

@@ -212,7 +212,7 @@ async function askAsWinnow(
   const topics = bases.map((base) => ({ ...base, partitions: base.partitions.map((one) => ({ ...one, tags: [] })) }));
   const asked = { ...request, replicaId: CONSUMER_ID, topics, tags: [] };
   const question = speak(messagesOf(call.request), version, version).createRequest(asked, (reply) => reply.topics);
-  const answered = (await call.privateBases.ask(call.broker(), question, purpose)) ?? [];
+  const answered = (await call.privateBases.send(call.broker(), question, purpose)) ?? [];
   return answered.filter(({ partitions }) => partitions.every(({ error }) => error !== KAFKA_ERRORS.topicForbidden));
 }
 

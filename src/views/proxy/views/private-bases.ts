@@ -61,7 +61,7 @@ export class PrivateBases {
     return this.#joint.ask(`${addressText(broker)} ${purpose} ${listed.join()}`, undefined, async (all) => {
       const asked = { topics: listed.map((name) => ({ name })), createsTopics: false, wantsTopicOperations: true };
       const request = METADATA_WITH_IDS.createRequest(asked, (reply) => reply.topics);
-      const found = new Map((await this.ask(broker, request, purpose))?.map((topic) => [topic.name, topic]));
+      const found = new Map((await this.send(broker, request, purpose))?.map((topic) => [topic.name, topic]));
       for (const name of listed) this.#partitionCounts.set(name, found.get(name)?.partitions.decode().length ?? 0);
       return all.map(() => found);
     });
@@ -77,7 +77,7 @@ export class PrivateBases {
     void this.#cluster.close();
   }
 
-  async ask<Answer>(
+  async send<Answer>(
     broker: BrokerAddress,
     request: BrokerRequest<Answer>,
     purpose: Purpose,
@@ -90,7 +90,7 @@ export class PrivateBases {
       timer = setTimeout(() => reject(new BrokerFault(`(${addressText(broker)}) doesn't answer in time`)), waitMsMax);
     });
     try {
-      return await Promise.race([this.#cluster.ask(broker, request, line), late]);
+      return await Promise.race([this.#cluster.send(broker, request, line), late]);
     } catch (thrown) {
       if (!(thrown instanceof BrokerFault)) throw thrown;
       this.#restsUntilMs.set(line, this.#clock.nowMs() + restMs);

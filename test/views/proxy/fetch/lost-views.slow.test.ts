@@ -51,8 +51,7 @@ describe("Winnow's own login", () => {
     const seen = { ms: 0, withheld: 0, warnings: [] as object[], failures: 0 };
     const lostViews = new LostViews({
       cluster: {
-        ask: (...question) =>
-          seen.failures-- > 0 ? Promise.reject(new BrokerFault('is down')) : cluster.ask(...question),
+        send: (...args) => (seen.failures-- > 0 ? Promise.reject(new BrokerFault('is down')) : cluster.send(...args)),
         // Three tries stand for the time of its retries.
         settled: async (_, attempt, retryMsMax) =>
           (retryMsMax === 0 ? attempt() : attempt().catch(attempt).catch(attempt)).catch((fault: BrokerFault) => {

@@ -13,7 +13,7 @@ it.each([
   [50e6, { rate: BUDGET_SHARE * 50e6, isProbing: false, hasAsked: false }],
 ])('with kafka.quota = %s, a first backlog beside a live reader has %o', async (quota, expected) => {
   let hasAsked = false;
-  const cluster = { ask: async () => ((hasAsked = true), { error: CLUSTER_AUTHORIZATION_FAILED }) };
+  const cluster = { send: async () => ((hasAsked = true), { error: CLUSTER_AUTHORIZATION_FAILED }) };
   const options = { settings: { quota, broker: {} }, clock: { nowMs: () => 0 } };
   const client = new BrokerClient(
     cluster as unknown as Cluster,
